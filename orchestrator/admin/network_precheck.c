@@ -1,4 +1,4 @@
-/* network_precheck: looks at what nodes and workloads would only stumble over. */
+/* network_precheck: validates node addresses and device CAs. */
 #include "orchestrator/admin/network_precheck.h"
 #include "common/net/address.h"
 #include "common/net/certificate.h"

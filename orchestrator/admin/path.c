@@ -1,4 +1,4 @@
-/* path: file names as values. */
+/* path: joins, tests, locks and copies paths. */
 #include "orchestrator/admin/path.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
@@ -13,19 +13,19 @@
 
 #define COPY_MAX 65536u
 
-struct path path_in(const char *folder, const char *name)
+struct path path_in(const char *directory, const char *name)
 {
     struct path p;
     int len = name[0] == '/' ? snprintf(p.text, sizeof(p.text), "%s", name)
-                             : snprintf(p.text, sizeof(p.text), "%s/%s", folder, name);
-    if (len < 0 || len >= PATH_MAX || folder[0] == '\0' || name[0] == '\0')
+                             : snprintf(p.text, sizeof(p.text), "%s/%s", directory, name);
+    if (len < 0 || len >= PATH_MAX || directory[0] == '\0' || name[0] == '\0')
         p.text[0] = '\0';
     return p;
 }
 
-bool path_exists(const char *folder, const char *name)
+bool path_exists(const char *directory, const char *name)
 {
-    return access(path_in(folder, name).text, F_OK) == 0;
+    return access(path_in(directory, name).text, F_OK) == 0;
 }
 
 bool path_is_file(const char *path)
@@ -52,17 +52,17 @@ bool path_is_empty_directory(const char *path)
     return count <= 2; /* "." and ".." */
 }
 
-const char *path_from(const char *folder, const struct path *p)
+const char *path_from(const char *directory, const struct path *p)
 {
-    size_t len = strlen(folder);
-    return strncmp(p->text, folder, len) == 0 && p->text[len] == '/' ? p->text + len + 1 : p->text;
+    size_t len = strlen(directory);
+    return strncmp(p->text, directory, len) == 0 && p->text[len] == '/' ? p->text + len + 1 : p->text;
 }
 
-int path_lock(const char *folder, int how, int *ret_fd, struct err *err)
+int path_lock(const char *directory, int how, int *ret_fd, struct err *err)
 {
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
-        return file_fault(folder, errno, "opened", err);
+        return file_fault(directory, errno, "opened", err);
     if (flock(fd, how) == 0) {
         *ret_fd = fd;
         return 0;
@@ -70,8 +70,8 @@ int path_lock(const char *folder, int how, int *ret_fd, struct err *err)
     int error = errno;
     (void)close(fd);
     if (error != EWOULDBLOCK)
-        return file_fault(folder, error, "locked", err);
-    return err_set(err, ERR_BUSY, "another command is at work in %s: let it end first", folder);
+        return file_fault(directory, error, "locked", err);
+    return err_set(err, ERR_BUSY, "another command is running in %s: wait until it finishes", directory);
 }
 
 int path_copy(const char *from, const char *to, struct err *err)

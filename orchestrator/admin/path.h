@@ -1,4 +1,4 @@
-/* path: file names as values. */
+/* path: file paths that can be passed by value, and small operations on them. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_PATH_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_PATH_H
 
@@ -6,19 +6,20 @@
 #include <limits.h>
 
 struct path {
-    char text[PATH_MAX]; /* "": none. A name that is too long becomes "", which no call can open */
+    char text[PATH_MAX]; /* "" means none; a path that is too long becomes "", which cannot be opened */
 };
 
-struct path path_in(const char *folder, const char *name); /* an absolute name stays as it is */
-bool path_exists(const char *folder, const char *name);
+struct path path_in(const char *directory, const char *name); /* an absolute name is returned unchanged */
+bool path_exists(const char *directory, const char *name);
 bool path_is_file(const char *path); /* a regular file, not a pipe or a terminal */
 bool path_is_directory(const char *path);
 bool path_is_empty_directory(const char *path);
-/* For a configuration file in `folder`: relative if it lies below. Borrowed from p. */
-const char *path_from(const char *folder, const struct path *p);
-/* flock() on a folder, until *ret_fd is closed. ERR_BUSY (with LOCK_NB), file_fault's. */
-MUST_CHECK int path_lock(const char *folder, int how, int *ret_fd, struct err *err);
-/* A small file without secrets, atomically. */
+/* Returns p relative to the directory if it is inside it, for use in a configuration file. Borrowed from p. */
+const char *path_from(const char *directory, const struct path *p);
+/* Calls flock() on a directory. The lock is held until *ret_fd is closed. Errors: ERR_BUSY with LOCK_NB, and those
+ * of file_fault. */
+MUST_CHECK int path_lock(const char *directory, int how, int *ret_fd, struct err *err);
+/* Atomically copies a small file that holds no secret. */
 MUST_CHECK int path_copy(const char *from, const char *to, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* policy_location: from a policy's structs back to the keys that they were read from. */
+/* policy_location: maps a policy's structs back to the YAML keys that they were read from. */
 #include "orchestrator/admin/policy_location.h"
 #include "common/documents/draft.h"
 #include "common/factors/leaves.h"
@@ -8,10 +8,10 @@
 
 static bool contains(const struct factor *tree, const struct factor *f)
 {
-    bool does = tree == f;
-    for (size_t i = 0; i < tree->child_count && !does; i++)
-        does = contains(&tree->children[i], f);
-    return does;
+    bool is_inside = tree == f;
+    for (size_t i = 0; i < tree->child_count && !is_inside; i++)
+        is_inside = contains(&tree->children[i], f);
+    return is_inside;
 }
 
 __attribute__((format(printf, 2, 3))) static void append(char path[POLICY_LOCATION_PATH_MAX], const char *format, ...)

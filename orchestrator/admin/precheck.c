@@ -1,4 +1,4 @@
-/* precheck: policies that nobody can meet, and names that lead nowhere. */
+/* precheck: finds policies that no workload can meet, and unknown names in policies. */
 #include "orchestrator/admin/precheck.h"
 #include "common/admission/rules.h"
 #include "common/base/clock.h"
@@ -73,25 +73,26 @@ static int check_usable(void *arg, const struct policy_location *at, struct err 
     return evidence_check_usable(at->factor, &why) == 0 ? 0 : policy_location_fail(at, NULL, err, "%s", why.text);
 }
 
-/* Blames the smallest part of the tree. */
+/* Reports the smallest subtree that cannot be met. */
 static int check_tree(struct policy_location at, struct span when, struct err *err)
 {
     const struct factor *f = at.factor;
     if (solver_can_meet(f, NULL, when) != ANSWER_NO)
         return 0;
     if (f->kind == FACTOR_LEAF)
-        return policy_location_fail(&at, NULL, err, "nobody can meet this %s while the policy is valid", f->type->name);
+        return policy_location_fail(&at, NULL, err, "no workload can meet this %s while the policy is valid",
+                                    f->type->name);
     for (size_t i = 0; f->kind == FACTOR_ALL && i < f->child_count; i++) {
         TRY(check_tree((struct policy_location){at.policy, at.source, at.stage, &f->children[i]}, when, err));
         for (size_t j = 0; j < i; j++) {
             at.factor = &f->children[i];
             if (solver_can_meet(&f->children[j], at.factor, when) == ANSWER_NO)
                 return policy_location_fail(&at, NULL, err,
-                                            "nobody can meet this together with all[%zu]; is `any` meant?", j);
+                                            "no workload can meet this together with all[%zu]; did you mean `any`?", j);
         }
     }
     at.factor = f;
-    return policy_location_fail(&at, NULL, err, "nobody can meet %zu of these factors at once", factors_need(f));
+    return policy_location_fail(&at, NULL, err, "no workload can meet %zu of these factors at once", factors_need(f));
 }
 
 bool precheck_keeps_apart(const struct policy_template *t, size_t a, size_t b, enum trait trait)
@@ -104,8 +105,8 @@ bool precheck_keeps_apart(const struct policy_template *t, size_t a, size_t b, e
     return (t->distinct & 1u << trait) != 0;
 }
 
-/* How many different ones its members must have. */
-static size_t variety(const struct policy_template *t, size_t stage, enum trait trait)
+/* Returns how many different values of the trait the stage's members must have. */
+static size_t distinct_needed(const struct policy_template *t, size_t stage, enum trait trait)
 {
     size_t members = (t->distinct & 1u << trait) != 0 ? t->stages[stage].need : 1;
     size_t least = rules_min_distinct(&t->stages[stage], trait);
@@ -115,20 +116,21 @@ static size_t variety(const struct policy_template *t, size_t stage, enum trait 
 static int check_filter(const struct policy_location *at, const struct policy_template *t, enum trait trait,
                         struct err *err)
 {
-    size_t stage = (size_t)(at->stage - t->stages), wanted = variety(t, stage, trait);
+    size_t stage = (size_t)(at->stage - t->stages), wanted = distinct_needed(t, stage, trait);
     struct trait_filter own = precheck_filter(at->stage, trait);
     char key[16];
     (void)snprintf(key, sizeof(key), "%ss", trait_name(trait));
     if (own.count > 0 && own.count < wanted)
-        return policy_location_fail(at, key, err, "its members must be of %zu different %s, and it allows %zu", wanted,
-                                    key, own.count);
+        return policy_location_fail(at, key, err, "its members must have %zu different %s, but it allows only %zu",
+                                    wanted, key, own.count);
     for (size_t i = 0; own.count > 0 && i < stage; i++) {
         struct trait_filter other = precheck_filter(&t->stages[i], trait);
-        size_t both = other.count, needed = wanted + variety(t, i, trait);
+        size_t both = other.count, needed = wanted + distinct_needed(t, i, trait);
         for (size_t j = 0; j < own.count; j++)
             both += !precheck_filter_allows(other, own.names[j]);
         if (other.count > 0 && precheck_keeps_apart(t, i, stage, trait) && both < needed)
-            return policy_location_fail(at, key, err, "it and stage %s must have %zu different %s, and they allow %zu",
+            return policy_location_fail(at, key, err,
+                                        "it and stage %s must have %zu different %s, but they allow only %zu",
                                         t->stages[i].name, needed, key, both);
     }
     return 0;
@@ -186,11 +188,11 @@ static int check_traits(const struct policy_location *at, const struct roster *r
     struct trait_filter f = precheck_filter(at->stage, trait);
     for (size_t i = 0; i < f.count; i++) {
         char key[48];
-        bool is_there = false;
+        bool exists = false;
         for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
-            is_there |= (n->roles & NODE_HSM) != 0 && strcmp(rules_trait(n, trait), f.names[i]) == 0;
+            exists |= (n->roles & NODE_HSM) != 0 && strcmp(rules_trait(n, trait), f.names[i]) == 0;
         (void)snprintf(key, sizeof(key), "%ss[%zu]", trait_name(trait), i);
-        if (!is_there)
+        if (!exists)
             return policy_location_fail(at, key, err, "no HSM node has the %s %s", trait_name(trait), f.names[i]);
     }
     return 0;

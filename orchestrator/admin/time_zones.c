@@ -1,4 +1,4 @@
-/* time_zones: localtime_r, asked twice a day and then by halves, tells when an offset changes. */
+/* time_zones: finds changes of UTC offset by sampling localtime_r twice a day and then bisecting. */
 #include "orchestrator/admin/time_zones.h"
 #include "common/base/clock.h"
 #include "common/factors/time.h"
@@ -23,18 +23,18 @@ struct span time_zones_span(const struct document *policy)
 
 /* ---- tzdata */
 
-/* libc takes a zone that it cannot read for UTC, and says nothing. */
+/* libc silently treats a zone that it cannot read as UTC. */
 static int find_file(const char *name, char ret_tz[PATH_MAX], struct err *err)
 {
-    const char *given = getenv("TZDIR"), *folder = given != NULL && given[0] == '/' ? given : "/usr/share/zoneinfo";
+    const char *given = getenv("TZDIR"), *directory = given != NULL && given[0] == '/' ? given : "/usr/share/zoneinfo";
     struct buf file;
-    (void)snprintf(ret_tz, PATH_MAX, ":%s/%s", folder, name);
+    (void)snprintf(ret_tz, PATH_MAX, ":%s/%s", directory, name);
     bool is_zone = file_read(ret_tz + 1, 1u << 20, &file, NULL) == 0 && file.len > 4 && memcmp(file.p, "TZif", 4) == 0;
     buf_done(&file);
     if (is_zone)
         return 0;
-    return err_set(err, ERR_CONFIG, "%s has no time zone %s: take a name like Europe/Berlin, or install tzdata", folder,
-                   name);
+    return err_set(err, ERR_CONFIG, "%s has no time zone %s: use a name such as Europe/Berlin, or install tzdata",
+                   directory, name);
 }
 
 static int minutes_at(time_t at)
@@ -44,7 +44,7 @@ static int minutes_at(time_t at)
     return (int)(local.tm_gmtoff / 60);
 }
 
-/* False: they do not fit. */
+/* Returns false if there are too many offsets. */
 static bool find_offsets(struct zone *z, time_t from, time_t last)
 {
     int minutes = minutes_at(from);
@@ -81,12 +81,13 @@ int time_zones_table(const char *name, struct span when, struct zone_table *ret,
     (void)(own != NULL ? setenv("TZ", before, 1) : unsetenv("TZ"));
     tzset();
     return fits ? 0
-                : err_set(err, ERR_CONFIG, "nobody knows the offsets of %s that far ahead: let it expire sooner", name);
+                : err_set(err, ERR_CONFIG,
+                          "the offsets of %s are not known that far ahead: give the policy an earlier expiry", name);
 }
 
-/* ---- a policy's */
+/* ---- the zones of a policy */
 
-struct tour { /* of the zones that a policy names, each once */
+struct zone_scan { /* visits each zone that a policy names once */
     struct span when;
     const char *seen[ZONES_MAX];
     size_t count;
@@ -115,11 +116,10 @@ static int compare_zone(const struct policy_location *at, const struct zone *sta
         clock_text(at_ms, time);
         if (!zone_offset(stated, at_ms, &minutes[0]) || !zone_offset(real, at_ms, &minutes[1]) ||
             minutes[0] != minutes[1])
-            return policy_location_fail(
-                at, "time.zone", err,
-                "at %s `zones` does not say of %s what this host's tzdata says: update tzdata, or sign "
-                "the bare text anew",
-                time, real->name);
+            return policy_location_fail(at, "time.zone", err,
+                                        "at %s, `zones` and this host's tzdata disagree about %s: update tzdata, or "
+                                        "sign the unsigned text again",
+                                        time, real->name);
         at_ms = next[0] < next[1] ? next[0] : next[1];
     }
     return 0;
@@ -127,34 +127,35 @@ static int compare_zone(const struct policy_location *at, const struct zone *sta
 
 static int on_leaf(void *arg, const struct policy_location *at, struct err *err)
 {
-    struct tour *tour = arg;
+    struct zone_scan *zone_scan = arg;
     const struct time_terms *t = at->factor->terms;
     struct zone_table table;
     struct err why = {.code = 0};
     if (at->factor->type != &time_factor || t->zone_name[0] == '\0')
         return 0;
-    for (size_t i = 0; i < tour->count; i++)
-        if (strcmp(tour->seen[i], t->zone_name) == 0)
+    for (size_t i = 0; i < zone_scan->count; i++)
+        if (strcmp(zone_scan->seen[i], t->zone_name) == 0)
             return 0;
-    if (tour->count == ZONES_MAX)
+    if (zone_scan->count == ZONES_MAX)
         return policy_location_fail(at, "time.zone", err, "a policy names at most %d zones", ZONES_MAX);
-    tour->seen[tour->count++] = t->zone_name;
-    if (time_zones_table(t->zone_name, tour->when, &table, &why) != 0)
+    zone_scan->seen[zone_scan->count++] = t->zone_name;
+    if (time_zones_table(t->zone_name, zone_scan->when, &table, &why) != 0)
         return policy_location_fail(at, "time.zone", err, "%s", why.text);
-    if (tour->out == NULL)
+    if (zone_scan->out == NULL)
         return compare_zone(at, t->zone, &table.zone, err);
-    if (tour->count == 1)
-        buf_str(tour->out, "zones: # written from tzdata at signing\n");
-    write_zone(&table.zone, tour->out);
+    if (zone_scan->count == 1)
+        buf_str(zone_scan->out, "zones: # written from tzdata at signing\n");
+    write_zone(&table.zone, zone_scan->out);
     return 0;
 }
 
 int time_zones_check(const struct document *policy, const char *source, struct err *err)
 {
-    return policy_location_each_leaf(policy, source, on_leaf, &(struct tour){.when = time_zones_span(policy)}, err);
+    return policy_location_each_leaf(policy, source, on_leaf, &(struct zone_scan){.when = time_zones_span(policy)},
+                                     err);
 }
 
-/* The lines of the key; where there are none, the text's end. */
+/* Returns the lines of the `zones` key, or the empty end of the text if there is none. */
 static struct bytes find_block(struct bytes text)
 {
     struct cursor c = {text};
@@ -181,11 +182,11 @@ int time_zones_write(struct buf *text, const char *source, const struct span *wh
     buf_init(&out, DOCUMENT_MAX);
     buf_put(&out, BYTES(d->text.p, before));
     int rc = policy_location_each_leaf(
-        d, source, on_leaf, &(struct tour){.when = when != NULL ? *when : time_zones_span(d), .out = &out}, err);
+        d, source, on_leaf, &(struct zone_scan){.when = when != NULL ? *when : time_zones_span(d), .out = &out}, err);
     buf_put(&out, BYTES(block.p + block.len, d->text.len - before - block.len));
     document_unref(d);
     if (rc == 0 && !buf_ok(&out))
-        rc = err_set(err, ERR_CONFIG, "%s: too long with its zones", source);
+        rc = err_set(err, ERR_CONFIG, "%s: the policy is too long once its zones are added", source);
     buf_done(rc == 0 ? text : &out);
     if (rc == 0)
         *text = out;

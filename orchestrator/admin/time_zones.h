@@ -1,6 +1,7 @@
-/* time_zones: a policy's key `zones`, from this host's tzdata. common/factors/zone.h says why it is there.
+/* time_zones: writes and checks a policy's `zones` key, using this host's tzdata.
  *
- * libc is asked through TZ in the environment, so no other thread may read that meanwhile. */
+ * common/factors/zone.h explains why a policy carries its zones. This module changes TZ in the environment, so no
+ * other thread may read the environment during a call. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_TIME_ZONES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_TIME_ZONES_H
 
@@ -8,7 +9,7 @@
 #include "common/factors/solver.h"
 #include "common/factors/zone.h"
 
-/* Whenever a node may judge by this policy; at least a week, so that every weekday is in it. */
+/* Returns the period in which nodes may use this policy. It is at least a week, so that it has every weekday. */
 struct span time_zones_span(const struct document *policy);
 
 struct zone_table {
@@ -18,10 +19,10 @@ struct zone_table {
 /* ERR_CONFIG: tzdata is missing or has no such zone; the span is too long. */
 MUST_CHECK int time_zones_table(const char *name, struct span when, struct zone_table *ret, struct err *err);
 
-/* Writes the key anew in the text of a policy, or takes it out where no zone is named. when: NULL for the policy's own
- * span. ERR_CONFIG, document_parse's. */
+/* Rewrites the key in a policy's text, or removes it if the policy names no zone. `when` is NULL for the policy's
+ * own period. Errors: ERR_CONFIG, and those of document_parse. */
 MUST_CHECK int time_zones_write(struct buf *text, const char *source, const struct span *when, struct err *err);
-/* Does every zone that it names have the offsets that tzdata has, for its whole span? ERR_CONFIG. */
+/* Checks that each zone in the policy has the offsets of tzdata for the policy's whole period. ERR_CONFIG. */
 MUST_CHECK int time_zones_check(const struct document *policy, const char *source, struct err *err);
 
 #endif

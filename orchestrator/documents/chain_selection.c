@@ -1,4 +1,4 @@
-/* chain_selection: a chain from a file, from the configuration server, or from the generator. */
+/* chain_selection: takes a chain from a file, from the configuration server or from the generator, and checks it. */
 #include "orchestrator/documents/chain_selection.h"
 #include "common/admission/preference.h"
 #include "common/documents/user_text.h"
@@ -29,10 +29,10 @@ static struct chain_request wish_of(const struct gather_request *s, const char *
                                   .explanation = s->explanation};
 }
 
-static void say(const struct gather_request *s, const char *words, const char *more)
+static void explain(const struct gather_request *s, const char *lines, const char *more)
 {
     if (s->explanation != NULL)
-        buf_printf(s->explanation, "%s%s\n", words, more);
+        buf_printf(s->explanation, "%s%s\n", lines, more);
 }
 
 static int check_chain(const struct gather_request *s, struct document *chain, struct document *envelope,
@@ -41,10 +41,10 @@ static int check_chain(const struct gather_request *s, struct document *chain, s
     struct shelf *shelf = depot_shelf(s->depot);
     struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
     if (chain->chain.input.use != KEY_USE_NONE) /* else a server could choose what is signed */
-        return err_set(err, ERR_CHAIN, "the chain says what to %s: that is for the caller to say",
+        return err_set(err, ERR_CHAIN, "the chain specifies what to %s, which only the caller may do",
                        context_use_name(chain->chain.input.use));
     if (policy == NULL)
-        return err_set(err, ERR_DOCUMENTS, "the policy that the chain names is not here");
+        return err_set(err, ERR_DOCUMENTS, "the policy that the chain names is missing");
     const struct chain_world w = world_of(s, policy, envelope);
     const struct chain_request wish = wish_of(s, chain->chain.operation);
     TRY(chain_check(&w, chain, wish.now_ms, err));
@@ -80,8 +80,8 @@ static int generate_chain(const struct gather_request *s, const struct chain_req
     const struct chain_world w = world_of(s, shelf_policy_in_force(depot_shelf(s->depot), bytes_str(policy)), envelope);
     struct buf text;
     if (w.policy == NULL)
-        return err_set(err, ERR_DOCUMENTS,
-                       "policy '%s' is not in force, or its version that the status names is not here", policy);
+        return err_set(err, ERR_DOCUMENTS, "policy '%s' is not active, or the version that the status names is missing",
+                       policy);
     int rc = chain_choose(&w, wish, &text, err);
     if (rc == 0)
         rc = try_chain(s, wish->operation, buf_view(&text), "generated chain", envelope, ret, err);
@@ -100,18 +100,18 @@ static bool leaves_free_choice(const struct gather_result *p)
     return c->lineup == LINEUP_ANY;
 }
 
-/* Where it can, the walk chooses among equal members: then the chain's text is the same from walk to walk, and nodes
- * need not parse it again. Where one member's choice narrows another's, the generator must draw the lots. */
+/* If possible, the walk itself chooses among equal members, and the chain's text is the same for every walk. If the
+ * choice of one member restricts another, the generator must choose at random. */
 static int generate_spread(const struct gather_request *s, const char *operation, struct document *envelope,
                            struct gather_result *ret, struct err *err)
 {
     struct chain_request wish = wish_of(s, operation);
-    size_t said_len = s->explanation != NULL ? s->explanation->len : 0;
+    size_t explained_len = s->explanation != NULL ? s->explanation->len : 0;
     if (s->spread != 0 && !preference_spans_stages(s->needs)) {
         TRY(generate_chain(s, &wish, envelope, ret, err));
         ret->is_spread = leaves_free_choice(ret);
         if (ret->is_spread) {
-            say(s, "equal members take turns: ", "another may be asked in the place of one that is named here");
+            explain(s, "equal members take turns: ", "another member may be asked instead of one named here");
             return 0;
         }
         document_unref(ret->chain);
@@ -119,7 +119,7 @@ static int generate_spread(const struct gather_request *s, const char *operation
         document_unref(ret->envelope);
         ret->chain = ret->policy = ret->envelope = NULL;
         if (s->explanation != NULL)
-            s->explanation->len = said_len;
+            s->explanation->len = explained_len;
     }
     wish.spread = s->spread;
     return generate_chain(s, &wish, envelope, ret, err);
@@ -138,20 +138,20 @@ static int chain_from_file(const struct gather_request *s, const char *operation
         rc = err_set(err, ERR_USAGE, "%s is not a chain for '%s'", path, operation);
     if (rc == 0)
         rc = check_chain(s, chain, envelope, ret, err);
-    if (rc == ERR_STALE) { /* asks for another try, but the file would be the same: enf_unseal answers "policy" */
+    if (rc == ERR_STALE) { /* ERR_STALE suggests a retry, but the file would not change */
         rc = ERR_POLICY;
         if (err != NULL)
             err->code = rc;
     }
     if (rc == 0)
-        say(s, "chosen: the chain in ", path);
+        explain(s, "chosen: the chain in ", path);
     document_unref(chain);
     buf_done(&file);
     buf_done(&text);
     return rc;
 }
 
-static int look_around(const struct gather_request *s, const struct document *envelope, struct err *err)
+static int refresh_hints(const struct gather_request *s, const struct document *envelope, struct err *err)
 {
     const struct latency_probe_request order = {.loop = s->loop,
                                                 .depot = s->depot,
@@ -168,23 +168,23 @@ static int look_around(const struct gather_request *s, const struct document *en
 int chain_selection_make(const struct gather_request *s, const char *operation, const char *path,
                          struct document *envelope, struct gather_result *ret, struct err *err)
 {
-    TRY(look_around(s, envelope, err));
+    TRY(refresh_hints(s, envelope, err));
     if (path != NULL)
         return chain_from_file(s, operation, path, envelope, ret, err);
     struct bytes text = depot_chain(s->depot, operation);
     struct err given = {0};
     if (text.len > 0 && try_chain(s, operation, text, "the configured chain", envelope, ret, &given) == 0) {
-        say(s, "chosen: the chain that the operators have written for ", operation);
+        explain(s, "chosen: the chain that the operators have written for ", operation);
         ret->is_spread = s->spread != 0 && preference_allows_any_order(ret->chain);
         return 0;
     }
     if (given.code != 0)
-        say(s, "the chain that the operators have written: no: ", given.text);
-    /* A chain that is not admissible (any more) is no reason to stop: the policy says which others are. */
+        explain(s, "the chain that the operators have written: no: ", given.text);
+    /* If the configured chain is not admissible, the policy may still allow others. */
     int rc = generate_spread(s, operation, envelope, ret, err);
-    if (rc == ERR_HALTED && given.code == rc) /* the same words */
+    if (rc == ERR_HALTED && given.code == rc) /* both errors have the same message */
         return rc;
-    return rc != 0 && given.code != 0 ? err_wrap(err, rc, "%s; and no other", given.text) : rc;
+    return rc != 0 && given.code != 0 ? err_wrap(err, rc, "%s; no other chain is possible", given.text) : rc;
 }
 
 static bool lists(const struct chain_stage *s, unsigned slot)
@@ -195,7 +195,7 @@ static bool lists(const struct chain_stage *s, unsigned slot)
     return false;
 }
 
-static bool is_new_way(const struct chain *old, const struct chain *c)
+static bool uses_other_members(const struct chain *old, const struct chain *c)
 {
     bool is_new = strcmp(old->template, c->template) != 0 || old->stage_count != c->stage_count;
     for (size_t s = 0; !is_new && s < c->stage_count; s++)
@@ -208,19 +208,19 @@ bool chain_selection_retry(const struct gather_request *s, struct gather_result 
 {
     struct chain_request wish = wish_of(s, p->chain->chain.operation);
     struct gather_result other = {.chain = NULL};
-    struct buf words;
+    struct buf lines;
     if (!p->is_generated || loop_now_ms(s->loop) >= s->until_ms)
         return false;
-    buf_init(&words, CHAIN_MAX);
+    buf_init(&lines, CHAIN_MAX);
     wish.only_up = true;
     wish.spread = s->spread;
-    wish.explanation = &words;
+    wish.explanation = &lines;
     bool found = generate_chain(s, &wish, p->envelope, &other, NULL) == 0 && other.policy == p->policy &&
-                 is_new_way(&p->chain->chain, &other.chain->chain);
+                 uses_other_members(&p->chain->chain, &other.chain->chain);
     if (found && s->explanation != NULL)
-        buf_printf(s->explanation, "too few members answered, so once more:\n%.*s", (int)words.len,
-                   (const char *)words.p);
-    buf_done(&words);
+        buf_printf(s->explanation, "too few members answered, so the chain was generated again:\n%.*s", (int)lines.len,
+                   (const char *)lines.p);
+    buf_done(&lines);
     document_unref(found ? p->chain : other.chain);
     document_unref(other.policy);
     document_unref(other.envelope);

@@ -1,4 +1,4 @@
-/* chain_selection: the chain that a walk takes, among documents that are here. */
+/* chain_selection: selects the chain for a walk, using the documents that are available locally. */
 #ifndef ENFILADE_ORCHESTRATOR_DOCUMENTS_CHAIN_SELECTION_H
 #define ENFILADE_ORCHESTRATOR_DOCUMENTS_CHAIN_SELECTION_H
 
@@ -14,24 +14,25 @@ struct gather_request { /* borrowed */
     uint64_t until_ms;                     /* loop.h */
     const struct client_operation *wanted; /* one of several secrets of the operation; NULL: config_operation's */
     const struct needs *needs;             /* NULL: none */
-    struct node_hints *health;             /* NULL, or what is known of nodes; a latency budget needs it */
+    struct node_hints *health;             /* what is known about nodes, or NULL; required for a latency budget */
     uint64_t spread;                       /* random, for chain_wish; 0: equal members stay in order */
-    struct buf *explanation;               /* NULL, or where lines are appended that say why this chain */
+    struct buf *explanation;               /* if not NULL, it gets lines that explain the choice */
 };
 struct gather_result { /* references are the caller's */
     struct document *chain, *policy, *envelope;
-    struct err fetch_error; /* who was asked for documents in vain, and why; code 0: nobody */
+    struct err fetch_error; /* which servers failed to supply documents, and why; code 0 if none */
     bool is_generated;      /* the chain */
-    bool is_spread;         /* its order says nothing: each walk has its own */
+    bool is_spread;         /* the order of members is not binding: each walk picks its own */
     bool is_confirmed;      /* a configuration server has answered */
 };
 
-/* That from the file at `path`; without one the configuration server's if it is admissible and meets the needs, else a
- * generated one. Sets chain, policy and envelope. Errors: chain_choose's. */
+/* Uses the chain in the file `path`. Without one, it uses the configuration server's chain if that is admissible and
+ * meets the needs, and otherwise generates one. Sets chain, policy and envelope. Returns the errors of chain_choose. */
 MUST_CHECK int chain_selection_make(const struct gather_request *s, const char *operation, const char *path,
                                     struct document *envelope, struct gather_result *ret, struct err *err);
-/* After a walk that lacked members: is there a chain without those that are down, which p's could not have become by
- * its own alternates? Then p has that now. Chains that somebody wrote are never replaced. */
+/* After a walk failed for lack of members, this looks for a chain that avoids the nodes that are down and that p's
+ * alternates did not already cover. If there is one, it replaces p's chain and the result is true. Only generated
+ * chains are replaced. */
 bool chain_selection_retry(const struct gather_request *s, struct gather_result *p);
 
 #endif

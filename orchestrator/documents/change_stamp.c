@@ -1,4 +1,4 @@
-/* change_stamp: a hash of what stat says. */
+/* change_stamp: hashes the results of stat. */
 #include "orchestrator/documents/change_stamp.h"
 #include "common/crypto/hash.h"
 #include "common/documents/folder.h"
@@ -7,12 +7,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
-static uint64_t stamp_at(int folder, const char *name)
+static uint64_t stamp_at(int directory, const char *name)
 {
     struct stat st;
     uint8_t hash[HASH_LEN];
     uint64_t stamp;
-    if (fstatat(folder, name, &st, 0) != 0)
+    if (fstatat(directory, name, &st, 0) != 0)
         return 0;
     const uint64_t facts[] = {st.st_dev, st.st_ino, (uint64_t)st.st_size, (uint64_t)st.st_ctim.tv_sec,
                               (uint64_t)st.st_ctim.tv_nsec};
@@ -28,13 +28,13 @@ uint64_t change_stamp_file(const char *path)
 
 uint64_t change_stamp_directory(const char *path)
 {
-    DIR *folder = opendir(path);
-    uint64_t sum = 1; /* so that the order does not matter */
-    if (folder == NULL)
+    DIR *directory = opendir(path);
+    uint64_t sum = 1; /* a sum, so that the order does not matter */
+    if (directory == NULL)
         return 0;
-    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
+    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
         if (folder_takes(entry->d_name))
-            sum += stamp_at(dirfd(folder), entry->d_name);
-    (void)closedir(folder);
+            sum += stamp_at(dirfd(directory), entry->d_name);
+    (void)closedir(directory);
     return sum;
 }

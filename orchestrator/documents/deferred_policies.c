@@ -1,4 +1,4 @@
-/* deferred_policies: two lists of files; one that was given keeps its place, without a type. */
+/* deferred_policies: keeps two lists of files, in which a loaded file is marked by clearing its type. */
 #include "orchestrator/documents/deferred_policies.h"
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +12,7 @@ void deferred_policies_take(struct deferred_policies *a, bool is_state, struct f
     folder_done(to);
     *to = (struct folder){.at = policies > DEFERRED_POLICIES_THRESHOLD ? calloc(policies, sizeof(struct folder_file *))
                                                                        : NULL};
-    if (to->at == NULL) /* without memory too: then all are judged now */
+    if (to->at == NULL) /* also when out of memory: then all are verified now */
         return;
     for (size_t i = 0; i < from->count; i++) {
         struct folder_file *f = from->at[i];
@@ -24,8 +24,8 @@ void deferred_policies_take(struct deferred_policies *a, bool is_state, struct f
     from->count = kept;
 }
 
-static int give_of(struct folder *list, bool is_state, const char *name, deferred_policies_loader load, void *arg,
-                   struct err *err)
+static int load_from(struct folder *list, bool is_state, const char *name, deferred_policies_loader load, void *arg,
+                     struct err *err)
 {
     for (size_t i = 0; i < list->count; i++) {
         struct folder_file *f = list->at[i];
@@ -41,15 +41,15 @@ int deferred_policies_load(struct deferred_policies *a, struct bytes note, defer
                            struct err *err)
 {
     struct document_claim claim;
-    if (a->is_giving || a->of_state.count + a->of_documents.count == 0 || document_peek(note, &claim, NULL) != 0 ||
+    if (a->is_loading || a->of_state.count + a->of_documents.count == 0 || document_peek(note, &claim, NULL) != 0 ||
         (claim.type != DOCUMENT_POLICY && claim.type != DOCUMENT_ENVELOPE))
         return 0;
     const char *name = claim.type == DOCUMENT_POLICY ? claim.name : claim.policy;
-    a->is_giving = true;
-    int rc = give_of(&a->of_state, true, name, load, arg, err);
+    a->is_loading = true;
+    int rc = load_from(&a->of_state, true, name, load, arg, err);
     if (rc == 0)
-        rc = give_of(&a->of_documents, false, name, load, arg, err);
-    a->is_giving = false;
+        rc = load_from(&a->of_documents, false, name, load, arg, err);
+    a->is_loading = false;
     return rc;
 }
 
@@ -57,5 +57,5 @@ void deferred_policies_done(struct deferred_policies *a)
 {
     folder_done(&a->of_state);
     folder_done(&a->of_documents);
-    *a = (struct deferred_policies){.is_giving = false};
+    *a = (struct deferred_policies){.is_loading = false};
 }

@@ -1,7 +1,8 @@
-/* deferred_policies: the policies of a workload's folders, unverified, until it meets their name.
+/* deferred_policies: postpones verifying the policies in a workload's directories until one is needed.
  *
- * A network may have hundreds, and a workload needs one. Each is judged as it would have been at the start, and before
- * any other document of its name: so the version in the state folder is still the floor. */
+ * A network may have hundreds of policies, and a workload needs one. A deferred policy is verified as it would have
+ * been at startup, and before any other document of its name. So the version in the state directory still prevents a
+ * rollback. */
 #ifndef ENFILADE_ORCHESTRATOR_DOCUMENTS_DEFERRED_POLICIES_H
 #define ENFILADE_ORCHESTRATOR_DOCUMENTS_DEFERRED_POLICIES_H
 
@@ -9,18 +10,19 @@
 #include "common/documents/shelf.h"
 
 #define DEFERRED_POLICIES_THRESHOLD                                                                                    \
-    8u /* policies in a folder that are judged at once, so that a mistake in one shows early */
+    8u /* up to this many policies are verified at once, so that mistakes show early                                   \
+        */
 
 struct deferred_policies { /* zeroed: empty */
     struct folder of_state, of_documents;
-    bool is_giving;
+    bool is_loading;
 };
 
-/* Takes the policies whose name the shelf does not know out of `from`, if it has more than a few; they replace those of
- * the last reading of that folder. */
+/* If `from` has more policies than the threshold, this moves out those whose name the shelf does not know. They
+ * replace the ones from the previous reading of that directory. */
 void deferred_policies_take(struct deferred_policies *a, bool is_state, struct folder *from, const struct shelf *s);
-/* Before a note is offered: if it is a policy or an envelope, gives those of its policy's name to `load`, the state's
- * first. What fails stays, and fails again. */
+/* Call this before a note is offered. For a policy or an envelope, it passes the deferred policies of that name to
+ * `load`, those of the state directory first. A policy that fails stays deferred, and fails again next time. */
 typedef int (*deferred_policies_loader)(void *arg, const struct folder_file *f, bool is_state, struct err *err);
 MUST_CHECK int deferred_policies_load(struct deferred_policies *a, struct bytes note, deferred_policies_loader load,
                                       void *arg, struct err *err);

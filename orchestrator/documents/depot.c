@@ -200,7 +200,7 @@ static int check_folder(const char *field, const char *path, struct err *err)
     struct stat st;
     return stat(path, &st) != 0 || S_ISDIR(st.st_mode)
                ? 0
-               : err_set(err, ERR_CONFIG, "%s: %s is a file, not a folder", field, path);
+               : err_set(err, ERR_CONFIG, "%s: %s is a file, not a directory", field, path);
 }
 
 static bool is_long_inventory(struct bytes text)
@@ -269,7 +269,7 @@ static int become_guest(struct depot *d, struct err *err)
 {
     shelf_ignore_inventory(d->shelf);
     if (identity_key_new(&d->leaf_key) != 0)
-        return err_set(err, ERR_INTERNAL, "no key could be made for this workload");
+        return err_set(err, ERR_INTERNAL, "cannot generate a key for this workload");
     return identity_guest(d->leaf_key, &d->leaf, err);
 }
 
@@ -329,7 +329,7 @@ static int load_all(struct depot *d, bool device, struct err *err)
     buf_init(&root, NOTE_MAX);
     d->keeps = c->state != NULL && (mkdir(c->state, 0700) == 0 || errno == EEXIST);
     if (c->state != NULL && !d->keeps)
-        err_set(&d->unsaved, ERR_IO, "%s: cannot be made: %s", c->state, strerror(errno));
+        err_set(&d->unsaved, ERR_IO, "%s: cannot be created: %s", c->state, strerror(errno));
     int rc = file_read(c->root, NOTE_MAX, &root, err);
     if (rc == 0)
         rc = offer_timeless(d, buf_view(&root), c->root, true, err);

@@ -1,4 +1,4 @@
-/* depot_fetch: asks a configuration server or a node for documents, and offers the depot what comes. */
+/* depot_fetch: fetches documents from a configuration server or a node, and offers them to the depot. */
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/depot_inside.h"
 #include <stdio.h>
@@ -37,7 +37,7 @@ int depot_tls(struct depot *d, struct tls_context **ret, struct err *err)
     if (roster == NULL || roster->roster.count == 0)
         return err_set(err, ERR_DOCUMENTS,
                        "no valid roster yet: give a server of `config_servers` an address, or put the current roster "
-                       "into the documents folder");
+                       "into the documents directory");
     if (d->tls == NULL || memcmp(d->tls_roster, roster->hash, HASH_LEN) != 0)
         TRY(make_tls(d, roster, err));
     *ret = d->tls;
@@ -46,7 +46,7 @@ int depot_tls(struct depot *d, struct tls_context **ret, struct err *err)
 
 /* ---- fetching */
 
-/* Signed by the owner whose envelope some operation expects under this id? Others may use the id too. */
+/* Is the envelope signed by the owner that an operation expects for this id? Other owners may use the same id. */
 static bool is_expected(const struct depot *d, struct bytes note, const char *id)
 {
     for (size_t i = 0; i < d->config->operation_count; i++) {
@@ -70,8 +70,7 @@ static int keep(struct buf *place, struct bytes note, struct err *err)
     return buf_ok(place) ? 0 : err_set(err, ERR_TOO_LONG, "longer than its limit");
 }
 
-/* A note from a server: signed ones to the shelf; the chain, and the envelope that waits for its policy, as they came.
- */
+/* Offers a server's note to the shelf. A chain, and an envelope whose policy may be missing, are stored unverified. */
 static int take(struct depot *d, struct bytes note, const char *source, struct err *err)
 {
     struct document_claim claim;
@@ -86,7 +85,7 @@ static int take(struct depot *d, struct bytes note, const char *source, struct e
     return keep(&d->envelope, note, err);
 }
 
-/* By its first line, which costs nothing to read. */
+/* Checks only the first line, which is cheap. */
 static bool is_of_type(struct bytes note, enum document_type type)
 {
     char first[64];
@@ -94,8 +93,8 @@ static bool is_of_type(struct bytes note, enum document_type type)
     return note.len > len && memcmp(note.p, first, len) == 0;
 }
 
-/* Of one type. What is refused at first may be accepted with the note that comes after it: a status that lifts a halt,
- * once the one that the root role signed is here. */
+/* Takes the notes of one type. A refused note may be accepted once a later one arrives. For example, a status that
+ * lifts a halt needs the one that the root role signed. */
 static void take_type(struct depot *d, enum document_type type, const struct msg_documents *docs, const char *source)
 {
     struct document_claim claim, refused = {0};
@@ -105,7 +104,7 @@ static void take_type(struct depot *d, enum document_type type, const struct msg
         if (!is_of_type(docs->notes.at[i].text, type) || document_peek(docs->notes.at[i].text, &claim, NULL) != 0 ||
             take(d, docs->notes.at[i].text, source, &err) == 0)
             continue;
-        err_set(&why, err.code, "%s sent a document that is refused: %s", source, err.text);
+        err_set(&why, err.code, "%s sent a document that was refused: %s", source, err.text);
         refused = claim;
     }
     const struct document *held = shelf_find(d->shelf, type, bytes_str(refused.name));
@@ -128,16 +127,16 @@ static bool is_configured(const struct depot *d, const char *node)
 /* A configuration server may have been replaced by one of another name since client.yaml was written. Then any member
  * of the roster may answer at its address; without an address the roster's first configuration server is asked. The
  * target's node is NULL if there is nobody to dial. */
-static struct dial_target find_target(const struct depot *d, struct roster_node *room)
+static struct dial_target find_target(const struct depot *d, struct roster_node *scratch)
 {
     const struct client_server *at = &d->asked;
     const struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     struct dial_target to = {.address = at->address, .source = d->config->source, .pool = d->pool};
     to.node = roster != NULL ? roster_find(roster, bytes_str(at->node)) : NULL;
     if (to.node == NULL && at->address[0] != '\0') {
-        *room = (struct roster_node){.address_count = 0};
-        memcpy(room->name, at->node, sizeof(room->name));
-        to.node = room;
+        *scratch = (struct roster_node){.address_count = 0};
+        memcpy(scratch->name, at->node, sizeof(scratch->name));
+        to.node = scratch;
         to.peer = DIAL_ANY_MEMBER;
     }
     for (size_t i = 0; to.node == NULL && roster != NULL && is_configured(d, at->node) && i < roster->roster.count; i++)
@@ -148,10 +147,10 @@ static struct dial_target find_target(const struct depot *d, struct roster_node 
 
 static int ask(struct depot *d, const struct fetch_want *wants, size_t count, struct err *err)
 {
-    struct roster_node room;
+    struct roster_node scratch;
     struct tls_context *tls;
     TRY(depot_tls(d, &tls, err));
-    struct dial_target to = find_target(d, &room);
+    struct dial_target to = find_target(d, &scratch);
     int rc = to.node != NULL ? fetch_start(d->loop, tls, &to, wants, count, on_fetched, d, &d->fetch, err)
                              : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
     return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", d->asked.node);
@@ -167,7 +166,8 @@ static void end_fetch(struct depot *d)
     d->fetch = NULL;
 }
 
-/* Anybody may have sent these. Only roots and a roster are taken, which the shelf verifies from the pinned root on. */
+/* The sender is not authenticated. Only roots and a roster are taken, and the shelf verifies them from the pinned
+ * root. */
 static void on_roster(void *arg, const struct msg_documents *docs, const struct err *err)
 {
     struct depot *d = arg;
@@ -191,8 +191,8 @@ static int ask_for_roster(struct depot *d, struct err *err)
     static const struct fetch_want wants[] = {{.type = DOCUMENT_ROOT}, {.type = DOCUMENT_ROSTER}};
     const struct tls_settings settings = {.any_server = true, .leaf_der = buf_view(&d->leaf), .leaf_key = d->leaf_key};
     struct tls_context *tls = NULL;
-    struct roster_node room;
-    struct dial_target to = find_target(d, &room);
+    struct roster_node scratch;
+    struct dial_target to = find_target(d, &scratch);
     to.peer = DIAL_ANYBODY;
     to.pool = NULL;
     d->has_asked_for_roster = true;
@@ -204,8 +204,8 @@ static int ask_for_roster(struct depot *d, struct err *err)
     return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", d->asked.node);
 }
 
-/* Is our roster the likely reason that the server's certificate was not accepted? A valid roster is believed about
- * every node but the configuration servers, where a newer one would come from. */
+/* Is an outdated roster the likely reason that the server's certificate was refused? A valid roster is trusted about
+ * every node except the configuration servers, which are the source of newer rosters. */
 static bool may_be_outdated(const struct depot *d)
 {
     const struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
@@ -214,9 +214,9 @@ static bool may_be_outdated(const struct depot *d)
     return is_configured(d, d->asked.node) || (roster != NULL && roster->expires_ms <= now_ms());
 }
 
-/* ---- questions and answers */
+/* ---- requests and responses */
 
-/* Whoever sent a document has its parts. It is asked for as long as its answers bring some. */
+/* The server that sent a document also has its parts. It is asked again as long as its responses bring new ones. */
 static void on_fetched(void *arg, const struct msg_documents *docs, const struct err *err)
 {
     struct depot *d = arg;
@@ -232,10 +232,10 @@ static void on_fetched(void *arg, const struct msg_documents *docs, const struct
         take_type(d, type, docs, d->asked.node);
     if (docs == NULL)
         err_set(&failed, err->code, "documents from %s: %s", d->asked.node, err->text);
-    bool goes_on = docs != NULL && (!d->asks_for_parts || depot_parts_take(d->shelf, docs));
-    if (goes_on && d->asks_for_parts && d->keeps)
-        (void)!depot_parts_save(d->shelf, d->config->state, now_ms(), NULL); /* else they are fetched again */
-    size_t count = goes_on ? depot_parts_wants(&d->parts, d->shelf, wants) : 0;
+    bool continues = docs != NULL && (!d->asks_for_parts || depot_parts_take(d->shelf, docs));
+    if (continues && d->asks_for_parts && d->keeps)
+        (void)!depot_parts_save(d->shelf, d->config->state, now_ms(), NULL); /* on failure they are fetched again */
+    size_t count = continues ? depot_parts_wants(&d->parts, d->shelf, wants) : 0;
     end_fetch(d);
     d->asks_for_parts = count > 0 && ask(d, wants, count, &failed) == 0;
     if (!d->asks_for_parts)
@@ -287,7 +287,7 @@ int depot_fetch_now(struct depot *d, const struct fetch_want *wants, size_t coun
 {
     struct wait w = {.busy = true};
     if (loop_is_cancelled(d->loop))
-        return err_set(err, ERR_CANCELLED, "documents from %s: not asked for", at->node);
+        return err_set(err, ERR_CANCELLED, "documents from %s: the request was cancelled", at->node);
     TRY(depot_fetch(d, wants, count, at, on_waited, &w, err));
     if (!loop_run_while(d->loop, &w.busy, until_ms)) {
         depot_cancel(d);

@@ -14,33 +14,33 @@ struct depot {
     void *leaf_key;
     struct tls_context *tls;
     uint8_t tls_roster[HASH_LEN];              /* the roster that tls was made from */
-    struct document *chains[SHELF_CHAINS_MAX]; /* of the documents folder */
+    struct document *chains[SHELF_CHAINS_MAX]; /* of the documents directory */
     size_t chain_count;
-    struct deferred_policies deferred; /* a workload's */
-    folder_skip skips_envelope;        /* NULL, or told of an envelope that cannot be taken, which is then no error */
-    bool strict;                       /* a document that no longer fits is an error, unless it is an envelope */
-    struct err passed_over;            /* else: why the last such one was left out */
-    bool keeps;                        /* there is a state folder */
+    struct deferred_policies deferred; /* only for a workload */
+    folder_skip skips_envelope;        /* if set, a refused envelope is reported to it and is not an error */
+    bool strict;                       /* a document whose signers lost their role is an error, except an envelope */
+    struct err passed_over;            /* otherwise: why the last such document was skipped */
+    bool keeps;                        /* there is a state directory */
     bool saves_no_envelopes, postpones_inventory;
-    uint64_t documents_stamp, device_stamp; /* before they were read last */
-    bool has_untimely;                      /* the folder had a document that was not valid then ... */
-    uint64_t read_ms;                       /* ... by this time */
-    struct err unsaved;                     /* why it could not be written at first */
+    uint64_t documents_stamp, device_stamp; /* taken before the last reading */
+    bool has_untimely;                      /* the directory had a document that was expired or not yet valid ... */
+    uint64_t read_ms;                       /* ... at this time */
+    struct err unsaved;                     /* the first error in writing the state directory */
     uint64_t signed_ms;                     /* when the latest document that we have seen was signed ... */
     char signed_name[2 * NAME_MAX_LEN];     /* ... and which one that is */
     struct buf chain, envelope;             /* fetched */
     struct depot_parts parts;
     /* the running fetch */
     struct fetch *fetch;
-    struct dial_pool *pool; /* a workload's: it asks the same server again, twice in each walk */
+    struct dial_pool *pool; /* only for a workload, which asks the same server repeatedly */
     struct client_server asked;
-    struct fetch_want wants[FETCH_WANTS_MAX]; /* the caller's question */
+    struct fetch_want wants[FETCH_WANTS_MAX]; /* the caller's request */
     size_t want_count;
-    bool has_asked_for_roster; /* over a connection that was not verified: once for each fetch */
-    bool asks_for_parts;       /* the answer has come, and named parts that we need */
+    bool has_asked_for_roster; /* over an unauthenticated connection; at most once per fetch */
+    bool asks_for_parts;       /* the response has arrived, and names parts that are needed */
     depot_done done;
     void *arg;
-    uint64_t again_ms; /* when the last server that said Busy wants to be asked again (loop.h) */
+    uint64_t again_ms; /* when the last server that answered Busy may be asked again (loop.h) */
     struct err why;    /* the last document that was refused */
 };
 

@@ -1,4 +1,4 @@
-/* depot_parts: asks for a part by its place, so that it comes in one answer with the index. */
+/* depot_parts: requests a part by its position, so that it arrives in the same response as the index. */
 #include "orchestrator/documents/depot_parts.h"
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
@@ -16,7 +16,7 @@ struct wanting {
     size_t count;
 };
 
-static struct parts *parts_in_force(const struct shelf *s, enum document_type type)
+static struct parts *current_parts(const struct shelf *s, enum document_type type)
 {
     const struct document *d = shelf_find(s, type, BYTES_NONE);
     return d != NULL ? d->parts : NULL;
@@ -38,7 +38,7 @@ void depot_parts_add_envelope(struct depot_parts *n, const uint8_t id[ENVELOPE_I
 
 static void want_place(struct wanting *w, enum document_type type, uint16_t place)
 {
-    struct parts *p = parts_in_force(w->shelf, type);
+    struct parts *p = current_parts(w->shelf, type);
     shelf_share_parts(w->shelf, p);
     if (p == NULL || parts_load_shard(p, place, NULL) == 0)
         return;
@@ -49,7 +49,7 @@ static void want_place(struct wanting *w, enum document_type type, uint16_t plac
 
 static void want_all(struct wanting *w, enum document_type type)
 {
-    struct parts *p = parts_in_force(w->shelf, type);
+    struct parts *p = current_parts(w->shelf, type);
     const uint8_t *missing[FETCH_WANTS_MAX];
     if (p == NULL)
         return;
@@ -68,7 +68,7 @@ static int find_device(const struct depot_parts *n, const struct shelf *s, struc
 
 size_t depot_parts_wants(const struct depot_parts *n, const struct shelf *s, struct fetch_want ret[FETCH_WANTS_MAX])
 {
-    _Static_assert(DEPOT_PARTS_ENVELOPES < FETCH_WANTS_MAX, "one question holds all of a workload's wants");
+    _Static_assert(DEPOT_PARTS_ENVELOPES < FETCH_WANTS_MAX, "one request holds all of a workload's wants");
     struct wanting w = {.shelf = s, .at = ret};
     struct device own;
     if (n->needs_all) {
@@ -91,7 +91,7 @@ bool depot_parts_take(const struct shelf *s, const struct msg_documents *answer)
     for (size_t i = 0; i < answer->notes.count; i++) {
         bool is_taken = false;
         for (size_t k = 0; k < TYPE_COUNT && !is_taken && parts_is_text(answer->notes.at[i].text); k++) {
-            struct parts *p = parts_in_force(s, types[k]);
+            struct parts *p = current_parts(s, types[k]);
             is_taken = !parts_is_complete(p) && parts_add(p, answer->notes.at[i].text, "", NULL) == 0;
         }
         has_grown = has_grown || is_taken;
@@ -102,14 +102,14 @@ bool depot_parts_take(const struct shelf *s, const struct msg_documents *answer)
 int depot_parts_save(const struct shelf *s, const char *state, uint64_t now_ms, struct err *err)
 {
     for (size_t i = 0; i < TYPE_COUNT; i++)
-        TRY(parts_save_loaded(parts_in_force(s, types[i]), state, now_ms, err));
+        TRY(parts_save_loaded(current_parts(s, types[i]), state, now_ms, err));
     return 0;
 }
 
 int depot_parts_check(const struct depot_parts *n, const struct shelf *s, const uint8_t id[ENVELOPE_ID_LEN],
                       struct err *err)
 {
-    struct parts *revoked = parts_in_force(s, DOCUMENT_STATUS);
+    struct parts *revoked = current_parts(s, DOCUMENT_STATUS);
     struct device own;
     if (revoked != NULL)
         TRY(parts_load_shard(revoked, revoked_envelope_shard_key(id), err));

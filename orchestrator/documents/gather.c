@@ -1,4 +1,4 @@
-/* gather: documents gathered from whoever has them. */
+/* gather: asks the configuration servers, and then some nodes, until a walk has all its documents. */
 #include "orchestrator/documents/gather.h"
 #include "common/base/clock.h"
 #include "common/base/rng.h"
@@ -10,10 +10,10 @@
 #include <string.h>
 
 #define NODES_ASKED_MAX 3
-#define WANTS_MAX 14    /* six documents, and twice four policies */
-#define ASK_PART 4      /* whoever is asked may use up this part of the time that is left */
-#define NO_WAY_MS 250   /* pause before this host's way to the network is looked for again */
-#define UNHEARD_MAX 400 /* characters */
+#define WANTS_MAX 14        /* six documents, and twice four policies */
+#define ASK_PART 4          /* each server may use at most 1/ASK_PART of the remaining time */
+#define NO_NETWORK_MS 250   /* pause before checking again whether the network is up */
+#define FETCH_ERROR_MAX 400 /* characters */
 
 /* ---- documents */
 
@@ -22,7 +22,7 @@ struct wants {
     size_t count;
 };
 
-/* Unless it is wanted already. */
+/* Adds a document to the request, unless it is already there. */
 static void want(struct wants *all, enum document_type type, const char *name, const uint8_t *hash)
 {
     struct fetch_want w = {.type = type, .by_hash = hash != NULL};
@@ -37,7 +37,7 @@ static void want(struct wants *all, enum document_type type, const char *name, c
     all->at[all->count++] = w;
 }
 
-/* What the status says of this policy, or NULL. */
+/* Returns the status's entry for this policy, or NULL. */
 static const struct status_entry *named_policy(const struct shelf *shelf, const char *name)
 {
     const struct document *status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE);
@@ -47,14 +47,15 @@ static const struct status_entry *named_policy(const struct shelf *shelf, const 
     return NULL;
 }
 
-/* The version of the envelope's policy that the status names; without one nobody can help. */
+/* True if the policy version that the status names is available, or if the status names none, so that fetching
+ * cannot help. */
 static bool has_policy(const struct shelf *shelf, const struct document *envelope)
 {
     const char *name = envelope->envelope.policy_name;
     return named_policy(shelf, name) == NULL || shelf_policy_in_force(shelf, bytes_str(name)) != NULL;
 }
 
-/* The policies that an envelope and the operation's chain lean on, as far as their texts say. */
+/* Requests the policies that the envelope and the operation's chain claim to depend on. */
 static void want_policies(const struct gather_request *s, const char *operation, const struct envelope *e,
                           struct wants *w)
 {
@@ -63,14 +64,14 @@ static void want_policies(const struct gather_request *s, const char *operation,
     struct document *chain = NULL;
     want(w, DOCUMENT_POLICY, e->policy_name, NULL);
     want(w, DOCUMENT_POLICY, e->policy_name, e->policy_hash);
-    if (named != NULL) /* the newest may not be in force yet */
+    if (named != NULL) /* the newest may not be active yet */
         want(w, DOCUMENT_POLICY, named->name, named->hash);
     if (chain_text.len > 0 && document_parse(chain_text, "chain", &chain, NULL) == 0 && chain->type == DOCUMENT_CHAIN)
         want(w, DOCUMENT_POLICY, e->policy_name, chain->chain.policy_hash);
     document_unref(chain);
 }
 
-/* Not verified, unless it is the one that we hold. NULL: there is none. */
+/* Returns the fetched envelope, or NULL. It is unverified unless the shelf already has it. */
 static struct document *fetched_envelope(const struct gather_request *s, const struct client_operation *op)
 {
     struct document *d = shelf_find_envelope(depot_shelf(s->depot), op->owner.public, op->envelope);
@@ -85,7 +86,8 @@ static struct document *fetched_envelope(const struct gather_request *s, const s
     return NULL;
 }
 
-/* One question, with the policies of the envelope that we hold; a second only if the answer names others. */
+/* Sends one request that includes the policies of the local envelope. A second follows only if the response names
+ * others. */
 static int fetch_all(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex,
                      const struct client_server *at, struct err *err)
 {
@@ -103,7 +105,7 @@ static int fetch_all(const struct gather_request *s, const struct client_operati
     TRY(depot_fetch_now(s->depot, w.at, w.count, at, until_ms, err));
     struct document *envelope = fetched_envelope(s, op);
     if (envelope != NULL && !has_policy(depot_shelf(s->depot), envelope))
-        w.count = 0; /* it may have come before the status that lets it in: ask for all again */
+        w.count = 0; /* the policy may have arrived before the status that admits it: request all again */
     size_t asked = w.count;
     if (envelope != NULL)
         want_policies(s, op->name, &envelope->envelope, &w);
@@ -115,7 +117,7 @@ static int fetch_all(const struct gather_request *s, const struct client_operati
     return depot_offer(s->depot, depot_envelope(s->depot), "the fetched envelope", err);
 }
 
-/* Do we hold what a walk starts from? Whether all of it is the newest, the nodes will tell. */
+/* Are all documents for a walk available? The nodes will report it if one is outdated. */
 static bool has_enough(const struct gather_request *s, const struct client_operation *op)
 {
     const struct shelf *shelf = depot_shelf(s->depot);
@@ -124,13 +126,13 @@ static bool has_enough(const struct gather_request *s, const struct client_opera
            depot_has_parts(s->depot, op->envelope, NULL) == 0;
 }
 
-struct answers { /* to one round of questions */
-    unsigned asked, failed, no_way, busy;
+struct answers { /* the results of one round of requests */
+    unsigned asked, failed, unreachable, busy;
     bool is_confirmed;
     struct err fetch_error;
 };
 
-/* The clock's fault explains all others, and so does a revocation. */
+/* A wrong clock or a revocation explains all other failures, so it replaces their message. */
 static void count_answer(struct answers *a, const char *who, int rc, const struct err *why)
 {
     a->asked++;
@@ -138,13 +140,13 @@ static void count_answer(struct answers *a, const char *who, int rc, const struc
         return;
     a->failed++;
     a->busy += rc == ERR_BUSY;
-    a->no_way += rc == ERR_UNAVAILABLE;
+    a->unreachable += rc == ERR_UNAVAILABLE;
     size_t used = strlen(a->fetch_error.text);
     bool explains = rc == ERR_CLOCK || rc == ERR_REVOKED;
-    if (a->fetch_error.code != 0 && !explains && used < UNHEARD_MAX)
-        snprintf(a->fetch_error.text + used, UNHEARD_MAX - used, "; nor %s", who);
+    if (a->fetch_error.code != 0 && !explains && used < FETCH_ERROR_MAX)
+        snprintf(a->fetch_error.text + used, FETCH_ERROR_MAX - used, "; nor %s", who);
     else if (a->fetch_error.code == 0 || (explains && a->fetch_error.code != rc))
-        err_set(&a->fetch_error, rc, "%.*s", UNHEARD_MAX, why->text);
+        err_set(&a->fetch_error, rc, "%.*s", FETCH_ERROR_MAX, why->text);
 }
 
 static void ask(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex,
@@ -155,8 +157,8 @@ static void ask(const struct gather_request *s, const struct client_operation *o
     count_answer(a, at->node, rc, &why);
 }
 
-/* A configuration server that answers may lag behind, or lack something: then the next one is asked, at last some
- * nodes. What they send certifies itself. */
+/* A configuration server that answers may be outdated or lack a document. Then the next one is asked, and finally
+ * some nodes. The documents are signed, so their source does not matter. */
 static struct answers ask_round(const struct gather_request *s, const struct client_operation *op,
                                 const char *envelope_hex)
 {
@@ -182,8 +184,8 @@ static struct answers ask_round(const struct gather_request *s, const struct cli
     return a;
 }
 
-/* False: there is no time for another round. */
-static bool wait_for_room(const struct gather_request *s, uint64_t began_ms)
+/* Waits after a Busy. Returns false if there is no time for another round. */
+static bool back_off(const struct gather_request *s, uint64_t began_ms)
 {
     const struct rng rng = rng_system();
     uint64_t now = loop_now_ms(s->loop), chance = 0;
@@ -201,7 +203,7 @@ static bool has_expired_roster(const struct gather_request *s)
     return roster != NULL && roster->expires_ms <= now_ms();
 }
 
-/* At boot the network may come later than we, and the whole rack may ask at once. */
+/* At boot, the network may come up after this process, and many hosts may ask at once. */
 static struct answers fetch(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex)
 {
     for (uint64_t began_ms = loop_now_ms(s->loop);;) {
@@ -209,16 +211,16 @@ static struct answers fetch(const struct gather_request *s, const struct client_
         struct answers a = ask_round(s, op, envelope_hex);
         if (had_expired && !has_expired_roster(s) && !has_enough(s, op))
             a = ask_round(s, op, envelope_hex); /* the new roster may name other nodes to ask */
-        if (a.busy > 0 && !has_enough(s, op) && wait_for_room(s, began_ms))
+        if (a.busy > 0 && !has_enough(s, op) && back_off(s, began_ms))
             continue;
-        if (a.asked == 0 || a.no_way < a.asked || has_enough(s, op) || loop_now_ms(s->loop) >= s->until_ms)
+        if (a.asked == 0 || a.unreachable < a.asked || has_enough(s, op) || loop_now_ms(s->loop) >= s->until_ms)
             return a;
         char text[ERR_TEXT_MAX];
-        snprintf(text, sizeof(text), "no network yet: waiting for it until the deadline (%.*s)", UNHEARD_MAX,
+        snprintf(text, sizeof(text), "no network yet: waiting for it until the deadline (%.*s)", FETCH_ERROR_MAX,
                  a.fetch_error.text);
         notices_add(s->notices,
                     &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = "network", .text = text});
-        loop_pause(s->loop, NO_WAY_MS);
+        loop_pause(s->loop, NO_NETWORK_MS);
     }
 }
 
@@ -228,18 +230,18 @@ static int find_envelope(const struct gather_request *s, const struct client_ope
 {
     const struct shelf *shelf = depot_shelf(s->depot);
     struct document *d = shelf_find_envelope(shelf, op->owner.public, op->envelope);
-    const struct err *left = depot_passed_over(s->depot);
+    const struct err *skipped = depot_passed_over(s->depot);
     if (d == NULL && shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(hex)) != NULL)
         return err_set(err, ERR_SIGNATURE, "envelope %s is not signed by the owner that is expected for '%s' (%s)", hex,
                        op->name, op->owner.name);
-    if (d == NULL && left->code == 0 && depot_is_guest(s->depot))
+    if (d == NULL && skipped->code == 0 && depot_is_guest(s->depot))
         return err_set(err, ERR_DOCUMENTS,
-                       "envelope %s is not here; without `device` in client.yaml it is handed out only if its policy "
-                       "admits workloads that nobody enrolled",
+                       "envelope %s is missing; without `device` in client.yaml, servers supply it only if its policy "
+                       "admits guests",
                        hex);
     if (d == NULL)
-        return err_set(err, ERR_DOCUMENTS, "envelope %s is not here%s%s", hex,
-                       left->code != 0 ? "; left out of what the folders have: " : "", left->text);
+        return err_set(err, ERR_DOCUMENTS, "envelope %s is missing%s%s", hex,
+                       skipped->code != 0 ? "; a local file was skipped: " : "", skipped->text);
     if (strcmp(d->envelope.operation, op->name) != 0)
         return err_set(err, ERR_CHAIN, "envelope %s is for operation '%s', not '%s'", hex, d->envelope.operation,
                        op->name);
@@ -249,7 +251,7 @@ static int find_envelope(const struct gather_request *s, const struct client_ope
 }
 
 /* Approvers sign the device's name, which only the inventory has. */
-static bool asks_people(const struct gather_request *s, const struct client_operation *op)
+static bool needs_approvals(const struct gather_request *s, const struct client_operation *op)
 {
     const struct shelf *shelf = depot_shelf(s->depot);
     const struct document *envelope = shelf_find_envelope(shelf, op->owner.public, op->envelope);
@@ -258,29 +260,29 @@ static bool asks_people(const struct gather_request *s, const struct client_oper
     return policy != NULL && policy->policy.approver_set_count > 0;
 }
 
-/* ---- both */
+/* ---- documents and chain */
 
-static bool is_lack(int rc)
+static bool is_missing_document(int rc)
 {
     return rc == ERR_STATUS || rc == ERR_DOCUMENTS || rc == ERR_EXPIRED || rc == ERR_STALE;
 }
 
-/* What is missing here is said by the shelf; why it is missing, by who was asked for it, or by the clock. */
+/* The shelf's error says what is missing. This adds why: a failed request, a refused document or a wrong clock. */
 static int explain(const struct gather_request *s, const struct answers *a, int rc, struct err *err)
 {
     const struct err *refused = depot_refusal(s->depot);
-    if (is_lack(rc))
+    if (is_missing_document(rc))
         TRY(depot_clock(s->depot, now_ms(), err));
-    if (is_lack(rc) && a->fetch_error.code == ERR_CLOCK)
+    if (is_missing_document(rc) && a->fetch_error.code == ERR_CLOCK)
         return err_set(err, ERR_CLOCK, "%s", a->fetch_error.text);
-    if (is_lack(rc) && a->asked > 0 && a->failed == a->asked)
+    if (is_missing_document(rc) && a->asked > 0 && a->failed == a->asked)
         rc = a->fetch_error.code;
     const struct err *why = a->fetch_error.code != 0 ? &a->fetch_error : refused;
     if (why->code == 0)
         return rc;
     if (err != NULL)
         err->code = rc;
-    return err_wrap(err, rc, "%s; with the documents at hand", why->text);
+    return err_wrap(err, rc, "%s; with the local documents", why->text);
 }
 
 int gather_documents(const struct gather_request *s, const char *operation, const char *chain_path,
@@ -288,12 +290,12 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
 {
     const struct client_operation *op = s->wanted != NULL ? s->wanted : config_operation(s->config, operation);
     if (op == NULL)
-        return err_set(err, ERR_NOT_FOUND, "the configuration knows no operation '%s'", operation);
+        return err_set(err, ERR_NOT_FOUND, "the configuration has no operation '%s'", operation);
     char hex[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(BYTES_OF(op->envelope), hex);
     depot_refusal_forget(s->depot);
-    struct answers answers = fetch(s, op, hex); /* what we hold may do without */
-    if (asks_people(s, op) && depot_need_inventory(s->depot) && !has_enough(s, op))
+    struct answers answers = fetch(s, op, hex); /* the local documents may be enough */
+    if (needs_approvals(s, op) && depot_need_inventory(s->depot) && !has_enough(s, op))
         answers = fetch(s, op, hex);
     struct document *envelope = NULL;
     int rc = shelf_fresh(depot_shelf(s->depot), now_ms(), err);

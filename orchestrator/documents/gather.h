@@ -1,12 +1,14 @@
-/* gather: what a walk starts from: documents from everywhere, and a chain that they admit. */
+/* gather: gathers the documents and the chain that a walk starts from. */
 #ifndef ENFILADE_ORCHESTRATOR_DOCUMENTS_GATHER_H
 #define ENFILADE_ORCHESTRATOR_DOCUMENTS_GATHER_H
 
 #include "orchestrator/documents/chain_selection.h"
 
-/* The chain is that from the file, else the configuration server's, else generated. Checked. While this host has no way
- * to anybody it waits for one. ERR_CLOCK when the clock is the cause; ERR_UNAVAILABLE, ERR_DEADLINE and the like when
- * documents are missing and nobody answered. */
+/* Fetches the documents, then selects and checks a chain (chain_selection.h). If this host has no network yet, it
+ * waits for one.
+ *
+ * ERR_CLOCK: a wrong clock is the cause. ERR_UNAVAILABLE, ERR_DEADLINE and similar: documents are missing and no
+ * server answered. */
 MUST_CHECK int gather_documents(const struct gather_request *s, const char *operation, const char *chain_path,
                                 struct gather_result *ret, struct err *err);
 void gather_result_done(struct gather_result *p);

@@ -1,17 +1,17 @@
-/* latency_probe: one dial for each node, closed as soon as it is ready. */
+/* latency_probe: dials each node once, and closes the connection as soon as it is ready. */
 #include "orchestrator/documents/latency_probe.h"
 #include "common/dial/dial.h"
 #include "orchestrator/base/loop.h"
 #include <stdlib.h>
 
 struct probe {
-    struct survey *survey;
+    struct probe_round *probing;
     const struct roster_node *node;
-    struct dial *dial; /* NULL: over */
+    struct dial *dial; /* NULL when finished */
     uint64_t started_ms;
 };
 
-struct survey {
+struct probe_round {
     const struct latency_probe_request *order;
     struct node_hints *health;
     struct probe probes[NODE_HINTS_MAX];
@@ -21,7 +21,7 @@ struct survey {
 
 static void probe_end(struct probe *p, bool down)
 {
-    struct survey *s = p->survey;
+    struct probe_round *s = p->probing;
     uint64_t now = loop_now_ms(s->order->loop);
     node_hints_record(s->health, p->node->name, down, down ? 0 : now - p->started_ms + 1, now);
     dial_close(p->dial);
@@ -55,7 +55,7 @@ static bool allowed(void *arg, enum message_type type)
     return false;
 }
 
-static bool is_due(const struct survey *s, const struct roster_node *node)
+static bool is_due(const struct probe_round *s, const struct roster_node *node)
 {
     const struct chain_hint *known = node_hints_find(s->health, node->name);
     for (size_t i = 0; i < s->count; i++)
@@ -65,13 +65,13 @@ static bool is_due(const struct survey *s, const struct roster_node *node)
            (known == NULL || known->down || known->latency_ms == 0);
 }
 
-static void probe_start(struct survey *s, struct tls_context *tls, const struct roster_node *node)
+static void probe_start(struct probe_round *s, struct tls_context *tls, const struct roster_node *node)
 {
     static const struct dial_events events = {on_ready, on_message, on_close, allowed};
     const struct dial_target to = {.node = node, .source = s->order->source};
     struct probe *p = &s->probes[s->count++];
     struct err why = {0};
-    *p = (struct probe){.survey = s, .node = node, .started_ms = loop_now_ms(s->order->loop)};
+    *p = (struct probe){.probing = s, .node = node, .started_ms = loop_now_ms(s->order->loop)};
     s->open++;
     s->busy = true;
     if (dial_start(s->order->loop, tls, &to, &events, p, &p->dial, &why) != 0)
@@ -83,7 +83,7 @@ int latency_probe_run(const struct latency_probe_request *o, struct node_hints *
     const struct document *roster = shelf_find(depot_shelf(o->depot), DOCUMENT_ROSTER, BYTES_NONE);
     struct tls_context *tls = NULL;
     TRY(depot_tls(o->depot, &tls, err));
-    struct survey *s = calloc(1, sizeof(*s));
+    struct probe_round *s = calloc(1, sizeof(*s));
     if (s == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     s->order = o;
@@ -100,5 +100,5 @@ int latency_probe_run(const struct latency_probe_request *o, struct node_hints *
         if (s->probes[i].dial != NULL)
             probe_end(&s->probes[i], true);
     free(s);
-    return loop_is_cancelled(o->loop) ? err_set(err, ERR_CANCELLED, "the caller ended the call") : 0;
+    return loop_is_cancelled(o->loop) ? err_set(err, ERR_CANCELLED, "the caller cancelled the call") : 0;
 }

@@ -1,7 +1,7 @@
-/* latency_probe: how long a visit to each member of an envelope will take, judged by a handshake with all of them at
- * once.
+/* latency_probe: estimates how long a visit to each member of an envelope takes, with parallel TLS handshakes.
  *
- * A new connection and a visit are both two round trips and a few signatures. A slow HSM does not show in it. */
+ * A new connection and a visit both take two round trips and a few signatures. The estimate does not include a slow
+ * HSM. */
 #ifndef ENFILADE_ORCHESTRATOR_DOCUMENTS_LATENCY_PROBE_H
 #define ENFILADE_ORCHESTRATOR_DOCUMENTS_LATENCY_PROBE_H
 
@@ -13,11 +13,12 @@ struct latency_probe_request { /* borrowed */
     struct depot *depot;
     const char *source;
     const struct envelope *envelope;
-    const struct needs *needs; /* nobody is dialled whom they rule out */
+    const struct needs *needs; /* nodes that these exclude are not dialled */
     uint64_t until_ms;         /* loop.h */
 };
 
-/* Dials those of whom h has no latency, for no longer than the needs' budget: who has not answered by then is down. */
+/* Dials the members for which h has no latency. A node that does not answer within the latency budget is recorded as
+ * down. */
 MUST_CHECK int latency_probe_run(const struct latency_probe_request *o, struct node_hints *h, struct err *err);
 
 #endif

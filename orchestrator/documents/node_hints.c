@@ -1,4 +1,4 @@
-/* node_hints: a small table, searched from its start. */
+/* node_hints: keeps the hints in a small table with linear search. */
 #include "orchestrator/documents/node_hints.h"
 #include "orchestrator/base/words.h"
 
@@ -10,7 +10,7 @@ const struct chain_hint *node_hints_find(const struct node_hints *h, const char 
     return NULL;
 }
 
-static size_t place_for(struct node_hints *h, const char *node)
+static size_t slot_for(struct node_hints *h, const char *node)
 {
     const struct chain_hint *known = node_hints_find(h, node);
     size_t at = 0;
@@ -30,7 +30,7 @@ void node_hints_record(struct node_hints *h, const char *node, bool down, uint64
 {
     if (h == NULL)
         return;
-    size_t at = place_for(h, node);
+    size_t at = slot_for(h, node);
     if (down || latency_ms > 0 || h->hints[at].latency_ms == 0)
         h->seen_ms[at] = now_ms;
     if (latency_ms > 0)

@@ -1,11 +1,11 @@
-/* state: one file for each document. */
+/* state: writes one file for each document. */
 #include "orchestrator/documents/state.h"
 #include "common/base/yaml.h"
 #include "orchestrator/documents/rosters.h"
 #include <limits.h>
 #include <stdio.h>
 
-/* Generations, and versions that an envelope names, are taken beside newer ones: those must not be written over. */
+/* The shelf also accepts older generations and policy versions. They must not overwrite the newest. */
 static bool is_newest(const struct shelf *s, const struct document *doc)
 {
     const struct envelope *e = &doc->envelope;
@@ -13,9 +13,9 @@ static bool is_newest(const struct shelf *s, const struct document *doc)
                                                   : shelf_find(s, doc->type, bytes_str(doc->name)));
 }
 
-/* "roster.note", "policy-db-policy.note", "root-2.note": roots all stay, since each one vouches for the next;
- * "envelope-ID-OWNER.note": an id alone may be another owner's. */
-static int path_of(const char *folder, const struct document *doc, char ret[PATH_MAX], struct err *err)
+/* The names are "roster.note", "policy-db-policy.note", "root-2.note" and "envelope-ID-OWNER.note". Every root is
+ * kept, because each verifies the next. Envelope names include the owner, because two owners may use one id. */
+static int path_of(const char *directory, const struct document *doc, char ret[PATH_MAX], struct err *err)
 {
     char more[2 * ED25519_PUBLIC_LEN + 2] = "";
     if (doc->type == DOCUMENT_ROOT)
@@ -24,7 +24,7 @@ static int path_of(const char *folder, const struct document *doc, char ret[PATH
         more[0] = '-';
         hex_encode(BYTES_OF(doc->envelope.owner), more + 1);
     }
-    int n = snprintf(ret, PATH_MAX, "%s/%s%s%s%s.note", folder, document_type_name(doc->type),
+    int n = snprintf(ret, PATH_MAX, "%s/%s%s%s%s.note", directory, document_type_name(doc->type),
                      doc->name[0] != '\0' ? "-" : "", doc->name, more);
     return n > 0 && n < PATH_MAX ? 0 : err_set(err, ERR_TOO_LONG, "state: path too long");
 }
@@ -37,16 +37,15 @@ static bool is_saved(const char *path, struct bytes note)
     return same;
 }
 
-/* The roster before goes to those that receipts may still need. */
-int state_save(const char *folder, const struct shelf *shelf, const struct document *doc, struct err *err)
+int state_save(const char *directory, const struct shelf *shelf, const struct document *doc, struct err *err)
 {
     char path[PATH_MAX];
     if (doc->type == DOCUMENT_CHAIN || !is_newest(shelf, doc))
         return 0;
-    TRY(path_of(folder, doc, path, err));
+    TRY(path_of(directory, doc, path, err));
     if (is_saved(path, doc->note))
         return 0;
     if (doc->type == DOCUMENT_ROSTER)
-        TRY(rosters_keep(folder, err));
+        TRY(rosters_keep(directory, err));
     return file_write(path, doc->note, 0644, err);
 }

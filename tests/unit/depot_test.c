@@ -336,10 +336,10 @@ static void a_state_folder_that_cannot_be_made_prevents_nothing(void **s)
     (void)s;
     config.state = "/proc/self/state";
     starts();
-    assert_non_null(strstr(depot_unsaved(depot)->text, "/proc/self/state: cannot be made: "));
+    assert_non_null(strstr(depot_unsaved(depot)->text, "/proc/self/state: cannot be created: "));
     config.state = root;
     assert_int_equal(start(), ERR_CONFIG);
-    assert_non_null(strstr(err.text, "root.note is a file, not a folder"));
+    assert_non_null(strstr(err.text, "root.note is a file, not a directory"));
 }
 
 /* ---- clocks */

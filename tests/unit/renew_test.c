@@ -145,10 +145,10 @@ static void only_names_that_somebody_has(void **state)
     (void)state;
     struct renew_changes c = {.revoke_nodes = {"n01"}, .revoke_node_count = 1};
     assert_int_equal(try(&c), ERR_NOT_FOUND);
-    assert_non_null(strstr(err.text, "no node 'n01', but: n1 "));
+    assert_non_null(strstr(err.text, "no node 'n01'; they name: n1 "));
     c = (struct renew_changes){.halt_policies = {"db-polizy"}, .halt_policy_count = 1};
     assert_int_equal(try(&c), ERR_NOT_FOUND);
-    assert_non_null(strstr(err.text, "no policy 'db-polizy', but: db-policy"));
+    assert_non_null(strstr(err.text, "no policy 'db-polizy'; they name: db-policy"));
     /* Who lifts one lifts all, and says those that stay again: these only the last status knows. */
     c = (struct renew_changes){.lift_halts = true,
                                .lift_revocations = true,

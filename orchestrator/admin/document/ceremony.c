@@ -19,11 +19,11 @@ int ceremony_path(const struct ceremony *c, char ret[PATH_MAX], struct err *err,
     va_list args;
     int head = snprintf(ret, PATH_MAX, "%s/", c->folder);
     if (head < 0 || head >= PATH_MAX)
-        return err_set(err, ERR_USAGE, "the folder's path is too long");
+        return err_set(err, ERR_USAGE, "the directory's path is too long");
     va_start(args, format);
     int n = vsnprintf(ret + head, (size_t)(PATH_MAX - head), format, args);
     va_end(args);
-    return n >= 0 && n < PATH_MAX - head ? 0 : err_set(err, ERR_USAGE, "the folder's path is too long");
+    return n >= 0 && n < PATH_MAX - head ? 0 : err_set(err, ERR_USAGE, "the directory's path is too long");
 }
 
 int ceremony_folder(const struct ceremony *c, const char *name, struct err *err)
@@ -67,7 +67,7 @@ int ceremony_key_new(const struct ceremony *c, const char *role, struct note_key
     TRY(ceremony_path(c, path, err, "keys/%s.pem", role));
     int rc = ed25519_key_new(&key);
     if (rc != 0)
-        return err_set(err, rc, "no key could be made");
+        return err_set(err, rc, "cannot generate a key");
     rc = ed25519_key_save(key, path, err);
     ed25519_key_public(key, public);
     ed25519_key_free(key);
@@ -138,7 +138,7 @@ static int publish_to(void *arg, const char *folder, struct err *err)
     int n = snprintf(path, sizeof(path), "%s/%s", folder, p->name);
     TRY(parts_save(p->parts, folder, now_ms(), err));
     return n > 0 && n < PATH_MAX ? file_write(path, p->note, 0644, err)
-                                 : err_set(err, ERR_USAGE, "the folder's path is too long");
+                                 : err_set(err, ERR_USAGE, "the directory's path is too long");
 }
 
 int ceremony_publish(const struct ceremony *c, struct bytes note, struct err *err)
@@ -234,11 +234,10 @@ static int recall_status(struct ceremony *c, bool first, struct err *err)
 {
     int rc = loader_add_statuses(&c->documents, NULL, err);
     if (rc == 0 && !first && shelf_last_status(c->shelf) == NULL)
-        rc = err_set(
-            err, ERR_USAGE,
-            "%s has no status any more: put the newest one into %s/config. --first begins anew, without what was "
-            "revoked and halted",
-            c->folder, c->folder);
+        rc = err_set(err, ERR_USAGE,
+                     "%s has no status: copy the newest one into %s/config. --first starts over and forgets all "
+                     "revocations and halts",
+                     c->folder, c->folder);
     return rc;
 }
 
@@ -262,7 +261,7 @@ int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct
     struct parts *parts = NULL;
     struct buf text;
     if (old == NULL)
-        return err_set(err, ERR_DOCUMENTS, "%s/config has no inventory any more: put the newest one there", c->folder);
+        return err_set(err, ERR_DOCUMENTS, "%s/config has no inventory: copy the newest one there", c->folder);
     changes.level = shelf_level(c->shelf);
     TRY(next_inventory(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
     shelf_preload_parts(c->shelf, parts);

@@ -9,19 +9,19 @@
 #include <string.h>
 
 static const char help[] =
-    "enfilade chain show FILE             what a chain definition says\n"
-    "enfilade chain check FILE            is it admissible under the documents in force? (exit 3: no)\n"
-    "enfilade chain generate              one that the policy admits, on stdout\n"
-    "  --operation NAME                   what for\n"
-    "  --lifetime SPAN                    default 1h, at most what the policy allows\n"
-    "  --avoid NODE                       rank this node last (several times)\n"
-    "  --need KEY=VALUE                   what the workload needs, as for `enfilade open` (several times)\n"
-    "  --explain                          say on stderr why this chain, or why none\n"
-    "  --out FILE                         write it there\n"
+    "enfilade chain show FILE             print a chain definition\n"
+    "enfilade chain check FILE            check that the current documents allow the chain (exit code 3 if not)\n"
+    "enfilade chain generate              generate a chain that the policy allows, and print it\n"
+    "  --operation NAME                   the operation that the chain is for\n"
+    "  --lifetime SPAN                    default 1h, limited by the policy\n"
+    "  --avoid NODE                       rank this node last (repeatable)\n"
+    "  --need KEY=VALUE                   a requirement of the workload, as for `enfilade open` (repeatable)\n"
+    "  --explain                          explain on stderr why this chain was chosen, or why none was\n"
+    "  --out FILE                         write the chain to this file\n"
     "\n"
-    "  --config FILE                      client.yaml: its documents folder, state and configuration servers judge\n"
-    "  --offline                          ask no configuration server\n"
-    "  --documents FILE                   more documents, once each: policies, envelopes\n";
+    "  --config FILE                      the client.yaml that names the documents, state and configuration servers\n"
+    "  --offline                          do not ask a configuration server\n"
+    "  --documents FILE                   an additional policy or envelope (repeatable)\n";
 
 static int load_chain(const char *path, struct document **ret, struct err *err)
 {
@@ -46,7 +46,7 @@ static void print_chain(const struct document *d)
     if (c->template[0] != '\0')
         printf("template %s%s%s\n", c->template, c->class[0] != '\0' ? ", class " : "", c->class);
     if (c->lineup == LINEUP_JUDGED)
-        puts("not all of these may serve together: each node judges those who did");
+        puts("not all of these nodes may be combined: each node checks the ones that were used");
     if (preference_allows_any_order(d))
         puts("workloads that get it from a configuration server ask the members of a stage in any order");
     for (size_t i = 0; i < c->stage_count; i++) {
@@ -109,7 +109,7 @@ static int chain_judge(int argc, char **argv)
         struct chain_world w = world(shelf.shelf, shelf_find_hash(shelf.shelf, DOCUMENT_POLICY, d->chain.policy_hash),
                                      shelf_find_hash(shelf.shelf, DOCUMENT_ENVELOPE, d->chain.envelope_hash));
         rc = w.policy == NULL || w.envelope == NULL || w.roster == NULL || w.status == NULL
-                 ? err_set(&err, ERR_DOCUMENTS, "policy, envelope, roster or status that judge this chain are not here")
+                 ? err_set(&err, ERR_DOCUMENTS, "the policy, envelope, roster or status for this chain is missing")
                  : chain_check(&w, d, now_ms(), &err);
     }
     if (rc == 0)
@@ -185,14 +185,14 @@ static int generate(struct loader *s, struct request *r, struct buf *text, struc
     }
     shelf_each(s->shelf, on_document, &search);
     if (search.found == NULL)
-        return err_set(err, ERR_DOCUMENTS, "no envelope for operation '%s' is here", operation);
+        return err_set(err, ERR_DOCUMENTS, "no envelope for operation '%s' was found", operation);
     const char *policy = search.found->envelope.policy_name;
     struct chain_world w = world(s->shelf, shelf_policy_in_force(s->shelf, bytes_str(policy)), search.found);
     if (w.roster == NULL || w.status == NULL)
-        return err_set(err, ERR_DOCUMENTS, "roster or status are not here");
+        return err_set(err, ERR_DOCUMENTS, "the roster or the status is missing");
     if (w.policy == NULL)
-        return err_set(err, ERR_DOCUMENTS,
-                       "policy %s is not in force, or its version that the status names is not here", policy);
+        return err_set(err, ERR_DOCUMENTS, "policy %s is not active, or the version that the status names is missing",
+                       policy);
     TRY(chain_choose(&w, &wish, text, err));
     return leave_open(s->config, &wish, text);
 }

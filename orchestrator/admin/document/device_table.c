@@ -1,5 +1,7 @@
-/* device_table: lines into cells, cells into devices. No value of a device can hold a separator, so its quotes are
- * only stripped. Extra columns hold any text, quoted as in RFC 4180. */
+/* device_table: splits lines into cells and converts the cells to devices.
+ *
+ * A device's values cannot contain a separator, so their quotes are only stripped. Extra columns may hold any text,
+ * quoted as in RFC 4180. */
 #include "orchestrator/admin/document/device_table.h"
 #include "common/base/normalize.h"
 #include "common/documents/parts_build.h"
@@ -164,13 +166,13 @@ static bool is_heading(const struct cells *c)
     return count_known(c) >= 2 || (has_cell(c, is_id_name) && !has_cell(c, is_hash));
 }
 
-/* Such a row is no heading, whatever words its comment has. */
+/* Such a row is not a header, even if its comment contains column names. */
 static bool is_device(const struct cells *c)
 {
     return !is_heading(c) && (has_cell(c, is_hash) || (c->count == 1 && name_ok(bytes_str(c->at[0]))));
 }
 
-/* Moves left behind the heading, if that is its first row. Extra columns fix the separator for all rows. */
+/* Advances `left` past the header if the first row is one. Extra columns fix the separator for all rows. */
 static bool find_heading(struct table *t, struct bytes *left)
 {
     struct cells *c = &t->heading;
@@ -190,7 +192,7 @@ static bool find_heading(struct table *t, struct bytes *left)
     return found;
 }
 
-/* The missing column that an extra one is named after, as "EK hash" or "chip_id" are; else COLUMN_COUNT. */
+/* Returns the missing column that this name resembles, as "EK hash" and "chip_id" do, or COLUMN_COUNT. */
 static size_t resembled_column(const struct table *t, const char *name)
 {
     for (size_t column = KEY; column < COLUMN_COUNT; column++) {
@@ -203,7 +205,7 @@ static size_t resembled_column(const struct table *t, const char *name)
     return COLUMN_COUNT;
 }
 
-/* An extra column may be a misnamed `ek`, without which the device would be enrolled: see check_extra too. */
+/* An extra column may be a misnamed `ek`, and the device would then be enrolled without it. See also check_extra. */
 static int read_heading(struct table *t, struct err *err)
 {
     const struct cells *c = &t->heading;
@@ -222,9 +224,10 @@ static int read_heading(struct table *t, struct err *err)
         return err_set(err, ERR_CONFIG, "no column is called id");
     for (size_t i = 0; t->needs_keys && i < c->count; i++)
         if (resembled_column(t, c->at[i]) < COLUMN_COUNT)
-            return err_set(err, ERR_CONFIG,
-                           "column %zu is called '%s': call it %s to have it read, or else differently", i + 1,
-                           c->at[i], names[resembled_column(t, c->at[i])]);
+            return err_set(
+                err, ERR_CONFIG,
+                "column %zu is called '%s': rename it to %s if it should be read, or to something else if not", i + 1,
+                c->at[i], names[resembled_column(t, c->at[i])]);
     t->width = c->count;
     t->has_heading = true;
     return 0;
@@ -285,7 +288,7 @@ static int read_device(struct table *t, struct cells *c, struct err *err)
     return 0;
 }
 
-/* Excel's first line "sep=;". That of a tab has lost its tab, as a blank at the end of a line. */
+/* Handles Excel's first line "sep=;". If the separator is a tab, it was already stripped as trailing whitespace. */
 static bool take_separator(struct table *t, struct bytes *left)
 {
     struct bytes line = first_line(*left), said = strip(line);

@@ -23,27 +23,24 @@ int document_status(int argc, char **argv); /* status_document.c */
 int document_renew(int argc, char **argv);  /* document_renew_command.c */
 
 static const char help[] =
-    "enfilade document show FILE [--json]     what a document says of itself (unverified), its hash, its signers\n"
-    "enfilade document show FILE --since OLD  the rows that left and came in the parts of an inventory or a status\n"
+    "enfilade document show FILE [--json]     print a document, its hash and its signers, without verifying it\n"
+    "enfilade document show FILE --since OLD  print the rows that changed in the parts of an inventory or a status\n"
     "enfilade document sign --key FILE --name KEYNAME IN OUT\n"
-    "                                         signs a text, or adds a signature to a note; OUT may be IN. Of a policy\n"
-    "                                         it says how many lost nodes it bears, by the roster of --config, and\n"
-    "                                         refuses what nobody can meet and names that lead nowhere\n"
-    "enfilade document key --name KEYNAME OUT makes an Ed25519 key in OUT (0600), prints its vkey\n"
+    "                                         sign a text, or add a signature to a note; OUT may be IN\n"
+    "enfilade document key --name KEYNAME OUT generate an Ed25519 key in OUT (mode 0600) and print its vkey\n"
     "enfilade document vkey --key FILE --name KEYNAME\n"
-    "enfilade document verify FILE...         each under the documents before it: root first; with --config under "
-    "those\n"
-    "                                         of client.yaml\n"
-    "enfilade document status ...             the next status document; --help tells more\n"
-    "enfilade document renew FILE ...         the same document with the next version and new dates; --help tells "
-    "more\n"
+    "                                         print the vkey (the public key) of an existing key\n"
+    "enfilade document verify FILE...         verify each file against the ones before it, starting with the root,\n"
+    "                                         or with --config against the documents of that client.yaml\n"
+    "enfilade document status ...             sign the next status; see its --help\n"
+    "enfilade document renew FILE ...         sign a document again with a new version and dates; see its --help\n"
     "\n"
-    "A document is what it says: the text is checked before it is signed, and you sign what you can read.\n"
-    "A draft may be any YAML. If it is not in the signed form, `sign` rewrites it without its comments and prints the\n"
-    "result on stderr; `show` prints it beforehand.\n"
-    "The parts of a long inventory or status lie in the folder `parts` beside it. `sign` puts them beside OUT too, "
-    "and\n"
-    "says how they differ from those of the version in OUT, or else in the documents of --config.\n";
+    "`sign` checks the text before it signs it. It refuses a policy that no workload can meet or that contains\n"
+    "unknown names, and prints how many node failures the policy tolerates with the roster of --config.\n"
+    "A draft may be any YAML. If it is not in the signed form, `sign` rewrites it without its comments and prints\n"
+    "the result on stderr. `show` prints the same result without signing.\n"
+    "The parts of a large inventory or status are stored in the directory `parts` next to it. `sign` copies them\n"
+    "next to OUT. It prints how they differ from the version in OUT, or else from the one that --config names.\n";
 
 /* The text of a note or a bare text. */
 static struct bytes text_of(struct bytes file)
@@ -170,7 +167,7 @@ static int show(int argc, char **argv)
     if (words.count != 1)
         return cli_usage("document show: name one file");
     if (since != NULL && (json || hash_only))
-        return cli_usage("document show: --since goes without --json and --hash");
+        return cli_usage("document show: --since cannot be combined with --json or --hash");
     if (cli_read_typed(words.at[0], &file, &d, &err) != 0) {
         buf_done(&file);
         return cli_fail(&err, json);
@@ -232,10 +229,10 @@ static int make_key(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 1 || name == NULL)
-        return cli_usage("document key: --name and one file");
+        return cli_usage("document key: --name and one file are required");
     int rc = secret_setup(&err);
     if (rc == 0 && ed25519_key_new(&key) != 0)
-        rc = err_set(&err, ERR_INTERNAL, "no key could be made");
+        rc = err_set(&err, ERR_INTERNAL, "cannot generate a key");
     if (rc == 0)
         rc = make_vkey(key, name, &vkey, &err);
     if (rc == 0)
@@ -256,7 +253,7 @@ static int show_vkey(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 0 || name == NULL || path == NULL)
-        return cli_usage("document vkey: --name and --key");
+        return cli_usage("document vkey: --name and --key are required");
     bool done =
         secret_setup(&err) == 0 && ed25519_key_load(path, &key, &err) == 0 && make_vkey(key, name, &vkey, &err) == 0;
     ed25519_key_free(key);
@@ -319,8 +316,9 @@ static void say_changes(const struct document *d, const char *in, const char *ou
         if (parts_diff_print(old->parts, d->parts, ROWS_SHOWN_MAX, stderr, &why) != 0)
             fprintf(stderr, "enfilade: warning: %s\n", why.text);
     } else if (d->parts != NULL) {
-        fprintf(stderr, "enfilade: %s names parts; `enfilade document show %s --since OLD` says what changed in them\n",
-                in, in);
+        fprintf(stderr,
+                "enfilade: %s names parts; `enfilade document show %s --since OLD` shows what changed in them\n", in,
+                in);
     }
     document_unref(old);
 }
@@ -335,7 +333,7 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
     buf_init(&note, NOTE_MAX);
     int rc = cli_read_typed(in, &file, &d, err);
     if (rc == 0 && d->type == DOCUMENT_CHAIN)
-        rc = err_set(err, ERR_USAGE, "%s: nobody signs a chain", in);
+        rc = err_set(err, ERR_USAGE, "%s: chains are not signed", in);
     if (rc == 0)
         rc = precheck_document(d, in, err);
     if (rc == 0)
@@ -374,7 +372,7 @@ static int sign(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 2 || key == NULL || name == NULL)
-        return cli_usage("document sign: --key, --name, IN and OUT");
+        return cli_usage("document sign: --key, --name, IN and OUT are required");
     bool done = secret_setup(&err) == 0 && sign_file(words.at[0], words.at[1], key, name, config, &err) == 0;
     return done ? EXIT_DONE : cli_fail(&err, false);
 }

@@ -13,8 +13,10 @@ int document_files_save_parts(struct parts *p, const char *path, struct err *err
     struct bytes in = parts_dir_of(path);
     struct stat st;
     char directory[PATH_MAX];
-    if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) /* a pipe, a terminal: nothing lies beside it */
-        return p == NULL ? 0 : err_set(err, ERR_DOCUMENTS, "%s is no file beside which its parts could lie", path);
+    if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) /* a pipe or a terminal has no directory */
+        return p == NULL ? 0
+                         : err_set(err, ERR_DOCUMENTS,
+                                   "%s is not a regular file, so its parts cannot be stored next to it", path);
     (void)snprintf(directory, sizeof(directory), "%.*s", (int)in.len, (const char *)in.p);
     return parts_save(p, directory, now_ms(), err);
 }

@@ -1,5 +1,5 @@
-/* document_renew_command: enfilade document renew: the next version of a signed document, or of all that a test network
- * has. */
+/* document_renew_command: `enfilade document renew` signs the next version of one document, or of all in a test
+ * network. */
 #include "common/base/clock.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/ceremony.h"
@@ -14,37 +14,38 @@
 int document_renew(int argc, char **argv);
 
 static const char help[] =
-    "enfilade document renew FILE --key FILE ...: the same document again, with the next version and new dates\n"
+    "enfilade document renew FILE --key FILE ...: sign a document again with the next version and new dates\n"
     "\n"
-    "  --key FILE        a key of who must sign it, several times; --name NAME for each, if its name is not to be the\n"
-    "                    root document's. A root needs its role's threshold, a policy each owner too: what is sealed\n"
-    "                    under an older version opens only under one that its owner signed\n"
-    "  --expires SPAN    default: as long as before\n"
-    "  --out FILE        default: FILE itself, once nobody's signature is missing; for a root, which configurations\n"
-    "                    pin, root-VERSION.note beside it. With --out what is signed so far is written, for the\n"
-    "                    others to add theirs by `enfilade document sign`\n"
-    "  --config FILE     client.yaml, when FILE does not lie among the network's documents: they judge it\n"
+    "  --key FILE        a key that must sign it (repeatable). Add --name NAME for each key unless the root document\n"
+    "                    has its name. A root needs its role's threshold. A policy also needs each owner, because\n"
+    "                    a secret sealed under an older version opens only under a version that its owner signed\n"
+    "  --expires SPAN    the new lifetime; default: the same as before\n"
+    "  --out FILE        default: FILE itself, once all signatures are present. A root goes to root-VERSION.note next\n"
+    "                    to FILE, because configurations pin the first one. With --out, a partly signed note is\n"
+    "                    written too, and the other signers complete it with `enfilade document sign`\n"
+    "  --config FILE     a client.yaml to verify FILE with, if FILE is not stored with the network's documents\n"
     "or\n"
-    "  --network DIR     of a network made by `network init`: renews and publishes all that is past half of its time,\n"
-    "                    the status, and config/envelopes. DIR has all keys. Running nodes take it by themselves\n"
+    "  --network DIR     for a network made by `network init`, which has all keys: renew and publish every document\n"
+    "                    that is past half of its lifetime, the status, and config/envelopes. Running nodes pick\n"
+    "                    them up automatically\n"
     "\n"
-    "An envelope keeps generation and secret; only its dates move. A version is in force when a status names it:\n"
-    "`enfilade document status` makes the next one. Renew at half time, and there is as much left for delays.\n";
+    "An envelope keeps its generation and secret, and only its dates change. A version becomes active when a status\n"
+    "names it, so run `enfilade document status` afterwards. Renew at half of the lifetime to leave time for delays.\n";
 
-struct given {
+struct arguments {
     const char *file, *network, *out, *config, *expires;
     struct cli_list keys, names;
     uint64_t span_ms;
 };
 
-static void say(const struct document *d, const char *path)
+static void print_renewed(const struct document *d, const char *path)
 {
     char time[CLOCK_TEXT_LEN + 1];
     clock_text(d->expires_ms, time);
     fprintf(stderr, "enfilade: %s%s%s: %s %llu, until %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
             d->name, d->type == DOCUMENT_ENVELOPE ? "generation" : "version", (unsigned long long)d->version, time);
     if (path != NULL)
-        fprintf(stderr, "enfilade: it is in %s\n", path);
+        fprintf(stderr, "enfilade: written to %s\n", path);
 }
 
 /* ---- one document */
@@ -70,8 +71,8 @@ static int open_file(const struct loader *l, struct document **ret, struct err *
     return err_set(err, ERR_STALE, "%s: a newer version exists: renew that one", file->path);
 }
 
-/* Where it goes when nobody said so. */
-static int default_out(const struct given *g, const struct document *d, char ret[PATH_MAX], struct err *err)
+/* Returns the output path if --out is not given. */
+static int default_out(const struct arguments *g, const struct document *d, char ret[PATH_MAX], struct err *err)
 {
     const char *slash = strrchr(g->file, '/');
     int folder = slash != NULL ? (int)(slash - g->file) + 1 : 0;
@@ -81,7 +82,7 @@ static int default_out(const struct given *g, const struct document *d, char ret
     return n > 0 && n < PATH_MAX ? 0 : err_set(err, ERR_USAGE, "%s: path too long", g->file);
 }
 
-static int write_next(const struct given *g, struct loader *l, const struct document *d, struct bytes note,
+static int write_next(const struct arguments *g, struct loader *l, const struct document *d, struct bytes note,
                       const struct buf *missing, struct err *err)
 {
     char out[PATH_MAX];
@@ -91,11 +92,10 @@ static int write_next(const struct given *g, struct loader *l, const struct docu
     if (g->out != NULL)
         words_copy(out, sizeof(out), g->out);
     if (missing->len > 0 && g->out == NULL)
-        return err_set(
-            err, ERR_USAGE,
-            "%s stays as it is: the next version needs the signature of %.*s too. Give their --key as well, or "
-            "collect what is signed so far with --out",
-            g->file, (int)missing->len, (const char *)missing->p);
+        return err_set(err, ERR_USAGE,
+                       "%s was not changed: the next version also needs the signature of %.*s. Give their --key as "
+                       "well, or write the partly signed note with --out",
+                       g->file, (int)missing->len, (const char *)missing->p);
     TRY(document_files_copy_parts(l->shelf, note, g->file, out, err));
     if (missing->len > 0) {
         fprintf(stderr, "enfilade: %s still needs the signature of %.*s: `enfilade document sign` adds it\n", out,
@@ -106,11 +106,11 @@ static int write_next(const struct given *g, struct loader *l, const struct docu
     if (g->out == NULL)
         TRY(document_files_keep_step(l->shelf, d->type, l->directory, err));
     TRY(file_write(out, note, 0644, err));
-    say(next, out);
+    print_renewed(next, out);
     return 0;
 }
 
-static int renew_opened(const struct given *g, struct loader *l, const struct document *d, struct err *err)
+static int renew_opened(const struct arguments *g, struct loader *l, const struct document *d, struct err *err)
 {
     struct required_signers who;
     struct buf note, missing;
@@ -129,7 +129,7 @@ static int renew_opened(const struct given *g, struct loader *l, const struct do
     return rc;
 }
 
-static int renew_file(const struct given *g, struct err *err)
+static int renew_file(const struct arguments *g, struct err *err)
 {
     const struct loader_source source = {.mode = LOADER_WITH_EXPIRED, .beside = g->file, .config = g->config};
     struct loader documents;
@@ -166,7 +166,7 @@ struct roles {
     size_t count;
 };
 
-/* Up to `need` of these keys, as far as DIR has them. */
+/* Adds up to `need` of these keys, if the network's directory has them. */
 static void add_roles(const struct ceremony *c, const struct note_key *keys, size_t count, size_t need, struct roles *r)
 {
     for (size_t i = 0; i < count && need > 0 && r->count < ROLES_MAX; i++)
@@ -177,7 +177,7 @@ static void add_roles(const struct ceremony *c, const struct note_key *keys, siz
         }
 }
 
-/* The root role signs inventories too, as ceremony_inventory has it. */
+/* The root role also signs inventories, as in ceremony_inventory. */
 static int renew_one(struct ceremony *c, const struct document *d, struct roles *r, struct err *err)
 {
     struct required_signers who;
@@ -195,7 +195,7 @@ static int renew_one(struct ceremony *c, const struct document *d, struct roles 
         rc = ceremony_issue(c, buf_view(&text), r->at, r->count, err);
     buf_done(&text);
     if (rc == 0)
-        say(shelf_find(c->shelf, d->type, bytes_str(d->name)), NULL);
+        print_renewed(shelf_find(c->shelf, d->type, bytes_str(d->name)), NULL);
     return rc;
 }
 
@@ -216,7 +216,7 @@ static int renew_due(struct ceremony *c, struct err *err)
     return rc;
 }
 
-static int renew_the_bulk(struct ceremony *c, struct err *err)
+static int renew_envelope_directory(struct ceremony *c, struct err *err)
 {
     char keys[PATH_MAX];
     struct keyring ring;
@@ -230,7 +230,8 @@ static int renew_the_bulk(struct ceremony *c, struct err *err)
     int rc = renew_envelopes(&c->documents, &ring, now_ms(), &counts, err);
     keyring_close(&ring);
     if (rc == 0 && counts.urgent > 0)
-        rc = err_set(err, counts.urgent_code, "could not be renewed, and end soon: %zu; see above", counts.urgent);
+        rc = err_set(err, counts.urgent_code, "documents that expire soon and could not be renewed: %zu; see above",
+                     counts.urgent);
     return rc;
 }
 
@@ -243,8 +244,8 @@ static int renew_network(const char *folder, struct err *err)
     if (rc == 0)
         rc = ceremony_status(&c, &none, STATUS_SPAN_MS, err);
     if (rc == 0) {
-        say(shelf_find(c.shelf, DOCUMENT_STATUS, BYTES_NONE), NULL);
-        rc = renew_the_bulk(&c, err);
+        print_renewed(shelf_find(c.shelf, DOCUMENT_STATUS, BYTES_NONE), NULL);
+        rc = renew_envelope_directory(&c, err);
     }
     ceremony_close(&c);
     return rc;
@@ -252,7 +253,7 @@ static int renew_network(const char *folder, struct err *err)
 
 int document_renew(int argc, char **argv)
 {
-    struct given g = {.file = NULL};
+    struct arguments g = {.file = NULL};
     struct cli_list words = {.count = 0};
     struct err err = {0};
     const struct cli_option options[] = {{"network", .value = &g.network}, {"key", .list = &g.keys},
@@ -263,7 +264,7 @@ int document_renew(int argc, char **argv)
         return exit_code;
     bool more = g.keys.count > 0 || g.names.count > 0 || g.expires != NULL || g.out != NULL || g.config != NULL;
     if (g.network != NULL ? words.count != 0 || more : words.count != 1 || (g.keys.count == 0 && g.out == NULL))
-        return cli_usage("document renew: one file and --key, or --network alone");
+        return cli_usage("document renew: give one file and --key, or only --network");
     g.file = words.at[0];
     int rc = secret_setup(&err);
     if (rc == 0 && g.expires != NULL)

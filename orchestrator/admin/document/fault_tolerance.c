@@ -1,10 +1,10 @@
-/* fault_tolerance: common/admission/tolerance in a sentence. */
+/* fault_tolerance: turns the number of tolerated failures into a sentence. */
 #include "orchestrator/admin/document/fault_tolerance.h"
 #include "common/admission/tolerance.h"
 #include "common/walk/committee.h"
 #include <stdio.h>
 
-static size_t nodes_to_bear_one(const struct document *policy)
+static size_t nodes_to_tolerate_one(const struct document *policy)
 {
     size_t nodes = 0;
     for (size_t i = 0; i < policy->policy.template_count; i++) {
@@ -24,18 +24,18 @@ void fault_tolerance_print(const struct document *policy, const struct shelf *s)
     const struct document *roster = s != NULL ? shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE) : NULL;
     struct tolerance l = {.bears = 0};
     if (roster == NULL) {
-        fprintf(
-            stderr,
-            "enfilade: note: policy %s bears a lost node from %zu nodes on; with --config it is judged by the roster\n",
-            policy->name, nodes_to_bear_one(policy));
+        fprintf(stderr,
+                "enfilade: note: policy %s tolerates one node failure with %zu or more nodes; use --config to check it "
+                "against the roster\n",
+                policy->name, nodes_to_tolerate_one(policy));
         return;
     }
     tolerance_add_policy(&l, policy, roster);
     if (l.bears > 0)
-        fprintf(stderr, "enfilade: note: policy %s bears up to %d lost node%s: %s\n", policy->name, l.bears,
+        fprintf(stderr, "enfilade: note: policy %s tolerates up to %d node failure%s: %s\n", policy->name, l.bears,
                 l.bears > 1 ? "s" : "", l.why);
     else
-        fprintf(stderr, "enfilade: warning: policy %s %s: %s; to bear one takes at least %zu nodes\n", policy->name,
-                l.bears == 0 ? "bears no lost node" : "opens nothing, even with no node lost", l.why,
-                nodes_to_bear_one(policy));
+        fprintf(stderr, "enfilade: warning: policy %s %s: %s; tolerating one failure takes at least %zu nodes\n",
+                policy->name, l.bears == 0 ? "tolerates no node failure" : "opens nothing, even when all nodes are up",
+                l.why, nodes_to_tolerate_one(policy));
 }

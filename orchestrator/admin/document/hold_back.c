@@ -1,4 +1,4 @@
-/* hold_back: tries the draft, then the draft without the policies that have findings, then without the roster. */
+/* hold_back: checks the draft, then the draft without the harmful policies, then without the new roster. */
 #include "orchestrator/admin/document/hold_back.h"
 #include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/loader/active_versions.h"
@@ -11,8 +11,8 @@ struct holding {
     struct outage_change change;
     const struct status *last;
     struct status *next;
-    struct status_entry newest[ENTRIES_MAX]; /* the draft's entries, as they came */
-    bool can_wait[ENTRIES_MAX];              /* it is new, and the version in force has not expired */
+    struct status_entry newest[ENTRIES_MAX]; /* the draft's original entries */
+    bool can_wait[ENTRIES_MAX];              /* it is new, and the active version has not expired */
 };
 
 static void keep_previous(struct holding *h, size_t i)
@@ -36,7 +36,7 @@ static void find_new(struct holding *h)
     }
 }
 
-/* Does the draft, as it is now, have findings? A check that fails blames everything. */
+/* Does the current draft have findings? If the check fails, all entries count as harmful. */
 static bool has_findings(const struct holding *h, struct outage_report *ret)
 {
     struct err why = {0};
@@ -76,7 +76,7 @@ static void hold_roster_if_harmful(struct holding *h)
     outage_done(&r);
 }
 
-static void say_held(const struct holding *h, const struct outage_report *r)
+static void print_held_back(const struct holding *h, const struct outage_report *r)
 {
     bool is_any_held = false;
     for (size_t i = 0; i < h->next->document_count; i++) {
@@ -93,18 +93,18 @@ static void say_held(const struct holding *h, const struct outage_report *r)
                                        : "");
     }
     if (!is_any_held)
-        (void)fputs("enfilade: warning: the previous versions no longer hold, so the new ones go into force:\n",
+        (void)fputs("enfilade: warning: the previous versions are no longer valid, so the new ones become active:\n",
                     stderr);
     outage_print(r);
     if (is_any_held)
-        (void)fputs("enfilade: to put it into force anyway: `enfilade document status --" OUTAGE_OPTION "`\n", stderr);
+        (void)fputs("enfilade: to activate it anyway: `enfilade document status --" OUTAGE_OPTION "`\n", stderr);
 }
 
 /* Nodes with the previous root may refuse what was signed under the new one, so all new documents wait with it. If the
  * status key has changed, no status can be signed under the previous root. */
 static bool hold_root(const struct shelf *s, bool is_allowed, const struct document *last, struct document *next)
 {
-    struct document halted = *last; /* what it names, with the halts of the next one */
+    struct document halted = *last; /* the last status with the halts of the next one */
     struct err why = {0};
     halted.status.halts = next->status.halts;
     halted.status.halt_count = next->status.halt_count;
@@ -117,8 +117,8 @@ static bool hold_root(const struct shelf *s, bool is_allowed, const struct docum
     memcpy(next->status.documents, last->status.documents, last->status.document_count * sizeof(struct status_entry));
     next->status.document_count = last->status.document_count;
     (void)fprintf(stderr,
-                  "enfilade: held back: the new root, and every other new document with it: %s\n"
-                  "enfilade: to put it into force anyway: `enfilade document status --" OUTAGE_OPTION "`\n",
+                  "enfilade: held back: the new root, and every other new document with it: %s\nenfilade: to activate "
+                  "it anyway: `enfilade document status --" OUTAGE_OPTION "`\n",
                   why.text);
     return true;
 }
@@ -148,7 +148,7 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
         hold_blamed_policies(&h, &r);
         if (!o->is_roster_checked)
             hold_roster_if_harmful(&h);
-        say_held(&h, &r);
+        print_held_back(&h, &r);
     }
     outage_done(&r);
     document_unref(before);

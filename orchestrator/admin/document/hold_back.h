@@ -1,7 +1,7 @@
 /* hold_back: keeps a new version out of the next status if it would close a secret or break a quorum.
  *
- * The status then names the previous version, and everything else in it goes out: a revocation is never held back, and
- * the status never expires because of another document. A version that has expired is not kept. */
+ * The status then names the previous version and is otherwise unchanged. So a revocation is never delayed, and the
+ * status never expires because of another document. A previous version that has expired is not kept. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_HOLD_BACK_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_HOLD_BACK_H
 
@@ -13,9 +13,9 @@ struct hold_back_options {
     bool is_roster_checked; /* the caller has run outage_check on the newest roster */
 };
 
-/* next: the draft of the status after `last`, which names the newest documents; its entries are changed in place, and
- * have room for SHELF_POLICIES_MAX + 3. Says on stderr what it holds back, and why. If the check itself fails, every
- * new roster and policy is held back. */
+/* `next` is the draft of the status after `last`, and names the newest documents. Its entries are changed in place
+ * and must have space for SHELF_POLICIES_MAX + 3. The function reports on stderr what it holds back and why. If the
+ * check itself fails, it holds back every new roster and policy. */
 void hold_back(const struct loader *l, const struct hold_back_options *o, const struct document *last,
                struct document *next);
 

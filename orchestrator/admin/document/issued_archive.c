@@ -1,4 +1,4 @@
-/* issued_archive: a sorted record for each certificate or envelope. */
+/* issued_archive: keeps one sorted record for each certificate or envelope. */
 #include "orchestrator/admin/document/issued_archive.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -24,7 +24,7 @@ struct record {
 };
 
 struct reading {
-    struct issued_archive *expired;
+    struct issued_archive *archive;
     enum document_type type;
     uint64_t now_ms;
     size_t file_count;
@@ -34,7 +34,7 @@ struct reading {
 static void add(struct reading *r, struct record one, uint64_t expires_ms)
 {
     one.is_valid = expires_ms + CLOCK_SKEW_MS > r->now_ms;
-    buf_put(&r->expired->records, BYTES(&one, sizeof(one)));
+    buf_put(&r->archive->records, BYTES(&one, sizeof(one)));
 }
 
 /* ---- files */
@@ -49,20 +49,20 @@ static int add_certificate(struct reading *r, const char *path, struct bytes pem
                    certificate_times(buf_view(&der), &from_ms, &to_ms) == 0;
     buf_done(&der);
     if (!is_read)
-        return err_set(r->err, ERR_CONFIG, "%s: a certificate cannot be read; mend it, or take it away", path);
+        return err_set(r->err, ERR_CONFIG, "%s: a certificate cannot be read; repair or remove it", path);
     add(r, one, to_ms);
     return 0;
 }
 
-static const uint8_t *find(struct bytes text, const char *words)
+static const uint8_t *find(struct bytes text, const char *needle)
 {
-    return text.len > 0 ? memmem(text.p, text.len, words, strlen(words)) : NULL;
+    return text.len > 0 ? memmem(text.p, text.len, needle, strlen(needle)) : NULL;
 }
 
 static int add_certificates(struct reading *r, const char *path, struct bytes text)
 {
     static const char begin[] = "-----BEGIN CERTIFICATE-----", end[] = "-----END CERTIFICATE-----";
-    if (find(text, "-----BEGIN ") == NULL) /* DER, UTF-16: not to be passed over like a key */
+    if (find(text, "-----BEGIN ") == NULL) /* DER or UTF-16 must cause an error, unlike a PEM key */
         return add_certificate(r, path, text);
     for (const uint8_t *at; (at = find(text, begin)) != NULL;) {
         text = BYTES(at, text.len - (size_t)(at - text.p));
@@ -110,22 +110,22 @@ static int add_file(struct reading *r, const char *path)
     return rc;
 }
 
-static int add_folder(struct reading *r, const char *folder, unsigned depth)
+static int add_directory(struct reading *r, const char *directory, unsigned depth)
 {
     if (depth > DEPTH_MAX)
-        return err_set(r->err, ERR_USAGE, "%s: more than %u levels of folders", folder, DEPTH_MAX);
-    DIR *dir = opendir(folder);
+        return err_set(r->err, ERR_USAGE, "%s: more than %u levels of directories", directory, DEPTH_MAX);
+    DIR *dir = opendir(directory);
     if (dir == NULL)
-        return file_fault(folder, errno, "read", r->err);
+        return file_fault(directory, errno, "read", r->err);
     int rc = 0;
     for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
         char path[PATH_MAX];
         struct stat st;
-        int n = snprintf(path, sizeof(path), "%s/%s", folder, e->d_name);
+        int n = snprintf(path, sizeof(path), "%s/%s", directory, e->d_name);
         if (n < 0 || n >= PATH_MAX)
-            rc = err_set(r->err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
+            rc = err_set(r->err, ERR_TOO_LONG, "%.200s: the path is too long", directory);
         else if (e->d_name[0] != '.')
-            rc = stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? add_folder(r, path, depth + 1) : add_file(r, path);
+            rc = stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? add_directory(r, path, depth + 1) : add_file(r, path);
     }
     (void)closedir(dir);
     return rc;
@@ -136,20 +136,20 @@ static int compare(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct record));
 }
 
-int issued_archive_read(struct issued_archive *e, const char *folder, enum document_type type, uint64_t now_ms,
+int issued_archive_read(struct issued_archive *e, const char *directory, enum document_type type, uint64_t now_ms,
                         struct err *err)
 {
-    struct reading r = {.expired = e, .type = type, .now_ms = now_ms, .err = err};
+    struct reading r = {.archive = e, .type = type, .now_ms = now_ms, .err = err};
     buf_init(&e->records, RECORDS_MAX * sizeof(struct record));
-    TRY(add_folder(&r, folder, 0));
+    TRY(add_directory(&r, directory, 0));
     if (!buf_ok(&e->records))
-        return err_set(err, ERR_FULL, "%s: more than %u files, or no memory for them", folder, RECORDS_MAX);
+        return err_set(err, ERR_FULL, "%s: more than %u files, or not enough memory for them", directory, RECORDS_MAX);
     if (e->records.len > 0)
         qsort(e->records.p, e->records.len / sizeof(struct record), sizeof(struct record), compare);
     return 0;
 }
 
-/* ---- questions */
+/* ---- queries */
 
 static bool has(const struct issued_archive *e, struct record one, bool is_valid)
 {
@@ -158,7 +158,7 @@ static bool has(const struct issued_archive *e, struct record one, bool is_valid
            bsearch(&one, e->records.p, e->records.len / sizeof(one), sizeof(one), compare) != NULL;
 }
 
-static bool is_over(const struct issued_archive *e, struct record one)
+static bool has_expired(const struct issued_archive *e, struct record one)
 {
     return has(e, one, false) && !has(e, one, true);
 }
@@ -167,7 +167,7 @@ bool issued_archive_key_expired(const struct issued_archive *e, const uint8_t ke
 {
     struct record one = {.is_valid = 0};
     memcpy(one.key, key_hash, HASH_LEN);
-    return is_over(e, one);
+    return has_expired(e, one);
 }
 
 bool issued_archive_generations_expired(const struct issued_archive *e, const struct withdrawal *w)
@@ -177,7 +177,7 @@ bool issued_archive_generations_expired(const struct issued_archive *e, const st
     memcpy(one.id, w->envelope, sizeof(one.id));
     for (uint64_t generation = 1; generation < w->least_generation; generation++) {
         u64be_put(generation, one.generation);
-        if (!is_over(e, one))
+        if (!has_expired(e, one))
             return false;
     }
     return true;

@@ -1,4 +1,4 @@
-/* keyring: keys found by their public halves. */
+/* keyring: matches private keys to the required signers by their public keys. */
 #include "orchestrator/admin/document/keyring.h"
 #include <dirent.h>
 #include <errno.h>
@@ -12,33 +12,33 @@ static bool is_key_file(const char *name)
     return len > 4 && name[0] != '.' && strcmp(name + len - 4, ".pem") == 0;
 }
 
-static int add_file(struct keyring *k, const char *folder, const char *name, struct err *err)
+static int add_file(struct keyring *k, const char *directory, const char *name, struct err *err)
 {
     char path[PATH_MAX];
-    int n = snprintf(path, sizeof(path), "%s/%s", folder, name);
+    int n = snprintf(path, sizeof(path), "%s/%s", directory, name);
     if (n < 0 || (size_t)n >= sizeof(path))
-        return err_set(err, ERR_TOO_LONG, "%s: the path is too long", folder);
+        return err_set(err, ERR_TOO_LONG, "%s: the path is too long", directory);
     if (k->count == KEYRING_MAX)
-        return err_set(err, ERR_FULL, "%s: more than %d keys", folder, KEYRING_MAX);
+        return err_set(err, ERR_FULL, "%s: more than %d keys", directory, KEYRING_MAX);
     TRY(ed25519_key_load(path, &k->keys[k->count], err));
     k->count++;
     return 0;
 }
 
-int keyring_open(const char *folder, struct keyring *ret, struct err *err)
+int keyring_open(const char *directory, struct keyring *ret, struct err *err)
 {
     *ret = (struct keyring){.count = 0};
-    DIR *dir = opendir(folder);
+    DIR *dir = opendir(directory);
     if (dir == NULL)
-        return err_set(err, errno == ENOENT ? ERR_NOT_FOUND : ERR_CONFIG, "%s: cannot be read: %s", folder,
+        return err_set(err, errno == ENOENT ? ERR_NOT_FOUND : ERR_CONFIG, "%s: cannot be read: %s", directory,
                        strerror(errno));
     int rc = 0;
     for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;)
         if (is_key_file(e->d_name))
-            rc = add_file(ret, folder, e->d_name, err);
+            rc = add_file(ret, directory, e->d_name, err);
     (void)closedir(dir);
     if (rc == 0 && ret->count == 0)
-        rc = err_set(err, ERR_CONFIG, "%s: no key is here: put the keys that may sign into it, as *.pem", folder);
+        rc = err_set(err, ERR_CONFIG, "%s contains no key: put the signing keys there as *.pem files", directory);
     if (rc != 0)
         keyring_close(ret);
     return rc;
@@ -61,7 +61,7 @@ static const struct ed25519_key *find(const struct keyring *k, const struct note
     return NULL;
 }
 
-/* Up to `need` of these. */
+/* Signs with up to `need` of these keys. */
 static int sign_as(const struct keyring *k, const struct note_key *names, size_t count, size_t need, struct buf *note,
                    struct err *err)
 {

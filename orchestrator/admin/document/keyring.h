@@ -1,4 +1,4 @@
-/* keyring: the signing keys that a host holds, and the signatures that it can give with them. */
+/* keyring: loads the signing keys on this host, and signs with those that a document needs. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_KEYRING_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_KEYRING_H
 
@@ -11,11 +11,12 @@ struct keyring {
     struct ed25519_key *keys[KEYRING_MAX];
     size_t count;
 };
-/* Every *.pem of the folder. ERR_NOT_FOUND: no such folder; ERR_CONFIG: no key is in it; ed25519_key_load's. */
-MUST_CHECK int keyring_open(const char *folder, struct keyring *ret, struct err *err);
+/* Loads every *.pem in the directory. Errors: ERR_NOT_FOUND if it does not exist, ERR_CONFIG if it has no key, and
+ * those of ed25519_key_load. */
+MUST_CHECK int keyring_open(const char *directory, struct keyring *ret, struct err *err);
 void keyring_close(struct keyring *k); /* empty is fine */
 
-/* Adds what signatures it can, no more than are needed. note: a text or a note. */
+/* Adds the signatures that it has keys for, but no more than are required. `note` is a text or a signed note. */
 MUST_CHECK int keyring_sign(const struct keyring *k, const struct required_signers *who, struct buf *note,
                             struct err *err);
 

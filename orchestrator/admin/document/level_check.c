@@ -1,16 +1,15 @@
-/* level_check: one TLS handshake with each node, all at once.
+/* level_check: learns each node's level from a TLS handshake.
  *
- * Asking the nodes themselves covers what no control socket of this host knows: configuration
- * servers, and nodes that are nobody's neighbours here. */
+ * Control sockets would not do, because they reach only this host's nodes and their peers. */
 #include "orchestrator/admin/document/level_check.h"
 #include "orchestrator/admin/document/node_probe.h"
 #include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SURVEY_MS 20000u
+#define PROBE_MS 20000u
 
-/* By name: a halt of the whole network excuses nobody. */
+/* Only a halt that names the node counts, not a halt of the whole network. */
 static bool is_excused(const struct document *status, const char *node, bool by_halts, bool by_revocations)
 {
     for (size_t i = 0; by_halts && status != NULL && i < status->status.halt_count; i++)
@@ -19,8 +18,8 @@ static bool is_excused(const struct document *status, const char *node, bool by_
     return by_revocations && status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(node));
 }
 
-static int judge(const struct roster *r, const struct node_probe *all, const struct document *last, unsigned level,
-                 struct err *err)
+static int evaluate(const struct roster *r, const struct node_probe *all, const struct document *last, unsigned level,
+                    struct err *err)
 {
     struct buf older, silent;
     int rc = 0;
@@ -43,7 +42,7 @@ static int judge(const struct roster *r, const struct node_probe *all, const str
                       (int)older.len, (const char *)older.p);
     if (rc == ERR_UNAVAILABLE)
         (void)err_set(err, rc,
-                      "level %u is refused: no answer from%.*s; start what is down, or halt it first (--halt-node)",
+                      "level %u is refused: no answer from%.*s; start those nodes, or halt them first (--halt-node)",
                       level, (int)silent.len, (const char *)silent.p);
     buf_done(&older);
     buf_done(&silent);
@@ -59,11 +58,10 @@ int level_check_nodes(const struct shelf *s, const struct renew_changes *changes
     if (level == shelf_level(s) && !lifts)
         return 0;
     if (level < shelf_level(s))
-        return err_set(err, ERR_USAGE,
-                       "--level: the network is at level %u, and what was written since stays: it cannot be lowered",
+        return err_set(err, ERR_USAGE, "--level: the network is at level %u, and the level cannot be lowered",
                        shelf_level(s));
     if (roster == NULL)
-        return err_set(err, ERR_DOCUMENTS, "--level: the roster is not here");
+        return err_set(err, ERR_DOCUMENTS, "--level: the roster is missing");
     const struct roster *r = &roster->roster;
     struct node_probe *all = calloc(r->count, sizeof(*all));
     if (all == NULL)
@@ -75,9 +73,9 @@ int level_check_nodes(const struct shelf *s, const struct renew_changes *changes
             continue;
         all[i].node = &r->nodes[i];
     }
-    int rc = node_probe_run(all, r->count, SURVEY_MS, err);
+    int rc = node_probe_run(all, r->count, PROBE_MS, err);
     if (rc == 0)
-        rc = judge(r, all, last, level, err);
+        rc = evaluate(r, all, last, level, err);
     free(all);
     return rc;
 }

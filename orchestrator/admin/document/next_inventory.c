@@ -1,4 +1,4 @@
-/* next_inventory: merges who is enrolled with who was, and divides them between text and parts. */
+/* next_inventory: merges new devices with the enrolled ones, and divides them between the text and the parts. */
 #include "orchestrator/admin/document/next_inventory.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/write.h"
@@ -16,9 +16,9 @@ struct merging {
     struct err *err;
 };
 
-/* ---- who comes */
+/* ---- new devices */
 
-static int check_comer(struct merging *m, const struct part_row *row)
+static int check_added(struct merging *m, const struct part_row *row)
 {
     struct device d, other;
     device_unpack(row, &d);
@@ -49,22 +49,22 @@ static bool is_same(const uint8_t *a, const uint8_t *b, size_t len)
     return !bytes_is_zero(BYTES(a, len)) && memcmp(a, b, len) == 0;
 }
 
-static int merge(const struct merging *m, struct device *d, const struct device *comer)
+static int merge(const struct merging *m, struct device *d, const struct device *added)
 {
-    bool is_its_hardware = is_same(d->ak_hash, comer->ak_hash, HASH_LEN) ||
-                           is_same(d->ek_hash, comer->ek_hash, HASH_LEN) ||
-                           is_same(d->chip_id, comer->chip_id, sizeof(d->chip_id));
+    bool is_its_hardware = is_same(d->ak_hash, added->ak_hash, HASH_LEN) ||
+                           is_same(d->ek_hash, added->ek_hash, HASH_LEN) ||
+                           is_same(d->chip_id, added->chip_id, sizeof(d->chip_id));
     if (m->changes->has_new_keys && is_its_hardware)
-        memcpy(d->key_hash, comer->key_hash, HASH_LEN);
+        memcpy(d->key_hash, added->key_hash, HASH_LEN);
     if (d->chip_id_len == 0)
-        d->chip_id_len = comer->chip_id_len;
-    if (memcmp(d->key_hash, comer->key_hash, HASH_LEN) == 0 && fill(d->ak_hash, comer->ak_hash, HASH_LEN) &&
-        fill(d->ek_hash, comer->ek_hash, HASH_LEN) && fill(d->chip_id, comer->chip_id, sizeof(d->chip_id)))
+        d->chip_id_len = added->chip_id_len;
+    if (memcmp(d->key_hash, added->key_hash, HASH_LEN) == 0 && fill(d->ak_hash, added->ak_hash, HASH_LEN) &&
+        fill(d->ek_hash, added->ek_hash, HASH_LEN) && fill(d->chip_id, added->chip_id, sizeof(d->chip_id)))
         return 0;
-    return err_set(m->err, ERR_DEVICE, "device %s is enrolled with other keys: an id is never taken over", d->id);
+    return err_set(m->err, ERR_DEVICE, "device %s is enrolled with other keys: an id cannot be reused", d->id);
 }
 
-/* ---- where each stands */
+/* ---- text or parts */
 
 static int put(struct merging *m, const struct device *d, bool is_listed)
 {
@@ -75,7 +75,7 @@ static int put(struct merging *m, const struct device *d, bool is_listed)
     if (m->listed.count == INVENTORY_LISTED_MAX)
         return err_set(m->err, ERR_FULL,
                        "the inventory is full: more than %d devices need a network of level %u. Upgrade every node, "
-                       "then `enfilade document status --level %u`; that status must lie beside the inventory",
+                       "run `enfilade document status --level %u`, and put that status next to the inventory",
                        INVENTORY_LISTED_MAX, LEVEL_PARTS, LEVEL_PARTS);
     m->listed.devices[m->listed.count++] = *d;
     return 0;
@@ -89,12 +89,12 @@ static bool may_split(const struct merging *m)
 static int keep(struct merging *m, const struct device *was, bool is_listed)
 {
     const struct part_row *row = row_set_find(&m->ids, bytes_str(was->id));
-    struct device d = *was, comer;
+    struct device d = *was, added;
     if (m->changes->leaves != NULL && m->changes->leaves(m->changes->arg, was))
         return 0;
     if (row != NULL) {
-        device_unpack(row, &comer);
-        TRY(merge(m, &d, &comer));
+        device_unpack(row, &added);
+        TRY(merge(m, &d, &added));
     }
     return put(m, &d, is_listed);
 }
@@ -113,7 +113,7 @@ static int merge_all(struct merging *m)
     struct device d, known;
     TRY(devices_index(m->old, NULL, &m->old_ids, m->err));
     for (struct bytes left = m->changes->enrolled; (row = part_row_next(PART_DEVICES, &left)) != NULL;)
-        TRY(check_comer(m, row));
+        TRY(check_added(m, row));
     bool moves = m->changes->leaves != NULL && may_split(m) && old->count > NEXT_LISTED_MAX;
     for (size_t i = 0; i < old->count; i++)
         TRY(keep(m, &old->devices[i], !moves));

@@ -1,4 +1,4 @@
-/* next_revocations: the first few stand in the text, all later ones in parts (NEXT_LISTED_MAX). */
+/* next_revocations: puts the first NEXT_LISTED_MAX entries into the text, and later ones into parts. */
 #include "orchestrator/admin/document/next_revocations.h"
 #include "common/documents/parts_build.h"
 #include "orchestrator/admin/document/next_inventory.h"
@@ -42,7 +42,7 @@ static int list_withdrawal(struct next_revocations *r, const struct withdrawal *
     return 0;
 }
 
-/* ---- what was */
+/* ---- existing entries */
 
 static bool drops_device(const struct next_revocations *r, const char *id)
 {
@@ -65,7 +65,7 @@ static int keep_device(void *arg, const char *id)
 static int keep_withdrawal(void *arg, const struct withdrawal *w)
 {
     struct next_revocations *r = arg;
-    struct withdrawal highest = *w; /* a hand may have written it into the text as well */
+    struct withdrawal highest = *w; /* it may also have been added to the text by hand */
     TRY(revoked_least_generation(r->last, w->owner, w->envelope, &highest.least_generation, r->err));
     if (!drops_withdrawal(r, &highest))
         revoked_pack_withdrawal(&highest, &r->kept);
@@ -95,9 +95,9 @@ int next_revocations_init(struct next_revocations *r, const struct document *las
     return 0;
 }
 
-/* ---- what comes */
+/* ---- new entries */
 
-static bool has_room(const struct next_revocations *r)
+static bool fits_in_text(const struct next_revocations *r)
 {
     return r->next->level < LEVEL_PARTS ||
            (r->added.len == 0 && r->kept.len == 0 && count_listed(r->next) < NEXT_LISTED_MAX);
@@ -109,7 +109,7 @@ int next_revocations_device(struct next_revocations *r, const char *id)
     int rc = r->drops->device != NULL ? 0 : revoked_check_device(r->last, bytes_str(id), NULL);
     if (rc == ERR_REVOKED || status_revokes(&listed, REVOKED_DEVICE, bytes_str(id)))
         return 0;
-    if (has_room(r))
+    if (fits_in_text(r))
         return list_device(r, id);
     revoked_pack_device(id, &r->added);
     return 0;
@@ -129,7 +129,7 @@ int next_revocations_withdraw(struct next_revocations *r, const struct withdrawa
             return 0;
         }
     }
-    if (least == 0 && has_room(r))
+    if (least == 0 && fits_in_text(r))
         return list_withdrawal(r, w);
     revoked_pack_withdrawal(w, &r->added);
     return 0;
@@ -143,7 +143,7 @@ int next_revocations_parts(struct next_revocations *r, struct parts **ret)
         return 0;
     }
     TRY(revoked_each_in_parts(r->last, NULL, &keep, r->err));
-    buf_put(&r->kept, buf_view(&r->added)); /* the later of two counts */
+    buf_put(&r->kept, buf_view(&r->added)); /* of two rows for one envelope, the later wins */
     if (!buf_ok(&r->kept) || !buf_ok(&r->added))
         return err_set(r->err, ERR_NOMEM, "out of memory");
     return parts_build(PART_REVOKED, buf_view(&r->kept), ret, r->err);

@@ -1,4 +1,4 @@
-/* next_version: edits a document's text line by line, so that whoever signs it finds three lines changed. */
+/* next_version: edits a document's text line by line, so that its signers see only three changed lines. */
 #include "orchestrator/admin/document/next_version.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/time_zones.h"
@@ -25,7 +25,7 @@ static bool is_newest(const struct shelf *s, const struct document *d)
                                               : shelf_find(s, d->type, bytes_str(d->name)));
 }
 
-static void look_at(void *arg, struct document *d)
+static void visit_if_due(void *arg, struct document *d)
 {
     const struct search *q = arg;
     if (d->type != DOCUMENT_STATUS && d->type != DOCUMENT_CHAIN && is_newest(q->shelf, d) &&
@@ -37,7 +37,7 @@ void next_version_each_due(const struct shelf *s, uint64_t now_ms, void (*due)(v
                            void *arg)
 {
     struct search q = {.shelf = s, .now_ms = now_ms, .due = due, .arg = arg};
-    shelf_each(s, look_at, &q);
+    shelf_each(s, visit_if_due, &q);
 }
 
 /* ---- text */
@@ -52,7 +52,7 @@ static const struct status_entry *find_entry(const struct document *status, cons
     return NULL;
 }
 
-/* What is signed anew takes the place of all before: it must be the newest that does. */
+/* A renewed document replaces all earlier versions, so only the newest may be renewed. */
 static int check_newest(const struct shelf *s, const struct document *d, struct err *err)
 {
     const struct document *held = d->type == DOCUMENT_ENVELOPE
@@ -61,12 +61,11 @@ static int check_newest(const struct shelf *s, const struct document *d, struct 
     const struct document *status = shelf_last_status(s);
     const struct status_entry *e = find_entry(status, d);
     const char *type = document_type_name(d->type);
-    if (e != NULL && !shelf_binds(s, d->type)) /* the role has other holders since */
+    if (e != NULL && !shelf_binds(s, d->type)) /* the role's keys were replaced since */
         e = NULL;
     if (held != NULL && held->version > d->version)
-        return err_set(err, ERR_STALE,
-                       "this %s is version %" PRIu64 ", and version %" PRIu64 " is there: renew that one", type,
-                       d->version, held->version);
+        return err_set(err, ERR_STALE, "this %s is version %" PRIu64 ", and version %" PRIu64 " exists: renew that one",
+                       type, d->version, held->version);
     if (e != NULL &&
         (e->version > d->version || (e->version == d->version && memcmp(e->hash, d->hash, HASH_LEN) != 0))) {
         char hash[2 * HASH_LEN + 1];
@@ -79,7 +78,7 @@ static int check_newest(const struct shelf *s, const struct document *d, struct 
     return 0;
 }
 
-/* "key: value # comment": where the value stands, or empty when the line has another key. Values of these keys hold no
+/* Returns the value in "key: value # comment", or an empty view if the line has another key. These values contain no
  * spaces. */
 static struct bytes value_of(struct bytes line, const char *key)
 {
@@ -124,11 +123,9 @@ static int check_text(struct bytes text, const struct document *wanted, struct e
     bool right =
         d->version == wanted->version && d->issued_ms == wanted->issued_ms && d->expires_ms == wanted->expires_ms;
     document_unref(d);
-    return right
-               ? 0
-               : err_set(
-                     err, ERR_FORMAT,
-                     "version, issued and expires do not stand on lines of their own: write the next version by hand");
+    return right ? 0
+                 : err_set(err, ERR_FORMAT,
+                           "version, issued and expires are not on separate lines: write the next version by hand");
 }
 
 int next_version_text(const struct shelf *s, const struct document *d, uint64_t now_ms, uint64_t span_ms,
@@ -136,12 +133,12 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
 {
     if (d->type == DOCUMENT_STATUS)
         return err_set(err, ERR_USAGE,
-                       "a status says what is in force now: `enfilade document status` makes the next one");
+                       "a status cannot be renewed this way: `enfilade document status` signs the next one");
     if (d->type == DOCUMENT_CHAIN)
-        return err_set(err, ERR_USAGE, "nobody signs a chain: `enfilade chain generate` makes a new one");
+        return err_set(err, ERR_USAGE, "chains are not signed: `enfilade chain generate` creates a new one");
     TRY(check_newest(s, d, err));
     struct document next = {.version = d->version + (d->type != DOCUMENT_ENVELOPE), .issued_ms = now_ms / 1000 * 1000};
-    if (d->type == DOCUMENT_ENVELOPE && next.issued_ms <= d->issued_ms) /* of one generation the later one counts */
+    if (d->type == DOCUMENT_ENVELOPE && next.issued_ms <= d->issued_ms) /* within a generation, the later date wins */
         next.issued_ms = d->issued_ms + 1000;
     next.expires_ms = next.issued_ms + (span_ms != 0 ? span_ms : d->expires_ms - d->issued_ms) / 1000 * 1000;
     struct change changes[] = {{.key = "issued"}, {.key = "expires"}, {.key = "version"}};
@@ -186,11 +183,11 @@ int next_version_signers(const struct shelf *s, const struct document *d, struct
         ret->keys = find_owner(s, d);
         return ret->keys != NULL
                    ? 0
-                   : err_set(err, ERR_DOCUMENTS, "policy %s is not here, or does not list the envelope's owner",
+                   : err_set(err, ERR_DOCUMENTS, "policy %s is missing, or does not list the envelope's owner",
                              d->envelope.policy_name);
     }
     if (root == NULL)
-        return err_set(err, ERR_DOCUMENTS, "the root document is not here");
+        return err_set(err, ERR_DOCUMENTS, "the root document is missing");
     const struct role_keys *role = &root->root.role[roles[d->type]];
     ret->keys = role->keys;
     ret->count = role->count;
@@ -202,7 +199,7 @@ int next_version_signers(const struct shelf *s, const struct document *d, struct
     return 0;
 }
 
-/* Names of those that have not signed. */
+/* Appends the names of the keys that have not signed. */
 static void put_names(const struct note_key *keys, const bool *signed_, size_t count, struct buf *out)
 {
     const char *between = "";
@@ -220,29 +217,29 @@ static bool is_signed(struct bytes note)
     return memmem(note.p, note.len, line, sizeof(line) - 1) != NULL;
 }
 
-int next_version_missing_signers(const struct required_signers *who, struct bytes note, struct buf *ret_words,
+int next_version_missing_signers(const struct required_signers *who, struct bytes note, struct buf *ret_names,
                                  struct err *err)
 {
     struct bytes text;
     bool *signed_ = calloc(who->count + who->owner_count + 1, sizeof(*signed_));
     if (signed_ == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    buf_init(ret_words, (who->count + who->owner_count + 1) * (NOTE_NAME_MAX + 32));
+    buf_init(ret_names, (who->count + who->owner_count + 1) * (NOTE_NAME_MAX + 32));
     int rc = is_signed(note) ? note_verify(note, who->keys, who->count, signed_, &text, err) : 0;
     if (rc == 0 && who->owner_count > 0 && is_signed(note))
         rc = note_verify(note, who->owners, who->owner_count, signed_ + who->count, &text, err);
     size_t have = rc == 0 ? note_count(who->keys, signed_, who->count) : 0;
     size_t owners = rc == 0 ? note_count(who->owners, signed_ + who->count, who->owner_count) : 0;
     if (rc == 0 && have < who->need) {
-        buf_printf(ret_words, "%zu more of ", who->need - have);
-        put_names(who->keys, signed_, who->count, ret_words);
+        buf_printf(ret_names, "%zu more of ", who->need - have);
+        put_names(who->keys, signed_, who->count, ret_names);
     }
     if (rc == 0 && owners < who->owner_count) {
-        buf_str(ret_words, ret_words->len > 0 ? "; " : "");
-        put_names(who->owners, signed_ + who->count, who->owner_count, ret_words);
+        buf_str(ret_names, ret_names->len > 0 ? "; " : "");
+        put_names(who->owners, signed_ + who->count, who->owner_count, ret_names);
     }
     free(signed_);
     if (rc != 0)
-        buf_done(ret_words);
+        buf_done(ret_names);
     return rc;
 }

@@ -1,4 +1,4 @@
-/* node_probe: connects without a certificate, and hangs up after the handshake. */
+/* node_probe: connects without a client certificate and disconnects after the handshake. */
 #include "orchestrator/admin/document/node_probe.h"
 #include "common/dial/dial.h"
 #include "orchestrator/base/loop.h"
@@ -7,22 +7,22 @@
 
 #define CLOSE_MS 200u
 
-struct survey {
+struct probe_round {
     size_t awaited;
     bool is_busy;
 };
 
 struct asked {
-    struct survey *survey;
+    struct probe_round *probes;
     struct node_probe *result;
     struct dial *dial;
 };
 
-static void hang_up(struct asked *a)
+static void disconnect(struct asked *a)
 {
     dial_close(a->dial);
     a->dial = NULL;
-    a->survey->is_busy = --a->survey->awaited > 0;
+    a->probes->is_busy = --a->probes->awaited > 0;
 }
 
 static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
@@ -30,16 +30,16 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
     struct asked *a = arg;
     (void)peer;
     a->result->level = tls_level(conn_tls(c));
-    hang_up(a);
+    disconnect(a);
 }
 
 static void on_close(void *arg, const struct err *why)
 {
     (void)why;
-    hang_up(arg);
+    disconnect(arg);
 }
 
-/* No message comes: the connection is closed when it is ready. */
+/* No message arrives, because the connection is closed as soon as it is ready. */
 static const struct dial_events events = {.on_ready = on_ready, .on_close = on_close};
 
 static void ask(uv_loop_t *loop, struct asked *a)
@@ -50,27 +50,27 @@ static void ask(uv_loop_t *loop, struct asked *a)
     const struct dial_target to = {.node = node};
     struct tls_context *tls = NULL;
     if (tls_context_new(&settings, &tls, NULL) == 0 && dial_start(loop, tls, &to, &events, a, &a->dial, NULL) == 0)
-        a->survey->is_busy = ++a->survey->awaited > 0;
+        a->probes->is_busy = ++a->probes->awaited > 0;
     tls_context_unref(tls);
 }
 
 int node_probe_run(struct node_probe *nodes, size_t count, uint64_t limit_ms, struct err *err)
 {
-    struct survey survey = {.awaited = 0};
+    struct probe_round probes = {.awaited = 0};
     uv_loop_t *loop = NULL;
     struct asked *all = calloc(count + 1, sizeof(*all));
     if (all == NULL || loop_new(&loop) != 0) {
         free(all);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
-    (void)signal(SIGPIPE, SIG_IGN); /* nodes hang up on a caller without a certificate */
+    (void)signal(SIGPIPE, SIG_IGN); /* nodes disconnect a client that has no certificate */
     for (size_t i = 0; i < count; i++) {
-        all[i] = (struct asked){.survey = &survey, .result = &nodes[i]};
+        all[i] = (struct asked){.probes = &probes, .result = &nodes[i]};
         nodes[i].level = 0;
         if (nodes[i].node != NULL)
             ask(loop, &all[i]);
     }
-    (void)!loop_run_while(loop, &survey.is_busy, loop_now_ms(loop) + limit_ms);
+    (void)!loop_run_while(loop, &probes.is_busy, loop_now_ms(loop) + limit_ms);
     for (size_t i = 0; i < count; i++)
         dial_close(all[i].dial);
     loop_free(loop, CLOSE_MS);

@@ -1,4 +1,4 @@
-/* node_probe: which nodes answer on the port for workloads, and at which level. */
+/* node_probe: finds out which nodes answer on the port for workloads, and at which level. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_NODE_PROBE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_NODE_PROBE_H
 
@@ -9,7 +9,7 @@ struct node_probe {
     unsigned level;                 /* the result; 0: no answer with the roster's identity */
 };
 
-/* One TLS handshake with each node, all at once. ERR_NOMEM. */
+/* Makes one TLS handshake with each node, in parallel. ERR_NOMEM. */
 MUST_CHECK int node_probe_run(struct node_probe *nodes, size_t count, uint64_t limit_ms, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* outage: gathers documents, envelopes and the nodes' answers, and puts the findings into words. */
+/* outage: gathers documents, envelopes and the nodes' answers, and formats the findings. */
 #include "orchestrator/admin/document/outage.h"
 #include "common/admission/impact.h"
 #include "common/admission/tolerance.h"
@@ -11,12 +11,12 @@
 #include <string.h>
 
 #define FINDING_LINE_MAX ((size_t)2 * ERR_TEXT_MAX)
-#define SURVEY_MS 5000u
+#define PROBE_MS 5000u
 #define ENTRIES_MAX (SHELF_POLICIES_MAX + 3)
 
 struct policy_change { /* of one entry of the status after */
     bool is_compared, is_new;
-    struct document *before, *after; /* referenced; NULL: not at hand */
+    struct document *before, *after; /* referenced; NULL if not available */
     bool *has_envelope;              /* if it is new: for each owner of `after` */
 };
 
@@ -75,7 +75,7 @@ static bool is_out_of_service(const struct outage_change *c, const char *name)
     return status_revokes(c->status_after, REVOKED_NODE, bytes_str(name));
 }
 
-/* asked, k->nodes: first the old roster's nodes, then the new roster's. A node that both list is asked once. */
+/* `asked` and k->nodes list the old roster's nodes and then the new roster's. A node in both is asked once. */
 static int ask_nodes(struct checking *k, struct node_probe *asked, size_t old_count, struct err *err)
 {
     const struct document *before = k->before.roster;
@@ -89,7 +89,7 @@ static int ask_nodes(struct checking *k, struct node_probe *asked, size_t old_co
             (old == NULL || !is_same_server(n, old)))
             asked[i].node = n;
     }
-    TRY(node_probe_run(asked, old_count + after->count, SURVEY_MS, err));
+    TRY(node_probe_run(asked, old_count + after->count, PROBE_MS, err));
     for (size_t i = 0; i < old_count + after->count; i++)
         any_answers = any_answers || asked[i].level > 0;
     for (size_t i = 0; i < old_count; i++)
@@ -183,8 +183,8 @@ static int find_policies(struct checking *k, struct err *err)
     return 0;
 }
 
-/* Envelopes need not pass through this folder. An owner of whom none is here is assumed to have some if that owner
- * signed the version in force, or if the folder has no envelope of the policy at all. */
+/* Envelopes may be distributed without passing through this directory. An owner who has none here is assumed to have
+ * some if that owner signed the active version, or if the directory has no envelope of the policy at all. */
 static void check_absent_owners(struct checking *k, size_t entry)
 {
     const struct policy_change *p = &k->policies[entry];
@@ -211,7 +211,7 @@ static void check_absent_owners(struct checking *k, size_t entry)
 
 /* ---- secrets */
 
-/* Of the envelope's policy. NULL: the status before or after does not name it. */
+/* Returns the change of the envelope's policy, or NULL unless both statuses name that policy. */
 static struct policy_change *find_change(struct checking *k, const struct envelope *e)
 {
     const struct status *after = &k->change->status_after->status;
@@ -230,7 +230,7 @@ static const struct note_key *find_owner(struct checking *k, const struct envelo
     return owner;
 }
 
-/* Not left to the shelf, which refuses the envelopes of an owner whom the new policy has dropped. */
+/* The shelf cannot do this, because it refuses the envelopes of an owner whom the new policy removes. */
 static int verify_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     const struct policy_change *p = find_change(arg, &e->document->envelope);
@@ -238,7 +238,7 @@ static int verify_envelope(void *arg, const struct indexed_envelope *e, struct e
     struct bytes text;
     bool is_signed = false;
     if (owner == NULL && p != NULL && p->before == NULL)
-        return 0; /* the version in force may list this owner */
+        return 0; /* the active version may list this owner */
     if (owner != NULL && note_verify(e->note, owner, 1, &is_signed, &text, NULL) == 0 && is_signed)
         return 0;
     return err_set(err, ERR_SIGNATURE, "%s: no owner of its policy has signed it", e->path);
@@ -250,7 +250,7 @@ static bool is_in_use(const struct outage_change *c, const struct document *d)
            !revoked_is_withdrawn(c->status_after, d->envelope.owner, d->envelope.id, d->version);
 }
 
-/* An envelope that has expired can be renewed, so it must not lose its members; it holds back no policy. */
+/* An expired envelope can be renewed, so it must not lose its members. It does not hold back a policy. */
 static int check_secret(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct checking *k = arg;
@@ -292,7 +292,7 @@ static int check_secrets(struct checking *k, struct err *err)
     return rc;
 }
 
-/* ---- all of it */
+/* ---- the whole check */
 
 static int run(struct checking *k, struct err *err)
 {
@@ -355,18 +355,17 @@ int outage_refuse(const struct outage_report *r, bool is_allowed, bool is_quiet,
                    r->first,
                    r->closed_count > 0 ? "Have the owners sign or run `enfilade reseal` first"
                                        : "First start or remove (`enfilade node remove`) the nodes that are down; only "
-                                         "a third HSM node cannot join without a pause");
+                                         "adding a third HSM node always causes a short outage");
 }
 
 /* ---- roots */
 
 static int lacks_successor(const char *type, const char *name, struct err *err)
 {
-    return err_set(
-        err, ERR_DOCUMENTS,
-        "the %s%s%s would no longer hold: the new root gives its role other keys. Sign the next %s with them "
-        "and publish both in one command",
-        type, name[0] != '\0' ? " " : "", name, type);
+    return err_set(err, ERR_DOCUMENTS,
+                   "the %s%s%s would become invalid: the new root gives its role to other keys. Sign the next %s with "
+                   "them and publish both in one command",
+                   type, name[0] != '\0' ? " " : "", name, type);
 }
 
 int outage_check_root(const struct shelf *s, const struct document *status, bool with_status, struct err *err)

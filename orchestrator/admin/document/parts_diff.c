@@ -1,4 +1,4 @@
-/* parts_diff: looks each row of a part that differs up in the other list. */
+/* parts_diff: looks up each row of a changed part in the other version. */
 #include "orchestrator/admin/document/parts_diff.h"
 
 #define ROW_TEXT_MAX 1024u
@@ -12,7 +12,7 @@ struct comparing {
     struct err *err;
 };
 
-static int print_unless_there(void *arg, const struct part_row *row)
+static int print_if_changed(void *arg, const struct part_row *row)
 {
     struct comparing *c = arg;
     struct bytes values[PART_COLUMNS_MAX] = {{0}};
@@ -38,11 +38,11 @@ int parts_diff_print(struct parts *before, struct parts *after, size_t max, FILE
     if (before == NULL && after == NULL)
         return 0;
     enum part_list list = after != NULL ? after->list : before->list;
-    struct comparing left = {.list = list, .other = after, .sign = '-', .max = max, .out = out, .err = err};
-    struct comparing come = {.list = list, .other = before, .sign = '+', .max = max, .out = out, .err = err};
-    TRY(parts_each(before, after, print_unless_there, &left, err));
-    TRY(parts_each(after, before, print_unless_there, &come, err));
-    fprintf(out, "# rows of its parts: %zu left, %zu came%s\n", left.count, come.count,
-            left.count > max || come.count > max ? "; `enfilade document show --since` prints all" : "");
+    struct comparing removed = {.list = list, .other = after, .sign = '-', .max = max, .out = out, .err = err};
+    struct comparing added = {.list = list, .other = before, .sign = '+', .max = max, .out = out, .err = err};
+    TRY(parts_each(before, after, print_if_changed, &removed, err));
+    TRY(parts_each(after, before, print_if_changed, &added, err));
+    fprintf(out, "# rows of its parts: %zu removed, %zu added%s\n", removed.count, added.count,
+            removed.count > max || added.count > max ? "; `enfilade document show --since` prints all" : "");
     return 0;
 }

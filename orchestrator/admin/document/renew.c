@@ -57,12 +57,13 @@ static int named_otherwise(const struct document *last, const struct status_entr
     char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(is->hash), a);
     hex_encode(BYTES_OF(was->hash), b);
-    return err_set(
-        err, ERR_USAGE,
-        "the %s%s%s here is another version %llu (hash %s) than status %llu named (hash %s): it would stop "
-        "every node. Make version %llu from the one that was named, which nodes and configuration servers have",
-        document_type_name(is->type), is->name[0] != '\0' ? " " : "", is->name, (unsigned long long)is->version, a,
-        (unsigned long long)last->version, b, (unsigned long long)is->version + 1);
+    return err_set(err, ERR_USAGE,
+                   "the %s%s%s here has version %llu (hash %s), but status %llu named a different text with that "
+                   "version (hash %s), so it would stop every node. Base version %llu on the named one, which nodes "
+                   "and configuration servers have",
+                   document_type_name(is->type), is->name[0] != '\0' ? " " : "", is->name,
+                   (unsigned long long)is->version, a, (unsigned long long)last->version, b,
+                   (unsigned long long)is->version + 1);
 }
 
 /* What the last status names and the shelf has not, or only an older version of, stays as it was named. */
@@ -201,7 +202,7 @@ static int check_name(struct names n, const char *kind, void (*add)(struct names
     buf_init(&n.known, 500);
     add(&n);
     if (!n.found)
-        err_set(err, ERR_NOT_FOUND, "the documents here name no %s '%.70s', but:%.*s%s", kind, n.wanted,
+        err_set(err, ERR_NOT_FOUND, "the documents name no %s '%.70s'; they name:%.*s%s", kind, n.wanted,
                 (int)n.known.len, (const char *)n.known.p,
                 !buf_ok(&n.known)  ? " and more"
                 : n.known.len == 0 ? " none"
@@ -282,7 +283,8 @@ static int check_compacting(const struct revoking *r, struct err *err)
     const struct status_entry *named = find_entry(r->f->status, &(struct status_entry){.type = DOCUMENT_INVENTORY});
     if (r->inventory != NULL && named != NULL && status_entry_names(named, r->inventory))
         return 0;
-    return err_set(err, ERR_DOCUMENTS, "the inventory in force is not here, and tells which revocations are over");
+    return err_set(err, ERR_DOCUMENTS,
+                   "the current inventory is missing; it is needed to decide which revocations can be dropped");
 }
 
 static int revoke_device(struct revoking *r, const char *id)
@@ -453,7 +455,7 @@ int renew_status(const struct loader *l, const struct renew_changes *changes, ui
     if (rc == 0)
         rc = add_revoked(&f, changes, last, &d, err);
     if (rc == 0)
-        rc = f.full ? err_set(err, ERR_FULL, "too many policies; halt one and take its document away")
+        rc = f.full ? err_set(err, ERR_FULL, "too many policies; halt one and remove its document")
                     : document_write(&d, ret_text, err);
     if (rc == 0)
         active_versions_save(l, &d);

@@ -1,4 +1,4 @@
-/* renew_command: enfilade renew: what ends by the calendar is renewed in time, with the keys that this host holds. */
+/* renew_command: `enfilade renew` renews expiring documents with the keys on this host. */
 #include "common/base/clock.h"
 #include "common/documents/expiry.h"
 #include "orchestrator/admin/admin.h"
@@ -16,37 +16,38 @@
 #include <time.h>
 
 static const char help[] =
-    "enfilade renew: renews every document that is past half of its time; the status past an eighth, so twice a day\n"
+    "enfilade renew: renew every document that is past half of its lifetime, and the status after an eighth of it\n"
     "\n"
-    "  --config FILE   client.yaml whose folder of documents is the one that a configuration server serves:\n"
-    "                  what is renewed goes there, and nodes and workloads fetch it\n"
-    "  --keys DIR      the signing keys that this host holds, *.pem: the status key, and any others\n"
+    "  --config FILE   a client.yaml whose documents directory is served by a configuration server. Renewed\n"
+    "                  documents are written there, and nodes and workloads fetch them\n"
+    "  --keys DIR      the signing keys on this host, as *.pem files: the status key and any others\n"
     "or\n"
     "  --network DIR   a network made by `network init`, which has all keys\n"
     "\n"
-    "  --status SPAN   how long a new status holds; default 3d\n"
-    "  --every SPAN    go on, once in SPAN (12h, say); SIGHUP: now; SIGTERM: ends. Without it: once, as from a timer\n"
+    "  --status SPAN   the lifetime of a new status; default 3d, so that it is renewed twice a day\n"
+    "  --every SPAN    keep running, and renew once per SPAN (such as 12h). SIGHUP renews at once and SIGTERM exits.\n"
+    "                  Without this option the command runs once, for use with a timer\n"
     "\n"
-    "The envelopes of the folder `envelopes` come last, after the status.\n"
-    "Nothing is written that lacks a signature: what would need a key that is not here is named, with the command for\n"
-    "whoever holds it. Exit code 4 when such a document ends soon.\n"
-    "A new version that would close a secret or break a quorum is held back: the status is renewed, and names the\n"
-    "previous one. Exit code 4 when that one ends soon; `enfilade document status --allow-outage` overrides it.\n";
+    "The envelopes in the directory `envelopes` are renewed last, after the status.\n"
+    "A document is written only with all its signatures. If a key is not on this host, the command names the document\n"
+    "and the command that the key's holder must run. The exit code is 4 if such a document expires soon.\n"
+    "A new version that would close a secret or break a quorum is held back, and the new status names the previous\n"
+    "version. The exit code is 4 if that one expires soon. `enfilade document status --allow-outage` overrides this.\n";
 
 #define RETRY_MS (5u * 60u * 1000u)
 
 struct renewal {
     const char *config, *network, *keys;
     uint64_t status_ms;
-    /* of one round */
+    /* The state of one round. */
     struct loader documents;
     struct keyring ring;
-    size_t urgent_count; /* documents that end soon and cannot be renewed here; they keep no other from it */
+    size_t urgent_count; /* documents that expire soon and could not be renewed */
     int urgent_code;     /* of the last of them */
-    size_t round_count;  /* that were written in this round */
+    size_t round_count;  /* documents written in this round */
 };
 
-static void say(const char *what, const struct document *d)
+static void print_document(const char *what, const struct document *d)
 {
     char until[CLOCK_TEXT_LEN + 1];
     clock_text(d->expires_ms, until);
@@ -54,7 +55,7 @@ static void say(const char *what, const struct document *d)
             d->name[0] != '\0' ? " " : "", d->name, d->version, until);
 }
 
-/* ---- what is there */
+/* ---- loading */
 
 static int open_round(struct renewal *r, struct err *err)
 {
@@ -79,9 +80,9 @@ static void close_round(struct renewal *r)
 
 /* ---- one document */
 
-/* Where the one before lies; a root, which configurations pin, gets a file beside it. */
-static void place_of(const struct renewal *r, const struct document *old, const struct document *next,
-                     char ret[PATH_MAX])
+/* A new version overwrites the previous one. A root gets a new file, because configurations pin the first root. */
+static void choose_path(const struct renewal *r, const struct document *old, const struct document *next,
+                        char ret[PATH_MAX])
 {
     const char *previous = next->type != DOCUMENT_ROOT ? loader_path_of(&r->documents, old, NULL) : NULL;
     if (previous != NULL) {
@@ -101,19 +102,19 @@ static int publish(struct renewal *r, const struct document *old, struct bytes n
     const struct document *next = NULL;
     char path[PATH_MAX];
     TRY(shelf_offer(r->documents.shelf, note, "the next version", now_ms(), &outcome, &next, err));
-    place_of(r, old, next, path);
+    choose_path(r, old, next, path);
     TRY(document_files_keep_step(r->documents.shelf, next->type, r->documents.directory, err));
     TRY(file_write(path, next->note, 0644, err));
     r->round_count++;
-    say("renewed", next);
+    print_document("renewed", next);
     return 0;
 }
 
-static void fails(struct renewal *r, const struct document *d, int code, const char *why)
+static void report_failure(struct renewal *r, const struct document *d, int code, const char *why)
 {
     char until[CLOCK_TEXT_LEN + 1];
     clock_text(d->expires_ms, until);
-    fprintf(stderr, "enfilade: %s%s%s, version %" PRIu64 ", ends at %s, and %s\n", document_type_name(d->type),
+    fprintf(stderr, "enfilade: %s%s%s, version %" PRIu64 ", expires at %s, and %s\n", document_type_name(d->type),
             d->name[0] != '\0' ? " " : "", d->name, d->version, until, why);
     if (expiry_step(d->issued_ms, d->expires_ms, now_ms()) == EXPIRY_FAR)
         return;
@@ -121,16 +122,17 @@ static void fails(struct renewal *r, const struct document *d, int code, const c
     r->urgent_count++;
 }
 
-/* Not ours to renew: said each time, and an error once it presses. */
-static void lacks(struct renewal *r, const struct document *d, const struct buf *missing)
+/* A missing key is reported in every round, and becomes an error when the document expires soon. */
+static void report_missing_signers(struct renewal *r, const struct document *d, const struct buf *missing)
 {
     struct err why = {0};
-    err_set(&why, ERR_UNAVAILABLE, "renewing it takes the signature of %.*s: `enfilade document renew` there",
-            (int)missing->len, (const char *)missing->p);
-    fails(r, d, why.code, why.text);
+    err_set(&why, ERR_UNAVAILABLE,
+            "renewing it needs the signature of %.*s: run `enfilade document renew` with that key", (int)missing->len,
+            (const char *)missing->p);
+    report_failure(r, d, why.code, why.text);
 }
 
-/* text is signed here, as far as the keys go. */
+/* Signs `text` in place with the available keys, and publishes it if no signature is missing. */
 static int sign_and_publish(struct renewal *r, const struct document *old, struct buf *text, struct err *err)
 {
     struct required_signers who;
@@ -140,7 +142,7 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
     TRY(next_version_missing_signers(&who, buf_view(text), &missing, err));
     int rc = 0;
     if (missing.len > 0)
-        lacks(r, old, &missing);
+        report_missing_signers(r, old, &missing);
     else
         rc = publish(r, old, buf_view(text), err);
     buf_done(&missing);
@@ -168,15 +170,15 @@ static void renew_one(struct renewal *r, const struct document *d, uint64_t now)
     struct err why = {0};
     int rc = next_version_text(r->documents.shelf, d, now, 0, &text, &why);
     if (rc == 0) {
-        struct err unfit = {0}; /* only a warning: letting the document expire would stop every secret */
-        if (network_precheck_text(buf_view(&text), now, &unfit) != 0)
-            fprintf(stderr, "enfilade: warning: %s\n", unfit.text);
+        struct err warning = {0}; /* only a warning: letting the document expire would stop every secret */
+        if (network_precheck_text(buf_view(&text), now, &warning) != 0)
+            fprintf(stderr, "enfilade: warning: %s\n", warning.text);
         rc = sign_and_publish(r, d, &text, &why);
         buf_done(&text);
     }
     if (rc != 0) {
         err_wrap(&why, rc, "cannot be renewed");
-        fails(r, d, rc, why.text);
+        report_failure(r, d, rc, why.text);
     }
 }
 
@@ -199,7 +201,7 @@ static int renew_due(struct renewal *r, struct err *err)
 }
 
 /* Does the text of the next status name another document than the last one does? */
-static bool names_more(const struct document *last, struct bytes text)
+static bool names_other_documents(const struct document *last, struct bytes text)
 {
     struct document *next = NULL;
     bool differs = document_parse(text, "the next status", &next, NULL) != 0;
@@ -212,7 +214,7 @@ static bool names_more(const struct document *last, struct bytes text)
     return differs;
 }
 
-/* While its successor is held back, the version in force keeps ageing. */
+/* While its successor is held back, the active version still approaches its expiry. */
 static void check_held_back(struct renewal *r)
 {
     const struct status *status = &shelf_last_status(r->documents.shelf)->status;
@@ -221,29 +223,29 @@ static void check_held_back(struct renewal *r)
         struct document *d =
             newest != NULL && newest->version > e->version ? active_versions_find(&r->documents, e) : NULL;
         if (d != NULL)
-            fails(r, d, ERR_UNAVAILABLE, "its next version is not in force");
+            report_failure(r, d, ERR_UNAVAILABLE, "its next version is not active");
         document_unref(d);
     }
 }
 
-/* Each time that the timer comes, which is every 11 to 13 hours: so more than two of its three days are always left. */
+/* The timer fires every 11 to 13 hours, and the status is due each time. More than two of its three days are always
+ * left. */
 static bool status_is_due(const struct document *last, uint64_t now)
 {
     return now >= last->issued_ms + (last->expires_ms - last->issued_ms) / 8;
 }
 
-static int renew_the_status(struct renewal *r, struct err *err)
+static int renew_status_if_due(struct renewal *r, struct err *err)
 {
     const struct renew_changes changes = {.is_renewal = true};
     struct document *last = shelf_find(r->documents.shelf, DOCUMENT_STATUS, BYTES_NONE);
     struct buf text;
     if (last == NULL)
-        return err_set(err, ERR_STATUS,
-                       "%s has no status to go on from: `enfilade document status` makes the first one",
+        return err_set(err, ERR_STATUS, "%s has no status to renew: `enfilade document status` signs the first one",
                        r->documents.directory);
     TRY(renew_status(&r->documents, &changes, now_ms(), r->status_ms, &text, err));
     (void)document_ref(last);
-    bool is_due = status_is_due(last, now_ms()) || names_more(last, buf_view(&text));
+    bool is_due = status_is_due(last, now_ms()) || names_other_documents(last, buf_view(&text));
     int rc = is_due ? sign_and_publish(r, last, &text, err) : 0;
     buf_done(&text);
     document_unref(last);
@@ -252,7 +254,7 @@ static int renew_the_status(struct renewal *r, struct err *err)
     return rc;
 }
 
-static int renew_the_bulk(struct renewal *r, struct err *err)
+static int renew_envelope_directory(struct renewal *r, struct err *err)
 {
     struct renew_envelopes_counts counts;
     loader_unlock(&r->documents);
@@ -271,21 +273,21 @@ static int renew_round(struct renewal *r, struct err *err)
     if (rc == 0)
         rc = renew_due(r, err);
     if (rc == 0)
-        rc = renew_the_status(r, err);
+        rc = renew_status_if_due(r, err);
     if (rc == 0 && renew_envelopes_exist(&r->documents))
-        rc = renew_the_bulk(r, err);
+        rc = renew_envelope_directory(r, err);
     if (rc == 0 && r->round_count == 0)
-        say("nothing is due;", shelf_find(r->documents.shelf, DOCUMENT_STATUS, BYTES_NONE));
+        print_document("nothing is due;", shelf_find(r->documents.shelf, DOCUMENT_STATUS, BYTES_NONE));
     close_round(r);
     return rc != 0 || r->urgent_count == 0
                ? rc
-               : err_set(err, r->urgent_code, "could not be renewed here, and end soon: %zu; see above",
-                         r->urgent_count);
+               : err_set(err, r->urgent_code,
+                         "documents that expire soon and could not be renewed here: %zu; see above", r->urgent_count);
 }
 
-/* ---- for ever */
+/* ---- --every */
 
-/* Until it is time again, or somebody asks (SIGHUP). False: it shall end. */
+/* Waits for the next round or for SIGHUP. Returns false if the command must exit. */
 static bool wait_ms(const sigset_t *set, uint64_t ms)
 {
     const struct timespec span = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
@@ -296,7 +298,7 @@ static bool wait_ms(const sigset_t *set, uint64_t ms)
     return number < 0 || number == SIGHUP;
 }
 
-static int renew_for_ever(struct renewal *r, uint64_t every_ms)
+static int renew_forever(struct renewal *r, uint64_t every_ms)
 {
     sigset_t set;
     (void)sigemptyset(&set);
@@ -330,7 +332,7 @@ int verb_renew(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 0 || (r.network == NULL) == (r.keys == NULL) || (r.network != NULL && r.config != NULL))
-        return cli_usage("renew: --keys with --config, or --network alone");
+        return cli_usage("renew: give --keys with --config, or only --network");
     struct err err = {0};
     uint64_t every_ms = 0;
     int rc = secret_setup(&err);
@@ -339,7 +341,7 @@ int verb_renew(int argc, char **argv)
     if (rc == 0 && status != NULL)
         rc = cli_span(status, "status", &r.status_ms, &err);
     if (rc == 0 && every != NULL)
-        return renew_for_ever(&r, every_ms);
+        return renew_forever(&r, every_ms);
     if (rc == 0)
         rc = renew_round(&r, &err);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);

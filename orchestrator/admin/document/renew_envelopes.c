@@ -1,4 +1,4 @@
-/* renew_envelopes: the envelopes pass one at a time, and none comes onto the shelf. */
+/* renew_envelopes: processes one envelope at a time, without putting it on the shelf. */
 #include "orchestrator/admin/document/renew_envelopes.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -35,7 +35,7 @@ static int write_next(const struct renewing *r, const struct indexed_envelope *e
     size_t unsigned_len = note.len;
     int rc = keyring_sign(r->keys, &who, &note, err);
     if (rc == 0 && note.len == unsigned_len)
-        rc = err_set(err, ERR_UNAVAILABLE, "that takes the signature of %s: run `enfilade renew` with that key",
+        rc = err_set(err, ERR_UNAVAILABLE, "it needs the signature of %s: run `enfilade renew` with that key",
                      who.keys->name);
     if (rc == 0)
         rc = file_write(e->path, buf_view(&note), 0644, err);
@@ -49,7 +49,7 @@ static int renew_one(void *arg, const struct indexed_envelope *e, struct err *er
     struct err why = {.code = 0};
     char until[CLOCK_TEXT_LEN + 1];
     (void)err;
-    if (e->path == NULL) /* the shelf's are the caller's */
+    if (e->path == NULL) /* the caller renews those on the shelf */
         return 0;
     int rc = write_next(r, e, &why);
     if (rc == 0) {
@@ -58,7 +58,7 @@ static int renew_one(void *arg, const struct indexed_envelope *e, struct err *er
     }
     clock_text(e->document->expires_ms, until);
     if (r->failed_count++ < NAMED_MAX)
-        (void)fprintf(stderr, "enfilade: %s ends at %s, and cannot be renewed: %s\n", e->path, until, why.text);
+        (void)fprintf(stderr, "enfilade: %s expires at %s and cannot be renewed: %s\n", e->path, until, why.text);
     if (expiry_step(e->document->issued_ms, e->document->expires_ms, r->now_ms) != EXPIRY_FAR) {
         r->counts.urgent++;
         r->counts.urgent_code = rc;

@@ -1,4 +1,4 @@
-/* signing: one key after the other. */
+/* signing: loads each key, signs with it and frees it. */
 #include "orchestrator/admin/document/signing.h"
 #include <string.h>
 
@@ -19,7 +19,7 @@ static int name_key(const struct required_signers *who, const struct ed25519_key
     if (name == NULL)
         name = find_name(who->owners, who->owner_count, public);
     *ret = name;
-    return name != NULL ? 0 : err_set(err, ERR_USAGE, "%s: this key is none of those that may sign here", path);
+    return name != NULL ? 0 : err_set(err, ERR_USAGE, "%s: this key is not allowed to sign this document", path);
 }
 
 int signing_add(struct buf *note, const char *key_path, const char *name, const struct required_signers *who,
@@ -31,7 +31,8 @@ int signing_add(struct buf *note, const char *key_path, const char *name, const 
     buf_init(&next, NOTE_MAX);
     int rc = name == NULL ? name_key(who, key, key_path, &name, err) : 0;
     if (rc == 0)
-        rc = cli_value(note_sign(buf_view(note), name, key, &next, err), err); /* the text is ours, the name given */
+        rc = cli_value(note_sign(buf_view(note), name, key, &next, err),
+                       err); /* only the user's name can be malformed */
     ed25519_key_free(key);
     if (rc != 0) {
         buf_done(&next);

@@ -18,45 +18,42 @@
 int document_status(int argc, char **argv);
 
 static const char help[] =
-    "enfilade document status: the next status document: what is in force now, revocations, halts\n"
+    "enfilade document status: sign the next status, which lists the active documents, revocations and halts\n"
     "\n"
-    "  --network DIR            of a network made by `network init`: signs and publishes it there\n"
+    "  --network DIR            a network made by `network init`: sign the status and publish it there\n"
     "or\n"
-    "  --config FILE            client.yaml whose documents are in force\n"
+    "  --config FILE            the client.yaml that names the current documents\n"
     "  --key FILE --name NAME   the status key\n"
-    "  --out FILE               the signed note\n"
-    "  --root-key FILE          a key of the root role, several times; --root-name NAME for each, if its name is not\n"
-    "                           to be the root document's\n"
+    "  --out FILE               where to write the signed status\n"
+    "  --root-key FILE          a key of the root role (repeatable). Add --root-name NAME for each key unless the\n"
+    "                           root document has its name\n"
     "\n"
-    "  --expires SPAN           default 3d: renew it twice a day, and there are days to mend what prevents that\n"
-    "  --revoke-node NAME, --revoke-device ID, --halt-node NAME, --halt-policy NAME   each several times\n"
-    "  --revoke-devices TABLE   any number: an id a line, or rows of `enfilade device list`\n"
-    "  --revoke-approver NAME, --revoke-standing HASH   likewise; `enfilade approve show` tells the hash\n"
-    "  --halt-network\n"
-    "  --withdraw-older         of each envelope that is here, all earlier generations: nobody opens them again.\n"
-    "                           It lists them, and warns if there are none\n"
-    "  --lift-halts, --lift-revocations    drop all of them; the root threshold must sign too: give --root-key, or "
-    "add\n"
-    "                                      the signatures with `document sign`. With --network it always signs\n"
-    "  --compact                drop what stops nobody: revocations of devices that have left the inventory "
-    "(`enfilade\n"
-    "                           device compact`); at level 2 also move a long text into parts. The root threshold "
-    "signs\n"
-    "  --issued DIR             with --compact: EVERY envelope that was sealed or renewed. A withdrawal is dropped "
-    "when\n"
-    "                           each generation that it withdraws is there, and has expired\n"
-    "  --level N                raise the network's level, for good; refused unless every node answers and reads it\n"
+    "  --expires SPAN           default 3d. Renew it twice a day, which leaves days to fix a failing renewal\n"
+    "  --revoke-node NAME, --revoke-device ID, --halt-node NAME, --halt-policy NAME   each is repeatable\n"
+    "  --revoke-devices TABLE   revoke any number of devices: one id per line, or rows of `enfilade device list`\n"
+    "  --revoke-approver NAME, --revoke-standing HASH   repeatable; `enfilade approve show` prints the hash\n"
+    "  --halt-network           stop all releases\n"
+    "  --withdraw-older         permanently withdraw the earlier generations of each envelope that is stored here.\n"
+    "                           The command lists them, and warns if there are none\n"
+    "  --lift-halts, --lift-revocations    remove all halts or revocations. The root threshold must also sign: give\n"
+    "                           --root-key, or use `document sign` afterwards. With --network it always signs\n"
+    "  --compact                drop the revocations of devices that are no longer in the inventory (see `enfilade\n"
+    "                           device compact`), and from level 2 on move a long text into parts. The root\n"
+    "                           threshold must also sign\n"
+    "  --issued DIR             with --compact: a directory with EVERY envelope that was ever sealed or renewed. A\n"
+    "                           withdrawal is dropped if each generation that it withdraws is there and has expired\n"
+    "  --level N                raise the network's level permanently. Every node must answer and support the level\n"
     "  --allow-outage           name the newest roster and policies even if that closes secrets or breaks a quorum\n"
-    "  --first                  begin anew: version 1, without what was revoked and halted before\n"
+    "  --first                  start over with version 1, and forget all earlier revocations and halts\n"
     "\n"
-    "It follows the newest status, expired or not, in the documents and state folders of client.yaml, in FILE itself\n"
-    "or in the folders of DIR. A new network needs no --first for its first one.\n"
-    "Names that neither the documents here nor the last status have are refused.\n"
-    "Revocations and halts of the last status stay. A policy whose document is not here stays named until it is "
-    "halted.\n"
+    "The new status follows the newest one, even if that has expired. The command looks for it in the documents and\n"
+    "state directories of client.yaml, in the --out file, or in the directories of DIR. The first status of a new\n"
+    "network does not need --first.\n"
+    "A name that appears neither in the documents nor in the last status is refused.\n"
+    "Revocations and halts carry over. A policy whose document is missing stays listed until it is halted.\n"
     "A new version that would close a secret or break a quorum is held back: the status names the previous one, and a\n"
-    "message says why. Revocations, halts and withdrawals go out all the same, and the exit code is 0.\n"
-    "Running nodes take it by themselves, from their own folder or a configuration server.\n";
+    "message explains why. Revocations, halts and withdrawals are still included, and the exit code is 0.\n"
+    "Running nodes pick up the status automatically, from their own directory or from a configuration server.\n";
 
 struct given {
     const char *network, *config, *key, *name, *out, *expires, *level, *table, *issued;
@@ -140,15 +137,15 @@ static void find_changed(void *arg, struct document *d)
  * forgotten. Only inventories are changed before anything is in force: each device enrolled makes the next version. */
 static int check_new(const struct shelf *s, const struct err *left, struct err *err)
 {
-    static const char remedy[] = "bring the newest status, from any node or configuration server; --first begins anew, "
-                                 "without what was revoked and halted";
+    static const char remedy[] = "copy the newest status from any node or configuration server; --first starts over "
+                                 "and forgets all revocations and halts";
     const struct document *changed = NULL;
     if (left->code != 0)
         return err_set(err, ERR_USAGE, "the last status cannot be used (%.400s): %s", left->text, remedy);
     shelf_each(s, find_changed, &changed);
     if (changed != NULL)
         return err_set(err, ERR_USAGE,
-                       "there is no status here, and this is no new network (its %s%s%s is version %llu): %s",
+                       "no status was found, and this is not a new network (its %s%s%s is version %llu): %s",
                        document_type_name(changed->type), changed->name[0] != '\0' ? " " : "", changed->name,
                        (unsigned long long)changed->version, remedy);
     return 0;
@@ -168,7 +165,7 @@ static int check_note(const struct given *g, struct shelf *s, struct bytes note,
         return 0;
     if (g->root_keys.count > 0 && !g->changes.first)
         return err_set(err, ERR_USAGE, "%s; nothing was written", why.text);
-    fprintf(stderr, "enfilade: not in force as it is: %s\n", why.text);
+    fprintf(stderr, "enfilade: this status is not valid yet: %s\n", why.text);
     return 0;
 }
 
@@ -185,8 +182,7 @@ static int check_signer(const struct given *g, const struct role_keys *role, str
             return 0;
     }
     return err_set(err, ERR_USAGE,
-                   "%s is not a key of the role status under this name in the newest root here, which has %s; %s was "
-                   "not overwritten",
+                   "%s is not a status key under this name in the newest root, which lists %s; %s was not overwritten",
                    g->key, role->keys[0].name, g->out);
 }
 
@@ -312,9 +308,9 @@ int document_status(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 0 || (g.network == NULL && (g.key == NULL || g.name == NULL || g.out == NULL)))
-        return cli_usage("document status: --network, or --key, --name and --out");
+        return cli_usage("document status: give --network, or --key, --name and --out");
     if (g.issued != NULL && !c->compacts)
-        return cli_usage("document status: --issued goes with --compact");
+        return cli_usage("document status: --issued requires --compact");
     c->revoke_node_count = copy_list(c->revoke_nodes, &nodes);
     c->revoke_device_count = copy_list(c->revoke_devices, &devices);
     c->halt_node_count = copy_list(c->halt_nodes, &halt_nodes);

@@ -12,7 +12,7 @@ struct visit_stats {
     size_t replaced_count, new_count;
 };
 
-static bool is_news(void *arg, const struct envelope_header *c)
+static bool has_unwithdrawn_generations(void *arg, const struct envelope_header *c)
 {
     struct visit_stats *t = arg;
     if (c->generation == 1)
@@ -35,14 +35,14 @@ static int on_envelope(void *arg, const struct indexed_envelope *e, struct err *
 int withdrawal_report_print(const struct loader *l, struct err *err)
 {
     struct visit_stats t = {.status = shelf_last_status(l->shelf)};
-    TRY(envelope_index_each_of(l, is_news, on_envelope, &t, err));
+    TRY(envelope_index_each_of(l, has_unwithdrawn_generations, on_envelope, &t, err));
     if (t.new_count > SHOWN_MAX)
         (void)fprintf(stderr, "enfilade: and the older generations of %zu more\n", t.new_count - SHOWN_MAX);
     if (t.new_count == 0)
         (void)fprintf(
             stderr,
             "enfilade: warning: --withdraw-older withdraws nothing: %s. If a secret was replaced, its old value still "
-            "opens: put the new envelope into the documents folder here, then repeat this\n",
+            "opens: put the new envelope into the local documents directory, then run this command again\n",
             t.replaced_count == 0 ? "no envelope here has a generation above 1"
                                   : "the older generations of all envelopes here are withdrawn already");
     return 0;

@@ -1,4 +1,4 @@
-/* active_versions: copies of documents in files that are named by their hash. */
+/* active_versions: stores and finds copies of documents in files that are named by their hash. */
 #include "orchestrator/admin/loader/active_versions.h"
 #include "common/base/file.h"
 #include "common/documents/folder.h"
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define COPIES ".in-force" /* hidden, so that no reader of the folder and no `*` takes it */
+#define COPIES ".in-force" /* hidden, so that directory readers and the shell's `*` ignore it */
 
 struct status_entry *active_versions_entry(const struct status *s, enum document_type type, const char *name)
 {
@@ -78,9 +78,9 @@ struct document *active_versions_find(const struct loader *l, const struct statu
     return q.found;
 }
 
-/* ---- keeping */
+/* ---- saving */
 
-static void write_unless_there(const char *path, struct bytes note)
+static void write_if_changed(const char *path, struct bytes note)
 {
     struct buf there;
     if (file_read(path, NOTE_MAX, &there, NULL) != 0 || !bytes_equal(buf_view(&there), note))
@@ -96,10 +96,10 @@ static bool names_hash(const struct document *status, const uint8_t hash[HASH_LE
     return false;
 }
 
-/* Those of the shelf's last status stay too, in case the next one is never published. */
-static void remove_others(const char *folder, const struct document *status, const struct document *last)
+/* The copies for the shelf's last status are kept too, in case the next status is never published. */
+static void remove_others(const char *directory, const struct document *status, const struct document *last)
 {
-    DIR *dir = opendir(folder);
+    DIR *dir = opendir(directory);
     uint8_t hash[HASH_LEN];
     if (dir == NULL)
         return;
@@ -114,19 +114,19 @@ void active_versions_save(const struct loader *l, const struct document *status)
 {
     const struct shelf *s = l->shelf;
     const char *documents = l->directory;
-    char folder[PATH_MAX], path[PATH_MAX];
+    char directory[PATH_MAX], path[PATH_MAX];
     if (documents[0] == '\0' || status == NULL ||
-        snprintf(folder, sizeof(folder), "%s/" COPIES, documents) >= PATH_MAX ||
-        file_make_folder(folder, 0755, NULL) != 0)
+        snprintf(directory, sizeof(directory), "%s/" COPIES, documents) >= PATH_MAX ||
+        file_make_folder(directory, 0755, NULL) != 0)
         return;
     for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *d = shelf_find_hash(s, e->type, e->hash);
         if (d != NULL && (e->type == DOCUMENT_ROSTER || e->type == DOCUMENT_POLICY) &&
             copy_path(documents, e->hash, path))
-            write_unless_there(path, d->note);
+            write_if_changed(path, d->note);
     }
-    remove_others(folder, status, shelf_last_status(s));
+    remove_others(directory, status, shelf_last_status(s));
 }
 
 struct other_file {
@@ -142,10 +142,10 @@ static int is_other_file(void *arg, const char *path, struct bytes note, const s
            bytes_equal(text, o->document->text);
 }
 
-/* If somebody took the newer version away, the file at `path` is the only one with this policy. */
-static bool has_other_file(const char *folder, const char *path, const struct document *d)
+/* If the newer version was removed, the file at `path` is the only copy of this policy. */
+static bool has_other_file(const char *directory, const char *path, const struct document *d)
 {
-    return access(path, F_OK) == 0 && folder_each(folder, is_other_file, &(struct other_file){path, d}, NULL) == 1;
+    return access(path, F_OK) == 0 && folder_each(directory, is_other_file, &(struct other_file){path, d}, NULL) == 1;
 }
 
 /* A new root may have given the policy role to other keys. */
@@ -172,7 +172,7 @@ void active_versions_serve(const struct loader *l, const char *directory)
         struct document *d = newest->version > e->version ? active_versions_find(l, e) : NULL;
         bool is_needed = d != NULL && verifies_under_newest_root(s, d);
         if (is_needed)
-            write_unless_there(path, d->note);
+            write_if_changed(path, d->note);
         else if (has_other_file(directory, path, newest))
             (void)remove(path);
         document_unref(d);

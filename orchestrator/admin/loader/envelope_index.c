@@ -1,4 +1,4 @@
-/* envelope_index: a sorted list of the heads of envelopes, with where each one lies. */
+/* envelope_index: keeps a sorted list of envelope headers, each with the location of its file. */
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -16,10 +16,10 @@
 #define PROGRESS_MS 5000u
 
 struct envelope_index_entry {
-    struct envelope_header card;
-    struct document *held;     /* a shelf's, referenced; or NULL, and then */
-    const char *folder, *name; /* these two together are its path */
-    bool is_named;             /* by the user: what is wrong with it is an error */
+    struct envelope_header header;
+    struct document *held;        /* a reference to a shelf's document, or NULL for a file */
+    const char *directory, *name; /* concatenated, they are the file's path */
+    bool is_named;                /* named by the user, so that damage is an error */
 };
 
 static bool is_progress_due(struct envelope_index *p)
@@ -33,18 +33,18 @@ static bool is_progress_due(struct envelope_index *p)
     return true;
 }
 
-static int leave_out(struct envelope_index *p, bool is_named, const struct err *why, struct err *err)
+static int skip_file(struct envelope_index *p, bool is_named, const struct err *why, struct err *err)
 {
     if (is_named || why->code == ERR_NOMEM)
         return err_set(err, why->code, "%s", why->text);
-    if (p->left_count++ == 0)
-        p->left = *why;
+    if (p->skipped_count++ == 0)
+        p->first_skipped = *why;
     return 0;
 }
 
 /* ---- adding */
 
-static struct envelope_header card_of(const struct document *d)
+static struct envelope_header header_of(const struct document *d)
 {
     struct envelope_header c = {.generation = d->version, .issued_ms = d->issued_ms, .expires_ms = d->expires_ms};
     memcpy(c.id, d->envelope.id, sizeof(c.id));
@@ -55,7 +55,7 @@ static struct envelope_header card_of(const struct document *d)
 static int add_item(struct envelope_index *p, const struct envelope_index_entry *item, struct err *err)
 {
     if (p->count == ENVELOPE_INDEX_MAX)
-        return err_set(err, ERR_FULL, "more than %u envelopes; take the files of older generations away",
+        return err_set(err, ERR_FULL, "more than %u envelopes; remove the files of older generations",
                        ENVELOPE_INDEX_MAX);
     if (p->count == p->size) {
         size_t size = p->size + p->size / 2 + 64;
@@ -71,8 +71,8 @@ static int add_item(struct envelope_index *p, const struct envelope_index_entry 
 }
 
 struct adding {
-    struct envelope_index *pile;
-    const char *folder; /* kept; how the paths begin */
+    struct envelope_index *index;
+    const char *directory; /* in the arena; the common prefix of the paths */
     bool is_named;
     size_t file_count;
     struct err *err;
@@ -82,15 +82,15 @@ struct adding {
 static void add_held(void *arg, struct document *d)
 {
     struct adding *a = arg;
-    const char *policy = a->pile->policy;
+    const char *policy = a->index->policy;
     if (a->rc != 0 || d->type != DOCUMENT_ENVELOPE || (policy != NULL && strcmp(d->envelope.policy_name, policy) != 0))
         return;
-    a->rc = add_item(a->pile, &(struct envelope_index_entry){.card = card_of(d), .held = d}, a->err);
+    a->rc = add_item(a->index, &(struct envelope_index_entry){.header = header_of(d), .held = d}, a->err);
     if (a->rc == 0)
         (void)document_ref(d);
 }
 
-/* These keys stand before the shares, where the reading stops: it costs a tenth of a parse. */
+/* These keys come before the shares, so reading them costs a tenth of a full parse. */
 static int read_head(struct bytes note, struct envelope_header *ret, name_text ret_policy, struct err *err)
 {
     name_text id, owner, generation, issued, expires;
@@ -110,7 +110,7 @@ static int read_head(struct bytes note, struct envelope_header *ret, name_text r
     return text_time(expires, "expires", &ret->expires_ms, err);
 }
 
-static const char *keep(struct envelope_index *p, const char *text)
+static const char *copy_string(struct envelope_index *p, const char *text)
 {
     char *kept = arena_alloc(&p->memory, 1, strlen(text) + 1);
     return kept != NULL ? memcpy(kept, text, strlen(text) + 1) : NULL;
@@ -119,59 +119,59 @@ static const char *keep(struct envelope_index *p, const char *text)
 static int add_file(void *arg, const char *path, struct bytes note, const struct err *unread)
 {
     struct adding *a = arg;
-    struct envelope_index *p = a->pile;
-    struct envelope_index_entry item = {.folder = a->folder, .is_named = a->is_named};
+    struct envelope_index *p = a->index;
+    struct envelope_index_entry item = {.directory = a->directory, .is_named = a->is_named};
     struct err why = {.code = 0};
     name_text policy;
     a->file_count++;
     if (is_progress_due(p))
-        (void)fprintf(stderr, "enfilade: %s: %zu files are read\n", a->folder, a->file_count);
+        (void)fprintf(stderr, "enfilade: %s: %zu files read\n", a->directory, a->file_count);
     if (unread != NULL || user_text_check(note, path, &why) != 0)
-        return leave_out(p, a->is_named, unread != NULL ? unread : &why, a->err);
+        return skip_file(p, a->is_named, unread != NULL ? unread : &why, a->err);
     if (!loader_has_type(note, DOCUMENT_ENVELOPE))
         return 0;
-    if (read_head(note, &item.card, policy, &why) != 0) {
+    if (read_head(note, &item.header, policy, &why) != 0) {
         (void)err_wrap(&why, why.code, "%s", path);
-        return leave_out(p, a->is_named, &why, a->err);
+        return skip_file(p, a->is_named, &why, a->err);
     }
     if (p->policy != NULL && strcmp(policy, p->policy) != 0)
         return 0;
-    item.name = keep(p, path + strlen(a->folder));
+    item.name = copy_string(p, path + strlen(a->directory));
     return item.name != NULL ? add_item(p, &item, a->err) : err_set(a->err, ERR_NOMEM, "out of memory");
 }
 
-static int add_folder(struct envelope_index *p, const char *path, bool is_named, struct err *err)
+static int add_directory(struct envelope_index *p, const char *path, bool is_named, struct err *err)
 {
-    struct adding a = {.pile = p, .folder = keep(p, path), .is_named = is_named, .err = err};
-    return a.folder != NULL ? folder_each(path, add_file, &a, err) : err_set(err, ERR_NOMEM, "out of memory");
+    struct adding a = {.index = p, .directory = copy_string(p, path), .is_named = is_named, .err = err};
+    return a.directory != NULL ? folder_each(path, add_file, &a, err) : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 static int add_subdirectory(struct envelope_index *p, const char *directory, struct err *err)
 {
     char path[PATH_MAX];
     TRY(file_join(directory, "envelopes", path, sizeof(path), err));
-    return path_is_directory(path) ? add_folder(p, path, false, err) : 0;
+    return path_is_directory(path) ? add_directory(p, path, false, err) : 0;
 }
 
 int envelope_index_add(struct envelope_index *p, const struct loader *l, unsigned scope, struct err *err)
 {
-    struct adding a = {.pile = p, .err = err};
+    struct adding a = {.index = p, .err = err};
     if ((scope & ENVELOPE_INDEX_SHELF) != 0)
         shelf_each(l->shelf, add_held, &a);
     if (a.rc != 0 || l->directory[0] == '\0')
         return a.rc;
     if ((scope & ENVELOPE_INDEX_DIRECTORY) != 0 && path_is_directory(l->directory))
-        TRY(add_folder(p, l->directory, (scope & ENVELOPE_INDEX_STRICT) != 0, err));
+        TRY(add_directory(p, l->directory, (scope & ENVELOPE_INDEX_STRICT) != 0, err));
     return add_subdirectory(p, l->directory, err);
 }
 
 int envelope_index_add_path(struct envelope_index *p, const char *path, struct err *err)
 {
     if (path_is_directory(path)) {
-        TRY(add_folder(p, path, true, err));
+        TRY(add_directory(p, path, true, err));
         return add_subdirectory(p, path, err);
     }
-    struct adding a = {.pile = p, .folder = "", .is_named = true, .err = err};
+    struct adding a = {.index = p, .directory = "", .is_named = true, .err = err};
     struct buf note;
     int rc = file_read(path, NOTE_MAX, &note, err);
     if (rc == 0)
@@ -180,7 +180,7 @@ int envelope_index_add_path(struct envelope_index *p, const char *path, struct e
     return rc;
 }
 
-/* ---- one after the other */
+/* ---- iterating */
 
 static int by_secret(const struct envelope_header *a, const struct envelope_header *b)
 {
@@ -188,130 +188,130 @@ static int by_secret(const struct envelope_header *a, const struct envelope_head
     return order != 0 ? order : memcmp(a->owner, b->owner, sizeof(a->owner));
 }
 
-/* Of one secret the newest first; of two alike a shelf's, which is verified already. */
-static int in_order(const void *x, const void *y)
+/* Sorts by secret, newest first. On a tie the shelf's envelope comes first, because it is already verified. */
+static int compare_entries(const void *x, const void *y)
 {
     const struct envelope_index_entry *a = x, *b = y;
-    int order = by_secret(&a->card, &b->card);
+    int order = by_secret(&a->header, &b->header);
     if (order != 0)
         return order;
-    if (a->card.generation != b->card.generation)
-        return a->card.generation > b->card.generation ? -1 : 1;
-    if (a->card.issued_ms != b->card.issued_ms)
-        return a->card.issued_ms > b->card.issued_ms ? -1 : 1;
+    if (a->header.generation != b->header.generation)
+        return a->header.generation > b->header.generation ? -1 : 1;
+    if (a->header.issued_ms != b->header.issued_ms)
+        return a->header.issued_ms > b->header.issued_ms ? -1 : 1;
     if (a->held != NULL || b->held != NULL)
         return (a->held == NULL) - (b->held == NULL);
     return strcmp(b->name, a->name);
 }
 
-static int open_note(const struct shelf *judge, struct bytes note, const char *path, struct document **ret,
+static int open_note(const struct shelf *verifier, struct bytes note, const char *path, struct document **ret,
                      struct err *err)
 {
-    static const uint8_t none[HASH_LEN]; /* whether the shelf has it too does not matter */
+    static const uint8_t none[HASH_LEN]; /* it does not matter whether the shelf has the document */
     struct document_claim claim;
     struct shelf_judges judges;
     const struct document *policy = NULL;
     struct bytes text;
-    int rc = judge == NULL ? note_text(note, &text, err) : document_peek(note, &claim, err);
+    int rc = verifier == NULL ? note_text(note, &text, err) : document_peek(note, &claim, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", path);
-    if (judge == NULL)
+    if (verifier == NULL)
         return document_parse(text, path, ret, err);
-    rc = shelf_judges(judge, &claim, none, &judges) && judges.policy_count > 0
+    rc = shelf_judges(verifier, &claim, none, &judges) && judges.policy_count > 0
              ? shelf_judges_open(&judges, note, path, ret, &policy, err)
-             : err_set(err, ERR_DOCUMENTS, "%s: its policy %s is not here", path, claim.policy);
+             : err_set(err, ERR_DOCUMENTS, "%s: its policy %s is missing", path, claim.policy);
     shelf_judges_done(&judges);
     return rc;
 }
 
-struct turn { /* of one envelope */
+struct opened { /* one envelope, while it is being visited */
     struct indexed_envelope envelope;
     struct buf note;
     char path[PATH_MAX];
 };
 
-static int turn_open(struct turn *t, const struct envelope_index_entry *item, const struct shelf *judge,
-                     struct err *err)
+static int opened_init(struct opened *t, const struct envelope_index_entry *item, const struct shelf *verifier,
+                       struct err *err)
 {
     struct indexed_envelope *e = &t->envelope;
     if (item->held != NULL) {
         *e = (struct indexed_envelope){.document = document_ref(item->held), .note = item->held->note};
         return 0;
     }
-    (void)snprintf(t->path, sizeof(t->path), "%s%s", item->folder, item->name);
+    (void)snprintf(t->path, sizeof(t->path), "%s%s", item->directory, item->name);
     TRY(file_read(t->path, NOTE_MAX, &t->note, err));
     *e = (struct indexed_envelope){.note = buf_view(&t->note), .path = t->path};
-    TRY(open_note(judge, e->note, t->path, &e->document, err));
+    TRY(open_note(verifier, e->note, t->path, &e->document, err));
     assert(e->document != NULL);
     struct envelope_header now =
-        e->document->type == DOCUMENT_ENVELOPE ? card_of(e->document) : (struct envelope_header){0};
-    if (by_secret(&now, &item->card) != 0)
-        return err_set(err, ERR_STALE, "%s: was replaced by another document meanwhile", t->path);
+        e->document->type == DOCUMENT_ENVELOPE ? header_of(e->document) : (struct envelope_header){0};
+    if (by_secret(&now, &item->header) != 0)
+        return err_set(err, ERR_STALE, "%s: was replaced by another document while this command ran", t->path);
     return 0;
 }
 
-static void turn_done(struct turn *t)
+static void opened_done(struct opened *t)
 {
     document_unref(t->envelope.document);
     buf_done(&t->note);
 }
 
-struct showing {
-    const struct shelf *judge;
+struct iteration {
+    const struct shelf *verifier;
     envelope_index_filter wants;
     envelope_index_visit visit;
     void *arg;
 };
 
-static bool is_wanted(const struct showing *s, struct envelope_header c)
+static bool is_wanted(const struct iteration *s, struct envelope_header c)
 {
-    const struct document *status = s->judge != NULL ? shelf_find(s->judge, DOCUMENT_STATUS, BYTES_NONE) : NULL;
+    const struct document *status = s->verifier != NULL ? shelf_find(s->verifier, DOCUMENT_STATUS, BYTES_NONE) : NULL;
     return (s->wants == NULL || s->wants(s->arg, &c)) &&
            (status == NULL || !revoked_is_withdrawn(status, c.owner, c.id, c.generation));
 }
 
-/* items: those of one secret. Which of them is the true newest shows only when it is opened. */
-static int show_secret(struct envelope_index *p, const struct envelope_index_entry *items, size_t count,
-                       const struct showing *s, struct err *err)
+/* items are the files of one secret. Only opening them shows which is the newest genuine one. */
+static int visit_secret(struct envelope_index *p, const struct envelope_index_entry *items, size_t count,
+                        const struct iteration *s, struct err *err)
 {
-    bool is_any_wanted = false, is_shown = false;
+    bool is_any_wanted = false, is_visited = false;
     int rc = 0;
     for (size_t i = 0; i < count && !is_any_wanted; i++)
-        is_any_wanted = is_wanted(s, items[i].card);
-    for (size_t i = 0; i < count && is_any_wanted && !is_shown && rc == 0; i++) {
-        struct turn t = {.envelope.document = NULL};
+        is_any_wanted = is_wanted(s, items[i].header);
+    for (size_t i = 0; i < count && is_any_wanted && !is_visited && rc == 0; i++) {
+        struct opened t = {.envelope.document = NULL};
         struct err why = {.code = 0};
-        why.code = turn_open(&t, &items[i], s->judge, &why);
+        why.code = opened_init(&t, &items[i], s->verifier, &why);
         if (why.code == 0 && p->verify != NULL && t.envelope.path != NULL)
             why.code = p->verify(s->arg, &t.envelope, &why);
-        is_shown = why.code == 0;
-        if (!is_shown)
-            rc = leave_out(p, items[i].is_named, &why, err);
-        else if (is_wanted(s, card_of(t.envelope.document)))
+        is_visited = why.code == 0;
+        if (!is_visited)
+            rc = skip_file(p, items[i].is_named, &why, err);
+        else if (is_wanted(s, header_of(t.envelope.document)))
             rc = s->visit(s->arg, &t.envelope, err);
-        turn_done(&t);
+        opened_done(&t);
     }
     return rc;
 }
 
-int envelope_index_each(struct envelope_index *p, const struct shelf *judge, envelope_index_filter wants,
+int envelope_index_each(struct envelope_index *p, const struct shelf *verifier, envelope_index_filter wants,
                         envelope_index_visit visit, void *arg, struct err *err)
 {
-    const struct showing s = {judge, wants, visit, arg};
+    const struct iteration s = {verifier, wants, visit, arg};
     if (p->count > 1 && !p->is_sorted)
-        qsort(p->at, p->count, sizeof(*p->at), in_order);
+        qsort(p->at, p->count, sizeof(*p->at), compare_entries);
     p->is_sorted = true;
     for (size_t first = 0, end = 0; first < p->count; first = end) {
-        while (end < p->count && by_secret(&p->at[first].card, &p->at[end].card) == 0)
+        while (end < p->count && by_secret(&p->at[first].header, &p->at[end].header) == 0)
             end++;
-        TRY(show_secret(p, p->at + first, end - first, &s, err));
+        TRY(visit_secret(p, p->at + first, end - first, &s, err));
         if (is_progress_due(p))
-            (void)fprintf(stderr, "enfilade: %zu of %zu envelopes are done\n", end, p->count);
+            (void)fprintf(stderr, "enfilade: %zu of %zu envelopes processed\n", end, p->count);
     }
-    if (p->left_count > 0)
-        (void)fprintf(stderr, "enfilade: files left out of the folder of envelopes: %zu; the first: %s\n",
-                      p->left_count, p->left.text);
-    p->left_count = 0;
+    if (p->skipped_count > 0)
+        (void)fprintf(stderr, "enfilade: files skipped in the envelopes directory: %zu; the first: %s\n",
+                      p->skipped_count, p->first_skipped.text);
+    p->skipped_count = 0;
     return 0;
 }
 

@@ -17,7 +17,7 @@
 
 void loader_print_skipped(const struct err *reason)
 {
-    (void)fprintf(stderr, "enfilade: left out: %s\n", reason->text);
+    (void)fprintf(stderr, "enfilade: skipped: %s\n", reason->text);
 }
 
 bool loader_has_type(struct bytes text, enum document_type type)

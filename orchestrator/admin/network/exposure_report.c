@@ -1,4 +1,4 @@
-/* exposure_report: the nodes' answers as lines or as JSON. */
+/* exposure_report: formats the nodes' answers as text or JSON. */
 #include "orchestrator/admin/network/exposure_report.h"
 #include "orchestrator/admin/control.h"
 #include <inttypes.h>
@@ -35,7 +35,7 @@ static bool is_same_secret(const struct msg_exposure *a, const struct msg_exposu
     return bytes_equal(a->id, b->id) && bytes_equal(a->owner, b->owner);
 }
 
-/* Of all answers, the first that has the highest exposed generation of m's envelope. */
+/* Returns the first answer that has the highest exposed generation of m's envelope. */
 static const struct msg_exposure *find_highest(const struct exposure_report *x, const struct msg_exposure *m,
                                                uint64_t *ret_newest)
 {
@@ -132,16 +132,16 @@ static size_t print_keys(const struct exposure_report *x, const struct msg_expos
     return count;
 }
 
-/* A node that is down or of an older release has its line already. */
+/* A node that is down or runs an older release has been reported elsewhere. */
 static void print_gaps(const struct exposure_report *x, size_t node, const char *name)
 {
     int code = x->codes[node];
     if (code == ERR_DEADLINE || code == ERR_BUSY || code == ERR_STORAGE || code == ERR_NOMEM)
-        printf("%s has not said which envelopes are exposed: %s\n", name, err_advice_text(code));
+        printf("%s did not report which envelopes are exposed: %s\n", name, err_advice_text(code));
     if (answer_of(x, node)->token_code != 0)
-        printf("the token of %s has not said which keys are not protected\n", name);
+        printf("the token of %s did not report which keys are not protected\n", name);
     if (answer_of(x, node)->is_cut != 0)
-        printf("%s names only its first envelopes: more may be exposed\n", name);
+        printf("%s reported only its first envelopes: more may be exposed\n", name);
 }
 
 void exposure_report_print(const struct exposure_report *x, const struct client_config *c)
@@ -156,8 +156,8 @@ void exposure_report_print(const struct exposure_report *x, const struct client_
     for (size_t i = 0; i < c->node_count; i++)
         keys += print_keys(x, answer_of(x, i), c->nodes[i].node);
     if (keys > 0)
-        printf("the owner key alone can get such a key used under any template. At its node, repeat `enfilade-tokend "
-               "key` with --weakest TEMPLATE\n");
+        printf("the owner key alone can allow such a key to be used under any template. On its node, run "
+               "`enfilade-tokend key` again with --weakest TEMPLATE\n");
     for (size_t i = 0; i < c->node_count; i++)
         print_gaps(x, i, c->nodes[i].node);
 }

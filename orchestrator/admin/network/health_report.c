@@ -1,4 +1,4 @@
-/* health_report: each node's answer, and the worst of all. */
+/* health_report: prints each node's answer and the worst case among them. */
 #include "orchestrator/admin/network/health_report.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 #define NAMES_MAX (128u * 1024u)
 #define TEXT(b) (int)(b).len, (const char *)(b).p
 
-static int64_t bears_of(const struct msg_health *h)
+static int64_t margin_of(const struct msg_health *h)
 {
     return (int64_t)(h->bears - h->lacks);
 }
@@ -55,8 +55,8 @@ void health_report_add(struct health_report *sum, struct bytes node, const struc
         add_name(&sum->in_host, h->in_host.at[i].text);
     if (h->network_level > sum->network_level)
         sum->network_level = h->network_level;
-    if (h->bears_why.len > 0 && (sum->bears_why[0] == '\0' || bears_of(h) < sum->bears)) {
-        sum->bears = bears_of(h);
+    if (h->bears_why.len > 0 && (sum->bears_why[0] == '\0' || margin_of(h) < sum->bears)) {
+        sum->bears = margin_of(h);
         snprintf(sum->bears_why, sizeof(sum->bears_why), "%.*s", TEXT(h->bears_why));
     }
 }
@@ -71,12 +71,14 @@ void health_report_print(const struct health_report *sum)
     if (sum->in_host.len > 0)
         printf("shares pass through the host's memory on%.*s which `shares: in_token` excludes\n", TEXT(sum->in_host));
     if (sum->bears < 0)
-        printf("the network has lost %" PRId64 " more than it bears: %s\n", -sum->bears, sum->bears_why);
+        printf("the network has %" PRId64 " more node failure%s than it tolerates: %s\n", -sum->bears,
+               sum->bears == -1 ? "" : "s", sum->bears_why);
     else if (sum->bears_why[0] != '\0')
-        printf("the network bears %" PRId64 " more lost node%s: %s\n", sum->bears, sum->bears == 1 ? "" : "s",
+        printf("the network tolerates %" PRId64 " more node failure%s: %s\n", sum->bears, sum->bears == 1 ? "" : "s",
                sum->bears_why);
     if (sum->network_level > 0)
-        printf("the network is at level %" PRIu64 "; this release reads up to %u\n", sum->network_level, LEVEL_NEWEST);
+        printf("the network is at level %" PRIu64 "; this release supports up to %u\n", sum->network_level,
+               LEVEL_NEWEST);
     if (sum->older.len > 0)
         printf("an older release runs on%.*s %s\n", TEXT(sum->older),
                health_report_is_ok(sum) ? "so the level cannot be raised" : "below the network's level: upgrade now");
@@ -93,16 +95,18 @@ uint64_t health_report_closed_secrets(const struct msg_status *s)
 void health_report_print_node(const struct msg_status *s, const struct msg_health *h)
 {
     if (health_report_closed_secrets(s) > 0)
-        printf("%-14s published secrets that cannot be opened: %" PRIu64 "; its log names them, their owners and why\n",
+        printf("%-14s published secrets that cannot be opened: %" PRIu64
+               "; its diagnostic log lists them with their owners and the reasons\n",
                "", health_report_closed_secrets(s));
     if (h == NULL)
         return;
     if (h->unconfirmed.len > 0 && s->refuses.len == 0)
         printf("%-14s refuses some workloads: %.*s\n", "", TEXT(h->unconfirmed));
     for (size_t i = 0; i < h->left_out.count; i++)
-        printf("%-14s left out: %.*s\n", "", TEXT(h->left_out.at[i].text));
+        printf("%-14s skipped: %.*s\n", "", TEXT(h->left_out.at[i].text));
     if (h->left_out_count > h->left_out.count)
-        printf("%-14s left out: %" PRIu64 " more, which its log names\n", "", h->left_out_count - h->left_out.count);
+        printf("%-14s skipped: %" PRIu64 " more, which its diagnostic log lists\n", "",
+               h->left_out_count - h->left_out.count);
 }
 
 void health_report_node_json(struct json *j, const struct msg_health *h)

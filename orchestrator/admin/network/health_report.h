@@ -1,4 +1,5 @@
-/* health_report: for `network status`, what nodes say of levels, losses and documents left out. */
+/* health_report: for `network status`, summarises what the nodes report about levels, failures and skipped
+ * documents. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NETWORK_HEALTH_REPORT_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NETWORK_HEALTH_REPORT_H
 
@@ -6,7 +7,7 @@
 #include "proto/message.h"
 
 struct health_report {         /* of all nodes that answered */
-    uint64_t network_level;    /* 0: nobody said */
+    uint64_t network_level;    /* 0 if no node reported it */
     struct buf older, in_host; /* " n2, n5," */
     uint64_t least_level;
     int64_t bears;
@@ -14,17 +15,17 @@ struct health_report {         /* of all nodes that answered */
 };
 
 void health_report_init(struct health_report *sum);
-/* h NULL: a node of release 0.1, which does not know the question. */
+/* h is NULL for a node of release 0.1, which does not support the request. */
 void health_report_add(struct health_report *sum, struct bytes node, const struct msg_health *h);
-bool health_report_is_ok(const struct health_report *sum); /* nobody is below the network's level */
+bool health_report_is_ok(const struct health_report *sum); /* no node is below the network's level */
 void health_report_print(const struct health_report *sum);
 void health_report_done(struct health_report *sum);
 
-/* Of one node: lines below its row, or members of its object. */
+/* These report one node, as lines below its row or as members of its JSON object. */
 void health_report_print_node(const struct msg_status *s, const struct msg_health *h);
 void health_report_node_json(struct json *j, const struct msg_health *h);
 
-/* How many published secrets the node's documents do not open. */
+/* Returns how many published secrets cannot be opened with the node's documents. */
 uint64_t health_report_closed_secrets(const struct msg_status *s);
 
 #endif

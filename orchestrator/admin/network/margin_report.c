@@ -1,4 +1,4 @@
-/* margin_report: the nodes' answers, merged by sorting. */
+/* margin_report: asks the local nodes for their envelopes' margins and merges the answers. */
 #include "orchestrator/admin/network/margin_report.h"
 #include "orchestrator/admin/control.h"
 #include "orchestrator/admin/network/exposure_report.h"
@@ -13,7 +13,7 @@
 #define SHOWN 5
 #define JSON_MAX ((size_t)64 * 1024 * 1024)
 
-struct survey {
+struct margin_list {
     struct msg_health_line lost[CLI_LIST_MAX + CONFIG_NODES_MAX];
     size_t lost_count;
     bool is_down[CONFIG_NODES_MAX];
@@ -23,7 +23,7 @@ struct survey {
     size_t count;
 };
 
-static int64_t bears_of(const struct msg_margin *m)
+static int64_t margin_of(const struct msg_margin *m)
 {
     return (int64_t)(m->bears - m->lacks);
 }
@@ -37,8 +37,8 @@ static int by_name(const struct msg_margin *a, const struct msg_margin *b)
 static int worst_first(const void *x, const void *y)
 {
     const struct msg_margin *a = x, *b = y;
-    if (bears_of(a) != bears_of(b))
-        return bears_of(a) < bears_of(b) ? -1 : 1;
+    if (margin_of(a) != margin_of(b))
+        return margin_of(a) < margin_of(b) ? -1 : 1;
     return a->lost.count != b->lost.count ? (int)b->lost.count - (int)a->lost.count : by_name(a, b);
 }
 
@@ -50,7 +50,7 @@ static int newest_first(const void *x, const void *y)
     return a->generation == b->generation ? worst_first(a, b) : a->generation > b->generation ? -1 : 1;
 }
 
-static void forget(struct survey *s)
+static void margins_done(struct margin_list *s)
 {
     while (s->answer_count > 0)
         message_free(s->answers[--s->answer_count]);
@@ -58,7 +58,7 @@ static void forget(struct survey *s)
     s->at = NULL;
 }
 
-/* Not merely of an older release, or another user's. */
+/* A node that runs an older release, or whose socket belongs to another user, is not down. */
 static bool is_down(const char *socket)
 {
     struct message *status = control_get(socket, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
@@ -67,7 +67,7 @@ static bool is_down(const char *socket)
     return !answers && (access(socket, W_OK) == 0 || errno != EACCES);
 }
 
-static void ask_all(const struct client_config *c, struct survey *s, struct err *err)
+static void ask_all(const struct client_config *c, struct margin_list *s, struct err *err)
 {
     const struct message question = {.type = MESSAGE_MARGINS_GET, .margins_get.lost = {s->lost, s->lost_count}};
     for (const struct client_node *n = c->nodes; n < c->nodes + c->node_count; n++) {
@@ -82,12 +82,12 @@ static void ask_all(const struct client_config *c, struct survey *s, struct err 
     }
 }
 
-static int merge(struct survey *s, struct err *err)
+static int merge(struct margin_list *s, struct err *err)
 {
-    size_t room = 1, count = 0;
+    size_t capacity = 1, count = 0;
     for (size_t i = 0; i < s->answer_count; i++)
-        room += s->answers[i]->margins.margins.count;
-    s->at = calloc(room, sizeof(*s->at));
+        capacity += s->answers[i]->margins.margins.count;
+    s->at = calloc(capacity, sizeof(*s->at));
     if (s->at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (size_t i = 0; i < s->answer_count; i++)
@@ -105,14 +105,14 @@ static int merge(struct survey *s, struct err *err)
     return 0;
 }
 
-static int take_survey(const struct client_config *c, const struct cli_list *lost, struct survey *s, struct err *err)
+static int collect(const struct client_config *c, const struct cli_list *lost, struct margin_list *s, struct err *err)
 {
     struct err last = {.text = "client.yaml names no control socket"};
     for (size_t i = 0; i < lost->count; i++)
         s->lost[s->lost_count++].text = bytes_str(lost->at[i]);
     ask_all(c, s, &last);
-    if (s->lost_count > lost->count) { /* a configuration server misses nobody by itself */
-        forget(s);
+    if (s->lost_count > lost->count) { /* ask again: a configuration server does not notice failed nodes itself */
+        margins_done(s);
         ask_all(c, s, &last);
     }
     if (s->answer_count == 0)
@@ -120,7 +120,7 @@ static int take_survey(const struct client_config *c, const struct cli_list *los
     return merge(s, err);
 }
 
-static bool is_cut(const struct survey *s)
+static bool is_truncated(const struct margin_list *s)
 {
     for (size_t i = 0; i < s->answer_count; i++)
         if (s->answers[i]->margins.margins.count >= ANSWER_MAX)
@@ -137,14 +137,14 @@ static void print_one(const struct msg_margin *m)
     if (m->lacks > 0)
         printf("cannot be opened");
     else
-        printf("bears %" PRIu64 " more", m->bears);
+        printf("tolerates %" PRIu64 " more node failure%s", m->bears, m->bears == 1 ? "" : "s");
     for (size_t i = 0; i < m->lost.count; i++)
-        printf("%s %.*s", i == 0 ? "; it leans on" : ",", (int)m->lost.at[i].text.len,
+        printf("%s %.*s", i == 0 ? "; it depends on" : ",", (int)m->lost.at[i].text.len,
                (const char *)m->lost.at[i].text.p);
     printf("\n");
 }
 
-static int put_all(const struct survey *s, const struct exposure_report *exposed)
+static int put_all(const struct margin_list *s, const struct exposure_report *exposed)
 {
     struct buf b;
     struct json j;
@@ -173,38 +173,38 @@ static int put_all(const struct survey *s, const struct exposure_report *exposed
 
 void margin_report_summary(const struct client_config *c, const struct cli_list *lost)
 {
-    struct survey s = {.count = 0};
-    size_t leaning = 0, count = take_survey(c, lost, &s, NULL) == 0 ? s.count : 0;
+    struct margin_list s = {.count = 0};
+    size_t degraded = 0, count = collect(c, lost, &s, NULL) == 0 ? s.count : 0;
     for (size_t i = 0; i < count; i++)
-        if (s.at[i].lost.count > 0 && leaning++ < SHOWN)
+        if (s.at[i].lost.count > 0 && degraded++ < SHOWN)
             print_one(&s.at[i]);
-    if (leaning > 0 && is_cut(&s))
-        printf("at least %zu envelopes lack a member (--envelopes lists the worst); if it is lost for good: "
-               "enfilade reseal\n",
-               leaning);
-    else if (leaning > 0)
-        printf("%zu of %zu envelopes lack a member (--envelopes lists all); if it is lost for good: "
-               "enfilade reseal\n",
-               leaning, count);
-    forget(&s);
+    if (degraded > 0 && is_truncated(&s))
+        printf("at least %zu envelopes lack a member (--envelopes lists the worst); if the node is lost permanently, "
+               "run `enfilade reseal`\n",
+               degraded);
+    else if (degraded > 0)
+        printf("%zu of %zu envelopes lack a member (--envelopes lists all); if the node is lost permanently, run "
+               "`enfilade reseal`\n",
+               degraded, count);
+    margins_done(&s);
 }
 
 int margin_report_list(const struct client_config *c, const struct cli_list *lost, bool json)
 {
-    struct survey s = {.count = 0};
+    struct margin_list s = {.count = 0};
     struct err err = {0};
     struct exposure_report exposed = {.codes = {0}};
     exposure_report_query(&exposed, c);
-    int code = take_survey(c, lost, &s, &err) != 0 ? cli_fail(&err, json) : json ? put_all(&s, &exposed) : EXIT_DONE;
+    int code = collect(c, lost, &s, &err) != 0 ? cli_fail(&err, json) : json ? put_all(&s, &exposed) : EXIT_DONE;
     for (size_t i = 0; !json && i < s.count; i++)
         print_one(&s.at[i]);
     if (!json)
         exposure_report_print(&exposed, c);
     exposure_report_done(&exposed);
-    if (is_cut(&s))
-        fprintf(stderr, "note: each node names only its %d worst envelopes\n", ANSWER_MAX);
+    if (is_truncated(&s))
+        fprintf(stderr, "note: each node reports only its %d worst envelopes\n", ANSWER_MAX);
     if (code == EXIT_DONE && s.count > 0 && s.at[0].lacks > 0)
         code = EXIT_UNAVAILABLE;
-    forget(&s);
+    margins_done(&s);
     return code;
 }

@@ -1,15 +1,15 @@
-/* margin_report: for `network status`, which envelopes lean on lost nodes. */
+/* margin_report: for `network status`, reports how many more node failures each envelope tolerates. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NETWORK_MARGIN_REPORT_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NETWORK_MARGIN_REPORT_H
 
 #include "orchestrator/cli/cli.h"
 
-/* Both ask every node of this host; of each envelope the newest generation counts, by the node that
- * knows worst. lost: nodes to count as lost. */
+/* Both functions ask every node of this host. For each envelope they use the newest generation, and the worst answer
+ * about it. `lost` lists additional nodes to treat as failed. */
 
-/* The worst few of those that lack a member, and what to do; nothing when there is none. */
+/* Prints the worst few envelopes that have lost a member, and the remedy. Prints nothing if there are none. */
 void margin_report_summary(const struct client_config *c, const struct cli_list *lost);
-/* All, the worst first. Returns the exit code: 4 when one cannot be opened, or nobody answers. */
+/* Prints all envelopes, worst first. Returns the exit code, which is 4 if one cannot be opened or no node answers. */
 int margin_report_list(const struct client_config *c, const struct cli_list *lost, bool json);
 
 #endif

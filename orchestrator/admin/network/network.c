@@ -11,29 +11,28 @@
 #include <string.h>
 
 static const char help[] =
-    "enfilade network init DIR ...           make the keys, documents and configuration of a whole network\n"
-    "enfilade network status ...             ask every node of this host how it is\n"
-    "enfilade network publish DIR FILE...    put signed documents and chains where a network made by init looks for "
-    "them;\n"
-    "                                        running nodes take them by themselves. All are put there or none. An\n"
-    "                                        envelope in another's place needs a higher generation (`seal\n"
-    "                                        --generation`), a policy a higher version. With a root that gives a role\n"
-    "                                        other keys belongs what these signed anew, in one command; with one\n"
-    "                                        that gives the root role other keys, the next roster. Rosters\n"
-    "                                        add or remove one node at a time, or the root role signs them too.\n"
-    "                                        A roster or status that would close a secret or break a quorum is\n"
-    "                                        refused, unless the status revokes, halts or withdraws something\n"
-    "  --allow-outage                        with publish: publish it anyway\n";
+    "enfilade network init DIR ...           create the keys, documents and configuration of a test network\n"
+    "enfilade network status ...             show the state of every node on this host\n"
+    "enfilade network publish DIR FILE...    publish signed documents and chains in a network made by `init`\n"
+    "  --allow-outage                        with publish: publish even if that closes a secret or breaks a quorum\n"
+    "\n"
+    "`publish` writes all files or none, and running nodes pick them up automatically.\n"
+    "To replace an envelope, seal it with a higher generation (`seal --generation`). A policy needs a higher version.\n"
+    "When a new root changes a role's keys, publish the re-signed documents in the same command. When it changes the\n"
+    "root role's keys, include the next roster.\n"
+    "A roster may add or remove one node at a time, unless the root role signs it too.\n"
+    "A roster or status that would close a secret or break a quorum is refused, unless the status revokes, halts or\n"
+    "withdraws something.\n";
 
 static int not_newer(const struct document_claim *claim, uint64_t held, struct err *err)
 {
     bool envelope = claim->type == DOCUMENT_ENVELOPE;
     if (envelope && claim->version == 1)
         return err_set(err, ERR_STALE,
-                       "another secret has the id %s already. To add this one beside it, seal it again with --new. "
-                       "Only to overwrite the other one, seal it with --generation %llu",
+                       "another secret has the id %s already. To keep both, seal it again with --new. Only to "
+                       "overwrite the other one, seal it with --generation %llu",
                        claim->name, (unsigned long long)held + 1);
-    return err_set(err, ERR_STALE, "%s %llu cannot take the place of %s %llu, which is there; %s %llu or higher",
+    return err_set(err, ERR_STALE, "%s %llu cannot replace the published %s %llu; %s %llu or higher",
                    envelope ? "generation" : "version", (unsigned long long)claim->version,
                    envelope ? "generation" : "version", (unsigned long long)held,
                    envelope ? "seal it with --generation" : "issue version", (unsigned long long)held + 1);
@@ -50,7 +49,7 @@ static int offer_newer(struct ceremony *c, const struct document_claim *claim, s
     if (claim->version < version)
         return not_newer(claim, version, err);
     if (envelope && there == NULL && claim->version > 1)
-        fprintf(stderr, "enfilade: warning: envelope %s replaces nothing: no earlier generation is here\n",
+        fprintf(stderr, "enfilade: warning: envelope %s replaces nothing: no earlier generation was found\n",
                 claim->name);
     int rc = ceremony_offer(c, note, ret_held, err);
     bool other =
@@ -90,7 +89,7 @@ static int check_holds(const struct shelf *shelf, const struct document_claim *d
         shelf_find(shelf, d->type, bytes_str(d->name)) != NULL)
         return 0;
     return err_set(err, ERR_DOCUMENTS,
-                   "%s would no longer hold: the new root gives its role other keys. Sign the next %s with them and "
+                   "%s would become invalid: the new root gives its role to other keys. Sign the next %s with them and "
                    "publish both in one command, the root first",
                    path, document_type_name(d->type));
 }
@@ -216,7 +215,7 @@ static int network_publish(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (count < 2)
-        return cli_usage("network publish: name the network's folder and files");
+        return cli_usage("network publish: name the network's directory and the files");
     struct buf *notes = calloc(count, sizeof(*notes));
     int rc = notes != NULL ? ceremony_open(argv[0], &p.ceremony, &err) : err_set(&err, ERR_NOMEM, "out of memory");
     if (rc == 0)

@@ -253,7 +253,7 @@ static void put_operations(struct buf *b, const struct network_operation *operat
 {
     if (count == 0)
         return;
-    buf_str(b, "operations:                # the envelope that we expect for each, and whose it must be\n");
+    buf_str(b, "operations:                # the expected envelope and owner for each operation\n");
     for (size_t i = 0; i < count; i++) {
         buf_printf(b, "  - name: %s\n    envelope: ", operations[i].name);
         buf_hex(b, BYTES_OF(operations[i].envelope));
@@ -286,11 +286,10 @@ int network_client_config(const struct ceremony *c, const struct spec *s, const 
 {
     struct buf b;
     buf_init(&b, FILE_MAX);
-    buf_printf(
-        &b,
-        "# What this workload knows before it trusts anybody; deploy/manual/configuration.md explains every line.\n"
-        "enfilade: client/v1\nnetwork: %s\nroot: documents/root.note\nroot_hash: ",
-        c->network);
+    buf_printf(&b,
+               "# Client configuration of this workload; deploy/manual/configuration.md explains every "
+               "line.\nenfilade: client/v1\nnetwork: %s\nroot: documents/root.note\nroot_hash: ",
+               c->network);
     buf_hex(&b, BYTES(root_hash, HASH_LEN));
     buf_str(&b, "\ndocuments: documents\nstate: state\npayload: payload\n");
     put_operations(&b, operations, operation_count, owner);

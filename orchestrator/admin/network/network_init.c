@@ -23,19 +23,18 @@
 #define POLICY_FILE_MAX (256u * 1024u)
 
 static const char help[] =
-    "enfilade network init DIR: make the keys, documents and configuration of a whole network in DIR (new or empty)\n"
+    "enfilade network init DIR: create the keys, documents and configuration of a network in a new or empty DIR\n"
     "\n"
-    "  --from SPEC.yaml   nodes, owners, devices and policy; else four HSM nodes and a configuration server on\n"
-    "                     127.0.0.10 to 127.0.0.14. The format stands in deploy/manual/configuration.md\n"
-    "                     Without `policy` in it, only workloads on this machine are admitted\n"
-    "  --set NAME=VALUE   what to put for @NAME@ in the policy (several times)\n"
-    "  --tcti TCTI        the TPM of the first device: it is proved and enrolled, and becomes the client's "
-    "attester\n" TPM_PROOF_HELP "  --module FILE      PKCS#11 module (default /usr/lib/softhsm/libsofthsm2.so)\n"
-    "  --run-dir DIR      where tokend's sockets go (default: each node's folder; paths must stay below 100 bytes)\n"
-    "  --tokend PROGRAM   enfilade-tokend (default: beside this program, else from PATH)\n"
+    "  --from SPEC.yaml   the nodes, owners, devices and policy; deploy/manual/configuration.md describes the format.\n"
+    "                     The default is four HSM nodes and a configuration server on 127.0.0.10 to 127.0.0.14.\n"
+    "                     Without `policy` in the file, only workloads on this machine are admitted\n"
+    "  --set NAME=VALUE   the value for @NAME@ in the policy (repeatable)\n"
+    "  --tcti TCTI        the TPM of the first device, which is proved, enrolled and used as the client's "
+    "attester\n" TPM_PROOF_HELP "  --module FILE      the PKCS#11 module (default /usr/lib/softhsm/libsofthsm2.so)\n"
+    "  --run-dir DIR      where tokend's sockets go (default: each node's directory); paths must be under 100 bytes\n"
+    "  --tokend PROGRAM   the path of enfilade-tokend (default: next to this program, or else from PATH)\n"
     "\n"
-    "DIR/keys holds every key of every role: this is for tests and first steps; a real network keeps the roles "
-    "apart.\n";
+    "DIR/keys holds the keys of all roles, which suits tests and first steps. A real network keeps the roles apart.\n";
 
 /* Followed by its owners. */
 static const char default_head[] = "enfilade: policy/v1\n"
@@ -140,7 +139,7 @@ static int make_nodes(struct init *in, struct err *err)
 {
     for (size_t i = 0; i < in->spec.node_count; i++) {
         const struct spec_node *n = &in->spec.nodes[i];
-        fprintf(stderr, "enfilade: making the keys of %s\n", n->name);
+        fprintf(stderr, "enfilade: generating the keys of %s\n", n->name);
         memcpy(in->addresses[i][0], n->address, sizeof(n->address));
         in->nodes[i].addresses = in->addresses[i];
         in->nodes[i].address_count = 1;
@@ -332,7 +331,7 @@ static int make_folders(struct init *in, struct err *err)
     TRY(file_make_folder(in->c.folder, 0700, err));
     TRY(ceremony_lock(&in->c, err));
     if (!path_is_empty_directory(in->c.folder))
-        return err_set(err, ERR_USAGE, "%s is not empty: init never writes over anything", in->c.folder);
+        return err_set(err, ERR_USAGE, "%s is not empty: init never overwrites anything", in->c.folder);
     for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++)
         TRY(ceremony_folder(&in->c, folders[i], err));
     return 0;
@@ -387,7 +386,7 @@ int network_init(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 1)
-        return cli_usage("network init: name one folder");
+        return cli_usage("network init: name one directory");
     char tokend_path[CLI_PROGRAM_MAX];
     struct err err = {0};
     struct init *in = calloc(1, sizeof(*in));

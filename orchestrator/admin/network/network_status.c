@@ -12,21 +12,21 @@
 #include <string.h>
 
 static const char help[] =
-    "enfilade network status: how the nodes of this host are\n"
+    "enfilade network status: show the state of the nodes on this host\n"
     "\n"
-    "  --config FILE    client.yaml; its list `nodes` names the control sockets\n"
-    "  --watch          a line for each node of the network, anew every two seconds\n"
-    "  --envelopes      instead of the nodes, each envelope that they hold: its lost members, and\n"
-    "                   how many more losses it bears. Exit code 4 when one cannot be opened\n"
-    "  --without NODE   for envelopes, count this node as lost too; several times\n"
-    "  --json           as JSON\n"
+    "  --config FILE    the client.yaml whose list `nodes` names the control sockets\n"
+    "  --watch          show one line for each node of the network, refreshed every two seconds\n"
+    "  --envelopes      list the envelopes in place of the nodes, each with its lost members and how many more\n"
+    "                   node failures that it tolerates. The exit code is 4 if one cannot be opened\n"
+    "  --without NODE   for envelopes, treat this node as lost too (repeatable)\n"
+    "  --json           print JSON\n"
     "\n"
-    "Exit code 4 when a node does not answer, has no token, lacks mirrors, refuses every workload,\n"
-    "holds a secret that the documents in force do not open, or is older than the network's level:\n"
-    "a line says why. Below each node stand the documents that it\n"
-    "left out, and what ends within 14 days (or soon, for its own time) with the command that renews\n"
-    "it. The last lines say how many more lost nodes the network bears, and its level. Before them are\n"
-    "the envelopes and keys that their owner alone could move to a weaker template.\n";
+    "The exit code is 4 if a node does not answer, has no token, lacks mirrors, refuses all workloads, holds a secret\n"
+    "that the current documents do not open, or runs a release below the network's level. A line gives the reason.\n"
+    "Below each node are the documents that it skipped, and everything that expires within 14 days (or soon, for a\n"
+    "short lifetime) with the command that renews it. Then come the envelopes and keys that their owner alone could\n"
+    "move to a weaker template. The last lines show how many more node failures the network tolerates, and its "
+    "level.\n";
 
 /* The strings of the message have no NUL: they move into these. */
 struct ending {
@@ -228,7 +228,7 @@ int network_status(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (watch && (json || envelopes || lost.count > 0))
-        return cli_usage("network status: --watch goes only with --config");
+        return cli_usage("network status: --watch can be combined only with --config");
     if (json && lost.count > 0 && !envelopes)
         return cli_usage("network status: with --json, --without needs --envelopes");
     struct err err = {0};

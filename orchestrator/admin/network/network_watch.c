@@ -1,4 +1,4 @@
-/* network_watch: asks all nodes first, so that a slow one leaves the last picture standing. */
+/* network_watch: asks all nodes before it redraws, so that a slow node does not leave the screen blank. */
 #include "orchestrator/admin/network/network_watch.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/control.h"
@@ -11,16 +11,16 @@
 #define CLEAR_SCREEN "\033[H\033[J"
 #define TEXT(b) (int)(b).len, (const char *)(b).p
 
-struct sight { /* of one node; NULL: not answered */
+struct node_snapshot { /* the answers of one node; NULL where it did not answer */
     struct message *status, *before, *health, *audit;
 };
 
-static void look(const struct client_node *n, struct sight *s)
+static void poll_node(const struct client_node *n, struct node_snapshot *s)
 {
     message_free(s->before);
     message_free(s->health);
     message_free(s->audit);
-    *s = (struct sight){.before = s->status};
+    *s = (struct node_snapshot){.before = s->status};
     if (n->control == NULL)
         return;
     s->status = control_get(n->control, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
@@ -38,14 +38,14 @@ static uint64_t counter(const struct msg_status *s, const char *name)
     return 0;
 }
 
-static void print_counter(const struct sight *s, const char *name)
+static void print_counter(const struct node_snapshot *s, const char *name)
 {
     uint64_t now = counter(&s->status->status, name);
     uint64_t before = s->before != NULL ? counter(&s->before->status, name) : now;
     printf(" %9" PRIu64 " +%-4" PRIu64, now, now >= before ? now - before : now);
 }
 
-static void print_state(const struct sight *s)
+static void print_state(const struct node_snapshot *s)
 {
     const struct msg_status *status = &s->status->status;
     if (status->refuses.len > 0)
@@ -62,7 +62,7 @@ static void print_state(const struct sight *s)
         printf("ok\n");
 }
 
-static void print_own(const char *node, const struct sight *s)
+static void print_local(const char *node, const struct node_snapshot *s)
 {
     size_t connected = 0, peers = 0;
     if (s->status == NULL) {
@@ -80,36 +80,37 @@ static void print_own(const char *node, const struct sight *s)
     print_state(s);
 }
 
-static void print_others(const struct client_config *c, const char *witness, const struct msg_audit *a)
+static void print_remote(const struct client_config *c, const char *observer, const struct msg_audit *a)
 {
     for (const struct msg_audit_peer *p = a->peers.at; p < a->peers.at + a->peers.count; p++) {
         bool is_shown = false;
         for (size_t i = 0; i < c->node_count; i++)
             is_shown |= bytes_is(p->node, c->nodes[i].node);
         if (!is_shown && !bytes_is(p->state, "gone"))
-            printf("%-14.*s %9" PRIu64 " %39s  %.*s, says %s\n", TEXT(p->node), p->size, "", TEXT(p->state), witness);
+            printf("%-14.*s %9" PRIu64 " %39s  %.*s, according to %s\n", TEXT(p->node), p->size, "", TEXT(p->state),
+                   observer);
     }
 }
 
-static void draw(const struct client_config *c, const struct sight *all)
+static void draw(const struct client_config *c, const struct node_snapshot *all)
 {
     struct clock clock = clock_system();
     struct health_report sum;
     char now[CLOCK_TEXT_LEN + 1];
-    size_t witness = 0;
+    size_t observer = 0;
     clock_text(clock.now_ms(clock.arg), now);
     health_report_init(&sum);
     printf("%s%s at %s\n", isatty(STDOUT_FILENO) ? CLEAR_SCREEN : "", c->network, now);
     printf("%-14s %9s %7s %9s %15s %5s  %s\n", "node", "entries", "peers ", "releases", "denials", "", "state");
     for (size_t i = 0; i < c->node_count; i++) {
-        print_own(c->nodes[i].node, &all[i]);
+        print_local(c->nodes[i].node, &all[i]);
         if (all[i].status != NULL)
             health_report_add(&sum, all[i].status->status.node, all[i].health != NULL ? &all[i].health->health : NULL);
-        if (all[witness].audit == NULL)
-            witness = i;
+        if (all[observer].audit == NULL)
+            observer = i;
     }
-    if (all[witness].audit != NULL && all[witness].audit->audit.peers.count > 0)
-        print_others(c, c->nodes[witness].node, &all[witness].audit->audit);
+    if (all[observer].audit != NULL && all[observer].audit->audit.peers.count > 0)
+        print_remote(c, c->nodes[observer].node, &all[observer].audit->audit);
     health_report_print(&sum);
     health_report_done(&sum);
     printf("\n");
@@ -117,10 +118,10 @@ static void draw(const struct client_config *c, const struct sight *all)
 
 int network_watch(const struct client_config *c)
 {
-    static struct sight all[CONFIG_NODES_MAX];
+    static struct node_snapshot all[CONFIG_NODES_MAX];
     for (;; (void)sleep(PAUSE_S)) {
         for (size_t i = 0; i < c->node_count; i++)
-            look(&c->nodes[i], &all[i]);
+            poll_node(&c->nodes[i], &all[i]);
         draw(c, all);
         if (fflush(stdout) != 0)
             return EXIT_INTERNAL;

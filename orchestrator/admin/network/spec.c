@@ -92,14 +92,16 @@ static int convert_node(const struct raw_node *from, struct spec_node *to, struc
     if (!to->hsm && strcasecmp(from->role, "config") != 0)
         return err_set(err, ERR_CONFIG, "nodes: role '%s' of %s is neither hsm nor config", from->role, from->name);
     if ((from->token != NULL) != (from->vendor != NULL) || (from->token != NULL && !to->hsm))
-        return err_set(err, ERR_CONFIG, "nodes: token and vendor of %s go together, with the role hsm", from->name);
+        return err_set(err, ERR_CONFIG,
+                       "nodes: token and vendor of %s must be given together, and only for the role hsm", from->name);
     if (from->vendor != NULL) {
         TRY(text_name(from->vendor, "nodes: vendor", err));
         words_copy(to->vendor, sizeof(to->vendor), from->vendor);
     }
     to->mirror = to->hsm && (from->mirror == NULL || is_either(from->mirror, "yes", "true"));
     if (from->mirror != NULL && !to->mirror && !is_either(from->mirror, "no", "false"))
-        return err_set(err, ERR_CONFIG, "nodes: mirror of %s is yes or no, and only an HSM node's", from->name);
+        return err_set(err, ERR_CONFIG, "nodes: mirror of %s must be yes or no, and only an HSM node can be a mirror",
+                       from->name);
     return 0;
 }
 

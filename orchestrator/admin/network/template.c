@@ -37,7 +37,7 @@ int template_fill(struct bytes text, const struct template_values *v, struct buf
         struct bytes name = BYTES(at + 1, (size_t)(end - at - 1));
         const char *value = name.len == 0 ? "@" : find(v, name);
         if (value == NULL)
-            return err_set(err, ERR_CONFIG, "nothing is known to put for @%.*s@: give it with --set", (int)name.len,
+            return err_set(err, ERR_CONFIG, "there is no value for @%.*s@: give it with --set", (int)name.len,
                            (const char *)name.p);
         buf_str(out, value);
         i += name.len + 2;

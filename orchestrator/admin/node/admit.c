@@ -1,4 +1,4 @@
-/* admit: who may come into the roster, and who may leave it. */
+/* admit: `node admit` and `node remove` check a change to the roster and publish it. */
 #include "common/walk/derive.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/node/fork_guard.h"
@@ -6,7 +6,7 @@
 #include "proto/level.h"
 #include <string.h>
 
-#define SPREAD "bring the documents to the configuration server or, without one, to every node"
+#define DISTRIBUTE "copy the documents to the configuration server or, without one, to every node"
 #define RESEAL "have owners run `enfilade reseal`; see `enfilade network status --envelopes`"
 
 struct sealed_to {
@@ -43,16 +43,16 @@ static int count_envelopes(const struct roster_change *a, struct sealed_to *l, s
     return rc;
 }
 
-/* ret_goes: the name, or NULL when it has left already. */
-static int check_leaving(const struct roster_change *a, const char *name, const char **ret_goes, struct err *err)
+/* *ret_removed is the name, or NULL if the node was already removed. */
+static int check_removed(const struct roster_change *a, const char *name, const char **ret_removed, struct err *err)
 {
     struct sealed_to sealed = {.node = name};
-    *ret_goes = NULL;
+    *ret_removed = NULL;
     if (roster_entry_current(a->shelf, name) == NULL)
         return is_revoked(a->shelf, name) ? 0 : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
     TRY(count_envelopes(a, &sealed, err));
     node_command_progress(a->command, "envelopes here that are sealed to %s: %zu", name, sealed.count);
-    *ret_goes = name;
+    *ret_removed = name;
     return 0;
 }
 
@@ -66,7 +66,7 @@ static int check_address(const struct roster_change *a, const struct roster_node
         if (strcmp(other->addresses[0], n->addresses[0]) == 0 ||
             (n->gossip[0] != '\0' && strcmp(other->gossip, n->gossip) == 0))
             return err_set(err, ERR_USAGE,
-                           "%s has an address of %s: repeat its join with another --address or --gossip", n->name,
+                           "%s has an address of %s: run its join again with another --address or --gossip", n->name,
                            other->name);
     }
     return 0;
@@ -83,13 +83,13 @@ static int check_level(const struct roster_change *a, const struct roster_node *
                    (unsigned)n->profile, LEVEL_SHARES);
 }
 
-/* ret_comes: the node, or NULL when the roster has it just so. */
-static int check_coming(const struct roster_change *a, const struct roster_node *n,
-                        const struct roster_node **ret_comes, struct err *err)
+/* *ret_added is the node, or NULL if the roster already has exactly this entry. */
+static int check_added(const struct roster_change *a, const struct roster_node *n, const struct roster_node **ret_added,
+                       struct err *err)
 {
     const struct roster_node *listed = roster_entry_current(a->shelf, n->name);
     char fields[ROSTER_ENTRY_CHANGES_MAX] = " node";
-    *ret_comes = NULL;
+    *ret_added = NULL;
     TRY(roster_entry_check_name(a->shelf, n, err));
     if (listed != NULL && !roster_entry_differs(listed, n, fields))
         return 0;
@@ -99,12 +99,12 @@ static int check_coming(const struct roster_change *a, const struct roster_node 
         TRY(fork_guard_check_down(a->command, listed, err));
     node_command_progress(a->command, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name, n->addresses[0],
                           n->region, n->operator_, n->vendor, fields);
-    *ret_comes = n;
+    *ret_added = n;
     return 0;
 }
 
-/* The old node is still listed. The new one catches up first, if it can start without the old. */
-static int end_halfway(const struct roster_change *a, struct node_command_result result, struct err *err)
+/* The old node is still listed. The new one should catch up first, if it can start without the old one. */
+static int finish_first_half(const struct roster_change *a, struct node_command_result result, struct err *err)
 {
     const struct node_command *o = a->command;
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
@@ -115,64 +115,64 @@ static int end_halfway(const struct roster_change *a, struct node_command_result
                                    "`enfilade node start` on its host",
                                    o->replace, result.node);
     return node_command_finish(o, result, err,
-                               SPREAD "; run `enfilade node start` on its host; when it has caught up "
-                                      "(`enfilade audit status`), run `enfilade node remove %s` here",
+                               DISTRIBUTE "; run `enfilade node start` on its host; when it has caught up "
+                                          "(`enfilade audit status`), run `enfilade node remove %s` here",
                                o->replace);
 }
 
-/* Where old and new quorums would not overlap, it takes two rosters. If the old node is dead,
- * adding the new one first may raise the quorum above the mirrors that serve; then the old one goes
+/* If the old and new quorums would not overlap, the change takes two rosters. If the old node is dead, adding the
+ * new one first may raise the quorum above the number of working mirrors. In that case the old node is removed
  * first. */
-static int replace(struct roster_change *a, const struct roster_node *comes, const char *goes, struct err *err)
+static int replace(struct roster_change *a, const struct roster_node *added, const char *removed, struct err *err)
 {
     bool interrupts = false;
-    int rc = roster_change_publish(a, comes, goes, err);
+    int rc = roster_change_publish(a, added, removed, err);
     if (rc != ERR_THRESHOLD)
         return rc;
-    TRY(roster_change_would_interrupt(a, comes, NULL, &interrupts, err));
+    TRY(roster_change_would_interrupt(a, added, NULL, &interrupts, err));
     if (interrupts) {
-        node_command_progress(a->command, "%s is removed first, so that the quorums hold until %s serves", goes,
-                              comes->name);
-        TRY(roster_change_publish(a, NULL, goes, err));
+        node_command_progress(a->command, "%s is removed first, so that the quorums hold until %s serves", removed,
+                              added->name);
+        TRY(roster_change_publish(a, NULL, removed, err));
     }
-    return roster_change_publish(a, comes, NULL, err);
+    return roster_change_publish(a, added, NULL, err);
 }
 
 int admit_run(struct roster_change *a, struct err *err)
 {
     const struct node_command *o = a->command;
-    const struct roster_node *comes = NULL;
-    const char *goes = NULL;
+    const struct roster_node *added = NULL;
+    const char *removed = NULL;
     char fingerprint[2 * HASH_LEN + 1];
     struct roster_entry entry;
     TRY(roster_entry_read(o->word, a->network, &entry, err));
     TRY(roster_entry_write(&entry, a->network, NULL, fingerprint, err));
     if (bytes_is(bytes_str(o->replace), entry.node.name))
         return err_set(err, ERR_USAGE, "%s cannot replace itself: join under a new name", o->replace);
-    TRY(check_coming(a, &entry.node, &comes, err));
+    TRY(check_added(a, &entry.node, &added, err));
     if (o->replace != NULL)
-        TRY(check_leaving(a, o->replace, &goes, err));
-    if (comes != NULL)
-        TRY(goes != NULL ? replace(a, comes, goes, err) : roster_change_publish(a, comes, NULL, err));
+        TRY(check_removed(a, o->replace, &removed, err));
+    if (added != NULL)
+        TRY(removed != NULL ? replace(a, added, removed, err) : roster_change_publish(a, added, NULL, err));
     TRY(roster_change_publish_status(a, err));
     const struct node_command_result result = {entry.node.name, "admitted", NULL, fingerprint};
     if (shelf_last_status(a->shelf) == NULL)
         return node_command_finish(o, result, err,
                                    "sign a status (`enfilade document status`), then run `enfilade node "
                                    "start` on its host");
-    if (goes != NULL && roster_entry_current(a->shelf, goes) != NULL)
-        return end_halfway(a, result, err);
-    return node_command_finish(o, result, err, SPREAD "; run `enfilade node start` on its host%s",
+    if (removed != NULL && roster_entry_current(a->shelf, removed) != NULL)
+        return finish_first_half(a, result, err);
+    return node_command_finish(o, result, err, DISTRIBUTE "; run `enfilade node start` on its host%s",
                                o->replace != NULL ? "; " RESEAL : "");
 }
 
 int admit_remove(struct roster_change *a, struct err *err)
 {
-    const char *goes = NULL;
-    TRY(check_leaving(a, a->command->word, &goes, err));
-    if (goes != NULL)
-        TRY(roster_change_publish(a, NULL, goes, err));
+    const char *removed = NULL;
+    TRY(check_removed(a, a->command->word, &removed, err));
+    if (removed != NULL)
+        TRY(roster_change_publish(a, NULL, removed, err));
     TRY(roster_change_publish_status(a, err));
     return node_command_finish(a->command, (struct node_command_result){.node = a->command->word, .state = "removed"},
-                               err, SPREAD "; stop the node; " RESEAL);
+                               err, DISTRIBUTE "; stop the node; " RESEAL);
 }

@@ -1,6 +1,6 @@
-/* backup: a folder with all that another host needs to become this node.
+/* backup: `node backup` and `node move` save everything that another host needs to become this node.
  *
- * Only a move takes the store along: any other copy of it is outdated by the next entry. */
+ * Only a move includes the store, because any other copy of it is outdated by the next log entry. */
 #include "common/base/file.h"
 #include "orchestrator/admin/node/host_config.h"
 #include "orchestrator/admin/node/host_units.h"
@@ -11,7 +11,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#define UNFINISHED "unfinished" /* marks the folder as ours, and becomes BACKUP_SUMS */
+#define UNFINISHED "unfinished" /* marks the directory as this command's, and is renamed to BACKUP_SUMS */
 
 static const char *const files[] = {"node.yaml", "identity.pem",  "identity.key", "tokend.yaml",   "pin",
                                     "log-pin",   "softhsm2.conf", "tokens.tar",   "documents.tar", "store.tar"};
@@ -21,7 +21,7 @@ static int begin(const char *to, struct err *err)
 {
     TRY(file_make_folder(to, 0700, err));
     if (!path_is_empty_directory(to) && !path_exists(to, UNFINISHED))
-        return err_set(err, ERR_USAGE, "%s %s: name a new folder", to,
+        return err_set(err, ERR_USAGE, "%s %s: name a new directory", to,
                        path_exists(to, BACKUP_SUMS) ? "holds a finished backup" : "is not empty");
     for (size_t i = 0; i < FILE_COUNT; i++)
         (void)remove(path_in(to, files[i]).text);
@@ -31,8 +31,8 @@ static int begin(const char *to, struct err *err)
 static int finish(const char *to, struct err *err)
 {
     const struct path sums = path_in(to, UNFINISHED);
-    struct user_command sum = {.words = {"sha256sum"}, .folder = to, .out = sums.text};
-    struct user_command sync = {.words = {"sync", UNFINISHED}, .folder = to};
+    struct user_command sum = {.words = {"sha256sum"}, .directory = to, .out = sums.text};
+    struct user_command sync = {.words = {"sync", UNFINISHED}, .directory = to};
     for (size_t i = 0, count = 0; i < FILE_COUNT; i++) {
         if (!path_exists(to, files[i]))
             continue;
@@ -46,14 +46,15 @@ static int finish(const char *to, struct err *err)
     return file_sync_folder(sums.text, err);
 }
 
-static int pack(const struct user *u, const char *folder, const char *what, struct path to, struct err *err)
+static int pack(const struct user *u, const char *directory, const char *what, struct path to, struct err *err)
 {
-    const struct user_command c = {
-        .words = {"tar", "--create", "--file=-", "--sparse", "--dereference", what}, .folder = folder, .out = to.text};
+    const struct user_command c = {.words = {"tar", "--create", "--file=-", "--sparse", "--dereference", what},
+                                   .directory = directory,
+                                   .out = to.text};
     return user_run(u, &c, err);
 }
 
-/* Keeps softhsm2.conf without its line that names the token folder. */
+/* Saves softhsm2.conf without the line that names the token directory. */
 static int save_softhsm_conf(const struct host *h, const char *path, const char *to, struct path *ret_tokens,
                              struct err *err)
 {
@@ -82,7 +83,7 @@ static int save_pins(const struct host *h, const struct host_token *t, const cha
     char next[PATH_MAX + 4];
     (void)snprintf(next, sizeof(next), "%s.new", t->pin.text);
     if (host_has(h, next))
-        return err_set(err, ERR_USAGE, "a change of the PIN was cut off: `enfilade node rotate pin` finishes it");
+        return err_set(err, ERR_USAGE, "a change of the PIN was interrupted: `enfilade node rotate pin` finishes it");
     if (t->log_pin.text[0] != '\0')
         TRY(user_copy_secret(&h->token_user, t->log_pin.text, USER_SELF, path_in(to, "log-pin").text, err));
     return user_copy_secret(&h->token_user, t->pin.text, USER_SELF, path_in(to, "pin").text, err);
@@ -92,7 +93,7 @@ static int save_token(const struct host *h, const char *to, struct err *err)
 {
     struct host_token token;
     struct path tokens;
-    int lock = -1; /* that of enfilade-tokend: PIN and tokens must be of one moment */
+    int lock = -1; /* enfilade-tokend's lock, so that the PIN and the tokens match */
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     TRY(path_copy(path_in(h->etc.text, "tokend.yaml").text, path_in(to, "tokend.yaml").text, err));
     if (token.softhsm.text[0] == '\0')
@@ -119,7 +120,7 @@ static int save(const struct host *h, const char *config, const char *to, struct
 
 static const char *hsm_advice(const struct host *h)
 {
-    return h->is_hsm ? ". Keys in another HSM than SoftHSM are not in it: use the vendor's tool" : "";
+    return h->is_hsm ? ". It includes keys only from SoftHSM: for another HSM, use the vendor's tool" : "";
 }
 
 int backup_run(struct host *h, struct err *err)
@@ -130,12 +131,12 @@ int backup_run(struct host *h, struct err *err)
     TRY(save(h, "node.yaml", to, err));
     TRY(finish(to, err));
     return node_command_finish(h->command, (struct node_command_result){h->name, "saved", to, NULL}, err,
-                               "encrypt the folder and keep it off this host: it holds the node's secrets%s",
+                               "encrypt the directory and keep it off this host: it holds the node's secrets%s",
                                hsm_advice(h));
 }
 
-/* Without node.yaml nothing starts here again, so the store stays the log's last word. */
-static int leave(const struct host *h, struct err *err)
+/* Without node.yaml the node cannot start here again, so the saved store has the log's last entry. */
+static int disable_node(const struct host *h, struct err *err)
 {
     const struct path config = path_in(h->etc.text, "node.yaml");
     if (rename(config.text, path_in(h->etc.text, HOST_MOVED).text) != 0 && errno != ENOENT)
@@ -152,10 +153,10 @@ int backup_move(struct host *h, struct err *err)
     TRY(save(h, config, to, err));
     if (path_exists(h->state.text, "store"))
         TRY(pack(&h->node_user, h->state.text, "store", path_in(to, "store.tar"), err));
-    TRY(leave(h, err));
+    TRY(disable_node(h, err));
     TRY(finish(to, err));
     return node_command_finish(h->command, (struct node_command_result){h->name, "moved", to, NULL}, err,
-                               "take the folder, which holds the node's secrets, to `enfilade node restore` "
-                               "on the new host; erase this host once that serves%s",
+                               "copy the directory, which holds the node's secrets, to the new host and run `enfilade "
+                               "node restore` there; erase this host once the new one serves%s",
                                hsm_advice(h));
 }

@@ -1,5 +1,4 @@
-/* fork_guard: one TCP connection to the gossip port, which is open even while a node waits for its
- * mirrors. */
+/* fork_guard: opens one TCP connection to the gossip port, which listens even while a node waits for its mirrors. */
 #include "orchestrator/admin/node/fork_guard.h"
 #include "common/net/address.h"
 #include <netdb.h>
@@ -42,7 +41,7 @@ static bool answers(const struct roster_node *n)
     return is_open;
 }
 
-static bool is_said_down(const struct node_command *o, const char *name)
+static bool is_declared_down(const struct node_command *o, const char *name)
 {
     for (size_t i = 0; i < o->down.count; i++)
         if (strcmp(o->down.at[i], name) == 0)
@@ -52,7 +51,7 @@ static bool is_said_down(const struct node_command *o, const char *name)
 
 int fork_guard_check_down(const struct node_command *o, const struct roster_node *n, struct err *err)
 {
-    if (is_said_down(o, n->name) || !answers(n))
+    if (is_declared_down(o, n->name) || !answers(n))
         return 0;
     return err_set(err, ERR_BUSY,
                    "%s still answers at %s, and two copies would fork its log: stop it there. If "
@@ -68,7 +67,7 @@ int fork_guard_check_mirrors(const struct node_command *o, const struct document
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *n = &roster->roster.nodes[i];
         for (size_t k = 0; k < count; k++)
-            if (strcmp(mirrors[k].name, n->mirror.name) == 0 && !is_said_down(o, n->name) && !answers(n))
+            if (strcmp(mirrors[k].name, n->mirror.name) == 0 && !is_declared_down(o, n->name) && !answers(n))
                 return err_set(err, ERR_UNAVAILABLE,
                                "mirror %s does not answer at %s, and may hold the newest entries "
                                "of %s: start it. If its disk is lost too, add --down %s",

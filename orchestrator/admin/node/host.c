@@ -1,4 +1,4 @@
-/* host: the places of deploy/systemd, or one folder for all. */
+/* host: locates a node's files, in the layout of deploy/systemd or in one directory, and imports documents. */
 #include "orchestrator/admin/node/host.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/document/document_files.h"
@@ -13,7 +13,7 @@
 static int find_installed(struct host *h, struct err *err)
 {
     if (getuid() != 0)
-        return err_set(err, ERR_USAGE, "run this as root, or name a plain folder with --dir");
+        return err_set(err, ERR_USAGE, "run this as root, or name a plain directory with --dir");
     h->vault = (struct path){"/var/lib/enfilade-tokend"};
     h->state = (struct path){"/var/lib/enfilade-node"};
     h->run = (struct path){"/run/enfilade"};
@@ -28,7 +28,7 @@ int host_open(const struct node_command *o, bool is_new, struct host *ret, struc
     if (ret->is_installed)
         TRY(find_installed(ret, err));
     if (is_new)
-        TRY(user_folder(USER_SELF, etc, ret->is_installed ? 0755 : 0700, err));
+        TRY(user_make_directory(USER_SELF, etc, ret->is_installed ? 0755 : 0700, err));
     if (realpath(etc, ret->etc.text) == NULL)
         return file_fault(etc, errno, "opened", err);
     if (!ret->is_installed) {
@@ -72,8 +72,8 @@ int host_read_documents(struct host *h, struct err *err)
     return 0;
 }
 
-/* A root that this host does not have yet must come with the successors of what it ends. The status
- * is taken in any case, since it may revoke something. */
+/* A new root must come with successors for the documents that it invalidates. The status is imported in any case,
+ * because it may revoke something. */
 static int check_root(const struct host *h, struct err *err)
 {
     const struct shelf *s = h->loaded.shelf;
@@ -85,11 +85,11 @@ static int check_root(const struct host *h, struct err *err)
         return 0;
     if (status != NULL)
         TRY(document_files_add(&h->loaded, status, h->documents.text, err));
-    return err_set(err, why.code, "the new root was not taken: %s; --" OUTAGE_OPTION " takes it anyway", why.text);
+    return err_set(err, why.code, "the new root was not imported: %s; --" OUTAGE_OPTION " imports it anyway", why.text);
 }
 
-/* A roster that the status names was checked when that status was signed. Any newer one would be in
- * force here unchecked. If it is refused, the other documents are still taken. */
+/* A roster that the status names was checked when that status was signed. A newer one would become active here
+ * unchecked. If it is refused, the other documents are still imported. */
 static int check_roster(const struct host *h, struct err *err)
 {
     const struct shelf *s = h->loaded.shelf;
@@ -113,8 +113,8 @@ static int check_roster(const struct host *h, struct err *err)
         rc = outage_refuse(&r, h->command->allow_outage, h->command->json, err);
     if (rc == ERR_USAGE && document_files_add_all(&h->loaded, roster, h->documents.text, err) == 0)
         (void)err_set(err, rc,
-                      "the new roster was not taken, because %s. The other documents were; "
-                      "--" OUTAGE_OPTION " takes it anyway",
+                      "the new roster was not imported, because %s. The other documents were; --" OUTAGE_OPTION
+                      " imports it anyway",
                       r.first);
     outage_done(&r);
     document_unref(before);
@@ -124,7 +124,7 @@ static int check_roster(const struct host *h, struct err *err)
 int host_import_documents(struct host *h, struct err *err)
 {
     int lock = -1; /* `enfilade renew` may write there too */
-    TRY(user_folder(USER_SELF, h->documents.text, 0755, err));
+    TRY(user_make_directory(USER_SELF, h->documents.text, 0755, err));
     TRY(path_lock(h->documents.text, LOCK_EX, &lock, err));
     int rc = host_read_documents(h, err);
     if (rc == 0)
@@ -144,8 +144,8 @@ int host_read_entry(struct host *h, struct err *err)
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (listed == NULL)
         return err_set(err, ERR_NOT_FOUND,
-                       "the roster has no node %s: bring the newest with --documents. A node that "
-                       "was removed joins under a new name",
+                       "the roster has no node %s: import the newest with --documents. A node that was removed must "
+                       "join under a new name",
                        h->name);
     roster_entry_init(&h->me, listed);
     return 0;

@@ -1,4 +1,4 @@
-/* host: the node of this machine: its folders, its users, its documents. */
+/* host: the directories, users and documents of the node on this machine. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_HOST_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_HOST_H
 
@@ -7,14 +7,14 @@
 #include "orchestrator/admin/node/user.h"
 #include "orchestrator/admin/path.h"
 
-/* Files in `etc` that say how far a command came. */
+/* Files in `etc` that record a command's progress. */
 #define HOST_PENDING "pending.entry" /* what the roster must list before the node starts */
 #define HOST_MOVED "node.yaml.moved" /* node.yaml, once the node has left */
 #define HOST_RESTORED "restored"     /* the checksums of the backup that it came from */
 
 struct host {
     const struct node_command *command;
-    bool is_installed; /* else a plain folder, with one user and no units */
+    bool is_installed; /* otherwise one plain directory, with one user and no systemd units */
     struct user node_user, token_user;
     struct path etc, vault, run; /* configuration; tokend's files; its socket */
     int lock, store_lock;
@@ -27,18 +27,18 @@ struct host {
     struct roster_entry me;
 };
 
-/* Locks the host against other commands: ERR_BUSY. is_new: its folder may be made. host_close after
- * a failure too. */
+/* Locks the host against other commands, or returns ERR_BUSY. With is_new, the directory may be created. Call
+ * host_close also after a failure. */
 MUST_CHECK int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err);
 void host_close(struct host *h);
 bool host_has(const struct host *h, const char *file);
-/* Reads the host's documents and those of --documents into the binder. Writes nothing. */
+/* Loads the host's documents and those of --documents into `loaded`. Writes nothing. */
 MUST_CHECK int host_read_documents(struct host *h, struct err *err);
-/* The same, and keeps what is new. */
+/* The same, and saves the new documents in the host's directory. */
 MUST_CHECK int host_import_documents(struct host *h, struct err *err);
 /* Fills `me` with the pending entry, else the roster's. ERR_NOT_FOUND. */
 MUST_CHECK int host_read_entry(struct host *h, struct err *err);
-/* `me` becomes the pending entry, unless the roster has just that. */
+/* Saves `me` as the pending entry, unless the roster already has exactly that entry. */
 MUST_CHECK int host_save_entry(struct host *h, struct err *err);
 
 #endif

@@ -38,7 +38,7 @@ static int read_keys(const char *path, const struct yaml_claim *claims, size_t c
     return rc != 0 ? cli_value(err_wrap(err, rc, "%s", path), err) : 0;
 }
 
-/* The key's line goes, with the indented lines and list items below it. */
+/* Removes the key's line, and the indented lines and list items below it. */
 static void drop(struct buf *text, const char *key)
 {
     struct cursor c = {buf_view(text)};
@@ -51,10 +51,10 @@ static void drop(struct buf *text, const char *key)
         struct bytes line = c.left;
         if (cursor_line(&c, &line) != 0)
             c.left = BYTES_NONE;
-        bool is_remark = line.len == 0 || line.p[0] == '#';
-        if (!is_remark && strchr(" -]}", line.p[0]) == NULL)
+        bool is_comment = line.len == 0 || line.p[0] == '#';
+        if (!is_comment && strchr(" -]}", line.p[0]) == NULL)
             is_inside = line.len > len && memcmp(line.p, key, len) == 0 && strchr(": ", line.p[len]) != NULL;
-        if (is_remark || !is_inside)
+        if (is_comment || !is_inside)
             buf_printf(&kept, "%.*s\n", (int)line.len, (const char *)line.p);
     }
     buf_done(text);
@@ -77,12 +77,12 @@ static void set_path(const struct host *h, struct buf *text, const char *key, st
     set(text, key, "%s", path_from(h->etc.text, &p));
 }
 
-/* Frees the text. A layout that `drop` does not know leaves a key twice, which the scan finds. */
+/* Frees the text. If `drop` did not understand the layout, a key appears twice, and the scan detects that. */
 static int write_text(const struct host *h, const char *file, struct buf *text, struct err *err)
 {
     int rc = buf_ok(text) && yaml_scan(buf_view(text), true, NULL) == 0
                  ? file_write(path_in(h->etc.text, file).text, buf_view(text), 0644, err)
-                 : err_set(err, ERR_CONFIG, "%s cannot be edited: begin a line with each key", file);
+                 : err_set(err, ERR_CONFIG, "%s cannot be edited: start each key on its own line", file);
     buf_done(text);
     return rc;
 }
@@ -93,10 +93,10 @@ int host_config_check_here(const struct host *h, struct err *err)
 {
     if (!host_has(h, HOST_MOVED))
         return 0;
-    return err_set(err, ERR_USAGE,
-                   "the node of %s has moved away, and must not run here again. To use this host "
-                   "anew, empty that folder%s",
-                   h->etc.text, h->is_installed ? ", /var/lib/enfilade-node and /var/lib/enfilade-tokend" : "");
+    return err_set(
+        err, ERR_USAGE,
+        "the node of %s has moved away, and must not run here again. To reuse this host, empty that directory%s",
+        h->etc.text, h->is_installed ? ", /var/lib/enfilade-node and /var/lib/enfilade-tokend" : "");
 }
 
 int host_config_identify(struct host *h, const char *path, struct err *err)
@@ -111,13 +111,13 @@ int host_config_identify(struct host *h, const char *path, struct err *err)
     return 0;
 }
 
-/* Each claim is the text of a struct path, and is resolved against the folder. */
-static int read_paths(const char *folder, const char *file, const struct yaml_claim *claims, size_t count,
+/* Each claim is the text of a struct path, and is resolved against the directory. */
+static int read_paths(const char *directory, const char *file, const struct yaml_claim *claims, size_t count,
                       struct err *err)
 {
-    TRY(read_keys(path_in(folder, file).text, claims, count, err));
+    TRY(read_keys(path_in(directory, file).text, claims, count, err));
     for (size_t i = 0; i < count; i++) {
-        struct path whole = path_in(folder, claims[i].ret);
+        struct path whole = path_in(directory, claims[i].ret);
         memcpy(claims[i].ret, whole.text, strlen(whole.text) + 1);
     }
     return 0;
@@ -125,35 +125,34 @@ static int read_paths(const char *folder, const char *file, const struct yaml_cl
 
 int host_config_read(struct host *h, const char *file, struct err *err)
 {
-    const struct yaml_claim places[] = {CLAIM("state", h->state.text), CLAIM("documents", h->documents.text),
-                                        CLAIM("root", h->root.text), CLAIM("identity", h->identity.text),
-                                        CLAIM("identity_key", h->identity_key.text)};
+    const struct yaml_claim paths[] = {CLAIM("state", h->state.text), CLAIM("documents", h->documents.text),
+                                       CLAIM("root", h->root.text), CLAIM("identity", h->identity.text),
+                                       CLAIM("identity_key", h->identity_key.text)};
     if (!host_has(h, file)) {
         TRY(host_config_check_here(h, err));
-        return err_set(err, ERR_USAGE, "%s has no node.yaml: `enfilade node join` or `restore` comes first",
-                       h->etc.text);
+        return err_set(err, ERR_USAGE, "%s has no node.yaml: run `enfilade node join` or `restore` first", h->etc.text);
     }
     TRY(host_config_identify(h, path_in(h->etc.text, file).text, err));
-    TRY(read_paths(h->etc.text, file, places, sizeof(places) / sizeof(places[0]), err));
+    TRY(read_paths(h->etc.text, file, paths, sizeof(paths) / sizeof(paths[0]), err));
     if (h->documents.text[0] == '\0')
-        return err_set(err, ERR_CONFIG, "%s/%s: name a folder as `documents`", h->etc.text, file);
+        return err_set(err, ERR_CONFIG, "%s/%s: name a directory as `documents`", h->etc.text, file);
     return 0;
 }
 
-int host_config_read_token(const struct host *h, const char *folder, struct host_token *ret, struct err *err)
+int host_config_read_token(const struct host *h, const char *directory, struct host_token *ret, struct err *err)
 {
     name_text network, node;
     const struct yaml_claim names[] = {CLAIM("network", network), CLAIM("node", node),
                                        CLAIM("tag_profile", ret->tag_profile)};
-    const struct yaml_claim places[] = {
+    const struct yaml_claim paths[] = {
         CLAIM("pin_file", ret->pin.text),         CLAIM("log_pin_file", ret->log_pin.text),
         CLAIM("softhsm_conf", ret->softhsm.text), CLAIM("identity", ret->identity.text),
         CLAIM("socket", ret->socket.text),        CLAIM("module", ret->module.text)};
-    TRY(read_keys(path_in(folder, "tokend.yaml").text, names, sizeof(names) / sizeof(names[0]), err));
+    TRY(read_keys(path_in(directory, "tokend.yaml").text, names, sizeof(names) / sizeof(names[0]), err));
     if (strcmp(network, h->network) != 0 || strcmp(node, h->name) != 0)
-        return err_set(err, ERR_CONFIG, "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`", folder,
-                       network, node, h->network, h->name);
-    return read_paths(folder, "tokend.yaml", places, sizeof(places) / sizeof(places[0]), err);
+        return err_set(err, ERR_CONFIG, "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`",
+                       directory, network, node, h->network, h->name);
+    return read_paths(directory, "tokend.yaml", paths, sizeof(paths) / sizeof(paths[0]), err);
 }
 
 /* ---- writing */

@@ -1,7 +1,7 @@
-/* host_config: node.yaml, tokend.yaml and operator.yaml of a host.
+/* host_config: reads and writes a host's node.yaml, tokend.yaml and operator.yaml.
  *
- * Only the keys that name the node or a place on the host are read or set. All other lines stay as
- * the operator wrote them, and their own programs judge them. */
+ * Only the keys that name the node or a path on the host are read or set. All other lines stay as the operator wrote
+ * them, and the programs that use them validate them. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_HOST_CONFIG_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_HOST_CONFIG_H
 
@@ -14,17 +14,17 @@ struct host_token { /* of tokend.yaml; "": absent */
 
 /* ERR_USAGE when the node has moved away from this host. */
 MUST_CHECK int host_config_check_here(const struct host *h, struct err *err);
-/* Name, role and root hash from a node.yaml anywhere. */
+/* Reads the name, role and root hash from any node.yaml. */
 MUST_CHECK int host_config_identify(struct host *h, const char *path, struct err *err);
-/* The same, and the places, from this file in `etc`. ERR_USAGE: there is no node. */
+/* The same, and also the paths, from this file in `etc`. ERR_USAGE: the host has no node. */
 MUST_CHECK int host_config_read(struct host *h, const char *file, struct err *err);
-/* The tokend.yaml in this folder. ERR_CONFIG: it is another node's. */
-MUST_CHECK int host_config_read_token(const struct host *h, const char *folder, struct host_token *ret,
+/* Reads the tokend.yaml in this directory. ERR_CONFIG: it belongs to another node. */
+MUST_CHECK int host_config_read_token(const struct host *h, const char *directory, struct host_token *ret,
                                       struct err *err);
-/* ERR_USAGE unless the order's addresses say where to listen. */
+/* ERR_USAGE unless the options give a numeric address to listen on, or no address at all. */
 MUST_CHECK int host_config_check_listen(const struct node_command *o, struct err *err);
-/* The file of the same name in the folder `from` (NULL: a new one), with this host's places.
- * Writing node.yaml also makes an operator.yaml if there is none. */
+/* These write tokend.yaml and node.yaml with this host's paths. They start from the file of the same name in the
+ * directory `from`, or from defaults if it is NULL. Writing node.yaml also creates operator.yaml if it is missing. */
 MUST_CHECK int host_config_write_token(const struct host *h, const char *from, struct err *err);
 MUST_CHECK int host_config_write(const struct host *h, const char *from, struct err *err);
 

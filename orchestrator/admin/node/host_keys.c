@@ -1,4 +1,4 @@
-/* host_keys: runs enfilade-tokend as its user, and reads the public files that it leaves. */
+/* host_keys: runs enfilade-tokend as its own user, and reads the public files that it writes. */
 #include "orchestrator/admin/node/host_keys.h"
 #include "common/walk/derive.h"
 #include "orchestrator/admin/admin.h"
@@ -12,10 +12,10 @@
 int host_keys_prepare(const struct host *h, struct err *err)
 {
     if (h->is_hsm) {
-        TRY(user_folder(&h->token_user, h->vault.text, 0700, err));
-        TRY(user_folder(&h->token_user, h->run.text, 0750, err));
+        TRY(user_make_directory(&h->token_user, h->vault.text, 0700, err));
+        TRY(user_make_directory(&h->token_user, h->run.text, 0750, err));
     }
-    return user_folder(&h->node_user, h->state.text, 0700, err);
+    return user_make_directory(&h->node_user, h->state.text, 0700, err);
 }
 
 static int run_tokend(const struct host *h, const char *verb, const char *out, struct err *err)
@@ -29,7 +29,7 @@ static int run_tokend(const struct host *h, const char *verb, const char *out, s
     return user_run(&h->token_user, &c, err);
 }
 
-/* ---- the public halves */
+/* ---- public keys */
 
 static int parse_log_key(const struct host *h, const char *text, const char *key, struct note_key *ret, struct err *err)
 {
@@ -54,10 +54,10 @@ static int parse_public(struct host *h, struct bytes text, struct err *err)
     return parse_log_key(h, mirror, "mirror", &n->mirror, err);
 }
 
-static int take_public(struct host *h, const char *folder, struct err *err)
+static int take_public(struct host *h, const char *directory, struct err *err)
 {
     struct buf text;
-    int rc = user_read(&h->token_user, path_in(folder, "public.yaml").text, &text, err);
+    int rc = user_read(&h->token_user, path_in(directory, "public.yaml").text, &text, err);
     if (rc == 0)
         rc = parse_public(h, buf_view(&text), err);
     if (rc == 0)
@@ -66,7 +66,7 @@ static int take_public(struct host *h, const char *folder, struct err *err)
     return rc;
 }
 
-/* Into h->me, and into the file that the node reads. */
+/* Stores the certificate in h->me and in the file that the node reads. */
 static int take_certificate(struct host *h, struct bytes der, struct err *err)
 {
     struct buf pem;
@@ -102,7 +102,7 @@ static int make_software_identity(struct host *h, struct err *err)
     void *key = NULL;
     TRY(host_keys_prepare(h, err));
     if (identity_key_new(&key) != 0)
-        return err_set(err, ERR_INTERNAL, "no key could be made");
+        return err_set(err, ERR_INTERNAL, "cannot generate a key");
     (void)remove(made.text);
     int rc = identity_key_save(key, made.text, err);
     if (rc == 0)
@@ -124,7 +124,7 @@ int host_keys_make(struct host *h, struct err *err)
         return host_has(h, h->identity.text) ? take_identity(h, h->identity.text, err) : make_software_identity(h, err);
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (!host_has(h, token.identity.text)) {
-        node_command_progress(h->command, "making the keys of %s", h->name);
+        node_command_progress(h->command, "generating the keys of %s", h->name);
         TRY(run_tokend(h, "init", h->vault.text, err));
     }
     TRY(take_public(h, host_has(h, "public.yaml") ? h->etc.text : h->vault.text, err));
@@ -135,7 +135,7 @@ int host_keys_replace(struct host *h, const char *key, struct err *err)
 {
     const struct path out = path_in(h->vault.text, "rotated");
     struct host_token token;
-    node_command_progress(h->command, "making a new %s key for %s", key, h->name);
+    node_command_progress(h->command, "generating a new %s key for %s", key, h->name);
     if (!h->is_hsm)
         return make_software_identity(h, err);
     TRY(host_config_read_token(h, h->etc.text, &token, err));

@@ -1,4 +1,4 @@
-/* host_units: systemctl. */
+/* host_units: runs systemctl. */
 #include "orchestrator/admin/node/host_units.h"
 #include <sys/file.h>
 #include <unistd.h>
@@ -6,7 +6,7 @@
 #define NODE "enfilade-node.service"
 #define TOKEND "enfilade-tokend.service"
 #define START_S 180u /* mirrors ask their configuration server about once a minute */
-#define LOOKS_PER_S 4u
+#define POLLS_PER_S 4u
 
 #define SYSTEMCTL(err, ...)                                                                                            \
     user_run(USER_SELF, &(struct user_command){.words = {"systemctl", __VA_ARGS__, "--quiet"}}, err)
@@ -28,23 +28,23 @@ int host_units_stop(struct host *h, struct err *err)
         return 0;
     int rc = path_lock(path_in(h->state.text, "store").text, LOCK_EX | LOCK_NB, &h->store_lock, err);
     if (rc == ERR_BUSY)
-        return err_set(err, rc, "%s is running: stop it and its tokend, then repeat this", h->name);
+        return err_set(err, rc, "%s is running: stop it and its tokend, then run this command again", h->name);
     return rc;
 }
 
-static int await(const struct host *h, struct err *err)
+static int wait_until_active(const struct host *h, struct err *err)
 {
-    for (unsigned i = 0; i < START_S * LOOKS_PER_S; i++) {
-        (void)usleep(1000000 / LOOKS_PER_S);
+    for (unsigned i = 0; i < START_S * POLLS_PER_S; i++) {
+        (void)usleep(1000000 / POLLS_PER_S);
         if (SYSTEMCTL(NULL, "is-active", NODE) == 0)
             return 0;
         if (SYSTEMCTL(NULL, "is-failed", NODE, TOKEND) == 0)
             return err_set(err, ERR_CONFIG,
-                           "%s did not start: `journalctl -u enfilade-node -u enfilade-tokend` says why", h->name);
+                           "%s did not start: `journalctl -u enfilade-node -u enfilade-tokend` shows why", h->name);
     }
     return err_set(err, ERR_DEADLINE,
-                   "%s does not serve yet, and keeps trying. Do its mirrors have the new roster? "
-                   "`systemctl status enfilade-node` says what it waits for",
+                   "%s does not serve yet, and keeps trying. Do its mirrors have the new roster? `systemctl status "
+                   "enfilade-node` shows what it is waiting for",
                    h->name);
 }
 
@@ -63,5 +63,5 @@ int host_units_start(struct host *h, bool is_changed, struct err *err)
         TRY(SYSTEMCTL(err, "reset-failed", NODE));
     node_command_progress(h->command, "starting %s%s", h->name, h->is_hsm ? "; it serves once its mirrors answer" : "");
     TRY(SYSTEMCTL(err, "start", "--no-block", NODE));
-    return await(h, err);
+    return wait_until_active(h, err);
 }

@@ -1,10 +1,10 @@
-/* join: an empty host becomes a node that waits for its place in the roster. */
+/* join: `node join` turns an empty host into a node that waits to be added to the roster. */
 #include "orchestrator/admin/node/host_config.h"
 #include "orchestrator/admin/node/host_keys.h"
 #include "orchestrator/admin/node/verbs.h"
 #include "orchestrator/base/words.h"
 
-static int take_order(struct host *h, struct err *err)
+static int apply_options(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
     uint8_t root_hash[HASH_LEN];
@@ -12,7 +12,7 @@ static int take_order(struct host *h, struct err *err)
         return err_set(err, ERR_USAGE, "join needs --address, --region, --operator and --root-hash");
     bool is_hsm = o->role == NULL || strcmp(o->role, "hsm") == 0;
     if (!is_hsm && strcmp(o->role, "config") != 0)
-        return err_set(err, ERR_USAGE, "--role: hsm or config");
+        return err_set(err, ERR_USAGE, "--role must be hsm or config");
     TRY(cli_value(text_name(o->word, "the node's name", err), err));
     TRY(cli_value(text_hex(o->root_hash, "--root-hash", root_hash, HASH_LEN, err), err));
     if (host_has(h, "node.yaml")) {
@@ -22,7 +22,7 @@ static int take_order(struct host *h, struct err *err)
                            "%s has node %s/%s already, with another name, role or root: a host has one node",
                            h->etc.text, h->network, h->name);
     } else if (host_has(h, HOST_RESTORED)) {
-        return err_set(err, ERR_USAGE, "a restore was begun in %s: repeat that", h->etc.text);
+        return err_set(err, ERR_USAGE, "a restore was started in %s: run it again", h->etc.text);
     }
     words_copy(h->name, sizeof(h->name), o->word);
     memcpy(h->root_hash, root_hash, HASH_LEN);
@@ -38,8 +38,8 @@ static int check_tags(const struct host *h, const char *given, struct err *err)
     if (profile == wanted)
         return 0;
     return err_set(err, ERR_CONFIG,
-                   "this network needs a %s/tokend.yaml with `tag_profile: %u`: `enfilade-tokend "
-                   "probe` says whether an HSM fits",
+                   "this network needs a %s/tokend.yaml with `tag_profile: %u`: `enfilade-tokend probe` shows whether "
+                   "an HSM supports it",
                    h->etc.text, (unsigned)wanted);
 }
 
@@ -56,12 +56,12 @@ static int check_token(const struct host *h, bool *ret_has_keys, struct err *err
         return check_tags(h, "", err);
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (strstr(token.module.text, "softhsm") == NULL && h->command->vendor == NULL)
-        return err_set(err, ERR_USAGE, "name the maker of this HSM with --vendor");
+        return err_set(err, ERR_USAGE, "name the vendor of this HSM with --vendor");
     *ret_has_keys = host_has(h, token.identity.text);
     return check_tags(h, token.tag_profile, err);
 }
 
-static int describe(struct host *h, struct err *err)
+static int fill_entry(struct host *h, struct err *err)
 {
     struct roster_node *n = &h->me.node;
     roster_entry_init(&h->me, NULL);
@@ -76,11 +76,11 @@ int join_run(struct host *h, struct err *err)
 {
     bool has_keys;
     TRY(host_config_check_here(h, err));
-    TRY(take_order(h, err));
-    TRY(describe(h, err));
+    TRY(apply_options(h, err));
+    TRY(fill_entry(h, err));
     TRY(host_read_documents(h, err));
     TRY(check_token(h, &has_keys, err));
-    if (!has_keys) /* before any is made for a name that cannot be had */
+    if (!has_keys) /* do not generate keys for a name that cannot be used */
         TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     TRY(host_import_documents(h, err));
     if (h->is_hsm && !host_has(h, "tokend.yaml"))

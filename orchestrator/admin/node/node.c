@@ -1,44 +1,45 @@
-/* node: the command line of `enfilade node`: a table of commands with their help. */
+/* node: parses the command line of `enfilade node` and runs its subcommands. */
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/node/verbs.h"
 #include <string.h>
 
-static const char help[] = "enfilade node COMMAND: the life of a node or configuration server\n"
-                           "\n"
-                           "On its host, as root:\n"
-                           "  join NAME     make keys and configuration, and its entry for the roster\n"
-                           "  start         take the newest documents and start it\n"
-                           "  rotate KEY    another pin, mirror key or identity key\n"
-                           "  backup DIR    save its keys and configuration while it serves\n"
-                           "  move DIR      stop it here for good, and pack it with its log\n"
-                           "  restore DIR   make an empty host the node of a backup or move\n"
-                           "Where the roster is signed:\n"
-                           "  admit ENTRY   sign the next roster and status, with this entry\n"
-                           "  remove NAME   the same, without this node\n"
-                           "\n"
-                           "Each has its own --help, names the next step, and can be repeated after an interruption.\n";
+static const char help[] =
+    "enfilade node COMMAND: add, maintain and remove a node or configuration server\n"
+    "\n"
+    "On the node's host, as root:\n"
+    "  join NAME     generate its keys, configuration and entry for the roster\n"
+    "  start         import the newest documents and start it\n"
+    "  rotate KEY    replace its pin, mirror key or identity key\n"
+    "  backup DIR    save its keys and configuration while it runs\n"
+    "  move DIR      stop it permanently on this host, and save it with its log\n"
+    "  restore DIR   restore a backup or move on an empty host\n"
+    "Where the roster is signed:\n"
+    "  admit ENTRY   sign the next roster and status with this entry\n"
+    "  remove NAME   sign the next roster and status without this node\n"
+    "\n"
+    "Each command has its own --help, prints the next step, and is safe to run again after an interruption.\n";
 
 /* clang-format off */
-#define JSON "  --json             the result as JSON\n"
-#define HOST "  --dir DIR          a plain folder in place of /etc/enfilade, its users and units\n" JSON
+#define JSON "  --json             print the result as JSON\n"
+#define HOST "  --dir DIR          use a plain directory in place of /etc/enfilade, its users and its systemd units\n" JSON
 #define DOCUMENTS \
-    "  --documents DIR    a copy of the network's documents; what verifies is taken\n" \
-    "  --wait SPAN        wait up to SPAN (1h, say) for a roster there that admits the node\n" \
-    "  --allow-outage     take a new root or roster even if it closes secrets or breaks a quorum\n"
-#define ENTRY "  --out FILE         the entry; default NAME.entry\n"
+    "  --documents DIR    a copy of the network's documents; those that verify are imported\n" \
+    "  --wait SPAN        wait up to SPAN (such as 1h) for a roster in DIR that admits the node\n" \
+    "  --allow-outage     import a new root or roster even if it closes secrets or breaks a quorum\n"
+#define ENTRY "  --out FILE         where to write the entry; default NAME.entry\n"
 #define ADDRESSES \
-    "  --address ADDRESS  HOST:PORT where workloads call\n" \
-    "  --gossip ADDRESS   where other nodes call; default: port 7700 of that host\n" \
-    "  --listen ADDRESS   numeric; needed when the address is a name or is translated\n" \
-    "  --region NAME      what policies may ask for\n" \
-    "  --operator NAME    the same; it also decides who confirms whose log\n"
-#define DOWN "  --down NAME        do not call this node: you know that it is down; repeatable\n"
+    "  --address ADDRESS  the HOST:PORT that workloads connect to\n" \
+    "  --gossip ADDRESS   the address that other nodes connect to; default: port 7700 of that host\n" \
+    "  --listen ADDRESS   a numeric address to listen on; needed if --address is a host name or behind NAT\n" \
+    "  --region NAME      the node's region, which policies can require\n" \
+    "  --operator NAME    the node's operator, which policies can require; it also affects the choice of mirrors\n"
+#define DOWN "  --down NAME        do not contact this node, which you know is down (repeatable)\n"
 #define SIGNER \
-    "  --config FILE      client.yaml; roster and status go into its folder of documents\n" \
-    "  --keys DIR         the signing keys at hand, *.pem. Exit code 4 names a missing one\n" \
-    "  --network DIR      in place of both: a network made by `network init`\n" \
-    "  --lose-secrets     remove a node although envelopes cannot open without it\n" \
+    "  --config FILE      the client.yaml whose documents directory gets the roster and status\n" \
+    "  --keys DIR         the signing keys, as *.pem files. If one is missing, it is named and the exit code is 4\n" \
+    "  --network DIR      a network made by `network init`, in place of --config and --keys\n" \
+    "  --lose-secrets     remove a node even if envelopes cannot open without it\n" \
     "  --allow-outage     publish the roster even if it closes secrets or breaks a quorum\n" JSON
 
 /* A command takes exactly the options that its help lists. */
@@ -50,44 +51,44 @@ static const struct command {
     const char *help;
 } commands[] = {
     {"join", "NAME", .on_host = join_run, .makes_host = true, .help =
-     "enfilade node join NAME: makes keys, configuration and the entry for the roster\n\n"
-     "A tokend.yaml that is there is used; without one the keys go into SoftHSM.\n\n"
-     "  --root-hash HEX    of the first root document, from somebody you trust\n"
+     "enfilade node join NAME: generate the keys, the configuration and the entry for the roster\n\n"
+     "An existing tokend.yaml is used. Without one, the keys are stored in SoftHSM.\n\n"
+     "  --root-hash HEX    the hash of the first root document, from a source that you trust\n"
      ADDRESSES
      "  --role ROLE        hsm (default), or config for a configuration server\n"
-     "  --vendor NAME      the maker of the HSM; default softhsm\n"
-     "  --existing         the token exists: as `enfilade-tokend init --existing`\n"
+     "  --vendor NAME      the vendor of the HSM; default softhsm\n"
+     "  --existing         use an existing token, as in `enfilade-tokend init --existing`\n"
      DOCUMENTS ENTRY HOST},
     {"start", NULL, .on_host = start_run, .help =
-     "enfilade node start: takes documents, then starts the node or has it read them\n\n"
-     "Exit code 4 while the roster lacks its entry, or its mirrors do not answer.\n\n"
+     "enfilade node start: import documents, then start or reload the node\n\n"
+     "The exit code is 4 while the roster lacks the node's entry or its mirrors do not answer.\n\n"
      DOCUMENTS HOST},
     {"rotate", "KEY", .on_host = rotate_run, .help =
-     "enfilade node rotate pin|mirror|identity: another PIN or key under the same name\n\n"
-     "The PIN changes while the node serves. For a key it stops until its entry is admitted.\n"
-     "The keys log, seal, kem and peer change only with the name.\n\n"
+     "enfilade node rotate pin|mirror|identity: replace the PIN or a key, keeping the node's name\n\n"
+     "The PIN changes while the node runs. For a key, the node stops until its new entry is admitted.\n"
+     "To change the log, seal, kem or peer key, join under a new name.\n\n"
      DOCUMENTS ENTRY HOST},
     {"backup", "DIR", .on_host = backup_run, .help =
-     "enfilade node backup DIR: saves configuration, documents, PIN and SoftHSM's tokens\n\n"
-     "DIR is a new folder, and is not encrypted. The log is not in it: the mirrors have that.\n\n"
+     "enfilade node backup DIR: save the configuration, documents, PIN and SoftHSM's tokens\n\n"
+     "DIR must be new, and is not encrypted. It does not include the log, which the mirrors have.\n\n"
      HOST},
     {"move", "DIR", .on_host = backup_move, .help =
-     "enfilade node move DIR: stops the node here for good, and saves it with its store\n\n"
-     "DIR is a new folder, and is not encrypted. `enfilade node restore` takes it.\n\n"
+     "enfilade node move DIR: stop the node permanently on this host, and save it with its store\n\n"
+     "DIR must be new, and is not encrypted. Pass it to `enfilade node restore`.\n\n"
      HOST},
     {"restore", "DIR", .on_host = restore_run, .makes_host = true, .help =
-     "enfilade node restore DIR: makes an empty host the node of a backup or move\n\n"
-     "It keeps its name and its shares. A new identity key shuts every other copy out.\n\n"
+     "enfilade node restore DIR: restore a backup or move on an empty host\n\n"
+     "The node keeps its name and its shares. A new identity key locks out every other copy of it.\n\n"
      ADDRESSES DOWN
-     "  --lose-log         for a node without mirrors: accept that its log begins anew\n"
+     "  --lose-log         for a node without mirrors: accept that its log starts over\n"
      DOCUMENTS ENTRY HOST},
     {"admit", "ENTRY", .on_roster = admit_run, .help =
-     "enfilade node admit ENTRY: signs the next roster, with this entry, and its status\n\n"
+     "enfilade node admit ENTRY: sign the next roster with this entry, and its status\n\n"
      "First compare `sha256sum ENTRY` with the fingerprint that the node's operator saw.\n\n"
      "  --replace NAME     remove this node too, in an order that keeps the quorums\n"
      DOWN SIGNER},
     {"remove", "NAME", .on_roster = admit_remove, .help =
-     "enfilade node remove NAME: revokes the name, and signs a roster and status without it\n\n"
+     "enfilade node remove NAME: revoke the name, and sign a roster and status without it\n\n"
      DOWN SIGNER},
 };
 /* clang-format on */

@@ -1,4 +1,4 @@
-/* node_command: progress and results, as lines or as JSON. */
+/* node_command: prints progress and results as text or JSON. */
 #include "orchestrator/admin/node/node_command.h"
 #include "orchestrator/cli/json.h"
 #include <stdarg.h>
@@ -47,5 +47,7 @@ int node_command_finish(const struct node_command *o, struct node_command_result
         json_close(&j, '}');
         buf_str(&out, "\n");
     }
-    return cli_print(&out) == EXIT_DONE ? 0 : err_set(err, ERR_IO, "done, but not reported");
+    return cli_print(&out) == EXIT_DONE
+               ? 0
+               : err_set(err, ERR_IO, "the command succeeded, but its result could not be printed");
 }

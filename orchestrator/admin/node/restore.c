@@ -1,8 +1,7 @@
-/* restore: an empty host becomes the node of a backup.
+/* restore: `node restore` turns an empty host into the node of a backup.
  *
- * An HSM node gets a new identity key. The roster has one identity for a name, mirrors talk to no
- * other, and a node appends nothing before its mirrors have answered: so of all copies that exist
- * only one can continue the log. */
+ * An HSM node gets a new identity key. The roster has one identity for each name, mirrors accept no other, and a
+ * node appends nothing before its mirrors have answered. So only one of all existing copies can continue the log. */
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/node/fork_guard.h"
 #include "orchestrator/admin/node/host_config.h"
@@ -15,9 +14,9 @@
 static int check_backup(const char *from, struct err *err)
 {
     const struct user_command c = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
-                                   .folder = from};
+                                   .directory = from};
     if (!path_exists(from, BACKUP_SUMS))
-        return err_set(err, ERR_USAGE, "%s is not a finished folder of `enfilade node backup` or `move`", from);
+        return err_set(err, ERR_USAGE, "%s is not a complete result of `enfilade node backup` or `move`", from);
     if (user_run(USER_SELF, &c, NULL) != 0)
         return err_set(err, ERR_INTEGRITY,
                        "%s is damaged: `sha256sum --check " BACKUP_SUMS "` in it names the file; copy that again",
@@ -44,7 +43,7 @@ static int check_empty(const struct host *h, struct err *err)
         {h->etc.text, h->identity_key.text}};
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
         if (path_exists(places[i][0], places[i][1]))
-            return err_set(err, ERR_USAGE, "%s exists, and restore never writes over a node: move it away",
+            return err_set(err, ERR_USAGE, "%s exists, and restore never overwrites a node: move it away",
                            path_in(places[i][0], places[i][1]).text);
     return 0;
 }
@@ -68,11 +67,11 @@ static int check_log(const struct host *h, const struct roster_node *listed, boo
     if (has_store)
         return 0;
     if (roster_mirrors(roster, bytes_str(h->name), mirrors) == 0 && !h->command->lose_log)
-        return err_set(err, ERR_USAGE,
-                       "nobody mirrors the log of %s, so it would begin anew and contradict its "
-                       "old receipts. Use `enfilade node move` if the old disk can be read; else "
-                       "add --lose-log, and reseal to a new node",
-                       h->name);
+        return err_set(
+            err, ERR_USAGE,
+            "no node mirrors the log of %s, so it would start over and contradict its old receipts. Use `enfilade node "
+            "move` if the old disk can be read. Otherwise add --lose-log, and reseal to a new node",
+            h->name);
     return fork_guard_check_mirrors(h->command, roster, h->name, err);
 }
 
@@ -82,7 +81,7 @@ static int check_network(struct host *h, const char *from, bool *ret_has_store, 
     TRY(host_read_documents(h, err));
     int rc = shelf_fresh(h->loaded.shelf, now_ms(), err);
     if (rc != 0)
-        return err_wrap(err, rc, "--documents must be those in force today");
+        return err_wrap(err, rc, "--documents must hold the current documents");
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (listed == NULL)
         return err_set(err, ERR_USAGE, "%s is not in the roster: join under a new name", h->name);
@@ -93,14 +92,14 @@ static int check_network(struct host *h, const char *from, bool *ret_has_store, 
     return h->is_hsm ? check_log(h, listed, *ret_has_store, err) : 0;
 }
 
-/* Returns when the disk has it. modes: as chmod(1) takes them. */
-static int unpack(const struct user *u, struct path archive, const char *folder, const char *modes, struct err *err)
+/* Unpacks and syncs an archive. `modes` is an argument for chmod(1). */
+static int unpack(const struct user *u, struct path archive, const char *directory, const char *modes, struct err *err)
 {
-    const struct user_command make = {.words = {"mkdir", "-p", "-m", "0700", folder}};
+    const struct user_command make = {.words = {"mkdir", "-p", "-m", "0700", directory}};
     const struct user_command tar = {
-        .words = {"tar", "--extract", "--file=-", "--no-same-owner"}, .folder = folder, .in = archive.text};
-    const struct user_command set_modes = {.words = {"chmod", "-R", modes, folder}};
-    const struct user_command sync = {.words = {"find", folder, "-type", "d,f", "-exec", "sync", "{}", "+"}};
+        .words = {"tar", "--extract", "--file=-", "--no-same-owner"}, .directory = directory, .in = archive.text};
+    const struct user_command set_modes = {.words = {"chmod", "-R", modes, directory}};
+    const struct user_command sync = {.words = {"find", directory, "-type", "d,f", "-exec", "sync", "{}", "+"}};
     TRY(user_run(u, &make, err));
     TRY(user_run(u, &tar, err));
     TRY(user_run(u, &set_modes, err));
@@ -125,7 +124,7 @@ static int put_softhsm(const struct host *h, const char *from, const char *conf,
     return rc;
 }
 
-/* One that is there stays: an HSM may have got another PIN since the backup. */
+/* An existing PIN file is kept, because the HSM's PIN may have changed since the backup. */
 static int put_pin(const struct host *h, struct path from, const char *to, struct err *err)
 {
     if (to[0] == '\0' || host_has(h, to))
@@ -137,7 +136,7 @@ static int put_token(struct host *h, const char *from, struct err *err)
 {
     const struct note_key mirror = h->me.node.mirror;
     struct host_token token;
-    if (!host_has(h, "tokend.yaml")) /* else the operator may have mended it since the last try */
+    if (!host_has(h, "tokend.yaml")) /* the operator may have fixed an existing one since the last attempt */
         TRY(host_config_write_token(h, from, err));
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (token.softhsm.text[0] != '\0')
@@ -158,7 +157,7 @@ static int put_server_key(struct host *h, const char *from, struct err *err)
     return path_copy(path_in(from, "identity.pem").text, h->identity.text, err);
 }
 
-/* A folder that is there stays: it may be the newer one. */
+/* An existing directory is kept, because it may be newer than the backup. */
 static int put_documents(struct host *h, const char *from, struct err *err)
 {
     const struct path unpacked = path_in(h->etc.text, "documents.new");
@@ -182,7 +181,7 @@ static int put_node(struct host *h, const char *from, struct err *err)
     return h->is_hsm ? put_token(h, from, err) : put_server_key(h, from, err);
 }
 
-/* All is in place; only the addresses may be others this time. */
+/* An earlier run restored everything. Only the addresses may differ this time. */
 static int resume(struct host *h, struct err *err)
 {
     TRY(host_config_read(h, "node.yaml", err));
@@ -196,7 +195,8 @@ int restore_run(struct host *h, struct err *err)
     const char *from = h->command->word;
     bool is_in_place = host_has(h, "node.yaml");
     if (h->command->documents == NULL)
-        return err_set(err, ERR_USAGE, "restore needs today's --documents: a backup knows no later revocation");
+        return err_set(err, ERR_USAGE,
+                       "restore needs the current --documents, because a backup lacks later revocations");
     TRY(host_config_check_here(h, err));
     TRY(host_config_check_listen(h->command, err));
     TRY(check_backup(from, err));
@@ -204,6 +204,7 @@ int restore_run(struct host *h, struct err *err)
         TRY(check_empty(h, err));
     TRY(is_in_place ? resume(h, err) : put_node(h, from, err));
     TRY(host_save_entry(h, err));
-    TRY(host_config_write(h, is_in_place ? h->etc.text : from, err)); /* last: now it could start */
+    TRY(host_config_write(h, is_in_place ? h->etc.text : from,
+                          err)); /* last, because the node can start once this exists */
     return start_or_write_entry(h, err);
 }

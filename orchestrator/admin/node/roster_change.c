@@ -1,4 +1,4 @@
-/* roster_change: revocation, roster, status, in an order in which every stop leaves a working network. */
+/* roster_change: publishes the revocation, the roster and the status in an order that is safe to interrupt. */
 #include "orchestrator/admin/node/roster_change.h"
 #include "common/documents/succession.h"
 #include "common/documents/write.h"
@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #define FIRST_SPAN_MS (30 * DAY_MS)
-#define DRAFT "roster.draft" /* no *.note, so nodes pass it over */
+#define DRAFT "roster.draft" /* not *.note, so nodes ignore it */
 
 static int open_configured(struct roster_change *a, struct err *err)
 {
@@ -24,7 +24,7 @@ static int open_configured(struct roster_change *a, struct err *err)
     a->shelf = a->documents->shelf;
     words_copy(a->network, sizeof(a->network), a->configured.config->network);
     if (a->configured.skipped.code != 0)
-        node_command_progress(a->command, "left out: %s", a->configured.skipped.text);
+        node_command_progress(a->command, "skipped: %s", a->configured.skipped.text);
     return keyring_open(a->command->keys, &a->ring, err);
 }
 
@@ -42,7 +42,7 @@ int roster_change_open(const struct node_command *o, struct roster_change *ret, 
 
     *ret = (struct roster_change){.command = o};
     if ((o->network == NULL) == (o->keys == NULL) || (o->network != NULL && o->config != NULL))
-        return err_set(err, ERR_USAGE, "give --keys with --config, or --network alone");
+        return err_set(err, ERR_USAGE, "give --keys with --config, or only --network");
     return o->network != NULL ? open_network(ret, o->network, err) : open_configured(ret, err);
 }
 
@@ -96,10 +96,11 @@ static int issue_status(struct roster_change *a, const char *revoked, struct err
         return ceremony_status(&a->ceremony, &changes, span_ms, err);
     TRY(renew_status(a->documents, &changes, now_ms(), span_ms, &note, err));
     int rc = sign(a, DOCUMENT_STATUS, &note, &why);
-    rc = rc == 0 ? publish(a, buf_view(&note), err)
-                 : err_set(err, rc, "%s: have its holder run `enfilade document status%s%s%s`, then repeat this",
-                           why.text, revoked != NULL ? " --revoke-node " : "", revoked != NULL ? revoked : "",
-                           revoked == NULL && a->command->allow_outage ? " --" OUTAGE_OPTION : "");
+    rc = rc == 0
+             ? publish(a, buf_view(&note), err)
+             : err_set(err, rc, "%s: have its holder run `enfilade document status%s%s%s`, then run this command again",
+                       why.text, revoked != NULL ? " --revoke-node " : "", revoked != NULL ? revoked : "",
+                       revoked == NULL && a->command->allow_outage ? " --" OUTAGE_OPTION : "");
     buf_done(&note);
     return rc;
 }
@@ -127,39 +128,39 @@ static int retire_name(struct roster_change *a, const char *name, struct err *er
 
 /* ---- roster */
 
-/* A second roster under a version that is out already would split the network. */
+/* A second roster with an already published version would split the network. */
 static int check_newest(const struct roster_change *a, const struct document *last, struct err *err)
 {
     struct buf text;
     if (last == NULL && (shelf_last_status(a->shelf) != NULL || a->configured.skipped.code != 0))
-        return err_set(err, ERR_CONFIG, "%s has no usable roster: bring the newest", a->documents->directory);
+        return err_set(err, ERR_CONFIG, "%s has no usable roster: copy the newest one there", a->documents->directory);
     if (last == NULL)
         return 0;
     int rc = next_version_text(a->shelf, last, now_ms(), 0, &text, err);
     if (rc == 0)
         buf_done(&text);
-    return rc == ERR_STALE ? err_set(err, rc, "the status names another roster than %s has: bring that one",
+    return rc == ERR_STALE ? err_set(err, rc, "the status names another roster than %s has: copy that one there",
                                      a->documents->directory)
                            : rc;
 }
 
-static void list_nodes(const struct roster *last, const struct roster_node *comes, const char *goes,
+static void list_nodes(const struct roster *last, const struct roster_node *added, const char *removed,
                        struct roster *next)
 {
     for (size_t i = 0; i < last->count; i++) {
         const struct roster_node *n = &last->nodes[i];
-        if (comes != NULL && strcmp(n->name, comes->name) == 0) {
-            n = comes;
-            comes = NULL;
+        if (added != NULL && strcmp(n->name, added->name) == 0) {
+            n = added;
+            added = NULL;
         }
-        if (goes == NULL || strcmp(n->name, goes) != 0)
+        if (removed == NULL || strcmp(n->name, removed) != 0)
             next->nodes[next->count++] = *n;
     }
-    if (comes != NULL)
-        next->nodes[next->count++] = *comes;
+    if (added != NULL)
+        next->nodes[next->count++] = *added;
 }
 
-/* The draft, if it says just what `next` does, dates apart: signatures never go on another text. */
+/* Accepts the draft only if it equals `next` apart from its dates, so that no other text gets signed. */
 static int read_draft(const char *path, struct document next, struct buf *ret_note, struct err *err)
 {
     struct document *draft = NULL;
@@ -185,16 +186,16 @@ static int sign_roster(struct roster_change *a, const struct document *next, str
     if (rc != ERR_UNAVAILABLE)
         return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
     TRY(file_write(draft.text, buf_view(ret_note), 0644, err));
-    return err_set(err, rc, "%s: have %s signed (`enfilade document sign`), put it back and repeat this", why.text,
-                   draft.text);
+    return err_set(err, rc, "%s: have %s signed (`enfilade document sign`), put it back and run this command again",
+                   why.text, draft.text);
 }
 
-static int issue_roster(struct roster_change *a, const struct document *next, const char *goes, struct err *err)
+static int issue_roster(struct roster_change *a, const struct document *next, const char *removed, struct err *err)
 {
     struct buf note = {0};
     int rc = sign_roster(a, next, &note, err);
     if (rc == 0)
-        rc = retire_name(a, goes, err);
+        rc = retire_name(a, removed, err);
     if (rc == 0)
         rc = publish(a, buf_view(&note), err);
     if (rc == 0)
@@ -205,7 +206,7 @@ static int issue_roster(struct roster_change *a, const struct document *next, co
 }
 
 /* The caller frees ret->roster.nodes, also after a failure. */
-static int draft_roster(const struct roster_change *a, const struct roster_node *comes, const char *goes,
+static int draft_roster(const struct roster_change *a, const struct roster_node *added, const char *removed,
                         struct document *ret, struct err *err)
 {
     static const struct document none = {.expires_ms = FIRST_SPAN_MS};
@@ -222,12 +223,12 @@ static int draft_roster(const struct roster_change *a, const struct roster_node 
     ret->roster.nodes = calloc(last->roster.count + 1, sizeof(*ret->roster.nodes));
     if (ret->roster.nodes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    list_nodes(&last->roster, comes, goes, &ret->roster);
+    list_nodes(&last->roster, added, removed, &ret->roster);
     TRY(network_precheck(ret, now_ms(), err));
     return succession_roster(last, ret, err);
 }
 
-/* Before the first status nothing is in force, so nothing can close. */
+/* Before the first status no document is active, so no secret can close. */
 static int find_outage(const struct roster_change *a, const struct document *next, struct outage_report *ret,
                        struct err *err)
 {
@@ -243,7 +244,8 @@ static int find_outage(const struct roster_change *a, const struct document *nex
     return status != NULL ? outage_check(&change, ret, err) : 0;
 }
 
-static int check_outage(const struct roster_change *a, const struct document *next, const char *goes, struct err *err)
+static int check_outage(const struct roster_change *a, const struct document *next, const char *removed,
+                        struct err *err)
 {
     const struct node_command *o = a->command;
     struct outage_report r = {.count = 0};
@@ -251,22 +253,21 @@ static int check_outage(const struct roster_change *a, const struct document *ne
     bool is_allowed = o->allow_outage || (o->lose_secrets && r.count == r.closed_count);
     if (rc == 0)
         rc = outage_refuse(&r, is_allowed, o->json, err);
-    if (rc == ERR_USAGE && goes != NULL && r.closed_count > 0 && !o->lose_secrets)
+    if (rc == ERR_USAGE && removed != NULL && r.closed_count > 0 && !o->lose_secrets)
         (void)err_set(err, rc,
-                      "without %s, %zu of the envelopes here would never open again: run `enfilade "
-                      "reseal` while it serves, or restore its backup. --lose-secrets gives them up. "
-                      "The first: %s",
-                      goes, r.closed_count, r.first);
+                      "without %s, %zu of the envelopes here would never open again: run `enfilade reseal` while it "
+                      "serves, or restore its backup. --lose-secrets accepts their loss. The first: %s",
+                      removed, r.closed_count, r.first);
     outage_done(&r);
     return rc;
 }
 
-int roster_change_would_interrupt(const struct roster_change *a, const struct roster_node *comes, const char *goes,
+int roster_change_would_interrupt(const struct roster_change *a, const struct roster_node *added, const char *removed,
                                   bool *ret, struct err *err)
 {
     struct document next;
     struct outage_report r = {.count = 0};
-    int rc = draft_roster(a, comes, goes, &next, err);
+    int rc = draft_roster(a, added, removed, &next, err);
     if (rc == 0)
         rc = find_outage(a, &next, &r, err);
     *ret = r.count > r.closed_count;
@@ -275,15 +276,16 @@ int roster_change_would_interrupt(const struct roster_change *a, const struct ro
     return rc;
 }
 
-int roster_change_publish(struct roster_change *a, const struct roster_node *comes, const char *goes, struct err *err)
+int roster_change_publish(struct roster_change *a, const struct roster_node *added, const char *removed,
+                          struct err *err)
 {
     struct document next;
-    int rc = draft_roster(a, comes, goes, &next, err);
+    int rc = draft_roster(a, added, removed, &next, err);
     if (rc == 0)
-        rc = check_outage(a, &next, goes, err);
+        rc = check_outage(a, &next, removed, err);
     if (rc == 0) {
         active_versions_save(a->documents, shelf_last_status(a->shelf));
-        rc = issue_roster(a, &next, goes, err);
+        rc = issue_roster(a, &next, removed, err);
     }
     free(next.roster.nodes);
     return rc;

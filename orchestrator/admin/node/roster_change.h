@@ -1,4 +1,4 @@
-/* roster_change: the next roster and its status, signed with the keys at hand. */
+/* roster_change: signs and publishes the next roster and its status with the available keys. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_ROSTER_CHANGE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_ROSTER_CHANGE_H
 
@@ -20,21 +20,22 @@ struct roster_change {
     bool is_roster_checked; /* this command has published the newest roster */
 };
 
-/* Waits until nobody else changes the folder. roster_change_close after a failure too. */
+/* Waits until no other command is changing the directory. Call roster_change_close also after a failure. */
 MUST_CHECK int roster_change_open(const struct node_command *o, struct roster_change *ret, struct err *err);
 void roster_change_close(struct roster_change *a);
-/* Publishes a roster with `comes` added or updated, and `goes` left out and revoked; either may be
- * NULL. ERR_UNAVAILABLE: a signature is missing; a draft waits for it, and the same call goes on
- * from there. ERR_THRESHOLD: too many mirrors change at once; nothing was written. ERR_USAGE:
- * it would close secrets or break a quorum (outage.h); nothing was written. */
-MUST_CHECK int roster_change_publish(struct roster_change *a, const struct roster_node *comes, const char *goes,
+/* Publishes a roster in which `added` is added or updated, and `removed` is removed and revoked. Either may be NULL.
+ *
+ * ERR_UNAVAILABLE: a signature is missing. A draft was saved, and the same call continues once it is signed.
+ * ERR_THRESHOLD: too many mirrors change at once. ERR_USAGE: the change would close secrets or break a quorum
+ * (outage.h). In the last two cases nothing was written. */
+MUST_CHECK int roster_change_publish(struct roster_change *a, const struct roster_node *added, const char *removed,
                                      struct err *err);
 /* Would that roster break a quorum, or close a secret until more nodes serve? Nothing is written.
  * Errors: outage_check's. */
-MUST_CHECK int roster_change_would_interrupt(const struct roster_change *a, const struct roster_node *comes,
-                                             const char *goes, bool *ret, struct err *err);
-/* Publishes a status that names the roster, unless the last one does or the network has none yet.
- * ERR_UNAVAILABLE: its key is not here. */
+MUST_CHECK int roster_change_would_interrupt(const struct roster_change *a, const struct roster_node *added,
+                                             const char *removed, bool *ret, struct err *err);
+/* Publishes a status that names the roster, unless the last one does or the network has none yet. ERR_UNAVAILABLE:
+ * the status key is not available. */
 MUST_CHECK int roster_change_publish_status(struct roster_change *a, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* roster_entry: a roster of one node. */
+/* roster_entry: reads, writes and compares rosters that have a single node. */
 #include "orchestrator/admin/node/roster_entry.h"
 #include "common/documents/write.h"
 #include "common/net/address.h"
@@ -58,7 +58,7 @@ int roster_entry_apply_options(struct roster_entry *l, const struct node_command
     if (gossip != NULL)
         TRY(take_address(gossip, "--gossip", n->gossip, err));
     if (strcmp(n->gossip, l->addresses[0]) == 0)
-        return err_set(err, ERR_USAGE, "--address and --gossip need a port each");
+        return err_set(err, ERR_USAGE, "--address and --gossip need different ports");
     TRY(take_name(o->region, "--region", n->region, err));
     TRY(take_name(o->operator_, "--operator", n->operator_, err));
     return take_name(o->vendor, "--vendor", n->vendor, err);
@@ -107,7 +107,7 @@ const struct roster_node *roster_entry_current(const struct shelf *s, const char
 
 #define SAME(field) bytes_equal(BYTES_OF(a->field), BYTES_OF(b->field))
 
-/* What logs and envelopes depend on. */
+/* Compares the fields that logs and envelopes depend on. */
 static bool same_member(const struct roster_node *a, const struct roster_node *b)
 {
     return SAME(log.public) && SAME(seal) && SAME(kem) && SAME(peer) && a->profile == b->profile &&

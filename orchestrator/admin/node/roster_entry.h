@@ -1,7 +1,7 @@
-/* roster_entry: one node's entry for the roster, as a file that travels to the roster's signers.
+/* roster_entry: one node's entry for the roster, as a file that is sent to the roster's signers.
  *
- * The file is the text of a roster with that node alone, so the roster's parser judges it. It
- * expired in 1970, so that signing it by mistake does nothing. */
+ * The file is the text of a roster with only that node, so the roster's parser validates it. It expired in 1970, so
+ * signing it by mistake has no effect. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_ROSTER_ENTRY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_ROSTER_ENTRY_H
 
@@ -20,20 +20,19 @@ struct roster_entry { /* node points into it: never copy one */
 };
 
 void roster_entry_init(struct roster_entry *l, const struct roster_node *from); /* NULL: empty */
-/* Takes the addresses and names that the order has. ERR_USAGE. */
+/* Applies the addresses and names from the command's options. ERR_USAGE. */
 MUST_CHECK int roster_entry_apply_options(struct roster_entry *l, const struct node_command *o, struct err *err);
-/* ERR_CONFIG: no entry, or one of another network. */
+/* ERR_CONFIG: the file is not an entry, or belongs to another network. */
 MUST_CHECK int roster_entry_read(const char *path, const char *network, struct roster_entry *ret, struct err *err);
-/* path NULL: only the fingerprint, which is the SHA-256 of the file. */
+/* Writes the entry and returns its fingerprint, the SHA-256 of the file. If path is NULL, nothing is written. */
 MUST_CHECK int roster_entry_write(struct roster_entry *l, const char *network, const char *path,
                                   char ret_fingerprint[2 * HASH_LEN + 1], struct err *err);
 
 const struct roster_node *roster_entry_current(const struct shelf *s, const char *name); /* NULL */
-/* Do they differ? ret_fields: " mirror addresses". */
+/* Do the entries differ? ret_fields gets the fields that do, as in " mirror addresses". */
 bool roster_entry_differs(const struct roster_node *a, const struct roster_node *b,
                           char ret_fields[ROSTER_ENTRY_CHANGES_MAX]);
-/* May this node have its name? Not if that is revoked, or stands for another log or other shares:
- * ERR_USAGE. */
+/* ERR_USAGE if the node's name is revoked, or is listed with other keys for its log or shares. */
 MUST_CHECK int roster_entry_check_name(const struct shelf *s, const struct roster_node *n, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* rotate: another PIN or key under the same name, where the name allows it. */
+/* rotate: `node rotate` replaces the PIN, or a key that is not tied to the node's name. */
 #include "orchestrator/admin/node/host_config.h"
 #include "orchestrator/admin/node/host_keys.h"
 #include "orchestrator/admin/node/host_units.h"
@@ -7,15 +7,15 @@
 
 static const struct {
     const char *key;
-    const char *tie; /* what ties it to the node's name; NULL: nothing */
+    const char *tie; /* why it cannot change under the same name; NULL if it can */
 } keys[] = {
     {"pin", NULL},
     {"mirror", NULL},
     {"identity", NULL},
     {"log", "mirrors and receipts know its log by that key"},
     {"seal", "its shares are sealed to that key"},
-    {"kem", "that key is made only together with the seal key"},
-    {"peer", "that key is made only together with the seal key"},
+    {"kem", "that key is generated only together with the seal key"},
+    {"peer", "that key is generated only together with the seal key"},
     {"all", "its log and its shares depend on its keys"},
 };
 
@@ -33,7 +33,7 @@ static int check_key(const struct host *h, const char *key, struct err *err)
                        "and `admit` for a new node, `enfilade reseal`, then `enfilade node remove %s`",
                        h->name, keys[i].tie, h->name);
     }
-    return err_set(err, ERR_USAGE, "there is no key '%s': pin, mirror or identity", key);
+    return err_set(err, ERR_USAGE, "there is no key '%s': choose pin, mirror or identity", key);
 }
 
 /* A repeated rotation hands out the same entry again. Any other pending entry is ERR_USAGE. */
@@ -43,10 +43,10 @@ static int check_pending(const struct host *h, const char *key, struct err *err)
     char fields[ROSTER_ENTRY_CHANGES_MAX];
     if (listed != NULL && roster_entry_differs(listed, &h->me.node, fields) && strstr(fields, key) != NULL)
         return 0;
-    return err_set(err, ERR_USAGE,
-                   "no key was made, since the last change of %s is not finished: `enfilade node "
-                   "start` comes first",
-                   h->name);
+    return err_set(
+        err, ERR_USAGE,
+        "no key was generated, because the last change of %s is not finished: run `enfilade node start` first",
+        h->name);
 }
 
 int rotate_run(struct host *h, struct err *err)

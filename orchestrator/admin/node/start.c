@@ -1,30 +1,30 @@
-/* start: a node starts once the roster lists it as it is. */
+/* start: `node start` starts a node once the roster lists its current entry. */
 #include "orchestrator/admin/node/host_config.h"
 #include "orchestrator/admin/node/host_units.h"
 #include "orchestrator/admin/node/verbs.h"
 #include <unistd.h>
 
-#define LOOK_MS 1000u
+#define POLL_MS 1000u
 
 static int check_listed(const struct host *h, struct err *err)
 {
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
-    const struct err *left = &h->loaded.skipped;
+    const struct err *skipped = &h->loaded.skipped;
     char fields[ROSTER_ENTRY_CHANGES_MAX] = " entry";
     if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields))
         return 0;
     return err_set(err, ERR_UNAVAILABLE,
                    "the roster lacks the new%s of %s: have %s/" HOST_PENDING
-                   " admitted (`enfilade node admit`), and bring the result with --documents%s%s",
-                   fields, h->name, h->etc.text, left->code != 0 ? ". Left out: " : "", left->text);
+                   " admitted (`enfilade node admit`), and import the result with --documents%s%s",
+                   fields, h->name, h->etc.text, skipped->code != 0 ? ". Skipped: " : "", skipped->text);
 }
 
-/* A folder that is being copied may be unreadable for a moment: only the last look counts. */
+/* A directory that is being copied may be unreadable for a moment, so only the last attempt's error counts. */
 static int await_roster(struct host *h, struct err *err)
 {
     int rc = check_listed(h, err);
-    for (uint64_t ms = 0; rc != 0 && ms < h->command->wait_ms; ms += LOOK_MS) {
-        (void)sleep(LOOK_MS / 1000);
+    for (uint64_t ms = 0; rc != 0 && ms < h->command->wait_ms; ms += POLL_MS) {
+        (void)sleep(POLL_MS / 1000);
         rc = host_import_documents(h, err);
         if (rc == 0)
             rc = check_listed(h, err);
@@ -39,8 +39,8 @@ static int check_identity(const struct host *h, struct err *err)
     int rc = identity_cert_load(h->identity.text, &der, err);
     if (rc == 0 && !bytes_equal(buf_view(&der), BYTES(h->me.identity, h->me.node.identity.len)))
         rc = err_set(err, ERR_USAGE,
-                     "the roster has another identity for %s. If it was restored elsewhere, this "
-                     "copy must stay off; if a rotation was cut off, repeat that",
+                     "the roster has another identity for %s. If it was restored elsewhere, this copy must stay off; "
+                     "if a rotation was interrupted, run it again",
                      h->name);
     buf_done(&der);
     return rc;
@@ -54,7 +54,7 @@ static int start(struct host *h, struct err *err)
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     TRY(check_identity(h, err));
     if (h->loaded.skipped.code != 0)
-        node_command_progress(h->command, "left out: %s", h->loaded.skipped.text);
+        node_command_progress(h->command, "skipped: %s", h->loaded.skipped.text);
     if (host_units_exist(h))
         TRY(host_units_start(h, host_has(h, HOST_PENDING), err));
     (void)remove(path_in(etc, HOST_PENDING).text);
@@ -77,7 +77,7 @@ int start_or_write_entry(struct host *h, struct err *err)
     TRY(node_command_finish(o, (struct node_command_result){h->name, "pending", file, fingerprint}, err,
                             "where the roster is signed, run `enfilade node admit %s`; then %s", file,
                             o->wait_ms > 0 ? "copy the documents here: this command waits for them"
-                                           : "here `enfilade node start --documents DIR`"));
+                                           : "run `enfilade node start --documents DIR` here"));
     return o->wait_ms > 0 ? start(h, err) : 0;
 }
 

@@ -1,4 +1,4 @@
-/* user: files under another effective uid, programs under another real one. */
+/* user: changes the effective uid for file access, and the real uid for child processes. */
 #include "orchestrator/admin/node/user.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/admin.h"
@@ -23,13 +23,13 @@ int user_find(const char *name, struct user *ret, struct err *err)
     if (p == NULL)
         return err_set(err, ERR_CONFIG,
                        "there is no user %s: install the package enfilade-node, or name a plain "
-                       "folder with --dir",
+                       "directory with --dir",
                        name);
     *ret = (struct user){name, p->pw_uid, p->pw_gid};
     return 0;
 }
 
-int user_folder(const struct user *u, const char *path, unsigned mode, struct err *err)
+int user_make_directory(const struct user *u, const char *path, unsigned mode, struct err *err)
 {
     bool is_new = access(path, F_OK) != 0;
     TRY(file_make_folder(path, mode, err));
@@ -40,14 +40,14 @@ int user_folder(const struct user *u, const char *path, unsigned mode, struct er
     return 0;
 }
 
-/* Only root has other users to act as, and must not go on with the wrong rights. */
-static void become(const struct user *u)
+/* Only root switches users. It must not continue with the wrong rights if that fails. */
+static void switch_user(const struct user *u)
 {
     if (u->name != NULL && (setegid(u->gid) != 0 || seteuid(u->uid) != 0))
         abort();
 }
 
-static void come_back(const struct user *u)
+static void switch_back(const struct user *u)
 {
     if (u->name != NULL && (seteuid(getuid()) != 0 || setegid(getgid()) != 0))
         abort();
@@ -55,25 +55,25 @@ static void come_back(const struct user *u)
 
 int user_read(const struct user *u, const char *path, struct buf *ret, struct err *err)
 {
-    become(u);
+    switch_user(u);
     int rc = file_read(path, TEXT_MAX, ret, err);
-    come_back(u);
+    switch_back(u);
     return rc;
 }
 
 int user_write(const struct user *u, const char *path, struct bytes text, struct err *err)
 {
-    become(u);
+    switch_user(u);
     int rc = file_write(path, text, 0600, err);
-    come_back(u);
+    switch_back(u);
     return rc;
 }
 
 void user_remove(const struct user *u, const char *path)
 {
-    become(u);
+    switch_user(u);
     cli_remove_folder(path);
-    come_back(u);
+    switch_back(u);
 }
 
 static int replace_secret(const char *path, const struct secret *text, struct err *err)
@@ -91,13 +91,13 @@ int user_copy_secret(const struct user *reader, const char *from, const struct u
                      struct err *err)
 {
     struct secret *text = NULL;
-    become(reader);
+    switch_user(reader);
     int rc = file_read_private(from, &text, NULL, err);
-    come_back(reader);
+    switch_back(reader);
     TRY(rc);
-    become(writer);
+    switch_user(writer);
     rc = replace_secret(to, text, err);
-    come_back(writer);
+    switch_back(writer);
     secret_free(text);
     return rc;
 }
@@ -108,7 +108,7 @@ static bool redirect(const char *path, int flags, int to)
     return fd >= 0 && dup2(fd, to) >= 0;
 }
 
-static bool become_for_good(const struct user *u)
+static bool drop_privileges(const struct user *u)
 {
     return u->name == NULL || (initgroups(u->name, u->gid) == 0 && setgid(u->gid) == 0 && setuid(u->uid) == 0);
 }
@@ -118,7 +118,7 @@ static _Noreturn void execute(const struct user *u, const struct user_command *c
     char *words[USER_WORDS_MAX]; /* execvp changes none of them */
     memcpy(words, c->words, sizeof(words));
     if (redirect(c->in, O_RDONLY, STDIN_FILENO) && redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO) &&
-        become_for_good(u) && chdir(c->folder != NULL ? c->folder : "/") == 0 &&
+        drop_privileges(u) && chdir(c->directory != NULL ? c->directory : "/") == 0 &&
         prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
         execvp(words[0], words);
     dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", words[0], strerror(errno));
@@ -140,5 +140,6 @@ int user_run(const struct user *u, const struct user_command *c, struct err *err
                    code == EXIT_USAGE         ? ERR_CONFIG
                    : code == EXIT_UNAVAILABLE ? ERR_UNAVAILABLE
                                               : ERR_IO,
-                   "%s %s failed: mend what it says above, then repeat this command", c->words[0], c->words[1]);
+                   "%s %s failed: fix the problem that it reported above, then run this command again", c->words[0],
+                   c->words[1]);
 }

@@ -1,7 +1,7 @@
-/* user: acting as the user of a service.
+/* user: accesses files and runs programs as a service's user.
  *
- * Root never reads or writes inside a service's folder with its own rights: a service that was
- * taken over could have put a link there. */
+ * Root never reads or writes inside a service's directory with its own rights, because a compromised service could
+ * have put a symbolic link there. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_USER_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_USER_H
 
@@ -10,31 +10,31 @@
 #include <sys/types.h>
 
 struct user {
-    const char *name; /* NULL: whoever runs this command */
+    const char *name; /* NULL for the user who runs this command */
     uid_t uid;
     gid_t gid;
 };
 #define USER_SELF (&(const struct user){.name = NULL})
 
 MUST_CHECK int user_find(const char *name, struct user *ret, struct err *err); /* ERR_CONFIG */
-/* Makes the folder and gives it to the user. Its parent must be ours. */
-MUST_CHECK int user_folder(const struct user *u, const char *path, unsigned mode, struct err *err);
+/* Creates the directory and makes the user its owner. Its parent must belong to the caller. */
+MUST_CHECK int user_make_directory(const struct user *u, const char *path, unsigned mode, struct err *err);
 /* file_read, file_write (mode 0600) and cli_remove_folder with the user's rights. */
 MUST_CHECK int user_read(const struct user *u, const char *path, struct buf *ret, struct err *err);
 MUST_CHECK int user_write(const struct user *u, const char *path, struct bytes text, struct err *err);
 void user_remove(const struct user *u, const char *path);
-/* A PIN or a key, through locked memory. Replaces `to` atomically. */
+/* Copies a PIN or a key through locked memory. Replaces `to` atomically. */
 MUST_CHECK int user_copy_secret(const struct user *reader, const char *from, const struct user *writer, const char *to,
                                 struct err *err);
 
 #define USER_WORDS_MAX 16
 struct user_command {
     const char *words[USER_WORDS_MAX]; /* program and arguments; the last stays NULL */
-    const char *folder;                /* where it runs; NULL: "/" */
+    const char *directory;             /* where it runs; NULL: "/" */
     const char *in, *out;              /* files, opened with our rights; NULL: /dev/null */
 };
-/* Runs it to its end; it does not outlive us. Exit code 2 is ERR_CONFIG, 4 ERR_UNAVAILABLE, any
- * other failure ERR_IO. */
+/* Runs a program and waits for it. It is killed if this process dies. Its exit code 2 becomes ERR_CONFIG, 4 becomes
+ * ERR_UNAVAILABLE, and any other failure ERR_IO. */
 MUST_CHECK int user_run(const struct user *u, const struct user_command *c, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* verbs: the commands of `enfilade node`. Each reports its own result (node_command_finish). */
+/* verbs: the subcommands of `enfilade node`. Each prints its own result with node_command_finish. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_VERBS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_VERBS_H
 
@@ -12,14 +12,14 @@ MUST_CHECK int rotate_run(struct host *h, struct err *err);
 MUST_CHECK int backup_run(struct host *h, struct err *err);
 MUST_CHECK int backup_move(struct host *h, struct err *err);
 MUST_CHECK int restore_run(struct host *h, struct err *err);
-/* How join, rotate and restore end: the node starts if the roster lists h->me, else its entry is
- * handed out. */
+/* The last step of join, rotate and restore. Starts the node if the roster lists h->me, and otherwise writes its
+ * entry for the roster's signers. */
 MUST_CHECK int start_or_write_entry(struct host *h, struct err *err);
 
 /* Where the roster is signed. */
 MUST_CHECK int admit_run(struct roster_change *a, struct err *err);
 MUST_CHECK int admit_remove(struct roster_change *a, struct err *err);
 
-#define BACKUP_SUMS "SHA256SUMS" /* written last: a folder without it is no backup */
+#define BACKUP_SUMS "SHA256SUMS" /* written last, so a directory without it is not a complete backup */
 
 #endif

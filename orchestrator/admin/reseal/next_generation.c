@@ -1,4 +1,4 @@
-/* next_generation: the secret goes from the old payload to the new one in locked pieces of 64 KiB. */
+/* next_generation: copies the secret from the old payload to the new one through locked buffers of 64 KiB. */
 #include "orchestrator/admin/reseal/next_generation.h"
 #include "common/base/file.h"
 #include "orchestrator/base/words.h"
@@ -21,7 +21,7 @@ struct making {
     struct buf note;
 };
 
-/* ---- what is to be done */
+/* ---- planning */
 
 static int read_present(const struct making *m, struct document **ret, struct err *err)
 {
@@ -34,13 +34,13 @@ static int read_present(const struct making *m, struct document **ret, struct er
     return rc;
 }
 
-/* Is it exposed, and would one that is sealed now not be? */
+/* Is the envelope exposed, and would resealing fix that? */
 static bool can_bind(const struct making *m, const struct envelope *e)
 {
     return envelope_is_exposed(e, &m->world.policy->policy) && seal_binds(m->world.status);
 }
 
-static int judge_present(const struct making *m, const struct document *present, struct err *err)
+static int check_present(const struct making *m, const struct document *present, struct err *err)
 {
     const struct envelope *old = &m->world.envelope->envelope, *there = &present->envelope;
     bool is_ours = present->type == DOCUMENT_ENVELOPE && memcmp(there->id, old->id, sizeof(old->id)) == 0 &&
@@ -52,14 +52,14 @@ static int judge_present(const struct making *m, const struct document *present,
         m->result->generation = there->generation;
     } else if (!is_old) {
         return err_set(err, ERR_EQUIVOCATION,
-                       "%s does not follow generation %llu with today's members: remove it if it "
-                       "was never published, else give it as input",
+                       "%s does not follow generation %llu with the current members: remove it if it was never "
+                       "published, otherwise give it as input",
                        m->path, (unsigned long long)old->generation);
     }
     return 0;
 }
 
-/* false: the documents at hand do not suffice. */
+/* Returns false if the local documents are not sufficient. */
 static bool look_up(struct making *m)
 {
     const struct shelf *s = depot_shelf(m->e->depot);
@@ -77,7 +77,7 @@ static int plan(struct making *m, struct err *err)
     struct next_generation *r = m->result;
     struct document *present = NULL;
     if (!look_up(m))
-        return err_set(err, ERR_STALE, "its documents are no longer in force");
+        return err_set(err, ERR_STALE, "its documents are no longer current");
     TRY(next_members_choose(&m->world, &m->terms->overrides, &r->members, err));
     struct envelope next = m->world.envelope->envelope;
     r->binds = can_bind(m, &next);
@@ -89,29 +89,29 @@ static int plan(struct making *m, struct err *err)
     if (access(m->path, F_OK) != 0 && errno == ENOENT)
         return 0;
     TRY(read_present(m, &present, err));
-    int rc = judge_present(m, present, err);
+    int rc = check_present(m, present, err);
     document_unref(present);
     return rc;
 }
 
-/* Unasked, a server may hold the very generation that would be made here, of another secret. */
+/* A server may already hold a different secret under the generation that would be created here. */
 static int ask_servers(struct making *m, struct err *err)
 {
     gather_result_done(&m->papers);
     TRY(open_papers(m->e, m->wanted.name, NULL, &m->papers, err));
     if (m->e->config->server_count > 0 && !m->papers.is_confirmed)
-        return err_set(err, m->papers.fetch_error.code, "no server says which generation is the newest: %s",
+        return err_set(err, m->papers.fetch_error.code, "no server reported which generation is the newest: %s",
                        m->papers.fetch_error.text);
     return 0;
 }
 
-/* ---- doing it */
+/* ---- resealing */
 
-static int read_piece(void *arg, struct secret *room, size_t *ret_len, struct err *err)
+static int read_piece(void *arg, struct secret *buffer, size_t *ret_len, struct err *err)
 {
     struct making *m = arg;
     *ret_len = 0;
-    return m->old_payload.left > 0 ? payload_read(&m->old_payload, room, ret_len, err) : 0;
+    return m->old_payload.left > 0 ? payload_read(&m->old_payload, buffer, ret_len, err) : 0;
 }
 
 static int write_chunk(void *arg, struct bytes chunk, struct err *err)
@@ -122,18 +122,18 @@ static int write_chunk(void *arg, struct bytes chunk, struct err *err)
     return 0;
 }
 
-/* One that is there was left by an interrupted run: no envelope names it. */
+/* An existing payload is left over from an interrupted run, and no envelope refers to it. */
 static int create_payload(struct making *m, struct err *err)
 {
     char name[PAYLOAD_NAME_MAX];
     payload_file_name(m->wanted.envelope, m->result->generation, name);
-    if (snprintf(m->payload_path, PATH_MAX, "%s/%s", m->terms->folder, name) >= PATH_MAX)
+    if (snprintf(m->payload_path, PATH_MAX, "%s/%s", m->terms->directory, name) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
     m->payload = fopen(m->payload_path, "we");
     return m->payload != NULL ? 0 : file_fault(m->payload_path, errno, "written", err);
 }
 
-static int seal_anew(struct making *m, struct err *err)
+static int seal_again(struct making *m, struct err *err)
 {
     const struct document *old = m->papers.envelope;
     uint64_t issued_ms = now_ms() / 1000 * 1000, span_ms = m->terms->span_ms;
@@ -174,22 +174,22 @@ static void warn_of_unopened(const struct making *m)
     for (const struct policy_template *t = p->templates; opened != NULL && t < opened; t++)
         if (envelope_sharing(&m->papers.envelope->envelope, t->name) != NULL)
             (void)fprintf(stderr,
-                          "enfilade: warning: envelope %s was opened under template %s, and is "
-                          "also sealed for the weaker %s, which it lists. Publish it only if you "
-                          "sealed it so\n",
+                          "enfilade: warning: envelope %s was opened under template %s, and is also sealed for the "
+                          "weaker %s, which it lists. Publish it only if you sealed it for that template\n",
                           m->papers.envelope->name, opened->name, t->name);
 }
 
 static int make(struct making *m, struct bytes note, struct err *err)
 {
-    /* Twice: the servers may lack the note, or this client the policy that judges it. */
+    /* The note is offered twice, because the servers may lack it, or this client may lack the policy that verifies
+     * it. */
     bool is_taken = depot_offer(m->e->depot, note, "the file", NULL) == 0;
     if (is_taken && m->terms->is_newest && plan(m, &(struct err){0}) == 0 &&
         (m->result->outcome != NEXT_GENERATION_DUE || m->terms->dry_run))
         return 0;
     TRY(ask_servers(m, err));
     int rc = depot_offer(m->e->depot, note, "the file", err);
-    if (rc != 0 && rc != ERR_EXPIRED) /* they may have it renewed */
+    if (rc != 0 && rc != ERR_EXPIRED) /* the servers may have a renewed one */
         return rc;
     TRY(plan(m, err));
     if (m->result->outcome != NEXT_GENERATION_DUE || m->terms->dry_run)
@@ -200,12 +200,12 @@ static int make(struct making *m, struct bytes note, struct err *err)
     if (m->world.envelope != m->papers.envelope || m->result->outcome != NEXT_GENERATION_DUE)
         return err_set(err, ERR_STALE, "its documents were replaced while it was opened");
     warn_of_unopened(m);
-    TRY(seal_anew(m, err));
+    TRY(seal_again(m, err));
     m->result->outcome = NEXT_GENERATION_CREATED;
     return 0;
 }
 
-/* The owner's key has its name from the signature: the policy may not be here yet. */
+/* Takes the name of the owner's key from the signature, because the policy may not be available yet. */
 static int take_name(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     struct note_key *owner = arg, named = *owner;
@@ -229,10 +229,10 @@ int next_generation_make(struct enf *e, const struct next_generation_options *te
     memcpy(m.wanted.envelope, given->envelope.id, ENVELOPE_ID_LEN);
     ed25519_key_public(terms->owner, m.wanted.owner.public);
     TRY(note_each(note, take_name, &m.wanted.owner, &text, err));
-    if (snprintf(m.path, PATH_MAX, "%s/envelope-%s.note", terms->folder, given->name) >= PATH_MAX)
+    if (snprintf(m.path, PATH_MAX, "%s/envelope-%s.note", terms->directory, given->name) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
     buf_init(&m.note, NOTE_MAX);
-    e->config->operations = &m.wanted; /* the owner's key stands for a line in client.yaml */
+    e->config->operations = &m.wanted; /* the owner's key replaces an entry in client.yaml */
     e->config->operation_count = 1;
     int rc = make(&m, note, err);
     *e->config = usual;

@@ -1,7 +1,7 @@
-/* next_generation: the next generation of one envelope, as a file in a folder.
+/* next_generation: creates the next generation of one envelope as a file in the output directory.
  *
- * The folder is all that a batch remembers. An envelope appears there whole and after its payload,
- * and none is written over but the very generation that was opened. */
+ * That directory is a batch's only state. An envelope is written atomically and after its payload. An existing
+ * envelope is overwritten only if it is the generation that was opened. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_RESEAL_NEXT_GENERATION_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_RESEAL_NEXT_GENERATION_H
 
@@ -10,12 +10,12 @@
 
 struct next_generation_options {
     const struct ed25519_key *owner;
-    const char *folder;
+    const char *directory;
     struct member_overrides overrides;
-    uint64_t span_ms; /* 0: it ends when the old one does */
-    bool all;         /* also where no member changes */
+    uint64_t span_ms; /* 0 keeps the old expiry */
+    bool all;         /* also reseal if no member changes */
     bool dry_run;
-    bool is_newest; /* the given one is: no server is asked about it, unless it is to be opened */
+    bool is_newest; /* trust that the input is the newest: ask a server only before opening it */
 };
 
 enum next_generation_outcome {
@@ -29,12 +29,13 @@ struct next_generation {
     uint64_t generation; /* the newest, afterwards */
     struct next_members members;
     bool binds;         /* the old generation is exposed, and the new one is not */
-    bool stays_exposed; /* the network's level is too low for that */
+    bool stays_exposed; /* the network's level is too low to bind the shares */
 };
 
-/* given: parsed, not yet verified. The configuration servers are asked, and a newer
- * generation takes its place. Errors: a walk's, seal's, next_members_choose's; ERR_EQUIVOCATION: the
- * folder holds another successor; ERR_STALE: documents changed meanwhile, so call again. */
+/* `given` is parsed but not verified. The configuration servers are asked, and a newer generation replaces it.
+ *
+ * Errors: those of a walk, of seal and of next_members_choose. ERR_EQUIVOCATION: the directory holds a different
+ * successor. ERR_STALE: the documents changed during the call, so call again. */
 MUST_CHECK int next_generation_make(struct enf *e, const struct next_generation_options *terms, struct bytes note,
                                     const struct document *given, struct next_generation *ret, struct err *err);
 

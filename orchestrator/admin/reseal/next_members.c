@@ -1,4 +1,4 @@
-/* next_members: first those who stay, in all stages; then a successor for each of the others. */
+/* next_members: first keeps the remaining members of all stages, then finds a successor for each of the others. */
 #include "orchestrator/admin/reseal/next_members.h"
 #include "common/admission/rules.h"
 #include "common/walk/derive.h"
@@ -12,7 +12,7 @@ struct choosing {
     const struct policy_stage *rules[STAGES_ALL_MAX]; /* for each of the envelope's stages */
 };
 
-static const struct member_override *wish_for(const struct choosing *c, const char *node)
+static const struct member_override *override_for(const struct choosing *c, const char *node)
 {
     for (size_t i = 0; i < c->overrides->count; i++)
         if (strcmp(c->overrides->at[i].node, node) == 0)
@@ -25,7 +25,7 @@ static bool has_key(const struct roster_node *n, const struct envelope_member *m
     return n != NULL && n->profile == m->profile && memcmp(n->seal, m->seal, EC_POINT_LEN) == 0;
 }
 
-static void tell(struct next_members *m, const char *node, const char *what, const char *successor)
+static void describe_change(struct next_members *m, const char *node, const char *what, const char *successor)
 {
     size_t used = strlen(m->changes);
     (void)snprintf(m->changes + used, sizeof(m->changes) - used, "%s%s %s%s", used > 0 ? ", " : "", node, what,
@@ -43,8 +43,8 @@ static int may_hold(const struct choosing *c, size_t stage, const char *node, st
     const struct roster_node *n = roster_find(c->w->roster, bytes_str(node));
     if (n == NULL || (n->roles & NODE_HSM) == 0)
         return err_set(err, ERR_POLICY, "the roster has no HSM node %s", node);
-    if (status_revokes(c->w->status, REVOKED_NODE, bytes_str(node)) || wish_for(c, node) != NULL)
-        return err_set(err, ERR_POLICY, "%s is revoked, or leaves too", node);
+    if (status_revokes(c->w->status, REVOKED_NODE, bytes_str(node)) || override_for(c, node) != NULL)
+        return err_set(err, ERR_POLICY, "%s is revoked, or is being removed too", node);
     return rules_filters(c->rules[stage], n, err);
 }
 
@@ -66,24 +66,25 @@ static int may_join(const struct choosing *c, size_t stage, const char *node, st
 static const char *find_successor(const struct choosing *c, size_t stage, const struct envelope_member *old)
 {
     const struct roster *r = &c->w->roster->roster;
-    const char *fitting = NULL;
+    const char *chosen = NULL;
     uint8_t best[HASH_LEN] = {0};
-    for (size_t i = 0; i < r->count; i++) { /* the highest hash wins, whoever else is listed */
-        char lot[2 * sizeof(name_text)];
+    for (size_t i = 0; i < r->count;
+         i++) { /* the highest hash wins, so unrelated roster changes do not affect the choice */
+        char seed[2 * sizeof(name_text)];
         uint8_t rank[HASH_LEN];
         if (old->profile != DERIVE_PROFILE_HOST && !roster_shares_in_token(&r->nodes[i]))
             continue;
-        (void)snprintf(lot, sizeof(lot), "%s %s", c->w->envelope->name, r->nodes[i].name);
-        sha256(bytes_str(lot), rank);
+        (void)snprintf(seed, sizeof(seed), "%s %s", c->w->envelope->name, r->nodes[i].name);
+        sha256(bytes_str(seed), rank);
         if (memcmp(rank, best, HASH_LEN) > 0 && may_join(c, stage, r->nodes[i].name, NULL) == 0) {
             memcpy(best, rank, HASH_LEN);
-            fitting = r->nodes[i].name;
+            chosen = r->nodes[i].name;
         }
     }
-    return fitting;
+    return chosen;
 }
 
-/* Its members have the envelope's key in their tokens, and no reseal moves that. */
+/* True if the stage's members have the envelope's key in their tokens. Resealing cannot move that key. */
 static bool holds_key(const struct choosing *c, size_t stage)
 {
     const struct envelope *e = &c->w->envelope->envelope;
@@ -94,30 +95,29 @@ static bool holds_key(const struct choosing *c, size_t stage)
 static int replace(const struct choosing *c, size_t stage, const struct envelope_member *old, struct err *err)
 {
     const char *node = old->node;
-    const struct member_override *override = wish_for(c, node);
+    const struct member_override *override = override_for(c, node);
     struct seal_stage *s = &c->m->stages[stage];
     struct err why = {0};
     if (override != NULL && override->drop) {
-        tell(c->m, node, "dropped", "");
+        describe_change(c->m, node, "dropped", "");
         return 0;
     }
     bool is_named = override != NULL && override->successor[0] != '\0';
     if (!is_named && holds_key(c, stage))
         return err_set(err, ERR_POLICY,
-                       "stage %s: the key is in the token of %s and cannot be moved: make a new "
-                       "one, or name a "
+                       "stage %s: the key is in the token of %s and cannot be moved: generate a new one, or name a "
                        "node whose HSM has a replica: --replace %s=NODE",
                        s->name, node, node);
     const char *successor = is_named ? override->successor : find_successor(c, stage, old);
     if (successor == NULL)
         return err_set(err, ERR_POLICY,
-                       "stage %s: no node can take the place of %s: add one that the policy "
-                       "admits, name one with --replace, or do without: --drop %s",
+                       "stage %s: no node can replace %s: add one that the policy admits, name one with --replace, or "
+                       "use --drop %s",
                        s->name, node, node);
     if (may_join(c, stage, successor, &why) != 0)
         return err_set(err, ERR_POLICY, "--replace %s=%s: %s", node, successor, why.text);
     add(s, successor);
-    tell(c->m, node, "by ", successor);
+    describe_change(c->m, node, "by ", successor);
     return 0;
 }
 
@@ -134,7 +134,7 @@ static void keep(const struct choosing *c, size_t stage)
         add(s, m->node);
         const struct roster_node *n = roster_find(c->w->roster, bytes_str(m->node));
         if (!has_key(n, m))
-            tell(c->m, m->node, "with its new key", roster_shares_in_token(n) ? "" : " of profile 4");
+            describe_change(c->m, m->node, "with its new key", roster_shares_in_token(n) ? "" : " of profile 4");
     }
 }
 
@@ -146,10 +146,10 @@ static int refill(const struct choosing *c, size_t stage, struct err *err)
         if (may_hold(c, stage, m->node, NULL) != 0)
             TRY(replace(c, stage, m, err));
         else if (holds_key(c, stage) && memcmp(n->seal, m->seal, EC_POINT_LEN) != 0)
-            return err_set(err, ERR_POLICY,
-                           "stage %s: %s has other tokens now, and the key was in the old ones: make "
-                           "a new one, or --drop %s",
-                           old->name, m->node, m->node);
+            return err_set(
+                err, ERR_POLICY,
+                "stage %s: %s has new tokens, and the key was in the old ones: generate a new one, or --drop %s",
+                old->name, m->node, m->node);
     }
     if (c->m->stages[stage].count < old->need)
         return err_set(err, ERR_POLICY, "stage %s needs %u members: use --replace, not --drop", old->name, old->need);
@@ -177,7 +177,7 @@ int next_members_choose(const struct chain_world *w, const struct member_overrid
     ret->stage_count = w->envelope->envelope.stage_count;
     ret->changes[0] = '\0';
     if (!find_rules(&c))
-        return err_set(err, ERR_POLICY, "policy %s has other stages now", w->policy->name);
+        return err_set(err, ERR_POLICY, "policy %s has different stages than the envelope", w->policy->name);
     for (size_t i = 0; i < ret->stage_count; i++)
         keep(&c, i);
     for (size_t i = 0; i < ret->stage_count; i++)

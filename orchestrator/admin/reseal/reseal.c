@@ -1,4 +1,4 @@
-/* reseal: enfilade reseal: a batch of envelopes, one after the other. */
+/* reseal: `enfilade reseal` reseals a batch of envelopes, one at a time. */
 #include "common/base/file.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/loader/envelope_index.h"
@@ -15,30 +15,29 @@
 static const char help[] =
     "enfilade reseal --owner-key FILE --out DIR [options] FILE|DIR...\n"
     "\n"
-    "Opens this owner's envelopes by ordinary walks, and seals each anew for today's roster as "
-    "its\n"
-    "next generation. Members that left or were revoked are replaced; rotated ones get their new\n"
-    "key. Exposed envelopes, which `network status` names, get shares that are bound to their\n"
-    "template. Run it where the policies let a workload open them. To resume, run it again.\n"
-    "A DIR may hold any number of them; its folder `envelopes` belongs to it.\n"
+    "Open this owner's envelopes with ordinary walks, and seal each one again for the current roster as its next\n"
+    "generation. Members that were removed or revoked are replaced, and members with new keys get new shares. Exposed\n"
+    "envelopes, which `network status` lists, get shares that are bound to their template. Run the command where the\n"
+    "policies allow a workload to open the envelopes. It is safe to run again after an interruption.\n"
+    "A DIR may hold any number of envelopes, and its subdirectory `envelopes` is included.\n"
     "\n"
-    "  --owner-key FILE     Ed25519 key (PEM) that signed them\n"
-    "  --out DIR            for the new envelopes and payloads; publish them from there\n"
-    "  --replace OLD[=NEW]  replace this node too; by NEW, or by any that fits. Several times\n"
-    "  --drop NODE          leave its place empty. Several times\n"
-    "  --all                also envelopes whose members stay\n"
-    "  --newest             these are the newest generations, as in a server's own folder: ask no\n"
-    "                       server about those that stay. For thousands of envelopes\n"
-    "  --expires SPAN       default: when the old envelope does\n"
-    "  --dry-run            say what would change; open and write nothing\n"
+    "  --owner-key FILE     the Ed25519 key (PEM) that signed the envelopes\n"
+    "  --out DIR            where to write the new envelopes and payloads; publish them from there\n"
+    "  --replace OLD[=NEW]  also replace this node, with NEW or with any suitable node (repeatable)\n"
+    "  --drop NODE          remove this member without replacing it (repeatable)\n"
+    "  --all                also reseal envelopes whose members do not change\n"
+    "  --newest             assume that the inputs are the newest generations, as in a server's own directory, and do\n"
+    "                       not ask a server about unchanged ones. Use this for thousands of envelopes\n"
+    "  --expires SPAN       default: the old envelope's expiry\n"
+    "  --dry-run            print what would change, without opening or writing anything\n"
     "  --config FILE        client.yaml; its list of operations is not used\n"
-    "  --json               one object a line for each envelope\n"
+    "  --json               print one JSON object per line for each envelope\n"
     "\n"
-    "It goes on after a failure. Exit code: 0, or the highest of the envelopes that failed.\n";
+    "The command continues after a failure. The exit code is 0, or the highest one among the envelopes that failed.\n";
 
-#define PER_CLIENT 256 /* envelopes, then its shelf is emptied */
-#define MANY 1000      /* envelopes: more questions than a server answers in a minute */
-#define TRIES 8        /* the pauses double: a minute in all, which nodes count their rates by */
+#define PER_CLIENT 256 /* envelopes, after which the client is recreated to empty its shelf */
+#define MANY 1000      /* envelopes: more requests than a server answers in a minute */
+#define TRIES 8        /* the pauses double and add up to a minute, the period of the nodes' rate limits */
 #define PAUSE_MS 500u
 
 static const char *const outcomes[] = {[NEXT_GENERATION_UNCHANGED] = "unchanged",
@@ -55,22 +54,22 @@ struct batch {
     struct ed25519_key *owner;
     int lock;
     struct envelope_index envelopes;
-    bool is_member[MEMBER_OVERRIDES_MAX]; /* of any of them: the node that this wish names */
-    size_t count, done, others, failed, had[NEXT_GENERATION_CREATED + 1];
+    bool is_member[MEMBER_OVERRIDES_MAX]; /* for each override: is its node a member of any envelope? */
+    size_t count, done, others, failed, outcome_counts[NEXT_GENERATION_CREATED + 1];
     size_t bound, exposed;
     struct enf *e;
     int exit_code;
 };
 
-/* ---- what is asked */
+/* ---- options and inputs */
 
-static int add_wish(struct member_overrides *all, const char *text, bool drop, struct err *err)
+static int add_override(struct member_overrides *all, const char *text, bool drop, struct err *err)
 {
     const char *option = drop ? "--drop" : "--replace";
     size_t len = strcspn(text, drop ? "" : "=");
     struct member_override *w = &all->at[all->count++];
     if (!name_ok(BYTES(text, len)) || (text[len] != '\0' && !name_ok(bytes_str(text + len + 1))))
-        return err_set(err, ERR_USAGE, "%s: '%s' is no name of a node", option, text);
+        return err_set(err, ERR_USAGE, "%s: '%s' is not a valid node name", option, text);
     *w = (struct member_override){.drop = drop};
     memcpy(w->node, text, len);
     words_copy(w->successor, sizeof(w->successor), text[len] != '\0' ? text + len + 1 : "");
@@ -115,7 +114,7 @@ static int count_job(void *arg, const struct indexed_envelope *e, struct err *er
     return 0;
 }
 
-/* All are read once before the first is opened: a mistake shows now, not after hours. */
+/* All envelopes are read before the first is opened, so that a mistake shows at once and not after hours. */
 static int read_jobs(struct batch *b, struct err *err)
 {
     b->envelopes.is_quiet = b->json;
@@ -123,20 +122,20 @@ static int read_jobs(struct batch *b, struct err *err)
         TRY(envelope_index_add_path(&b->envelopes, b->inputs.at[i], err));
     TRY(envelope_index_each(&b->envelopes, NULL, count_other, count_job, b, err));
     if (b->count == 0)
-        return err_set(err, ERR_USAGE, "of the %zu envelopes there, none is signed by %s", b->others, b->owner_key);
+        return err_set(err, ERR_USAGE, "none of the %zu envelopes is signed by %s", b->others, b->owner_key);
     return 0;
 }
 
-/* Two runs would make two envelopes of one generation. */
-static int lock_folder(struct batch *b, struct err *err)
+/* Two concurrent runs would create two different envelopes of one generation. */
+static int lock_directory(struct batch *b, struct err *err)
 {
-    const char *folder = b->terms.folder;
-    TRY(file_make_folder(folder, 0755, err));
-    b->lock = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (b->lock < 0 || access(folder, W_OK) != 0)
-        return file_fault(folder, errno, "written", err);
+    const char *directory = b->terms.directory;
+    TRY(file_make_folder(directory, 0755, err));
+    b->lock = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (b->lock < 0 || access(directory, W_OK) != 0)
+        return file_fault(directory, errno, "written", err);
     if (flock(b->lock, LOCK_EX | LOCK_NB) != 0)
-        return err_set(err, ERR_BUSY, "another reseal writes to %s: let it end", folder);
+        return err_set(err, ERR_BUSY, "another reseal is writing to %s: wait until it finishes", directory);
     return 0;
 }
 
@@ -144,9 +143,9 @@ static int prepare(struct batch *b, struct err *err)
 {
     struct member_overrides *overrides = &b->terms.overrides;
     for (size_t i = 0; i < b->replace.count; i++)
-        TRY(add_wish(overrides, b->replace.at[i], false, err));
+        TRY(add_override(overrides, b->replace.at[i], false, err));
     for (size_t i = 0; i < b->drop.count; i++)
-        TRY(add_wish(overrides, b->drop.at[i], true, err));
+        TRY(add_override(overrides, b->drop.at[i], true, err));
     if (b->expires != NULL)
         TRY(cli_span(b->expires, "expires", &b->terms.span_ms, err));
     TRY(secret_setup(err));
@@ -155,10 +154,11 @@ static int prepare(struct batch *b, struct err *err)
     TRY(read_jobs(b, err));
     for (size_t i = 0; i < overrides->count; i++)
         if (!b->is_member[i])
-            (void)fprintf(stderr, "enfilade: none of these is sealed to %s\n", overrides->at[i].node);
+            (void)fprintf(stderr, "enfilade: none of these envelopes is sealed to %s\n", overrides->at[i].node);
     if (b->count > MANY && !b->is_newest && !b->terms.all && !b->json)
-        (void)fprintf(stderr, "enfilade: a server is asked about each of the %zu; --newest is faster\n", b->count);
-    return b->terms.dry_run ? 0 : lock_folder(b, err);
+        (void)fprintf(stderr, "enfilade: a server is asked about each of the %zu envelopes; --newest is faster\n",
+                      b->count);
+    return b->terms.dry_run ? 0 : lock_directory(b, err);
 }
 
 /* ---- the batch */
@@ -187,10 +187,10 @@ static void put_line(const struct document *d, const struct next_generation *s, 
     (void)cli_print(&line);
 }
 
-static const char *exposure_words(const struct next_generation *s)
+static const char *exposure_text(const struct next_generation *s)
 {
     if (s->binds)
-        return "; the generation before is exposed";
+        return "; the previous generation is exposed";
     return s->stays_exposed ? "; it is exposed" : "";
 }
 
@@ -206,7 +206,7 @@ static void report(const struct batch *b, const struct document *d, const struct
         printf("failed: %s\n", failure->text);
     else
         printf("%s, generation %" PRIu64 "%s%s%s\n", outcomes[s->outcome], s->generation,
-               s->members.changes[0] != '\0' ? ": " : "", s->members.changes, exposure_words(s));
+               s->members.changes[0] != '\0' ? ": " : "", s->members.changes, exposure_text(s));
 }
 
 static void run_job(struct batch *b, const struct indexed_envelope *job)
@@ -224,7 +224,7 @@ static void run_job(struct batch *b, const struct indexed_envelope *job)
     report(b, job->document, &s, why.code != 0 ? &why : NULL);
     (void)fflush(stdout);
     if (why.code == 0) {
-        b->had[s.outcome]++;
+        b->outcome_counts[s.outcome]++;
         b->bound += s.binds && s.outcome != NEXT_GENERATION_DUE;
         b->exposed += s.stays_exposed;
         b->terms.is_newest = b->is_newest; /* now this client has roster and status from a server */
@@ -252,14 +252,14 @@ static int on_job(void *arg, const struct indexed_envelope *job, struct err *err
 static int run(struct batch *b, struct err *err)
 {
     TRY(prepare(b, err));
-    b->envelopes.is_quiet = true; /* each has its line */
+    b->envelopes.is_quiet = true; /* each envelope prints its own line */
     TRY(envelope_index_each(&b->envelopes, NULL, is_own, on_job, b, err));
     enum next_generation_outcome work = b->terms.dry_run ? NEXT_GENERATION_DUE : NEXT_GENERATION_CREATED;
     (void)fprintf(stderr, "enfilade: %zu %s, %zu done before, %zu unchanged, %zu failed, %zu of other owners\n",
-                  b->had[work], outcomes[work], b->had[NEXT_GENERATION_EXISTS], b->had[NEXT_GENERATION_UNCHANGED],
-                  b->failed, b->others);
-    if (b->had[NEXT_GENERATION_CREATED] > 0)
-        (void)fprintf(stderr, "enfilade: next, publish what is in %s\n", b->terms.folder);
+                  b->outcome_counts[work], outcomes[work], b->outcome_counts[NEXT_GENERATION_EXISTS],
+                  b->outcome_counts[NEXT_GENERATION_UNCHANGED], b->failed, b->others);
+    if (b->outcome_counts[NEXT_GENERATION_CREATED] > 0)
+        (void)fprintf(stderr, "enfilade: next, publish the files in %s\n", b->terms.directory);
     if (b->bound > 0)
         (void)fprintf(stderr,
                       "enfilade: %zu stay exposed until the old generations are withdrawn: after "
@@ -278,7 +278,7 @@ int verb_reseal(int argc, char **argv)
     struct batch b = {.lock = -1};
     struct err err = {0};
     const struct cli_option options[] = {
-        {"owner-key", .value = &b.owner_key}, {"out", .value = &b.terms.folder},
+        {"owner-key", .value = &b.owner_key}, {"out", .value = &b.terms.directory},
         {"replace", .list = &b.replace},      {"drop", .list = &b.drop},
         {"all", .flag = &b.terms.all},        {"newest", .flag = &b.is_newest},
         {"expires", .value = &b.expires},     {"dry-run", .flag = &b.terms.dry_run},
@@ -287,8 +287,8 @@ int verb_reseal(int argc, char **argv)
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &b.inputs);
     if (code != CLI_GO)
         return code;
-    if (b.owner_key == NULL || b.terms.folder == NULL || b.inputs.count == 0)
-        return cli_usage("reseal: --owner-key, --out and envelopes or their folder are needed");
+    if (b.owner_key == NULL || b.terms.directory == NULL || b.inputs.count == 0)
+        return cli_usage("reseal: --owner-key, --out, and envelopes or their directory are required");
     code = run(&b, &err) == 0 ? b.exit_code : cli_fail(&err, b.json);
     open_free(b.e);
     envelope_index_done(&b.envelopes);

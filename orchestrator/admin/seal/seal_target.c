@@ -1,4 +1,5 @@
-/* seal_target: the id and generation of a new envelope, from options, configuration and documents. */
+/* seal_target: derives the id and generation of a new envelope from the options, the configuration and the
+ * documents. */
 #include "orchestrator/admin/seal/seal_target.h"
 #include "common/base/rng.h"
 #include "orchestrator/admin/admin.h"
@@ -9,7 +10,7 @@
 
 #define CANDIDATES_SHOWN_MAX 3
 
-struct search { /* through the envelopes here */
+struct search { /* a search through the local envelopes */
     const struct seal_request *request;
     const struct client_config *config; /* or NULL */
     const uint8_t *id;                  /* NULL: every secret of this owner and operation */
@@ -57,8 +58,8 @@ static int on_envelope(void *arg, const struct indexed_envelope *found, struct e
     return 0;
 }
 
-/* The folder is read unverified as well, because an owner's folder may lack the policies of its envelopes. What is
- * found can only lead to a refusal. */
+/* The directory is also read without verification, because an owner's directory may lack the policies of its
+ * envelopes. This is safe, since a match can only lead to a refusal. */
 static int search_envelopes(struct search *s, const struct loader *documents, struct err *err)
 {
     struct envelope_index envelopes = {.is_quiet = true};
@@ -79,8 +80,8 @@ static int refuse_unnamed(const struct seal_request *r, const struct loader *doc
             add_candidate(&s, c->operations[i].envelope, config_secret_name(&c->operations[i]));
     TRY(search_envelopes(&s, documents, err));
     return err_set(err, ERR_USAGE,
-                   "--generation %s replaces a secret, but nothing says which: give --replaces with its envelope, or "
-                   "--id with the `envelope` of the workloads' client.yaml%s%s",
+                   "--generation %s replaces a secret, but no option identifies it: give --replaces with its envelope, "
+                   "or --id with the `envelope` of the workloads' client.yaml%s%s",
                    r->generation, s.candidates, s.count > CANDIDATES_SHOWN_MAX ? " and more" : "");
 }
 
@@ -153,7 +154,7 @@ static int check_out(const struct seal_request *r, const struct seal_target *t, 
                       : 0;
 }
 
-/* Scripts read the id from the line that this ends, so it has no second id. */
+/* This text ends the line from which scripts read the id, so it must not contain a second id. */
 static void describe(const struct seal_request *r, const struct loader *documents, struct seal_target *t)
 {
     const struct document *held = shelf_find_envelope(documents->shelf, r->owner, t->id);
@@ -172,7 +173,7 @@ static void describe(const struct seal_request *r, const struct loader *document
         (void)snprintf(t->effect, sizeof(t->effect), "it replaces %s", secret);
     else
         (void)snprintf(t->effect, sizeof(t->effect),
-                       "warning: no earlier generation is here; it replaces a secret only if the workloads' "
+                       "warning: no earlier generation was found; it replaces a secret only if the workloads' "
                        "client.yaml has this id");
 }
 

@@ -1,7 +1,7 @@
-/* self_measure: asks the attesters as a visit would, and reads their evidence as a node would.
+/* self_measure: runs the attesters as a visit would, and parses their evidence as a node would.
  *
- * Whether that evidence is genuine is not judged here: a workload has no better source of its own measurement, and
- * lacks the collateral. */
+ * The evidence does not have to verify. A workload has no better source for its own measurement, and lacks the
+ * collateral. */
 #include "orchestrator/admin/seal/self_measure.h"
 #include "common/admission/measurement_pin.h"
 #include "common/factors/evidence.h"
@@ -78,13 +78,13 @@ static int measure_stage(const struct measuring *m, const struct policy_stage *s
     attest_result_done(&made);
     if (rc == 0 && pin->count == 0)
         rc = err_set(err, ERR_CONFIG,
-                     "no attester of client.yaml makes evidence of format %s: seal inside the workload", lacking);
+                     "no attester of client.yaml produces evidence of format %s: seal inside the workload", lacking);
     if (rc == 0)
         rc = check_pcrs(m, pin, &order, err);
     return rc != 0 ? err_wrap(err, rc, "--self: stage %s", stage->name) : 0;
 }
 
-/* Stages that the policy lacks are left to seal(), which has words for them. */
+/* Stages that the policy lacks are left to seal(), which reports them. */
 static int measure_template(const struct measuring *m, const struct seal_order *o, const struct policy_template *t,
                             struct self_pins *self, struct err *err)
 {
@@ -130,9 +130,9 @@ int self_measure(const struct client_config *c, const struct seal_order *o, cons
     const struct policy *p = &o->policy->policy;
     struct measuring m = {.pcrs = 0};
     if (c == NULL)
-        return err_set(err, ERR_USAGE, "--self needs --config: the attesters stand in client.yaml");
+        return err_set(err, ERR_USAGE, "--self needs --config: the attesters are configured in client.yaml");
     TRY(read_pcrs(pcrs, &m.pcrs, err));
-    (void)setenv("TSS2_LOG", "all+NONE", 0); /* our error has its words */
+    (void)setenv("TSS2_LOG", "all+NONE", 0); /* our own error message is enough */
     TRY(attesters_new(&m.attesters, err));
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < c->attester_count; i++)

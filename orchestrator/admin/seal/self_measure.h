@@ -1,4 +1,4 @@
-/* self_measure: this workload's own measurement, as pins for the stages of an envelope. */
+/* self_measure: measures this workload, to pin the stages of an envelope to it (`seal --self`). */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_SEAL_SELF_MEASURE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_SEAL_SELF_MEASURE_H
 
@@ -10,9 +10,10 @@ struct self_pins {
     struct pin_value values[STAGES_ALL_MAX][PIN_VALUES_MAX];
 };
 
-/* Pins every stage of the order that cannot be passed without a measurement, by the attesters of c. Of a TPM it takes
- * the PCRs that the stage reads, and those of the SHA-256 bank in `pcrs`. *ret is zeroed. ERR_POLICY: a template has no
- * such stage; ERR_USAGE, ERR_CONFIG, ERR_EVIDENCE, the attesters'. */
+/* Uses the attesters of c to pin every stage of `o` that requires a measurement. For a TPM it pins the PCRs that the
+ * stage checks, and the SHA-256 PCRs in `pcrs`. *ret must be zeroed.
+ *
+ * ERR_POLICY: a template has no such stage. Also ERR_USAGE, ERR_CONFIG, ERR_EVIDENCE and the attesters' errors. */
 MUST_CHECK int self_measure(const struct client_config *c, const struct seal_order *o, const struct cli_list *pcrs,
                             struct self_pins *ret, struct err *err);
 

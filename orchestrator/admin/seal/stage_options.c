@@ -1,4 +1,4 @@
-/* stage_options: finds the option that serves each stage of each template. */
+/* stage_options: finds the --stage option that applies to each stage of each template. */
 #include "orchestrator/admin/seal/stage_options.h"
 #include <string.h>
 
@@ -45,9 +45,10 @@ static int read_plain(const struct cli_list *options, struct seal_stage *ret, si
     return 0;
 }
 
-/* The option that names the template too wins. */
-static int staff(const struct cli_list *options, const struct policy_template *t, const struct policy_stage *stage,
-                 bool used[CLI_LIST_MAX], struct seal_stage *ret, struct err *err)
+/* An option that also names the template takes precedence. */
+static int choose_option(const struct cli_list *options, const struct policy_template *t,
+                         const struct policy_stage *stage, bool used[CLI_LIST_MAX], struct seal_stage *ret,
+                         struct err *err)
 {
     size_t taken = options->count;
     for (size_t i = 0; i < options->count; i++) {
@@ -87,11 +88,11 @@ int stage_options_parse(const struct cli_list *options, const char *weakest, con
         return read_plain(options, ret, ret_count, err);
     for (; t < p->templates + p->template_count; t++)
         for (size_t i = 0; i < t->stage_count; i++)
-            TRY(staff(options, t, &t->stages[i], used, &ret[count++], err));
+            TRY(choose_option(options, t, &t->stages[i], used, &ret[count++], err));
     for (size_t i = 0; i < options->count; i++)
         if (!used[i])
-            return err_set(err, ERR_USAGE, "--stage %s: serves no stage of the templates from %s on", options->at[i],
-                           weakest);
+            return err_set(err, ERR_USAGE, "--stage %s: matches no stage in template %s or the ones after it",
+                           options->at[i], weakest);
     *ret_count = count;
     return 0;
 }

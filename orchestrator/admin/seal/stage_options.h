@@ -1,4 +1,4 @@
-/* stage_options: from the options --stage and --weakest to the stages that are sealed. */
+/* stage_options: converts the options --stage and --weakest into the stages to seal. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_SEAL_STAGE_OPTIONS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_SEAL_STAGE_OPTIONS_H
 

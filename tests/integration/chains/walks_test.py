@@ -100,7 +100,7 @@ class Walks(unittest.TestCase):
         chain = self.w.tmp / "routine.chain"
         self.assertEqual(self.w.enfilade("chain", "generate", "--operation", "unlock", "--out", chain).code, 0)
         self.assertIn("--weakest", seal(self.w).err)
-        self.assertIn("serves no stage", seal(self.w, "--weakest", "guarded").err)
+        self.assertIn("matches no stage", seal(self.w, "--weakest", "guarded").err)
         self.assertIn("give --stage vault:2:", seal(self.w, "--weakest", "routine", stages=STAGES[:1] + STAGES[2:]).err)
         self.assertIn("no chain would open", seal(self.w, "--weakest", "routine", stages=("gate:1:n2", "vault:2:n3,n5", "final:1:n7")).err)
         self.assertEqual(seal(self.w, "--weakest", "guarded", stages=STAGES[:2] + STAGES[3:]).code, 0)
@@ -115,11 +115,11 @@ class Walks(unittest.TestCase):
         with without(self.w, "n3"):  # n3 and n4 have one operator, and both are listed
             served, why = self.opens("class=secret")
         self.assertEqual(served, ["n1", "n5", "n4", "n7"])
-        self.assertNotIn("once more", why)
+        self.assertNotIn("generated again", why)
         with without(self.w, "n1"):  # after n2 the final stage must have another operator than n7's
             served, why = self.opens("class=secret")
         self.assertEqual(served, ["n2", "n3", "n5", "n6"])
-        self.assertNotIn("once more", why)
+        self.assertNotIn("generated again", why)
 
     def test_another_template_when_one_has_lost_a_stage(self):
         with without(self.w, "n7"):

@@ -44,7 +44,7 @@ class CliTest(unittest.TestCase):
         for option, name, known in (("--revoke-node", "n01", "n1"), ("--revoke-device", "d", "d1 d2 d3"), ("--halt-node", "d1", "n1"),
                                     ("--halt-policy", "defualt", "default"), ("--halt-node", "", "n1")):
             done = self.run_cli(2, "document", "status", "--network", self.w.net, "--halt-policy", "default", option, name)
-            self.assertRegex(done.err, f" '{name}', but: {known}\\b")
+            self.assertRegex(done.err, f" '{name}'; they name: {known}\\b")
         self.assertEqual(self.status(), before)
 
     def test_wrong_values_are_wrong_use(self):
@@ -192,17 +192,17 @@ class CliTest(unittest.TestCase):
             with self.subTest(name, there=there):
                 done = self.run_cli(code, "network", "publish", net, sealed[name])
                 self.assertEqual([place.read_bytes() for place in places], [sealed[there].read_bytes()] * len(places))
-        self.assertIn("generation 3 cannot take the place of generation 4, which is there; seal it with --generation 5 or higher", done.err)
+        self.assertIn("generation 3 cannot replace the published generation 4; seal it with --generation 5 or higher", done.err)
 
     def test_a_root_comes_with_what_it_ends(self):
         net = self.copy("roots")
         root = self.write("root-2.note", self.next(net, "root", "policy", "inventory"), "root-a", "root-b")
         policy = self.write("policy-2.note", self.next(net, "policy-default", "policy", "policy"), "inventory", "owner-owner")
         done = self.run_cli(3, "network", "publish", net, root)
-        self.assertIn("config/policy-default.note would no longer hold", done.err)
+        self.assertIn("config/policy-default.note would become invalid", done.err)
         other = self.write("other.note", self.next(net, "policy-default", "policy", "policy").replace(b"name: default", b"name: other"),
                            "policy", "owner-owner")
-        self.assertIn("other.note would no longer hold", self.run_cli(3, "network", "publish", net, other, root, policy).err)
+        self.assertIn("other.note would become invalid", self.run_cli(3, "network", "publish", net, other, root, policy).err)
         self.assertFalse((net / "config/root-2.note").exists())
         self.run_cli(0, "document", "status", "--network", net)
         self.run_cli(0, "network", "publish", net, root, policy)

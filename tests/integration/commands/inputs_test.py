@@ -148,7 +148,7 @@ class Drafts(Desk):
         data["stages"][1]["factors"] = {"all": [{"network": {"cidrs": [cidr]}} for cidr in ("10.0.0.0/8", "192.168.0.0/16")]}
         draft = yaml.dump(data)
         line = draft[:draft.rindex("- network:")].count("\n") + 1
-        self.assertRegex(self.sign(draft, code=2)[1], f"line {line}, .*nobody can meet")
+        self.assertRegex(self.sign(draft, code=2)[1], f"line {line}, .*no workload can meet")
 
     @unittest.skipUnless(SHARED.is_dir(), "no shared examples")
     def test_shared_examples(self):
@@ -204,8 +204,8 @@ class Networks(Desk):
         self.assertEqual(self.enrol(f"id,key,chip\nrack-1,{KEY},{colons(EK * 2)}")[0]["chip"], EK * 2)
 
     def test_device_lists_that_would_be_misread(self):
-        for table, words in ((f"id,key,EK hash\nrack-1,{KEY},", "line 1: column 3 is called 'EK hash': call it ek"),
-                             (f"id,key,chip_id\nrack-1,{KEY},0102", "call it chip"),
+        for table, words in ((f"id,key,EK hash\nrack-1,{KEY},", "line 1: column 3 is called 'EK hash': rename it to ek"),
+                             (f"id,key,chip_id\nrack-1,{KEY},0102", "rename it to chip"),
                              (f"id,key,tpm\nrack-1,{KEY},{colons(EK)}", "line 2: column 3 is called 'tpm' and holds a hash"),
                              (f'id,key,note\nrack-1,{KEY},"a\nb"\nrack-2,{EK},"open\nrack-3,{"3" * 64},', "line 4: the quote"),
                              (f"Our racks\nid,key\nrack-1,{KEY}", "put # before a title"),

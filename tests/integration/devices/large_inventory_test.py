@@ -90,9 +90,9 @@ class Fleet(unittest.TestCase):
         signed.parent.mkdir()
         done = w.run("document", "sign", "--key", w.net / "keys/inventory.pem", "--name", "year.example/inventory",
                      "--config", w.config("operator"), out / "inventory.yaml", signed)
-        self.assertRegex(done.err, r":\n\+ \w{64} apart\n# rows of its parts: 0 left, 1 came\n")
+        self.assertRegex(done.err, r":\n\+ \w{64} apart\n# rows of its parts: 0 removed, 1 added\n")
         back = w.run("document", "show", self.inventory, "--since", signed)
-        self.assertRegex(back.out, r"^- \w{64} apart\n# rows of its parts: 1 left, 0 came\n")
+        self.assertRegex(back.out, r"^- \w{64} apart\n# rows of its parts: 1 removed, 0 added\n")
         new = next(file for file in parts_of(signed)[1:] if " apart\n" in file.read_text())
         text = new.read_text()
         new.unlink()
@@ -108,7 +108,7 @@ class Fleet(unittest.TestCase):
     def test_04_tables_that_are_refused(self):
         known, other, table = self.listed()[self.ids[9]], "ab" * 32, self.w.dir / "wrong.csv"
         before = self.inventory.read_bytes()
-        for rows, code, words in ((f"{known['id']},{other}", 3, "never taken over"),
+        for rows, code, words in ((f"{known['id']},{other}", 3, "cannot be reused"),
                                   (f"new,{known['key']}", 3, f"has the key of device {known['id']}"),
                                   (f"new,{other},,{known['ek']}", 3, "have the same ek"),
                                   (f"new,{other}\nnewer,{other}", 3, "has the key of device new"),

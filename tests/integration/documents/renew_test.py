@@ -41,7 +41,7 @@ class Renew(unittest.TestCase):
     def test_who_holds_the_status_key_alone(self):
         none = self.renew()
         self.assertEqual(none.code, 2, none.err)
-        self.assertIn("put the keys that may sign into it", none.err)
+        self.assertIn("put the signing keys there", none.err)
         self.hold("status")
         before = self.version("status")
         early = self.renew()
@@ -58,7 +58,7 @@ class Renew(unittest.TestCase):
         self.assertEqual(self.version("roster"), 1)
         other = self.renew()
         self.assertEqual((other.code, self.version("status"), self.version("roster")), (4, before + 2, 1), other.err)
-        self.assertRegex(other.err, r"roster, version 1, ends at \S+, and renewing it takes the signature of 1 more of year.example/roster")
+        self.assertRegex(other.err, r"roster, version 1, expires at \S+, and renewing it needs the signature of 1 more of year.example/roster")
         self.hold("roster", "inventory")
         whole = self.renew()
         self.assertEqual((whole.code, self.version("status"), self.version("roster")), (0, before + 3, 2), whole.err)

@@ -146,7 +146,7 @@ class Status(Desk):
 
     def test_it_begins_anew_only_when_told_to(self):
         self.issue("roster", 2)
-        self.assertRegex(self.status(code=2), "no status here.*its roster is version 2.*--first begins anew")
+        self.assertRegex(self.status(code=2), "no status was found.*its roster is version 2.*--first starts over")
         self.assertFalse(self.path("status").exists())
         self.assertEqual(self.status("--first")["version"], 1)
         self.status("--revoke-device", "web-1")
@@ -167,7 +167,7 @@ class Status(Desk):
         self.issue("inventory", 2, text="devices:\n" + self.device("web-1", "1") + self.device("web-3", "3"))
         other = self.show(self.path("inventory"))["hash"]
         said = self.status(code=2)
-        for words in ("inventory", named, other, "Make version 3 from the one that was named"):
+        for words in ("inventory", named, other, "Base version 3 on the named one"):
             self.assertIn(words, said)
         self.issue("inventory", 3)
         self.status()
@@ -177,7 +177,7 @@ class Status(Desk):
         self.status("--revoke-device", "web-1", out="a.note")
         self.status("--halt-network", out="b.note")
         (self.folder / "a.note").rename(self.path("status"))
-        self.assertRegex(self.status(out="b.note", code=2), "b.note: another status of version 2 .*take away")
+        self.assertRegex(self.status(out="b.note", code=2), "b.note: another status of version 2 .*remove the one")
 
     def test_lifting_asks_for_the_root_role(self):
         self.status("--halt-network")
@@ -185,10 +185,10 @@ class Status(Desk):
         a, b = ("--root-key", "root-a.pem"), ("--root-key", "root-b.pem")
         self.assertRegex(self.status("--lift-halts", *a, code=2), "drops the halt of the network: only with .* root role's threshold")
         self.assertEqual(self.path("status").read_bytes(), halted)
-        self.assertIn("none of those", self.status("--lift-halts", *a, "--root-key", "roster.pem", code=2))
+        self.assertIn("not allowed to sign", self.status("--lift-halts", *a, "--root-key", "roster.pem", code=2))
         self.assertIn("2 keys and 1 names", self.status("--lift-halts", *a, *b, "--root-name", self.name("root-a"), code=2))
         said = self.tool("document", "status", "--key", "status.pem", "--name", self.name("status"), "--out", "later.note", "--lift-halts").stderr
-        self.assertRegex(said, "not in force as it is: .*drops the halt")  # others may sign it later
+        self.assertRegex(said, "this status is not valid yet: .*drops the halt")  # others may sign it later
         self.assertEqual(self.status("--lift-halts", *a, *b)["signers"], [self.name(role) for role in ("status", "root-a", "root-b")])
         lifted = self.path("status").read_bytes()
         self.assertIn("\nhalts: []\n", self.status()["text"])
@@ -212,7 +212,7 @@ class Renewal(Desk):
         """After its end, too, and signed by its role alone."""
         self.issue("roster", 7, begin=-40 * DAY, text=self.texts["roster"] + "retention_days: 365 # a year\n")
         old = self.show(self.path("roster"))
-        self.assertIn("none of those", self.renew("roster", "inventory", code=2))
+        self.assertIn("not allowed to sign", self.renew("roster", "inventory", code=2))
         self.assertIn("roster: version 8, until ", self.renew("roster", "roster"))
         new = self.show(self.path("roster"))
         self.assertEqual(self.changed_lines(old, new), ["version", "issued", "expires"])
@@ -225,7 +225,7 @@ class Renewal(Desk):
         """Configurations pin root.note; two of three have to sign, at one desk or at several."""
         pinned = self.path("root").read_bytes()
         said = self.renew("root", "root-a", code=2)
-        self.assertRegex(said, f"stays as it is.* 1 more of {self.name('root-b')}, {self.name('root-c')}")
+        self.assertRegex(said, f"was not changed.* 1 more of {self.name('root-b')}, {self.name('root-c')}")
         self.renew("root", "root-a", "root-b")
         self.verify("root-2")
         other = self.folder / "other.note"
@@ -254,7 +254,7 @@ class Renewal(Desk):
 
     def test_a_policy_needs_its_owners(self):
         """Without them it would open nothing that was sealed before."""
-        self.assertRegex(self.renew("policy", "policy", code=2), f"needs the signature of {self.name('owner-dba')} too")
+        self.assertRegex(self.renew("policy", "policy", code=2), f"also needs the signature of {self.name('owner-dba')}")
         self.renew("policy", "policy", "owner-dba")
         self.assertEqual(self.show(self.path("policy"))["signers"], [self.name("policy"), self.name("owner-dba")])
 
@@ -272,7 +272,7 @@ class Renewal(Desk):
         """A root gives a role to others: they sign the next version of what the old ones signed."""
         root = self.texts["root"].replace(self.vkey["roster"], self.vkey["owner-dba"])
         self.issue("root", 2, path=self.path("root-2"), text=root, roles=("root-a", "root-b"))
-        self.assertIn("none of those", self.renew("roster", "roster", code=2))
+        self.assertIn("not allowed to sign", self.renew("roster", "roster", code=2))
         self.renew("roster", "owner-dba")
         self.verify("root-2", "roster")
 

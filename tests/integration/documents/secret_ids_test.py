@@ -73,7 +73,7 @@ class SecretIds(unittest.TestCase):
     def test_3_publish_does_not_advise_overwriting(self):
         shutil.copy(self.w.config(), self.desk / "own.yaml")  # the workload's entries, but not its envelope
         self.at_desk(0, *FIRST)
-        self.assertIn("To add this one beside it, seal it again with --new", self.publish(3).err)
+        self.assertIn("To keep both, seal it again with --new", self.publish(3).err)
 
     def withdraw(self):
         return self.at_desk(0, "document", "status", "--key", self.w.net / "keys/status.pem", "--name", "ids.example/status",

@@ -84,7 +84,7 @@ class Sign(Case):
         (w.dir / "plain.chain").write_text(chain)
         (w.dir / "filled.chain").write_text(chain.replace("stages:", f"sign: {'00' * 32}\nstages:"))
         succeeds("enfilade sign own --in message --chain plain.chain | openssl dgst -sha256 -verify own.pem -signature /dev/stdin message")
-        self.fails(token_keys.sh(w, "enfilade open own --chain filled.chain"), 3, "for the caller to say")
+        self.fails(token_keys.sh(w, "enfilade open own --chain filled.chain"), 3, "only the caller may do")
 
     def test_wrong_use_is_named(self):
         token_keys.add_secret(w, "wrong")
@@ -96,7 +96,7 @@ class Sign(Case):
                 (token_keys.sh(w, "enfilade sign tls --digest 00"), 2, "--digest"),
                 (token_keys.sh(w, "enfilade sign tls --in nowhere"), 2, "--in nowhere"),
                 (token_keys.seal(w, "wrong", *use, w.owner_key), 2, "a private key"),
-                (token_keys.seal(w, "wrong", *use, w.dir / "tls.pem", "--self"), 2, "a key has no"),
+                (token_keys.seal(w, "wrong", *use, w.dir / "tls.pem", "--self"), 2, "cannot be combined"),
                 (token_keys.ceremony(w, "tls", "sign", "--remove"), 2, "stop it first")):
             with self.subTest(words):
                 self.fails(done, code, words)

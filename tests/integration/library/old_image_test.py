@@ -108,7 +108,7 @@ class Image(unittest.TestCase):
         config.write_text(config.read_text().replace(self.pinned, pinned) + "state: state\n")
         done = self.open(config)
         self.assertNotEqual(done.code, 0)
-        self.assertIn("c1 sent a document that is refused", done.err)
+        self.assertIn("c1 sent a document that was refused", done.err)
         self.assertEqual([file.name for file in (config.parent / "state").iterdir()], ["root-1.note"])
 
     def test_only_members_of_the_roster_are_asked_for_more(self):

@@ -157,7 +157,7 @@ class Policies(Case):
         w.run("document", "renew", self.policy, *w.key_options("policy")[:2], "--out", draft)
         shutil.copy(draft, self.policy)
         done = keys.renew(w)
-        self.assertRegex(done.err, "policy plain, version 1, ends at .* its next version is not in force")
+        self.assertRegex(done.err, "policy plain, version 1, expires at .* its next version is not active")
         self.assertEqual((done.code, keys.named(w, "policy")), (4, 1))
         w.jump(2 * testnet.DAY)
         keys.renew(w)
@@ -206,7 +206,7 @@ class Statuses(Case):
 
     def test_a_key_of_another_role_does_not_overwrite_the_status(self):
         self.refused(("document", "status", "--config", keys.signer_config(self.w), *self.w.key_options("roster"), "--revoke-device", "lost",
-                      "--out", self.w.served / "status.note"), "not a key of the role status")
+                      "--out", self.w.served / "status.note"), "not a status key")
 
     def test_a_new_status_key_keeps_what_was_revoked_after_a_step(self):
         w = self.w
@@ -257,7 +257,7 @@ class RostersAndRoots(Case):
         self.assertIn("id: lost", (w.served / "status.note").read_text())
         host = w.net / "nodes/n1"
         before = (host / "documents/roster.note").read_bytes()
-        self.refused(("node", "start", "--dir", host, "--documents", w.served), "roster was not taken.*secret unlock")
+        self.refused(("node", "start", "--dir", host, "--documents", w.served), "roster was not imported.*secret unlock")
         self.assertEqual((host / "documents/roster.note").read_bytes(), before)
         self.assertIn("id: lost", (host / "documents/status.note").read_text())
         w.run("document", "renew", "--network", w.net)
@@ -286,13 +286,13 @@ class RostersAndRoots(Case):
         shutil.copytree(w.served, carried)
         start = "node", "start", "--dir", w.net / "nodes/n1", "--documents", carried
         shutil.copy(self.next_root("roster"), carried)
-        self.refused(start, "the roster would no longer hold", code=3)
+        self.refused(start, "the roster would become invalid", code=3)
         self.assertIn("held back: the new root", keys.sign_status(w, "--revoke-device", "lost", documents=carried).err)
         self.assertEqual((keys.named(w, "root", carried), keys.named(w, "roster", carried)), (1, 1))
-        self.refused(start, "the new root was not taken", code=3)
+        self.refused(start, "the new root was not imported", code=3)
         self.assertIn("id: lost", (w.net / "nodes/n1/documents/status.note").read_text())
         shutil.copy(self.next_root("status"), carried)
-        self.refused(start, "the status would no longer hold", "--allow-outage", code=3)
+        self.refused(start, "the status would become invalid", "--allow-outage", code=3)
         self.assertFalse(list((w.net / "nodes/n1/documents").glob("root-*")))
         w.run("document", "status", "--config", keys.signer_config(w, carried), *w.key_options("owner-web"), "--out", carried / "status.note")
         w.run(*start)

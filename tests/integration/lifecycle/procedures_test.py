@@ -47,7 +47,7 @@ def a_single_node_moves_with_its_log(f):
 
 def an_outdated_store_is_never_used(f):
     f.stop("n1")
-    f.refuses(f.on("n1c", "restore", "n1.moved"), 2, "nobody mirrors the log of n1")
+    f.refuses(f.on("n1c", "restore", "n1.moved"), 2, "no node mirrors the log of n1")
     f.do(f.on("n1c", "restore", "n1.moved", "--lose-log"), "pending")
     assert not (f.w.state("n1c") / "store").exists()
     f.start("n1", "n1b")
@@ -86,7 +86,7 @@ def a_third_waits_while_keys_are_apart(f):
     with subprocess.Popen(join, cwd=f.w.dir, env=f.w.env, stdout=subprocess.PIPE) as waiting:
         try:
             assert json.loads(world.read_line(waiting))["state"] == "pending"
-            f.refuses(f.on("n3", "start"), 4, "another command is at work")
+            f.refuses(f.on("n3", "start"), 4, "another command is running")
             f.refuses(admit, 4, "1 more of life.example/roster")
             f.refuses(f.signer("remove", "n2", "--lose-secrets"), 2, "draft of another change")
             f.w.run("document", "sign", "--key", f.w.net / "keys/roster.pem",
@@ -110,7 +110,7 @@ def a_configuration_server_joins_and_moves(f):
     (f.documents / "roster.note").write_bytes(old)
     f.refuses(f.signer("admit", "c1.entry"), 3, "the status names another roster")
     (f.documents / "roster.note").write_bytes(new.replace(b"region: east", b"region: evil"))
-    assert "left out" in f.w.run(*f.on("c1b", "start")).err
+    assert "skipped" in f.w.run(*f.on("c1b", "start")).err
     assert (f.host("c1b") / "documents/roster.note").read_bytes() == new
     (f.documents / "roster.note").write_bytes(new)
     f.start("c1", "c1b")
@@ -137,7 +137,7 @@ def keys_rotate_under_the_same_name(f):
 def an_old_backup_is_restored(f):
     restore = f.on("n2b", "restore", "n2.saved", *f.at(22))
     f.refuses(f.on("n2", "backup", "n2.saved"), 2, "holds a finished backup")
-    f.refuses(f.on("n3", "restore", "n2.saved"), 2, "never writes over a node")
+    f.refuses(f.on("n3", "restore", "n2.saved"), 2, "never overwrites a node")
     shutil.copytree(f.w.dir / "n2.saved", f.w.dir / "n2.cut")
     (f.w.dir / "n2.cut/tokens.tar").write_bytes(b"")
     f.refuses(f.on("n2b", "restore", "n2.cut"), 5, "is damaged")

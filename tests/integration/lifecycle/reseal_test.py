@@ -46,7 +46,7 @@ class Reseal(unittest.TestCase):
         self.assertEqual(self.outcomes("--dry-run", "--all"), ["due"] * 4)
         for words, code, text in (("--replace n2", 0, "n2 by n4"), ("--drop n2", 0, "n2 dropped"), ("--drop n3", 3, "stage final needs 1"),
                                   ("--replace n2=n3", 3, "n3 holds a share of it already"), ("--replace n2=c1", 3, "no HSM node c1"),
-                                  ("--replace n2 --replace n4", 3, "no node can take the place of n2")):
+                                  ("--replace n2 --replace n4", 3, "no node can replace n2")):
             self.assertIn(text, self.outcomes("--dry-run", *words.split(), code=code, key="text")[0])
         for words in (["--replace", "N 2"], ["--replace", "n2", "--drop", "n2"], ["--expires", "soon"]):
             self.assertEqual(resealing.reseal(self.w, self.new, self.old, *words), (2, {}))
@@ -62,17 +62,17 @@ class Reseal(unittest.TestCase):
             try:
                 world.until(lambda: re.search(r"(?m)^n1 .* 3/3 .* ok$", shown.read_text()), 20, "all are there")
                 self.w.localnet("kill", "n2")
-                world.until(lambda: re.search(r"(?m)^n2 .* lost, says n1$", shown.read_text()), 20, "n2 is lost")
+                world.until(lambda: re.search(r"(?m)^n2 .* lost, according to n1$", shown.read_text()), 20, "n2 is lost")
             finally:
                 watcher.kill()
         said = self.w.enfilade("network", "status").out
-        self.assertIn(f"envelope {1:032x} (unlock, generation 1) bears 0 more; it leans on n2\n", said)
+        self.assertIn(f"envelope {1:032x} (unlock, generation 1) tolerates 0 more node failures; it depends on n2\n", said)
         self.assertIn("3 of 4 envelopes lack a member", said)
         self.w.run("document", "status", "--network", self.w.net, "--revoke-node", "n2")
 
     def test_3_nothing_is_made_unless_a_server_confirms_the_generation(self):
         self.w.localnet("stop", "c1")
-        self.assertIn("no server says which generation", self.outcomes(code=4, key="text")[0])
+        self.assertIn("no server reported which generation", self.outcomes(code=4, key="text")[0])
         self.w.localnet("start", "c1")
         self.assertEqual(contents(self.new), {})
 

@@ -56,7 +56,7 @@ class Commands(unittest.TestCase):
         done = self.w.enfilade("node", "remove", "n1", "--network", self.w.net, config=None)
         self.assertEqual(done.code, 2, done.err)
         self.assertIn("without n1, 1 of the envelopes here would never open again", done.err)
-        self.assertRegex(done.err, "left out of the folder of envelopes: 1; the first: .*forged.note")
+        self.assertRegex(done.err, "skipped in the envelopes directory: 1; the first: .*forged.note")
 
     def test_lint_and_diff_judge_all_of_a_policy(self):
         policy, count = self.documents / "policy-p0.note", ENVELOPES - BRIEF + 1
@@ -73,7 +73,7 @@ class Commands(unittest.TestCase):
 
     def test_reseal_reads_them_all(self):
         done = self.w.enfilade("reseal", "--owner-key", self.w.net / "keys/policy.pem", "--out", self.w.tmp / "out", self.documents)
-        self.assertIn(f"of the {ENVELOPES + 1} envelopes there, none is signed by", done.err)
+        self.assertIn(f"none of the {ENVELOPES + 1} envelopes is signed by", done.err)
 
     def test_one_is_renewed_where_it_lies_unless_it_has_a_successor(self):
         file, key = self.copied.file_of(100), self.w.net / "keys/owner-dba.pem"
@@ -92,7 +92,7 @@ class Commands(unittest.TestCase):
         shutil.copytree(self.w.net / "keys", keys, ignore=shutil.ignore_patterns("owner-*"))
         config.write_text(re.sub(r"(?m)^documents: .*", f"documents: {self.documents}", self.w.config().read_text()))
         done = self.w.enfilade("renew", "--keys", keys, config="signer")
-        self.assertEqual((done.code, done.err.count("cannot be renewed: that takes the signature of"), renewed()), (4, 10, []), done.err)
+        self.assertEqual((done.code, done.err.count("cannot be renewed: it needs the signature of"), renewed()), (4, 10, []), done.err)
         self.assertIn(f"0 renewed, {BRIEF} due but not renewed", done.err)
         done = self.w.run("renew", "--network", self.w.net)
         self.assertEqual((done.err.count("renewed policy p"), renewed()), (POLICIES + 1, list(range(BRIEF))))

@@ -129,7 +129,7 @@ class Envelopes(unittest.TestCase):
         worst = json.loads(done.out)[0]
         self.assertEqual((done.code, worst["id"], worst["lacks"], worst["lost"]), (4, FRAIL, 1, ["gone"]))
         self.assertIn("only its 1024 worst", done.err)
-        world.until(lambda: "the network has lost 1 more than it bears" in self.w.enfilade("network", "status").out, 10, "the census knows it")
+        world.until(lambda: "the network has 1 more node failure than it tolerates" in self.w.enfilade("network", "status").out, 10, "the census knows it")
 
     def check_generations(self):
         self.publish("rival", self.copy("a" + "0" * 30 + "1", 1, "operation: unlock", "operation: other"))

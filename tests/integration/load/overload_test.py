@@ -43,7 +43,7 @@ class Crowds(unittest.TestCase):
         self.opens()
         for name in files:
             self.assertIn(name, self.w.log("n3").partition("ready: ")[0])
-            self.status_says(f"left out: {self.folder / name}", 0)
+            self.status_says(f"skipped: {self.folder / name}", 0)
         checked = world.execute([world.BIN / "enfilade-node", "check", "--config", self.folder.parent / "node.yaml"], self.w.env)
         self.assertEqual(checked.code, 2)
         for name in files:
@@ -51,16 +51,16 @@ class Crowds(unittest.TestCase):
         world.until(lambda: self.w.status()["n3"]["left_out"] == [], 10, "nothing is left out any more")
 
     def test_losses_are_told_beforehand(self):
-        bears_none = "policy plain bears no lost node: a confirmed entry needs 2 of its node's mirrors and has 2"
+        bears_none = "policy plain tolerates no node failure: a confirmed entry needs 2 of its node's mirrors and has 2"
         self.assertIn(bears_none, self.w.init_result.err)
         sign = ["document", "sign", "--key", self.w.net / "keys/status.pem", "--name", "other", self.w.net / "config/policy-plain.note",
                 self.w.tmp / "signed"]
         self.assertIn(bears_none, self.w.run(*sign, "--config", self.w.config()).err)
-        self.assertIn("bears a lost node from 4 nodes on", self.w.run(*sign).err)
+        self.assertIn("tolerates one node failure with 4 or more nodes", self.w.run(*sign).err)
 
     def test_a_node_that_refuses_everybody_says_why(self):
         self.w.localnet("start")
-        self.status_says("the network bears 0 more lost nodes", 0)
+        self.status_says("the network tolerates 0 more node failures", 0)
         self.w.localnet("stop", "n1")
         self.w.localnet("token-start", "n1")
         journal = self.w.tmp / "journal"
@@ -76,7 +76,7 @@ class Crowds(unittest.TestCase):
         self.w.localnet("stop", "n2")
         hears("^<3>.* refuses every workload: the policy asks for confirmed entries")
         self.assertIn("1 of the 2 required mirrors", self.w.status()["n1"]["refuses"])
-        self.status_says("the network has lost 1 more than it bears", 4)
+        self.status_says("the network has 1 more node failure than it tolerates", 4)
         self.w.localnet("start", "n2")
         hears("^<6>.* serves workloads again")
         self.w.run("document", "status", "--network", self.w.net, "--halt-node", "n1")

@@ -46,18 +46,18 @@ class Signing(Commands):
                 (policy("{device: enrolled, colour: red}"), "colour", "unknown key"),
                 (policy("{device: enrolled} x"), "x\n", "not YAML"),
                 (policy(both(NET % "10.0.0.0/8", ENROLLED, NET % "11.0.0.0/8")), NET % "11.0.0.0/8", r"together with all\[0\]"),
-                (policy(both(NET % "10.0.0.0/8", NET % "fd00::/8")), NET % "fd00::/8", "nobody can meet"),
-                (policy(both(BERLIN, HOURS % ("17:00", "06:00", ""))), '{time: {from: "17', "nobody can meet"),
-                (policy(both(NAMES % '"web-*"', NAMES % '"db-*"')), NAMES % '"db-*"', "nobody can meet"),
-                (policy(both(CA % A, CA % B)), CA % B, "nobody can meet"),
-                (policy(both(tpm(A), tpm(B))), tpm(B), "nobody can meet"),
-                (policy(f"{{at_least: {{count: 2, of: [{CA % A}, {CA % B}]}}}}"), "factors:", "nobody can meet 2 of these"),
+                (policy(both(NET % "10.0.0.0/8", NET % "fd00::/8")), NET % "fd00::/8", "no workload can meet"),
+                (policy(both(BERLIN, HOURS % ("17:00", "06:00", ""))), '{time: {from: "17', "no workload can meet"),
+                (policy(both(NAMES % '"web-*"', NAMES % '"db-*"')), NAMES % '"db-*"', "no workload can meet"),
+                (policy(both(CA % A, CA % B)), CA % B, "no workload can meet"),
+                (policy(both(tpm(A), tpm(B))), tpm(B), "no workload can meet"),
+                (policy(f"{{at_least: {{count: 2, of: [{CA % A}, {CA % B}]}}}}"), "factors:", "no workload can meet 2 of these"),
                 (policy(BERLIN.replace("Berlin", "Bonn")), "zone:", "has no time zone Europe/Bonn"),
                 (policy(BERLIN.replace("Europe", "X/../Europe")), "zone:", "must be a time zone's name"),
                 (policy(NAMES % '"a*b*"'), '"a*b*"', r"at most one \*"),
                 (policy(NET % "::ffff:10.0.0.0/104"), '"::ffff', "write it as IPv4"),
                 (policy(ASK % 1), "of:", "people"),
-                (policy(ENROLLED, "    min_regions: 2\n    regions: [west]\n"), "regions: [", "2 different regions, and it allows 1"),
+                (policy(ENROLLED, "    min_regions: 2\n    regions: [west]\n"), "regions: [", "2 different regions, but it allows only 1"),
                 (policy(ENROLLED, f"    vendors: [v]\n  - {{name: b, need: 1, audit: local, factors: {ENROLLED}, vendors: [\"v\"]}}\n"
                         "apart: [{stages: [gate, b], by: vendor}]\n"), 'vendors: ["', "2 different vendors"),
                 (HEAD + f"templates:\n  - {{name: t, stages: [{{name: s, need: 1, audit: local, factors: {both(CA % A, CA % B)}}}]}}\n",
@@ -81,7 +81,7 @@ class Signing(Commands):
         self.assertIn('{since: 2027-03-28T01:00:00Z, utc: "+02:00"}', path.read_text())
         self.call("document", "show", path, env={"TZDIR": str(self.dir)})
         forged = self.file(path.read_text().replace('"+02:00"', '"+09:00"'))
-        self.assertIn("at 2027-03-28T01:00:00Z `zones` does not say", self.sign(forged, code=2).err)
+        self.assertIn("at 2027-03-28T01:00:00Z, `zones` and this host's tzdata disagree", self.sign(forged, code=2).err)
         self.assertEqual(self.said("policy", "diff", path, forged, code=3)["verdict"], "weaker")
         self.assertIn(("unknown", "zones", ""), warnings(self.said("policy", "diff", forged, path, code=3)))
         bare = self.file(forged.read_text().partition("\n\n")[0] + "\n# the end\n")

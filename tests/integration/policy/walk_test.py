@@ -82,7 +82,7 @@ class Walks(unittest.TestCase):
                 if error:
                     self.assertIn(error, json.dumps(self.w.explain(re.search(r"denial ([0-9a-f]{32})", done.err)[1])))
         self.assertIn(f"PCR 7 = {A} (here: PCR 7 = {ZERO})", listed["pcr"]["remarks"][0]["text"])
-        self.assertIn("is not here", listed["unsealed"]["remarks"][0]["text"])
+        self.assertIn("is missing", listed["unsealed"]["remarks"][0]["text"])
         self.assertEqual([self.w.enfilade("list", *names).code for names in (["good"], ["good", "ca"], ["nothing"])], [0, 3, 2])
         self.w.config("bare").write_text(re.sub(r"attester:.*\n( .*\n)+", "", self.w.config().read_text()))
         self.assertIn("no configured attester produces it", self.listed("good", config="bare")["good"]["remarks"][0]["text"])
