@@ -44,7 +44,7 @@ static void on_papers_changed(void *arg)
     struct server *s = arg;
     papers_flush(&s->papers);
     s->host.admits_guests = guest_is_expected(s->node.shelf);
-    s->host.admits_approvers = s->visits.board != NULL && subscriber_approvers_exist(s->node.shelf);
+    s->host.admits_approvers = s->visits.approvals != NULL && subscriber_approvers_exist(s->node.shelf);
     if (!papers_take_trust_changed(&s->papers))
         return;
     if (s->visits.mesh != NULL)
@@ -166,8 +166,8 @@ static void on_tick(uv_timer_t *timer)
         sweep_tick(&s->sweep);
     if (s->listening) {
         session_check_listeners(&s->host);
-        subscriber_tick_all(s->visits.board);
-        approval_state_tick(s->visits.board);
+        subscriber_tick_all(s->visits.approvals);
+        approval_state_tick(s->visits.approvals);
     }
     session_set_disk_hung(&s->host, sweep_is_hung(&s->sweep));
     if (s->node.config->metrics_listen != NULL)
@@ -315,7 +315,7 @@ static int prepare(struct server *s, struct err *err)
     if (denials_new(n, &s->visits.denials) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     if (c->hsm)
-        TRY(approval_state_new(n, denial_of_request, s->visits.denials, &s->visits.board, err));
+        TRY(approval_state_new(n, denial_of_request, s->visits.denials, &s->visits.approvals, err));
     s->host = (struct session_host){.visits = &s->visits,
                                     .papers = &s->papers,
                                     .expiry_monitor = &s->expiry_monitor,
@@ -409,7 +409,7 @@ static void clean_up(struct server *s)
     collateral_poll_free(s->collateral_poll);
     collateral_set_unref(s->node.stock);
     leaf_free(s->leaf);
-    approval_state_free(s->visits.board);
+    approval_state_free(s->visits.approvals);
     denials_free(s->visits.denials);
     limits_free(s->host.limits);
     limits_free(s->host.guest_limits);

@@ -139,10 +139,10 @@ static void write_visits(const struct visits *v, struct buf *out)
     put(counter(out, "busy_total", "Visits that were told to retry because the node was busy."), (double)c->busy);
     struct family f = counter(out, "denials_total", "Visits denied.");
     for (size_t i = 0; i < COUNT(codes); i++)
-        put_by(f, "code", err_name(codes[i]), (double)v->tally.denied[err_wire(codes[i])]);
+        put_by(f, "code", err_name(codes[i]), (double)v->stats.denied[err_wire(codes[i])]);
     f = family(out, "histogram", "phase_seconds", "Duration of each phase of a visit.");
     for (enum visit_phase p = PHASE_PARSE; p < PHASE_COUNT; p++)
-        put_times(f, visit_stats_phase_name(p), &v->tally.phase[p]);
+        put_times(f, visit_stats_phase_name(p), &v->stats.phase[p]);
 }
 
 static void write_token(const struct metrics_sources *w, struct buf *out)

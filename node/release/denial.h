@@ -41,8 +41,8 @@ void denials_tick(struct denials *d);
  * token is the very thing that failed the refusal does not wait for them. facts are copied. */
 typedef void (*denial_done)(void *arg, struct bytes denial_id);
 void denial_write(struct denials *d, const struct denial_facts *f, denial_done done, void *arg);
-/* The same for a request that ends on the board, where no visit is under way: a approval_denied_callback; arg: the
- * denials. */
+/* The same for an approval request that is refused or expires outside a visit. This is an approval_denied_callback, and
+ * arg is the struct denials. */
 void denial_of_request(void *arg, const struct msg_request *request, const struct approval_context *c,
                        const struct document *policy, const struct approval *no, const struct err *why);
 /* Reads a record back, on the store thread's transaction. ERR_NOT_FOUND. */

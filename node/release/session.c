@@ -37,7 +37,7 @@ struct session {
     struct conn *conn;
     struct visit *visit;          /* under way, or NULL */
     struct intake *intake;        /* of documents that the peer sent, or NULL */
-    struct subscriber subscriber; /* to the board: then nothing else is done here */
+    struct subscriber subscriber; /* while it waits for approval events, the session does nothing else */
     struct visit_peer peer;
     uint64_t asked_ms; /* its last message; 0: none yet */
     bool counted, ready, closing;
@@ -100,7 +100,7 @@ static void send_message(struct session *s, const struct message *m)
 static void deny(struct session *s, int code)
 {
     const struct message m = {.type = MESSAGE_DENY, .deny = {.code = err_wire(code)}};
-    visit_stats_add_denial(&s->host->visits->tally, code);
+    visit_stats_add_denial(&s->host->visits->stats, code);
     s->host->visits->unlogged_denials++;
     send_message(s, &m);
 }
@@ -145,9 +145,9 @@ static void on_visit_finished(void *arg)
 
 static const struct visit_io visit_io = {on_visit_send, on_visit_exporter, on_visit_finished};
 
-/* ---- the board's side */
+/* ---- subscribers to approval events */
 
-static void on_board_send(void *arg, const struct message *m)
+static void on_subscriber_send(void *arg, const struct message *m)
 {
     send_message(arg, m);
 }
@@ -157,11 +157,11 @@ static bool is_sending(void *arg)
     return conn_is_sending(((struct session *)arg)->conn);
 }
 
-static const struct subscriber_io subscriber_io = {on_board_send, is_sending, on_visit_finished};
+static const struct subscriber_io subscriber_io = {on_subscriber_send, is_sending, on_visit_finished};
 
 static void on_listen(struct session *s, struct message *m)
 {
-    struct approval_state *b = s->host->visits->board;
+    struct approval_state *b = s->host->visits->approvals;
     int rc = b == NULL ? ERR_STAGE
              : m->type == MESSAGE_AWAIT
                  ? subscriber_await(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->await)
@@ -192,7 +192,7 @@ static bool is_certificate_stale(const struct session *s)
            (node_now(n, &now_ms, NULL) == 0 && s->peer.not_after_ms <= now_ms);
 }
 
-/* True: the peer may not do this, or not any more, and is told so. m NULL: it goes on listening to the board. */
+/* Returns true if the peer may not send m, and closes its connection. If m is NULL, it checks a waiting subscriber. */
 static bool refuse_if_revoked(struct session *s, const struct message *m)
 {
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(ERR_REVOKED)}};
@@ -208,7 +208,7 @@ static bool refuse_if_revoked(struct session *s, const struct message *m)
     subscriber_leave(&s->subscriber);
     if (log_throttle_allows(&s->host->log_throttle, why.text))
         log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
-    visit_stats_add_denial(&s->host->visits->tally, ERR_REVOKED);
+    visit_stats_add_denial(&s->host->visits->stats, ERR_REVOKED);
     send_message(s, &no);
     s->closing = true;
     conn_close(s->conn);
@@ -472,7 +472,7 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
 static const struct conn_events events = {on_ready, on_message, on_close, allowed};
 
 /* Who leaves first when there is no room: whose handshake is not done, who asks nothing, who still reads an answer, who
- * owes one or waits for the board's news. */
+ * owes one or waits for approval events. */
 enum rank { STRANGER, IDLE, READING, CHALLENGED, AT_WORK };
 
 static enum rank rank_of(const struct session *s)

@@ -98,7 +98,7 @@ static void on_denial(void *arg, struct bytes denial_id)
     struct message m = {
         .type = MESSAGE_DENY,
         .deny = {.code = err_wire(v->err.code), .denial_id = denial_id, .retry_after_ms = retry_after(v)}};
-    visit_stats_add_denial(&v->visits->tally, v->err.code);
+    visit_stats_add_denial(&v->visits->stats, v->err.code);
     visit_log_denial(v, denial_id);
     answer(v, &m);
 }

@@ -75,7 +75,7 @@ int visit_approvals_verify(struct visit *v, bool is_needed)
     struct visit_approvals *p = v->approved = calloc(1, sizeof(*p));
     if (p == NULL || (p->presented = calloc(count + 1, sizeof(*p->presented))) == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
-    if (v->visits->board == NULL || approval_context_init(&s, &p->c) != 0)
+    if (v->visits->approvals == NULL || approval_context_init(&s, &p->c) != 0)
         return err_set(&v->err, ERR_APPROVALS, "approvals cannot be requested for this visit");
     p->is_needed = is_needed;
     for (size_t i = 0; i < count; i++)
@@ -123,7 +123,7 @@ int visit_approvals_collect(struct visit *v)
     struct approval_tally tally = {.count = 0};
     if (p == NULL)
         return 0;
-    approval_state_tally(v->visits->board, &p->c, v->now_ms, &tally);
+    approval_state_tally(v->visits->approvals, &p->c, v->now_ms, &tally);
     for (size_t i = 0; i < p->presented_count; i++)
         if (p->presented[i].kind != APPROVAL_STANDING &&
             approval_check(&p->c, v->status, v->now_ms, &p->presented[i], &p->skip_reason) == 0)
@@ -132,7 +132,7 @@ int visit_approvals_collect(struct visit *v)
         return refused(v, tally.no);
     p->answered = tally.count;
     if (p->is_needed &&
-        (tally.count == p->c.terms->count || approval_state_standing(v->visits->board, &p->c, v->now_ms, &tally)))
+        (tally.count == p->c.terms->count || approval_state_standing(v->visits->approvals, &p->c, v->now_ms, &tally)))
         set_deciders(p, tally.yes, tally.count);
     return 0;
 }
@@ -143,12 +143,12 @@ int visit_approvals_recheck(struct visit *v)
     struct approval_tally tally = {.count = 0};
     if (p == NULL)
         return 0;
-    approval_state_tally(v->visits->board, &p->c, v->now_ms, &tally);
+    approval_state_tally(v->visits->approvals, &p->c, v->now_ms, &tally);
     if (tally.no != NULL && !mutant("REFUSAL"))
         return refused(v, tally.no);
     for (size_t i = 0; i < p->count; i++)
         TRY(approval_check(&p->c, v->status, v->now_ms, &p->by[i], &v->err));
-    if (is_standing(p) && approval_state_is_withdrawn(v->visits->board, p->by))
+    if (is_standing(p) && approval_state_is_withdrawn(v->visits->approvals, p->by))
         return err_set(&v->err, ERR_APPROVALS, "the standing approval was withdrawn a moment ago");
     return 0;
 }
@@ -192,9 +192,9 @@ void visit_approvals_granted(struct visit *v)
 {
     struct visit_approvals *p = v->approved;
     if (is_standing(p))
-        approval_state_set_used(v->visits->board, p->by, p->used);
+        approval_state_set_used(v->visits->approvals, p->by, p->used);
     if (p != NULL)
-        approval_state_granted(v->visits->board, &p->c);
+        approval_state_granted(v->visits->approvals, &p->c);
 }
 
 /* The request expires no later than the links of the earlier stages. */
@@ -204,7 +204,7 @@ int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
     const struct msg_begin *b = &v->begin->begin;
     uint64_t wait_ms = min_u64(v->attest->attest.wait_ms, p->c.terms->within_ms);
     if (p->by[0].kind == APPROVAL_STANDING)
-        approval_state_set_used(v->visits->board, p->by, p->used);
+        approval_state_set_used(v->visits->approvals, p->by, p->used);
     if (wait_ms == 0) {
         (void)err_set(&v->err, ERR_APPROVALS, "%u of the %u approvals of %s, and the workload does not wait%s%.400s",
                       p->answered, p->c.terms->count, p->c.terms->of, p->skip_reason.code != 0 ? "; " : "",
@@ -223,5 +223,5 @@ int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
                                         .reason = bytes_str(p->c.asked.reason),
                                         .until_ms = min_u64(v->now_ms + wait_ms, v->links_end_ms),
                                         .is_guest = v->peer.is_guest};
-    return approval_state_add_request(v->visits->board, &p->c, v->policy, &request, ret_until_ms, &v->err);
+    return approval_state_add_request(v->visits->approvals, &p->c, v->policy, &request, ret_until_ms, &v->err);
 }

@@ -109,8 +109,8 @@ MUST_CHECK int visit_evidence_verify(struct visit *v); /* worker */
 
 MUST_CHECK int visit_approvals_verify(struct visit *v,
                                       bool is_needed);   /* worker: the signatures that the Attest brought */
-MUST_CHECK int visit_approvals_collect(struct visit *v); /* with those of the board. ERR_REFUSED */
-MUST_CHECK int visit_approvals_recheck(struct visit *v); /* by the documents and the board of now */
+MUST_CHECK int visit_approvals_collect(struct visit *v); /* adds those that the node has stored. ERR_REFUSED */
+MUST_CHECK int visit_approvals_recheck(struct visit *v); /* against the current documents and stored approvals */
 bool visit_approvals_are_missing(const struct visit *v); /* nothing but approvals */
 MUST_CHECK int visit_approvals_request(struct visit *v,
                                        uint64_t *ret_until_ms);        /* then; ERR_APPROVALS: it does not wait */

@@ -19,7 +19,7 @@ void visit_log_phase(struct visit *v)
     if (v->state == ARRIVED)
         v->arrived_ms = now_ms;
     else if (v->state < REFUSING)
-        visit_stats_add_duration(&v->visits->tally, phases[v->state], now_ms - v->stepped_ms);
+        visit_stats_add_duration(&v->visits->stats, phases[v->state], now_ms - v->stepped_ms);
     v->stepped_ms = now_ms;
 }
 

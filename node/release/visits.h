@@ -14,12 +14,12 @@ struct mesh;
 struct visits {
     struct node *node;
     struct denials *denials;
-    struct approval_state *board; /* pending approval requests; NULL for role config */
-    struct mesh *mesh;            /* NULL before replication starts, and for role config */
-    struct visit *first;          /* list of the visits in progress, kept by visit.c */
+    struct approval_state *approvals; /* pending approval requests; NULL for role config */
+    struct mesh *mesh;                /* NULL before replication starts, and for role config */
+    struct visit *first;              /* list of the visits in progress, kept by visit.c */
     struct fair_queue queue;
     struct token *priority_token; /* serves RESOURCE_SPARE_WORKER (node/spare_workers.h) */
-    struct visit_stats tally;
+    struct visit_stats stats;
     size_t unlogged_denials; /* in this minute */
 };
 
