@@ -41,9 +41,9 @@ static int check_expiry(const struct judged *j)
             return err_set(j->err, ERR_EXPIRED, "the %s %s has expired; issue a new one",
                            document_type_name(all[i]->type), all[i]->name);
     if (j->document->expires_ms <= j->now_ms)
-        return err_set(j->err, ERR_EXPIRED, "the chain's not_after has passed; make a new chain");
+        return err_set(j->err, ERR_EXPIRED, "the chain's not_after has passed; generate a new chain");
     if (j->document->expires_ms - j->now_ms > j->policy->chain_lifetime_ms)
-        return err_set(j->err, ERR_CHAIN, "not_after lies further ahead than the policy's chain_lifetime_s, %llu",
+        return err_set(j->err, ERR_CHAIN, "not_after is further in the future than the policy's chain_lifetime_s, %llu",
                        (unsigned long long)j->policy->chain_lifetime_ms / 1000);
     return 0;
 }
@@ -124,7 +124,8 @@ static int check_withdrawn(const struct judged *j)
     uint64_t least = 0;
     TRY(revoked_least_generation(j->w->status, j->envelope->owner, j->envelope->id, &least, j->err));
     if (j->envelope->generation < least)
-        return err_set(j->err, ERR_REVOKED, "generation %llu of the envelope is withdrawn, the least one is %llu",
+        return err_set(j->err, ERR_REVOKED,
+                       "generation %llu of the envelope is withdrawn; the oldest valid generation is %llu",
                        (unsigned long long)j->envelope->generation, (unsigned long long)least);
     return 0;
 }
@@ -159,7 +160,8 @@ static int check_need(const struct policy_stage *p, const struct envelope_stage 
     if (c->need != e->need)
         return err_set(err, ERR_CHAIN, "stage %s: need is %u, the envelope's is %u", p->name, c->need, e->need);
     if (c->need < p->need)
-        return err_set(err, ERR_CHAIN, "stage %s: need is %u, the policy wants at least %u", p->name, c->need, p->need);
+        return err_set(err, ERR_CHAIN, "stage %s: need is %u, the policy requires at least %u", p->name, c->need,
+                       p->need);
     if (c->count < c->need)
         return err_set(err, ERR_CHAIN, "stage %s: lists %zu members and needs %u", p->name, c->count, c->need);
     if (c->count > SLOT_MAX)

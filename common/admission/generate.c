@@ -37,7 +37,7 @@ static int gather_stage(const struct chain_world *w, const struct chain_request 
     struct err why = {0};
     *ret = (struct member_pool_stage){.need = e->need};
     if (strcmp(p->name, e->name) != 0 || e->need < p->need)
-        return err_set(err, ERR_CHAIN, "the envelope needs %u in stage %s, the policy wants at least %u in stage %s",
+        return err_set(err, ERR_CHAIN, "the envelope needs %u in stage %s, the policy requires at least %u in stage %s",
                        e->need, e->name, p->need, p->name);
     for (const struct envelope_member *m = e->members; m < e->members + e->count; m++) {
         const struct roster_node *node = NULL;
@@ -50,7 +50,7 @@ static int gather_stage(const struct chain_world *w, const struct chain_request 
     bool forbidden = why.code == ERR_HALTED || why.code == ERR_REVOKED;
     if (ret->count < e->need)
         return err_set(err, forbidden ? why.code : ERR_UNAVAILABLE,
-                       "stage %s: %u of its members may be used, it needs %u; the last one refused: %s", p->name,
+                       "stage %s: %u of its members may be used, it needs %u; the last one was rejected: %s", p->name,
                        ret->count, e->need, why.text);
     return 0;
 }
@@ -65,7 +65,8 @@ static int gather(const struct chain_world *w, const struct chain_request *reque
         return err_set(err, ERR_POLICY, "the envelope is not sealed for it; the weakest that its owner allows is %s",
                        e->sharings[0].template);
     if (sharing == NULL)
-        return err_set(err, ERR_POLICY, "only one of policy and envelope has templates: seal again");
+        return err_set(err, ERR_POLICY,
+                       "the policy has templates and the envelope does not, or the reverse: seal again");
     if (t->stage_count != sharing->stage_count || t->stage_count > STAGE_MAX)
         return err_set(err, ERR_CHAIN, "the envelope has %zu stages, the policy %zu", sharing->stage_count,
                        t->stage_count);
@@ -77,7 +78,7 @@ static int gather(const struct chain_world *w, const struct chain_request *reque
 
 /* ---- its lineup */
 
-static int find(const struct chain_request *request, const struct needs *needs, bool only_up, struct candidate *c)
+static int find(const struct chain_request *request, const struct needs *needs, bool only_up, struct chain_candidate *c)
 {
     struct member_candidates offers[STAGE_MAX] = {{0}};
     only_up = only_up || needs->latency_ms > 0;
@@ -101,11 +102,11 @@ static int find(const struct chain_request *request, const struct needs *needs, 
     }
     int rc = member_set_find(&c->pool, offers, needs, &c->lineup, &c->why);
     if (rc == ERR_UNAVAILABLE && needs != &no_needs)
-        return err_set(&c->why, rc, "no members that may serve together are as different and as quick as needed");
+        return err_set(&c->why, rc, "no valid set of members is as diverse and as fast as the needs require");
     return rc;
 }
 
-static int line_up(const struct chain_request *request, struct candidate *c)
+static int line_up(const struct chain_request *request, struct chain_candidate *c)
 {
     int rc = find(request, request->needs, true, c);
     c->cost[COST_DOWN] = rc != 0;
@@ -128,7 +129,7 @@ static int check_class(const struct policy *p, const struct policy_template *t, 
     return 0;
 }
 
-static void price(const struct chain_request *request, struct candidate *c)
+static void price(const struct chain_request *request, struct chain_candidate *c)
 {
     for (size_t s = 0; s < c->pool.stage_count; s++) {
         const struct policy_stage *p = &c->pool.template->stages[s];
@@ -142,7 +143,7 @@ static void price(const struct chain_request *request, struct candidate *c)
     }
 }
 
-static int consider(const struct chain_world *w, const struct chain_request *request, struct candidate *c)
+static int consider(const struct chain_world *w, const struct chain_request *request, struct chain_candidate *c)
 {
     TRY(gather(w, request, &c->pool, &c->why));
     TRY(check_class(&w->policy->policy, c->pool.template, request->needs->class, &c->why));
@@ -154,7 +155,7 @@ static int consider(const struct chain_world *w, const struct chain_request *req
 
 /* ---- among the templates */
 
-static bool is_cheaper(const struct candidate *a, const struct candidate *b)
+static bool is_cheaper(const struct chain_candidate *a, const struct chain_candidate *b)
 {
     size_t i = 0;
     while (i < COST_COUNT && a->cost[i] == b->cost[i])
@@ -169,7 +170,7 @@ static int weight(int code)
     return code == ERR_FULL ? 3 : code == ERR_NEEDS ? 2 : code != ERR_POLICY;
 }
 
-static int refuse(const struct candidate *all, size_t count, struct err *err)
+static int refuse(const struct chain_candidate *all, size_t count, struct err *err)
 {
     int code = all[0].why.code;
     if (count == 0)
@@ -178,7 +179,7 @@ static int refuse(const struct candidate *all, size_t count, struct err *err)
         return err_set(err, code, "%s", all[0].why.text);
     struct buf words;
     buf_init(&words, (size_t)TEMPLATES_MAX * 2 * ERR_TEXT_MAX);
-    for (const struct candidate *c = all; c < all + count; c++) {
+    for (const struct chain_candidate *c = all; c < all + count; c++) {
         code = weight(c->why.code) > weight(code) ? c->why.code : code;
         buf_printf(&words, "%stemplate %s: %s", c > all ? "; " : "", c->pool.template->name, c->why.text);
     }
@@ -190,7 +191,7 @@ static int refuse(const struct candidate *all, size_t count, struct err *err)
 /* ---- the chain */
 
 /* The lineup, and behind it whoever else a chain of that kind may list. Returns how many of those. */
-static unsigned list_all(const struct candidate *c, const struct needs *needs, enum chain_lineup kind,
+static unsigned list_all(const struct chain_candidate *c, const struct needs *needs, enum chain_lineup kind,
                          struct member_pool *ret)
 {
     unsigned more = 0;
@@ -224,7 +225,7 @@ static uint64_t lifetime(const struct policy *p, const struct policy_template *t
     return wanted_ms == 0 || wanted_ms > most ? most : wanted_ms;
 }
 
-static int render(const struct chain_world *w, const struct chain_request *request, const struct candidate *c,
+static int render(const struct chain_world *w, const struct chain_request *request, const struct chain_candidate *c,
                   struct buf *ret_text, struct err *err)
 {
     struct document d = {.type = DOCUMENT_CHAIN,
@@ -279,18 +280,18 @@ int chain_choose(const struct chain_world *w, const struct chain_request *given,
 {
     const struct chain_request request = completed(given);
     const struct policy *p = &w->policy->policy;
-    const struct candidate *best = NULL;
+    const struct chain_candidate *best = NULL;
     size_t count = 0;
     buf_init(ret_text, CHAIN_MAX);
     TRY(text_name(request.operation, "operation", err));
     TRY(rules_not_halted(w->status, w->policy->name, err)); /* else each node would be called halted */
-    struct candidate *all = calloc(TEMPLATES_MAX, sizeof(*all));
+    struct chain_candidate *all = calloc(TEMPLATES_MAX, sizeof(*all));
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
         if (request.template != NULL && strcmp(request.template, t->name) != 0)
             continue;
-        struct candidate *c = &all[count++];
+        struct chain_candidate *c = &all[count++];
         c->pool.template = t;
         if (consider(w, &request, c) == 0 && (best == NULL || is_cheaper(c, best)))
             best = c;
@@ -308,7 +309,7 @@ int chain_meets(const struct chain_world *w, const struct document *chain, const
                 struct err *err)
 {
     const struct chain_request request = completed(given);
-    struct candidate c = {.cost = {0}};
+    struct chain_candidate c = {.cost = {0}};
     if (request.needs == &no_needs)
         return 0;
     TRY(chain_member_pool(w, chain, &c.pool, err));

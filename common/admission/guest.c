@@ -1,4 +1,4 @@
-/* guest: asks a policy's factors what could be met at best. */
+/* guest: works out from a policy's factors whether a guest could meet them. */
 #include "common/admission/guest.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
@@ -13,7 +13,7 @@ static bool names_device(const struct factor *f)
            f->type == &vouched_factor;
 }
 
-/* Every factor but evidence counts as met: anybody may be at the right place and time. */
+/* Every factor except evidence counts as met, because a guest may have the right address or come at the right time. */
 static bool can_meet(const struct factor *f, bool with_evidence)
 {
     size_t met = 0;
@@ -26,10 +26,10 @@ static bool can_meet(const struct factor *f, bool with_evidence)
     return met >= (f->kind == FACTOR_ANY ? 1 : f->at_least);
 }
 
-static const char *obstacle(const struct factor *f, bool is_first)
+static const char *why_closed_to_guests(const struct factor *f, bool is_first)
 {
     if (names_device(f))
-        return "names the factor device";
+        return "has a device factor";
     if (!can_meet(f, true))
         return "asks for evidence that only an enrolled device has";
     return is_first && can_meet(f, false) ? "comes first and can be met without evidence" : NULL;
@@ -47,11 +47,11 @@ int guest_check_policy(const struct document *policy, struct err *err)
 {
     for (size_t i = 0; i < policy->policy.stage_count; i++) {
         const struct policy_stage *stage = &policy->policy.stages[i];
-        const char *why = obstacle(&stage->factors, comes_first(&policy->policy, stage));
+        const char *why = why_closed_to_guests(&stage->factors, comes_first(&policy->policy, stage));
         if (why == NULL)
             continue;
         (void)err_set(err, ERR_DEVICE, "stage %s %s", stage->name, why);
-        (void)err_wrap(err, ERR_DEVICE, "policy %s takes no self-signed certificate", policy->name);
+        (void)err_wrap(err, ERR_DEVICE, "policy %s does not accept self-signed certificates", policy->name);
         return ERR_DEVICE;
     }
     return 0;
@@ -62,7 +62,7 @@ static bool admits(const struct document *policy)
     return policy != NULL && guest_check_policy(policy, NULL) == 0;
 }
 
-static bool admits_now(const struct shelf *s, const char *policy)
+static bool current_version_admits(const struct shelf *s, const char *policy)
 {
     return admits(shelf_policy_in_force(s, bytes_str(policy)));
 }
@@ -74,7 +74,7 @@ bool guest_is_expected(const struct shelf *s)
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
-        if (e->type == DOCUMENT_POLICY && admits_now(s, e->name))
+        if (e->type == DOCUMENT_POLICY && current_version_admits(s, e->name))
             return true;
     }
     return false;
@@ -82,7 +82,7 @@ bool guest_is_expected(const struct shelf *s)
 
 static bool is_public(const struct shelf *s, const struct document *policy)
 {
-    return admits(policy) && admits_now(s, policy->name);
+    return admits(policy) && current_version_admits(s, policy->name);
 }
 
 bool guest_may_read(const struct shelf *s, const struct document *d)
@@ -95,7 +95,7 @@ bool guest_may_read(const struct shelf *s, const struct document *d)
     case DOCUMENT_POLICY:
         return is_public(s, d);
     case DOCUMENT_ENVELOPE:
-        return admits_now(s, d->envelope.policy_name);
+        return current_version_admits(s, d->envelope.policy_name);
     case DOCUMENT_CHAIN:
         return is_public(s, shelf_find_hash(s, DOCUMENT_POLICY, d->chain.policy_hash));
     default:

@@ -1,4 +1,4 @@
-/* impact: asks the chain generator about each secret, before and after. */
+/* impact: runs the chain generator for each secret, before and after the change. */
 #include "common/admission/impact.h"
 #include "common/admission/generate.h"
 #include "common/admission/tolerance.h"
@@ -48,7 +48,7 @@ const struct note_key *impact_owner(const struct document *policy, const uint8_t
     return NULL;
 }
 
-static bool is_member_there(const void *arg, const char *name)
+static bool is_member_available(const void *arg, const char *name)
 {
     const struct impact_state *s = arg;
     const struct impact_node *n = find_node(s, name);
@@ -56,7 +56,7 @@ static bool is_member_there(const void *arg, const char *name)
            (s->roster == NULL || roster_find(s->roster, bytes_str(name)) != NULL);
 }
 
-/* What can be told without the roster or without the policy. */
+/* A rougher answer, for when the roster or the policy is not known. */
 static int estimate(const struct impact_state *s, const struct document *policy, const struct document *envelope,
                     struct err *err)
 {
@@ -65,11 +65,11 @@ static int estimate(const struct impact_state *s, const struct document *policy,
     if (policy != NULL && (owner == NULL || (!policy->policy.owner_signed[owner - policy->policy.owners] &&
                                              memcmp(envelope->envelope.policy_hash, policy->hash, HASH_LEN) != 0)))
         return err_set(err, ERR_POLICY, "its owner did not sign this version of policy %s", policy->name);
-    tolerance_add_envelope(&l, envelope, is_member_there, s);
+    tolerance_add_envelope(&l, envelope, is_member_available, s);
     return l.bears >= 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", l.why);
 }
 
-/* ret: room for every member. Returns how many of them cannot answer in their stage. */
+/* Lists the members that cannot answer in their stage, and returns their number. ret has space for all members. */
 static size_t list_down(const struct impact_state *s, const struct policy *p, const struct envelope *e,
                         struct chain_hint *ret)
 {
@@ -138,7 +138,8 @@ enum impact_effect impact_on_secret(const struct impact_state *before, const str
     const struct impact_state all_after = {after->roster, after->status, NULL};
     if (closes(&all_before, &all_after, policies, envelope, ret_why))
         return IMPACT_CLOSED;
-    /* What its policy keeps closed today can be repaired; the loss of its members cannot. */
+    /* Also check without the policies. A secret that only its policy keeps closed can be repaired, but not once its
+     * members are gone. */
     if (before->roster != NULL && closes(&all_before, &all_after, (struct impact_policies){0}, envelope, ret_why))
         return IMPACT_CLOSED;
     return after->nodes != NULL && closes(before, after, policies, envelope, ret_why) ? IMPACT_OUTAGE : IMPACT_NONE;

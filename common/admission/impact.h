@@ -1,8 +1,9 @@
-/* impact: which secrets a change of documents closes, and which quorums it breaks.
+/* impact: works out which secrets a change of documents would make unopenable, and which quorums it would break.
  *
- * Pure: the caller passes in the documents before and after the change, and which nodes serve. A secret counts as
- * open if chain_choose finds a chain for it, so this cannot disagree with what workloads and nodes decide. Factors are
- * not evaluated. Halts and expiry dates are ignored, because they would hide what stays closed once they are over. */
+ * It does no I/O. The caller passes in the documents before and after the change, and which nodes are serving. A secret
+ * counts as open if chain_choose finds a chain for it, so the result agrees with what workloads and nodes decide.
+ * Factors are not evaluated. Halts and expiry dates are ignored, because they would hide the secrets that stay closed
+ * after the halt is lifted or the document is renewed. */
 #ifndef ENFILADE_ADMISSION_IMPACT_H
 #define ENFILADE_ADMISSION_IMPACT_H
 
@@ -21,11 +22,13 @@ struct impact_state {                /* the network before or after a change; al
 
 /* Fills in `have` and `need` of each HSM node. */
 void impact_count_mirrors(const struct document *roster, struct impact_node *nodes);
-/* Does this node of after->roster serve and lose the quorum that confirms its log? after->nodes is not NULL. */
+/* Returns whether this node of after->roster is serving but loses the quorum that confirms its log. after->nodes must
+ * not be NULL. */
 bool impact_breaks_quorum(const struct impact_state *before, const struct impact_state *after, size_t node);
 
-/* Can the envelope be opened while this version of its policy is in force? A policy that is not known (NULL) is assumed
- * to open it. Errors: chain_choose's, with the reason; only ERR_NOMEM and ERR_FULL mean that there is no answer. */
+/* Returns 0 if the envelope can be opened while this version of its policy is current. An unknown policy (NULL) is
+ * assumed to open it. Errors: those of chain_choose, with the reason. ERR_NOMEM and ERR_FULL mean that the question
+ * could not be answered. */
 MUST_CHECK int impact_opens(const struct impact_state *s, const struct document *policy,
                             const struct document *envelope, struct err *err);
 

@@ -1,20 +1,20 @@
-/* link_expiry: the end of a link, from its stage's factors. */
+/* link_expiry: derives a link's expiry from the factors of its stage. */
 #include "common/admission/link_expiry.h"
 #include "common/base/clock.h"
 #include "common/factors/approvals.h"
 #include "common/factors/time.h"
 
-#define EDGES_MAX 256 /* openings and closings of windows that are followed; a link ends at the last */
+#define EDGES_MAX 256 /* window openings and closings that are examined; a link expires at the last one */
 
 _Static_assert(FACTOR_LEAVES_MAX <= 64, "a stage's leaves are the bits of a uint64_t");
 
-struct basis { /* on which a stage was passed */
+struct basis { /* how a stage was passed */
     uint64_t stage, issued_ms;
     uint64_t met;                       /* a bit for each leaf, in the policy's order */
-    uint64_t visit_approvals_expiry_ms; /* 0: nobody approved */
+    uint64_t visit_approvals_expiry_ms; /* 0 if no approval was used */
 };
 
-static uint64_t least(uint64_t a, uint64_t b)
+static uint64_t min_u64(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
@@ -40,11 +40,11 @@ static bool has_window(const struct factor *f)
 }
 
 struct moment {
-    uint64_t at_ms, met; /* met: the leaves that are still to come, the next in bit 0 */
+    uint64_t at_ms, met; /* met: one bit for each remaining leaf, the next one in bit 0 */
     uint64_t next_edge_ms;
 };
 
-/* Would the tree hold at that moment, if all but the time stayed as it was? */
+/* Returns whether the tree would be met at that moment, if nothing but the time had changed. */
 static bool holds(const struct factor *f, struct moment *m)
 {
     if (f->kind == FACTOR_LEAF) {
@@ -52,7 +52,7 @@ static bool holds(const struct factor *f, struct moment *m)
         m->met >>= 1;
         if (f->type != &time_factor)
             return was_met;
-        m->next_edge_ms = least(m->next_edge_ms, time_next_edge(f->terms, m->at_ms));
+        m->next_edge_ms = min_u64(m->next_edge_ms, time_next_edge(f->terms, m->at_ms));
         return time_holds(f->terms, m->at_ms);
     }
     size_t met = 0;
@@ -77,15 +77,16 @@ static uint64_t window_end(const struct link_expiry_walk *w, const struct basis 
     return at_ms;
 }
 
-/* ---- the end */
+/* ---- the expiry */
 
-/* An approval may be dated ahead by the skew. A standing one counts as an approval that was given at the grant. */
+/* An approval may be dated ahead by the allowed clock skew. A standing approval counts as if it had been given at the
+ * time of the grant. */
 static uint64_t approvals_end(const struct link_expiry_walk *w, const struct basis *b)
 {
     const struct approvals_terms *terms = approvals_in(&stage_of(w, b->stage)->factors);
     if (terms == NULL || b->visit_approvals_expiry_ms == 0)
         return UINT64_MAX;
-    return least(b->visit_approvals_expiry_ms, b->issued_ms + terms->within_ms + CLOCK_SKEW_MS);
+    return min_u64(b->visit_approvals_expiry_ms, b->issued_ms + terms->within_ms + CLOCK_SKEW_MS);
 }
 
 uint64_t link_expiry_allowance(const struct link_expiry_walk *w, uint64_t stage)
@@ -100,7 +101,7 @@ uint64_t link_expiry_allowance(const struct link_expiry_walk *w, uint64_t stage)
 
 static uint64_t with_allowance(const struct link_expiry_walk *w, uint64_t stage, uint64_t end_ms)
 {
-    return least(least(end_ms, w->chain->expires_ms) + link_expiry_allowance(w, stage), w->chain->expires_ms);
+    return min_u64(min_u64(end_ms, w->chain->expires_ms) + link_expiry_allowance(w, stage), w->chain->expires_ms);
 }
 
 uint64_t link_expiry_time(const struct link_expiry_walk *w, uint64_t stage, const struct appraise_verdict *verdict,
@@ -109,7 +110,7 @@ uint64_t link_expiry_time(const struct link_expiry_walk *w, uint64_t stage, cons
     struct basis b = {.stage = stage, .issued_ms = issued_ms, .visit_approvals_expiry_ms = visit_approvals_expiry_ms};
     for (size_t i = 0; i < verdict->count; i++)
         b.met |= (uint64_t)verdict->leaf[i].met << i;
-    return with_allowance(w, stage, least(window_end(w, &b), approvals_end(w, &b)));
+    return with_allowance(w, stage, min_u64(window_end(w, &b), approvals_end(w, &b)));
 }
 
 bool link_expiry_is_limited(const struct link_expiry_walk *w, uint64_t stage)
@@ -120,7 +121,8 @@ bool link_expiry_is_limited(const struct link_expiry_walk *w, uint64_t stage)
 
 /* ---- at later stages */
 
-/* A link names the leaves that were met. Of several with one name all count, which can only make it last longer. */
+/* A link names the leaves that were met. If several leaves share a name, all of them count as met, which can only
+ * lengthen the link's life. */
 static uint64_t leaves_named(const struct factor *tree, const struct msg_link_body *body)
 {
     char names[APPRAISE_LEAVES_MAX][APPRAISE_NAME_MAX];
@@ -140,34 +142,38 @@ static int check_approvers(const struct link_expiry_walk *w, const char *stage, 
     for (size_t i = 0; i < entry->approvers.count && w->status != NULL; i++) {
         const struct msg_approver *a = &entry->approvers.at[i];
         if (status_revokes(w->status, REVOKED_APPROVER, a->key))
-            return err_set(err, ERR_APPROVALS, "%.*s approved stage %s and is revoked now; ask again", (int)a->name.len,
-                           (const char *)a->name.p, stage);
+            return err_set(err, ERR_APPROVALS,
+                           "%.*s approved stage %s and has since been revoked; request approval again",
+                           (int)a->name.len, (const char *)a->name.p, stage);
         if (status_revokes(w->status, REVOKED_STANDING, a->text_hash))
-            return err_set(err, ERR_APPROVALS, "the standing approval for stage %s is revoked now; ask again", stage);
+            return err_set(err, ERR_APPROVALS,
+                           "the standing approval for stage %s has been revoked; request approval again", stage);
     }
     return 0;
 }
 
-/* *end_ms is lowered to this link's end. The chain's own end is not reported here. */
+/* Lowers *end_ms to this link's expiry. The expiry of the chain itself is not reported here. */
 static int check_parsed(const struct link_expiry_walk *w, const struct msg_link_body *body,
                         const struct msg_entry *entry, uint64_t now_ms, uint64_t *end_ms, struct err *err)
 {
     const struct policy_stage *stage = stage_of(w, body->stage);
     const struct basis b = {.stage = body->stage,
-                            .issued_ms = least(body->issued_ms, w->chain->expires_ms),
+                            .issued_ms = min_u64(body->issued_ms, w->chain->expires_ms),
                             .met = leaves_named(&stage->factors, body),
                             .visit_approvals_expiry_ms = entry->approvers.count > 0 ? UINT64_MAX : 0};
     char when[CLOCK_TEXT_LEN + 1];
     TRY(check_approvers(w, stage->name, entry, err));
     uint64_t by_window_ms = with_allowance(w, b.stage, window_end(w, &b));
-    uint64_t own_ms = least(least(by_window_ms, with_allowance(w, b.stage, approvals_end(w, &b))), body->not_after_ms);
-    *end_ms = least(*end_ms, own_ms);
+    uint64_t own_ms =
+        min_u64(min_u64(by_window_ms, with_allowance(w, b.stage, approvals_end(w, &b))), body->not_after_ms);
+    *end_ms = min_u64(*end_ms, own_ms);
     if (now_ms < own_ms || own_ms == w->chain->expires_ms)
         return 0;
     clock_text(own_ms, when);
     if (own_ms < by_window_ms && (entry->approvers.count > 0 || !has_window(&stage->factors)))
-        return err_set(err, ERR_APPROVALS, "the approval of stage %s counted until %s; ask again", stage->name, when);
-    return err_set(err, ERR_TIME, "stage %s was passed in a time window, which counted until %s", stage->name, when);
+        return err_set(err, ERR_APPROVALS, "the approval of stage %s was valid until %s; request approval again",
+                       stage->name, when);
+    return err_set(err, ERR_TIME, "stage %s was passed in a time window that was valid until %s", stage->name, when);
 }
 
 static int check_link(const struct link_expiry_walk *w, const struct msg_link *link, uint64_t now_ms, uint64_t *end_ms,

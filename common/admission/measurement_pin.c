@@ -1,4 +1,4 @@
-/* measurement_pin: measurements by the rules of the formats. */
+/* measurement_pin: extracts measurements from claims, using each format's table of claims. */
 #include "common/admission/measurement_pin.h"
 #include "common/factors/evidence.h"
 #include <jansson.h>
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LIST_MAX 255 /* fields of a TH */
+#define LIST_MAX 255 /* the most fields that th_add accepts */
 #define BANK_REGISTERS 32u
 
 static bool is_measurement(const struct claim_rule *rule)
@@ -33,7 +33,8 @@ bool measurement_pin_is_enforceable(const struct factor *tree)
     return without < (tree->kind == FACTOR_ALL ? tree->child_count : tree->kind == FACTOR_ANY ? 1 : tree->at_least);
 }
 
-/* The claim's text; of a list, as of the parts of a firmware, a hash. "": it has none. */
+/* Sets v->value to the claim's text, or to a hash if the claim is a list (such as firmware components). It is empty if
+ * the claim is absent. */
 static void value_of(const struct claims *c, struct pin_value *v)
 {
     const json_t *claim = claims_at(c, v->claim);
@@ -52,19 +53,19 @@ static void value_of(const struct claims *c, struct pin_value *v)
 
 /* ---- at a node */
 
-static bool matches(const struct pin *pin, struct appraise_evidence *e)
+static bool matches(const struct measurement_pin *pin, struct appraise_evidence *e)
 {
     bool is_pinned = false;
     for (const struct pin_value *want = pin->values; want < pin->values + pin->count; want++) {
-        struct pin_value is = *want;
+        struct pin_value actual = *want;
         if (strcmp(want->format, e->format->name) != 0)
             continue;
         is_pinned = true;
-        value_of(&e->claims, &is);
-        if (strcmp(is.value, want->value) == 0)
+        value_of(&e->claims, &actual);
+        if (strcmp(actual.value, want->value) == 0)
             continue;
         (void)snprintf(e->why, sizeof(e->why), "the envelope is pinned to another measurement: %s = %.64s, not %.64s",
-                       want->claim, is.value[0] != '\0' ? is.value : "absent", want->value);
+                       want->claim, actual.value[0] != '\0' ? actual.value : "absent", want->value);
         return false;
     }
     if (!is_pinned)
@@ -72,7 +73,7 @@ static bool matches(const struct pin *pin, struct appraise_evidence *e)
     return is_pinned;
 }
 
-void measurement_pin_filter(const struct pin *pin, struct appraise_evidence *all, size_t count)
+void measurement_pin_filter(const struct measurement_pin *pin, struct appraise_evidence *all, size_t count)
 {
     for (size_t i = 0; i < count && pin->count > 0; i++)
         if (all[i].code == 0 && measurement_pin_supports(all[i].format) && !matches(pin, &all[i]))
@@ -81,7 +82,7 @@ void measurement_pin_filter(const struct pin *pin, struct appraise_evidence *all
 
 /* ---- at the workload */
 
-void measurement_pin_registers(const struct pin *pin, const char *format, struct registers *to)
+void measurement_pin_registers(const struct measurement_pin *pin, const char *format, struct registers *to)
 {
     static const char *const banks[BANK_COUNT] = {"pcrs.sha256.", "pcrs.sha384.", "pcrs.sha512."};
     for (size_t i = 0; i < pin->count; i++)
@@ -102,7 +103,8 @@ static bool is_suggested(const struct claim_rule *rule, const char *index)
     return rule->words == NULL;
 }
 
-static int add_rule(struct pin *pin, const char *format, const struct claim_rule *rule, const struct claims *c)
+static int add_rule(struct measurement_pin *pin, const char *format, const struct claim_rule *rule,
+                    const struct claims *c)
 {
     bool is_bank = rule->kind == RULE_REGISTERS;
     for (unsigned i = 0; i <= (is_bank ? rule->number : 0); i++) {
@@ -121,9 +123,10 @@ static int add_rule(struct pin *pin, const char *format, const struct claim_rule
     return 0;
 }
 
-int measurement_pin_add(struct pin *pin, const struct evidence_format *f, const struct claims *c, struct err *err)
+int measurement_pin_add(struct measurement_pin *pin, const struct evidence_format *f, const struct claims *c,
+                        struct err *err)
 {
-    bool is_named = false, is_whole = true;
+    bool is_named = false, is_complete = true;
     for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
         size_t before = pin->count;
         if (!is_measurement(rule))
@@ -131,10 +134,10 @@ int measurement_pin_add(struct pin *pin, const struct evidence_format *f, const 
         if (add_rule(pin, f->name, rule, c) != 0)
             return err_set(err, ERR_FULL, "a measurement of more than %d values", PIN_VALUES_MAX);
         is_named |= pin->count > before && (rule->flags & RULE_IDENTIFIES) != 0;
-        is_whole &= pin->count > before || (rule->flags & RULE_REQUIRED) == 0;
+        is_complete &= pin->count > before || (rule->flags & RULE_REQUIRED) == 0;
     }
-    if (!is_named || !is_whole)
-        return err_set(err, ERR_EVIDENCE, "this evidence of format %s shows no measurement", f->name);
+    if (!is_named || !is_complete)
+        return err_set(err, ERR_EVIDENCE, "this evidence of format %s contains no measurement", f->name);
     context_pin(pin->values, pin->count, pin->hash);
     return 0;
 }

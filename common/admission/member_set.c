@@ -1,62 +1,64 @@
-/* member_set: the rules for members that serve together, and a depth-first search under the same rules. */
+/* member_set: the checks on a set of members, and a depth-first search that applies the same rules. */
 #include "common/admission/member_set.h"
 #include "common/admission/rules.h"
 #include <string.h>
 
-struct post {
+struct member {
     size_t stage;
     const struct roster_node *node;
 };
 
-static size_t seats_of(const struct member_pool *p, const struct member_set *l, struct post ret[STAGE_MAX * SLOT_MAX])
+static size_t list_members(const struct member_pool *p, const struct member_set *set,
+                           struct member ret[STAGE_MAX * SLOT_MAX])
 {
     size_t count = 0;
     for (size_t s = 0; s < p->stage_count; s++)
         for (unsigned m = 0; m < p->stages[s].count; m++)
-            if (l == NULL || member_set_has(l, s, m))
-                ret[count++] = (struct post){s, p->stages[s].node[m]};
+            if (set == NULL || member_set_has(set, s, m))
+                ret[count++] = (struct member){s, p->stages[s].node[m]};
     return count;
 }
 
-static int together(const struct member_pool *p, const struct post *a, const struct post *b, struct err *err)
+static int check_pair(const struct member_pool *p, const struct member *a, const struct member *b, struct err *err)
 {
     return rules_check_pair(p->template, a->stage, a->node, b->stage, b->node, err);
 }
 
-static int check_diverse(const struct member_pool *p, size_t stage, const struct post *seats, size_t count,
+static int check_diverse(const struct member_pool *p, size_t stage, const struct member *chosen, size_t count,
                          struct err *err)
 {
     const struct roster_node *nodes[SLOT_MAX] = {NULL};
     size_t own = 0;
     for (size_t i = 0; i < count; i++)
-        if (seats[i].stage == stage)
-            nodes[own++] = seats[i].node;
+        if (chosen[i].stage == stage)
+            nodes[own++] = chosen[i].node;
     return rules_diverse(&p->template->stages[stage], nodes, own, p->stages[stage].need, err);
 }
 
-int member_set_check(const struct member_pool *p, const struct member_set *l, struct err *err)
+int member_set_check(const struct member_pool *p, const struct member_set *set, struct err *err)
 {
-    struct post seats[STAGE_MAX * SLOT_MAX];
-    size_t count = seats_of(p, l, seats);
+    struct member chosen[STAGE_MAX * SLOT_MAX];
+    size_t count = list_members(p, set, chosen);
     for (size_t s = 0; s < p->stage_count; s++)
-        TRY(check_diverse(p, s, seats, count, err));
+        TRY(check_diverse(p, s, chosen, count, err));
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < i; k++)
-            TRY(together(p, &seats[k], &seats[i], err));
+            TRY(check_pair(p, &chosen[k], &chosen[i], err));
     return 0;
 }
 
 int member_pool_check(const struct member_pool *p, enum chain_lineup kind, struct err *err)
 {
-    struct post seats[STAGE_MAX * SLOT_MAX];
-    size_t count = seats_of(p, NULL, seats), first = kind == LINEUP_ANY ? 0 : p->stage_count - 1;
+    struct member chosen[STAGE_MAX * SLOT_MAX];
+    size_t count = list_members(p, NULL, chosen), first = kind == LINEUP_ANY ? 0 : p->stage_count - 1;
     for (size_t s = first; s < p->stage_count; s++)
-        TRY(check_diverse(p, s, seats, count, err));
+        TRY(check_diverse(p, s, chosen, count, err));
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < i; k++) {
-            bool may_meet = seats[k].stage != seats[i].stage || p->stages[seats[i].stage].need > 1;
-            TRY(seats[k].stage >= first && may_meet ? together(p, &seats[k], &seats[i], err)
-                                                    : rules_check_different_nodes(seats[k].node, seats[i].node, err));
+            bool can_serve_together = chosen[k].stage != chosen[i].stage || p->stages[chosen[i].stage].need > 1;
+            TRY(chosen[k].stage >= first && can_serve_together
+                    ? check_pair(p, &chosen[k], &chosen[i], err)
+                    : rules_check_different_nodes(chosen[k].node, chosen[i].node, err));
         }
     return 0;
 }
@@ -65,63 +67,64 @@ int member_pool_check(const struct member_pool *p, enum chain_lineup kind, struc
 
 struct search {
     const struct member_pool *pool;
-    const struct member_candidates *offers;
+    const struct member_candidates *candidates;
     const unsigned *least;
-    uint64_t budget_ms, stage_ms[STAGE_MAX]; /* of the members taken */
-    uint64_t floor_ms[STAGE_MAX];            /* that any choice takes */
+    uint64_t budget_ms, stage_ms[STAGE_MAX]; /* stage_ms: with the members chosen so far */
+    uint64_t floor_ms[STAGE_MAX];            /* the least that any choice would take */
     struct member_set taken;
-    struct post seats[STAGE_MAX * SLOT_MAX]; /* the same, by stage */
-    size_t count, total, deepest;            /* total: of a complete lineup */
+    struct member chosen[STAGE_MAX * SLOT_MAX]; /* the members of `taken`, ordered by stage */
+    size_t count, total, deepest;               /* total: the size of a complete set */
     unsigned steps;
 };
 
-static unsigned different(const struct post *seats, size_t count, enum trait trait)
+static unsigned count_distinct(const struct member *chosen, size_t count, enum trait trait)
 {
     unsigned found = 0;
     for (size_t i = 0; i < count; i++) {
         size_t k = 0;
-        while (strcmp(rules_trait(seats[k].node, trait), rules_trait(seats[i].node, trait)) != 0)
+        while (strcmp(rules_trait(chosen[k].node, trait), rules_trait(chosen[i].node, trait)) != 0)
             k++;
         found += k == i;
     }
     return found;
 }
 
-static bool fits(const struct search *s, const struct post *seat)
+static bool fits(const struct search *s, const struct member *next_member)
 {
     for (size_t i = 0; i < s->count; i++)
-        if (together(s->pool, &s->seats[i], seat, NULL) != 0)
+        if (check_pair(s->pool, &s->chosen[i], next_member, NULL) != 0)
             return false;
     return true;
 }
 
-/* Could the seats that are still empty bring the variety that is missing? `own` are taken in this stage. */
-static bool may_vary(const struct search *s, size_t stage, unsigned own)
+/* Returns whether the remaining members could still provide the required diversity. `own` members of this stage are
+ * already chosen. */
+static bool can_reach_diversity(const struct search *s, size_t stage, unsigned own)
 {
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
         unsigned in_stage = rules_min_distinct(&s->pool->template->stages[stage], t);
-        if (different(s->seats + s->count - own, own, t) + s->pool->stages[stage].need - own < in_stage)
+        if (count_distinct(s->chosen + s->count - own, own, t) + s->pool->stages[stage].need - own < in_stage)
             return false;
-        if (s->least[t] > 0 && different(s->seats, s->count, t) + s->total - s->count < s->least[t])
+        if (s->least[t] > 0 && count_distinct(s->chosen, s->count, t) + s->total - s->count < s->least[t])
             return false;
     }
     return true;
 }
 
-/* Has every stage from `first` on enough members that fit those taken, and have all these enough variety? It spares
- * the search all choices in the stages between. */
-static bool may_finish(struct search *s, size_t first)
+/* Returns whether every stage from `first` on has enough candidates that are compatible with the chosen members, and
+ * whether these are diverse enough. This prunes the search before it tries all choices in the stages between. */
+static bool can_complete(struct search *s, size_t first)
 {
-    size_t count = s->count; /* those that fit stand behind the taken ones for a moment */
+    size_t count = s->count; /* compatible candidates are appended to s->chosen temporarily */
     for (size_t stage = first; stage < s->pool->stage_count; stage++) {
         size_t before = count;
-        for (unsigned i = 0; i < s->offers[stage].count; i++) {
-            s->seats[count] = (struct post){stage, s->pool->stages[stage].node[s->offers[stage].member[i]]};
-            count += fits(s, &s->seats[count]);
+        for (unsigned i = 0; i < s->candidates[stage].count; i++) {
+            s->chosen[count] = (struct member){stage, s->pool->stages[stage].node[s->candidates[stage].member[i]]};
+            count += fits(s, &s->chosen[count]);
         }
         bool enough = count - before >= s->pool->stages[stage].need;
         for (enum trait t = 0; t < TRAIT_COUNT; t++)
-            enough = enough && different(s->seats + before, count - before, t) >=
+            enough = enough && count_distinct(s->chosen + before, count - before, t) >=
                                    rules_min_distinct(&s->pool->template->stages[stage], t);
         if (!enough) {
             s->deepest = stage > s->deepest ? stage : s->deepest;
@@ -130,13 +133,13 @@ static bool may_finish(struct search *s, size_t first)
     }
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
         size_t wanted = (s->pool->template->distinct & 1u << t) != 0 && s->total > s->least[t] ? s->total : s->least[t];
-        if (wanted > 0 && different(s->seats, count, t) < wanted)
+        if (wanted > 0 && count_distinct(s->chosen, count, t) < wanted)
             return false;
     }
     return true;
 }
 
-static bool is_in_time(const struct search *s)
+static bool is_within_budget(const struct search *s)
 {
     uint64_t sum = 0;
     for (size_t i = 0; i < s->pool->stage_count; i++)
@@ -144,24 +147,26 @@ static bool is_in_time(const struct search *s)
     return s->budget_ms == 0 || sum <= s->budget_ms;
 }
 
-/* As deep as a lineup has members: 240 at most. */
+/* The recursion is as deep as a set has members, which is at most 240. */
 static bool descend(struct search *s, size_t stage, unsigned own, unsigned next)
 {
     const struct member_pool_stage *from = &s->pool->stages[stage];
-    const struct member_candidates *offer = &s->offers[stage];
+    const struct member_candidates *stage_candidates = &s->candidates[stage];
     const uint64_t before_ms = s->stage_ms[stage];
     if (own == from->need)
-        return stage + 1 == s->pool->stage_count || (may_finish(s, stage + 1) && descend(s, stage + 1, 0, 0));
+        return stage + 1 == s->pool->stage_count || (can_complete(s, stage + 1) && descend(s, stage + 1, 0, 0));
     s->deepest = stage > s->deepest ? stage : s->deepest;
-    for (unsigned i = next; i + from->need - own <= offer->count && ++s->steps <= MEMBER_SET_STEPS_MAX; i++) {
-        uint16_t bit = (uint16_t)(1u << offer->member[i]);
-        const struct post seat = {stage, from->node[offer->member[i]]};
-        if (!fits(s, &seat))
+    for (unsigned i = next; i + from->need - own <= stage_candidates->count && ++s->steps <= MEMBER_SET_STEPS_MAX;
+         i++) {
+        uint16_t bit = (uint16_t)(1u << stage_candidates->member[i]);
+        const struct member next_member = {stage, from->node[stage_candidates->member[i]]};
+        if (!fits(s, &next_member))
             continue;
-        s->seats[s->count++] = seat;
+        s->chosen[s->count++] = next_member;
         s->taken.members[stage] |= bit;
-        s->stage_ms[stage] = member_set_add_latency(&s->pool->template->stages[stage], before_ms, offer->latency_ms[i]);
-        if (is_in_time(s) && may_vary(s, stage, own + 1) && descend(s, stage, own + 1, i + 1))
+        s->stage_ms[stage] =
+            member_set_add_latency(&s->pool->template->stages[stage], before_ms, stage_candidates->latency_ms[i]);
+        if (is_within_budget(s) && can_reach_diversity(s, stage, own + 1) && descend(s, stage, own + 1, i + 1))
             return true;
         s->stage_ms[stage] = before_ms;
         s->taken.members[stage] &= (uint16_t)~bit;
@@ -177,37 +182,38 @@ uint64_t member_set_add_latency(const struct policy_stage *stage, uint64_t so_fa
     return visit_ms > so_far_ms ? visit_ms : so_far_ms;
 }
 
-/* With its `need` quickest members. */
-static uint64_t floor_of(const struct policy_stage *stage, unsigned need, const struct member_candidates *offer)
+/* Returns the duration of a stage with its `need` fastest candidates. */
+static uint64_t min_stage_latency(const struct policy_stage *stage, unsigned need,
+                                  const struct member_candidates *stage_candidates)
 {
     uint64_t ms = 0;
-    for (unsigned i = 0; i < offer->count; i++) {
-        unsigned quicker = 0;
-        for (unsigned k = 0; k < offer->count; k++)
-            quicker +=
-                offer->latency_ms[k] < offer->latency_ms[i] || (offer->latency_ms[k] == offer->latency_ms[i] && k < i);
-        if (quicker < need)
-            ms = member_set_add_latency(stage, ms, offer->latency_ms[i]);
+    for (unsigned i = 0; i < stage_candidates->count; i++) {
+        unsigned faster = 0;
+        for (unsigned k = 0; k < stage_candidates->count; k++)
+            faster += stage_candidates->latency_ms[k] < stage_candidates->latency_ms[i] ||
+                      (stage_candidates->latency_ms[k] == stage_candidates->latency_ms[i] && k < i);
+        if (faster < need)
+            ms = member_set_add_latency(stage, ms, stage_candidates->latency_ms[i]);
     }
     return ms;
 }
 
-int member_set_find(const struct member_pool *p, const struct member_candidates offers[], const struct needs *needs,
+int member_set_find(const struct member_pool *p, const struct member_candidates candidates[], const struct needs *needs,
                     struct member_set *ret, struct err *err)
 {
-    struct search s = {.pool = p, .offers = offers, .least = needs->least, .budget_ms = needs->latency_ms};
+    struct search s = {.pool = p, .candidates = candidates, .least = needs->least, .budget_ms = needs->latency_ms};
     for (size_t i = 0; i < p->stage_count; i++) {
         s.total += p->stages[i].need;
-        s.floor_ms[i] = s.budget_ms > 0 ? floor_of(&p->template->stages[i], p->stages[i].need, &offers[i]) : 0;
+        s.floor_ms[i] =
+            s.budget_ms > 0 ? min_stage_latency(&p->template->stages[i], p->stages[i].need, &candidates[i]) : 0;
     }
-    if (may_finish(&s, 0) && descend(&s, 0, 0, 0)) {
+    if (can_complete(&s, 0) && descend(&s, 0, 0, 0)) {
         *ret = s.taken;
         return 0;
     }
     if (s.steps > MEMBER_SET_STEPS_MAX)
-        return err_set(err, ERR_FULL,
-                       "no members that can stand together were found in %u steps; write a chain by hand",
+        return err_set(err, ERR_FULL, "no valid set of members was found in %u steps; write a chain by hand",
                        MEMBER_SET_STEPS_MAX);
-    return err_set(err, ERR_UNAVAILABLE, "stage %s: no %u of its members can stand together as the policy wants",
+    return err_set(err, ERR_UNAVAILABLE, "stage %s: no %u of its members can serve together under the policy's rules",
                    p->template->stages[s.deepest].name, p->stages[s.deepest].need);
 }

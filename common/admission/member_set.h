@@ -1,13 +1,14 @@
-/* member_set: which members may serve one walk together, and the search for some that may. Pure.
+/* member_set: checks which members may serve one walk together, and searches for a valid set. It does no I/O.
  *
- * A pool has members to choose from for each stage. A lineup is a choice among them, complete when it has `need` of
- * each stage. Members count from 0 in the pool's order. */
+ * A pool lists the members to choose from in each stage. A member set is a choice from a pool, and it is complete when
+ * it has `need` members of each stage. Members are numbered from 0 in the pool's order. The key `lineup` of a chain
+ * says which sets may be chosen from the members that it lists. */
 #ifndef ENFILADE_COMMON_ADMISSION_MEMBER_SET_H
 #define ENFILADE_COMMON_ADMISSION_MEMBER_SET_H
 
 #include "common/admission/needs.h"
 
-#define MEMBER_SET_STEPS_MAX 200000u /* members that one search tries */
+#define MEMBER_SET_STEPS_MAX 200000u /* the most members that one search tries */
 
 _Static_assert(SLOT_MAX <= 16, "a stage's members are the bits of a uint16_t");
 
@@ -22,33 +23,36 @@ struct member_pool {
     struct member_pool_stage stages[STAGE_MAX];
 };
 struct member_set {
-    uint16_t members[STAGE_MAX]; /* a bit each */
+    uint16_t members[STAGE_MAX]; /* one bit for each member of the pool */
 };
 
-/* Any two may serve together (rules_check_pair), and each stage that has its `need` is diverse. ERR_CHAIN. */
-MUST_CHECK int member_set_check(const struct member_pool *p, const struct member_set *l, struct err *err);
+/* Checks that every pair of members may serve together (rules_check_pair), and that each complete stage is diverse
+ * enough. Errors: ERR_CHAIN. */
+MUST_CHECK int member_set_check(const struct member_pool *p, const struct member_set *set, struct err *err);
 
-/* May a chain list this pool? No node stands twice. With LINEUP_ANY every lineup must pass member_set_check. With
- * LINEUP_JUDGED that holds among the last stage's members only, since no later node is shown their links. ERR_CHAIN. */
+/* Checks that a chain may list this pool. No node may appear twice. With LINEUP_ANY, every possible set must pass
+ * member_set_check. With LINEUP_JUDGED, this is required only among the members of the last stage, because no later
+ * node sees their links. Errors: ERR_CHAIN. */
 MUST_CHECK int member_pool_check(const struct member_pool *p, enum chain_lineup kind, struct err *err);
 
-struct member_candidates { /* whom a search may take in one stage, the best first */
+struct member_candidates { /* the members that a search may use in one stage, best first */
     unsigned count;
     uint8_t member[SLOT_MAX];
-    uint64_t latency_ms[SLOT_MAX]; /* of a visit to each */
+    uint64_t latency_ms[SLOT_MAX]; /* the duration of a visit to each */
 };
-/* The first complete lineup, in the order of stages and offers, that passes member_set_check and meets `least` and
- * `latency_ms` of the needs. ERR_UNAVAILABLE: there is none, and the text names the stage that the search could not
- * fill. ERR_FULL: none was found in MEMBER_SET_STEPS_MAX steps. */
-MUST_CHECK int member_set_find(const struct member_pool *p, const struct member_candidates offers[/* p->stage_count */],
+/* Finds the first complete set, in the order of the stages and candidates, that passes member_set_check and meets the
+ * needs `least` and `latency_ms`. Errors: ERR_UNAVAILABLE if there is none (the message names the stage that could not
+ * be filled); ERR_FULL if the search gave up after MEMBER_SET_STEPS_MAX steps. */
+MUST_CHECK int member_set_find(const struct member_pool *p,
+                               const struct member_candidates candidates[/* p->stage_count */],
                                const struct needs *needs, struct member_set *ret, struct err *err);
 
-/* How long a stage takes that took so_far_ms without this visit. */
+/* Returns the duration of a stage with one more visit, given its duration so far. */
 uint64_t member_set_add_latency(const struct policy_stage *stage, uint64_t so_far_ms, uint64_t visit_ms);
 
-static inline bool member_set_has(const struct member_set *l, size_t stage, unsigned member)
+static inline bool member_set_has(const struct member_set *set, size_t stage, unsigned member)
 {
-    return (l->members[stage] & 1u << member) != 0;
+    return (set->members[stage] & 1u << member) != 0;
 }
 
 #endif

@@ -1,4 +1,4 @@
-/* needs: reads what a workload asks of its chain. */
+/* needs: parses a workload's needs from keys and values. */
 #include "common/admission/needs.h"
 #include <string.h>
 
@@ -11,7 +11,7 @@ static int set_name(const char *key, const char *text, size_t len, name_text ret
     if (len <= NAME_MAX_LEN)
         memcpy(name, text, len);
     if (text_name(name, key, NULL) != 0)
-        return err_set(err, ERR_USAGE, "need %s: '%.*s' is no name", key, (int)len, text);
+        return err_set(err, ERR_USAGE, "need %s: '%.*s' is not a valid name", key, (int)len, text);
     memcpy(ret, name, sizeof(name));
     return 0;
 }
@@ -36,7 +36,8 @@ static int set_names(const char *key, const char *text, name_text *ret, size_t *
 static int set_number(const char *key, const char *text, uint64_t max, uint64_t *ret, struct err *err)
 {
     if (text_u64(text, key, 1, max, ret, NULL) != 0)
-        return err_set(err, ERR_USAGE, "need %s: '%s' is no number from 1 to %llu", key, text, (unsigned long long)max);
+        return err_set(err, ERR_USAGE, "need %s: '%s' is not a number from 1 to %llu", key, text,
+                       (unsigned long long)max);
     return 0;
 }
 
@@ -61,7 +62,7 @@ int needs_set(struct needs *n, const char *key, const char *value, struct err *e
         n->least[t] = (unsigned)count;
         return 0;
     }
-    return err_set(err, ERR_USAGE, "there is no need '%s'; there are " KEYS, key);
+    return err_set(err, ERR_USAGE, "unknown need '%s'; the needs are " KEYS, key);
 }
 
 int needs_parse(struct needs *n, const char *key_equals_value, struct err *err)
@@ -69,7 +70,7 @@ int needs_parse(struct needs *n, const char *key_equals_value, struct err *err)
     char key[32] = "";
     size_t len = strcspn(key_equals_value, "=");
     if (key_equals_value[len] != '=' || len >= sizeof(key))
-        return err_set(err, ERR_USAGE, "'%s' is no need: write KEY=VALUE, with one of " KEYS, key_equals_value);
+        return err_set(err, ERR_USAGE, "'%s' is not a need: write KEY=VALUE, with one of " KEYS, key_equals_value);
     memcpy(key, key_equals_value, len);
     return needs_set(n, key, key_equals_value + len + 1, err);
 }

@@ -1,6 +1,6 @@
-/* needs: what a workload asks of the chain that it walks, beyond the policy.
+/* needs: a workload's own requirements for a chain, in addition to the policy.
  *
- * Needs only narrow the choice among admissible chains. No node knows them but the class. */
+ * Needs only narrow the choice among admissible chains. Nodes see none of them except the class. */
 #ifndef ENFILADE_ADMISSION_NEEDS_H
 #define ENFILADE_ADMISSION_NEEDS_H
 
@@ -8,13 +8,13 @@
 
 #define NEEDS_REGIONS_MAX 16
 
-struct needs {       /* all zero: none */
-    name_text class; /* of sensitivity, one of the policy's */
+struct needs {       /* all zero: no needs */
+    name_text class; /* one of the policy's sensitivity classes */
     name_text regions[NEEDS_REGIONS_MAX], avoid_regions[NEEDS_REGIONS_MAX];
     name_text near; /* a region whose nodes are preferred */
     size_t region_count, avoid_region_count;
-    unsigned least[TRAIT_COUNT]; /* different ones among all members that answer */
-    uint64_t latency_ms;         /* the most that a walk may be expected to take */
+    unsigned least[TRAIT_COUNT]; /* the minimum number of distinct values among the members that answer */
+    uint64_t latency_ms;         /* the longest acceptable estimate for a walk */
 };
 
 /* Sets one need; a second value for a key replaces the first.
@@ -28,7 +28,7 @@ struct needs {       /* all zero: none */
 MUST_CHECK int needs_set(struct needs *n, const char *key, const char *value, struct err *err);
 MUST_CHECK int needs_parse(struct needs *n, const char *key_equals_value, struct err *err);
 bool needs_are_none(const struct needs *n);
-/* Do they let this node take part? */
+/* Returns whether the needs allow this node's region. */
 bool needs_allow(const struct needs *n, const struct roster_node *node);
 
 #endif

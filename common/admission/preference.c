@@ -1,12 +1,12 @@
-/* preference: members sorted by what is known of them, and then each run of equal ones by lot. */
+/* preference: sorts members by what is known about them, and shuffles those that are equal. */
 #include "common/admission/preference.h"
 #include <stdlib.h>
 #include <string.h>
 
-struct entrant {
+struct ranked_member {
     uint8_t member;
     bool is_down, is_far;
-    uint64_t latency_ms, lot;
+    uint64_t latency_ms, tiebreak;
 };
 
 struct chain_hint preference_hint(const struct chain_request *request, const struct roster_node *node)
@@ -18,36 +18,37 @@ struct chain_hint preference_hint(const struct chain_request *request, const str
     return found;
 }
 
-static uint64_t lot_of(uint64_t spread, const char *node)
+static uint64_t tiebreak_of(uint64_t spread, const char *node)
 {
-    uint8_t drawn[8 + sizeof(name_text)], hash[HASH_LEN];
+    uint8_t input[8 + sizeof(name_text)], hash[HASH_LEN];
     size_t len = strnlen(node, sizeof(name_text));
-    uint64_t lot = 0;
+    uint64_t tiebreak = 0;
     for (unsigned i = 0; i < 8; i++)
-        drawn[i] = (uint8_t)(spread >> 8 * i);
-    memcpy(drawn + 8, node, len);
-    sha256(BYTES(drawn, 8 + len), hash);
+        input[i] = (uint8_t)(spread >> 8 * i);
+    memcpy(input + 8, node, len);
+    sha256(BYTES(input, 8 + len), hash);
     for (unsigned i = 0; i < 8; i++)
-        lot = lot << 8 | hash[i];
-    return lot;
+        tiebreak = tiebreak << 8 | hash[i];
+    return tiebreak;
 }
 
 static int compare(const void *a, const void *b)
 {
-    const struct entrant *x = a, *y = b;
+    const struct ranked_member *x = a, *y = b;
     if (x->is_down != y->is_down)
         return x->is_down ? 1 : -1;
     if (x->is_far != y->is_far)
         return x->is_far ? 1 : -1;
     if (x->latency_ms != y->latency_ms)
         return x->latency_ms > y->latency_ms ? 1 : -1;
-    return (x->lot > y->lot) - (x->lot < y->lot);
+    return (x->tiebreak > y->tiebreak) - (x->tiebreak < y->tiebreak);
 }
 
-/* Each is compared with the quickest of its run, not with its neighbour: small steps do not add up. */
-static void level_latencies(struct entrant *sorted, unsigned count)
+/* Each member is compared with the fastest of its group and not with its neighbour, so that small differences do not
+ * add up. */
+static void merge_similar_latencies(struct ranked_member *sorted, unsigned count)
 {
-    for (const struct entrant *first = sorted, *end = sorted + count; sorted < end; sorted++) {
+    for (const struct ranked_member *first = sorted, *end = sorted + count; sorted < end; sorted++) {
         bool is_same = sorted->is_down == first->is_down && sorted->is_far == first->is_far &&
                        sorted->latency_ms - first->latency_ms <= first->latency_ms / 2 + PREFERENCE_SAME_MS;
         if (is_same)
@@ -59,18 +60,19 @@ static void level_latencies(struct entrant *sorted, unsigned count)
 
 void preference_order(const struct chain_request *request, const struct member_pool_stage *s, uint8_t ret[SLOT_MAX])
 {
-    struct entrant all[SLOT_MAX];
+    struct ranked_member all[SLOT_MAX];
     for (unsigned m = 0; m < s->count; m++) {
         struct chain_hint hint = preference_hint(request, s->node[m]);
-        all[m] = (struct entrant){.member = (uint8_t)m,
-                                  .is_down = hint.down,
-                                  .is_far = strcmp(s->node[m]->region, request->needs->near) != 0,
-                                  .latency_ms = hint.latency_ms,
-                                  .lot = request->spread != 0 ? lot_of(request->spread, s->node[m]->name) : s->slot[m]};
+        all[m] = (struct ranked_member){
+            .member = (uint8_t)m,
+            .is_down = hint.down,
+            .is_far = strcmp(s->node[m]->region, request->needs->near) != 0,
+            .latency_ms = hint.latency_ms,
+            .tiebreak = request->spread != 0 ? tiebreak_of(request->spread, s->node[m]->name) : s->slot[m]};
     }
     qsort(all, s->count, sizeof(all[0]), compare);
     if (request->spread != 0) {
-        level_latencies(all, s->count);
+        merge_similar_latencies(all, s->count);
         qsort(all, s->count, sizeof(all[0]), compare);
     }
     for (unsigned m = 0; m < s->count; m++)

@@ -1,10 +1,10 @@
-/* rules: the judgements that more than one place passes. */
+/* rules: the checks that the chain checker, the chain generator and the node share. */
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
 #include <limits.h>
 #include <string.h>
 
-/* ---- by the status: in force, not revoked, not halted */
+/* ---- checks against the status */
 
 int rules_policy_in_force(const struct document *status, const struct document *policy, struct err *err)
 {
@@ -17,7 +17,7 @@ int rules_policy_in_force(const struct document *status, const struct document *
         return err_set(err, ERR_STALE, "policy %s: the status names version %llu, not this one of version %llu",
                        policy->name, (unsigned long long)e->version, (unsigned long long)policy->version);
     }
-    return err_set(err, ERR_POLICY, "policy %s: the status does not name it, so it is not in force", policy->name);
+    return err_set(err, ERR_POLICY, "policy %s: the status does not name it, so it is not active", policy->name);
 }
 
 int rules_not_halted(const struct document *status, const char *policy, struct err *err)
@@ -67,7 +67,7 @@ int rules_filters(const struct policy_stage *p, const struct roster_node *n, str
     if (p->shares == SHARES_IN_TOKEN && !roster_shares_in_token(n))
         return err_set(err, ERR_CHAIN,
                        "stage %s: node %s opens shares in its host's memory (profile 4), and the "
-                       "policy says shares: in_token; take another node",
+                       "policy says shares: in_token; choose another node",
                        p->name, n->name);
     return 0;
 }
@@ -81,8 +81,8 @@ int rules_node(const struct policy_stage *p, const struct envelope_member *m, co
     if (n->profile != m->profile || memcmp(n->seal, m->seal, EC_POINT_LEN) != 0)
         return err_set(
             err, ERR_CHAIN,
-            "stage %s: node %s has another seal key or profile than when the envelope was sealed; seal again", p->name,
-            n->name);
+            "stage %s: node %s has a different seal key or profile than when the envelope was sealed; seal again",
+            p->name, n->name);
     TRY(rules_filters(p, n, err));
     *ret_node = n;
     return 0;
@@ -90,8 +90,8 @@ int rules_node(const struct policy_stage *p, const struct envelope_member *m, co
 
 /* ---- one stage */
 
-/* The fewest distinct values that any `need` of the nodes have: the largest groups of equals come first. UINT_MAX when
- * there are fewer than `need` nodes: no such choice exists yet. */
+/* Returns the fewest distinct values that any `need` of the nodes can have, by taking the largest groups of equal
+ * values first. Returns UINT_MAX if there are fewer than `need` nodes. */
 static unsigned least_distinct(const char *const *values, size_t count, unsigned need)
 {
     bool used[SLOT_MAX] = {false};
@@ -138,8 +138,8 @@ int rules_diverse(const struct policy_stage *p, const struct roster_node *const 
         unsigned found = least_distinct(values, count, need);
         if (found < rules_min_distinct(p, t))
             return err_set(err, ERR_CHAIN,
-                           "stage %s: some %u of the listed members have %u distinct %ss, the policy wants %u", p->name,
-                           need, found, trait_name(t), rules_min_distinct(p, t));
+                           "stage %s: some %u of the listed members have %u distinct %ss, the policy requires %u",
+                           p->name, need, found, trait_name(t), rules_min_distinct(p, t));
     }
     return 0;
 }
@@ -151,7 +151,7 @@ int rules_check_different_nodes(const struct roster_node *a, const struct roster
     if (strcmp(a->name, b->name) == 0)
         return err_set(err, ERR_CHAIN, "node %s is listed twice", a->name);
     if (memcmp(a->seal, b->seal, EC_POINT_LEN) == 0)
-        return err_set(err, ERR_CHAIN, "nodes %s and %s have one seal key", a->name, b->name);
+        return err_set(err, ERR_CHAIN, "nodes %s and %s have the same seal key", a->name, b->name);
     return 0;
 }
 
@@ -171,8 +171,8 @@ int rules_check_pair(const struct policy_template *t, size_t at_a, const struct 
         bool distinct = (t->distinct & 1u << trait) != 0;
         if ((distinct || is_apart(t, at_a, at_b, trait)) && strcmp(rules_trait(a, trait), rules_trait(b, trait)) == 0)
             return err_set(err, ERR_CHAIN,
-                           "%s in stage %s and %s in stage %s have one %s, %s, against the policy's `%s`", a->name,
-                           t->stages[at_a].name, b->name, t->stages[at_b].name, trait_name(trait),
+                           "%s in stage %s and %s in stage %s have the same %s, %s, which the policy's `%s` forbids",
+                           a->name, t->stages[at_a].name, b->name, t->stages[at_b].name, trait_name(trait),
                            rules_trait(a, trait), distinct ? "distinct" : "apart");
     }
     return 0;

@@ -1,22 +1,23 @@
-/* tolerance: how many nodes may fail, whichever they are, before a secret stays shut. Pure. */
+/* tolerance: computes how many nodes may fail, in the worst case, before a secret can no longer be opened. It does no
+ * I/O. */
 #ifndef ENFILADE_COMMON_ADMISSION_TOLERANCE_H
 #define ENFILADE_COMMON_ADMISSION_TOLERANCE_H
 
 #include "common/documents/document.h"
 
-/* The tightest of the limits that it was shown; zero before the first. */
+/* The tightest of the limits that were added so far. Zero it before adding the first. */
 struct tolerance {
-    int bears;     /* below 0: so many are missing already */
-    char why[320]; /* empty: no limit */
+    int bears;     /* further failures that are tolerated, as in the health report; negative: nodes that are missing */
+    char why[320]; /* describes the limit; empty if there is none yet */
 };
 
-bool tolerance_depends_on_mirrors(const struct document *policy); /* in any stage */
-/* Confirmation: of a log's `mirrors`, `there` can be reached. */
-void tolerance_add_mirrors(struct tolerance *l, size_t mirrors, size_t there);
-/* At best, for secrets that are yet to be sealed under this policy. */
-void tolerance_add_policy(struct tolerance *l, const struct document *policy, const struct document *roster);
-/* For one that is sealed, with the nodes that are there. */
-void tolerance_add_envelope(struct tolerance *l, const struct document *envelope,
-                            bool (*is_there)(const void *arg, const char *node), const void *arg);
+bool tolerance_depends_on_mirrors(const struct document *policy); /* true if any stage has `audit: confirmed` */
+/* Adds the limit that confirmation sets, for a log with this many mirrors of which `reachable` answer. */
+void tolerance_add_mirrors(struct tolerance *tolerance, size_t mirrors, size_t reachable);
+/* Adds the best case for secrets that will be sealed under this policy. */
+void tolerance_add_policy(struct tolerance *tolerance, const struct document *policy, const struct document *roster);
+/* Adds the limit of a sealed secret, given which of its members are available. */
+void tolerance_add_envelope(struct tolerance *tolerance, const struct document *envelope,
+                            bool (*is_available)(const void *arg, const char *node), const void *arg);
 
 #endif

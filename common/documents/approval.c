@@ -1,4 +1,4 @@
-/* approval: the texts that approvers sign, written and read. */
+/* approval: writes and parses the texts that approvers sign. */
 #include "common/documents/approval.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
@@ -17,24 +17,24 @@ static const char *const type_names[] = {[APPROVAL_YES] = "approval/v1",
 
 /* ---- writing */
 
-/* In single quotes, where YAML knows one escape only. Nothing for no words. */
-static void write_words(struct buf *out, const char *key, const char *words)
+/* Uses single quotes, in which YAML has only one escape. An empty value is omitted. */
+static void write_quoted(struct buf *out, const char *key, const char *value)
 {
-    if (words[0] == '\0')
+    if (value[0] == '\0')
         return;
     buf_printf(out, "%s: '", key);
-    for (const char *c = words; *c != '\0'; c++)
+    for (const char *c = value; *c != '\0'; c++)
         buf_put(out, *c == '\'' ? bytes_str("''") : BYTES(c, 1));
     buf_str(out, "'\n");
 }
 
 static void write_session(const struct approval *a, struct buf *out)
 {
-    write_words(out, "input", a->input);
+    write_quoted(out, "input", a->input);
     if (a->device[0] != '\0')
         buf_printf(out, "device: %s\n", a->device);
-    write_words(out, "from", a->from);
-    write_words(out, "reason", a->reason);
+    write_quoted(out, "from", a->from);
+    write_quoted(out, "reason", a->reason);
     write_hex(out, "session: ", BYTES_OF(a->subject));
 }
 
@@ -56,12 +56,12 @@ void approval_text(const struct approval *a, struct buf *out)
         buf_printf(out, "operation: %s\n", a->operation);
         write_hex(out, "secret: ", BYTES_OF(a->secret));
         buf_printf(out, "stage: %s\n", a->stage);
-        write_words(out, "text", a->text);
+        write_quoted(out, "text", a->text);
         (a->kind == APPROVAL_STANDING ? write_standing : write_session)(a, out);
     }
     write_time(out, "issued: ", a->issued_ms);
     write_time(out, "expires: ", a->expires_ms);
-    write_words(out, "comment", a->comment);
+    write_quoted(out, "comment", a->comment);
 }
 
 void approval_note(const struct approval *a, struct buf *out)
@@ -81,7 +81,8 @@ void approval_pass(const char *network, const uint8_t tls_key_hash[HASH_LEN], ui
     write_time(out, "expires: ", expires_ms);
 }
 
-/* ---- reading: one schema for all kinds; a key of another kind is not written back, which refuses the text */
+/* ---- reading. All kinds share one schema. A key of another kind is lost when the note is rewritten, so the comparison
+ * in approval_open refuses it. */
 
 struct raw_share {
     char *node, *uses;
@@ -126,12 +127,12 @@ static const cyaml_schema_field_t approval_fields[] = {
 static const cyaml_schema_value_t approval_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_approval, approval_fields)};
 
-/* ret holds max + 1. That they are printable the YAML scan has seen to. */
-static int read_words(struct reader *r, const char *key, const char *words, size_t max, char *ret)
+/* ret holds max + 1 bytes. The YAML scan has already checked that the characters are printable. */
+static int read_string(struct reader *r, const char *key, const char *value, size_t max, char *ret)
 {
-    if (words != NULL && strlen(words) > max)
+    if (value != NULL && strlen(value) > max)
         return read_fail(r, ERR_FORMAT, key, "more than %zu characters", max);
-    (void)snprintf(ret, max + 1, "%s", words != NULL ? words : "");
+    (void)snprintf(ret, max + 1, "%s", value != NULL ? value : "");
     return 0;
 }
 
@@ -139,9 +140,9 @@ static int read_session(struct reader *r, const struct raw_approval *raw, struct
 {
     if (raw->device != NULL)
         TRY(read_name(r, "device", raw->device, a->device));
-    TRY(read_words(r, "input", raw->input, APPROVALS_TEXT_MAX, a->input));
-    TRY(read_words(r, "from", raw->from, APPROVAL_FROM_MAX, a->from));
-    TRY(read_words(r, "reason", raw->reason, APPROVALS_TEXT_MAX, a->reason));
+    TRY(read_string(r, "input", raw->input, APPROVALS_TEXT_MAX, a->input));
+    TRY(read_string(r, "from", raw->from, APPROVAL_FROM_MAX, a->from));
+    TRY(read_string(r, "reason", raw->reason, APPROVALS_TEXT_MAX, a->reason));
     return read_hex(r, "session", raw->session, a->subject, HASH_LEN);
 }
 
@@ -157,7 +158,7 @@ static int read_standing(struct reader *r, const struct raw_approval *raw, struc
         TRY(read_u64(r, "uses", raw->counted_by[a->share_count].uses, 1, a->uses, &share->uses));
         for (size_t i = 0; i < a->share_count; i++)
             if (strcmp(a->shares[i].node, share->node) == 0)
-                return read_fail(r, ERR_FORMAT, "node", "stands here twice");
+                return read_fail(r, ERR_FORMAT, "node", "is listed twice");
     }
     memcpy(a->subject, a->hash, HASH_LEN);
     return 0;
@@ -169,7 +170,7 @@ static int read_approval(struct reader *r, const struct raw_approval *raw, struc
     while (kind < KIND_COUNT && strcmp(raw->enfilade, type_names[kind]) != 0)
         kind++;
     if (kind == KIND_COUNT)
-        return read_fail(r, ERR_FORMAT, "enfilade", "not a text that approvers sign");
+        return read_fail(r, ERR_FORMAT, "enfilade", "not a type of text that approvers sign");
     a->kind = (enum approval_kind)kind;
     TRY(read_name(r, "network", raw->network, a->network));
     TRY(read_name(r, "policy", raw->policy, a->policy));
@@ -177,13 +178,13 @@ static int read_approval(struct reader *r, const struct raw_approval *raw, struc
     TRY(read_time(r, "expires", raw->expires, &a->expires_ms));
     if (a->expires_ms <= a->issued_ms)
         return read_fail(r, ERR_FORMAT, "expires", "not after issued");
-    TRY(read_words(r, "comment", raw->comment, APPROVALS_TEXT_MAX, a->comment));
+    TRY(read_string(r, "comment", raw->comment, APPROVALS_TEXT_MAX, a->comment));
     if (a->kind == APPROVAL_WITHDRAWAL)
         return read_hex(r, "standing", raw->standing, a->subject, HASH_LEN);
     TRY(read_name(r, "operation", raw->operation, a->operation));
     TRY(read_hex(r, "secret", raw->secret, a->secret, ENVELOPE_ID_LEN));
     TRY(read_name(r, "stage", raw->stage, a->stage));
-    TRY(read_words(r, "text", raw->text, APPROVALS_TEXT_MAX, a->text));
+    TRY(read_string(r, "text", raw->text, APPROVALS_TEXT_MAX, a->text));
     return a->kind == APPROVAL_STANDING ? read_standing(r, raw, a) : read_session(r, raw, a);
 }
 
@@ -205,7 +206,7 @@ static int take_signature(void *arg, struct bytes text, struct bytes name, struc
     struct approval *a = arg;
     (void)text;
     if (a->signer.name[0] != '\0' || name.len > NAME_MAX_LEN || blob.len != KEY_ID_LEN + ED25519_SIGNATURE_LEN)
-        return err_set(err, ERR_SIGNATURE, "an approval has one Ed25519 signature");
+        return err_set(err, ERR_SIGNATURE, "an approval must have exactly one Ed25519 signature");
     memcpy(a->signer.name, name.p, name.len);
     memcpy(a->signature, blob.p + KEY_ID_LEN, ED25519_SIGNATURE_LEN);
     return 0;
@@ -222,18 +223,19 @@ int approval_open(struct bytes note, const uint8_t key[ED25519_PUBLIC_LEN], stru
 {
     struct approval a = {.kind = APPROVAL_YES};
     struct bytes text;
-    struct buf again;
+    struct buf rewritten;
     TRY(split(note, &a, &text, err));
     memcpy(a.signer.public, key, ED25519_PUBLIC_LEN);
     if (ed25519_verify(key, text, BYTES_OF(a.signature)) != 0 && !mutant("APPROVAL_SIGNATURE"))
         return err_set(err, ERR_SIGNATURE, "an approval's signature is wrong");
     TRY(parse(text, &a, err));
-    buf_init(&again, APPROVAL_MAX);
-    approval_note(&a, &again);
-    bool is_same = buf_ok(&again) && bytes_equal(buf_view(&again), note) && approvals_text_ok(bytes_str(a.signer.name));
-    buf_done(&again);
+    buf_init(&rewritten, APPROVAL_MAX);
+    approval_note(&a, &rewritten);
+    bool is_same =
+        buf_ok(&rewritten) && bytes_equal(buf_view(&rewritten), note) && approvals_text_ok(bytes_str(a.signer.name));
+    buf_done(&rewritten);
     if (!is_same)
-        return err_set(err, ERR_FORMAT, "an approval that is not spelled as `enfilade approve` writes it");
+        return err_set(err, ERR_FORMAT, "the approval is not in the exact form that `enfilade approve` writes");
     *ret = a;
     return 0;
 }
@@ -246,7 +248,7 @@ int approval_open_in(struct bytes note, const struct approver_set *set, struct a
     for (size_t i = 0; i < set->count; i++)
         if (strcmp(set->people[i].key.name, claimed.signer.name) == 0)
             return approval_open(note, set->people[i].key.public, ret, err);
-    return err_set(err, ERR_SIGNATURE, "an approval by somebody who is not of %s", set->name);
+    return err_set(err, ERR_SIGNATURE, "the approval's signer is not a member of %s", set->name);
 }
 
 /* ---- in the ledger */

@@ -5,7 +5,7 @@
 #include "common/documents/shelf_archive.h"
 #include <string.h>
 
-/* ---- the case */
+/* ---- the context */
 
 static void describe_input(const struct chain_input *input, approval_string ret)
 {
@@ -20,10 +20,10 @@ static void describe_input(const struct chain_input *input, approval_string ret)
 int approval_context_init(const struct approval_session *s, struct approval_context *ret)
 {
     const struct chain *chain = &s->chain->chain;
-    const struct policy_template *way = policy_template(&s->policy->policy, chain->template);
-    if (way == NULL || s->stage == 0 || s->stage > way->stage_count || s->stage > chain->stage_count)
+    const struct policy_template *template = policy_template(&s->policy->policy, chain->template);
+    if (template == NULL || s->stage == 0 || s->stage > template->stage_count || s->stage > chain->stage_count)
         return ERR_NOT_FOUND;
-    const struct policy_stage *stage = &way->stages[s->stage - 1];
+    const struct policy_stage *stage = &template->stages[s->stage - 1];
     const struct approvals_terms *terms = approvals_in(&stage->factors);
     if (terms == NULL)
         return ERR_NOT_FOUND;
@@ -76,19 +76,19 @@ int approval_context_from_request(const struct shelf *shelf, const struct msg_re
     return approval_context_init(&s, ret);
 }
 
-/* ---- one note; each function says why it does not count, or NULL */
+/* ---- one note. Each function returns why the note does not count, or NULL. */
 
 static bool is_revoked(const struct document *status, enum revoked_kind kind, const uint8_t what[HASH_LEN])
 {
     return status_revokes(status, kind, BYTES(what, HASH_LEN)) && !mutant("APPROVAL_REVOKED");
 }
 
-static const char *fault_of_signer(const struct approval_context *c, const struct document *status,
-                                   const struct approval *a)
+static const char *signer_problem(const struct approval_context *c, const struct document *status,
+                                  const struct approval *a)
 {
     const struct approver *who = approver_by_key(c->terms->set, a->signer.public);
     if (who == NULL || strcmp(who->key.name, a->signer.name) != 0)
-        return "is not of this stage's approvers";
+        return "is not an approver of this stage";
     if (is_revoked(status, REVOKED_APPROVER, a->signer.public))
         return "is revoked as an approver";
     if (a->kind != APPROVAL_NO && approver_is_requester(c->terms->set, who, c->asked.device))
@@ -96,7 +96,7 @@ static const char *fault_of_signer(const struct approval_context *c, const struc
     return NULL;
 }
 
-static const char *fault_of_time(const struct approval *a, uint64_t lifetime_ms, uint64_t now_ms)
+static const char *time_problem(const struct approval *a, uint64_t lifetime_ms, uint64_t now_ms)
 {
     if (mutant("APPROVAL_EXPIRY"))
         return NULL;
@@ -107,29 +107,29 @@ static const char *fault_of_time(const struct approval *a, uint64_t lifetime_ms,
     return a->expires_ms <= now_ms ? "signed an approval that has expired" : NULL;
 }
 
-static bool is_same_matter(const struct approval *a, const struct approval *b)
+static bool is_same_subject(const struct approval *a, const struct approval *b)
 {
     return strcmp(a->network, b->network) == 0 && strcmp(a->policy, b->policy) == 0 &&
            strcmp(a->operation, b->operation) == 0 && strcmp(a->stage, b->stage) == 0 &&
            memcmp(a->secret, b->secret, sizeof(a->secret)) == 0 && strcmp(a->text, b->text) == 0;
 }
 
-/* `from` is not compared: members may see one workload at different addresses. A no holds whatever its signer was told
- * of device and reason, or a workload could shed it by giving the next member another reason. */
-static const char *fault_of_answer(const struct approval_context *c, const struct approval *a)
+/* `from` is not compared, because members may see one workload at different addresses. A refusal counts whatever device
+ * and reason its signer was shown. Otherwise a workload could escape it by giving the next member another reason. */
+static const char *answer_problem(const struct approval_context *c, const struct approval *a)
 {
     if (memcmp(a->subject, c->asked.subject, HASH_LEN) != 0 && !mutant("APPROVAL_SESSION"))
         return "signed for another session";
     bool is_same =
         a->kind == APPROVAL_NO || (strcmp(a->input, c->asked.input) == 0 && strcmp(a->device, c->asked.device) == 0 &&
                                    strcmp(a->reason, c->asked.reason) == 0);
-    return (is_same && is_same_matter(a, &c->asked)) || mutant("APPROVAL_TEXT") ? NULL : "signed another text";
+    return (is_same && is_same_subject(a, &c->asked)) || mutant("APPROVAL_TEXT") ? NULL : "signed another text";
 }
 
-/* Each member counts by itself, and an opening takes one unit at `need` of them: with no more than uses × need units
- * on all members together, no choice of alternates makes more openings than `uses`. */
-static const char *fault_of_standing(const struct approval_context *c, const struct document *status,
-                                     const struct approval *a)
+/* Each member counts uses independently, and opening the secret consumes one use at each of `need` members. If all
+ * members together have at most uses × need, then no choice of alternates can open it more than `uses` times. */
+static const char *standing_problem(const struct approval_context *c, const struct document *status,
+                                    const struct approval *a)
 {
     uint64_t units = 0;
     bool names_device = a->device_count == 0;
@@ -137,12 +137,12 @@ static const char *fault_of_standing(const struct approval_context *c, const str
         units += a->shares[i].uses;
     for (size_t i = 0; i < a->device_count; i++)
         names_device = names_device || strcmp(a->devices[i], c->asked.device) == 0;
-    if (!is_same_matter(a, &c->asked) || !names_device)
+    if (!is_same_subject(a, &c->asked) || !names_device)
         return "signed a standing approval for something else";
     if (a->uses > c->terms->standing_uses)
         return "signed for more uses than the policy allows";
     if (units > a->uses * c->need && !mutant("STANDING_SHARES"))
-        return "gave the members more uses together than the standing approval has";
+        return "assigned more uses to the members in total than the standing approval has";
     return is_revoked(status, REVOKED_STANDING, a->hash) ? "signed a standing approval that is revoked" : NULL;
 }
 
@@ -150,17 +150,17 @@ int approval_check(const struct approval_context *c, const struct document *stat
                    const struct approval *a, struct err *err)
 {
     bool is_standing = a->kind == APPROVAL_STANDING;
-    const char *fault = a->kind == APPROVAL_WITHDRAWAL ? "signed a withdrawal"
-                        : is_standing                  ? fault_of_standing(c, status, a)
-                                                       : fault_of_answer(c, a);
-    if (fault == NULL)
-        fault = fault_of_signer(c, status, a);
-    if (fault == NULL)
-        fault = fault_of_time(a, is_standing ? c->terms->standing_lifetime_ms : c->terms->within_ms, now_ms);
-    return fault == NULL ? 0 : err_set(err, ERR_APPROVALS, "%s %s", a->signer.name, fault);
+    const char *problem = a->kind == APPROVAL_WITHDRAWAL ? "signed a withdrawal"
+                          : is_standing                  ? standing_problem(c, status, a)
+                                                         : answer_problem(c, a);
+    if (problem == NULL)
+        problem = signer_problem(c, status, a);
+    if (problem == NULL)
+        problem = time_problem(a, is_standing ? c->terms->standing_lifetime_ms : c->terms->within_ms, now_ms);
+    return problem == NULL ? 0 : err_set(err, ERR_APPROVALS, "%s %s", a->signer.name, problem);
 }
 
-/* ---- all of them */
+/* ---- counting */
 
 void approval_tally_add(const struct approval_context *c, const struct document *status, uint64_t now_ms,
                         const struct approval *a, struct approval_tally *tally)

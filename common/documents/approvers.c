@@ -1,4 +1,4 @@
-/* approvers: reads a policy's sets of people, and ties the factors that name them to them. */
+/* approvers: reads a policy's sets of approvers, and resolves the factors that refer to them. */
 #include "common/documents/approvers.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -27,7 +27,7 @@ static const cyaml_schema_field_t set_fields[] = {
 const cyaml_schema_value_t approver_set_schema = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_approver_set, set_fields)};
 
-/* Joins the set. With two keys one person would count twice. */
+/* Adds a person to the set. Names must differ too, or a person with two keys would count twice. */
 static int read_person(struct reader *r, const struct raw_approver *raw, struct approver_set *set)
 {
     struct approver *who = &set->people[set->count];
@@ -37,7 +37,8 @@ static int read_person(struct reader *r, const struct raw_approver *raw, struct 
     for (size_t i = 0; i < set->count; i++) {
         const struct note_key *other = &set->people[i].key;
         if (strcmp(other->name, who->key.name) == 0 || memcmp(other->public, who->key.public, ED25519_PUBLIC_LEN) == 0)
-            return read_fail(r, ERR_FORMAT, "key", "the same name or key as people[%zu]; a person stands here once", i);
+            return read_fail(r, ERR_FORMAT, "key", "the same name or key as people[%zu]; list each person only once",
+                             i);
     }
     set->count++;
     return read_names(r, "devices", raw->devices, raw->devices_count, &who->devices, &who->device_count);
@@ -72,13 +73,14 @@ static int resolve(struct reader *r, const struct policy *p, struct approvals_te
 {
     t->set = find_set(p, t->of);
     if (t->set == NULL)
-        return read_fail(r, ERR_FORMAT, "approvals.of", "no set named %s stands under approvers", t->of);
+        return read_fail(r, ERR_FORMAT, "approvals.of", "no set named %s is listed under approvers", t->of);
     if (t->count > t->set->count)
         return read_fail(r, ERR_FORMAT, "approvals.count", "%u, but %s has only %zu people", t->count, t->of,
                          t->set->count);
     if (t->within_ms > p->chain_lifetime_ms)
         return read_fail(r, ERR_FORMAT, "approvals.within_s",
-                         "longer than chain_lifetime_s (%" PRIu64 "): a walk ends with its chain; raise that",
+                         "longer than chain_lifetime_s (%" PRIu64
+                         "): a walk cannot outlast its chain, so raise chain_lifetime_s",
                          p->chain_lifetime_ms / 1000);
     return 0;
 }
@@ -89,11 +91,11 @@ static int resolve_tree(struct reader *r, const struct policy *p, const struct f
         TRY(resolve_tree(r, p, top, &f->children[i]));
     if (f->type != &approvals_factor)
         return 0;
-    struct approvals_terms *t = (struct approvals_terms *)f->terms; /* still the reader's */
+    struct approvals_terms *t = (struct approvals_terms *)f->terms; /* not yet immutable */
     reader_at(r, "%s", t->place);
     if (t != approvals_in(top))
         return read_fail(r, ERR_FORMAT, "approvals",
-                         "a stage asks people once; give the second set a stage of its own");
+                         "a stage can have only one approvals factor; give the second set its own stage");
     return resolve(r, p, t);
 }
 

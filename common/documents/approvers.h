@@ -1,4 +1,5 @@
-/* approvers: a policy's key `approvers`: named sets of people. Private to this folder. */
+/* approvers: parses the key `approvers` of a policy, which lists named sets of people. It is private to this
+ * directory. */
 #ifndef ENFILADE_DOCUMENTS_APPROVERS_H
 #define ENFILADE_DOCUMENTS_APPROVERS_H
 
@@ -14,9 +15,9 @@ struct raw_approver_set {
 };
 extern const cyaml_schema_value_t approver_set_schema;
 
-/* After p's stages and chain_lifetime_ms were read: reads the sets, gives each factor `approvals` its own, and raises
- * p->level. Refuses a name without a set, a count that the set cannot reach, a wait that would outlast every chain, and
- * a second such factor in a stage. Errors: the reader's. */
+/* Call it after p's stages and chain_lifetime_ms have been read. It reads the sets, connects each `approvals` factor to
+ * its set, and raises p->level. It refuses an unknown set, a count larger than the set, a waiting time longer than a
+ * chain can live, and a second such factor in one stage. Errors: those of the reader. */
 MUST_CHECK int approvers_read(struct reader *r, const struct raw_approver_set *raw, size_t count, struct policy *p);
 
 #endif

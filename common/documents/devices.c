@@ -1,12 +1,12 @@
-/* devices: looks into an inventory's text, then into its parts. */
+/* devices: searches an inventory's text first, and then its parts. */
 #include "common/documents/devices.h"
 #include <string.h>
 
-#define FOUND 1 /* ends a search */
+#define FOUND 1 /* stops a search */
 
 /* ---- rows */
 
-static struct bytes unless_zero(const uint8_t hash[HASH_LEN])
+static struct bytes empty_if_zero(const uint8_t hash[HASH_LEN])
 {
     return bytes_is_zero(BYTES(hash, HASH_LEN)) ? BYTES_NONE : BYTES(hash, HASH_LEN);
 }
@@ -15,8 +15,8 @@ void device_pack(const struct device *d, struct buf *out)
 {
     const struct bytes values[PART_COLUMNS_MAX] = {[DEVICE_KEY] = BYTES_OF(d->key_hash),
                                                    [DEVICE_ID] = bytes_str(d->id),
-                                                   [DEVICE_AK] = unless_zero(d->ak_hash),
-                                                   [DEVICE_EK] = unless_zero(d->ek_hash),
+                                                   [DEVICE_AK] = empty_if_zero(d->ak_hash),
+                                                   [DEVICE_EK] = empty_if_zero(d->ek_hash),
                                                    [DEVICE_CHIP] = BYTES(d->chip_id, d->chip_id_len)};
     part_row_pack(PART_DEVICES, values, out);
 }
@@ -89,7 +89,7 @@ int devices_by_id(const struct document *inventory, struct bytes id, struct devi
 
 static int add_to_index(void *arg, const struct part_row *row)
 {
-    return row_set_add(arg, row) == ERR_NOMEM ? ERR_NOMEM : 0; /* twins are devices_check_distinct's business */
+    return row_set_add(arg, row) == ERR_NOMEM ? ERR_NOMEM : 0; /* devices_check_distinct reports duplicates */
 }
 
 int devices_index(const struct document *inventory, const struct document *other, struct row_set *ids, struct err *err)
@@ -111,14 +111,14 @@ bool devices_in_index(const struct document *inventory, const struct row_set *id
     return row != NULL || listed != NULL;
 }
 
-struct showing {
+struct visitor {
     devices_visit visit;
     void *arg;
 };
 
-static int show(void *arg, const struct part_row *row)
+static int visit_row(void *arg, const struct part_row *row)
 {
-    const struct showing *s = arg;
+    const struct visitor *s = arg;
     struct device d;
     device_unpack(row, &d);
     return s->visit(s->arg, &d);
@@ -127,12 +127,12 @@ static int show(void *arg, const struct part_row *row)
 int devices_each_changed(const struct document *inventory, const struct document *other, devices_visit visit, void *arg,
                          struct err *err)
 {
-    struct showing s = {visit, arg};
+    struct visitor s = {visit, arg};
     if (inventory == NULL)
         return 0;
     for (size_t i = 0; i < inventory->inventory.count; i++)
         TRY(visit(arg, &inventory->inventory.devices[i]));
-    return parts_each(inventory->parts, other != NULL ? other->parts : NULL, show, &s, err);
+    return parts_each(inventory->parts, other != NULL ? other->parts : NULL, visit_row, &s, err);
 }
 
 int devices_each(const struct document *inventory, devices_visit visit, void *arg, struct err *err)
@@ -140,46 +140,47 @@ int devices_each(const struct document *inventory, devices_visit visit, void *ar
     return devices_each_changed(inventory, NULL, visit, arg, err);
 }
 
-/* ---- each value once */
+/* ---- uniqueness */
 
-struct comparing {
+struct comparison {
     struct row_set changed;
     struct err *err;
 };
 
-static int refuse_twins(const struct comparing *c, const struct part_row *a, const struct part_row *b)
+static int refuse_duplicate(const struct comparison *c, const struct part_row *a, const struct part_row *b)
 {
     static const char *const names[DEVICE_COLUMNS] = {"key", "id", "ak", "ek", "chip"};
     struct bytes x = part_row_value(a, DEVICE_ID), y = part_row_value(b, DEVICE_ID);
     if (c->changed.column == DEVICE_ID)
-        return err_set(c->err, ERR_FORMAT, "two devices have the id %.*s; an id is never taken over", (int)x.len,
+        return err_set(c->err, ERR_FORMAT, "two devices have the id %.*s; an id cannot be reused", (int)x.len,
                        (const char *)x.p);
     return err_set(c->err, ERR_FORMAT, "devices %.*s and %.*s have the same %s", (int)x.len, (const char *)x.p,
                    (int)y.len, (const char *)y.p, names[c->changed.column]);
 }
 
-static int look_for_twin(const struct comparing *c, const struct part_row *row)
+static int check_duplicate(const struct comparison *c, const struct part_row *row)
 {
-    const struct part_row *twin = row_set_find(&c->changed, part_row_value(row, c->changed.column));
-    return twin != NULL ? refuse_twins(c, twin, row) : 0;
+    const struct part_row *duplicate = row_set_find(&c->changed, part_row_value(row, c->changed.column));
+    return duplicate != NULL ? refuse_duplicate(c, duplicate, row) : 0;
 }
 
 static int add_changed(void *arg, const struct part_row *row)
 {
-    struct comparing *c = arg;
+    struct comparison *c = arg;
     int rc = row_set_add(&c->changed, row);
-    return rc == ERR_EQUIVOCATION ? look_for_twin(c, row) : rc != 0 ? err_set(c->err, rc, "out of memory") : 0;
+    return rc == ERR_EQUIVOCATION ? check_duplicate(c, row) : rc != 0 ? err_set(c->err, rc, "out of memory") : 0;
 }
 
-/* A table of the few rows that changed, and one pass over the packed others: nothing is kept between two versions. */
-static int check_column(struct comparing *c, struct bytes listed, struct parts *p, struct parts *checked)
+/* Puts the few changed rows into a hash table, and checks the unchanged rows against it in one pass. So no index has to
+ * be kept between versions. */
+static int check_column(struct comparison *c, struct bytes listed, struct parts *p, struct parts *checked)
 {
     for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &listed)) != NULL;)
         TRY(add_changed(c, row));
     TRY(parts_each(p, checked, add_changed, c, c->err));
     for (unsigned i = 0; i < p->count && c->changed.count > 0; i++)
         for (size_t k = 0, count = parts_have_in_common(p, checked, i) ? p->at[i]->count : 0; k < count; k++)
-            TRY(look_for_twin(c, part_row(p->at[i], k)));
+            TRY(check_duplicate(c, part_row(p->at[i], k)));
     return 0;
 }
 
@@ -187,7 +188,7 @@ int devices_check_distinct(const struct document *inventory, const struct docume
 {
     struct parts *known = checked != NULL && parts_is_complete(checked->parts) ? checked->parts : NULL;
     struct buf listed;
-    if (inventory->parts == NULL) /* its parser has seen to it */
+    if (inventory->parts == NULL) /* the parser has already checked the text */
         return 0;
     TRY(parts_load_all(inventory->parts, err));
     buf_init(&listed, (size_t)INVENTORY_LISTED_MAX * sizeof(struct device));
@@ -195,7 +196,7 @@ int devices_check_distinct(const struct document *inventory, const struct docume
         device_pack(&inventory->inventory.devices[i], &listed);
     int rc = buf_ok(&listed) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
     for (unsigned column = 0; rc == 0 && column < DEVICE_COLUMNS; column++) {
-        struct comparing c = {.changed = {.column = column}, .err = err};
+        struct comparison c = {.changed = {.column = column}, .err = err};
         rc = check_column(&c, buf_view(&listed), inventory->parts, known);
         row_set_done(&c.changed);
     }

@@ -1,4 +1,4 @@
-/* diagnose: what stands there instead of a document's first line. */
+/* diagnose: recognises the common reasons why a file is not a document. */
 #include "common/documents/diagnose.h"
 #include "common/documents/types.h"
 #include <ctype.h>
@@ -10,8 +10,8 @@
 
 static const struct {
     unsigned change;
-    const char *words;
-} changes_said[] = {
+    const char *description;
+} change_names[] = {
     {NORMALIZE_BOM, "a byte-order mark"},
     {NORMALIZE_UTF16, "UTF-16"},
     {NORMALIZE_CR, "Windows line ends"},
@@ -22,12 +22,13 @@ void diagnose_describe_changes(unsigned changes, char ret[DIAGNOSE_CHANGES_MAX])
 {
     size_t n = 0;
     ret[0] = '\0';
-    for (size_t i = 0; i < sizeof(changes_said) / sizeof(changes_said[0]); i++)
-        if ((changes & changes_said[i].change) != 0 && n < DIAGNOSE_CHANGES_MAX)
-            n += (size_t)snprintf(ret + n, DIAGNOSE_CHANGES_MAX - n, "%s%s", n > 0 ? ", " : "", changes_said[i].words);
+    for (size_t i = 0; i < sizeof(change_names) / sizeof(change_names[0]); i++)
+        if ((changes & change_names[i].change) != 0 && n < DIAGNOSE_CHANGES_MAX)
+            n += (size_t)snprintf(ret + n, DIAGNOSE_CHANGES_MAX - n, "%s%s", n > 0 ? ", " : "",
+                                  change_names[i].description);
 }
 
-/* Signature lines begin with a dash that no text of ours has. */
+/* Signature lines begin with an em dash, which cannot occur in a document's text. */
 bool diagnose_has_signatures(struct bytes plain)
 {
     static const char begin[] = "\n\n\xe2\x80\x94 ";
@@ -36,13 +37,14 @@ bool diagnose_has_signatures(struct bytes plain)
 
 int diagnose_changed_note(unsigned changes, struct err *err)
 {
-    char words[DIAGNOSE_CHANGES_MAX];
-    diagnose_describe_changes(changes & DIAGNOSE_EDITOR_CHANGES, words);
+    char description[DIAGNOSE_CHANGES_MAX];
+    diagnose_describe_changes(changes & DIAGNOSE_EDITOR_CHANGES, description);
     return err_set(err, ERR_INTEGRITY,
-                   "changed after it was signed: it has %s now; take the file as its signers made it", words);
+                   "changed after it was signed: it now has %s; use the file exactly as its signers produced it",
+                   description);
 }
 
-/* ---- what stands there instead */
+/* ---- the first line */
 
 bool diagnose_resembles_first_line(struct bytes line)
 {
@@ -58,8 +60,8 @@ bool diagnose_resembles_first_line(struct bytes line)
     return document_type_from(BYTES(word + 9, (size_t)(slash - word) - 9)) != DOCUMENT_NONE;
 }
 
-/* What looks like the first line, but for a character that people do not see. */
-static int blame_character(struct bytes line, struct err *err)
+/* Reports a line that looks like the first line but contains an invisible or look-alike character. */
+static int diagnose_character(struct bytes line, struct err *err)
 {
     struct cursor c = {line};
     if (line.len < 8 || strncasecmp((const char *)line.p, "enfilade", 8) != 0)
@@ -75,30 +77,31 @@ static int blame_character(struct bytes line, struct err *err)
     return 0;
 }
 
-static int blame_line(struct bytes line, bool later, struct err *err)
+static int diagnose_line(struct bytes line, bool has_first_line_later, struct err *err)
 {
     static const struct {
-        const char *begin, *words;
+        const char *begin, *description;
     } rows[] = {
-        {"#", "a comment stands before the first line"},
-        {"---", "a document marker stands before the first line"},
+        {"#", "a comment comes before the first line"},
+        {"---", "a document marker comes before the first line"},
         {"-----BEGIN ", "this is a key or a certificate (PEM), not a document"},
         {"{", "this is JSON, not a document"},
-        {"```", "a Markdown fence (```) stands before the first line"},
-        {"enfilade: ", "of a format that this program does not know"},
+        {"```", "a Markdown fence (```) comes before the first line"},
+        {"enfilade: ", "this program does not know this format"},
     };
     struct err inner = {0};
-    if (blame_character(line, &inner) != 0)
+    if (diagnose_character(line, &inner) != 0)
         return err_set(err, inner.code, "%s", inner.text);
-    const char *words = line.len == 0 ? "an empty line stands before the first line" : NULL;
+    const char *description = line.len == 0 ? "an empty line comes before the first line" : NULL;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if (line.len >= strlen(rows[i].begin) && memcmp(line.p, rows[i].begin, strlen(rows[i].begin)) == 0)
-            words = rows[i].words;
+            description = rows[i].description;
     if (diagnose_resembles_first_line(line))
-        words = "written in another way: small letters, one space behind the colon, nothing else";
-    else if (words == NULL)
-        words = later ? "other lines stand before it" : "this is no document, or its beginning is missing";
-    return err_set(err, ERR_CONFIG, "line 1: " FIRST_LINE ": %s", words);
+        description = "write it exactly like this, in lower case, with one space after the colon and nothing else";
+    else if (description == NULL)
+        description =
+            has_first_line_later ? "other lines come before it" : "this is not a document, or its beginning is missing";
+    return err_set(err, ERR_CONFIG, "line 1: " FIRST_LINE ": %s", description);
 }
 
 int diagnose_text(struct bytes text, struct err *err)
@@ -107,23 +110,23 @@ int diagnose_text(struct bytes text, struct err *err)
     struct bytes line = BYTES_NONE;
     struct err inner = {0};
     unsigned changes = 0;
-    char words[DIAGNOSE_CHANGES_MAX];
+    char description[DIAGNOSE_CHANGES_MAX];
     int rc = normalize_text(text, &plain, &changes, &inner);
     struct cursor c = {buf_view(&plain)};
     if (cursor_line(&c, &line) != 0)
         line = c.left;
-    diagnose_describe_changes(changes, words);
+    diagnose_describe_changes(changes, description);
     if (rc != 0)
-        rc = err_set(err, ERR_CONFIG, "no document: %s", inner.text);
+        rc = err_set(err, ERR_CONFIG, "not a document: %s", inner.text);
     else if (plain.len == 0)
-        rc = err_set(err, ERR_CONFIG, "no document: the file is empty");
+        rc = err_set(err, ERR_CONFIG, "not a document: the file is empty");
     else if ((changes & DIAGNOSE_EDITOR_CHANGES) != 0 && diagnose_has_signatures(buf_view(&plain)))
         rc = diagnose_changed_note(changes, err);
     else if (changes != 0 && diagnose_resembles_first_line(line))
         rc = err_set(err, ERR_CONFIG, "line 1: " FIRST_LINE ": the text has %s; save it as UTF-8 with Unix line ends",
-                     words);
+                     description);
     else
-        rc = blame_line(line, memmem(plain.p, plain.len, "\nenfilade: ", 11) != NULL, err);
+        rc = diagnose_line(line, memmem(plain.p, plain.len, "\nenfilade: ", 11) != NULL, err);
     buf_done(&plain);
     return rc;
 }

@@ -48,7 +48,7 @@ static int find_type(struct bytes text, enum document_type *ret, struct err *err
         return err_set(err, ERR_FORMAT, "line 1: enfilade: '%.*s' is not a type of document",
                        (int)(line.len - h - t > 40 ? 40 : line.len - h - t), (const char *)line.p + h);
     if (type == DOCUMENT_APPROVAL)
-        return err_set(err, ERR_VERSION, "line 1: an approval is made and handed in by `enfilade approve`");
+        return err_set(err, ERR_VERSION, "line 1: approvals are created and submitted with `enfilade approve`");
     *ret = type;
     return 0;
 }
@@ -174,7 +174,7 @@ static int check_envelope(struct document *d, struct document_trust trust, struc
 {
     const struct policy *p = &trust.policy->policy;
     if (strcmp(d->envelope.policy_name, trust.policy->name) != 0)
-        return err_set(err, ERR_SIGNATURE, "names policy %s, so policy %s does not judge it", d->envelope.policy_name,
+        return err_set(err, ERR_SIGNATURE, "names policy %s, so policy %s cannot verify it", d->envelope.policy_name,
                        trust.policy->name);
     bool *signed_ = calloc(p->owner_count + 1, sizeof(*signed_));
     size_t count = 0;
@@ -209,9 +209,10 @@ static int check_before(struct bytes note, enum document_type type, struct docum
 {
     const struct rule *rule = &rules[type];
     if (rule->needs_root && trust.root == NULL)
-        return err_set(err, ERR_SIGNATURE, "there is no root document to judge a %s by", document_type_name(type));
+        return err_set(err, ERR_SIGNATURE, "there is no root document with which to verify the %s",
+                       document_type_name(type));
     if (rule->needs_policy && (trust.policy == NULL || trust.policy->type != DOCUMENT_POLICY))
-        return err_set(err, ERR_SIGNATURE, "there is no policy document to judge an envelope by");
+        return err_set(err, ERR_SIGNATURE, "there is no policy document with which to verify the envelope");
     if (rule->role != ROLE_COUNT && trust.root != NULL)
         return document_check_role(note, &trust.root->root, rule->role, err);
     return 0;

@@ -1,4 +1,4 @@
-/* draft: libyaml loads the draft as a tree, which is written out line by line. */
+/* draft: loads a draft as a libyaml tree, and writes that out line by line. */
 #include "common/documents/draft.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
@@ -38,8 +38,9 @@ static bool starts_with(struct bytes text, const char *prefix)
 
 /* ---- what a draft may not have */
 
-/* libyaml takes some invisible characters for line ends, which would end a comment unseen. The joiners and direction
- * marks U+200C to U+200F are part of ordinary Persian, Indic and Hebrew text. */
+/* libyaml treats some invisible characters as line ends, which would end a comment without the reader seeing it. The
+ * joiners and direction marks U+200C to U+200F are allowed, because ordinary Persian, Indic and Hebrew text has
+ * them. */
 static int check_characters(struct bytes text, struct err *err)
 {
     for (struct cursor c = {text}; c.left.len > 0;) {
@@ -84,7 +85,7 @@ static int check_event(const yaml_event_t *e, size_t *depth, size_t *documents, 
     if (*depth > YAML_DEPTH_MAX)
         return fail(err, e->start_mark, "nested too deeply");
     if (e->type == YAML_DOCUMENT_START_EVENT && ++*documents > 1)
-        return fail(err, e->start_mark, "a second document begins here; one text holds one");
+        return fail(err, e->start_mark, "a second document begins here; a file can hold only one");
     if ((e->type == YAML_SCALAR_EVENT && !is_harmless_tag(e->data.scalar.tag)) ||
         (e->type == YAML_MAPPING_START_EVENT && e->data.mapping_start.tag != NULL) ||
         (e->type == YAML_SEQUENCE_START_EVENT && e->data.sequence_start.tag != NULL))
@@ -132,7 +133,7 @@ static int check_events(struct bytes text, yaml_parser_t *parser, struct err *er
     return 0;
 }
 
-/* ret_tree NULL: only checks, which bounds the work of loading. */
+/* If ret_tree is NULL, it only checks the text. That check bounds the work of loading it afterwards. */
 static int read_yaml(struct bytes text, yaml_document_t *ret_tree, struct err *err)
 {
     yaml_parser_t parser;
@@ -232,7 +233,7 @@ static int refuse_value(const struct writer *w, const yaml_node_t *n)
     return fail(w->err, n->start_mark, "this value must be one line of printable ASCII");
 }
 
-/* What approvers read. A block scalar ends with a line end, which is not part of it. */
+/* Writes the text that approvers read. The final newline of a block scalar is not part of it. */
 static int put_text(const struct writer *w, const yaml_node_t *n)
 {
     char form[UNICODE_LINE_SIGNED_MAX + 1];
@@ -252,7 +253,7 @@ static int put_scalar(const struct writer *w, const yaml_node_t *n, struct bytes
     char time[CLOCK_TEXT_LEN + 1];
     const char *value = (const char *)n->data.scalar.value;
     if (n->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && (strcmp(value, "null") == 0 || strcmp(value, "~") == 0))
-        return fail(w->err, n->start_mark, "null is no value; give one, or delete the key");
+        return fail(w->err, n->start_mark, "null is not allowed; give a value or delete the key");
     if (bytes_is(key, "text"))
         return put_text(w, n);
     if (!is_ascii_line(scalar_of(n)))
@@ -270,7 +271,7 @@ static int put_scalar(const struct writer *w, const yaml_node_t *n, struct bytes
 static int begin_line(const struct writer *w, size_t depth, yaml_mark_t from)
 {
     struct buf *text = &w->out->text;
-    struct draft_position place = {(uint32_t)from.line + 1, (uint32_t)from.column + 1};
+    struct draft_position position = {(uint32_t)from.line + 1, (uint32_t)from.column + 1};
     if (!buf_ok(text))
         return fail(w->err, from, "the document is too long");
     if (depth >= YAML_DEPTH_MAX)
@@ -278,8 +279,8 @@ static int begin_line(const struct writer *w, size_t depth, yaml_mark_t from)
     if (text->len == 0 || text->p[text->len - 1] == '\n')
         buf_printf(text, "%*s", 2 * (int)depth, "");
     else
-        w->out->places.len -= sizeof(place);
-    buf_put(&w->out->places, BYTES(&place, sizeof(place)));
+        w->out->places.len -= sizeof(position);
+    buf_put(&w->out->places, BYTES(&position, sizeof(position)));
     return buf_ok(&w->out->places) ? 0 : err_set(w->err, ERR_NOMEM, "out of memory");
 }
 
@@ -391,7 +392,7 @@ void draft_done(struct draft *d)
 
 /* ---- from the signed form back to the draft */
 
-static bool find_place(struct bytes places, size_t line, struct draft_position *ret)
+static bool find_position(struct bytes places, size_t line, struct draft_position *ret)
 {
     if (line == 0 || line > places.len / sizeof(*ret))
         return false;
@@ -412,21 +413,21 @@ int draft_attach(struct document *d, struct bytes places, struct err *err)
 
 unsigned draft_line(const struct document *d, const char *field)
 {
-    struct draft_position place = {.line = yaml_line(d->text, field)};
-    (void)find_place(d->draft_positions, place.line, &place);
-    return place.line;
+    struct draft_position position = {.line = yaml_line(d->text, field)};
+    (void)find_position(d->draft_positions, position.line, &position);
+    return position.line;
 }
 
 void draft_locate(struct bytes places, struct err *err)
 {
     static const char word[] = ": line ";
     char old[ERR_TEXT_MAX];
-    struct draft_position place;
+    struct draft_position position;
     if (err == NULL)
         return;
     (void)snprintf(old, sizeof(old), "%s", err->text);
     const char *at = strstr(old, word), *rest = at != NULL ? strchr(at + 1, ':') : NULL;
-    if (rest != NULL && find_place(places, strtoul(at + strlen(word), NULL, 10), &place))
-        (void)err_set(err, err->code, "%.*s: line %u, column %u%s", (int)(at - old), old, place.line, place.column,
-                      rest);
+    if (rest != NULL && find_position(places, strtoul(at + strlen(word), NULL, 10), &position))
+        (void)err_set(err, err->code, "%.*s: line %u, column %u%s", (int)(at - old), old, position.line,
+                      position.column, rest);
 }

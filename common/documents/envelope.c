@@ -144,7 +144,7 @@ static int read_word(struct reader *r, const char *key, const char *text, const 
     return 0;
 }
 
-static int read_pin(struct reader *r, size_t stage, const struct raw_stage *raw, struct pin *pin)
+static int read_pin(struct reader *r, size_t stage, const struct raw_stage *raw, struct measurement_pin *pin)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyz0123456789_.-";
     TRY(read_array(r, raw->pin_count, sizeof(*pin->values), &pin->values));
@@ -195,7 +195,7 @@ static int read_sharings(struct reader *r, const struct raw_envelope *raw, struc
             TRY(read_name(r, "name", raw->templates[k].name, s->template));
             TRY(read_base64_exact(r, "key", raw->templates[k].key, s->wrapped, sizeof(s->wrapped)));
             if (envelope_sharing(e, s->template) != NULL)
-                return read_fail(r, ERR_FORMAT, "name", "there is a template of this name already");
+                return read_fail(r, ERR_FORMAT, "name", "another template already has this name");
         }
         s->stages = e->stages + i;
         for (; i < raw->stages_count; i++, s->stage_count++) {
@@ -208,7 +208,9 @@ static int read_sharings(struct reader *r, const struct raw_envelope *raw, struc
     }
     e->stage_count = i;
     reader_at(r, "stages[%zu]", i);
-    return i < raw->stages_count ? read_fail(r, ERR_FORMAT, NULL, "is of none of the templates, or out of order") : 0;
+    return i < raw->stages_count
+               ? read_fail(r, ERR_FORMAT, NULL, "belongs to none of the templates, or is out of order")
+               : 0;
 }
 
 static int read_payload(struct reader *r, const struct raw_envelope *raw, struct envelope *e)
@@ -237,7 +239,8 @@ static int read_key(struct reader *r, const struct raw_key *raw, struct envelope
     e->key.use = raw->use;
     for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++)
         if (s->stages[s->stage_count - 1].need != 1)
-            return read_fail(r, ERR_FORMAT, NULL, "one token uses it, so the last stage, %s, must have need 1",
+            return read_fail(r, ERR_FORMAT, NULL,
+                             "the key is used in a single token, so the last stage, %s, must have need 1",
                              s->stages[s->stage_count - 1].name);
     for (size_t i = 0; i < e->stage_count; i++)
         if (e->stages[i].pin.count > 0)

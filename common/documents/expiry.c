@@ -1,4 +1,4 @@
-/* expiry: how soon a document ends, in the steps at which it is said. */
+/* expiry: computes how urgent an expiry is, and writes the warning for it. */
 #include "common/documents/expiry.h"
 #include "common/base/clock.h"
 #include "common/documents/revoked.h"
@@ -28,7 +28,7 @@ enum expiry_step expiry_step(uint64_t issued_ms, uint64_t expires_ms, uint64_t n
 struct search {
     const struct shelf *shelf;
     uint64_t now_ms;
-    void (*ending)(void *arg, const struct document *d, enum expiry_step step);
+    void (*expiring)(void *arg, const struct document *d, enum expiry_step step);
     void *arg;
 };
 
@@ -43,30 +43,30 @@ static bool is_in_use(const struct shelf *s, const struct document *d)
     return d->type != DOCUMENT_CHAIN && shelf_find(s, d->type, BYTES_NONE) == d;
 }
 
-static void look_at(void *arg, struct document *d)
+static void check_document(void *arg, struct document *d)
 {
     const struct search *q = arg;
     enum expiry_step step = expiry_step(d->issued_ms, d->expires_ms, q->now_ms);
     if (step != EXPIRY_FAR && is_in_use(q->shelf, d))
-        q->ending(q->arg, d, step);
+        q->expiring(q->arg, d, step);
 }
 
 void expiry_each(const struct shelf *s, uint64_t now_ms,
-                 void (*ending)(void *arg, const struct document *d, enum expiry_step step), void *arg)
+                 void (*expiring)(void *arg, const struct document *d, enum expiry_step step), void *arg)
 {
-    struct search q = {.shelf = s, .now_ms = now_ms, .ending = ending, .arg = arg};
-    shelf_each(s, look_at, &q);
+    struct search q = {.shelf = s, .now_ms = now_ms, .expiring = expiring, .arg = arg};
+    shelf_each(s, check_document, &q);
 }
 
-/* ---- words */
+/* ---- messages */
 
-struct manner {
+struct wording {
     const char *type, *what; /* "the WHAT[ NAME][, version N], expires" */
     const char *command;     /* NULL: document renew */
-    const char *deed;        /* where there is no command */
-    bool stops;              /* without it nothing is released */
+    const char *advice;      /* used if there is no command */
+    bool is_essential;       /* without it nothing is released */
 };
-static const struct manner manners[] = {
+static const struct wording wordings[] = {
     {"root", "root document", NULL, "", true},
     {"roster", "roster document", NULL, "", true},
     {"inventory", "inventory document", NULL, "", true},
@@ -75,25 +75,25 @@ static const struct manner manners[] = {
     {"envelope", "envelope document", NULL, "", false},
     {EXPIRY_ENVELOPE_MORE, "", "enfilade renew --keys DIR", "", false},
     {"device", "certificate of device", "enfilade device renew", "", false},
-    {"device-ca", "device CA", "", "name another one in the next root document", false},
-    {"identity", "identity certificate of node", "", "set up another node in its place", false},
+    {"device-ca", "device CA", "", "list a new one in the next root document", false},
+    {"identity", "identity certificate of node", "", "replace the node with a new one", false},
     {EXPIRY_COLLATERAL, "collateral", IMPORT, "", false},
     {EXPIRY_COLLATERAL_MORE, "", IMPORT, "", false},
     {EXPIRY_COLLATERAL_MISSING, "", IMPORT, "", false},
 };
 
-/* NULL: of a type that is not known here. */
-static const struct manner *manner_of(const struct expiry_item *i)
+/* Returns NULL for an unknown type. */
+static const struct wording *wording_of(const struct expiry_item *i)
 {
-    for (size_t k = 0; k < sizeof(manners) / sizeof(manners[0]); k++)
-        if (strcmp(manners[k].type, i->type) == 0)
-            return &manners[k];
+    for (size_t k = 0; k < sizeof(wordings) / sizeof(wordings[0]); k++)
+        if (strcmp(wordings[k].type, i->type) == 0)
+            return &wordings[k];
     return NULL;
 }
 
 void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX])
 {
-    const struct manner *m = manner_of(i);
+    const struct wording *m = wording_of(i);
     char version[24] = "";
     if (m == NULL || m->command != NULL) {
         (void)snprintf(ret, EXPIRY_REMEDY_MAX, "%s", m != NULL ? m->command : "");
@@ -107,14 +107,14 @@ void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX])
 
 void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX])
 {
-    const struct manner *m = manner_of(i);
-    bool is_over = now_ms >= i->expires_ms;
+    const struct wording *m = wording_of(i);
+    bool has_expired = now_ms >= i->expires_ms;
     char at[CLOCK_TEXT_LEN + 1], version[32] = "", command[EXPIRY_REMEDY_MAX], what_to_do[EXPIRY_REMEDY_MAX + 20] = "";
     clock_text(i->expires_ms, at);
     expiry_remedy(i, command);
     if (strcmp(i->type, EXPIRY_COLLATERAL_MISSING) == 0) {
         (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
-                       "a policy asks for %.64s evidence, and no collateral for it is here and in date: add it with "
+                       "a policy asks for %.64s evidence, but there is no valid collateral for it here: add it with "
                        "`%s`; until then such evidence is refused",
                        i->name, command);
         return;
@@ -122,13 +122,13 @@ void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIR
     if (strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0) {
         (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
                        "%llu more items of collateral %s, the first at %s: see `enfilade collateral list`",
-                       (unsigned long long)i->version, is_over ? "have expired" : "expire", at);
+                       (unsigned long long)i->version, has_expired ? "have expired" : "expire", at);
         return;
     }
     if (strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0) {
         (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
-                       "%llu more envelopes %s, the first at %s: their owners renew them with `%s`",
-                       (unsigned long long)i->version, is_over ? "have expired" : "expire", at, command);
+                       "%llu more envelopes %s, the first at %s: their owners can renew them with `%s`",
+                       (unsigned long long)i->version, has_expired ? "have expired" : "expire", at, command);
         return;
     }
     if (i->version > 0)
@@ -136,10 +136,11 @@ void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIR
     if (command[0] != '\0')
         (void)snprintf(what_to_do, sizeof(what_to_do), ": renew it with `%s`", command);
     else if (m != NULL)
-        (void)snprintf(what_to_do, sizeof(what_to_do), ": %s", m->deed);
+        (void)snprintf(what_to_do, sizeof(what_to_do), ": %s", m->advice);
     (void)snprintf(ret, EXPIRY_MESSAGE_MAX, "the %.64s%s%.64s%s %s at %s%s%s", m != NULL ? m->what : i->type,
-                   i->name[0] != '\0' ? " " : "", i->name, version, is_over ? "has expired" : "expires", at, what_to_do,
-                   m == NULL || !m->stops ? ""
-                   : is_over              ? "; until the new one is here nothing is released"
-                                          : "; without it nothing is released then");
+                   i->name[0] != '\0' ? " " : "", i->name, version, has_expired ? "has expired" : "expires", at,
+                   what_to_do,
+                   m == NULL || !m->is_essential ? ""
+                   : has_expired                 ? "; nothing is released until it is renewed"
+                                                 : "; once it expires, nothing is released");
 }

@@ -64,7 +64,7 @@ void folder_done(struct folder *f)
 static int add_file(struct folder *f, const char *path, struct folder_file **ret, struct err *err)
 {
     if (f->count == FOLDER_FILES_MAX)
-        return err_set(err, ERR_FULL, "%s: more than %u documents; take those out that are over", path,
+        return err_set(err, ERR_FULL, "%s: more than %u documents; remove those that are no longer needed", path,
                        FOLDER_FILES_MAX);
     struct folder_file *file = calloc(1, sizeof(*file));
     struct folder_file **grown = realloc(f->at, (f->count + 1) * sizeof(*grown));

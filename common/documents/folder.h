@@ -1,6 +1,6 @@
-/* folder: a folder of documents: every *.note and *.chain in it, none of them judged.
+/* folder: reads the *.note and *.chain files of a directory, without verifying them.
  *
- * Errors name the file or the folder, and what to do. The only file of this room that reads files. */
+ * Error messages name the file or directory and say what to do. */
 #ifndef ENFILADE_DOCUMENTS_FOLDER_H
 #define ENFILADE_DOCUMENTS_FOLDER_H
 
@@ -9,37 +9,38 @@
 
 #define FOLDER_FILES_MAX 4096u
 
-bool folder_takes(const char *file_name); /* *.note and *.chain, not hidden */
-/* One file: its text, at most NOTE_MAX bytes and valid during the call, or why it cannot be read (text is empty). What
- * is not 0 ends the reading. */
+bool folder_takes(const char *file_name); /* true for *.note and *.chain, unless hidden */
+/* Called for each file, with its text (at most NOTE_MAX bytes, valid only during the call). If the file cannot be read,
+ * the text is empty and `unread` says why. A result other than 0 stops the iteration. */
 typedef int (*folder_visit)(void *arg, const char *path, struct bytes text, const struct err *unread);
-/* Shows each file, in no order. Returns what visit returned, without words in err, or ERR_NOT_FOUND, ERR_CONFIG,
- * ERR_IO: the folder cannot be read. */
+/* Visits the files in no particular order. Returns the result of `visit` (without setting err), or ERR_NOT_FOUND,
+ * ERR_CONFIG or ERR_IO if the directory cannot be read. */
 MUST_CHECK int folder_each(const char *path, folder_visit visit, void *arg, struct err *err);
 
-/* ---- a list of them */
+/* ---- reading all files into a list */
 
 typedef void (*folder_skip)(const struct err *why);
 
 struct folder_file {
     char path[PATH_MAX];
-    struct document_claim claim; /* what it says that it is */
+    struct document_claim claim; /* what the file claims to be */
     struct buf note;
 };
-/* Roots first and by version, then what leans on them: the order of enum document_type. */
+/* The files are sorted by type, in the order of enum document_type, and then by version. So every document comes after
+ * those that verify it. The callbacks are optional, and are set before folder_read. */
 struct folder {
     struct folder_file **at;
     size_t count;
-    bool (*leaves_out)(struct bytes text); /* NULL, or set before folder_read: asked before a text is looked into */
-    bool (*knows)(void *arg, const char *path, struct bytes text); /* likewise: for what its reader has already */
+    bool (*leaves_out)(struct bytes text);                         /* returns true to skip a file before it is parsed */
+    bool (*knows)(void *arg, const char *path, struct bytes text); /* the same, with path and arg */
     void *arg;
-    folder_skip skips_envelope; /* NULL, or told of a malformed envelope, which is then no error */
+    folder_skip skips_envelope; /* if set, a malformed envelope is reported here and is not an error */
 };
-/* Stops at the first file that cannot be read, or is no document. ret is empty before (= {0}), or has what other
- * folders had; folder_done after a failure too. ERR_NOT_FOUND: no such folder. ERR_IO, ERR_CONFIG, ERR_FULL,
- * ERR_TOO_LONG, document_peek's. */
+/* Adds the directory's files to ret, which is zeroed or holds the files of other directories. It stops at the first
+ * file that cannot be read or is not a document. Call folder_done after a failure too. Errors: ERR_NOT_FOUND if the
+ * directory does not exist; ERR_IO, ERR_CONFIG, ERR_FULL, ERR_TOO_LONG, and those of document_peek. */
 MUST_CHECK int folder_read(const char *path, struct folder *ret, struct err *err);
-/* One file more, at the end; folder_sort puts it where it belongs. */
+/* Appends one file. Call folder_sort afterwards. */
 MUST_CHECK int folder_add(struct folder *f, const char *path, struct err *err);
 void folder_sort(struct folder *f);
 void folder_done(struct folder *f);

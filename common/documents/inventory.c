@@ -41,7 +41,7 @@ static int read_hash(struct reader *r, const char *key, const char *text, uint8_
 {
     TRY(read_hex(r, key, text, ret, HASH_LEN));
     if (bytes_is_zero(BYTES(ret, HASH_LEN)))
-        return read_fail(r, ERR_FORMAT, key, "must not be zero; leave the key out");
+        return read_fail(r, ERR_FORMAT, key, "must not be zero; omit the key instead");
     return 0;
 }
 
@@ -52,7 +52,7 @@ static int read_chip(struct reader *r, const char *text, struct device *d)
         return read_fail(r, ERR_FORMAT, "chip", "must be 1 to %zu bytes as hex", sizeof(d->chip_id));
     TRY(read_hex(r, "chip", text, d->chip_id, len));
     if (bytes_is_zero(BYTES(d->chip_id, len)))
-        return read_fail(r, ERR_FORMAT, "chip", "must not be zero; leave the key out");
+        return read_fail(r, ERR_FORMAT, "chip", "must not be zero; omit the key instead");
     d->chip_id_len = len;
     return 0;
 }

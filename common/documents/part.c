@@ -1,4 +1,4 @@
-/* part: between the lines of a part and its packed rows. */
+/* part: converts between the lines of a part and its packed rows. */
 #include "common/documents/part.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -16,14 +16,14 @@ struct column {
 
 static const struct layout {
     const char *word;
-    unsigned columns, required, telling, placing; /* the first `telling` tell rows apart; `placing` decides the part */
+    unsigned columns, required, identifying, sharding; /* columns: `identifying` is a count, `sharding` an index */
     struct column at[PART_COLUMNS_MAX];
 } layouts[] = {
     [PART_DEVICES] = {.word = "devices",
                       .columns = DEVICE_COLUMNS,
                       .required = 2,
-                      .telling = 1,
-                      .placing = DEVICE_KEY,
+                      .identifying = 1,
+                      .sharding = DEVICE_KEY,
                       .at = {{"key", HEX, HASH_LEN, HASH_LEN},
                              {"id", NAME, 0, 0},
                              {"ak", HEX, HASH_LEN, HASH_LEN},
@@ -32,8 +32,8 @@ static const struct layout {
     [PART_REVOKED] = {.word = "revoked",
                       .columns = REVOKED_COLUMNS,
                       .required = 2,
-                      .telling = 3,
-                      .placing = REVOKED_ID,
+                      .identifying = 3,
+                      .sharding = REVOKED_ID,
                       .at = {{"kind", NAME, 0, 0},
                              {"id", NAME, 0, 0},
                              {"owner", HEX, ED25519_PUBLIC_LEN, ED25519_PUBLIC_LEN},
@@ -83,7 +83,7 @@ void part_row_pack(enum part_list list, const struct bytes values[PART_COLUMNS_M
 int part_row_compare(enum part_list list, const struct part_row *a, const struct part_row *b)
 {
     int order = 0;
-    for (unsigned i = 0; order == 0 && i < layouts[list].telling; i++)
+    for (unsigned i = 0; order == 0 && i < layouts[list].identifying; i++)
         order = bytes_compare(part_row_value(a, i), part_row_value(b, i));
     return order;
 }
@@ -101,17 +101,17 @@ uint16_t part_shard_key(enum part_list list, struct bytes key_or_id)
 
 uint16_t part_row_shard_key(enum part_list list, const struct part_row *row)
 {
-    return part_shard_key(list, part_row_value(row, layouts[list].placing));
+    return part_shard_key(list, part_row_value(row, layouts[list].sharding));
 }
 
-unsigned part_number(uint16_t place, unsigned of)
+unsigned part_number(uint16_t shard_key, unsigned of)
 {
-    return (unsigned)place * of >> 16;
+    return (unsigned)shard_key * of >> 16;
 }
 
 /* ---- reading */
 
-/* What stands before the next `end`, or all that is left. */
+/* Returns the bytes up to the next `end`, or all that remain. */
 static struct bytes next_word(struct bytes *left, char end)
 {
     const uint8_t *at = left->len > 0 ? memchr(left->p, end, left->len) : NULL;
@@ -185,7 +185,7 @@ static bool is_revocation(const struct part_row *row)
            (!has_owner || hex_decode(part_row_value(row, REVOKED_ID), id, sizeof(id)) == 0);
 }
 
-/* NULL, or the name of what is wrong. */
+/* Returns NULL, or the name of the malformed column. */
 static const char *read_row(enum part_list list, struct bytes line, uint8_t *ret)
 {
     const struct layout *l = &layouts[list];
@@ -208,15 +208,15 @@ static const char *read_row(enum part_list list, struct bytes line, uint8_t *ret
 
 static int read_rows(struct cursor *c, struct part *p, struct buf *rows, const char *source, struct err *err)
 {
-    uint8_t room[PART_COLUMNS_MAX * (1 + VALUE_MAX)];
-    const struct part_row *row = (const struct part_row *)room;
+    uint8_t packed[PART_COLUMNS_MAX * (1 + VALUE_MAX)];
+    const struct part_row *row = (const struct part_row *)packed;
     struct bytes line;
     for (size_t i = 0; i < p->count && cursor_line(c, &line) == 0; i++) {
-        const char *wrong = read_row(p->list, line, room);
-        if (wrong != NULL)
-            return err_set(err, ERR_FORMAT, "%s: line %zu: the %s is malformed", source, i + 3, wrong);
+        const char *bad_column = read_row(p->list, line, packed);
+        if (bad_column != NULL)
+            return err_set(err, ERR_FORMAT, "%s: line %zu: the %s is malformed", source, i + 3, bad_column);
         if (part_number(part_row_shard_key(p->list, row), p->of) != p->number)
-            return err_set(err, ERR_FORMAT, "%s: line %zu: belongs into another part", source, i + 3);
+            return err_set(err, ERR_FORMAT, "%s: line %zu: belongs in another part", source, i + 3);
         if (i > 0 && part_row_compare(p->list, (const struct part_row *)(rows->p + p->starts[i - 1]), row) >= 0)
             return err_set(err, ERR_FORMAT, "%s: line %zu: repeated, or out of order", source, i + 3);
         p->starts[i] = (uint32_t)rows->len;
@@ -236,8 +236,8 @@ static size_t count_lines(struct cursor c)
     return count;
 }
 
-/* One block of the exact size: this is what a node holds of each device. */
-static int keep(const struct part *read, struct bytes rows, struct part **ret)
+/* Allocates one block of the exact size, because a node holds these rows for every device. */
+static int copy_part(const struct part *read, struct bytes rows, struct part **ret)
 {
     size_t starts_len = read->count * sizeof(*read->starts);
     struct part *p = malloc(sizeof(*p) + starts_len + rows.len);
@@ -259,14 +259,14 @@ int part_parse(struct bytes text, const char *source, struct part **ret, struct 
     struct cursor c = {text};
     struct buf rows;
     if (read_heading(&c, &p) != 0)
-        return err_set(err, ERR_FORMAT, "%s: does not begin like a part", source);
+        return err_set(err, ERR_FORMAT, "%s: does not begin with the header of a part", source);
     p.count = count_lines(c);
     if (text.len > DOCUMENT_MAX || p.count > PART_ROWS_MAX)
         return err_set(err, ERR_TOO_LONG, "%s: a part of more than %u rows or %u bytes", source, PART_ROWS_MAX,
                        DOCUMENT_MAX);
     buf_init(&rows, 2 * (size_t)DOCUMENT_MAX);
     int rc = read_rows(&c, &p, &rows, source, err);
-    if (rc == 0 && keep(&p, buf_view(&rows), ret) != 0)
+    if (rc == 0 && copy_part(&p, buf_view(&rows), ret) != 0)
         rc = err_set(err, ERR_NOMEM, "%s: out of memory", source);
     buf_done(&rows);
     return rc;
@@ -296,7 +296,7 @@ const struct part_row *part_find(const struct part *p, const struct bytes values
     for (size_t from = 0, to = p->count; from < to;) {
         size_t middle = from + (to - from) / 2;
         int order = 0;
-        for (unsigned i = 0; order == 0 && i < layouts[p->list].telling; i++)
+        for (unsigned i = 0; order == 0 && i < layouts[p->list].identifying; i++)
             order = bytes_compare(values[i], part_row_value(part_row(p, middle), i));
         if (order == 0)
             return part_row(p, middle);

@@ -1,4 +1,4 @@
-/* parts: an index, and the parts that it names. */
+/* parts: loads an index and the parts that it names. */
 #include "common/documents/parts.h"
 #include <limits.h>
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 
 #define INDEX_LINE_LEN (2u * HASH_LEN + 1u)
 
-/* ---- folders */
+/* ---- directories */
 
 void parts_dirs_add(struct parts_dirs *f, struct bytes folder)
 {
@@ -14,7 +14,8 @@ void parts_dirs_add(struct parts_dirs *f, struct bytes folder)
         if (f->at[i] != NULL && bytes_is(folder, f->at[i]))
             return;
     free(f->at[f->next]);
-    f->at[f->next] = strndup((const char *)folder.p, folder.len); /* without memory nothing is found there */
+    f->at[f->next] =
+        strndup((const char *)folder.p, folder.len); /* if this fails, the directory is just not searched */
     f->next = (f->next + 1) % PARTS_DIRS_MAX;
 }
 
@@ -30,7 +31,7 @@ struct bytes parts_dir_of(const char *path)
     return slash == NULL ? bytes_str(".") : BYTES(path, slash == path ? 1 : (size_t)(slash - path));
 }
 
-/* ---- life */
+/* ---- creating and freeing */
 
 int parts_new(enum part_list list, const uint8_t hash[HASH_LEN], struct parts **ret)
 {
@@ -63,8 +64,8 @@ int parts_from_text(struct bytes text, const char *source, struct parts **ret, s
         if (!begins_with(line, PARTS_LINE))
             continue;
         if (is_named || hex_decode(BYTES(line.p + head, line.len - head), hash, HASH_LEN) != 0)
-            return err_set(err, ERR_FORMAT, "%s: line %zu: " PARTS_LINE "needs 64 hex digits, and stands once", source,
-                           number);
+            return err_set(err, ERR_FORMAT, "%s: line %zu: " PARTS_LINE "needs 64 hex digits, and may appear only once",
+                           source, number);
         is_named = true;
     }
     if (is_named && parts_new(is_inventory ? PART_DEVICES : PART_REVOKED, hash, ret) != 0)
@@ -90,15 +91,15 @@ void parts_unref(struct parts *p)
     free(p);
 }
 
-/* ---- gathering */
+/* ---- adding parts */
 
 bool parts_is_text(struct bytes text)
 {
     return begins_with(text, PARTS_FIRST_LINE) || begins_with(text, PART_FIRST_LINE);
 }
 
-/* For so many parts; they count once p->count says so. */
-static bool make_room(struct parts *p, size_t count)
+/* The tables are not used until the caller sets p->count. */
+static bool allocate_tables(struct parts *p, size_t count)
 {
     free(p->hashes);
     free(p->at);
@@ -107,13 +108,13 @@ static bool make_room(struct parts *p, size_t count)
     return p->hashes != NULL && p->at != NULL;
 }
 
-static int take_index(struct parts *p, struct bytes text, const char *source, struct err *err)
+static int add_index(struct parts *p, struct bytes text, const char *source, struct err *err)
 {
     const size_t head = strlen(PARTS_FIRST_LINE);
     size_t count = begins_with(text, PARTS_FIRST_LINE) ? (text.len - head) / INDEX_LINE_LEN : 0;
     if (count == 0 || count > PARTS_MAX || text.len != head + count * INDEX_LINE_LEN)
         return err_set(err, ERR_FORMAT, "%s: not an index of 1 to %u parts", source, PARTS_MAX);
-    if (!make_room(p, count))
+    if (!allocate_tables(p, count))
         return err_set(err, ERR_NOMEM, "%s: out of memory", source);
     for (size_t i = 0; i < count; i++) {
         const uint8_t *line = text.p + head + i * INDEX_LINE_LEN;
@@ -125,7 +126,7 @@ static int take_index(struct parts *p, struct bytes text, const char *source, st
     return 0;
 }
 
-static bool hold(struct parts *p, struct part *part)
+static bool add_part(struct parts *p, struct part *part)
 {
     if (p->row_count + part->count > PARTS_ROWS_MAX)
         return false;
@@ -143,12 +144,12 @@ int parts_add(struct parts *p, struct bytes text, const char *source, struct err
     struct part *part = NULL;
     sha256(text, hash);
     if (p->count == 0 && memcmp(hash, p->hash, HASH_LEN) == 0)
-        return take_index(p, text, source, err);
+        return add_index(p, text, source, err);
     if (part_peek(text, &list, &number, &of) != 0 || list != p->list || of != p->count || p->at[number] != NULL ||
         memcmp(hash, p->hashes[number], HASH_LEN) != 0)
         return err_set(err, ERR_NOT_FOUND, "%s: not one of the parts that are missing", source);
     TRY(part_parse(text, source, &part, err));
-    bool fits = hold(p, part);
+    bool fits = add_part(p, part);
     part_unref(part);
     return fits ? 0 : err_set(err, ERR_FULL, "%s: more than %u rows in all parts", source, PARTS_ROWS_MAX);
 }
@@ -163,13 +164,13 @@ void parts_share(struct parts *p, const struct parts *from)
 {
     if (from == NULL || from->count == 0)
         return;
-    if (p->count == 0 && memcmp(p->hash, from->hash, HASH_LEN) == 0 && make_room(p, from->count)) {
+    if (p->count == 0 && memcmp(p->hash, from->hash, HASH_LEN) == 0 && allocate_tables(p, from->count)) {
         memcpy(p->hashes, from->hashes, from->count * sizeof(*p->hashes));
         p->count = from->count;
     }
     for (unsigned i = 0; i < p->count; i++)
         if (p->at[i] == NULL && parts_have_in_common(p, from, i) && from->at[i] != NULL)
-            (void)hold(p, from->at[i]); /* one too many stays missing, and is refused when it comes */
+            (void)add_part(p, from->at[i]); /* a part beyond the limit stays missing, and parts_add refuses it */
 }
 
 bool parts_is_complete(const struct parts *p)
@@ -206,7 +207,7 @@ int parts_add_file(struct parts *p, const char *folder, const uint8_t hash[HASH_
         rc = file_read(buf_cstr(&path), DOCUMENT_MAX, &text, &why);
     if (rc == 0 && (rc = parts_add(p, buf_view(&text), buf_cstr(&path), &why)) == ERR_NOT_FOUND) {
         why = (struct err){0};
-        rc = err_set(&why, ERR_INTEGRITY, "%s was changed: replace it by a node's or a configuration server's",
+        rc = err_set(&why, ERR_INTEGRITY, "%s was modified: replace it with a copy from a node or configuration server",
                      buf_cstr(&path));
     }
     buf_done(&path);
@@ -216,15 +217,16 @@ int parts_add_file(struct parts *p, const char *folder, const uint8_t hash[HASH_
 
 /* ---- using */
 
-/* place: where the part will stand, NULL for the index. A file under its name may be another that is missing. */
-static int look_for(struct parts *p, const uint8_t hash[HASH_LEN], struct part *const *place, struct err *err)
+/* `slot` is where the part will be stored, or NULL for the index. It is checked because a misnamed file may hold a
+ * different missing part. */
+static int load_from_dirs(struct parts *p, const uint8_t hash[HASH_LEN], struct part *const *slot, struct err *err)
 {
     char hex[2 * HASH_LEN + 1];
     struct err damaged = {0};
     for (size_t i = 0; i < PARTS_DIRS_MAX; i++) {
         struct err why = {0};
         int rc = p->folders.at[i] != NULL ? parts_add_file(p, p->folders.at[i], hash, &why) : ERR_NOT_FOUND;
-        if (rc == 0 && (place == NULL || *place != NULL))
+        if (rc == 0 && (slot == NULL || *slot != NULL))
             return 0;
         if (rc != 0 && rc != ERR_NOT_FOUND)
             damaged = why;
@@ -233,25 +235,25 @@ static int look_for(struct parts *p, const uint8_t hash[HASH_LEN], struct part *
         return err_set(err, ERR_DOCUMENTS, "%s", damaged.text);
     hex_encode(BYTES(hash, HASH_LEN), hex);
     return err_set(err, ERR_DOCUMENTS,
-                   "a part of the %s is missing here (" PARTS_DIR "/%s.part): the folder `" PARTS_DIR
-                   "` belongs beside it",
+                   "a part of the %s is missing here (" PARTS_DIR "/%s.part): the directory `" PARTS_DIR
+                   "` must be next to the document",
                    p->list == PART_DEVICES ? "inventory" : "status", hex);
 }
 
 int parts_load_index(struct parts *p, struct err *err)
 {
-    return p->count > 0 ? 0 : look_for(p, p->hash, NULL, err);
+    return p->count > 0 ? 0 : load_from_dirs(p, p->hash, NULL, err);
 }
 
 int parts_load(struct parts *p, unsigned number, struct err *err)
 {
-    return p->at[number] != NULL ? 0 : look_for(p, p->hashes[number], &p->at[number], err);
+    return p->at[number] != NULL ? 0 : load_from_dirs(p, p->hashes[number], &p->at[number], err);
 }
 
-int parts_load_shard(struct parts *p, uint16_t place, struct err *err)
+int parts_load_shard(struct parts *p, uint16_t shard_key, struct err *err)
 {
     TRY(parts_load_index(p, err));
-    return parts_load(p, part_number(place, p->count), err);
+    return parts_load(p, part_number(shard_key, p->count), err);
 }
 
 int parts_load_all(struct parts *p, struct err *err)
@@ -266,30 +268,30 @@ int parts_load_all(struct parts *p, struct err *err)
     return rc;
 }
 
-int parts_find(struct parts *p, uint16_t place, const struct bytes values[PART_COLUMNS_MAX],
+int parts_find(struct parts *p, uint16_t shard_key, const struct bytes values[PART_COLUMNS_MAX],
                const struct part_row **ret, struct err *err)
 {
     if (p != NULL)
-        TRY(parts_load_shard(p, place, err));
-    *ret = p != NULL ? part_find(p->at[part_number(place, p->count)], values) : NULL;
+        TRY(parts_load_shard(p, shard_key, err));
+    *ret = p != NULL ? part_find(p->at[part_number(shard_key, p->count)], values) : NULL;
     return 0;
 }
 
 int parts_each(struct parts *p, struct parts *other, parts_visit visit, void *arg, struct err *err)
 {
-    struct err lack = {0};
+    struct err missing = {0};
     if (p == NULL || (other != NULL && memcmp(p->hash, other->hash, HASH_LEN) == 0))
         return 0;
     TRY(parts_load_index(p, err));
     if (other != NULL && parts_load_index(other, NULL) != 0)
         other = NULL;
     for (unsigned i = 0; i < p->count; i++) {
-        if (parts_have_in_common(p, other, i) || parts_load(p, i, lack.code == 0 ? &lack : NULL) != 0)
+        if (parts_have_in_common(p, other, i) || parts_load(p, i, missing.code == 0 ? &missing : NULL) != 0)
             continue;
         for (size_t k = 0; k < p->at[i]->count; k++)
             TRY(visit(arg, part_row(p->at[i], k)));
     }
-    return lack.code == 0 ? 0 : err_set(err, lack.code, "%s", lack.text);
+    return missing.code == 0 ? 0 : err_set(err, missing.code, "%s", missing.text);
 }
 
 /* ---- texts */

@@ -1,41 +1,41 @@
-/* parts_build: sorts rows, cuts them into parts, and has the parser judge each. */
+/* parts_build: sorts rows, splits them into parts, and checks each part by parsing it. */
 #include "common/documents/parts_build.h"
 #include <stdlib.h>
 #include <string.h>
 
-struct placed {
+struct sharded_row {
     const struct part_row *row;
     enum part_list list;
     unsigned number;
-    uint16_t place;
+    uint16_t shard_key;
 };
 
-struct cutting {
+struct builder {
     enum part_list list;
-    struct placed *at;
+    struct sharded_row *at;
     size_t count;
     unsigned of;
     struct buf *texts; /* [of] */
 };
 
 /* Returns how many there are; ret may be NULL. */
-static size_t list_rows(enum part_list list, struct bytes rows, struct placed *ret)
+static size_t list_rows(enum part_list list, struct bytes rows, struct sharded_row *ret)
 {
     size_t count = 0;
     for (const struct part_row *row; (row = part_row_next(list, &rows)) != NULL; count++)
         if (ret != NULL)
-            ret[count] = (struct placed){.row = row, .list = list, .place = part_row_shard_key(list, row)};
+            ret[count] = (struct sharded_row){.row = row, .list = list, .shard_key = part_row_shard_key(list, row)};
     return count;
 }
 
 static int compare(const void *a_, const void *b_)
 {
-    const struct placed *a = a_, *b = b_;
+    const struct sharded_row *a = a_, *b = b_;
     int order = a->number != b->number ? (a->number < b->number ? -1 : 1) : part_row_compare(a->list, a->row, b->row);
     return order != 0 ? order : a->row < b->row ? -1 : a->row > b->row;
 }
 
-static void drop_repeated(struct cutting *c)
+static void drop_duplicates(struct builder *c)
 {
     size_t kept = 0;
     qsort(c->at, c->count, sizeof(*c->at), compare);
@@ -45,18 +45,18 @@ static void drop_repeated(struct cutting *c)
     c->count = kept;
 }
 
-/* A power of two: all parts change only when the list has doubled. */
-static void cut(struct cutting *c)
+/* The number of parts is a power of two, so all parts change only when the list has doubled. */
+static void assign_parts(struct builder *c)
 {
     for (c->of = 1; c->of < PARTS_MAX && c->count > (size_t)c->of * PART_ROWS_MEAN;)
         c->of *= 2;
     for (size_t i = 0; i < c->count; i++)
-        c->at[i].number = part_number(c->at[i].place, c->of);
-    if (c->list != PART_DEVICES) /* whose order is that of their places */
+        c->at[i].number = part_number(c->at[i].shard_key, c->of);
+    if (c->list != PART_DEVICES) /* devices are already sorted by shard key */
         qsort(c->at, c->count, sizeof(*c->at), compare);
 }
 
-static bool write_texts(struct cutting *c, struct buf *index)
+static bool write_texts(struct builder *c, struct buf *index)
 {
     uint8_t hash[HASH_LEN];
     size_t next = 0;
@@ -75,7 +75,7 @@ static bool write_texts(struct cutting *c, struct buf *index)
     return buf_ok(index);
 }
 
-static int make(struct cutting *c, struct parts **ret, struct err *err)
+static int build(struct builder *c, struct parts **ret, struct err *err)
 {
     struct buf index;
     struct parts *p = NULL;
@@ -100,7 +100,7 @@ static int make(struct cutting *c, struct parts **ret, struct err *err)
 
 int parts_build(enum part_list list, struct bytes rows, struct parts **ret, struct err *err)
 {
-    struct cutting c = {.list = list, .count = list_rows(list, rows, NULL)};
+    struct builder c = {.list = list, .count = list_rows(list, rows, NULL)};
     *ret = NULL;
     if (c.count == 0)
         return 0;
@@ -111,11 +111,11 @@ int parts_build(enum part_list list, struct bytes rows, struct parts **ret, stru
         (void)err_set(err, rc, "out of memory");
     } else {
         (void)list_rows(list, rows, c.at);
-        drop_repeated(&c);
-        cut(&c);
+        drop_duplicates(&c);
+        assign_parts(&c);
         rc = c.count <= PARTS_ROWS_MAX
-                 ? make(&c, ret, err)
-                 : err_set(err, ERR_FULL, "more than %u %s` drops what is over", PARTS_ROWS_MAX,
+                 ? build(&c, ret, err)
+                 : err_set(err, ERR_FULL, "more than %u %s` removes obsolete entries", PARTS_ROWS_MAX,
                            list == PART_DEVICES ? "devices: `enfilade device compact"
                                                 : "revocations and withdrawals: `enfilade document status --compact");
     }

@@ -1,16 +1,17 @@
-/* parts_build: rows in any order become the parts of a list. Pure. */
+/* parts_build: splits rows, given in any order, into the parts of a list. It does no I/O. */
 #ifndef ENFILADE_COMMON_DOCUMENTS_PARTS_BUILD_H
 #define ENFILADE_COMMON_DOCUMENTS_PARTS_BUILD_H
 
 #include "common/documents/parts.h"
 
 #define PARTS_PACKED_MAX ((size_t)PARTS_ROWS_MAX * 512u) /* bytes: more than the packed rows of any list */
-/* What a list is cut for. A workload fetches the index and one part, which are then of like size at 50,000 rows. */
+/* The target size of a part. A workload fetches the index and one part, and these are about equally large at 50,000
+ * rows. */
 #define PART_ROWS_MEAN 256u
 
-/* rows: packed, one after the other (part_row_pack). Of two that tell the same the later counts. The same rows give the
- * same parts, however they came together. *ret is whole, or NULL when there are no rows. ERR_FULL, ERR_NOMEM,
- * part_parse's errors. */
+/* `rows` are consecutive packed rows (part_row_pack). If two have the same identifying columns, the later one wins. The
+ * same rows always give the same parts, whatever their order. *ret is complete, or NULL if there are no rows. Errors:
+ * ERR_FULL, ERR_NOMEM, and those of part_parse. */
 MUST_CHECK int parts_build(enum part_list list, struct bytes rows, struct parts **ret, struct err *err);
 
 #endif

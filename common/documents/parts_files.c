@@ -1,4 +1,4 @@
-/* parts_files: writes the files of parts, and sweeps out those that nothing names. */
+/* parts_files: writes the files of parts, and deletes those that no document names. */
 #include "common/documents/parts_files.h"
 #include "common/base/file.h"
 #include <dirent.h>
@@ -9,7 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define NAMED_MAX ((size_t)256 * PARTS_MAX * HASH_LEN) /* bytes: with more documents in a folder nothing is swept */
+#define NAMED_MAX                                                                                                      \
+    ((size_t)256 * PARTS_MAX * HASH_LEN) /* bytes; if a directory's documents name more, nothing is deleted */
 
 void parts_search_near(struct parts *p, const char *path)
 {
@@ -31,7 +32,7 @@ static bool link_from_folders(const struct parts *p, const uint8_t hash[HASH_LEN
     return is_linked;
 }
 
-/* number: p->count for the index. */
+/* `number` is p->count for the index. */
 static int save_one(struct parts *p, unsigned number, const char *folder, struct err *err)
 {
     const uint8_t *hash = number < p->count ? p->hashes[number] : p->hash;
@@ -46,13 +47,13 @@ static int save_one(struct parts *p, unsigned number, const char *folder, struct
                      : err_set(err, ERR_NOMEM, "out of memory");
     }
     if (rc == 0 && number == p->count)
-        rc = file_sync_folder(buf_cstr(&path), err); /* for the links */
+        rc = file_sync_folder(buf_cstr(&path), err); /* makes the hard links durable */
     buf_done(&path);
     buf_done(&text);
     return rc;
 }
 
-/* ---- sweeping */
+/* ---- deleting */
 
 static void add_named(const struct parts *p, struct buf *named)
 {
@@ -60,15 +61,16 @@ static void add_named(const struct parts *p, struct buf *named)
     buf_put(named, BYTES(p->hashes, (size_t)p->count * HASH_LEN));
 }
 
-/* A note, or a text that waits for signatures. False: it may name parts that we cannot tell. */
+/* Adds the parts that a note or an unsigned draft names. Returns false if the file may name parts but cannot be
+ * read. */
 static bool add_named_by_file(const char *folder, const char *name, struct buf *named)
 {
     char path[PATH_MAX];
     struct stat st;
     struct buf text = {0};
     struct parts *p = NULL;
-    int n = snprintf(path, sizeof(path), "%s/%s", folder, name);
-    if (n < 0 || n >= PATH_MAX || stat(path, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size > (off_t)NOTE_MAX ||
+    if (file_join(folder, name, path, sizeof(path), NULL) != 0 || stat(path, &st) != 0 || !S_ISREG(st.st_mode) ||
+        st.st_size > (off_t)NOTE_MAX ||
         (strstr(name, ".note") == NULL && strstr(name, ".yaml") == NULL && strstr(name, ".yml") == NULL))
         return true;
     bool is_known =
@@ -110,7 +112,7 @@ static void remove_others(const char *parts_folder, struct buf *named, uint64_t 
             hex_decode(BYTES(e->d_name, digits), hash, HASH_LEN) == 0 &&
             bsearch(hash, named->p, count, HASH_LEN, compare_hashes) == NULL &&
             fstatat(dirfd(dir), e->d_name, &st, 0) == 0 && (uint64_t)st.st_mtime * 1000 + PARTS_GRACE_MS < now_ms)
-            (void)unlinkat(dirfd(dir), e->d_name, 0); /* what stays is only in the way */
+            (void)unlinkat(dirfd(dir), e->d_name, 0); /* a failure only wastes space */
     }
     (void)closedir(dir);
 }
@@ -121,8 +123,7 @@ static int save(struct parts *p, bool all, const char *folder, uint64_t now_ms, 
     struct buf named;
     if (p == NULL)
         return 0;
-    int n = snprintf(inner, sizeof(inner), "%s/" PARTS_DIR, folder);
-    if (n < 0 || n >= PATH_MAX)
+    if (file_join(folder, PARTS_DIR, inner, sizeof(inner), NULL) != 0)
         return err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
     parts_dirs_add(&p->folders, bytes_str(folder));
     TRY(parts_load_index(p, err));

@@ -71,7 +71,7 @@ static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, s
 static int read_input(struct reader *r, const struct raw_chain *raw, struct chain_input *input)
 {
     if (raw->sign != NULL && raw->decrypt != NULL)
-        return read_fail(r, ERR_FORMAT, "decrypt", "stands beside `sign`: a key has one use");
+        return read_fail(r, ERR_FORMAT, "decrypt", "cannot be combined with `sign`: a key has only one use");
     input->use = raw->sign != NULL ? KEY_USE_SIGN : raw->decrypt != NULL ? KEY_USE_DECRYPT : KEY_USE_NONE;
     if (raw->sign != NULL)
         return read_hex(r, "sign", raw->sign, input->digest, HASH_LEN);

@@ -186,7 +186,7 @@ static int read_apart(struct reader *r, const struct raw_apart *raw, const struc
     }
     if (ret->stage[0] == ret->stage[1])
         return read_fail(r, ERR_FORMAT, "stages",
-                         "names one stage twice; inside a stage use min_operators and the like");
+                         "names one stage twice; within one stage, use min_regions, min_operators or min_vendors");
     return read_trait(r, "by", raw->by, &ret->by);
 }
 
@@ -220,9 +220,9 @@ static int read_plain(struct reader *r, const struct raw_policy *raw, struct pol
                                       .stages = raw->stages,
                                       .stages_count = raw->stages_count};
     if (raw->stages_count == 0)
-        return read_fail(r, ERR_FORMAT, "stages", "is missing; a policy has stages, or templates");
+        return read_fail(r, ERR_FORMAT, "stages", "is missing; a policy needs either stages or templates");
     if (raw->classes_count > 0)
-        return read_fail(r, ERR_FORMAT, "classes", "choose among templates, and there are none");
+        return read_fail(r, ERR_FORMAT, "classes", "select templates, but the policy has none");
     TRY(read_array(r, raw->stages_count, sizeof(*p->stages), &p->stages));
     TRY(read_array(r, 1, sizeof(*p->templates), &p->templates));
     return read_template(r, "", &only, p, &p->templates[p->template_count++]);
@@ -232,7 +232,7 @@ static int read_class(struct reader *r, const struct raw_class *raw, const struc
 {
     TRY(read_name(r, "name", raw->name, ret->name));
     if (policy_class(p, ret->name) != NULL)
-        return read_fail(r, ERR_FORMAT, "name", "there is a class of this name already");
+        return read_fail(r, ERR_FORMAT, "name", "another class already has this name");
     for (size_t i = 0; i < raw->templates_count; i++) {
         const struct policy_template *t = policy_template(p, raw->templates[i]);
         if (t == NULL)
@@ -247,11 +247,12 @@ static int read_templates(struct reader *r, const struct raw_policy *raw, struct
     const char *stray = raw->stages_count > 0 ? "stages" : raw->distinct_count > 0 ? "distinct" : "apart";
     size_t stages = 0;
     if (raw->stages_count + raw->distinct_count + raw->apart_count > 0)
-        return read_fail(r, ERR_FORMAT, stray, "belongs into each of the templates");
+        return read_fail(r, ERR_FORMAT, stray, "must be given inside each template");
     for (size_t i = 0; i < raw->templates_count; i++)
         stages += raw->templates[i].stages_count;
     if (stages > STAGES_ALL_MAX)
-        return read_fail(r, ERR_FORMAT, "templates", "have %zu stages together; %d at most", stages, STAGES_ALL_MAX);
+        return read_fail(r, ERR_FORMAT, "templates", "have %zu stages in total; the limit is %d", stages,
+                         STAGES_ALL_MAX);
     TRY(read_array(r, stages, sizeof(*p->stages), &p->stages));
     TRY(read_array(r, raw->templates_count, sizeof(*p->templates), &p->templates));
     for (size_t i = 0; i < raw->templates_count; i++, p->template_count++) {
@@ -260,7 +261,7 @@ static int read_templates(struct reader *r, const struct raw_policy *raw, struct
         reader_at(r, "templates[%zu]", i);
         TRY(read_name(r, "name", raw->templates[i].name, p->templates[i].name));
         if (policy_template(p, p->templates[i].name) != NULL)
-            return read_fail(r, ERR_FORMAT, "name", "there is a template of this name already");
+            return read_fail(r, ERR_FORMAT, "name", "another template already has this name");
         TRY(read_template(r, place, &raw->templates[i], p, &p->templates[i]));
     }
     TRY(read_array(r, raw->classes_count, sizeof(*p->classes), &p->classes));

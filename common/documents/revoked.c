@@ -1,4 +1,4 @@
-/* revoked: looks into a status's text, then into its parts. */
+/* revoked: searches a status's text first, and then its parts. */
 #include "common/documents/revoked.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,11 +15,11 @@ static void name_device(struct bytes id, struct bytes ret[PART_COLUMNS_MAX])
 }
 
 static void name_envelope(const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
-                          char room[ID_TEXT_LEN + 1], struct bytes ret[PART_COLUMNS_MAX])
+                          char id_text[ID_TEXT_LEN + 1], struct bytes ret[PART_COLUMNS_MAX])
 {
-    hex_encode(BYTES(id, ENVELOPE_ID_LEN), room);
+    hex_encode(BYTES(id, ENVELOPE_ID_LEN), id_text);
     ret[REVOKED_WHAT] = bytes_str("envelope");
-    ret[REVOKED_ID] = bytes_str(room);
+    ret[REVOKED_ID] = bytes_str(id_text);
     ret[REVOKED_OWNER] = BYTES(owner, ED25519_PUBLIC_LEN);
 }
 
@@ -133,9 +133,9 @@ bool revoked_is_withdrawn(const struct document *status, const uint8_t owner[ED2
     return generation < least;
 }
 
-/* ---- all of them */
+/* ---- iterating */
 
-static int show(void *arg, const struct part_row *row)
+static int visit_row(void *arg, const struct part_row *row)
 {
     const struct revoked_visits *v = arg;
     struct bytes id = part_row_value(row, REVOKED_ID), owner = part_row_value(row, REVOKED_OWNER);
@@ -154,5 +154,5 @@ int revoked_each_in_parts(const struct document *status, const struct document *
                           struct err *err)
 {
     struct revoked_visits visits = *v;
-    return status != NULL ? parts_each(status->parts, other != NULL ? other->parts : NULL, show, &visits, err) : 0;
+    return status != NULL ? parts_each(status->parts, other != NULL ? other->parts : NULL, visit_row, &visits, err) : 0;
 }

@@ -1,25 +1,27 @@
-/* revoked: the devices that a status revokes and the envelopes that it withdraws, in its text or in its parts.
+/* revoked: looks up the devices that a status revokes and the envelopes that it withdraws, in its text and in its
+ * parts.
  *
- * All else that it revokes stands in its text. ERR_DOCUMENTS, wherever it is named here: a part that would tell is not
- * at hand (parts.h). Never so at a node. A status that is NULL says nothing. */
+ * All other revocations are always in the text. A NULL status revokes nothing. ERR_DOCUMENTS always means that a part
+ * which is needed for the answer is not available (parts.h). That never happens at a node, which has all parts. */
 #ifndef ENFILADE_DOCUMENTS_REVOKED_H
 #define ENFILADE_DOCUMENTS_REVOKED_H
 
 #include "common/documents/parts.h"
 
-#define STATUS_LISTED_MAX 4096 /* revocations in the text itself, and as many withdrawals */
+#define STATUS_LISTED_MAX 4096 /* the limit for revocations, and for withdrawals, in the text itself */
 
-/* ERR_REVOKED, ERR_DOCUMENTS. status_revokes (types.h) takes both for yes. */
+/* Errors: ERR_REVOKED, ERR_DOCUMENTS. status_revokes (types.h) treats both as revoked. */
 MUST_CHECK int revoked_check_device(const struct document *status, struct bytes id, struct err *err);
-/* The least generation of this envelope that may be opened; 0: any. ERR_DOCUMENTS. */
+/* Finds the oldest generation of this envelope that may be opened, or 0 if all may. Errors: ERR_DOCUMENTS. */
 MUST_CHECK int revoked_least_generation(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
                                         const uint8_t id[ENVELOPE_ID_LEN], uint64_t *ret, struct err *err);
-/* Is it known to be withdrawn? For tidying: who decides whether it opens asks the function above. */
+/* Returns whether a generation is known to be withdrawn. Use it only for cleaning up, because it ignores missing parts.
+ * Access decisions must use the function above. */
 bool revoked_is_withdrawn(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
                           const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation);
 uint16_t revoked_envelope_shard_key(const uint8_t id[ENVELOPE_ID_LEN]); /* part_shard_key */
 
-/* Either may be NULL. What is not 0 ends the visits, and is returned. */
+/* Either callback may be NULL. A result other than 0 stops the iteration and is returned. */
 struct revoked_visits {
     int (*device)(void *arg, const char *id);
     int (*withdrawal)(void *arg, const struct withdrawal *w);

@@ -54,7 +54,7 @@ static int read_role(struct reader *r, const struct raw_role *raw, struct root *
 {
     struct role_keys *keys = &root->role[raw->role];
     if (keys->count > 0)
-        return read_fail(r, ERR_FORMAT, "role", "%s stands here twice; each role once", role_name(raw->role));
+        return read_fail(r, ERR_FORMAT, "role", "%s is listed twice; list each role once", role_name(raw->role));
     TRY(read_vkeys(r, "keys", raw->keys, raw->keys_count, &keys->keys, &keys->count));
     /* the keys are distinct, so this bounds the threshold by what can sign */
     return read_unsigned(r, "threshold", raw->threshold, 1, (unsigned)keys->count, &keys->threshold);

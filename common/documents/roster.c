@@ -82,7 +82,7 @@ static int read_address(struct reader *r, const char *key, const char *text, cha
 {
     if (strlen(text) >= ADDRESS_LEN)
         return read_fail(r, ERR_FORMAT, key,
-                         "'%.70s...' is longer than %d characters, port included: take a shorter name", text,
+                         "'%.70s...' is longer than %d characters, port included: use a shorter name", text,
                          ADDRESS_LEN - 1);
     if (!is_address(text))
         return read_fail(r, ERR_FORMAT, key, "'%s' is not host:port or [v6]:port", text);
@@ -149,7 +149,7 @@ static int read_node(struct reader *r, const struct raw_node *raw, const char *n
     TRY(read_name(r, "name", raw->name, node->name));
     for (size_t i = 0; i < raw->roles_count; i++) {
         if ((node->roles & raw->roles[i]) != 0)
-            return read_fail(r, ERR_FORMAT, "roles", "a role stands here twice; keep one");
+            return read_fail(r, ERR_FORMAT, "roles", "a role is listed twice; remove one");
         node->roles |= raw->roles[i];
     }
     TRY(read_addresses(r, raw, node));

@@ -1,4 +1,5 @@
-/* row_set: a hash table with open addressing. Its hash needs no key: only what a role has signed comes in. */
+/* row_set: a hash table with open addressing. The hash function needs no secret key, because only signed data is
+ * inserted. */
 #include "common/documents/row_set.h"
 #include <stdlib.h>
 #include <string.h>
@@ -6,7 +7,7 @@
 #define FIRST_SIZE 1024u
 #define GOLDEN 0x9e3779b97f4a7c15u /* 2^64 / φ: Fibonacci hashing */
 
-static size_t spread(struct bytes value)
+static size_t hash_of(struct bytes value)
 {
     uint64_t hash = 0;
     for (size_t at = 0; at < value.len; at += sizeof(hash)) {
@@ -18,10 +19,10 @@ static size_t spread(struct bytes value)
     return (size_t)(hash * GOLDEN >> 32);
 }
 
-/* Where the row with this value stands, or would. */
+/* Returns the slot that holds the row with this value, or the empty slot where it would go. */
 static const struct part_row **slot_of(const struct row_set *s, struct bytes value)
 {
-    size_t i = spread(value) & (s->size - 1);
+    size_t i = hash_of(value) & (s->size - 1);
     while (s->slots[i] != NULL && bytes_compare(part_row_value(s->slots[i], s->column), value) != 0)
         i = (i + 1) & (s->size - 1);
     return &s->slots[i];

@@ -252,8 +252,8 @@ static int check_fresh(const struct document *status, const struct document *d, 
             return err_set(err, ERR_STALE, "the %s document held is version %llu, the status names version %llu", name,
                            (unsigned long long)d->version, (unsigned long long)e->version);
         if (d->version == e->version && memcmp(d->hash, e->hash, HASH_LEN) != 0)
-            return err_set(err, ERR_STALE, "the %s document held is another version %llu than the status names", name,
-                           (unsigned long long)d->version);
+            return err_set(err, ERR_STALE, "the %s document held differs from the version %llu that the status names",
+                           name, (unsigned long long)d->version);
         return 0;
     }
     return err_set(err, ERR_STATUS, "the status does not name the %s document", name);
@@ -264,8 +264,8 @@ int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err)
     const struct document *status = s->in_force[IN_FORCE_STATUS];
     if (s->incomplete[IN_FORCE_STATUS] != NULL)
         return err_set(err, ERR_STATUS,
-                       "parts of the status document, version %llu, are missing here; put the folder `" PARTS_DIR
-                       "` beside it on the configuration servers",
+                       "parts of the status document, version %llu, are missing here; put the directory `" PARTS_DIR
+                       "` next to it on the configuration servers",
                        (unsigned long long)s->incomplete[IN_FORCE_STATUS]->version);
     if (status == NULL)
         return err_set(err, ERR_STATUS, "the status document is missing here");

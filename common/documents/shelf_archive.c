@@ -1,10 +1,10 @@
-/* shelf_archive: what leaves a full shelf for the archive, and how it is asked back. */
+/* shelf_archive: chooses which documents a full shelf evicts, and loads them from the archive again. */
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_inside.h"
 #include <stdlib.h>
 #include <string.h>
 
-static int widen_policies(struct shelf *s)
+static int grow_policies(struct shelf *s)
 {
     struct document **at = realloc(s->policies.at, (size_t)SHELF_VERSIONS_MAX * sizeof(*at));
     if (at == NULL)
@@ -16,7 +16,7 @@ static int widen_policies(struct shelf *s)
 
 int shelf_set_archive(struct shelf *s, const struct shelf_archive *a)
 {
-    TRY(widen_policies(s));
+    TRY(grow_policies(s));
     s->archive = *a;
     return 0;
 }
@@ -32,7 +32,7 @@ void shelf_set_partial(struct shelf *s, enum document_type type)
     shelf_row(s, type)->is_partial = true;
 }
 
-/* A row is in the order of last use. */
+/* A row is ordered from the least to the most recently used. */
 static void touch(struct row *r, struct document *d)
 {
     for (size_t i = 0; i < r->count; i++)
@@ -60,25 +60,25 @@ static bool is_same_secret(const struct document *a, const struct document *b)
            memcmp(a->envelope.owner, b->envelope.owner, ED25519_PUBLIC_LEN) == 0;
 }
 
-/* The newest generation leaves last, and nothing leaves that the newcomer is compared with. */
-static bool is_spare_envelope(const struct shelf *s, const struct document *d, const struct document *newcomer)
+/* The newest generation is evicted last, and nothing is evicted that the incoming envelope must be compared with. */
+static bool can_evict_envelope(const struct shelf *s, const struct document *d, const struct document *incoming)
 {
     bool is_newest = shelf_find_envelope(s, d->envelope.owner, d->envelope.id) == d;
-    if (is_same_secret(d, newcomer))
-        return !is_newest && d->version != newcomer->version;
+    if (is_same_secret(d, incoming))
+        return !is_newest && d->version != incoming->version;
     for (size_t i = 0; is_newest && i < s->envelopes.count; i++)
         if (s->envelopes.at[i] != d && is_same_secret(s->envelopes.at[i], d))
             return false;
     return true;
 }
 
-static bool is_spare_policy(const struct shelf *s, const struct document *d)
+static bool can_evict_policy(const struct shelf *s, const struct document *d)
 {
     return d != shelf_find(s, DOCUMENT_POLICY, bytes_str(d->name)) && d != shelf_policy_in_force(s, bytes_str(d->name));
 }
 
-/* The archive deletes these, so it cannot be asked for them. */
-static bool is_dead_envelope(const struct shelf *s, const struct document *d)
+/* The archive deletes these, so they can be evicted although it does not hold them. */
+static bool is_obsolete_envelope(const struct shelf *s, const struct document *d)
 {
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     const struct document *newest = shelf_find_envelope(s, d->envelope.owner, d->envelope.id);
@@ -86,30 +86,31 @@ static bool is_dead_envelope(const struct shelf *s, const struct document *d)
            revoked_is_withdrawn(status, d->envelope.owner, d->envelope.id, d->version);
 }
 
-/* Is the row full of versions, rather than of policies? A renewal of all has two of each, until the next status. */
-static bool is_within_names(const struct shelf *s, const struct document *newcomer)
+/* Returns whether the row is full of versions and not of distinct policies. After all policies are renewed, there are
+ * two versions of each until the next status. */
+static bool is_below_name_limit(const struct shelf *s, const struct document *incoming)
 {
     size_t others = 0;
     for (size_t i = 0; i < s->policies.count; i++) {
         const struct document *d = s->policies.at[i];
-        others += strcmp(d->name, newcomer->name) != 0 && d == shelf_find(s, DOCUMENT_POLICY, bytes_str(d->name));
+        others += strcmp(d->name, incoming->name) != 0 && d == shelf_find(s, DOCUMENT_POLICY, bytes_str(d->name));
     }
     return others < SHELF_POLICIES_MAX;
 }
 
-void shelf_evict_for(struct shelf *s, const struct document *newcomer)
+void shelf_evict_for(struct shelf *s, const struct document *incoming)
 {
-    struct row *r = shelf_row(s, newcomer->type);
-    bool is_envelope = newcomer->type == DOCUMENT_ENVELOPE;
-    if (r == &s->policies && r->count == r->max && r->max < SHELF_VERSIONS_MAX && is_within_names(s, newcomer))
-        (void)widen_policies(s); /* else it stays full */
-    if (s->archive.holds == NULL || r->count < r->max || (!is_envelope && newcomer->type != DOCUMENT_POLICY))
+    struct row *r = shelf_row(s, incoming->type);
+    bool is_envelope = incoming->type == DOCUMENT_ENVELOPE;
+    if (r == &s->policies && r->count == r->max && r->max < SHELF_VERSIONS_MAX && is_below_name_limit(s, incoming))
+        (void)grow_policies(s); /* if this fails, the row stays full */
+    if (s->archive.holds == NULL || r->count < r->max || (!is_envelope && incoming->type != DOCUMENT_POLICY))
         return;
     r->is_partial = true;
     for (size_t i = 0; i < r->count; i++) {
         const struct document *d = r->at[i];
-        if ((is_envelope ? is_spare_envelope(s, d, newcomer) : is_spare_policy(s, d)) &&
-            (s->archive.holds(s->archive.arg, d) || (is_envelope && is_dead_envelope(s, d)))) {
+        if ((is_envelope ? can_evict_envelope(s, d, incoming) : can_evict_policy(s, d)) &&
+            (s->archive.holds(s->archive.arg, d) || (is_envelope && is_obsolete_envelope(s, d)))) {
             shelf_row_remove(r, i);
             return;
         }

@@ -1,33 +1,36 @@
-/* shelf_archive: a shelf with an archive behind it, of whose envelopes and older policies it holds those used last.
+/* shelf_archive: lets a shelf act as a cache for an archive of envelopes and older policies.
  *
- * Such a shelf makes room by letting go of what the archive holds. From then on it is partial: whoever looks for an
- * envelope or an older policy calls shelf_load_archived first. While it holds any generation of an envelope, it holds
- * the newest. The shelf's thread. */
+ * When such a shelf is full, it evicts the least recently used documents that the archive holds. From then on it is
+ * partial, and callers must call shelf_load_archived before they look up an envelope or an older policy. If the shelf
+ * holds any generation of an envelope, it also holds the newest one. Call these functions only on the shelf's
+ * thread. */
 #ifndef ENFILADE_DOCUMENTS_SHELF_ARCHIVE_H
 #define ENFILADE_DOCUMENTS_SHELF_ARCHIVE_H
 
 #include "common/documents/shelf.h"
 
-/* On any shelf: of each policy the one in force and the next. */
+/* The limit for policy versions on any shelf, which allows the current and the next version of each policy. */
 #define SHELF_VERSIONS_MAX (2u * SHELF_POLICIES_MAX)
 
 struct shelf_archive {
-    bool (*holds)(void *arg, const struct document *d); /* these very bytes, for good */
-    /* Brings back the one with this hash or, without, each owner's newest envelope with this name. */
+    bool (*holds)(void *arg, const struct document *d); /* true if exactly these bytes are stored durably */
+    /* Restores the document with this hash. If hash is NULL, restores each owner's newest envelope with this name. */
     void (*recall)(void *arg, enum document_type type, struct bytes name, const uint8_t *hash);
-    /* Before a verified envelope is placed: brings back its newest generation, then what it could contradict. An error
-     * refuses it. */
+    /* Called before a verified envelope is added. It restores the envelope's newest generation and any that it could
+     * conflict with. An error refuses the envelope. */
     int (*admit)(void *arg, const struct document *envelope, struct err *err);
     void *arg;
 };
 
-MUST_CHECK int shelf_set_archive(struct shelf *s, const struct shelf_archive *a); /* once; ERR_NOMEM */
+MUST_CHECK int shelf_set_archive(struct shelf *s, const struct shelf_archive *a); /* call it once; ERR_NOMEM */
 bool shelf_is_partial(const struct shelf *s, enum document_type type);
-void shelf_set_partial(struct shelf *s, enum document_type type); /* the archive has more than was restored */
-/* Afterwards the shelf_find functions find it, if the archive has it. What is in force does not change, hence const;
- * but others of that type may leave the shelf. Does nothing unless the shelf is partial. hash: NULL for by name. */
+void shelf_set_partial(struct shelf *s, enum document_type type); /* declares that the archive has more */
+/* Loads a document from the archive, if it is there, so that the shelf_find functions find it. It looks up by name if
+ * hash is NULL, and does nothing unless the shelf is partial. The shelf is const because the current documents do not
+ * change, but other documents of this type may be evicted. */
 void shelf_load_archived(const struct shelf *s, enum document_type type, struct bytes name, const uint8_t *hash);
-/* For the archive: verified again, like shelf_restore, but a policy may be older than the newest. */
+/* The archive's callbacks call this. It verifies the note like shelf_restore, but accepts a policy that is older than
+ * the newest. */
 MUST_CHECK int shelf_restore_archived(struct shelf *s, struct bytes note, struct err *err);
 
 #endif

@@ -98,8 +98,9 @@ static int row_add(struct offer *o, struct row *r, struct document *d)
             break;
         }
     if (r->count == r->max)
-        return err_set(o->err, ERR_FULL, "%s: %s %s, version %llu: %zu documents of type %s are held, no more fit",
-                       o->source, document_type_name(d->type), d->name, (unsigned long long)d->version, r->max,
+        return err_set(o->err, ERR_FULL,
+                       "%s: %s %s, version %llu: %zu documents of type %s are held, which is the limit", o->source,
+                       document_type_name(d->type), d->name, (unsigned long long)d->version, r->max,
                        document_type_name(d->type));
     r->at[r->count++] = d;
     o->taken = d;
@@ -145,7 +146,7 @@ static void judge_again(struct shelf *s, const struct document *root)
 
 static int stale(const struct offer *o, uint64_t held)
 {
-    return err_set(o->err, ERR_STALE, "%s: version %llu is older than version %llu, which is in force", o->source,
+    return err_set(o->err, ERR_STALE, "%s: version %llu is older than version %llu, which is current", o->source,
                    (unsigned long long)o->claim.version, (unsigned long long)held);
 }
 
@@ -154,7 +155,7 @@ static int equivocation(const struct offer *o, const struct document *held)
     char hash[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(held->hash), hash);
     return err_set(o->err, ERR_EQUIVOCATION,
-                   "%s: another %s of version %llu is held already (hash %s); the first one stays", o->source,
+                   "%s: another %s of version %llu was accepted earlier (hash %s), and that one is kept", o->source,
                    document_type_name(held->type), (unsigned long long)held->version, hash);
 }
 
@@ -166,7 +167,7 @@ static int check_pin(const struct offer *o)
     sha256(text, hash);
     if (o->s->pinned && memcmp(hash, o->s->root_hash, HASH_LEN) != 0)
         return err_set(o->err, ERR_DOCUMENTS,
-                       "%s: the first root must be the one that root_hash pins; offer that one first", o->source);
+                       "%s: the first root must be the one that root_hash pins; provide that one first", o->source);
     return 0;
 }
 
@@ -265,7 +266,7 @@ static int check_whole(const struct offer *o, struct document *d)
             document_unref(earlier);
         }
         return err_set(o->err, ERR_DOCUMENTS,
-                       "%s: parts of this %s, version %llu, are missing; put the folder `" PARTS_DIR "` beside it",
+                       "%s: parts of this %s, version %llu, are missing; put the directory `" PARTS_DIR "` next to it",
                        o->source, document_type_name(d->type), (unsigned long long)d->version);
     }
     int rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, s->in_force[IN_FORCE_INVENTORY], &why) : 0;
@@ -345,7 +346,7 @@ static int offer_in_force(struct offer *o)
     struct document *d = NULL;
     struct document_trust trust = {.root = shelf_root(o->s)};
     if (trust.root == NULL)
-        return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; offer it first", o->source);
+        return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; provide it first", o->source);
     if (held != NULL && o->claim.version < held->version && !may_be_step(o->s, &o->claim) && !mutant("ROLLBACK"))
         return stale(o, held->version);
     TRY(open_note(o, trust, &d));
@@ -419,7 +420,7 @@ static int offer_policy(struct offer *o)
     struct document *d = NULL;
     struct document_trust trust = {.root = shelf_root(o->s)};
     if (trust.root == NULL)
-        return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; offer it first", o->source);
+        return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; provide it first", o->source);
     TRY(open_note(o, trust, &d));
     int rc = place_policy(o, d);
     if (o->taken != d)
@@ -438,7 +439,7 @@ static bool holds(const struct row *r, const struct document *d)
 /* Any held policy of that name may vouch for the owner; whether it opens the envelope is chain_check's business. */
 static int open_envelope(const struct offer *o, struct document **ret)
 {
-    int rc = err_set(o->err, ERR_DOCUMENTS, "%s: policy %s is missing; offer it first", o->source, o->claim.policy);
+    int rc = err_set(o->err, ERR_DOCUMENTS, "%s: policy %s is missing; provide it first", o->source, o->claim.policy);
     for (size_t i = o->s->policies.count; i-- > 0;) {
         if (strcmp(o->s->policies.at[i]->name, o->claim.policy) != 0)
             continue;

@@ -59,7 +59,7 @@ void shelf_share_parts(const struct shelf *s, struct parts *p)
     const struct parts *const held[] = {parts_of(s->last[slot]), parts_of(s->step[slot]), parts_of(s->waiting[slot]),
                                         parts_of(s->incomplete[slot]), s->lent[slot]};
     add_folders(s, p);
-    for (unsigned round = 0; round < 2; round++) /* the last one may bring the index */
+    for (unsigned round = 0; round < 2; round++) /* twice, because the index may come from the last one */
         for (size_t i = 0; i < sizeof(held) / sizeof(held[0]) && !parts_is_complete(p); i++)
             parts_share(p, held[i]);
 }

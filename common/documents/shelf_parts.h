@@ -1,30 +1,34 @@
-/* shelf_parts: how the inventories and statuses of a shelf come by their parts (parts.h).
+/* shelf_parts: how the inventories and statuses on a shelf get their parts (parts.h).
  *
- * A new version shares what the shelf has. The shelf of a node takes it only when all of it is at hand. Any other takes
- * it at once, reads a part when it is needed, and compares two versions as far as it has their parts. */
+ * A new version reuses the parts that the shelf already has. A node's shelf accepts it only when all its parts are
+ * loaded. Any other shelf accepts it at once, loads parts on demand, and compares two versions as far as their parts
+ * are available. */
 #ifndef ENFILADE_DOCUMENTS_SHELF_PARTS_H
 #define ENFILADE_DOCUMENTS_SHELF_PARTS_H
 
 #include "common/documents/parts.h"
 #include "common/documents/shelf.h"
 
-/* For a node. From now on an inventory or status that lacks a part is refused with ERR_DOCUMENTS, and shelf_fresh
- * fails for as long as such a status is the newest: what is missing may be a revocation. */
+/* For nodes. After this call, an inventory or status with a missing part is refused with ERR_DOCUMENTS. shelf_fresh
+ * fails as long as such a status is the newest, because the missing part may hold a revocation. */
 void shelf_require_all_parts(struct shelf *s);
-/* The newest that was refused for that, unless it has been overtaken; else NULL. */
+/* Returns the newest document that was refused for missing parts, or NULL if there is none or a newer one was
+ * accepted. */
 const struct document *shelf_incomplete(const struct shelf *s, enum document_type type);
-/* Could this one, which was opened, be taken if it were whole: in force, or as a step? */
+/* Returns whether this verified document lacks parts, and could be accepted as current or as a step if it had them. */
 bool shelf_wants_parts(const struct shelf *s, const struct document *d);
 
-/* For others: parts may be found in the folder where this file lies. */
+/* For other programs. Makes the shelf search for parts in the directory that contains this file. */
 void shelf_search_parts_near(struct shelf *s, const char *path);
 
-/* Gives p what the shelf has of it, and the shelf's folders. p may be NULL. */
+/* Gives p the matching parts that the shelf has, and the shelf's directories. p may be NULL. */
 void shelf_share_parts(const struct shelf *s, struct parts *p);
-/* For the document that will be offered next, in the place of those lent before. Nothing in force changes. */
+/* Provides parts for the document that will be offered next, replacing those preloaded before. The current documents do
+ * not change. */
 void shelf_preload_parts(const struct shelf *s, struct parts *p);
 
-/* An index or a part of the document in force or of its step; empty: none. Valid until shelf_forget_part_texts. */
+/* Returns the text of an index or part of the current document or of its step, or an empty view if there is none. The
+ * text is valid until shelf_forget_part_texts. */
 struct bytes shelf_part_text(const struct shelf *s, enum document_type type, const uint8_t hash[HASH_LEN]);
 void shelf_forget_part_texts(const struct shelf *s);
 

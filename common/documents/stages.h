@@ -13,17 +13,17 @@
 /* ---- policy: what must hold at which stage */
 enum audit_level { AUDIT_LOCAL, AUDIT_CONFIRMED };
 enum shares_place { SHARES_ANYWHERE, SHARES_IN_TOKEN };
-enum trait { TRAIT_REGION, TRAIT_OPERATOR, TRAIT_VENDOR, TRAIT_COUNT }; /* of a node */
-enum stage_order { ORDER_AT_ONCE, ORDER_IN_TURN };                      /* in which members are asked */
+enum trait { TRAIT_REGION, TRAIT_OPERATOR, TRAIT_VENDOR, TRAIT_COUNT }; /* the properties of a node */
+enum stage_order { ORDER_AT_ONCE, ORDER_IN_TURN };                      /* how a stage's members are asked */
 struct policy_stage {
     name_text name;
-    unsigned need;                            /* the least `need` an envelope may have here */
-    name_text *regions, *operators, *vendors; /* allowed ones; none = any */
+    unsigned need;                            /* the minimum `need` of an envelope */
+    name_text *regions, *operators, *vendors; /* the allowed values; empty: any */
     size_t region_count, operator_count, vendor_count;
     unsigned min_regions, min_operators,
-        min_vendors; /* distinct ones among any `need` members that a chain lists; 0 = none */
+        min_vendors; /* distinct values among any `need` listed members; 0: no minimum */
     enum audit_level audit;
-    enum shares_place shares; /* its own word, or the whole policy's */
+    enum shares_place shares; /* set by the stage or by the whole policy */
     enum stage_order order;
     struct factor factors;
 };
@@ -31,16 +31,16 @@ struct policy_apart { /* no member of one stage shares this trait with a member 
     size_t stage[2];  /* in the template, from 0 */
     enum trait by;
 };
-/* One way to open. A policy with `stages` has one template, whose name is "". */
+/* One alternative list of stages. A policy with the key `stages` has one template, whose name is "". */
 struct policy_template {
     name_text name;
-    struct policy_stage *stages; /* a part of the policy's, in the order of the walk */
+    struct policy_stage *stages; /* a slice of the policy's stages, in walk order */
     size_t stage_count;
     unsigned distinct; /* bits 1 << trait: no two members of a walk share it */
     struct policy_apart *apart;
     size_t apart_count;
 };
-struct policy_class { /* of sensitivity */
+struct policy_class { /* a sensitivity class */
     name_text name;
     unsigned templates; /* bits 1 << index: those that it may use */
 };
@@ -50,17 +50,17 @@ struct policy {
     size_t operation_count;
     struct note_key *owners;
     size_t owner_count;
-    bool *owner_signed;          /* owners whose envelopes it may open; who signed it */
-    uint64_t chain_lifetime_ms;  /* a chain's not_after lies at most that far ahead */
+    bool *owner_signed;          /* for each owner: has signed this version */
+    uint64_t chain_lifetime_ms;  /* how far in the future a chain's not_after may be */
     struct policy_stage *stages; /* of all templates, one after the other */
     size_t stage_count;
-    struct policy_template *templates; /* the weakest first; one at least */
+    struct policy_template *templates; /* weakest first; at least one */
     size_t template_count;
     struct policy_class *classes;
     size_t class_count;
     struct approver_set *approver_sets;
     size_t approver_set_count;
-    unsigned level; /* that its own keys need (proto/level.h); its factors may need more */
+    unsigned level; /* the level that its keys need (proto/level.h); its factors may need a higher one */
 };
 
 /* ---- envelope: one sealed secret */
@@ -71,7 +71,7 @@ struct envelope_member {
     uint8_t seal[EC_POINT_LEN]; /* the node's seal key when it was sealed */
     uint8_t point[EC_POINT_LEN], sealed[SEALED_LEN], commitment[HASH_LEN];
 };
-struct pin { /* a measurement: no other workload gets the stage's shares */
+struct measurement_pin { /* only a workload with this measurement gets the stage's shares */
     struct pin_value *values;
     size_t count;           /* 0: none */
     uint8_t hash[HASH_LEN]; /* context_pin */
@@ -81,14 +81,15 @@ struct envelope_stage {
     unsigned need;
     struct envelope_member *members;
     size_t count;
-    struct pin pin;
+    struct measurement_pin pin;
 };
-/* The shares for one template. Each sharing has stage secrets of its own, so shares of two never combine. */
+/* The shares for one template. Each sharing has its own stage secrets, so shares from two sharings cannot be
+ * combined. */
 struct envelope_sharing {
     name_text template;            /* "" under a policy with `stages` */
-    struct envelope_stage *stages; /* a part of the envelope's */
+    struct envelope_stage *stages; /* a slice of the envelope's stages */
     size_t stage_count;
-    uint8_t wrapped[WRAPPED_DEK_LEN]; /* with a template: the data key, under the key that these stages make */
+    uint8_t wrapped[WRAPPED_DEK_LEN]; /* with a template: the data key, wrapped under the key from these stages */
 };
 struct envelope_key { /* in the tokens of the last stage's members */
     enum key_use use; /* KEY_USE_NONE: the envelope has none */
@@ -99,23 +100,23 @@ struct envelope {
     uint64_t generation;
     name_text operation, policy_name;
     uint8_t policy_hash[HASH_LEN];
-    uint8_t owner[ED25519_PUBLIC_LEN]; /* the key whose signature verified, and no other */
+    uint8_t owner[ED25519_PUBLIC_LEN]; /* the one key whose signature was verified */
     uint8_t dek_commitment[HASH_LEN];
     uint8_t payload_hash[HASH_LEN];
     uint64_t payload_len;          /* of the sealed payload */
     struct bytes payload;          /* inline when small, else empty */
     struct envelope_stage *stages; /* of all sharings, one after the other */
     size_t stage_count;
-    struct envelope_sharing *sharings; /* the weakest that its owner allows first; one at least */
+    struct envelope_sharing *sharings; /* weakest first; at least one */
     size_t sharing_count;
     struct envelope_key key;
     bool is_bound; /* its shares open only under their own operation and template */
 };
-/* To YAML a comment, so that older workloads, which refuse unknown keys, still open the envelope. It is signed like
- * the rest, and the shares do not open without it. */
+/* This line is a YAML comment, so that older workloads, which refuse unknown keys, can still open the envelope. It is
+ * signed like the rest, and the shares do not open without it. */
 #define ENVELOPE_BOUND_LINE "# shares-bound: template"
 
-/* ---- chain: an attestation chain definition; nobody signs it */
+/* ---- chain: the nodes to visit, stage by stage; it is not signed */
 struct chain_member {
     unsigned slot;
     name_text node;
@@ -127,13 +128,13 @@ struct chain_stage {
     size_t count;
 }; /* in order of preference */
 enum chain_lineup {
-    LINEUP_ANY,    /* whichever `need` of a stage's members answer, the policy is met */
-    LINEUP_JUDGED, /* not every choice is admissible: each node judges the one that the links show */
+    LINEUP_ANY,    /* any `need` of each stage's members satisfy the policy */
+    LINEUP_JUDGED, /* not every choice is valid: each node checks the one that the links show */
 };
 struct chain_input {             /* for the envelope's key */
     enum key_use use;            /* KEY_USE_NONE: the chain only opens the envelope */
     uint8_t digest[HASH_LEN];    /* to sign */
-    uint8_t point[EC_POINT_LEN]; /* to decrypt: the sender's */
+    uint8_t point[EC_POINT_LEN]; /* to decrypt: the sender's public key */
 };
 struct chain {
     name_text operation;
@@ -145,15 +146,15 @@ struct chain {
     size_t stage_count;
 };
 
-/* NULL: there is none of that name. */
+/* These return NULL if there is none with that name. */
 const struct policy_template *policy_template(const struct policy *p, const char *name);
 const struct policy_class *policy_class(const struct policy *p, const char *name);
 const struct envelope_sharing *envelope_sharing(const struct envelope *e, const char *template);
-/* Of a chain that chain_check has passed; stage from 1. */
+/* The chain must have passed chain_check. Stages count from 1. */
 const struct envelope_stage *envelope_stage_of(const struct envelope *e, const struct chain *c, uint64_t stage);
 const char *envelope_template_of(const struct envelope *e, size_t stage); /* index in e->stages; "": none */
 struct bytes envelope_pin_hash(const struct envelope_stage *s);           /* empty: it has no pin */
-/* Could the owner alone open its secret under a weaker template of p than it was sealed for? */
+/* Returns whether the owner alone could open the secret under a weaker template of p than it was sealed for. */
 bool envelope_is_exposed(const struct envelope *e, const struct policy *p);
 const char *trait_name(enum trait trait); /* "region" */
 

@@ -126,7 +126,7 @@ static int check_entries(struct reader *r, const struct status *s)
                 strcmp(s->documents[i].name, s->documents[j].name) == 0) {
                 reader_at(r, "documents[%zu]", i);
                 return read_fail(r, ERR_FORMAT, "name",
-                                 "the same policy as documents[%zu]; one version of it is in force", j);
+                                 "the same policy as documents[%zu]; only one version of a policy can be current", j);
             }
     return 0;
 }

@@ -101,7 +101,7 @@ static int keeps_withdrawal(void *arg, const struct withdrawal *w)
     if (revoked_least_generation(k->next, w->owner, w->envelope, &least, NULL) != 0 || least >= w->least_generation)
         return 0;
     hex_encode(BYTES_OF(w->envelope), id);
-    return err_set(k->err, ERR_THRESHOLD, "takes back the withdrawal of envelope %s: " ONLY_ROOT, id);
+    return err_set(k->err, ERR_THRESHOLD, "drops the withdrawal of envelope %s: " ONLY_ROOT, id);
 }
 
 static int check_parts(const struct document *last, struct keeping *k)
@@ -165,11 +165,10 @@ static int check_mirrors(const struct document *last, const struct document *nex
             all -= strcmp(a[i].name, b[k].name) == 0;
     if (was == 0 || is == 0 || committee_quorum(was) + committee_quorum(is) > all)
         return 0;
-    return err_set(
-        err, ERR_THRESHOLD,
-        "exchanges so many mirrors of node %s that it could have two histories confirmed: change fewer nodes "
-        "at once, or have the root role sign it too",
-        author);
+    return err_set(err, ERR_THRESHOLD,
+                   "replaces so many mirrors of node %s that it could have two histories confirmed: change fewer nodes "
+                   "at once, or have the root role sign it too",
+                   author);
 }
 
 /* Mirrors of `a`, and how many of them are none in `b`, or another operator's, whose seats are counted apart. */
@@ -248,7 +247,8 @@ static int keeps_revoked(void *arg, const struct device *was)
         revoked_check_device(f->status, bytes_str(was->id), NULL) != ERR_REVOKED)
         return 0;
     return err_set(f->err, ERR_THRESHOLD,
-                   "device %s is revoked and must stay in the inventory with its key: it leaves " ONLY_ROOT, was->id);
+                   "device %s is revoked and must stay in the inventory with its key: it can be removed " ONLY_ROOT,
+                   was->id);
 }
 
 int succession_revoked(const struct document *last, const struct document *next, const struct document *status,
@@ -263,12 +263,15 @@ int succession_revoked(const struct document *last, const struct document *next,
 static int check_steps(const struct device *was, const struct device *is, struct err *err)
 {
     if (is == NULL)
-        return err_set(err, ERR_THRESHOLD,
-                       "device %s is missing; to retire it, revoke it: an id leaves the inventory " ONLY_ROOT, was->id);
+        return err_set(
+            err, ERR_THRESHOLD,
+            "device %s is missing; to retire it, revoke it: an id can be removed from the inventory " ONLY_ROOT,
+            was->id);
     if (!has_hardware(was) && has_hardware(is))
-        return err_set(err, ERR_THRESHOLD,
-                       "device %s had no hardware before; enrol it under a new id: this one gets some " ONLY_ROOT,
-                       was->id);
+        return err_set(
+            err, ERR_THRESHOLD,
+            "device %s had no hardware before; enrol it under a new id: hardware can be added to this id " ONLY_ROOT,
+            was->id);
     return 0;
 }
 
@@ -278,10 +281,10 @@ static int follow(void *arg, const struct device *was)
     struct device is;
     bool is_there = devices_in_index(f->next, &f->ids, was->id, &is);
     if (is_there && !same_device(was, &is) && !mutant("SAME_DEVICE"))
-        return err_set(
-            f->err, ERR_EQUIVOCATION,
-            "device %s is another device than in version %llu; an id is never taken over, enrol it under a new one",
-            was->id, (unsigned long long)f->last->version);
+        return err_set(f->err, ERR_EQUIVOCATION,
+                       "device %s differs from the device with this id in version %llu; an id cannot be reused, so "
+                       "enrol it under a new one",
+                       was->id, (unsigned long long)f->last->version);
     if (f->step_rc == 0 && (is_there || f->has_all))
         f->step_rc = check_steps(was, is_there ? &is : NULL, f->err);
     return 0;

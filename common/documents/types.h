@@ -1,4 +1,4 @@
-/* types: the types of documents, as the structs that document.h makes of their texts. */
+/* types: the structs into which document.h parses each type of document. */
 #ifndef ENFILADE_DOCUMENTS_TYPES_H
 #define ENFILADE_DOCUMENTS_TYPES_H
 
@@ -50,10 +50,10 @@ struct roster_node {
     size_t address_count; /* "127.0.0.11:7600", "[::1]:7600"; 1..8 */
     uint64_t profile;     /* 0 for a node without a token */
     struct certificate identity;
-    uint8_t identity_key[HASH_LEN]; /* SHA-256 of its public key; set by the reader */
+    uint8_t identity_key[HASH_LEN]; /* SHA-256 of its public key; set by the parser */
     uint8_t kem[EC_POINT_LEN], seal[EC_POINT_LEN], peer[EC_POINT_LEN]; /* zero without the role hsm */
     struct note_key log, mirror;                                       /* names "<network>/<node>/log" and "/mirror" */
-    char gossip[64]; /* "127.0.0.11:7700": where mirrors are called; the role mirror needs it, else may be empty */
+    char gossip[64]; /* "127.0.0.11:7700"; required with the role mirror, else may be empty */
 };
 struct roster {
     struct roster_node *nodes;
@@ -62,12 +62,12 @@ struct roster {
 };                           /* at most 1000, names and every key distinct */
 
 /* ---- inventory: which devices exist */
-struct inventory { /* those that its text lists; devices.h finds all */
+struct inventory { /* only the devices in the text itself; devices.h also searches the parts */
     struct device *devices;
     size_t count;
 }; /* at most 4096; ids and every non-zero hash distinct */
 
-/* ---- status: what is in force now */
+/* ---- status: which documents are current, and what is revoked */
 struct status_entry {
     enum document_type type;
     name_text name;
@@ -89,8 +89,8 @@ struct withdrawal {
     uint8_t envelope[ENVELOPE_ID_LEN];
     uint64_t least_generation;
 };
-struct status {     /* what its text lists; revoked.h finds all devices and withdrawals */
-    unsigned level; /* the network's (proto/level.h); may be above this release's */
+struct status {     /* only what the text itself lists; revoked.h also searches the parts */
+    unsigned level; /* the network's level (proto/level.h); may be higher than this release supports */
     struct status_entry *documents;
     size_t document_count;
     struct revocation *revocations;
@@ -119,23 +119,24 @@ struct document {
         struct status status;
         struct chain chain;
     };
-    struct parts *parts; /* inventory, status: NULL, or more of their lists (parts.h); referenced */
+    struct parts *parts; /* inventory, status: the rest of their lists (parts.h), or NULL; a counted reference */
     size_t refs;         /* document_ref, document_unref; one thread at a time */
     struct arena memory; /* owned: everything that the fields above point to */
 };
 
 const struct roster_node *roster_find(const struct document *roster, struct bytes name); /* NULL */
-/* False for profile 4, where a share passes through tokend's memory, and without a token. */
+/* Returns false for profile 4, where a share passes through tokend's memory, and for a node without a token. */
 bool roster_shares_in_token(const struct roster_node *node);
-/* The mirrors of author's log, by rank: those with the role mirror but the author itself; of more than 16 a committee
- * (common/walk/committee.h). Revoked ones count too: a quorum never shrinks by a revocation. */
+/* roster_mirrors lists the mirrors of an author's log by rank: all nodes with the role mirror except the author, or a
+ * committee if there are more than 16 (common/walk/committee.h). Revoked nodes count too, so that a revocation never
+ * shrinks a quorum. */
 #define ROSTER_MIRRORS_MAX COMMITTEE_MAX
 size_t roster_mirrors(const struct document *roster, struct bytes author, struct note_key ret[ROSTER_MIRRORS_MAX]);
-/* Among those that the text lists. Whoever asks whether a device is enrolled uses devices.h. */
+/* These search only the text itself. Use devices.h to find out whether a device is enrolled. */
 const struct device *inventory_find(const struct document *inventory, struct bytes id); /* NULL */
 const struct device *inventory_find_key(const struct document *inventory, const uint8_t key_hash[HASH_LEN]);
-/* Is this the document that the entry means: type, name, version and hash? An entry's hash alone could be an older
- * version's. */
+/* Returns whether the entry names this document by type, name, version and hash. The hash alone is not enough, because
+ * it could be that of an older version. */
 bool status_entry_names(const struct status_entry *e, const struct document *d);
 const char *revoked_kind_name(enum revoked_kind kind); /* "node" */
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash);

@@ -1,4 +1,4 @@
-/* user_text: what editors do to documents. */
+/* user_text: undoes what editors do to a text, and falls back to reading it as a draft. */
 #include "common/documents/user_text.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/draft.h"
@@ -12,22 +12,22 @@ int user_text_check(struct bytes file, const char *source, struct err *err)
     struct bytes line;
     struct err inner = {0};
     if (cursor_line(&c, &line) == 0 && diagnose_resembles_first_line(line) && memchr(line.p, '\r', line.len) == NULL)
-        return 0; /* whoever reads it is stricter */
+        return 0; /* the parser checks the first line strictly */
     int rc = diagnose_text(file, &inner);
     return err_set(err, rc, "%s: %s", source, inner.text);
 }
 
 /* ---- before a text is signed */
 
-static int make_plain(struct bytes file, struct buf *ret, char ret_said[USER_TEXT_NOTICE_MAX], bool *ret_note,
-                      struct err *err)
+static int normalize_file(struct bytes file, struct buf *ret, char ret_notice[USER_TEXT_NOTICE_MAX], bool *ret_note,
+                          struct err *err)
 {
-    char words[DIAGNOSE_CHANGES_MAX];
+    char description[DIAGNOSE_CHANGES_MAX];
     unsigned changes = 0;
-    ret_said[0] = '\0';
+    ret_notice[0] = '\0';
     int rc = normalize_text(file, ret, &changes, err);
     if (rc != 0)
-        return rc == ERR_NOMEM ? rc : err_set(err, ERR_CONFIG, "no document: %s", err != NULL ? err->text : "");
+        return rc == ERR_NOMEM ? rc : err_set(err, ERR_CONFIG, "not a document: %s", err != NULL ? err->text : "");
     *ret_note = diagnose_has_signatures(buf_view(ret));
     if (*ret_note) {
         if ((changes & DIAGNOSE_EDITOR_CHANGES) != 0)
@@ -36,17 +36,17 @@ static int make_plain(struct bytes file, struct buf *ret, char ret_said[USER_TEX
         buf_put(ret, file);
         return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
     }
-    bool cut = ret->len > 0 && ret->p[ret->len - 1] != '\n';
-    if (cut)
+    bool lacks_newline = ret->len > 0 && ret->p[ret->len - 1] != '\n';
+    if (lacks_newline)
         buf_str(ret, "\n");
-    diagnose_describe_changes(changes, words);
-    if (changes != 0 || cut)
-        (void)snprintf(ret_said, USER_TEXT_NOTICE_MAX, "taken as plain text, without %.120s%s%s", words,
-                       changes != 0 && cut ? ", " : "", cut ? "a last line that does not end" : "");
+    diagnose_describe_changes(changes, description);
+    if (changes != 0 || lacks_newline)
+        (void)snprintf(ret_notice, USER_TEXT_NOTICE_MAX, "read as plain text, correcting %.120s%s%s", description,
+                       changes != 0 && lacks_newline ? ", " : "", lacks_newline ? "a missing final newline" : "");
     return 0;
 }
 
-/* Of "SOURCE: line N, column C: WHAT": N, or 0, and where ": WHAT" begins. */
+/* Parses "SOURCE: line N, column C: WHAT". Returns N, or 0 if there is none, and sets *ret_what to ": WHAT". */
 static unsigned long line_of(const struct err *e, const char **ret_what)
 {
     static const char word[] = ": line ";
@@ -55,8 +55,8 @@ static unsigned long line_of(const struct err *e, const char **ret_what)
     return what != NULL ? strtoul(at + strlen(word), NULL, 10) : 0;
 }
 
-/* For a text that was refused as it is, and err says why. Where the draft has the same fault, that error stays, since
- * it is the more exact one. */
+/* Tries a text as a draft after the parser refused it with `err`. If the draft has the same mistake, that error is
+ * kept, because it is more precise. */
 static int read_draft(const char *source, struct buf *file, struct document **ret, struct err *err)
 {
     struct draft draft;
@@ -72,9 +72,9 @@ static int read_draft(const char *source, struct buf *file, struct document **re
     if (rc == 0)
         rc = draft_attach(d, buf_view(&draft.places), &why);
     if (rc == 0) {
-        struct buf typed = *file;
+        struct buf original = *file;
         *file = draft.text;
-        draft.text = typed;
+        draft.text = original;
         *ret = document_ref(d);
     }
     bool is_same_line = line_of(&why, &what) == line_of(err, &what_before);
@@ -85,13 +85,13 @@ static int read_draft(const char *source, struct buf *file, struct document **re
     return rc == 0 || rc == ERR_NOMEM ? rc : ERR_CONFIG;
 }
 
-int user_text_parse(struct bytes file, const char *source, struct buf *ret_file, char ret_said[USER_TEXT_NOTICE_MAX],
+int user_text_parse(struct bytes file, const char *source, struct buf *ret_file, char ret_notice[USER_TEXT_NOTICE_MAX],
                     struct document **ret_document, struct err *err)
 {
     bool note = false;
     struct bytes text;
     struct err inner = {0};
-    int rc = make_plain(file, ret_file, ret_said, &note, &inner);
+    int rc = normalize_file(file, ret_file, ret_notice, &note, &inner);
     if (rc != 0)
         return err_set(err, rc, "%s: %s", source, inner.text);
     text = buf_view(ret_file);
@@ -102,8 +102,8 @@ int user_text_parse(struct bytes file, const char *source, struct buf *ret_file,
     rc = document_parse(text, source, ret_document, &inner);
     if (!note && (rc == ERR_FORMAT || rc == ERR_TOO_LONG)) {
         rc = read_draft(source, ret_file, ret_document, &inner);
-        (void)snprintf(ret_said, USER_TEXT_NOTICE_MAX,
-                       "taken as a draft, and rewritten in the signed form without comments");
+        (void)snprintf(ret_notice, USER_TEXT_NOTICE_MAX,
+                       "read as a draft and rewritten in the signed form without comments");
     }
     return rc != 0 ? err_set(err, rc, "%s", inner.text) : 0;
 }

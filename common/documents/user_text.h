@@ -1,25 +1,27 @@
-/* user_text: documents as their authors type them: a text becomes plain before it is signed, and what is no document is
- * named.
+/* user_text: reads documents as people write them. It normalises a text before it is signed, and explains why a file is
+ * not a document.
  *
- * Nothing here makes a document acceptable that was not: what others signed is judged as it came. */
+ * It never makes a signed document acceptable that would otherwise be refused. Signed notes are verified exactly as
+ * they are. */
 #ifndef ENFILADE_COMMON_DOCUMENTS_USER_TEXT_H
 #define ENFILADE_COMMON_DOCUMENTS_USER_TEXT_H
 
 #include "common/documents/document.h"
 
-#define USER_TEXT_NOTICE_MAX 200 /* bytes of words */
+#define USER_TEXT_NOTICE_MAX 200 /* bytes, with the NUL */
 
-/* A file that a user hands over to be signed, or to be looked at before. A text without signatures becomes what is to
- * be signed: plain (common/base/normalize.h), with a line end behind its last line; ret_said is "" or tells the user
- * what was changed. If that is not the signed form, it is converted as a draft (draft.h). A note stays byte for byte.
- * ret_file is initialised here; buf_done is the caller's, also after an error. ERR_CONFIG: no document (empty, binary,
- * PEM, …), or its text has a mistake: "SOURCE: line N: …". ERR_INTEGRITY: an editor changed the note after it was
- * signed. ERR_FORMAT: the text of a note has a mistake, so others signed it. */
+/* Parses a file that a user wants to sign or inspect. A signed note is copied to ret_file unchanged. An unsigned text
+ * is normalised (common/base/normalize.h) and given a final newline. If it is then not in the signed form, it is
+ * converted as a draft (draft.h). ret_notice tells the user what was changed, or is empty.
+ *
+ * ret_file is initialised here, and the caller calls buf_done on it even after an error. Errors: ERR_CONFIG if the file
+ * is not a document (empty, binary, PEM, …) or an unsigned text has a mistake ("SOURCE: line N: …"); ERR_INTEGRITY if
+ * an editor changed a note after it was signed; ERR_FORMAT if the text of a signed note has a mistake. */
 MUST_CHECK int user_text_parse(struct bytes file, const char *source, struct buf *ret_file,
-                               char ret_said[USER_TEXT_NOTICE_MAX], struct document **ret_document, struct err *err);
+                               char ret_notice[USER_TEXT_NOTICE_MAX], struct document **ret_document, struct err *err);
 
-/* Is this file, which a user named, a document at all? Tells by the first line, before anybody judges it. ERR_CONFIG,
- * ERR_INTEGRITY as above. */
+/* Checks by its first line whether a file that a user named is a document at all. Errors: ERR_CONFIG and ERR_INTEGRITY,
+ * as above. */
 MUST_CHECK int user_text_check(struct bytes file, const char *source, struct err *err);
 
 #endif

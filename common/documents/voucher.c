@@ -1,4 +1,4 @@
-/* voucher: compares each note with the text that the inventory's row would give. */
+/* voucher: compares each voucher with the text that the device's row in the inventory would produce. */
 #include "common/documents/voucher.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
@@ -27,7 +27,7 @@ void voucher_text(const char *network, const struct device *d, uint64_t expires_
 
 struct signature {
     const struct factor *tree;
-    size_t count;                  /* of lines */
+    size_t count;                  /* signature lines */
     const struct note_key *signer; /* NULL: the tree does not name the key */
     uint8_t bytes[ED25519_SIGNATURE_LEN];
 };
@@ -37,7 +37,7 @@ static int take_signature(void *arg, struct bytes text, struct bytes name, struc
     struct signature *s = arg;
     (void)text;
     if (s->count++ > 0 || blob.len != KEY_ID_LEN + ED25519_SIGNATURE_LEN)
-        return err_set(err, ERR_SIGNATURE, "a voucher has one Ed25519 signature");
+        return err_set(err, ERR_SIGNATURE, "a voucher must have exactly one Ed25519 signature");
     memcpy(s->bytes, blob.p + KEY_ID_LEN, ED25519_SIGNATURE_LEN);
     for (size_t i = 0; (s->signer = vouched_signer(s->tree, i)) != NULL; i++) {
         uint8_t id[KEY_ID_LEN];
@@ -48,7 +48,8 @@ static int take_signature(void *arg, struct bytes text, struct bytes name, struc
     return 0;
 }
 
-/* The time in the last line; 0: there is none. A malformed line stays in the text, which then differs. */
+/* Returns the time in the last line, or 0 if there is none. A malformed time makes the later comparison of the texts
+ * fail. */
 static uint64_t expiry_of(struct bytes text)
 {
     const size_t line_len = strlen(EXPIRES) + CLOCK_TEXT_LEN + 1;
@@ -66,19 +67,19 @@ static struct bytes next_line(struct cursor *c)
     return cursor_line(c, &line) == 0 ? line : bytes_str("nothing");
 }
 
-/* Names the first line that differs. note_each has seen to it that the text is printable. */
-static int tell_difference(struct bytes given, struct bytes wanted, struct err *err)
+/* Reports the first line that differs. note_each has already checked that the text is printable. */
+static int report_difference(struct bytes given, struct bytes wanted, struct err *err)
 {
     enum { SHOWN_MAX = 28 };
     struct cursor a = {given}, b = {wanted};
-    struct bytes is = BYTES_NONE, should = BYTES_NONE;
-    while (bytes_equal(is, should) && (a.left.len > 0 || b.left.len > 0)) {
-        is = next_line(&a);
-        should = next_line(&b);
+    struct bytes given_line = BYTES_NONE, wanted_line = BYTES_NONE;
+    while (bytes_equal(given_line, wanted_line) && (a.left.len > 0 || b.left.len > 0)) {
+        given_line = next_line(&a);
+        wanted_line = next_line(&b);
     }
     return err_set(err, ERR_DEVICE, "has '%.*s' where the inventory has '%.*s'",
-                   (int)(is.len < SHOWN_MAX ? is.len : SHOWN_MAX), (const char *)is.p,
-                   (int)(should.len < SHOWN_MAX ? should.len : SHOWN_MAX), (const char *)should.p);
+                   (int)(given_line.len < SHOWN_MAX ? given_line.len : SHOWN_MAX), (const char *)given_line.p,
+                   (int)(wanted_line.len < SHOWN_MAX ? wanted_line.len : SHOWN_MAX), (const char *)wanted_line.p);
 }
 
 static int check_text(const struct voucher_check *c, struct bytes text, struct err *err)
@@ -91,7 +92,7 @@ static int check_text(const struct voucher_check *c, struct bytes text, struct e
     if (!buf_ok(&wanted))
         rc = err_set(err, ERR_NOMEM, "cannot be checked: out of memory");
     else if (!bytes_equal(text, buf_view(&wanted)))
-        rc = tell_difference(text, buf_view(&wanted), err);
+        rc = report_difference(text, buf_view(&wanted), err);
     else if (expires_ms != 0 && expires_ms <= c->now_ms)
         rc = err_set(err, ERR_EXPIRED, "has expired");
     buf_done(&wanted);
@@ -128,7 +129,7 @@ static void verify_note(const struct voucher_check *c, struct bytes note, struct
 
 /* ---- a device's notes */
 
-/* Up to where the next one begins, without empty lines around it. */
+/* Returns the bytes up to the start of the next voucher, without trailing empty lines. */
 static struct bytes next_note(struct bytes *left)
 {
     const char *const boundary = "\n" FIRST_LINE;

@@ -28,7 +28,7 @@ struct seal_order {
     uint64_t issued_ms, expires_ms;  /* whole seconds */
     const struct seal_stage *stages; /* those of a template together; templates in the policy's order */
     size_t stage_count;
-    const struct pin *pins; /* NULL, or one for each stage */
+    const struct measurement_pin *pins; /* NULL, or one for each stage */
     struct envelope_key key;
     const struct ed25519_key *owner;
     /* The secret, piece by piece: fills room (64 KiB) as far as there is something; less than that is the last piece.

@@ -32,7 +32,7 @@ struct client_order {
     struct dial_pool *pool;              /* connections kept warm between visits; NULL: none */
     const struct message *begin;         /* MESSAGE_BEGIN, complete */
     const struct factor *factors;        /* of the policy's stage */
-    const struct pin *pin;               /* of the envelope's stage; NULL: none */
+    const struct measurement_pin *pin;   /* of the envelope's stage; NULL: none */
     struct approval_wait *approval_wait; /* of that stage (approval_wait.h); NULL: it asks nobody */
     const uint8_t *sid, *prevhash;       /* [32] each */
 };

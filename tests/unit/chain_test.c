@@ -305,8 +305,8 @@ static const struct {
     ROW(other_envelope_hash, ERR_CHAIN, "another envelope"),
     ROW(status_names_another_version, ERR_STALE, "not this one"),
     ROW(status_names_that_hash_as_a_newer_version, ERR_STALE, "names version 2, not this one of version 1"),
-    ROW(status_names_no_such_policy, ERR_POLICY, "not in force"),
-    ROW(status_names_a_roster_of_that_hash, ERR_POLICY, "not in force"),
+    ROW(status_names_no_such_policy, ERR_POLICY, "not active"),
+    ROW(status_names_a_roster_of_that_hash, ERR_POLICY, "not active"),
     ROW(envelope_of_another_policy, ERR_POLICY, "for policy web-policy"),
     ROW(owner_is_not_the_policys, ERR_POLICY, "not an owner"),
     ROW(neither_named_nor_signed, ERR_POLICY, "did not sign"),
@@ -337,19 +337,19 @@ static const struct {
     ROW(slot_of_nobody, ERR_CHAIN, "node n2 with slot 9"),
     ROW(member_twice, ERR_CHAIN, "distinct regions"),
     ROW(node_in_two_stages, ERR_CHAIN, "node n2 is listed twice"),
-    ROW(seal_key_in_two_slots, ERR_CHAIN, "have one seal key"),
+    ROW(seal_key_in_two_slots, ERR_CHAIN, "have the same seal key"),
     ROW(node_left_the_roster, ERR_CHAIN, "n2 is not in the roster"),
     ROW(node_lost_its_role, ERR_CHAIN, "n2 is not in the roster with the role hsm"),
-    ROW(seal_key_changed, ERR_CHAIN, "another seal key or profile"),
-    ROW(profile_changed, ERR_CHAIN, "another seal key or profile"),
+    ROW(seal_key_changed, ERR_CHAIN, "a different seal key or profile"),
+    ROW(profile_changed, ERR_CHAIN, "a different seal key or profile"),
     ROW(shares_leave_the_token, ERR_CHAIN, "shares: in_token"),
     ROW(region_not_allowed, ERR_CHAIN, "region r9"),
     ROW(operator_not_allowed, ERR_CHAIN, "operator op1"),
     ROW(vendor_not_allowed, ERR_CHAIN, "vendor acme"),
-    ROW(regions_too_few, ERR_CHAIN, "1 distinct regions, the policy wants 2"),
-    ROW(regions_too_few_behind_the_first, ERR_CHAIN, "1 distinct regions, the policy wants 2"),
-    ROW(operators_too_few, ERR_CHAIN, "1 distinct operators, the policy wants 2"),
-    ROW(vendors_too_few, ERR_CHAIN, "1 distinct vendors, the policy wants 2"),
+    ROW(regions_too_few, ERR_CHAIN, "1 distinct regions, the policy requires 2"),
+    ROW(regions_too_few_behind_the_first, ERR_CHAIN, "1 distinct regions, the policy requires 2"),
+    ROW(operators_too_few, ERR_CHAIN, "1 distinct operators, the policy requires 2"),
+    ROW(vendors_too_few, ERR_CHAIN, "1 distinct vendors, the policy requires 2"),
     ROW(chain_revoked, ERR_REVOKED, "the chain is revoked"),
     ROW(member_revoked, ERR_REVOKED, "node n2 is revoked"),
     ROW(alternate_revoked, ERR_REVOKED, "node n5 is revoked"),
@@ -680,8 +680,9 @@ static void unusable_members_are_left_out(void **state)
     assert_null(generate(&n, NULL, 0, &err));
     assert_int_equal(err.code, ERR_UNAVAILABLE);
     assert_string_equal(
-        err.text, "stage vault: 1 of its members may be used, it needs 2; the last one refused: stage vault: node n5: "
-                  "the policy does not allow region r9");
+        err.text,
+        "stage vault: 1 of its members may be used, it needs 2; the last one was rejected: stage vault: node n5: "
+        "the policy does not allow region r9");
     SET(n.status->status.halts[0].node, "n6");
     assert_null(generate(&n, NULL, 0, &err));
     assert_int_equal(err.code, ERR_HALTED);
@@ -718,7 +719,7 @@ static void diversity_is_searched_for(void **state)
     SET(NODE(&n, 6).region, "r1");
     assert_null(generate(&n, NULL, 0, &err));
     assert_int_equal(err.code, ERR_UNAVAILABLE);
-    assert_string_equal(err.text, "stage vault: no 2 of its members can stand together as the policy wants");
+    assert_string_equal(err.text, "stage vault: no 2 of its members can serve together under the policy's rules");
     network_done(&n);
 }
 

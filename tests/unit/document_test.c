@@ -185,7 +185,7 @@ static void heads_are_strict(void **state)
         {&net.roster_text, "enfilade: roster/v1", "enfilade: roster/v2", "t: line 1: the first line must be"},
         {&net.roster_text, "enfilade: roster/v1", "enfilade: poster/v1", "t: line 1: enfilade: 'poster' is not a type"},
         {&net.roster_text, "enfilade: roster/v1", "enfilade: approval/v1",
-         "t: line 1: an approval is made and handed in by"},
+         "t: line 1: approvals are created and submitted with"},
         {&net.roster_text, "enfilade: roster/v1", "enfilade: root/v1", "t: line 6: nodes: unknown key"},
         {&net.roster_text, "enfilade: roster/v1", " enfilade: roster/v1", "t: line 1: the first line must be"},
         {&net.roster_text, "version: 1\n", "version: 1\nversion: 1\n",
@@ -261,7 +261,7 @@ static void roots_are_strict(void **state)
         {&net.root_text, "threshold: 2", "threshold: 0", "t: line 9: roles[0].threshold: 0 is not between 1 and 3"},
         {&net.root_text, "threshold: 2", "threshold: 4", "t: line 9: roles[0].threshold: 4 is not between 1 and 3"},
         {&net.root_text, both, twice, "t: line 10: roles[0].keys[1]: the same public key as keys[0]"},
-        {&net.root_text, "role: roster", "role: root", "t: line 11: roles[1].role: root stands here twice"},
+        {&net.root_text, "role: roster", "role: root", "t: line 11: roles[1].role: root is listed twice"},
         {&net.root_text, "role: roster", "role: rooster", "t: line 11: roles[1].role: not one of the words"},
         {&net.root_text, "role: roster", "role: 1", "t: line 11: roles[1].role: not one of the words"},
         {&net.root_text, "tag_profile: 1", "tag_profile: 4", "t: line 6: tag_profile: 4 is not between 1 and 3"},
@@ -317,7 +317,7 @@ static void rosters_are_strict(void **state)
         {&net.roster_text, "example.test/n1/log+", "example.test/n1/lag+",
          "t: line 19: nodes[0].log: not a verification key"},
         {&net.roster_text, "name: n1\n    roles: [hsm, mirror]", "name: n1\n    roles: [hsm, hsm]",
-         "t: line 8: nodes[0].roles: a role stands here twice"},
+         "t: line 8: nodes[0].roles: a role is listed twice"},
         {&net.roster_text, "name: n1\n    roles: [hsm, mirror]", "name: n1\n    roles: [config]",
          "t: line 15: nodes[0].profile: only with the role hsm"},
         {&net.roster_text, "name: n1\n    roles: [hsm, mirror]", "name: n1\n    roles: [admin]",
@@ -597,7 +597,8 @@ static void statuses_are_strict(void **state)
     struct err err = {0};
     assert_int_equal(document_parse(bytes_str(twice), "t", &d, &err), ERR_FORMAT);
     assert_string_equal(
-        err.text, "t: line 20: documents[4].name: the same policy as documents[3]; one version of it is in force");
+        err.text,
+        "t: line 20: documents[4].name: the same policy as documents[3]; only one version of a policy can be current");
     free(twice);
 }
 

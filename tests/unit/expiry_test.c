@@ -47,8 +47,8 @@ static void test_words(void **state)
         {{"status", "", 3, DAY},
          "enfilade document status",
          "the status document, version 3, expires at 1970-01-02T00:00:00Z: renew it with `enfilade document status`; "
-         "without it "
-         "nothing is released then"},
+         "once it expires, "
+         "nothing is released"},
         {{"policy", "db", 1, DAY},
          "enfilade document renew policy-db.note --key KEY",
          "the policy document db, version 1, expires at 1970-01-02T00:00:00Z: renew it with `enfilade document renew "
@@ -60,7 +60,7 @@ static void test_words(void **state)
          "the certificate of device web-1 has expired at 1970-01-01T01:00:00Z: renew it with `enfilade device renew`"},
         {{"identity", "n1", 0, DAY},
          "",
-         "the identity certificate of node n1 expires at 1970-01-02T00:00:00Z: set up another node in its place"},
+         "the identity certificate of node n1 expires at 1970-01-02T00:00:00Z: replace the node with a new one"},
         {{"of-a-newer-node", "x", 0, DAY}, "", "the of-a-newer-node x expires at 1970-01-02T00:00:00Z"},
     };
     (void)state;

@@ -79,7 +79,7 @@ static struct appraise_evidence piece(const char *format, const char *claims)
 static void every_piece_of_another_measurement_is_put_aside(void **state)
 {
     static struct pin_value values[PIN_VALUES_MAX];
-    struct pin pin = {.values = values};
+    struct measurement_pin pin = {.values = values};
     struct appraise_evidence all[] = {
         piece("tpm2", "{\"pcrs\": {\"sha256\": {\"7\": \"aa\", \"14\": \"bb\"}}}"),
         piece("psa", "{\"implementation_id\": \"01\", \"software\": [\"aa\", \"bb\"]}"),

@@ -316,7 +316,7 @@ static void no_id_is_taken_over_from_another_part(void **state)
     refused(offer_rows(DOCUMENT_INVENTORY, KEYS_ROOT), ERR_FORMAT, "two devices have the id d1;");
     add_devices_but(1); /* in its place */
     add_device(d);
-    refused(offer_rows(DOCUMENT_INVENTORY, KEYS_ROOT), ERR_EQUIVOCATION, "d1 is another device");
+    refused(offer_rows(DOCUMENT_INVENTORY, KEYS_ROOT), ERR_EQUIVOCATION, "d1 differs from the device");
     d = device(COUNT + 1); /* from the text */
     memcpy(d.id, "web-2", sizeof("web-2"));
     add_devices_but(COUNT);

@@ -316,7 +316,7 @@ static void revocations_and_halts_are_sticky(void **state)
         {"    hash: 7777", "    hash: 7778", "t: drops the revocation of chain 7777"},
         {"  - node: n8\n", "", "t: drops the halt of node n8"},
         {"  - policy: old-policy\n", "  - node: old-policy\n", "t: drops the halt of policy old-policy"},
-        {"least_generation: 2", "least_generation: 1", "t: takes back the withdrawal of envelope 0000"},
+        {"least_generation: 2", "least_generation: 1", "t: drops the withdrawal of envelope 0000"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         assert_int_equal(offer_changed(two, rows[i].from, rows[i].to, key), ERR_THRESHOLD);
@@ -570,7 +570,7 @@ static void a_roster_exchanges_few_mirrors(void **state)
     char *two = network_replace(net.roster_text, "\nversion: 1\n", "\nversion: 2\n");
     *strstr(two, "  - name: n3\n") = '\0'; /* of five mirrors each has one left */
     assert_int_equal(offer(two, key), ERR_THRESHOLD);
-    assert_string_equal(err.text, "t: exchanges so many mirrors of node n1 that it could have two histories confirmed: "
+    assert_string_equal(err.text, "t: replaces so many mirrors of node n1 that it could have two histories confirmed: "
                                   "change fewer nodes at once, or have the root role sign it too");
     assert_int_equal(offer(two, key | KEY_BIT(KEY_ROOT_A)), ERR_THRESHOLD);
     /* who has missed a version cannot tell how much each one changed */
@@ -594,9 +594,8 @@ static void device_ids_are_never_taken_over(void **state)
     assert_int_equal(offer_changed(two, "    ak: 02", "    ak: 12", key), ERR_EQUIVOCATION);
     assert_int_equal(offer_changed(two, "    chip: 0708", "    chip: 0709", key), ERR_EQUIVOCATION);
     assert_int_equal(offer_changed(two, "    key: 04", "    key: 14", key), ERR_EQUIVOCATION); /* it has nothing else */
-    assert_string_equal(
-        err.text,
-        "t: device web-2 is another device than in version 1; an id is never taken over, enrol it under a new one");
+    assert_string_equal(err.text, "t: device web-2 differs from the device with this id in version 1; an id cannot be "
+                                  "reused, so enrol it under a new one");
     assert_int_equal(offer_changed(two, "    key: 01", "    key: 11", key),
                      0); /* a new certificate for the same hardware */
     free(two);
@@ -613,11 +612,13 @@ static void nor_in_steps(void **state)
     char *two = network_replace(net.inventory_text, "\nversion: 1\n", "\nversion: 2\n");
     assert_int_equal(offer_changed(two, ak, "", key), ERR_EQUIVOCATION);
     assert_int_equal(offer_changed(two, "    key: 04", "    chip: 0a\n    key: 04", key), ERR_THRESHOLD);
-    assert_string_equal(err.text, "t: device web-2 had no hardware before; enrol it under a new id: this one gets some "
-                                  "only with the signatures of the root role's threshold");
+    assert_string_equal(
+        err.text, "t: device web-2 had no hardware before; enrol it under a new id: hardware can be added to this id "
+                  "only with the signatures of the root role's threshold");
     assert_int_equal(offer_changed(two, "id: web-2", "id: web-3", key), ERR_THRESHOLD);
-    assert_string_equal(err.text, "t: device web-2 is missing; to retire it, revoke it: an id leaves the inventory "
-                                  "only with the signatures of the root role's threshold");
+    assert_string_equal(err.text,
+                        "t: device web-2 is missing; to retire it, revoke it: an id can be removed from the inventory "
+                        "only with the signatures of the root role's threshold");
     assert_int_equal(offer_changed(two, "id: web-2", "id: web-3", key | KEYS_ROOT), 0);
     free(two);
 }
@@ -635,9 +636,9 @@ static void a_revoked_device_stays_in_the_inventory(void **state)
         0);
     assert_int_equal(offer_changed(two, "id: web-1", "id: web-3", key), ERR_THRESHOLD);
     assert_int_equal(offer_changed(two, "    key: 01", "    key: 11", key), ERR_THRESHOLD);
-    assert_string_equal(err.text,
-                        "t: device web-1 is revoked and must stay in the inventory with its key: it leaves only "
-                        "with the signatures of the root role's threshold");
+    assert_string_equal(
+        err.text, "t: device web-1 is revoked and must stay in the inventory with its key: it can be removed only "
+                  "with the signatures of the root role's threshold");
     assert_int_equal(offer_changed(two, "id: web-1", "id: web-4", key | KEYS_ROOT), 0);
     free(two);
     free(half);

@@ -69,13 +69,13 @@ static void what_is_signed_is_plain(void **state)
         const char *said;
     } rows[] = {
         {0, ""},
-        {MARK, "taken as plain text, without a byte-order mark"},
-        {RETURNS, "taken as plain text, without Windows line ends"},
+        {MARK, "read as plain text, correcting a byte-order mark"},
+        {RETURNS, "read as plain text, correcting Windows line ends"},
         {MARK | RETURNS | CUT,
-         "taken as plain text, without a byte-order mark, Windows line ends, a last line that does not end"},
-        {BLANKS, "taken as plain text, without blanks at line ends"},
-        {CUT, "taken as plain text, without a last line that does not end"},
-        {WIDE | RETURNS, "taken as plain text, without UTF-16, Windows line ends"},
+         "read as plain text, correcting a byte-order mark, Windows line ends, a missing final newline"},
+        {BLANKS, "read as plain text, correcting blanks at line ends"},
+        {CUT, "read as plain text, correcting a missing final newline"},
+        {WIDE | RETURNS, "read as plain text, correcting UTF-16, Windows line ends"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf typed, got;
@@ -109,7 +109,7 @@ static void notes_stay_as_they_are(void **state)
             assert_true(bytes_equal(buf_view(&got), buf_view(&typed)));
         rc = document_open(buf_view(&typed), trust, "t", &d, ways == 0 ? NULL : &err);
         assert_int_equal(rc, ways == 0 ? 0 : ERR_FORMAT);
-        if (ways != 0 && strncmp(err.text, "t: changed after it was signed: it has ", 39) != 0)
+        if (ways != 0 && strncmp(err.text, "t: changed after it was signed: it now has ", 43) != 0)
             fail_msg("%s", err.text);
         if ((ways & RETURNS) != 0)
             assert_non_null(strstr(err.text, "Windows line ends"));
@@ -126,22 +126,22 @@ static void mistakes_are_the_users_and_named(void **state)
     static const struct {
         const char *file, *words;
     } rows[] = {
-        {"", "t: no document: the file is empty"},
+        {"", "t: not a document: the file is empty"},
         {"# policy\nenfilade: policy/v1\ncolour: red\n", "t: line 3, column 1: colour: unknown key"},
         {"---\ncolour: red\nenfilade: policy/v1\n", "t: line 2, column 1: colour: unknown key"},
-        {"Enfilade: Policy/v1\n", "written in another way: small letters"},
-        {"enfilade:policy/v1\n", "written in another way"},
+        {"Enfilade: Policy/v1\n", "write it exactly like this, in lower case"},
+        {"enfilade:policy/v1\n", "write it exactly like this"},
         {"# policy\nenfilade: policy/v1\nname: &loop [*loop]\n", "nested too deeply"},
         {"# policy\nenfilade: policy/v1\n---\nname: other\n", "t: line 3, column 1: a second document"},
         {"# status\nenfilade: status/v1\n# network-level: 2\n", "t: line 3: this comment has a meaning"},
-        {"enfilade: policy/v2\n", "of a format that this program does not know"},
+        {"enfilade: policy/v2\n", "this program does not know this format"},
         {"-----BEGIN CERTIFICATE-----\n", "a key or a certificate (PEM)"},
         {"{\"a\": 1}\n", "JSON"},
         {"```yaml\nenfilade: policy/v1\n", "a Markdown fence"},
         {"enfilade:\xc2\xa0policy/v1\n", "t: line 1, character 10: a no-break space (U+00A0); type a plain space"},
         {"\x7f"
          "ELF\x02",
-         "this is no document"},
+         "this is not a document"},
         {"enfilade: node/v1\n", "'node' is not a type of document"},
         {"enfilade: policy/v1\nnetwork: Z\xc3\xbcrich\n",
          "t: line 2, character 11: not ASCII (U+00FC); write it without"},

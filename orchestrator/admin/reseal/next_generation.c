@@ -137,7 +137,7 @@ static int seal_again(struct making *m, struct err *err)
 {
     const struct document *old = m->papers.envelope;
     uint64_t issued_ms = now_ms() / 1000 * 1000, span_ms = m->terms->span_ms;
-    struct pin pins[STAGES_ALL_MAX];
+    struct measurement_pin pins[STAGES_ALL_MAX];
     for (size_t i = 0; i < old->envelope.stage_count; i++)
         pins[i] = old->envelope.stages[i].pin;
     struct seal_order o = {.operation = old->envelope.operation,

@@ -18,7 +18,8 @@ struct measuring {
     uint32_t pcrs;
 };
 
-static int read_piece(const struct msg_piece *given, const struct evidence_format *f, struct pin *pin, struct err *err)
+static int read_piece(const struct msg_piece *given, const struct evidence_format *f, struct measurement_pin *pin,
+                      struct err *err)
 {
     struct piece piece;
     struct err why = {0};
@@ -30,7 +31,7 @@ static int read_piece(const struct msg_piece *given, const struct evidence_forma
     return rc != 0 && verified != 0 ? err_wrap(err, rc, "%s", why.text) : rc;
 }
 
-static bool has_format(const struct pin *pin, const char *format)
+static bool has_format(const struct measurement_pin *pin, const char *format)
 {
     for (size_t i = 0; i < pin->count; i++)
         if (strcmp(pin->values[i].format, format) == 0)
@@ -38,7 +39,7 @@ static bool has_format(const struct pin *pin, const char *format)
     return false;
 }
 
-static int read_made(const struct attest_made *made, struct pin *pin, struct err *err)
+static int read_made(const struct attest_made *made, struct measurement_pin *pin, struct err *err)
 {
     const struct evidence_format *f = evidence_find(bytes_str(made->format));
     struct message *m = NULL;
@@ -50,7 +51,7 @@ static int read_made(const struct attest_made *made, struct pin *pin, struct err
     return rc;
 }
 
-static int check_pcrs(const struct measuring *m, const struct pin *pin, const struct attest_order *order,
+static int check_pcrs(const struct measuring *m, const struct measurement_pin *pin, const struct attest_order *order,
                       struct err *err)
 {
     struct registers pinned = {.bank = {0}};
@@ -61,7 +62,8 @@ static int check_pcrs(const struct measuring *m, const struct pin *pin, const st
                : err_set(err, ERR_EVIDENCE, "--pcr: the attester has not quoted all of them");
 }
 
-static int measure_stage(const struct measuring *m, const struct policy_stage *stage, struct pin *pin, struct err *err)
+static int measure_stage(const struct measuring *m, const struct policy_stage *stage, struct measurement_pin *pin,
+                         struct err *err)
 {
     struct attest_order order = {.bound = true, .as_pieces = true};
     struct attest_result made = {.count = 0};
@@ -118,7 +120,7 @@ static int read_pcrs(const struct cli_list *pcrs, uint32_t *ret, struct err *err
 static bool has_tpm(const struct self_pins *self)
 {
     struct registers all = {.bank = {0}};
-    for (const struct pin *pin = self->pins; pin < self->pins + STAGES_ALL_MAX; pin++)
+    for (const struct measurement_pin *pin = self->pins; pin < self->pins + STAGES_ALL_MAX; pin++)
         for (size_t i = 0; i < pin->count; i++)
             measurement_pin_registers(pin, pin->values[i].format, &all);
     return all.bank[BANK_SHA256] != 0;

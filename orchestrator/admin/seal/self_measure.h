@@ -6,7 +6,7 @@
 #include "orchestrator/seal/seal.h"
 
 struct self_pins {
-    struct pin pins[STAGES_ALL_MAX];
+    struct measurement_pin pins[STAGES_ALL_MAX];
     struct pin_value values[STAGES_ALL_MAX][PIN_VALUES_MAX];
 };
 

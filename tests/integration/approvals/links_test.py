@@ -128,7 +128,7 @@ class Links(unittest.TestCase):
         self.assertEqual([late.stage(2), early.stage(2)], ["approvals", "approvals"])  # the second would be a reissue
         self.scene.w.jump(600)
         self.assertEqual(late.stage(2), "approvals")  # not `link`, which would accuse n1
-        self.assertIn("the approval of stage first counted until", self.scene.w.explain(late.answer["denial_id"].hex())["text"])
+        self.assertIn("the approval of stage first was valid until", self.scene.w.explain(late.answer["denial_id"].hex())["text"])
 
     def test_link_of_a_standing_approval_ends_too(self):
         matter = self.standing("alice")
@@ -213,7 +213,7 @@ class Links(unittest.TestCase):
         self.scene.approve("alice", "yes", second)
         code, out, said = workload.ends()
         self.assertEqual((code, out), (3, ""), said)
-        self.assertIn("erin approved stage first and is revoked now", said)
+        self.assertIn("erin approved stage first and has since been revoked", said)
         self.assertNotIn("suspects", said)
 
     def test_revoked_device_stops_waiting(self):

@@ -265,8 +265,8 @@ def what_cannot_be_signed(scene):
     for old, new, words in (("of: on-call", "of: oncall", r"line \d+.*approvals.of: no set named oncall"),
                             ("count: 2", "count: 8", "8, but on-call has only 7 people"),
                             ("within_s: 900", "within_s: 9000", "longer than chain_lifetime_s"),
-                            (first, first + first, "a person stands here once"),
-                            ("- device: enrolled", "- approvals: {count: 1, of: on-call, text: x, within_s: 9}", "a stage asks people once")):
+                            (first, first + first, "list each person only once"),
+                            ("- device: enrolled", "- approvals: {count: 1, of: on-call, text: x, within_s: 9}", "only one approvals factor")):
         (scene.w.dir / "draft").write_text(good.replace(old, new))
         done = scene.w.enfilade("document", "sign", "--key", scene.w.net / "keys/policy.pem", "--name", "x", scene.w.dir / "draft",
                                 scene.w.dir / "signed", config=None)

@@ -84,7 +84,7 @@ class Walks(unittest.TestCase):
         self.assertEqual(self.opens("min_operators=3")[0], ["n1", "n3", "n5", "n6"])
 
     def test_needs_that_nothing_meets(self):
-        for need, words in (("min_regions=4", "as different"), ("regions=north", "in the regions"), ("class=top", "has no class top"),
+        for need, words in (("min_regions=4", "as diverse"), ("regions=north", "in the regions"), ("class=top", "has no class top"),
                             ("latency_ms=1", "template routine")):
             said = self.refused("--need", need)
             self.assertIn('"needs"', said)

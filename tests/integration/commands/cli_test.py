@@ -80,13 +80,13 @@ class CliTest(unittest.TestCase):
         config = ("--config", self.w.config())
         for named, words, command in (
                 (tmp, "Is a directory; name a file in it", ("document", "show", tmp)),
-                (hello, "this is no document", ("document", "show", hello)),
-                (hello, "this is no document", ("document", "verify", net / "config/root.note", hello)),
+                (hello, "this is not a document", ("document", "show", hello)),
+                (hello, "this is not a document", ("document", "verify", net / "config/root.note", hello)),
                 (tmp / "empty", "the file is empty", ("document", "verify", net / "config/root.note", tmp / "empty")),
                 (key, r"a key or a certificate \(PEM\), not a document", ("chain", "show", key)),
                 (status, "is not a chain", ("chain", "show", status)),
-                (hello, "this is no document", ("network", "publish", net, hello)),
-                (hello, "this is no document", (*seal, hello, "--policy", hello)),
+                (hello, "this is not a document", ("network", "publish", net, hello)),
+                (hello, "this is not a document", (*seal, hello, "--policy", hello)),
                 (tmp, "name a file in it", (*seal, hello, "--policy", net / "config/policy-default.note", "--stage", "vault:1:n2", "--out", tmp)),
                 (tmp / "no/such", "check the path", ("device", "renew", net / "devices/d1/device.pem", *self.ca, "--out", tmp / "no/such")),
                 (tmp / "no/such", "check the path", (*local, tmp / "no/such", *self.ca, *self.inventory)),
@@ -110,11 +110,11 @@ class CliTest(unittest.TestCase):
         signed = {name: self.write(f"{name}.note", text, "status").read_bytes() for name, text in texts.items()}
         self.assertEqual(set(signed.values()), {signed["plain"]})
         (self.w.tmp / "windows").write_bytes(texts["windows"])
-        self.assertIn("taken as plain text, without a byte-order mark, Windows line ends",
+        self.assertIn("read as plain text, correcting a byte-order mark, Windows line ends",
                       self.run_cli(0, "document", "show", self.w.tmp / "windows").err)
         (self.w.tmp / "changed").write_bytes(signed["plain"].replace(b"\n", b"\r\n"))
         done = self.run_cli(5, "document", "show", self.w.tmp / "changed")
-        self.assertIn("changed after it was signed: it has Windows line ends now", done.err)
+        self.assertIn("changed after it was signed: it now has Windows line ends", done.err)
 
     def test_a_network_that_failed_leaves_nothing_behind(self):
         """The same again, with its mistake corrected, succeeds."""

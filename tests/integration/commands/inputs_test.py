@@ -136,7 +136,7 @@ class Drafts(Desk):
         for name in ("a comment first", "PyYAML"):
             for old, new, words in (("within_s: 900", "within_s: soon", "within_s"), ("within_s: 900", "colour: 900", "unknown key"),
                                     ("Europe/Berlin", "Europe/Atlantis", "no time zone"), ("name: vault", "name: vält", "not ASCII"),
-                                    ("of: people", "of: null", "null is no value"), ("name: web", "name:\u00a0web", "a no-break space")):
+                                    ("of: people", "of: null", "null is not allowed"), ("name: web", "name:\u00a0web", "a no-break space")):
                 draft = self.forms()[name].replace(old, new)
                 line = draft[:draft.index(new)].count("\n") + 1
                 with self.subTest(name, new=new):

@@ -62,7 +62,7 @@ class Collateral(unittest.TestCase):
 
     def test_1_what_is_missing_is_told(self):
         self.give("n1", [item("tdx-unused", days=1)])
-        words = "a policy asks for snp evidence, and no collateral"
+        words = "a policy asks for snp evidence, but there is no valid collateral"
         self.assertEqual(self.w.enfilade("network", "status").out.count(words), 4)
         self.after_minutes(lambda: words in self.w.log("n1"), "a warning")
 

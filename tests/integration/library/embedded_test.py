@@ -104,7 +104,7 @@ class Requests(Case):
     def test_a_setter_that_fails_fails_the_request_before_any_walk(self):
         h = self.open()
         r = self.done(h, "usage", need=("colour", "blue"), deadline=0)
-        self.assertIn(b"no need 'colour'", r.result.text)
+        self.assertIn(b"unknown need 'colour'", r.result.text)
         self.assertEqual((r.granted(), r.set("wait", 1), r.start()), ([], "usage", "usage"))
         self.assertIn(b"not open for writing", self.done(h, "usage", output=ctypes.c_int(999)).result.text)
 

@@ -133,7 +133,7 @@ class Envelopes(unittest.TestCase):
 
     def check_generations(self):
         self.publish("rival", self.copy("a" + "0" * 30 + "1", 1, "operation: unlock", "operation: other"))
-        self.logged("another envelope of version 1 is held already", 30)
+        self.logged("another envelope of version 1 was accepted earlier", 30)
         self.publish("resealed-1", self.copy(RESEALED, 1))
         for node in FILLED:
             world.until(lambda node=node: any((d["name"], d["version"]) == (RESEALED, 1) for d in self.w.status()[node]["documents"]),
