@@ -16,7 +16,7 @@ static bool has_suffix(const char *name, const char *suffix)
     return n > s && strcmp(name + n - s, suffix) == 0;
 }
 
-bool folder_takes(const char *file_name)
+bool folder_is_document_name(const char *file_name)
 {
     return file_name[0] != '.' && (has_suffix(file_name, ".note") || has_suffix(file_name, ".chain"));
 }
@@ -43,7 +43,7 @@ int folder_each(const char *path, folder_visit visit, void *arg, struct err *err
                    : file_fault(path, errno, "read", err);
     int rc = 0;
     for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;)
-        if (folder_takes(e->d_name))
+        if (folder_is_document_name(e->d_name))
             rc = show(path, e->d_name, visit, arg);
     (void)closedir(dir);
     return rc;
@@ -121,9 +121,9 @@ static int keep(void *arg, const char *path, struct bytes text, const struct err
     struct folder_file *file = NULL;
     if (unread != NULL)
         return err_set(r->err, unread->code, "%s", unread->text);
-    if (r->folder->leaves_out != NULL && r->folder->leaves_out(text))
+    if (r->folder->omits_text != NULL && r->folder->omits_text(text))
         return 0;
-    if (r->folder->knows != NULL && r->folder->knows(r->folder->arg, path, text))
+    if (r->folder->omits_file != NULL && r->folder->omits_file(r->folder->arg, path, text))
         return 0;
     TRY(add_file(r->folder, path, &file, r->err));
     buf_put(&file->note, text);

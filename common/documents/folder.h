@@ -9,7 +9,7 @@
 
 #define FOLDER_FILES_MAX 4096u
 
-bool folder_takes(const char *file_name); /* true for *.note and *.chain, unless hidden */
+bool folder_is_document_name(const char *file_name); /* true for *.note and *.chain, unless hidden */
 /* Called for each file, with its text (at most NOTE_MAX bytes, valid only during the call). If the file cannot be read,
  * the text is empty and `unread` says why. A result other than 0 stops the iteration. */
 typedef int (*folder_visit)(void *arg, const char *path, struct bytes text, const struct err *unread);
@@ -31,8 +31,8 @@ struct folder_file {
 struct folder {
     struct folder_file **at;
     size_t count;
-    bool (*leaves_out)(struct bytes text);                         /* returns true to skip a file before it is parsed */
-    bool (*knows)(void *arg, const char *path, struct bytes text); /* the same, with path and arg */
+    bool (*omits_text)(struct bytes text); /* returns true to skip a file before it is parsed */
+    bool (*omits_file)(void *arg, const char *path, struct bytes text); /* the same, with path and arg */
     void *arg;
     folder_skip skips_envelope; /* if set, a malformed envelope is reported here and is not an error */
 };

@@ -109,7 +109,7 @@ static void read_run(struct worker_job *job)
     for (unsigned i = 0; i < FILES_PER_JOB_MAX && b->notes.count < PORTION && !b->has_ended; i++) {
         const struct dirent *e = readdir(b->dir);
         b->has_ended = e == NULL;
-        if (e != NULL && folder_takes(e->d_name) && !is_unchanged(b, e))
+        if (e != NULL && folder_is_document_name(e->d_name) && !is_unchanged(b, e))
             read_file(b, t, e->d_name);
     }
     store_abort(t);

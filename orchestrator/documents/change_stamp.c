@@ -33,7 +33,7 @@ uint64_t change_stamp_directory(const char *path)
     if (directory == NULL)
         return 0;
     for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
-        if (folder_takes(entry->d_name))
+        if (folder_is_document_name(entry->d_name))
             sum += stamp_at(dirfd(directory), entry->d_name);
     (void)closedir(directory);
     return sum;

@@ -235,8 +235,8 @@ static bool is_on_shelf(void *shelf, const char *path, struct bytes note)
 /* state: our own folder, whose documents count whatever their age is. */
 static int load_folder(struct depot *d, const char *path, bool state, struct err *err)
 {
-    struct folder folder = {.leaves_out = d->postpones_inventory ? is_long_inventory : NULL,
-                            .knows = d->pool != NULL ? is_on_shelf : NULL,
+    struct folder folder = {.omits_text = d->postpones_inventory ? is_long_inventory : NULL,
+                            .omits_file = d->pool != NULL ? is_on_shelf : NULL,
                             .arg = d->shelf,
                             .skips_envelope = d->skips_envelope};
     int rc = folder_read(path, &folder, err);
@@ -422,7 +422,7 @@ static bool is_no_long_inventory(struct bytes text)
 /* What cannot be taken is fetched. */
 static void load_long_inventories(struct depot *d, const char *path, bool state)
 {
-    struct folder folder = {.leaves_out = is_no_long_inventory};
+    struct folder folder = {.omits_text = is_no_long_inventory};
     (void)!folder_read(path, &folder, NULL);
     for (size_t i = 0; i < folder.count; i++)
         if (folder.at[i]->claim.type == DOCUMENT_INVENTORY)

@@ -36,10 +36,10 @@ static bool has_other_type(void *type, const char *path, struct bytes text)
 
 static int read_type(const char *directory, enum document_type type, struct folder *files, struct err *err)
 {
-    files->knows = type != DOCUMENT_NONE ? has_other_type : NULL;
+    files->omits_file = type != DOCUMENT_NONE ? has_other_type : NULL;
     files->arg = &type;
     int rc = folder_read(directory, files, err);
-    files->knows = NULL;
+    files->omits_file = NULL;
     files->arg = NULL;
     return rc;
 }
@@ -196,7 +196,7 @@ static int load_beside(struct loader *l, const struct loader_source *source, str
     TRY(folder_add(&l->files, source->beside, err));
     l->named = l->files.at[0];
     bool is_envelope = l->named->claim.type == DOCUMENT_ENVELOPE;
-    l->files.knows = is_envelope ? is_unrelated_envelope : NULL;
+    l->files.omits_file = is_envelope ? is_unrelated_envelope : NULL;
     l->files.arg = l->files.at[0]->claim.name;
     TRY(folder_read(l->directory, &l->files, err));
     if (is_envelope && is_envelopes_directory(l->directory))
@@ -238,7 +238,7 @@ static int load_unverified(struct loader *l, const struct loader_source *source,
 {
     if (source->beside != NULL)
         (void)!read_type(l->directory, DOCUMENT_STATUS, &l->files, NULL);
-    l->files.leaves_out = is_envelope;
+    l->files.omits_text = is_envelope;
     for (size_t i = 0; i < source->path_count; i++) {
         const char *path = source->paths[i];
         TRY(path_is_directory(path) ? folder_read(path, &l->files, err) : folder_add(&l->files, path, err));
