@@ -27,7 +27,7 @@ bool loader_has_type(struct bytes text, enum document_type type)
     return text.len >= len && memcmp(text.p, first, len) == 0;
 }
 
-/* A filter for folder.knows: true omits the file. */
+/* A filter for folder.omits_file: true omits the file. */
 static bool has_other_type(void *type, const char *path, struct bytes text)
 {
     (void)path;
@@ -177,7 +177,7 @@ static int load_directory(struct loader *l, const struct loader_source *source, 
     return err_set(err, ERR_CONFIG, "%s has no usable root document", l->directory);
 }
 
-/* A filter for folder.knows. A directory may hold millions of envelopes, and only those with this id matter. */
+/* A filter for folder.omits_file. A directory may hold millions of envelopes, and only those with this id matter. */
 static bool is_unrelated_envelope(void *id, const char *path, struct bytes text)
 {
     (void)path;
