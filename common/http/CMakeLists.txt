@@ -14,7 +14,7 @@ find_path(LLHTTP_HEADER_DIR llhttp.h PATHS /usr/share/include/llhttp)
 if(NOT LLHTTP_SOURCE_DIR OR NOT LLHTTP_HEADER_DIR)
   message(FATAL_ERROR "llhttp 8.1 or later was not found: install libllhttp-dev, or on Debian 12 node-llhttp")
 endif()
-add_library(enf_llhttp STATIC ${LLHTTP_SOURCE_DIR}/api.c ${LLHTTP_SOURCE_DIR}/http.c ${LLHTTP_SOURCE_DIR}/llhttp.c)
-target_include_directories(enf_llhttp SYSTEM PUBLIC ${LLHTTP_HEADER_DIR})
-target_compile_options(enf_llhttp PRIVATE -w) # our warning flags are for our own code
-target_link_libraries(enf_http PRIVATE enf_llhttp)
+add_library(llhttp_sources STATIC ${LLHTTP_SOURCE_DIR}/api.c ${LLHTTP_SOURCE_DIR}/http.c ${LLHTTP_SOURCE_DIR}/llhttp.c)
+target_include_directories(llhttp_sources SYSTEM PUBLIC ${LLHTTP_HEADER_DIR})
+target_compile_options(llhttp_sources PRIVATE -w) # our warning flags are for our own code
+target_link_libraries(enf_http PRIVATE llhttp_sources)

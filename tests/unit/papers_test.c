@@ -328,7 +328,7 @@ static void a_damaged_status_is_not_lost_silently(void **state)
         assert_int_equal(store_put(t, STORE_DOCUMENTS, bytes_str("status/"), bytes_str(note), false, &err), 0);
         assert_int_equal(store_commit(t, &err), 0);
         (void)load_and_read_log(log, sizeof(log));
-        assert_non_null(strstr(log, "a stored status is damaged and left out"));
+        assert_non_null(strstr(log, "a stored status is damaged and was skipped"));
         assert_int_equal(status_version(), 0);
         assert_non_null(strstr(world.papers.of_store.messages[0], "a stored status is damaged"));
     }

@@ -109,7 +109,7 @@ static int verify_checkpoint(struct export *x, struct bytes note, struct err *er
         return err_set(err, ERR_NOT_FOUND, "the policy has no log %s", x->head.origin);
     TRY(checkpoint_open_any(note, &p->log[i], x->head.origin, &x->head, err));
     TRY(quorum_verify(&p->quorum, note, &x->cosigned, err));
-    return p->quorum.top.need > 0 ? 0 : err_set(err, ERR_QUORUM, "the policy says quorum none");
+    return p->quorum.top.need > 0 ? 0 : err_set(err, ERR_QUORUM, "the policy requires no cosignatures (quorum none)");
 }
 
 static int read_heads(struct export *x, struct err *err)

@@ -201,7 +201,7 @@ static void check_roster(struct history *h, size_t node)
         note_newer(h, node, roster, &h->newer_roster);
 }
 
-/* A node that does not answer the first question is not asked again: each attempt may take seconds. */
+/* A node that does not answer the first request is skipped from then on, because each attempt may take seconds. */
 static void query_node(struct history *h, size_t node)
 {
     const char *socket = h->shelf->config->nodes[node].control;

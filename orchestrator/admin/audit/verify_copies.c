@@ -257,6 +257,6 @@ void verify_copies(struct verifying *v, const struct client_config *config, cons
             verify_copy(v, config, n, &c);
     }
     if (c.first == NULL && c.has_incomplete)
-        verifying_worse(v, EXIT_UNAVAILABLE); /* nobody gave this log whole */
+        verifying_worse(v, EXIT_UNAVAILABLE); /* no node returned a complete copy */
     leaves_done(&c.leaves);
 }

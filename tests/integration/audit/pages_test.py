@@ -227,7 +227,7 @@ class ExportTest(unittest.TestCase):
                 ("checkpoint.witnessed", lambda _: self.log.note(600, self.witness, root=bytes(32)), "cosigned a different log")):
             with self.subTest(words), self.changed(name, change):
                 self.open()
-                if "holds" in browser.text("#verdict"):
+                if "is valid" in browser.text("#verdict"):
                     self.click("all.click()")
                 self.assertRegex(browser.text("#verdict"), f"(?s)This export is invalid.*{words}")
                 self.assertFalse(browser.run("document.querySelector('#entries').checkVisibility()"))
@@ -237,7 +237,7 @@ class ExportTest(unittest.TestCase):
         with self.changed("tile/entries/000", None), self.changed("tile/0/000", None):
             self.open()
             self.click("all.click()")
-            self.assertIn("lead to the signed root. The first 256 entries were pruned.", browser.text("#found"))
+            self.assertIn("match the signed root. The first 256 entries were pruned.", browser.text("#found"))
 
     def test_quorums(self):
         junk = b"".join("— pq.example/w%d ".encode() % i + b"QUJD" * 811 + b"\n" for i in range(20))
@@ -252,7 +252,7 @@ class ExportTest(unittest.TestCase):
         own, text = w.tmp / "own.policy", (self.folder / "policy").read_text()
         stranger = note.vkey_text(note.seed_key(bytes(32), "year.example/n3/log")[1])
         for policy, words in ((text.replace("quorum mirrors", f"group both all mirrors {self.witness[1].name}\nquorum both"), "Not confirmed"),
-                              (text.replace("quorum mirrors", f"group one any mirrors {self.witness[1].name}\nquorum one"), "holds"),
+                              (text.replace("quorum mirrors", f"group one any mirrors {self.witness[1].name}\nquorum one"), "is valid"),
                               (re.sub(r"log \S+", lambda _: f"log {stranger}", text, count=1), "not signed by any log key in the policy")):
             own.write_text(policy)
             browser.run("policy.value = ''")

@@ -189,7 +189,7 @@ class Envelopes(unittest.TestCase):
         for i in range(WITHDRAWN):
             self.publish(f"next-{i}", self.copy(f"a{i:031x}", 2))
         self.w.run("document", "status", "--network", self.w.net, "--withdraw-older")
-        self.logged(rf"\b{WITHDRAWN + 2} withdrawn or renewed envelopes are deleted", 20)
+        self.logged(rf"deleted {WITHDRAWN + 2} withdrawn or renewed envelopes", 20)
         self.assertEqual(self.served("c1", RESEALED), [self.copy(RESEALED, 2)])
         self.assertEqual(self.served("c1", f"a{WITHDRAWN:031x}"), [(self.bulk / f"e{WITHDRAWN}.note").read_text()])
         self.opens()
@@ -201,7 +201,7 @@ class Envelopes(unittest.TestCase):
         for node in FILLED:
             world.until(lambda node=node: self.served(node, name) == [renewed], 20, f"{node} has the renewed one")
         self.w.jump(testnet.DAY)
-        self.logged(r"\b1 withdrawn or renewed envelopes are deleted", 20)
+        self.logged("deleted 1 withdrawn or renewed envelopes", 20)
         self.assertEqual(self.served("c1", name), [renewed])
         world.until(lambda: f"{BRIEF - 5} more envelopes have expired" in self.w.enfilade("network", "status").out, 10, "the others are over")
 

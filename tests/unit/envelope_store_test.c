@@ -1,4 +1,5 @@
-/* papers_archive_test: what the store holds beyond the shelf: envelopes, older policies, the parts of an inventory. */
+/* envelope_store_test: what the store holds beyond the shelf: envelopes, older policies, and the parts of an
+ * inventory. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

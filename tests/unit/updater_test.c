@@ -1,4 +1,5 @@
-/* supply_test: whom a node asks for newer documents, for which, when it reads its folder, and what it says once. */
+/* updater_test: which node is asked for which documents, when the documents directory is read, and what is logged
+ * only once. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* calendar_test: what ends is said once for each step, and again after a restart. */
+/* expiry_monitor_test: each expiry warning is logged once for each step, and again after a restart. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
