@@ -25,7 +25,7 @@ const struct schema *schema_find(enum document_type type)
 }
 
 /* To whoever reads a document it is malformed, whatever it is instead. */
-static int blame(struct bytes text, struct err *err)
+static int refuse_first_line(struct bytes text, struct err *err)
 {
     (void)diagnose_text(text, err);
     if (err != NULL)
@@ -42,7 +42,7 @@ static int find_type(struct bytes text, enum document_type *ret, struct err *err
     size_t h = sizeof(head) - 1, t = sizeof(tail) - 1;
     if (cursor_line(&c, &line) != 0 || line.len <= h + t || memcmp(line.p, head, h) != 0 ||
         memcmp(line.p + line.len - t, tail, t) != 0)
-        return blame(text, err);
+        return refuse_first_line(text, err);
     enum document_type type = document_type_from(BYTES(line.p + h, line.len - h - t));
     if (type == DOCUMENT_NONE)
         return err_set(err, ERR_FORMAT, "line 1: enfilade: '%.*s' is not a type of document",

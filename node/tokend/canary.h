@@ -13,7 +13,7 @@ MUST_CHECK int canary_run(struct vault *v, struct err *err);
 /* Its two halves. */
 MUST_CHECK int canary_release(struct vault *v, struct err *err);
 MUST_CHECK int canary_signatures(struct vault *v, struct err *err);
-/* A release that uses this kept key too; NULL: none. */
+/* A release that uses this owner's key too; NULL: none. */
 MUST_CHECK int canary_owner_key(struct vault *v, const struct owner_key *key, struct err *err);
 
 #endif

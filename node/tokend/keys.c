@@ -57,7 +57,7 @@ static const struct flag in_use = FLAG(MODIFIABLE, NO, true); /* of the copy, wh
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define LABEL_MAX 64
 #define VALUE_MAX 128
-#define KEPT_LABEL_ID_LEN 8 /* bytes of the id that its label repeats */
+#define OWNER_LABEL_ID_LEN 8 /* bytes of the id that its label repeats */
 #define RULE_PREFIX KEYS_OWNER_PREFIX "rule-"
 #define SHARED_KEYS_MAX 4096
 
@@ -66,7 +66,7 @@ struct pair { /* one key, where it lives */
     const struct partition *token;
     CK_MECHANISM_TYPE mechanism;
     char label[LABEL_MAX];
-    struct bytes id; /* of a kept key; else empty */
+    struct bytes id; /* of an owner's key; else empty */
 };
 
 struct unmet_rules { /* the rules that keys break and `accept` could name */
@@ -263,18 +263,18 @@ int keys_replace(struct pkcs11 *p, enum key key, struct err *err)
 /* ---- comparing */
 
 /* An error, unless the rule is one that `accept` names, or could: those are collected. */
-static int differs(const struct pair *k, const char *name, const char *how, struct unmet_rules *lacks, struct err *err)
+static int differs(const struct pair *k, const char *name, const char *how, struct unmet_rules *unmet, struct err *err)
 {
     unsigned rule = waiver_find(name);
     if (rule == 0)
         return err_set(err, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
-    if (lacks->set == 0)
-        (void)err_set(&lacks->first, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
-    lacks->set |= rule & ~k->token->accept;
+    if (unmet->set == 0)
+        (void)err_set(&unmet->first, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
+    unmet->set |= rule & ~k->token->accept;
     return 0;
 }
 
-static int compare_flag(const struct pair *k, CK_OBJECT_HANDLE o, const struct flag *f, struct unmet_rules *lacks,
+static int compare_flag(const struct pair *k, CK_OBJECT_HANDLE o, const struct flag *f, struct unmet_rules *unmet,
                         struct err *err)
 {
     struct value v;
@@ -283,20 +283,20 @@ static int compare_flag(const struct pair *k, CK_OBJECT_HANDLE o, const struct f
     if (v.len == 0 && !f->written && !want)
         return 0; /* an optional restriction that this token does not have */
     if (v.len != sizeof(CK_BBOOL))
-        return differs(k, f->name, want ? "missing and must be TRUE" : "missing and must be FALSE", lacks, err);
+        return differs(k, f->name, want ? "missing and must be TRUE" : "missing and must be FALSE", unmet, err);
     if ((v.at[0] != CK_FALSE) == want || mutant("KEY_ATTRIBUTES"))
         return 0;
-    return differs(k, f->name, want ? "FALSE and must be TRUE" : "TRUE and must be FALSE", lacks, err);
+    return differs(k, f->name, want ? "FALSE and must be TRUE" : "TRUE and must be FALSE", unmet, err);
 }
 
-static int compare_private(const struct pair *k, CK_OBJECT_HANDLE o, struct unmet_rules *lacks, struct err *err)
+static int compare_private(const struct pair *k, CK_OBJECT_HANDLE o, struct unmet_rules *unmet, struct err *err)
 {
     struct value v;
     TRY(read_value(k->token, o, CKA_ALLOWED_MECHANISMS, &v, err));
     if (!is_value(&v, BYTES(&k->mechanism, sizeof(k->mechanism))))
-        TRY(differs(k, "ALLOWED_MECHANISMS", "not the expected value", lacks, err));
+        TRY(differs(k, "ALLOWED_MECHANISMS", "not the expected value", unmet, err));
     for (size_t i = 0; i < COUNT(private_flags); i++)
-        TRY(compare_flag(k, o, &private_flags[i], lacks, err));
+        TRY(compare_flag(k, o, &private_flags[i], unmet, err));
     return 0;
 }
 
@@ -333,21 +333,21 @@ static bool copy_one(const struct partition *token, CK_OBJECT_HANDLE *o)
 }
 
 static int load_pair(const struct pair *k, CK_OBJECT_HANDLE *ret, bool *ret_is_copy, uint8_t *ret_public,
-                     struct unmet_rules *lacks, struct err *err)
+                     struct unmet_rules *unmet, struct err *err)
 {
     TRY(find_one(k, CKO_PRIVATE_KEY, ret, err));
-    TRY(compare_private(k, *ret, lacks, err));
+    TRY(compare_private(k, *ret, unmet, err));
     TRY(read_public(k, ret_public, err));
     *ret_is_copy = copy_one(k->token, ret);
     if (*ret_is_copy)
-        TRY(compare_private(k, *ret, lacks, err));
-    return compare_flag(k, *ret, &in_use, lacks, err);
+        TRY(compare_private(k, *ret, unmet, err));
+    return compare_flag(k, *ret, &in_use, unmet, err);
 }
 
-static int load_one(struct pkcs11 *p, size_t key, struct keys *keys, struct unmet_rules *lacks, struct err *err)
+static int load_one(struct pkcs11 *p, size_t key, struct keys *keys, struct unmet_rules *unmet, struct err *err)
 {
     struct pair k = pair_of(p, key, keys->prefix);
-    return load_pair(&k, &keys->private[key], &keys -> is_copy[key], keys -> public[key], lacks, err);
+    return load_pair(&k, &keys->private[key], &keys -> is_copy[key], keys -> public[key], unmet, err);
 }
 
 static const char *accept_field(enum pkcs11_token token)
@@ -355,14 +355,14 @@ static const char *accept_field(enum pkcs11_token token)
     return token == PKCS11_MAIN ? "accept" : "log_accept";
 }
 
-static int refuse_lacks(const struct unmet_rules *lacks, enum pkcs11_token token, struct err *err)
+static int refuse_unmet(const struct unmet_rules *unmet, enum pkcs11_token token, struct err *err)
 {
     char names[WAIVER_NAMES_MAX];
-    if (lacks->set == 0)
+    if (unmet->set == 0)
         return 0;
     return err_set(err, ERR_KEYS,
                    "%s; if the key was not modified and the HSM does not support this attribute, add %s: [%s]",
-                   lacks->first.text, accept_field(token), waiver_names(lacks->set, names));
+                   unmet->first.text, accept_field(token), waiver_names(unmet->set, names));
 }
 
 static enum pkcs11_token home(const struct pkcs11 *p, size_t key)
@@ -425,12 +425,12 @@ int keys_check_no_foreign(struct pkcs11 *p, struct err *err)
 int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err)
 {
     struct keys k = {.prefix = ""};
-    struct unmet_rules lacks[PKCS11_TOKEN_COUNT] = {{.set = 0}, {.set = 0}};
+    struct unmet_rules unmet[PKCS11_TOKEN_COUNT] = {{.set = 0}, {.set = 0}};
     TRY(keys_check_no_foreign(p, err));
     for (size_t i = 0; i < KEY_COUNT; i++)
-        TRY(load_one(p, i, &k, &lacks[home(p, i)], err));
-    TRY(refuse_lacks(&lacks[PKCS11_MAIN], PKCS11_MAIN, err));
-    TRY(refuse_lacks(&lacks[PKCS11_LOG], PKCS11_LOG, err));
+        TRY(load_one(p, i, &k, &unmet[home(p, i)], err));
+    TRY(refuse_unmet(&unmet[PKCS11_MAIN], PKCS11_MAIN, err));
+    TRY(refuse_unmet(&unmet[PKCS11_LOG], PKCS11_LOG, err));
     *ret = k;
     return 0;
 }
@@ -447,27 +447,27 @@ int keys_check_handle(struct pkcs11 *p, const struct keys *k, enum key key, stru
     return 0;
 }
 
-/* ---- kept keys */
+/* ---- owners' keys */
 
-static struct pair kept_pair(const struct pkcs11 *p, const struct owner_key *key)
+static struct pair owner_pair(const struct pkcs11 *p, const struct owner_key *key)
 {
     struct pair k = pair_of(p, key->use == KEY_USE_SIGN ? KEY_IDENTITY : KEY_KEM, "");
-    char hex[2 * KEPT_LABEL_ID_LEN + 1];
-    hex_encode(BYTES(key->id, KEPT_LABEL_ID_LEN), hex);
+    char hex[2 * OWNER_LABEL_ID_LEN + 1];
+    hex_encode(BYTES(key->id, OWNER_LABEL_ID_LEN), hex);
     (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "%s-%s", context_use_name(key->use), hex);
     k.id = BYTES_OF(key->id);
     return k;
 }
 
-static int name_kept(struct pkcs11 *p, CK_OBJECT_HANDLE o, const struct value *label, struct owner_key *ret,
-                     struct err *err)
+static int identify_owner_key(struct pkcs11 *p, CK_OBJECT_HANDLE o, const struct value *label, struct owner_key *ret,
+                              struct err *err)
 {
     struct value id;
     TRY(read_value(&p->token[PKCS11_MAIN], o, CKA_ID, &id, err));
     for (enum key_use use = KEY_USE_SIGN; use <= KEY_USE_DECRYPT && id.len == HASH_LEN; use++) {
         *ret = (struct owner_key){.use = use};
         memcpy(ret->id, id.at, HASH_LEN);
-        struct pair k = kept_pair(p, ret);
+        struct pair k = owner_pair(p, ret);
         if (is_value(label, bytes_str(k.label)))
             return 0;
     }
@@ -491,7 +491,7 @@ int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size
             continue;
         if (*ret_count == KEYS_OWNER_MAX)
             return err_set(err, ERR_KEYS, "the main token holds more than %d owners' keys", KEYS_OWNER_MAX);
-        TRY(name_kept(p, at[i], &label, &ret[(*ret_count)++], err));
+        TRY(identify_owner_key(p, at[i], &label, &ret[(*ret_count)++], err));
     }
     for (size_t i = 0; i < *ret_count; i++)
         TRY(keys_rules_read(p, &ret[i], err));
@@ -500,23 +500,23 @@ int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size
 
 int keys_owner_create(struct pkcs11 *p, const struct owner_key *k, struct err *err)
 {
-    struct pair pair = kept_pair(p, k);
+    struct pair pair = owner_pair(p, k);
     TRY(remove_half(&pair, CKO_PUBLIC_KEY, err)); /* what an interrupted removal left */
     return create_one(&pair, true, err);
 }
 
 int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err)
 {
-    struct pair pair = kept_pair(p, k);
+    struct pair pair = owner_pair(p, k);
     return remove_one(&pair, err);
 }
 
 int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err)
 {
-    struct pair pair = kept_pair(p, k);
-    struct unmet_rules lacks = {.set = 0};
-    TRY(load_pair(&pair, &k->private, &k->is_copy, k->public, &lacks, err));
-    return refuse_lacks(&lacks, PKCS11_MAIN, err);
+    struct pair pair = owner_pair(p, k);
+    struct unmet_rules unmet = {.set = 0};
+    TRY(load_pair(&pair, &k->private, &k->is_copy, k->public, &unmet, err));
+    return refuse_unmet(&unmet, PKCS11_MAIN, err);
 }
 
 bool keys_owner_confirm(struct pkcs11 *p, const struct owner_key *k)
@@ -527,13 +527,13 @@ bool keys_owner_confirm(struct pkcs11 *p, const struct owner_key *k)
                           is_value(&id, BYTES_OF(k->id)));
 }
 
-/* ---- the rules of kept keys */
+/* ---- the rules of owners' keys */
 
 static struct pair rule_pair(const struct pkcs11 *p, const struct owner_key *key, struct bytes rule)
 {
     struct pair k = pair_of(p, KEY_IDENTITY, "");
-    char hex[2 * KEPT_LABEL_ID_LEN + 1];
-    hex_encode(BYTES(key->id, KEPT_LABEL_ID_LEN), hex);
+    char hex[2 * OWNER_LABEL_ID_LEN + 1];
+    hex_encode(BYTES(key->id, OWNER_LABEL_ID_LEN), hex);
     (void)snprintf(k.label, sizeof(k.label), RULE_PREFIX "%s", hex);
     k.id = rule;
     return k;
@@ -578,12 +578,12 @@ int keys_rule_remove(struct pkcs11 *p, const struct owner_key *k, const uint8_t 
 int keys_trial_create(struct pkcs11 *p, enum key key, bool is_stored, struct keys *k, struct err *err)
 {
     struct pair pair = pair_of(p, key, KEYS_TRIAL);
-    struct unmet_rules lacks = {.set = 0};
+    struct unmet_rules unmet = {.set = 0};
     k->prefix = KEYS_TRIAL;
     TRY(remove_one(&pair, err));
     TRY(create_one(&pair, is_stored, err));
-    TRY(load_one(p, key, k, &lacks, err));
-    return refuse_lacks(&lacks, PKCS11_MAIN, err);
+    TRY(load_one(p, key, k, &unmet, err));
+    return refuse_unmet(&unmet, PKCS11_MAIN, err);
 }
 
 int keys_trial_remove_all(struct pkcs11 *p, struct err *err)

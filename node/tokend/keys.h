@@ -68,9 +68,9 @@ MUST_CHECK int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, st
 MUST_CHECK int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err); /* fills in the rest */
 bool keys_owner_confirm(struct pkcs11 *p, const struct owner_key *k);
 
-/* A rule names a kept key's weakest template. It is a key pair that is never used: its label names the kept key, its
- * CKA_ID is the rule. So it needs no attribute to change, is backed up and replicated like the key, and stops a tokend
- * of release 0.2, which would not enforce it. ERR_KEYS: too many; ERR_TOKEN. */
+/* A rule names the weakest template of an owner's key. It is a key pair that is never used: its label names the owner's
+ * key, its CKA_ID is the rule. So it needs no attribute to change, is backed up and replicated like the key, and stops
+ * a tokend of release 0.2, which would not enforce it. ERR_KEYS: too many; ERR_TOKEN. */
 MUST_CHECK int keys_rules_read(struct pkcs11 *p, struct owner_key *k, struct err *err);
 MUST_CHECK int keys_rule_create(struct pkcs11 *p, const struct owner_key *k, const uint8_t rule[HASH_LEN],
                                 struct err *err);

@@ -73,7 +73,7 @@ static int mint_tag(struct vault *v, struct key_handle kek, const struct neighbo
     return rc;
 }
 
-/* ---- the use of a kept key */
+/* ---- the use of an owner's key */
 
 struct session_keys {
     uint8_t ctx[HASH_LEN];

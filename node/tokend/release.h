@@ -6,8 +6,8 @@
  *
  * Keys have exactly one use each, and none can leave but the share and the tags, wrapped under KEK. Locks are secret:
  * they live in wiped memory and enter ctx_session only. Deterministic: the same release gives the same bytes, but for
- * the signature that a chain with an input may ask of a kept key (common/walk/key_result.h). Source: proto/PROTOCOL.md;
- * PKCS#11 2.40 §2.3, §2.8. */
+ * the signature that a chain with an input may ask of an owner's key (common/walk/key_result.h). Source:
+ * proto/PROTOCOL.md; PKCS#11 2.40 §2.3, §2.8. */
 #ifndef ENFILADE_NODE_TOKEND_RELEASE_H
 #define ENFILADE_NODE_TOKEND_RELEASE_H
 

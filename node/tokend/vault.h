@@ -41,7 +41,7 @@ void vault_destroy(struct vault *v, CK_OBJECT_HANDLE *o);
 /* A session object as t says: the x of the ECDH, or with kdf_data what X9.63 makes of both. ERR_TOKEN. */
 MUST_CHECK int vault_ecdh(struct vault *v, enum key key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
                           struct template *t, CK_OBJECT_HANDLE *ret, struct err *err);
-/* The same with a kept key, and no KDF. */
+/* The same with an owner's key, and no KDF. */
 MUST_CHECK int vault_owner_ecdh(struct vault *v, const struct owner_key *key, const uint8_t point[EC_POINT_LEN],
                                 struct template *t, CK_OBJECT_HANDLE *ret, struct err *err);
 MUST_CHECK int vault_owner_sign(struct vault *v, const struct owner_key *key, const uint8_t digest[HASH_LEN],

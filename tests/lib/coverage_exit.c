@@ -4,7 +4,7 @@
 
 void __gcov_dump(void);
 _Noreturn void __real__exit(int status);
-_Noreturn void __wrap__exit(int status);
+__attribute__((visibility("hidden"))) _Noreturn void __wrap__exit(int status); /* or gold exports it */
 
 _Noreturn void __wrap__exit(int status)
 {

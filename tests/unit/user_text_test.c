@@ -1,4 +1,4 @@
-/* typed_test: a text is signed in its plain form however an editor saved it; what is no document is named. */
+/* user_text_test: a text is signed in its plain form however an editor saved it; what is no document is named. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
