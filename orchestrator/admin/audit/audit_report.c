@@ -136,7 +136,7 @@ static bool next_gap(const struct walk_history *c, size_t *place, struct gap *re
         *place = first_own + 2;
         (void)snprintf(ret->text, sizeof(ret->text),
                        "The use of %" PRIu64 " granted walks is not known here, so --use omits them. Run this on the "
-                                             "host of the key's node with --node NAME.",
+                       "host of the key's node with --node NAME.",
                        c->stats.unknown_use_count);
         return true;
     }

@@ -160,7 +160,7 @@ int verify_resume_finish(struct verify_resume *r, struct bytes note, uint64_t mi
     if (r->contradicts)
         return err_set(err, ERR_INTEGRITY,
                        "its first %" PRIu64 " entries differ from those that were verified earlier, and both versions "
-                                            "are signed: the log was rewritten. The earlier checkpoint is %s",
+                       "are signed: the log was rewritten. The earlier checkpoint is %s",
                        r->head.size, r->head_path);
     if (r->from > 0) {
         v->skipped += r->from - minimum;
