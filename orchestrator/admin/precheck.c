@@ -139,8 +139,8 @@ static int check_filter(const struct policy_location *at, const struct policy_te
 int precheck_document(const struct document *d, const char *source, struct err *err)
 {
     if (d->type != DOCUMENT_POLICY) {
-        struct clock clock = clock_system();
-        int rc = network_precheck(d, clock.now_ms(clock.arg), err);
+
+        int rc = network_precheck(d, clock_system_now_ms(), err);
         return rc == 0 ? 0 : err_wrap(err, rc, "%s", source);
     }
     TRY(policy_location_each_leaf(d, source, check_usable, NULL, err));

@@ -1,5 +1,6 @@
 /* rosters: keeps the rosters that were superseded. */
 #include "orchestrator/documents/rosters.h"
+#include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "common/documents/folder.h"
 #include <errno.h>
@@ -9,12 +10,6 @@
 #include <unistd.h>
 
 #define HASH_DIGITS 16
-
-static int path_of(char ret[PATH_MAX], const char *folder, const char *name, struct err *err)
-{
-    int n = snprintf(ret, PATH_MAX, "%s/%s", folder, name);
-    return n > 0 && n < PATH_MAX ? 0 : err_set(err, ERR_TOO_LONG, "%s: path too long", folder);
-}
 
 static int write_kept(const char *folder, struct bytes note, struct err *err)
 {
@@ -27,7 +22,7 @@ static int write_kept(const char *folder, struct bytes note, struct err *err)
     sha256(text, hash);
     hex_encode(BYTES_OF(hash), hex);
     (void)snprintf(name, sizeof(name), "%llu-%.*s.note", (unsigned long long)claim.version, HASH_DIGITS, hex);
-    TRY(path_of(path, folder, name, err));
+    TRY(file_join(folder, name, path, sizeof(path), err));
     return access(path, F_OK) == 0 ? 0 : file_write(path, note, 0644, err);
 }
 
@@ -47,8 +42,8 @@ int rosters_keep(const char *state, struct err *err)
     char path[PATH_MAX], folder[PATH_MAX];
     struct buf note;
     struct err why = {0};
-    TRY(path_of(path, state, "roster.note", err));
-    TRY(path_of(folder, state, ROSTERS_DIRECTORY, err));
+    TRY(file_join(state, "roster.note", path, sizeof(path), err));
+    TRY(file_join(state, ROSTERS_DIRECTORY, folder, sizeof(folder), err));
     int rc = file_read(path, NOTE_MAX, &note, &why);
     if (rc == ERR_NOT_FOUND)
         return 0; /* the first one comes */

@@ -12,7 +12,7 @@
 #define ROSTERS_KEPT_MAX 256
 
 /* Copies STATE/roster.note, if there is one, to where it stays; called before another one takes its place. ERR_IO,
- * ERR_TOO_LONG, document_peek's. */
+ * ERR_CONFIG, document_peek's. */
 MUST_CHECK int rosters_keep(const char *state, struct err *err);
 
 #endif

@@ -149,7 +149,8 @@ static int add_directory(struct envelope_index *p, const char *path, bool is_nam
 static int add_subdirectory(struct envelope_index *p, const char *directory, struct err *err)
 {
     char path[PATH_MAX];
-    TRY(file_join(directory, "envelopes", path, sizeof(path), err));
+    if (file_join(directory, "envelopes", path, sizeof(path), NULL) != 0)
+        return err_set(err, ERR_TOO_LONG, "%.200s…: the path is too long", directory);
     return path_is_directory(path) ? add_directory(p, path, false, err) : 0;
 }
 

@@ -94,11 +94,11 @@ static void print_remote(const struct client_config *c, const char *observer, co
 
 static void draw(const struct client_config *c, const struct node_snapshot *all)
 {
-    struct clock clock = clock_system();
+
     struct health_report sum;
     char now[CLOCK_TEXT_LEN + 1];
     size_t observer = 0;
-    clock_text(clock.now_ms(clock.arg), now);
+    clock_text(clock_system_now_ms(), now);
     health_report_init(&sum);
     printf("%s%s at %s\n", isatty(STDOUT_FILENO) ? CLEAR_SCREEN : "", c->network, now);
     printf("%-14s %9s %7s %9s %15s %5s  %s\n", "node", "entries", "peers ", "releases", "denials", "", "state");

@@ -1,5 +1,6 @@
 /* seal: enfilade seal: a secret into a signed envelope. */
 #include "orchestrator/seal/seal.h"
+#include "common/base/io.h"
 #include "common/crypto/key_file.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/seal/seal_target.h"
@@ -61,17 +62,9 @@ static int read_piece(void *arg, struct secret *room, size_t *ret_len, struct er
 {
     struct work *w = arg;
     size_t len = 0;
-    while (len < secret_len(room)) {
-        ssize_t n = read(w->in, secret_write(room) + len, secret_len(room) - len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return err_set(err, errno == EISDIR ? ERR_USAGE : ERR_IO, "--in: the secret cannot be read: %s",
-                           strerror(errno));
-        if (n == 0)
-            break;
-        len += (size_t)n;
-    }
+    if (io_read_full(w->in, secret_write(room), secret_len(room), &len) != 0)
+        return err_set(err, errno == EISDIR ? ERR_USAGE : ERR_IO, "--in: the secret cannot be read: %s",
+                       strerror(errno));
     if (!w->begun && len == 0) /* whoever opened it would go on with nothing */
         return err_set(err, ERR_USAGE, "--in: it is empty: there is no secret to seal");
     w->begun = true;

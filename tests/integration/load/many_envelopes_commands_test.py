@@ -68,7 +68,7 @@ class Commands(unittest.TestCase):
         draft.write_text(many_envelopes.with_fields(many_envelopes.split(policy)[0], version=2))
         remarks = json.loads(self.w.run("policy", "diff", policy, draft, "--documents", self.documents, "--json").out)["remarks"]
         unsigned = [remark["text"] for remark in remarks if remark["code"] == "sign"]
-        self.assertEqual(len(unsigned) + sum(map(int, re.findall(r"like (\d+) more", "".join(unsigned)))), count)
+        self.assertEqual(len(unsigned) + sum(map(int, re.findall(r"and (\d+) more like it", "".join(unsigned)))), count)
         self.assertEqual([remark["subject"] for remark in remarks if remark["code"] == "reseal"], ["f" * 32])
 
     def test_reseal_reads_them_all(self):
@@ -81,7 +81,7 @@ class Commands(unittest.TestCase):
         self.w.run("document", "renew", file, "--key", key, "--expires", "400d")
         self.assertGreater(many_envelopes.field(file.read_text(), "expires"), many_envelopes.field(before, "expires"))
         self.put("next.note", self.copied.sign(self.copied.text_of(100, generation=2)))
-        self.assertIn("version 2 is there", self.w.enfilade("document", "renew", file, "--key", key, config=None).err)
+        self.assertIn("version 2 exists", self.w.enfilade("document", "renew", file, "--key", key, config=None).err)
 
     def test_when_time_has_passed_all_that_is_due_is_renewed(self):
         def renewed():
