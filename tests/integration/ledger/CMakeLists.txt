@@ -14,7 +14,7 @@ enf_test(integration.durable PYTHON durable_test.py TIMEOUT 900 ENV ENFILADE_NOS
 
 # Kills nodes under load 1,000 times, or 10,000 times with -DLONG=ON. ENFILADE_SEED repeats a run. The high COST starts it early.
 if(LONG)
-  enf_test(integration.crash PYTHON crash_test.py TIMEOUT 14400 ENV ENFILADE_LONG=1 PROPERTIES COST 3000 DEPENDS integration.soak)
+  enf_test(integration.crash PYTHON crash_test.py TIMEOUT 14400 ENV ENFILADE_LONG=1 PROPERTIES COST 3000)
 else()
   enf_test(integration.crash PYTHON crash_test.py TIMEOUT 2700 PROPERTIES COST 3000)
 endif()

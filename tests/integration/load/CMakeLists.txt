@@ -7,6 +7,6 @@ enf_test(load.owner_quota PYTHON owner_quota_test.py TIMEOUT 1800 ENV ${SHIFT})
 enf_test(load.visit_costs PYTHON visit_costs_test.py TIMEOUT 600)
 enf_test(load.open_costs PYTHON open_costs_test.py TIMEOUT 600
          ENV ${SHIFT} ENFILADE_TALLY_LIBRARY=$<TARGET_FILE:count_handshakes> ENFILADE_WALKER=$<TARGET_FILE:warm_walks>)
-if(LONG) # takes an hour, and runs alone because it measures
-  enf_test(integration.soak PYTHON soak_test.py TIMEOUT 5400 PROPERTIES RUN_SERIAL ON)
+if(LONG) # takes an hour, in the part "soak" of tests/long
+  enf_test(integration.soak PYTHON soak_test.py TIMEOUT 5400)
 endif()
