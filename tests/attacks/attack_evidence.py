@@ -266,9 +266,9 @@ def key_that_signs_anything(a):
     denied("evidence", a.visit, f.session(), "n1", attest=lambda m, b: as_evidence(f.evidence(b)))
 
 
-@attack("12 9 10 13")
-def formats_that_this_build_has_not(a):
-    """Until SNP, TDX, SGX, Nitro and EAT are built in, evidence in them is evidence that does not do, whatever it holds."""
+@attack("63")
+def formats_that_the_policy_does_not_ask_for(a):
+    """The policy demands a TPM quote. Bytes that are labelled with another format, known or not, do not stand in for it."""
     for name in ("snp", "sev-snp", "tdx", "sgx", "nitro", "eat", "ear", "cca", "psa", "azure"):
         denied("evidence", a.visit, a.session(), "n1", attest=lambda m, b, n=name: as_evidence(os.urandom(1184), format_=n))
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-# attack_operating: what can be done to a network while it is operated: stolen keys, a server that withholds, clocks, ceremonies cut off.
-"""Most of these change a network for good, so each gets a fresh copy of one small network. It runs with the released programs, and again
-for each of its mutants, where it must fail at the check that the mutant is named with.
+# attack_operating: attacks on a network in operation: stolen keys, a server that withholds documents, wrong clocks, interrupted reseals.
+"""Most of these change a network permanently, so each gets a fresh copy of one small network. Each attack runs against the released programs,
+and again against each of its mutants, where it must fail at the check that is listed for that mutant.
 
     attack_operating.py [PATTERN…]"""
 import contextlib

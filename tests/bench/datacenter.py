@@ -1,4 +1,4 @@
-# datacenter: the network of the operator's scenario: nodes on loopback, what fills them, and workloads that open their secrets.
+# datacenter: the network of the operator's scenario, the steps that fill it, and the workloads that open their secrets.
 import json
 import os
 import pathlib

@@ -1,4 +1,4 @@
-"""evidence_bench: runs that program on one piece of each format; the counts of signatures are checked."""
+# evidence_bench: runs evidence_bench.c on one piece of evidence of each format, and checks how many signatures it verifies.
 import sys
 
 from evidence_cases import NOW, folder, made, run, samples

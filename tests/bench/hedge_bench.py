@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-# hedge_bench: what one dead or slow member costs a walk, beside another release's `enfilade` on the same network.
-"""Dead: the node's process is stopped, so its host neither answers nor refuses. Slow: its token is stopped, so it answers until it needs
-the share. The programs take turns; each figure is the median of the rounds."""
+# hedge_bench: measures what one dead or slow member costs a walk, optionally compared with another release's `enfilade`.
+"""A dead member's process is stopped, so its host neither answers nor refuses. A slow member's token is stopped, so the node answers until it
+needs the share. The programs take turns, and each figure is the median of the rounds."""
 import argparse
 import pathlib
 import statistics

@@ -1,4 +1,4 @@
-# machine: what the machine is, which of its processes are a measurement's, and how much of it the others took.
+# machine: describes the machine, tracks the processes of a measurement, and measures how much CPU time other processes used.
 import contextlib
 import ctypes
 import os

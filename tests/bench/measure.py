@@ -1,5 +1,5 @@
-# measure: runs the subjects' programs one after the other, and keeps what each said as RESULTS/SUBJECT.json.
-"""measure.py BIN RESULTS FORM ROUNDS SUBJECT…   tests/bench/run calls it, and has checked the words."""
+# measure: runs the subjects one after the other, and stores the output of each as RESULTS/SUBJECT.json.
+"""measure.py BIN RESULTS FORM ROUNDS SUBJECT…   tests/bench/run calls it after checking the arguments."""
 import json
 import os
 import pathlib

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# sign_bench: opening, signing and decrypting in turn, through one warm handle of the library: sign_bench.py LIBENFILADE.SO [ROUNDS]
+# sign_bench: compares opening, signing and decrypting through one warm library handle. Usage: sign_bench.py LIBENFILADE.SO [ROUNDS]
 import statistics
 import sys
 import time

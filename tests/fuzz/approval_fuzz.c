@@ -1,4 +1,4 @@
-/* approval_fuzz: any text, signed by an approver, and any note from a stranger; what is accepted has one spelling. */
+/* approval_fuzz: parses any signed text and any note as an approval. An accepted one must have only one encoding. */
 #include "common/documents/approval.h"
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
-/* devices_fuzz: tables of devices; what is accepted has as many rows as it says, each of which a part can hold. */
+/* devices_fuzz: parses any table of devices. An accepted one must have as many rows as it reports, and each must fit in
+ * a part. */
 #include "common/documents/parts_build.h"
 #include "orchestrator/admin/document/device_table.h"
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* draft_fuzz: any draft; its signed form has a place for each line and converts to itself. */
+/* draft_fuzz: converts any draft to its signed form, which must map each line back to the draft and convert to itself.
+ */
 #include "common/documents/draft.h"
 #include <stdlib.h>
 

@@ -1,7 +1,5 @@
-"""fuzz: evidence_fuzz for each format, from made evidence and the published samples.
-
-    fuzz_test.py PROGRAM [FORMAT...]     1,000 inputs each, or for as long as FUZZ_SECONDS says
-"""
+# evidence_fuzz: runs the harness evidence_fuzz.c for each format, seeded with generated evidence and the published samples.
+"""evidence_fuzz.py PROGRAM [FORMAT...] tries 1,000 inputs for each format, or runs for FUZZ_SECONDS."""
 import os
 import sys
 import tempfile

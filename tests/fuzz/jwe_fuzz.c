@@ -1,4 +1,5 @@
-/* jwe_fuzz: JWEs from strangers; what is accepted has a point on the curve, and opens under no secret but its own. */
+/* jwe_fuzz: parses any input as a JWE. An accepted one must have a point on the curve, and must not open under another
+ * secret. */
 #include "orchestrator/seal/jwe.h"
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
-/* language_fuzz: any typed text and any signed form; what is shown encodes to what is signed. */
+/* language_fuzz: encodes any text and decodes any signed form. The text that is shown must encode to the text that is
+ * signed. */
 #include "common/base/unicode_line.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-/* proxy_fuzz: any beginning of a connection is read the same at once and byte by byte, and within the limit. */
+/* proxy_fuzz: parses any start of a connection at once and byte by byte. Both must agree and respect the length limit.
+ */
 #include "common/net/proxy.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* voucher_fuzz: no bytes from a stranger count as a voucher; of signed texts only the device's own does. */
+/* voucher_fuzz: no unsigned input counts as a voucher, and among signed texts only the device's own does. */
 #include "common/documents/voucher.h"
 #include <stdlib.h>
 #include <string.h>

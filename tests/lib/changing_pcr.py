@@ -1,4 +1,4 @@
-# restless: a way to a swtpm on which PCR 10 is extended before every quote, as Linux's IMA may do.
+# changing_pcr: a proxy for a swtpm that extends PCR 10 before every quote, as Linux's IMA may do.
 import contextlib
 import socket
 import socketserver

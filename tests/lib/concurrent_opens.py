@@ -1,6 +1,6 @@
-# rack: many workloads that open a secret at the same time.
-"""`let_loose` starts commands, each as cold as after a boot, in any World. `Walkers` keeps up a load through the library. `Rack` is the
-example network as users have it (equal members take turns), with secrets of several owners and hosts that have TPMs of their own."""
+# concurrent_opens: many workloads that open a secret at the same time.
+"""`open_all` starts commands that are as cold as after a boot. `Walkers` sustains a load through the library. `network` is the example network with
+secrets of several owners."""
 import collections
 import concurrent.futures
 import fcntl
@@ -56,8 +56,8 @@ def failures(results):
 
 
 class Walkers:
-    """with Walkers(…) as these: these.go(); …; these.opens(), as often as needed. walkers.c says what the arguments mean. nice: they stand for other
-    machines, and ask only for the processor time that others leave."""
+    """`with Walkers(…) as these:` then call these.go() and these.opens() as often as needed. programs/concurrent_opens.c explains the
+    arguments. With nice, they stand in for other machines and use only spare CPU time."""
 
     def __init__(self, w, kind, operation, configs, seconds, per_second=0.0, most=10**9, nice=False):
         words = [world.PROGRAMS / "concurrent_opens", kind, operation, seconds, per_second, most, *configs]

@@ -1,4 +1,4 @@
-"""cases: what the tests of evidence share: the programs, made folders, the published samples."""
+# evidence_cases: what the tests of evidence share: the commands, directories of generated evidence, and the published samples.
 import json
 import os
 import pathlib

@@ -1,5 +1,5 @@
-# hostel: a small network whose policy admits guests with the test attester's SNP evidence.
-"""Client configurations: `client` is the enrolled device, `guest` has none."""
+# guest_visits: a small network whose policy admits guests that have the test attester's SNP evidence.
+"""The client configuration `client` has an enrolled device, and `guest` has none."""
 import datetime
 import re
 

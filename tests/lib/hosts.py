@@ -1,6 +1,6 @@
-# fleet: hosts as plain folders, which get documents only when somebody carries them there.
-"""`network init` gives the keys of the roles and the first node; `enfilade node` does the rest.
-net/config is the signer's folder, net/nodes/HOST a host."""
+# hosts: imitates separate hosts with directories, which get documents only when an operator copies them there.
+"""`network init` creates the signing keys and the first node, and `enfilade node` does the rest. net/config is the signer's directory, and
+net/nodes/HOST is a host."""
 import json
 import os
 import re

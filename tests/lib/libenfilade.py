@@ -1,4 +1,4 @@
-# handle: enfilade.h through ctypes, as bare as the tests need it.
+# libenfilade: the parts of enfilade.h that the tests need, through ctypes.
 import ctypes
 import os
 import select

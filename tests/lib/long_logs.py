@@ -1,4 +1,4 @@
-# shelves: the small network of tests/lib on the system's clock, with logs as long as is asked for.
+# long_logs: fills the logs of a test network to any length, and damages their entries.
 import hashlib
 import pathlib
 import re

@@ -1,4 +1,4 @@
-/* made_ca: CA certificates as companies have them, which the product itself never makes. */
+/* made_ca: generates CA certificates like those of companies, which the product itself never generates. */
 #ifndef ENFILADE_TESTS_MADE_CA_H
 #define ENFILADE_TESTS_MADE_CA_H
 

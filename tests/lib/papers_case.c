@@ -1,4 +1,4 @@
-/* papers_case: fills the folder and the store of a story, and offers documents to its node. */
+/* papers_case: fills a test's directory and store, and offers documents to its node. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

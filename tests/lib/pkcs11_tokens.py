@@ -1,4 +1,4 @@
-# modules: tokens as their owners would hand them over: initialised by another tool, with a PIN.
+# pkcs11_tokens: creates tokens of several modules as their owners would provide them: initialised by another tool, with a PIN.
 import json
 import os
 import pathlib

@@ -1,4 +1,4 @@
-/* scratch: where a test that writes much has its folder. */
+/* scratch: chooses the directory for tests that write a lot. */
 #ifndef ENFILADE_TESTS_SCRATCH_H
 #define ENFILADE_TESTS_SCRATCH_H
 

@@ -1,4 +1,4 @@
-# keyed: a network whose gate takes two measurements of a TPM and two of a simulated SEV-SNP.
+# token_keys: a network for tests of token keys and pins. Its gate accepts two TPM measurements and two simulated SEV-SNP images.
 import contextlib
 import ctypes
 import hashlib

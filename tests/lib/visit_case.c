@@ -1,4 +1,4 @@
-/* visit_case: opens the door for each story, and reads what the story has stored. */
+/* visit_case: sets up a node for each test of visits, and reads what the test has stored. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

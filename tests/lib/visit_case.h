@@ -1,5 +1,5 @@
-/* visit_case: the fixture of the unit tests of visits: a fresh door and two workloads for each story. After cmocka.h.
- */
+/* visit_case: the fixture of the unit tests of visits: a fresh node and two workloads for each test. Include cmocka.h
+ * first. */
 #ifndef ENFILADE_TESTS_VISIT_CASE_H
 #define ENFILADE_TESTS_VISIT_CASE_H
 

@@ -1,4 +1,4 @@
-# rig: a network whose every node has one place in the one chain, a software TPM, and a workload that stays warm.
+# warm_walks: a network in which every node has one position in a single chain, with workloads that keep their connections open.
 import re
 import subprocess
 

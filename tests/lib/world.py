@@ -292,6 +292,9 @@ class World:
     def close(self):
         self.cleanups.close()
         if (self.net / "nodes").is_dir():
+            if os.environ.get("ENFILADE_COVERAGE"):  # a process that is killed writes no coverage counters
+                with contextlib.suppress(AssertionError):
+                    self.localnet("stop")
             self.localnet("kill")
         if (self.dir / "tpm").is_dir():
             self.tool("deploy/examples/tpm", "stop", self.dir / "tpm")

@@ -1,4 +1,5 @@
-/* c2sp_test: what auditors and witnesses read beyond what nodes write, and at which checkpoint an export ends. */
+/* c2sp_test: tests the C2SP formats that auditors and witnesses accept beyond those that nodes write, and the
+ * checkpoint at which an export ends. */
 #include "common/ledger/checkpoint_set.h"
 #include "common/ledger/policy_file.h"
 #include "common/ledger/receipt.h"

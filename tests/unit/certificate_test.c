@@ -1,4 +1,4 @@
-/* certificate: a device CA that would fail every device is refused, and the words say what is wrong with it. */
+/* certificate_test: a device CA that would fail every device is refused, with a message that says what is wrong. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

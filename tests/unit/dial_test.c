@@ -1,4 +1,5 @@
-/* dial: a node is found by name wherever it is now, by IPv6 or IPv4, and who cannot be reached is told why. */
+/* dial_test: a node is reached by its host name over IPv6 or IPv4, also after it has moved, and a failure gives its
+ * reason. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

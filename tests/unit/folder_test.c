@@ -1,4 +1,4 @@
-/* folder_test: which files of a folder are documents, and what cannot be read is named with its remedy. */
+/* folder_test: tests which files in a directory count as documents, and the errors for files that cannot be read. */
 #include "common/base/file.h"
 #include "common/documents/folder.h"
 #include <ftw.h>

@@ -1,4 +1,5 @@
-/* guest: which policies admit workloads that nobody enrolled, and what their visits may use. */
+/* guest_test: tests which policies admit workloads without an enrolled device, and which resources their visits may
+ * use. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

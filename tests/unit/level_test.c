@@ -1,4 +1,4 @@
-/* level_test: what two releases agree on, and what the older one is sent. */
+/* level_test: tests which protocol level two releases agree on, and what the older one is sent. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

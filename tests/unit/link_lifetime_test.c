@@ -1,4 +1,4 @@
-/* link_lifetime_test: does a later node find the end of a link by itself, whatever its issuer wrote? */
+/* link_lifetime_test: a later node computes a link's expiry itself, whatever the link's issuer wrote. */
 #include "common/admission/link_expiry.h"
 #include "common/base/clock.h"
 #include "common/factors/approvals.h"

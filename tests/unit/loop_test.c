@@ -1,4 +1,4 @@
-/* loop_test: waits of a blocking call end in time, and so does its loop, whoever does not read. */
+/* loop_test: a blocking call's waits and its event loop end in time, even if the peer does not read. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

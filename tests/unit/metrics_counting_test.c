@@ -1,4 +1,4 @@
-/* metrics_counting_test: the edges of what metrics and logs count. */
+/* metrics_counting_test: tests boundary cases of histogram buckets, waiting times and rate-limited log lines. */
 #include "node/ledger/figures.h"
 #include "node/release/log_throttle.h"
 #include "node/release/visit_stats.h"

@@ -1,4 +1,4 @@
-/* nng_names: carriers find one another by name, by IPv6 and IPv4, and where they have moved to. */
+/* nng_names_test: nodes reach one another by host name over IPv6 and IPv4, also after an address has changed. */
 #include "tests/lib/carrier_world.h"
 #include "tests/lib/fake_names.h"
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* notify_test: what does the service manager hear? */
+/* notify_test: tests the notifications that are sent to the service manager. */
 #include "common/base/notify.h"
 #include "common/base/signals.h"
 #include <setjmp.h>

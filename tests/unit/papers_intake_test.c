@@ -1,4 +1,4 @@
-/* papers_intake_test: documents that arrive while the node runs, in a folder or a message. */
+/* papers_intake_test: tests documents that reach a running node, through its directory or in a message. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

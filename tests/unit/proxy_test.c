@@ -1,4 +1,4 @@
-/* proxy_test: is a PROXY header read in whatever pieces it comes, and is every other beginning refused? */
+/* proxy_test: a PROXY header is parsed however it is split, and any other start of a connection is refused. */
 #include "common/net/proxy.h"
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* resolve: names become addresses beside the loop, and nobody waits for a silent name server. */
+/* resolve_test: host names are resolved off the event loop, and no caller waits for a silent name server. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* visit_denial_test: what a refusal leaves behind: its entry, and an explanation for a while. */
+/* visit_denial_test: a denial leaves a ledger entry, and an explanation that is stored for a while. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

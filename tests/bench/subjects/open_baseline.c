@@ -1,9 +1,9 @@
 /* open_baseline: what a new process has to do for an open, whoever writes it, against nodes that cost nothing but their
  * TLS.
  *
- *   floor ADDRESS:PORT ANCHOR DEVICE TCTI SIGNED SERVERS VISITS SIGNATURES
+ *   open_baseline ADDRESS:PORT ANCHOR DEVICE TCTI SIGNED SERVERS VISITS SIGNATURES
  *
- * One after the other: it starts OpenSSL as cheaply as `enfilade` knows how, reads the PEM file DEVICE, has the TPM
+ * One after the other: it starts OpenSSL, reads the PEM file DEVICE, has the TPM
  * make its key, and verifies the Ed25519 signature in the file SIGNED (key, signature, text) SIGNATURES times. To nginx
  * at ADDRESS, whose certificate ANCHOR has issued, it makes SERVERS connections with one question each. In VISITS of
  * them it also has a quote made, asks once more, and computes an ECDH.
@@ -98,7 +98,7 @@ int main(int argc, char **argv)
     struct tpm *tpm = NULL;
     struct ec_key *own = NULL;
     if (argc != ARGUMENTS) {
-        (void)fputs("usage: floor ADDRESS:PORT ANCHOR DEVICE TCTI SIGNED SERVERS VISITS SIGNATURES\n", stderr);
+        (void)fputs("usage: open_baseline ADDRESS:PORT ANCHOR DEVICE TCTI SIGNED SERVERS VISITS SIGNATURES\n", stderr);
         return 2;
     }
     (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ADD_ALL_CIPHERS, NULL);

@@ -1,4 +1,4 @@
-# networks: the two networks whose opens are measured, and certificates under their CAs.
+# open_networks: sets up the two networks whose opens are measured, and issues certificates under their CAs.
 import datetime
 import os
 import re

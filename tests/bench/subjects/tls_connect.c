@@ -1,6 +1,6 @@
 /* tls_connect: new mutual TLS connections to a node or to nginx, one after the other, shaking hands as a workload does.
  *
- *   caller ADDRESS:PORT QUESTION ANSWER DEVICE...
+ *   tls_connect ADDRESS:PORT QUESTION ANSWER DEVICE...
  *
  * One connection for each DEVICE, a PEM file with certificate and key. QUESTION is a file with the bytes to send,
  * ANSWER one with those that the answer must begin with. The server's certificate is not judged: it is the server's
@@ -45,7 +45,7 @@ int main(int argc, char **argv)
     struct buf question = {0}, answer = {0};
     if (argc < 5 || file_read(argv[2], MESSAGE_MAX, &question, NULL) != 0 ||
         file_read(argv[3], MESSAGE_MAX, &answer, NULL) != 0) {
-        (void)fputs("usage: caller ADDRESS:PORT QUESTION ANSWER DEVICE...\n", stderr);
+        (void)fputs("usage: tls_connect ADDRESS:PORT QUESTION ANSWER DEVICE...\n", stderr);
         return 2;
     }
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());

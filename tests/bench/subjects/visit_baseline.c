@@ -1,6 +1,6 @@
 /* visit_baseline: the processor time of exactly the operations that one visit needs, with nothing around them.
  *
- *   floor TOKEND.YAML FILE      any node's token; a new file on the disk of the nodes' stores
+ *   visit_baseline TOKEND.YAML FILE      any node's token; a new file on the disk of the nodes' stores
  *
  * Each line of standard input is "raw|token COUNT LINKS BEFORE AFTER"; the answer is microseconds for one such visit.
  * It is shown LINKS receipts, BEFORE of them of the stage before, and the next stage has AFTER members.
@@ -215,7 +215,7 @@ int main(int argc, char **argv)
 {
     char line[128];
     if (argc != 3) {
-        (void)fputs("usage: floor TOKEND.YAML FILE\n", stderr);
+        (void)fputs("usage: visit_baseline TOKEND.YAML FILE\n", stderr);
         return 2;
     }
     file = open(argv[2], O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0600);

@@ -1,49 +1,49 @@
 #!/usr/bin/python3
-# approvals_test: runs the cases of attacks.py and stories.py on one network.
-"""`approvals_test.py [--mutants] [PATTERN…]`. With --mutants the programs are the mutants' build: each case that names a defence runs without
-it and must fail. ENFILADE_KEEP=1 keeps the network's folder."""
+# approvals_test: runs the cases of attack_cases.py and user_cases.py on one network.
+"""Usage: approvals_test.py [--mutants] [PATTERN…]. With --mutants, ENFILADE_BIN must be the mutants' build. Each case that names a defence then
+runs without that defence and must fail."""
 import fnmatch
 import signal
 import sys
 import time
 import traceback
 
-from scene import CASES, Missed, guarded
+from approval_fixture import CASES, Missed, guarded
 import attack_cases  # noqa: F401  (registers its cases)
 import user_cases  # noqa: F401
 
 LIARS = ("node_lies_about_the_device",)  # these show something of the mutants' build with all defences in, too
 
 
-def verdict(scene, function, mutant):
+def verdict(fx, function, mutant):
     """-> (is as it must be, words)"""
     try:
-        function(scene)
+        function(fx)
     except Missed as missed:
         return bool(mutant), f"noticed: {str(missed)[:80]}" if mutant else traceback.format_exc()
     except Exception:  # noqa: BLE001  (whatever a case ends in is its verdict)
         return False, traceback.format_exc()
     finally:
-        scene.clear()
+        fx.clear()
     return not mutant, "NOT NOTICED" if mutant else "ok"
 
 
 def main(arguments):
     with_mutants, patterns = "--mutants" in arguments, [word for word in arguments if word != "--mutants"] or ["*"]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))  # the network goes with it
-    scene, failed = guarded(), 0
+    fx, failed = guarded(), 0
     try:
         for function, mutants in CASES:
             name = function.__name__
             runs = [*[""] * (name in LIARS), *mutants] if with_mutants else [None]
             for mutant in runs if any(fnmatch.fnmatch(name, pattern) for pattern in patterns) else []:
-                started, scene.mutants = time.monotonic(), mutant
-                scene.leave_out(mutant)
-                is_good, words = verdict(scene, function, mutant)
+                started, fx.mutants = time.monotonic(), mutant
+                fx.leave_out(mutant)
+                is_good, words = verdict(fx, function, mutant)
                 failed += not is_good
                 print(f"{name:42} {mutant or '':20} {time.monotonic() - started:5.2f} s  {words}", flush=True)
     finally:
-        scene.w.close()
+        fx.w.close()
     return 1 if failed else 0
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# links_test: how long do later stages accept a link that rests on an approval or on a time window?
-"""The first stage is n1 or n3, the last is n2. Time passes by jumps of all clocks."""
+# links_test: tests how long later stages accept a link that depends on an approval or on a time window.
+"""The first stage is n1 or n3, and the last is n2. All programs run on a fake clock."""
 import json
 import os
 import re
@@ -8,9 +8,9 @@ import time
 import unittest
 
 import testnet
+from approval_fixture import Fixture, moment
 from attack_cases import REASON, Session, quoted, word
 from enfilade_ref import proto
-from scene import Scene, moment
 from testnet import DOMAIN
 from world import until
 
@@ -29,38 +29,38 @@ def asks(seconds):
 
 def two_stages(closes_s):
     """Each policy has one operation of its own name. The time window of `hours` closes at closes_s."""
-    scene = Scene(2 * testnet.DAY, "once", ["once"])
+    fx = Fixture(2 * testnet.DAY, "once", ["once"])
     for name in PEOPLE:
-        scene.add_approver(name)
+        fx.add_approver(name)
     start, end = (time.strftime("%H:%M", time.gmtime(at)) for at in (closes_s - 3600, closes_s))
     factors = {"once": (asks(FIRST_S), testnet.ENROLLED), "twice": (asks(FIRST_S), asks(LAST_S)),
                "hours": (f'{{time: {{from: "{start}", to: "{end}"}}}}', testnet.ENROLLED)}
-    rules = {name: scene.approvers() + testnet.stages(testnet.stage("first", first), testnet.stage("last", last))
+    rules = {name: fx.approvers() + testnet.stages(testnet.stage("first", first), testnet.stage("last", last))
              for name, (first, last) in factors.items()}
-    scene.start_network(rules["once"], {name: ([name], rules[name]) for name in ("twice", "hours")},
-                        {name: (name, ["first:1:n1,n3", "last:1:n2"]) for name in rules})
-    return scene
+    fx.start_network(rules["once"], {name: ([name], rules[name]) for name in ("twice", "hours")},
+                     {name: (name, ["first:1:n1,n3", "last:1:n2"]) for name in rules})
+    return fx
 
 
 class Walk(Session):
     """A workload that takes its time between the stages."""
 
-    def __init__(self, scene, operation, device="web-1"):
+    def __init__(self, fx, operation, device="web-1"):
         self.chains.clear()
-        super().__init__(scene, operation, device)
+        super().__init__(fx, operation, device)
         self.links = []
 
     def matter(self):
         return {**super().matter(), "policy": self.operation, "text": quoted(signed_form(TEXT))}
 
     def approval(self, who, stage="first", lasts_s=FIRST_S):
-        return self.yes(who, stage=stage, issued=moment(self.scene.w.ahead_s), expires=moment(self.scene.w.ahead_s + lasts_s - 2))
+        return self.yes(who, stage=stage, issued=moment(self.fx.w.ahead_s), expires=moment(self.fx.w.ahead_s + lasts_s - 2))
 
     def stage(self, number, *notes, wait_ms=0, meanwhile=lambda: None):
         node = ("n1", "n2")[number - 1]
         begin = {"network": DOMAIN, "node": node, "chain": self.chain, "stage": number, "slot": 1, "session_key": self.point,
                  "client_nonce": self.nonce, "links": self.links[:number - 1]}
-        envelope = self.scene.w.net / f"config/envelope-{self.scene.secrets[self.operation]}.note"
+        envelope = self.fx.w.net / f"config/envelope-{self.fx.secrets[self.operation]}.note"
         with self.connect(node) as connection:
             connection.send("Begin", begin)
             name, self.answer = connection.receive()
@@ -86,143 +86,143 @@ class Links(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.closes_s = (int(time.time()) // 60 + 30) * 60
-        cls.scene = two_stages(cls.closes_s)
-        cls.addClassCleanup(cls.scene.w.close)
+        cls.fx = two_stages(cls.closes_s)
+        cls.addClassCleanup(cls.fx.w.close)
 
     def setUp(self):
-        self.addCleanup(self.scene.clear)
+        self.addCleanup(self.fx.clear)
 
     def passed(self, operation, who=None, **options):
-        session = Walk(self.scene, operation)
+        session = Walk(self.fx, operation)
         self.assertEqual(session.stage(1, *([session.approval(who, **options)] if who else [])), "Release")
         return session
 
     def standing(self, who, operation="once", until="4d"):
-        signed = self.scene.approve(who, "standing", "--operation", operation, "--secret", self.scene.secrets[operation], "--uses", "8",
-                                    "--stage", "first", "--until", until, "--comment", os.urandom(4).hex(), "--json")
-        return self.scene.listed(who)[json.loads(signed.out)["id"]]
+        signed = self.fx.approve(who, "standing", "--operation", operation, "--secret", self.fx.secrets[operation], "--uses", "8",
+                                 "--stage", "first", "--until", until, "--comment", os.urandom(4).hex(), "--json")
+        return self.fx.listed(who)[json.loads(signed.out)["id"]]
 
     def second_request(self, workload, who):
         """`who` approves the first stage. -> the id of the request at the last"""
-        self.scene.shown(workload.id, 2, who)
-        self.scene.approve(who, "yes", workload.id)
+        self.fx.shown(workload.id, 2, who)
+        self.fx.approve(who, "yes", workload.id)
         second = workload.says(rf"request (?!{workload.id})([0-9a-f]{{16}}) waits")[1]
-        self.scene.shown(second, 1, "alice")
+        self.fx.shown(second, 1, "alice")
         return second
 
     def test_a_link_ends_with_its_window(self):
         early, late = self.passed("hours"), self.passed("hours")
-        self.scene.w.jump(self.closes_s - 120 - int(time.time()))
+        self.fx.w.jump(self.closes_s - 120 - int(time.time()))
         self.assertEqual(early.stage(2), "Release")
-        self.scene.w.jump(130)
+        self.fx.w.jump(130)
         self.assertEqual(late.stage(2), "time")
-        self.scene.w.jump(600)
+        self.fx.w.jump(600)
         self.assertEqual(late.stage(2), "time")
         self.assertEqual(late.link_ends_s(), self.closes_s)
 
     def test_link_ends_with_its_approval(self):
         early, late, short = self.passed("once", "alice"), self.passed("once", "alice"), self.passed("once", "alice", lasts_s=100)
-        self.scene.w.jump(150)
+        self.fx.w.jump(150)
         self.assertEqual([early.stage(2), short.stage(2)], ["Release", "approvals"])
-        self.scene.w.jump(FIRST_S - 150)
+        self.fx.w.jump(FIRST_S - 150)
         self.assertEqual([late.stage(2), early.stage(2)], ["approvals", "approvals"])  # the second would be a reissue
-        self.scene.w.jump(600)
+        self.fx.w.jump(600)
         self.assertEqual(late.stage(2), "approvals")  # not `link`, which would accuse n1
-        self.assertIn("the approval of stage first was valid until", self.scene.w.explain(late.answer["denial_id"].hex())["text"])
+        self.assertIn("the approval of stage first was valid until", self.fx.w.explain(late.answer["denial_id"].hex())["text"])
 
     def test_link_of_a_standing_approval_ends_too(self):
         matter = self.standing("alice")
         early, late = self.passed("once"), self.passed("once")
-        self.scene.approve("alice", "withdraw", matter["id"])
-        self.scene.w.jump(FIRST_S - 60)
+        self.fx.approve("alice", "withdraw", matter["id"])
+        self.fx.w.jump(FIRST_S - 60)
         self.assertEqual(early.stage(2), "Release")
-        self.scene.w.jump(60 + 121)
+        self.fx.w.jump(60 + 121)
         self.assertEqual(late.stage(2), "approvals")
 
     def test_link_outlasts_a_slow_second_approver(self):
         early, late = self.passed("twice", "alice"), self.passed("twice", "alice")
-        self.scene.w.jump(LAST_S)
+        self.fx.w.jump(LAST_S)
         self.assertEqual(early.stage(2, early.approval("bob", "last", LAST_S)), "Release")
         self.assertEqual(late.stage(2, wait_ms=LAST_S * 1000), "Pending")
         self.assertEqual(late.answer["until_ms"] // 1000, late.link_ends_s())
-        self.scene.w.jump(FIRST_S)
+        self.fx.w.jump(FIRST_S)
         self.assertEqual(late.stage(2, late.approval("bob", "last", LAST_S)), "approvals")
 
     def test_open_with_two_approval_stages(self):
-        workload = self.scene.waiting("twice")
+        workload = self.fx.waiting("twice")
         second = self.second_request(workload, "alice")
-        self.scene.w.jump(3 * FIRST_S)
-        self.scene.shown(second, 1, "bob")
-        self.scene.approve("bob", "yes", second)
+        self.fx.w.jump(3 * FIRST_S)
+        self.fx.shown(second, 1, "bob")
+        self.fx.approve("bob", "yes", second)
         workload.opens()
 
     def test_other_languages(self):
         reason, comment = "שחזור אחרי התקלה של אתמול בלילה, קריאה 4711", "変更凍結中です <b>"
         for hidden in ("pay\u200broll", "\u202etxt.exe", "two\nlines"):
-            done = self.scene.w.enfilade("open", "once", "--reason", hidden)
+            done = self.fx.w.enfilade("open", "once", "--reason", hidden)
             self.assertEqual((done.code, "remove it" in done.err), (2, True), done.err)
-            self.assertIn("remove it", self.scene.approve("alice", "no", "0" * 16, "--comment", hidden, code=2).err)
-        workload = self.scene.waiting("once", "--reason", reason)
-        matter = self.scene.shown(workload.id, 2, "alice")
+            self.assertIn("remove it", self.fx.approve("alice", "no", "0" * 16, "--comment", hidden, code=2).err)
+        workload = self.fx.waiting("once", "--reason", reason)
+        matter = self.fx.shown(workload.id, 2, "alice")
         self.assertEqual([matter["text"], matter["reason"]], [TEXT, reason])
-        card = self.scene.approve("alice").out
+        card = self.fx.approve("alice").out
         self.assertIn(f"what      {TEXT}\n", card)
         self.assertIn(f"it says   | \u2068{reason}\u2069\n", card)
-        signed = self.scene.approve("alice", "show", workload.id).out
+        signed = self.fx.approve("alice", "show", workload.id).out
         self.assertEqual(re.search(r"(?m)^reason: 'xn--(.*)'$", signed)[1].encode().decode("punycode"), reason)
         self.assertIn(f"# the text reads: {TEXT}\n", signed)
-        self.scene.approve("alice", "no", workload.id, "--comment", comment)
+        self.fx.approve("alice", "no", workload.id, "--comment", comment)
         code, _, said = workload.ends()
         self.assertEqual((code, f"alice said no to request {workload.id}: {comment}" in said), (3, True), said)
-        page = self.scene.w.dir / "report.html"
+        page = self.fx.w.dir / "report.html"
 
         def reported():
-            self.scene.w.enfilade("audit", "report", "--out", page)
+            self.fx.w.enfilade("audit", "report", "--out", page)
             return page.exists() and "<bdi>変更凍結中です &#60;b&#62;</bdi>" in page.read_text()
         until(reported, 5, "the report has the refusal")
         self.assertIn(f"<bdi>{reason}</bdi>", page.read_text())
 
     def test_other_languages_are_explained(self):
-        session, comment = Walk(self.scene, "once"), "Не во время заморозки"
-        refusal = session.yes("alice", "refusal", stage="first", issued=moment(self.scene.w.ahead_s), expires=moment(self.scene.w.ahead_s + 60),
+        session, comment = Walk(self.fx, "once"), "Не во время заморозки"
+        refusal = session.yes("alice", "refusal", stage="first", issued=moment(self.fx.w.ahead_s), expires=moment(self.fx.w.ahead_s + 60),
                               comment=quoted(signed_form(comment)))
         self.assertEqual(session.stage(1, refusal), "refused")
         denial = session.answer["denial_id"].hex()
-        self.assertEqual(self.scene.w.explain(denial)["text"], f"alice said no: {comment}")
-        self.assertIn(f"got alice said no: {comment}\n", self.scene.w.enfilade("audit", "explain", denial).out)
+        self.assertEqual(self.fx.w.explain(denial)["text"], f"alice said no: {comment}")
+        self.assertIn(f"got alice said no: {comment}\n", self.fx.w.enfilade("audit", "explain", denial).out)
 
     def test_other_languages_are_wrapped_by_columns(self):
-        workload = self.scene.waiting("once", "--reason", "復旧" * 30)
-        self.scene.shown(workload.id, 2, "alice")
-        self.assertEqual(re.findall(r"\| ([復旧]+)\n", self.scene.approve("alice").out), ["復旧" * 14, "復旧" * 14, "復旧" * 2])
+        workload = self.fx.waiting("once", "--reason", "復旧" * 30)
+        self.fx.shown(workload.id, 2, "alice")
+        self.assertEqual(re.findall(r"\| ([復旧]+)\n", self.fx.approve("alice").out), ["復旧" * 14, "復旧" * 14, "復旧" * 2])
 
     def test_revoked_approver(self):
         waits, again, other = self.passed("once", "carol"), self.passed("once", "carol"), self.passed("once", "alice")
         self.assertEqual(again.stage(2), "Release")
-        self.scene.revoke("--revoke-approver", "carol")
+        self.fx.revoke("--revoke-approver", "carol")
         self.assertEqual([waits.stage(2), again.stage(2), other.stage(2)], ["approvals", "approvals", "Release"])
 
     def test_revoked_approver_after_the_challenge(self):
         session = self.passed("once", "dave")
-        self.assertEqual(session.stage(2, meanwhile=lambda: self.scene.revoke("--revoke-approver", "dave")), "approvals")
+        self.assertEqual(session.stage(2, meanwhile=lambda: self.fx.revoke("--revoke-approver", "dave")), "approvals")
 
     def test_revoked_approver_is_named_to_the_workload(self):
-        workload = self.scene.waiting("twice")
+        workload = self.fx.waiting("twice")
         second = self.second_request(workload, "erin")
-        self.scene.revoke("--revoke-approver", "erin")
-        self.scene.approve("alice", "yes", second)
+        self.fx.revoke("--revoke-approver", "erin")
+        self.fx.approve("alice", "yes", second)
         code, out, said = workload.ends()
         self.assertEqual((code, out), (3, ""), said)
         self.assertIn("erin approved stage first and has since been revoked", said)
         self.assertNotIn("suspects", said)
 
     def test_revoked_device_stops_waiting(self):
-        session = Walk(self.scene, "once", "noisy")
+        session = Walk(self.fx, "once", "noisy")
         self.assertEqual(session.stage(1, wait_ms=FIRST_S * 1000), "Pending")
         with session.connect("n1") as connection:
             connection.send("Await", {"sid": session.sid, "stage": 1})
             self.assertEqual(connection.receive()[0], "Pending")
-            self.scene.revoke("--revoke-device", "noisy")
+            self.fx.revoke("--revoke-device", "noisy")
             answers = (word("n1", *connection.receive()) for _ in range(3))
             self.assertIn("revoked", answers)
         self.assertEqual(session.announce("n1"), "revoked")
@@ -230,17 +230,17 @@ class Links(unittest.TestCase):
     def test_revoked_short_link_is_walked_again(self):
         """A link that is about to end could be a lie of its issuer, so the workload tries the stage's other member."""
         self.standing("grace", "twice", "100s")
-        workload = self.scene.waiting("twice")
-        self.assertEqual(self.scene.shown(workload.id, 1, "alice")["stage"], "last")
-        self.scene.revoke("--revoke-approver", "grace")
-        self.scene.approve("alice", "yes", workload.id)
+        workload = self.fx.waiting("twice")
+        self.assertEqual(self.fx.shown(workload.id, 1, "alice")["stage"], "last")
+        self.fx.revoke("--revoke-approver", "grace")
+        self.fx.approve("alice", "yes", workload.id)
         again = workload.says(rf"request (?!{workload.id})([0-9a-f]{{16}}) waits")[1]
-        self.assertEqual(self.scene.shown(again, 1, "alice")["stage"], "first")
+        self.assertEqual(self.fx.shown(again, 1, "alice")["stage"], "first")
 
     def test_revoked_standing_approval(self):
         matter = self.standing("frank")
         session = self.passed("once")
-        self.scene.revoke("--revoke-standing", matter["hash"])
+        self.fx.revoke("--revoke-standing", matter["hash"])
         self.assertEqual(session.stage(2), "approvals")
 
 

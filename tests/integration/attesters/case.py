@@ -1,4 +1,4 @@
-# case: what these tests share: a folder of their own, and ways to call the program.
+# case: the base class of these tests, with a temporary directory and methods that run the program.
 import hashlib
 import itertools
 import json

@@ -1,4 +1,4 @@
-# guest: the kernel of a confidential VM, as far as attesters see it: configfs-tsm and /dev/nsm.
+# fake_kernel: imitates the interfaces that attesters use in a confidential VM: configfs-tsm and /dev/nsm.
 import errno
 import os
 import pathlib

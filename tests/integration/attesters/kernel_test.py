@@ -1,4 +1,4 @@
-# kernel_test: the attesters tsm and nitro, and what `auto` makes of their devices.
+# kernel_test: tests the attesters tsm and nitro, and how `auto` detects their devices.
 import errno
 import os
 import unittest

@@ -1,4 +1,4 @@
-# chip: a swtpm, provisioned with tpm2-tools as a vendor or a cloud would do it.
+# provisioned_tpm: a swtpm that is provisioned with tpm2-tools, as a vendor or a cloud would provision a TPM.
 import datetime
 
 from cryptography import x509

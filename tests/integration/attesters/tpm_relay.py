@@ -1,7 +1,6 @@
-# relay: SOCKET MOOD...: for the TCTI `cmd`, a swtpm that behaves as other TPMs do.
-"""hardware: it names a chip's vendor. rsa: it has no P-256. once, always: PCR 10 is extended
-before the first quote, before every quote. busy: it takes each command only the fourth time. stuck: it
-never takes a quote."""
+# tpm_relay: relays the TCTI `cmd` to a swtpm, and imitates other TPMs on the way. Usage: tpm_relay.py SOCKET BEHAVIOUR...
+"""hardware: it reports a hardware vendor. rsa: it has no P-256. once, always: PCR 10 is extended before the first quote, or before every quote.
+busy: it accepts each command only at the fourth try. stuck: it never accepts a quote."""
 import itertools
 import socket
 import sys

@@ -1,4 +1,4 @@
-# verified_test: what each attester hands over is what its format's verifier accepts.
+# verified_test: the evidence that each attester produces is accepted by the verifier of its format.
 import http.server
 import json
 import unittest

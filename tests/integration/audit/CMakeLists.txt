@@ -1,5 +1,6 @@
 enf_test(integration.audit PYTHON audit_test.py TIMEOUT 1800)
 if(NOT SANITIZE)
+  enf_test(audit.own_witness PYTHON own_witness_test.py LABELS integration quick TIMEOUT 300)
   enf_test(audit.pages PYTHON pages_test.py TIMEOUT 900 ENV AUDIT_WALKS=$<IF:$<BOOL:${LONG}>,72000,1000>)
 endif()
 foreach(name coverage documents inputs witness)

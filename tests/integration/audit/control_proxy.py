@@ -1,4 +1,4 @@
-# proxy: a node's control socket behind a function that may change or drop each exchange.
+# control_proxy: proxies a node's control socket through a function that may change or drop each exchange.
 import contextlib
 import socket
 import socketserver

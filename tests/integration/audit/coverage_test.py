@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# coverage_test: an auditor on one host, with one control socket and an old documents folder, sees every log or is told what is missing.
+# coverage_test: an auditor with one control socket and an old documents directory sees every log, or is told which are missing.
 """The network starts as n1 alone. Then n2, n3 and c1 join, a device is enrolled, n3 is removed, n1 restarts, and n4 joins."""
 import json
 import shutil

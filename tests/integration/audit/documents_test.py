@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# documents_test: an auditor with the documents of the set-up day follows a new root, and names a device of a long inventory.
+# documents_test: an auditor who has only the first documents follows a new root, and names a device of a long inventory.
 import json
 import os
 import re

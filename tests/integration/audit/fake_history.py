@@ -1,5 +1,5 @@
-# history: weeks of made-up walks as signed logs, served at stand-in control sockets; `walks` says what truly happened.
-"""The network's roster gets log and mirror keys whose secrets are known here, its inventory more devices, and its policy approvers."""
+# fake_history: generates weeks of walks as signed logs, and serves them at fake control sockets. `walks` lists what happened.
+"""It gives the network's roster log and mirror keys whose private halves it knows, and adds devices to the inventory and approvers to the policy."""
 import bisect
 import collections
 import hashlib

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# inputs_test: an auditor can tell what a token key signed or decrypted, and does not have to take the node's word for it.
-"""The auditor sits on the host of n3, which has the keys, with the documents of the set-up day."""
+# inputs_test: an auditor can tell what a token key signed or decrypted, without having to trust the node.
+"""The auditor works on the host of n3, which has the keys, and has only the network's first documents."""
 import base64
 import hashlib
 import json

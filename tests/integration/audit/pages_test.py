@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# pages_test: the report tells a known history truly, and an export's page verifies in a real browser.
+# pages_test: the report matches a known history, and an export's page verifies in a real browser.
 """Negative controls: hostile text, approvals for another walk or by another key,
 each kind of file of an export altered or missing, a cosignature too few,
 a policy of other keys, witnesses that cosigned a different log."""

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-# agent: enfilade agent, with readers that do what systemd does (systemd_test.py has the real one).
-"""A reader that sees the end of the stream would start its service with what it has read. So a refusal must be a reset, or more than
-systemd takes. Negative control: an agent that accepts before it walks fails test_4."""
+# agent_test: tests `enfilade agent` with readers that behave like systemd. systemd_test.py uses the real systemd.
+"""A reader that sees the end of the stream starts its service with whatever it has read. So the agent must refuse with a reset, or by sending more
+than systemd accepts. Negative control: an agent that accepts the connection before it walks fails test_4."""
 import os
 import re
 import signal

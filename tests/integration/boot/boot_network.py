@@ -1,5 +1,5 @@
-# network: two HSM nodes and a configuration server, and a workload's /etc/enfilade for them.
-"""Secrets: db, disk (with a zero byte and a final newline, which shells lose), big (the longest that an envelope holds), tiny."""
+# boot_network: sets up two HSM nodes and a configuration server, and a workload's /etc/enfilade for them.
+"""The secrets are db, disk (with a zero byte and a final newline, which shells lose), big (the longest that an envelope holds) and tiny."""
 import hashlib
 import re
 import shutil

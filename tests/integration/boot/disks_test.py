@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# disks: the clevis pin on a LUKS image, and the files that go into an initramfs, whose size is printed.
+# disks_test: tests the clevis pin on a LUKS image, and the files that go into an initramfs, whose size it prints.
 """Negative controls: no node, another secret, a flipped bit, an image without its state."""
 import base64
 import json

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-# machine: an emulated PC with a software TPM boots Debian's kernel from an encrypted root.
-"""Each case makes an initramfs with the installed hooks, and follows the console. The gate wants the PCR 7 that the firmware leaves.
-Negative controls: before the nodes start, and with another TPM, the root stays shut."""
+# machine_test: an emulated PC with a software TPM boots Debian's kernel from an encrypted root.
+"""Each case builds an initramfs with the installed hooks and follows the console. The gate demands the PCR 7 that the firmware leaves.
+Negative controls: the root stays locked before the nodes start, and with another TPM."""
 import hashlib
 import os
 import re

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-# boot: a host that boots, and its clock: what a node needs comes late and one after another; it waits, says for what, and serves.
-"""In a network namespace of its own (root, or a user who may make one), where addresses come when the test adds them.
+# node_startup_test: while a host boots, a node waits for each thing that it needs, logs what that is, and then serves.
+"""The test runs in its own network namespace, where it adds the addresses late. It needs root, or a user who may create a namespace.
 
-It fails for a log that accepts any clock's time."""
+Negative control: it fails for a log that accepts the time of any clock."""
 import os
 import pathlib
 import re

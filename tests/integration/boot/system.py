@@ -1,5 +1,5 @@
-# system: the Debian of make-root with the product installed, on a layer that ends with the test.
-"""For the tests that tests/integration/boot/run starts in namespaces of their own."""
+# system: installs the product on the Debian system of make-root, in an overlay that is removed after the test.
+"""Only for the tests that tests/integration/boot/run starts in their own namespaces."""
 import os
 import pathlib
 import re

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# systemd: the agent's unit and a service with LoadCredential=, in a container that boots systemd.
-"""The service adds a line with what it was given to /srv/started. The negative control is test_1: a server that merely closes."""
+# systemd_test: tests the agent's unit and a service with LoadCredential=, in a container that boots systemd.
+"""The service appends the credential that it received to /srv/started. test_1 is the negative control: a server that merely closes."""
 import hashlib
 import os
 import pathlib

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# go_test: gives go/enfilade_test.go a network and the installed package; with ENFILADE_LONG under the race detector.
+# go_test: runs go/enfilade_test.go with a network and the installed package. ENFILADE_LONG adds the race detector.
 import os
 import shutil
 import unittest

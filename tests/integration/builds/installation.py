@@ -1,4 +1,4 @@
-# scene: what a developer starts from: an installation that was moved after it was made, and a small network.
+# installation: the base class of these tests: an installation that was moved to another directory, and a small network.
 import base64
 import contextlib
 import json

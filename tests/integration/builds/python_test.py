@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# python_test: the Python package, installed by pip without a network, in the situations in which bindings break.
+# python_test: installs the Python package with pip, offline, and tests it with signals, threads, asyncio and fork.
 """Controls: a field that the package misplaces is found by the compiler; mypy does refuse a wrong use."""
 import asyncio
 import copy

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# whole_test: the builds that compile the product anew, where the node's packages are hidden: a client alone, a subproject from a git URL.
+# rebuild_test: compiles a client-only build and a subproject from a git URL, with the node's dependencies hidden.
 import os
 import shutil
 import unittest

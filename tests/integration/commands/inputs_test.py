@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# inputs: drafts, device lists and specifications as people, PyYAML and spreadsheets write them.
+# inputs_test: drafts, device lists and specs are accepted as people, PyYAML and spreadsheets write them.
 import csv
 import datetime
 import io

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-# manual_test: the manual's commands work as they stand there, and it names every key and error of the sources, and no others.
-"""`manual_test.py pages` compares deploy/manual with the sources; it runs nothing. `manual_test.py commands` gives the ```sh blocks of all
-pages to one shell, in the order of the index, in a network of its own. Blocks marked "sh host" need a real host: own_node_test has setup's."""
+# manual_test: the manual's commands work as printed, and the manual names exactly the keys and errors that the sources have.
+"""`manual_test.py pages` compares deploy/manual with the sources and runs nothing. `manual_test.py commands` runs the ```sh blocks of all pages in
+one shell, in the order of the index, in its own network namespace. Blocks marked "sh host" need a real host; own_node_test runs those of setup."""
 import os
 import pathlib
 import re

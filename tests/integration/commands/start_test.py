@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""start_test: deploy/lib.sh on machines as people have them: no root, no sudo, a sudo that refuses, a checkout that was moved."""
+# start_test: tests deploy/lib.sh without root, without sudo, with a sudo that refuses, and in a checkout that was moved.
 import os
 import pathlib
 import shutil

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# device_test: certificates of devices: renewed for the same key, by any CA that the root document names.
+# certificate_test: a device's certificate can be renewed for the same key, by any CA that the root document lists.
 import subprocess
 import unittest
 

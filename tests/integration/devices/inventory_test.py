@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# inventory: at level 1 a workload opens without a long inventory, and fetches it only for a node that lacks it.
+# inventory_test: at level 1 a workload opens without a long inventory, and fetches it only for a node that lacks it.
 import os
 import pathlib
 import re

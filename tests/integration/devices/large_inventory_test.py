@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# fleet: one network whose inventory and status have parts, from the first enrolment to compaction. The cases run in order.
+# large_inventory_test: follows an inventory and a status with parts from the first enrolment to compaction. The cases run in order.
 import hashlib
 import json
 import re

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# revoked_test: does a revoked device get nothing more from any node, and still learn that it is revoked?
+# revoked_test: a revoked device gets nothing more from any node, but still learns that it is revoked.
 import datetime
 import json
 import re

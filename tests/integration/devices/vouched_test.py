@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# vouched_test: whoever enrols devices cannot open a secret whose policy asks for vouchers. Every person has a folder of their own.
+# vouched_test: the enrolment role cannot open a secret whose policy asks for vouchers. Each person has a separate directory.
 import base64
 import hashlib
 import os

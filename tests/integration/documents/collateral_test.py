@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# collateral: imported at a configuration server it reaches the nodes, stays, and is told to end.
-"""All nodes but n3 are built with vendor.c; n3 is as released, and must believe none of it."""
+# collateral_test: collateral that is imported at a configuration server reaches the nodes, is stored, and is reported before it expires.
+"""All nodes but n3 are built with fake_endorse.c. n3 is the released program, and must accept none of the made-up collateral."""
 import contextlib
 import json
 import os

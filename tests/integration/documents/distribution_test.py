@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# supply_test: what is published at the configuration server alone reaches every node by itself, and what ends is said before.
+# distribution_test: a document that is published at the configuration server reaches every node, and expiries are announced.
 import datetime
 import json
 import re

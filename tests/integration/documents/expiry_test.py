@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# endings_test: everything that ends is said 14 days, 3 days and 1 day ahead, wherever somebody looks, and renewed by the command that is named.
-"""A small network in which all documents and the device's certificate live thirty days; only the status is renewed meanwhile."""
+# expiry_test: every expiry is announced 14, 3 and 1 days ahead, in every output, and the command in the warning renews it.
+"""All documents and the device's certificate are valid for thirty days. Only the status is renewed meanwhile."""
 import datetime
 import re
 import unittest

@@ -1,4 +1,5 @@
-/* fake_endorse: in place of evidence_endorse: an item says its own label, so thousands are cheap. */
+/* fake_endorse: replaces evidence_endorse with one that reads an item's label from the item, so a test can cheaply
+ * import thousands. */
 #include "common/evidence/collateral.h"
 #include <string.h>
 

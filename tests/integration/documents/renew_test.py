@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# renew: enfilade renew, as a timer or a container runs it: with some keys, with all, with none.
-"""It fails for a node that hands on no step, and for a round that ends at the first refusal."""
+# renew_test: tests `enfilade renew` as a timer or a container runs it: with some keys, with all, and with none.
+"""Negative controls: it fails for a node that does not pass on a root-signed version, and for a run that stops at the first refusal."""
 import re
 import shutil
 import signal

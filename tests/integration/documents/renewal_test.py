@@ -1,8 +1,6 @@
 #!/usr/bin/python3
-# renewal_test: the signers' side of a network whose documents end: statuses that follow one another, documents renewed by one command.
-"""Documents only: no node runs here. Of the desk, a configuration server is the whole roster.
-
-Environment: ENFILADE_BIN; ENFILADE_SHIFT, a library that shifts the clock."""
+# renewal_test: tests the signers' commands: successive statuses, and the renewal of documents with one command.
+"""No node runs here. In the class Desk, the roster has only a configuration server. ENFILADE_SHIFT names the library that shifts the clock."""
 import json
 import os
 import pathlib

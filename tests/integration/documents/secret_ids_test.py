@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# secret_ids: adding, replacing and withdrawing secrets with the manual's commands, by people who share no directory.
+# secret_ids_test: people who share no directory add, replace and withdraw secrets with the manual's commands.
 import re
 import shlex
 import shutil

@@ -1,9 +1,8 @@
 #!/usr/bin/python3
-# year: a network that nobody looks after but `enfilade renew`, for a year of its own time.
-"""Three HSM nodes and a configuration server run on clocks that jump ahead two days at a time (tests/lib/shims/shift.c): of four runs of
-the timer three fail. After every jump its command runs, as the service has it, and a workload opens its secret; the one thing people do
-is to run the command that a notice names. A device that is revoked in the first month stays out.
-ENFILADE_YEAR_DAYS: another length; ENFILADE_YEAR_STEP=1: a day at a time."""
+# year_test: a network runs for a simulated year, maintained only by `enfilade renew`.
+"""The clocks of three HSM nodes and a configuration server jump ahead two days at a time, as if three of four runs of the timer failed. After every
+jump the timer's command runs and a workload opens its secret. The only manual step is to run the command that a warning names. A device that is
+revoked in the first month stays refused. ENFILADE_YEAR_DAYS sets another length, and ENFILADE_YEAR_STEP=1 jumps one day at a time."""
 import os
 import re
 import unittest

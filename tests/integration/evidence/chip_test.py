@@ -1,4 +1,4 @@
-"""chip: a device's key passes only with evidence of the chip that the inventory lists, in every format that names one."""
+# chip_test: a device's key passes only with evidence from the chip that the inventory lists, in every format that names a chip.
 import base64
 import hashlib
 import json

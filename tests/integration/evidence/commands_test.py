@@ -1,4 +1,4 @@
-"""commands: evidence show and verify, policy reference and enfilade-collateral, as people call them."""
+# commands_test: tests `evidence show`, `evidence verify`, `policy reference` and `enfilade-collateral`.
 import base64
 import http.server
 import json

@@ -1,4 +1,4 @@
-"""malformed: what breaks a rule of its format is refused by that very rule, though its signatures hold."""
+# malformed_test: validly signed evidence that breaks one rule of its format is refused because of that rule.
 import struct
 import unittest
 import unittest.mock

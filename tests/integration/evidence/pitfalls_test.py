@@ -1,4 +1,4 @@
-"""pitfalls: what has gone wrong in verifiers, each in evidence whose signatures hold."""
+# pitfalls_test: tests the mistakes that other verifiers have made, each with validly signed evidence.
 import base64
 import hashlib
 import json

@@ -1,4 +1,4 @@
-"""samples: published evidence of real hardware gets the verdict and the fields that are expected of it."""
+# samples_test: published evidence from real hardware gets the expected verdict and claims.
 import json
 import sys
 import unittest
@@ -111,6 +111,6 @@ class Samples(unittest.TestCase):
 
 
 if not samples():
-    print(f"all published samples are skipped: there is no {VECTORS}")
+    print(f"skipped: the published evidence samples are not part of this repository. Set ENFILADE_VECTORS to a copy (looked in {VECTORS}).")
     sys.exit(77)
 unittest.main()

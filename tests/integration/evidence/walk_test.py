@@ -1,15 +1,22 @@
-"""walk: a network whose stages demand SEV-SNP, TDX, Nitro, GPUs and a TPM, with the test attester."""
+# walk_test: tests a network whose stages demand SEV-SNP, TDX, Nitro, GPUs and a TPM, with the test attester.
 import hashlib
-import os
+import re
+import sys
 import time
 import unittest
 
 from evidence_cases import BIN, M, TEST_BIN, file
 from fake_evidence import every, intel, pki
-
-os.environ["ENFILADE_BIN"] = str(TEST_BIN)
 import world
 
+world.BIN = TEST_BIN
+# An attester whose SNP reports are validly signed, with one field changed: ATTESTER LIB CA OFFSET HEX FORMAT FOLDER
+ATTESTER = """import pathlib, sys
+sys.path.insert(0, sys.argv[1])
+from fake_evidence import every, pki
+ca, fields = pki.Ca(every.ORGANISATION, pathlib.Path(sys.argv[2])), {int(sys.argv[3]): bytes.fromhex(sys.argv[4])}
+every.write(pathlib.Path(sys.argv[6]), every.evidence(ca, "snp", sys.stdin.buffer.read(64), fields=fields))
+"""
 GPUS = f"""{{all: [{{evidence: {{format: nitro, pcrs: [{{index: 0, values: [{M}]}}]}}}},
     {{evidence: {{format: nvidia, count: 3, measurements: [{{index: 2, values: [{M}]}}]}}}}]}}""".replace("\n", "")
 
@@ -48,6 +55,20 @@ class Walk(unittest.TestCase):
     def test_3_another_measurement_is_refused_and_both_are_named(self):
         for name in ("mixed", "guest"):
             self.assertRegex(self.explained(name, f"{name}-other"), f"(?s){M}.*{hashlib.sha384(b'another image').hexdigest()}")
+
+    def test_3_a_node_refuses_debug_migration_a_higher_vmpl_and_an_old_tcb(self):
+        def configure(offset, value):
+            command = ", ".join(f'"{word}"'
+                                for word in (sys.executable, "-B", file(ATTESTER), world.TOP / "tests/lib", self.w.dir / "tee/ca", offset, value))
+            text = re.sub(r"(?m)^attester:.*\n( .*\n)*", "", self.w.config("guest").read_text())
+            self.w.config("altered").write_text(text + f"attester: {{kind: command, formats: [snp], command: [{command}]}}\n")
+        configure(0x30, "00")  # the control: VMPL 0, as in the unchanged report
+        self.assertEqual(self.must("open", "guest", config="altered"), "the secret of guest\n")
+        for offset, value, words in ((0x08, "00000b00", "debug"), (0x08, "00000700", "migration"), (0x30, "02", "vmpl"), (0x1e7, "53", "tcb"),
+                                     (0x187, "ff", "another TCB")):
+            with self.subTest(words):
+                configure(offset, value)
+                self.assertRegex(self.explained("guest", "altered"), f"(?i){words}")
 
     def test_4_evidence_of_another_visit_is_refused(self):
         text = self.w.config("mixed").read_text().replace("command: [", """command: [sh, -c, 'yes | "$0" "$@"', """)

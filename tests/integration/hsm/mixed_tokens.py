@@ -1,4 +1,4 @@
-# mixed: a network with one node for each kind of token, and one stage for each node.
+# mixed_tokens: sets up a network with one node for each kind of token, and one stage for each node.
 import json
 import re
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# setup_test: probe and init --existing, as the owner of an HSM meets them.
+# setup_test: tests `enfilade-tokend probe` and `init --existing` on tokens that another tool has initialised.
 import contextlib
 import json
 import pathlib

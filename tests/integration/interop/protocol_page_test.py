@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# page: PROTOCOL.md is enough to write a client, and its tables are those of the code.
+# protocol_page_test: PROTOCOL.md is enough to write a client, and its tables match the code.
 import re
 import sys
 import unittest

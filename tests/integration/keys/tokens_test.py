@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# tokens_test: `enfilade-tokend key` in tokens of each profile. It signs or derives through a whole release before it prints a key.
+# tokens_test: tests `enfilade-tokend key` with tokens of each profile. The command tries a whole release before it prints a key.
 import pathlib
 import re
 import tempfile

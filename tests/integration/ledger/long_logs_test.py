@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# long_logs: logs that are longer than what a start recomputes: the scrub, and audits that resume.
-"""Each test leaves the network whole and running. Negative controls: old entries are flipped, in stores and in exports."""
+# long_logs_test: tests the background scrub and resumed audits, on logs that are longer than what a node verifies at its start.
+"""Each case leaves the network intact and running. Negative controls: bits of old entries are flipped, in stores and in exports."""
 import contextlib
 import json
 import os

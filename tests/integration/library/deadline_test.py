@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# deadline_test: a walk and the close after it end in time, whatever hangs or does not exist yet, and the error says what that was.
+# deadline_test: a walk and the close after it return in time, whatever hangs or is missing, and the error names the cause.
 import datetime
 import json
 import os

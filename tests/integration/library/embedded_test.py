@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# embedded_test: libenfilade and the commands over it, as a workload meets them: what hangs, comes late, changes or is cancelled.
-"""The controls stand in README.md."""
+# embedded_test: tests libenfilade and the commands built on it when something hangs, comes late, changes or is cancelled.
+"""README.md lists the negative controls."""
 import ctypes
 import json
 import os

@@ -1,4 +1,4 @@
-# stage: a World in which secrets are sealed beside the example's, under its operation.
+# extra_secrets: seals more secrets in the example network, under its operation.
 import os
 import pathlib
 import re

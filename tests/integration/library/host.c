@@ -1,4 +1,4 @@
-/* host: programs that embed libenfilade the hard way. `host CASE CLIENT.YAML NAME` prints what it has seen. */
+/* host: host programs that use libenfilade in difficult ways. `host CASE CLIENT.YAML NAME` prints what it observed. */
 #include <dirent.h>
 #include <enfilade.h>
 #include <malloc.h>

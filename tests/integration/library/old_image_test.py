@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# image: a workload image that was built years ago, and has no state, still opens its secret.
+# old_image_test: a workload image that was built years ago, and has no state, still opens its secret.
 """Three years after the images were built, the network has a third root with other keys for every role, another device CA, and only
 nodes that the images never saw. The host provides the device's certificate and key. All programs run on the fake clock."""
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# soak_test: two threads on one handle while nodes are killed and the secret is sealed anew: the process stays flat.
+# soak_test: memory stays flat while two threads use one handle, nodes are killed and the secret is resealed.
 """soak_test.py SECONDS [PAUSE_S]: a round is three walks, one of them cancelled; the pause between rounds is only to spare the machine.
 
 Control: without event_list_done in request_destroy the heap grows with every round."""

@@ -1,7 +1,6 @@
-# interrupted: each command is killed at each of its writes, and then repeated.
-"""interrupted.py [STRIDE]: only at every STRIDE-th. strace sends SIGKILL at the n-th fsync, which
-comes before and after each rename, and at the n-th wait for a program. Each try begins from the
-same files. The network that the last tries leave must work."""
+# interrupted_test: kills each command at each of its writes, and then runs it again.
+"""`interrupted_test.py STRIDE` kills only at every STRIDE-th write. strace sends SIGKILL at the n-th fsync, which comes before and after each
+rename, and at the n-th wait for a child. Each try begins with the same files. The network that the last tries leave must work."""
 import itertools
 import json
 import shutil

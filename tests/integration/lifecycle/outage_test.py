@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# outage_test: no command publishes what closes a secret or breaks a quorum, unless it is told to.
+# outage_test: no command publishes a document that locks a secret or breaks a quorum, unless it is told to.
 import base64
 import re
 import shutil

@@ -1,6 +1,6 @@
-# drills: one network lives through every section of deploy/manual/lifecycle.md.
-"""Each drill builds on those before it, and ends with Hosts.holds. The secret is sealed so that it
-needs the node that the drill is about."""
+# procedures_test: takes one network through every section of deploy/manual/lifecycle.md.
+"""Each procedure builds on those before it, and is followed by the checks of Hosts.holds. The secret is sealed so that it needs the node that the
+procedure changes."""
 import hashlib
 import json
 import os

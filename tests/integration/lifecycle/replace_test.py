@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# replace: a node whose ledger is dated far ahead, and the node under a new name that takes its place.
+# replace_test: a node whose ledger is dated far ahead is replaced by a node with a new name.
 import re
 import shutil
 import unittest

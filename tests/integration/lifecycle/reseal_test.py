@@ -1,4 +1,4 @@
-"""reseal: a node is lost for good: the status tells what leans on it, and the owner seals that anew."""
+# reseal_test: when a node is lost permanently, `network status` lists the secrets that depend on it, and the owner reseals them.
 import json
 import os
 import re

@@ -1,5 +1,5 @@
-# apart: four HSM nodes and a configuration server, whose keys are each in a directory of their own.
-"""net/config is the configuration server's folder. The nodes and the workload get documents only from that server."""
+# separate_keys: sets up four HSM nodes and a configuration server, with each signing key in a separate directory.
+"""net/config is the configuration server's directory. The nodes and the workload get documents only from that server."""
 import json
 import re
 import shutil

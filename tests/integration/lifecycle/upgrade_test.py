@@ -1,8 +1,7 @@
 #!/usr/bin/python3
-# upgrade: a network of each earlier release gets today's programs node by node, goes back, and at last raises its level.
-"""The old programs are built from their commit. Clients walk all the while: each refusal must be
-one that says "not now", and each answer must have its entry in a quorum of copies. After each node
-its log reaches all mirrors, and the commands of both releases open the secret."""
+# upgrade_test: upgrades a network of each earlier release node by node, downgrades it, and finally raises its level.
+"""The old programs are built from their commit. Clients walk throughout. Every refusal must be a temporary one, and every answer must have its entry
+in a quorum of copies. After each node's upgrade, its log must reach all mirrors, and the commands of both releases must open the secret."""
 import os
 import pathlib
 import re

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-# rack_test: many workloads on the example network: who gets their visits, and that all of them get their secret.
-"""Lots are drawn by the system's randomness here, so shares are only asked to be more than none: that fails by chance less than once in
-a million runs. spread_test.c counts them exactly."""
+# concurrent_opens_test: many workloads at once all get their secret, and their visits are spread over the members.
+"""The choice of members is random here, so the test only requires that each member gets some visits. That fails by chance less than once in a
+million runs. tests/unit/chain_spread_test.c counts the shares exactly."""
 import collections
 import unittest
 

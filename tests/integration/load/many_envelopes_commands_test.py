@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# commands: the operator's commands on more envelopes than a folder of documents may hold, under 200 policies. No node runs.
+# many_envelopes_commands_test: runs the operator's commands on thousands of envelopes under 200 policies. No node runs.
 import json
 import re
 import shutil

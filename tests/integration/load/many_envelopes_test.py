@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# envelopes: a network with more envelopes than a shelf holds. Usage: envelopes_test.py ENVELOPES POLICIES
+# many_envelopes_test: a network serves more envelopes than it holds in memory. Usage: many_envelopes_test.py ENVELOPES POLICIES
 import json
 import os
 import pathlib
@@ -129,7 +129,8 @@ class Envelopes(unittest.TestCase):
         worst = json.loads(done.out)[0]
         self.assertEqual((done.code, worst["id"], worst["lacks"], worst["lost"]), (4, FRAIL, 1, ["gone"]))
         self.assertIn("only its 1024 worst", done.err)
-        world.until(lambda: "the network has 1 more node failure than it tolerates" in self.w.enfilade("network", "status").out, 10, "the census knows it")
+        world.until(lambda: "the network has 1 more node failure than it tolerates" in self.w.enfilade("network", "status").out, 10,
+                    "the census knows it")
 
     def check_generations(self):
         self.publish("rival", self.copy("a" + "0" * 30 + "1", 1, "operation: unlock", "operation: other"))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# crowds: bad files, too many strangers and losses, and a disk that hangs: what three nodes do, and what they say.
+# overload_test: tests what nodes do and log with bad files, too many unauthenticated peers, lost nodes and a hanging disk.
 import contextlib
 import re
 import socket

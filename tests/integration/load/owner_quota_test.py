@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# senders: what a device may send to a node is bounded by each owner's bytes, not by the number of owners.
+# owner_quota_test: the envelopes that a device may send to a node are limited in bytes for each owner, not by the number of owners.
 import base64
 import hashlib
 import unittest

@@ -1,4 +1,4 @@
-# rules: what the alert rules and the dashboard make of a node's pages, as promtool judges it.
+# alert_rules: evaluates the alert rules and the dashboard's queries on a node's metrics, with promtool.
 import json
 import re
 

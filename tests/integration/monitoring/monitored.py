@@ -1,4 +1,4 @@
-# watched: a small network whose nodes serve metrics. Every walk begins at n1 and ends at n2.
+# monitored: sets up a small network whose nodes serve metrics. Every walk begins at n1 and ends at n2.
 import contextlib
 import http.client
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# watch_test: real faults show in /metrics, /readyz and the log, and fire their alerts.
+# monitoring_test: real faults show in /metrics, /readyz and the log, and fire their alerts.
 """The cases share one network and run in the order of their names."""
 import contextlib
 import os

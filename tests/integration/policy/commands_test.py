@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# commands_test: what signing refuses, and what `policy lint`, `test`, `diff` and `new` say. No node runs.
+# commands_test: tests what signing refuses, and the output of `policy lint`, `test`, `diff` and `new`. No node runs.
 import datetime
 import itertools
 import json

@@ -1,4 +1,4 @@
-# drafts: policies as texts, and the command that reads them, for the tests of this folder.
+# drafts: writes the texts of policies and runs commands on them, for the tests in this directory.
 import base64
 import hashlib
 import itertools

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# examples_test: the example networks pass their cases, and lint finds what their pages say.
+# examples_test: the example networks pass their cases, and `policy lint` gives the warnings that their READMEs mention.
 import os
 import unittest
 

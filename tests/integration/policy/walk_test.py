@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# walk_test: two real nodes and a software TPM judge the factors; `list` says beforehand what they will say.
+# walk_test: two real nodes evaluate the factors with a software TPM, and `enfilade list` predicts their answers.
 import datetime
 import hashlib
 import json

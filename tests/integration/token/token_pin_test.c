@@ -1,5 +1,5 @@
-/* token_pin: the PIN's file as people write it, the states of a PIN, two tokens of one label, and a signal while tokend
- * starts. */
+/* token_pin_test: tests PIN files as people write them, the states of a PIN, two tokens with one label, and a signal
+ * during the start. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -66,7 +66,7 @@ static int start(void **state)
     assert_int_equal(case_start(state), 0);
     token_world_stop(&world);
     (void)snprintf(mood, sizeof(mood), "%s/mood", world.folder);
-    assert_int_equal(setenv("ENFILADE_MOOD", mood, 1), 0);
+    assert_int_equal(setenv("ENFILADE_PIN_STATE", mood, 1), 0);
     assert_int_equal(file_read(world.config, 4096, &text, &err), 0);
     const char *yaml = buf_cstr(&text), *at = strstr(yaml, WORLD_MODULE);
     assert_non_null(at);

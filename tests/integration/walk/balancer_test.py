@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# balancer_test: behind HAProxy, do the `network` factor, the limits, the log and the approvers see the workload's own address?
+# balancer_test: behind HAProxy, the `network` factor, the limits, the log and the approvers see the workload's own address.
 """The roster names HAProxy's address for n1 and c1. HAProxy calls from .50, which is inside the policy's network; so is .2, and .200
 is not."""
 import ipaddress

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# guests: a workload without a device opens by its evidence, and gets nothing else from a node.
+# guests_test: a workload without an enrolled device opens a secret with its evidence, and gets nothing else from a node.
 import re
 import unittest
 

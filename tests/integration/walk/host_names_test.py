@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# names: a network whose roster holds host names: nodes, mirrors and workloads find one another by them.
+# host_names_test: nodes, mirrors and workloads find one another when the roster has host names.
 """Where localhost is ::1 and 127.0.0.1, each node listens on one of them only, so both have to be tried. A name whose address changes:
 tests/unit/resolve_test.c."""
 import socket

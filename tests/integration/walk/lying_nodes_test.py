@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# liars: real nodes that lie to a workload, and the walks that get around them.
-"""The nodes are those of the mutants' build. Each reads what it is to do from a symbolic link of its own."""
+# lying_nodes_test: real nodes lie to a workload, which opens its secret through other members.
+"""The nodes come from the mutants' build. Each reads its lie from a symbolic link of its own."""
 import os
 import re
 import unittest

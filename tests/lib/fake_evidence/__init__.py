@@ -1,4 +1,2 @@
-"""makers: evidence and collateral in the vendors' formats under a CA of our own, as {part: bytes}.
-
-They share no code with the verifiers. Each keyword of a maker is one way to get the evidence wrong.
-"""
+# fake_evidence: generates evidence and collateral in the vendors' formats under a test CA, as {part: bytes}.
+"""It shares no code with the verifiers. Each keyword argument of a generator is one way to make the evidence wrong."""

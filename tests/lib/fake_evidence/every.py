@@ -1,4 +1,4 @@
-"""every: one table over the makers: good evidence of each format, with collateral and trust anchors."""
+# every: valid evidence of each format by name, with its collateral and trust anchors.
 import hashlib
 import json
 import time

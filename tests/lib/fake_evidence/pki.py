@@ -1,4 +1,4 @@
-"""pki: keys, certificates and CRLs, in DER put together by hand: builders refuse the odd ones."""
+# pki: keys, certificates and CRLs. It encodes the DER itself, because libraries refuse to build malformed ones.
 import base64
 import hashlib
 import os

@@ -1,4 +1,4 @@
-"""tokens: what is signed as COSE or JOSE: Nitro, PSA, CCA, EAR. A claim that is given as ... is left out."""
+# tokens: the formats that are signed with COSE or JOSE: Nitro, PSA, CCA and EAR. A claim whose value is ... is omitted.
 import hashlib
 import json
 

@@ -1,6 +1,6 @@
 /* concurrent_opens: workloads that open a secret through the library again and again, a thread for each.
  *
- *   walkers warm|cold OPERATION SECONDS PER_SECOND MOST CLIENT.YAML...
+ *   concurrent_opens warm|cold OPERATION SECONDS PER_SECOND MOST CLIENT.YAML...
  *
  * warm: each keeps its handle, and has walked once before the time begins. cold: a new handle for every open.
  * PER_SECOND 0: each begins when its last has ended; else opens are begun at that rate by whoever is free, whether

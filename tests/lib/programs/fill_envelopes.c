@@ -1,7 +1,7 @@
 /* fill_envelopes: writes signed copies of an envelope straight into the stores of stopped nodes, by the node's own
  * code.
  *
- * Usage: stock ENVELOPE KEY KEY-NAME COUNT STORE...
+ * Usage: fill_envelopes ENVELOPE KEY KEY-NAME COUNT STORE...
  *
  * For sizes that nodes would take a quarter of an hour to verify. No ledger gets entries for them. */
 #include "common/base/yaml.h"
@@ -70,7 +70,7 @@ static int run(struct collateral_set_order *o, int argc, char **argv, struct err
 {
     uint64_t count = 0;
     if (argc < 6 || argc > 5 + STORES_MAX)
-        return err_set(err, ERR_USAGE, "usage: stock ENVELOPE KEY KEY-NAME COUNT STORE...");
+        return err_set(err, ERR_USAGE, "usage: fill_envelopes ENVELOPE KEY KEY-NAME COUNT STORE...");
     o->key_name = argv[3];
     TRY(secret_setup(err));
     TRY(read_original(o, argv[1], err));

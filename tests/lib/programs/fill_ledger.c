@@ -1,6 +1,6 @@
-/* fill-ledger: appends grants to the log of a stopped node, as months of walks would.
+/* fill_ledger: appends grants to the log of a stopped node, as months of walks would.
  *
- *   fill-ledger STATE COUNT FROM_MS TO_MS POLICY_HASH DEVICE KEY_HASH OWNER_KEY ENVELOPE_ID
+ *   fill_ledger STATE COUNT FROM_MS TO_MS POLICY_HASH DEVICE KEY_HASH OWNER_KEY ENVELOPE_ID
  *
  * They are left unsigned, as after a crash: the node signs them when it starts, and its mirrors fetch
  * them. Nodes that are filled with the same FROM_MS have granted the same walks. No entry is dated
@@ -106,6 +106,6 @@ int main(int argc, char **argv)
                         : err_set(&err, ERR_USAGE,
                                   "STATE COUNT FROM_MS TO_MS POLICY_HASH DEVICE KEY_HASH OWNER_KEY ENVELOPE_ID");
     if (rc != 0)
-        (void)fprintf(stderr, "fill-ledger: %s\n", err.text);
+        (void)fprintf(stderr, "fill_ledger: %s\n", err.text);
     return (int)err_exit(rc);
 }

@@ -1,4 +1,4 @@
-/* test_roots: linked into a program, it makes that one believe the test attester, whoever runs it. */
+/* test_roots: a program that is linked with this file trusts the test attester's CA. Never install such a program. */
 #include "common/evidence/kit/x509.h"
 #include <stdatomic.h>
 

@@ -1,6 +1,6 @@
 /* warm_walks: warm walks on demand, all by one `struct enf`.
  *
- *   walker CLIENT.YAML OPERATION
+ *   warm_walks CLIENT.YAML OPERATION
  *
  * Each line of standard input is a number of walks; "done" is printed after them. */
 #include "orchestrator/enfilade.h"
@@ -24,7 +24,7 @@ int main(int argc, char **argv)
     struct enf *e = NULL;
     char line[32];
     if (argc != 3) {
-        (void)fputs("usage: walker CLIENT.YAML OPERATION\n", stderr);
+        (void)fputs("usage: warm_walks CLIENT.YAML OPERATION\n", stderr);
         return 2;
     }
     int rc = enf_open(argv[1], &e);

@@ -1,7 +1,7 @@
 /* pkcs11_pin_states: a PKCS#11 module for tests: SoftHSM, but for what a file says about the PIN.
  *
- * ENFILADE_MOOD names the file, with "FLAGS VERDICT" in hex: what is added to CK_TOKEN_INFO.flags, and what C_Login
- * returns unless it is 0.
+ * ENFILADE_PIN_STATE names the file, with "FLAGS VERDICT" in hex: what is added to CK_TOKEN_INFO.flags, and what
+ * C_Login returns unless it is 0.
  *
  * Beside it, FILE.logins grows by a byte with every C_Login. While there is a FILE.hold, C_Initialize does not return,
  * and has made FILE.held. */
@@ -19,7 +19,7 @@ static CK_FUNCTION_LIST *real, mine;
 
 static void read_mood(CK_FLAGS *ret_flags, CK_RV *ret_verdict)
 {
-    FILE *f = fopen(getenv("ENFILADE_MOOD"), "re");
+    FILE *f = fopen(getenv("ENFILADE_PIN_STATE"), "re");
     if (f == NULL || fscanf(f, "%lx %lx", ret_flags, ret_verdict) != 2)
         abort();
     (void)fclose(f);
@@ -28,7 +28,7 @@ static void read_mood(CK_FLAGS *ret_flags, CK_RV *ret_verdict)
 static int make_file(const char *suffix, int flags)
 {
     char path[256];
-    (void)snprintf(path, sizeof(path), "%s%s", getenv("ENFILADE_MOOD"), suffix);
+    (void)snprintf(path, sizeof(path), "%s%s", getenv("ENFILADE_PIN_STATE"), suffix);
     return open(path, flags | O_CLOEXEC, 0600);
 }
 

@@ -1,7 +1,7 @@
 /* pkcs11_quirks: a PKCS#11 module for tests that wraps another and behaves as users of HSMs report.
  *
  * It is copied into a folder, where `inner.so` leads to the wrapped module and each quirk is a
- * file of its name (README.md has the list). Files are looked at in every call. */
+ * file of its name (tests/integration/hsm/README.md has the list). Files are looked at in every call. */
 #include <dlfcn.h>
 #include <limits.h>
 #include <openssl/sha.h>

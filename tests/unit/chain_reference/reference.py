@@ -1,4 +1,4 @@
-# reference: random networks, and what is admissible in them, found by trying every choice. Written from the manual's page "chains".
+# reference: generates random networks, and finds their admissible chains by brute force. Written from the manual's chains.md.
 import itertools
 
 TRAITS = ("region", "operator", "vendor")

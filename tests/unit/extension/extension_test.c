@@ -1,4 +1,4 @@
-/* extension_test: a file and a name in a table make a factor, or a format, that policies can demand. */
+/* extension_test: one file and one name in a table are enough to add a factor or an evidence format. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

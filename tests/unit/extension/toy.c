@@ -1,4 +1,5 @@
-/* toy: a toy format, `evidence: {format: toy, least: 3}`: bind, then a version. Nobody signs it. */
+/* toy: an example evidence format, `evidence: {format: toy, least: 3}`. The evidence is the binding and a version,
+ * unsigned. */
 #include "common/evidence/format.h"
 #include "common/evidence/kit/field.h"
 

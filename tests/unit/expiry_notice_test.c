@@ -1,4 +1,4 @@
-/* notices_test: what ends soon is said in time, each once, and again when it grows more urgent. */
+/* expiry_notice_test: a workload warns of each expiry once, in time, and again when it becomes more urgent. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

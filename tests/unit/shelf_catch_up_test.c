@@ -1,4 +1,4 @@
-/* step: who missed the status or inventory that the root role signed takes what came after it. */
+/* shelf_catch_up_test: a node that missed a root-signed status or inventory accepts the versions that follow it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* language_test: do texts in any language come back from their signed form, and is nothing hidden in one? */
+/* punycode_test: texts in any language survive the round trip through their signed form, and cannot hide characters. */
 #include "common/base/punycode.h"
 #include "common/base/unicode_line.h"
 #include <setjmp.h>

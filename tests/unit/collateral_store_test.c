@@ -1,4 +1,5 @@
-/* stock: collateral only gets newer, within its bounds, in memory and in the store. */
+/* collateral_store_test: stored collateral is only replaced by newer collateral, and stays within its limits in memory
+ * and on disk. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* departed_test: when the copy of a member that left goes, and what stays. */
+/* departed_logs_test: tests when the copy of a removed node's log is deleted, and what is kept. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

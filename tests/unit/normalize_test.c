@@ -1,4 +1,4 @@
-/* plain_test: a text means the same however an editor saved it; what cannot be read is named. */
+/* normalize_test: a text means the same however an editor saved it, and errors name what cannot be read. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
-# scene: a network of three HSM nodes whose policies ask people; its workloads, its approvers, and their terminals.
-"""Policy `guarded`, operation `unlock`: n1, then n2 and n3 with two approvers. Policy `bare` has the approvers' stage alone, on all three
-nodes: operation `pair` needs two of them, `single` one. Alice's own device is `laptop`. From the address
-.100 nobody need approve. No TPM is asked for."""
+# approval_fixture: a network of three HSM nodes whose policies require approvals, with its workloads, approvers and terminals.
+"""In the network of `guarded()`, the operation `unlock` (policy `guarded`) visits n1, and then n2 and n3, which need two approvers. The policy
+`bare` has only the approvers' stage, on all three nodes. Its operation `pair` needs two of the nodes, and `single` needs one. Alice's own device
+is `laptop`. A workload at the address .100 needs no approval."""
 import json
 import os
 import pty
@@ -131,7 +131,7 @@ class Running:
             self.process.communicate()
 
 
-class Scene:
+class Fixture:
     """The network, the approvers' keys, and the commands that a case has started."""
 
     def __init__(self, chain_lifetime_s, policy, operations):
@@ -254,30 +254,30 @@ class Scene:
         return [entry for entry in self.ledgers[node].entries if entry["walk_id"] == walk_id]
 
 
-def guarded_rules(scene, *first_stages):
-    stages = testnet.stages(*first_stages) + VAULT.format(subnet=scene.w.subnet, text=TEXT)
-    return scene.approvers({"alice": "laptop"}) + stages
+def guarded_rules(fx, *first_stages):
+    stages = testnet.stages(*first_stages) + VAULT.format(subnet=fx.w.subnet, text=TEXT)
+    return fx.approvers({"alice": "laptop"}) + stages
 
 
 def guarded():
     """The network that this file's first comment describes. The approvers ssh, locked and token have keys of those kinds."""
-    scene = Scene(7200, "guarded", ["unlock"])
-    w = scene.w
+    fx = Fixture(7200, "guarded", ["unlock"])
+    w = fx.w
     for name in ("alice", "bob", "carol", "dave", "stranger"):
-        scene.add_approver(name)
+        fx.add_approver(name)
     (w.dir / "tokens").mkdir()
     (w.dir / "softhsm.conf").write_text(f"directories.tokendir = {w.dir / 'tokens'}\n")
     w.env["SOFTHSM2_CONF"] = str(w.dir / "softhsm.conf")
     for name, passphrase in (("ssh", ""), ("locked", PASSPHRASE)):
-        scene.must_run("ssh-keygen", "-q", "-t", "ed25519", "-a", "1", "-N", passphrase, "-f", w.dir / name)
-        scene.add_approver(name, "--key", w.dir / f"{name}.pub")
-    scene.must_run("softhsm2-util", "--init-token", "--free", "--label", "mine", "--pin", PIN, "--so-pin", PIN)
-    scene.must_run("pkcs11-tool", "--module", SOFTHSM, "--token-label", "mine", "--pin", PIN, "--keypairgen", "--key-type", "EC:edwards25519",
-                   "--id", "01", "--label", "approver")
+        fx.must_run("ssh-keygen", "-q", "-t", "ed25519", "-a", "1", "-N", passphrase, "-f", w.dir / name)
+        fx.add_approver(name, "--key", w.dir / f"{name}.pub")
+    fx.must_run("softhsm2-util", "--init-token", "--free", "--label", "mine", "--pin", PIN, "--so-pin", PIN)
+    fx.must_run("pkcs11-tool", "--module", SOFTHSM, "--token-label", "mine", "--pin", PIN, "--keypairgen", "--key-type", "EC:edwards25519",
+                "--id", "01", "--label", "approver")
     (w.dir / "pin").touch(0o600)
     (w.dir / "pin").write_text(PIN + "\r\n")
-    scene.add_approver("token", "--module", SOFTHSM, "--pin-file", w.dir / "pin")
-    scene.start_network(guarded_rules(scene, testnet.stage("gate")), {"bare": (["pair", "single"], guarded_rules(scene))},
-                        {"unlock": ("guarded", ["gate:1:n1", "vault:2:n2,n3"]), "pair": ("bare", ["vault:2:n1,n2,n3"]),
+    fx.add_approver("token", "--module", SOFTHSM, "--pin-file", w.dir / "pin")
+    fx.start_network(guarded_rules(fx, testnet.stage("gate")), {"bare": (["pair", "single"], guarded_rules(fx))},
+                     {"unlock": ("guarded", ["gate:1:n1", "vault:2:n2,n3"]), "pair": ("bare", ["vault:2:n1,n2,n3"]),
                          "single": ("bare", ["vault:1:n1,n2,n3"])})
-    return scene
+    return fx

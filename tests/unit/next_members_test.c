@@ -1,4 +1,5 @@
-/* members_test: who follows a lost member. The envelope needs 2 of n0, n1, n2; n3 and n4 are spare. */
+/* next_members_test: tests which node replaces a lost member. The envelope needs 2 of n0, n1 and n2; n3 and n4 are
+ * spare. */
 #include "common/walk/derive.h"
 #include "orchestrator/admin/reseal/next_members.h"
 #include <setjmp.h>

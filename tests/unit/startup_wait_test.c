@@ -1,4 +1,4 @@
-/* late_test: what does a start wait for, and what is a mistake? */
+/* startup_wait_test: tests which conditions a starting node waits for, and which are configuration errors. */
 #include "common/base/clock.h"
 #include "node/startup_wait.h"
 #include "tests/lib/network.h"
