@@ -260,12 +260,13 @@ class Network(world.World):
         """The file in which the workload finds an envelope that it was given directly."""
         return self.net / f"client/documents/envelope-{self.secrets[name].id}.note"
 
-    def seal(self, *options, name=None, to=None, secret=SECRET, generation=None, id_=None, policy=None, out=None, code=0, **how):
+    def seal(self, *options, name=None, to=None, secret=SECRET, generation=None, id_=None, operation=None, policy=None, out=None, code=0,
+             **how):
         """Runs `enfilade seal` as the owner. By default it seals SECRET for the first entry of client.yaml, to the stages `sealed_to`, into
         the configuration server's directory. `secret` is ignored if the options have --in or --use. `how` is passed to `run`."""
         entry = self.secrets[name or next(iter(self.secrets))]
         id_ = id_ or entry.id
-        words = ["--operation", entry.operation, "--id", id_, "--policy", policy or self.policy, "--owner-key", self.owner_key,
+        words = ["--operation", operation or entry.operation, "--id", id_, "--policy", policy or self.policy, "--owner-key", self.owner_key,
                  "--out", out or self.served / f"envelope-{id_}.note"]
         for members in to or self.sealed_to:
             words += ["--stage", members]

@@ -27,7 +27,7 @@ def network(rules):
 
 
 def seal(w, name, *options, first=()):
-    return w.seal(*options, name=name, to=(*first, "gate:1:n1", "final:1:n2"), out=w.client_envelope(name))
+    return w.seal(*options, name=name, operation="unlock", to=(*first, "gate:1:n1", "final:1:n2"), out=w.client_envelope(name))
 
 
 def new_status(w, *options):

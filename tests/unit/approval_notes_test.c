@@ -1,5 +1,5 @@
-/* approval_notes_test: what approvers sign reads back as written and proves its entry; uses are counted, also lost
- * ones. */
+/* approval_notes_test: signed approvals parse back as written and prove their entry, and uses are counted even after a
+ * disk is lost. */
 #include "node/approvals/standing_uses.h"
 #include "node/ledger/lost.h"
 #include "node/store/salts.h"

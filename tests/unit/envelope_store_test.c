@@ -1,5 +1,5 @@
-/* envelope_store_test: what the store holds beyond the shelf: envelopes, older policies, and the parts of an
- * inventory. */
+/* envelope_store_test: tests the documents that a node keeps on disk only: envelopes, older policies and the parts of
+ * an inventory. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

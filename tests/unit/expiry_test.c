@@ -1,4 +1,4 @@
-/* expiry_test: when is it said that a document ends? */
+/* expiry_test: tests when a warning about a document's expiry is due. */
 #include "common/documents/expiry.h"
 
 #include <setjmp.h>

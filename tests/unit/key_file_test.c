@@ -1,5 +1,4 @@
-/* key_file_test: keys and certificates are read in every form that people have, or refused with what makes them usable.
- */
+/* key_file_test: keys and certificates are read in all common formats, or refused with advice on converting them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* own_log_test: the old entries of the own log: their receipts, and when they leave by default. */
+/* own_log_test: tests receipts for old entries of a node's own log, and when those entries are deleted by default. */
 #include "common/ledger/entry.h"
 #include "node/ledger/retention.h"
 #include "node/ledger/tree.h"

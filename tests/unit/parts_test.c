@@ -1,4 +1,4 @@
-/* parts_test: long lists in parts: their one spelling, and what a node's shelf lets follow what. */
+/* parts_test: tests the canonical encoding of long lists in parts, and which versions a node accepts after which. */
 #include "common/documents/devices.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"

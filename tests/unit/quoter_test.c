@@ -1,4 +1,4 @@
-/* quoter_test: evidence made off the asker's thread, and what becomes of a TPM's call that hangs. */
+/* quoter_test: evidence is produced on a separate thread, and a TPM call that hangs does not block the caller. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

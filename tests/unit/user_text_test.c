@@ -1,4 +1,5 @@
-/* user_text_test: a text is signed in its plain form however an editor saved it; what is no document is named. */
+/* user_text_test: a draft is signed in its normalised form however an editor saved it, and errors say why a file is not
+ * a document. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* visit_grant_test: what a release leaves behind: a grant to issue again, a salt, a unit of each quota. */
+/* visit_grant_test: a release stores a grant that can be reissued and a salt, and uses one unit of each quota. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

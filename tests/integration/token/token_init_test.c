@@ -1,4 +1,5 @@
-/* token_init: `enfilade-tokend init`, killed before each kind of system call that changes a file, and given again. */
+/* token_init_test: kills `enfilade-tokend init` before each kind of system call that changes a file, and runs it again.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -5,6 +5,7 @@ admits the chains and lineups that the reference admits, and no others. The nega
 rules, and must be noticed."""
 import collections
 import hashlib
+import importlib.util
 import json
 import pathlib
 import random
@@ -13,11 +14,16 @@ import subprocess
 import sys
 import tempfile
 
-import reference
-import world as made
 import yaml
+
+import reference
 from enfilade_ref import note, strict, wrap
 from enfilade_ref.vectors_make import Stream
+
+# The reference implementation's in-memory network. `import world` would find the module of that name in tests/lib.
+SPEC = importlib.util.spec_from_file_location("made", pathlib.Path(__file__).resolve().parents[2] / "vectors/python/world.py")
+made = importlib.util.module_from_spec(SPEC)
+SPEC.loader.exec_module(made)
 
 STREAM = Stream("chains")
 NODES = {f"n{i}": made.Node(STREAM, f"n{i}", 0) for i in range(12)}
