@@ -1,4 +1,4 @@
-# One target per folder. Who may use whom: tests/check_structure --rules.
+# Each directory builds one target. `tests/check_structure --rules` lists the allowed dependencies.
 if(FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()

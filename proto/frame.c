@@ -104,7 +104,7 @@ static int begin_body(struct frame_reader *r, struct err *err)
         return err_set(err, ERR_FORMAT, "unknown frame type 0x%02x", type);
     r->type = (enum message_type)type;
     if (r->allowed != NULL && !r->allowed(r->arg, r->type))
-        return err_set(err, ERR_ORDER, "%s may not come now", message_name(r->type));
+        return err_set(err, ERR_ORDER, "%s is not allowed at this point", message_name(r->type));
     r->body_len = length - 1;
     if (r->body_len > message_max(r->type) && !mutant("FRAME_CAP"))
         return err_set(err, ERR_TOO_LONG, "%s: %zu bytes announced, at most %zu", message_name(r->type), r->body_len,
@@ -142,7 +142,7 @@ int frame_reader_feed(struct frame_reader *r, struct bytes *data, struct message
 {
     *ret_message = NULL;
     if (r->dead != 0)
-        return err_set(err, r->dead, "the stream ended with an error before");
+        return err_set(err, r->dead, "the stream has already failed");
     r->dead = feed(r, data, ret_message, err);
     if (r->dead != 0)
         buf_done(&r->body);

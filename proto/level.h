@@ -1,8 +1,8 @@
-/* level: numbers for what releases can read, so that formats can grow.
+/* level: numbers the versions of the protocol and of the stored formats.
  *
- * Each release reads everything up to its LEVEL_NEWEST. A connection has the highest level that
- * both ends read, and carries no field of a higher one. What is stored and handed on cannot be
- * tailored to its reader: it follows the network's level, which the operator raises in the status.
+ * Each release reads everything up to its LEVEL_NEWEST. A connection uses the highest level that both ends support,
+ * and carries no field of a higher level. Data that is stored and passed on cannot be adapted to each reader, so it
+ * follows the network's level, which the operator raises in the status document.
  *
  *   1   release 0.1
  *   2   release 0.2: NeedDocuments.refused, GossipSession.release, Entry.release;
@@ -18,24 +18,26 @@
  *       an envelope's line `# shares-bound`, TokenRelease.is_bound and .templates,
  *       TokenPublic.unprotected, Exposures
  *
- * A level is frozen with its release. proto/README.md says how to add to the next. */
+ * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
 #define ENFILADE_PROTO_LEVEL_H
 
-#define LEVEL_FIRST 1u /* of whoever does not say */
+#define LEVEL_FIRST 1u /* assumed for a peer that does not negotiate */
 #define LEVEL_SECOND 2u
 #define LEVEL_NEWEST 3u
 
-#define LEVEL_ENTRY_RELEASE 2u /* the network's, from which on a START entry names its release */
-#define LEVEL_EVIDENCE 2u      /* the network's, from which on policies may ask for any evidence */
-#define LEVEL_SHARES 2u        /* the network's, from which on there are profile 4 and `shares` */
-#define LEVEL_APPROVALS 2u     /* the network's, from which on policies may ask people */
-#define LEVEL_TEMPLATES 2u     /* the network's, from which on there are templates and judged lineups */
-#define LEVEL_KEYS 2u          /* the network's, from which on envelopes may have `key` and `pin` */
-#define LEVEL_PARTS 2u         /* the network's, from which on inventory and status may have parts */
-#define LEVEL_BOUND 3u         /* the network's, from which on shares are bound to their template */
-#define LEVEL_STAGE_QUOTAS 3u  /* the network's, from which on no quota is also counted for release 0.2 */
-#define LEVEL_COLLATERAL 2u    /* a connection's, from which on collateral may be asked for */
-#define LEVEL_DEVICES 3u       /* the network's, from which on policies may ask for vouchers and every `chip` counts */
+/* A START entry names its release. */
+/* The first level that has each feature. LEVEL_COLLATERAL is a connection's level, and all others are the network's. */
+#define LEVEL_ENTRY_RELEASE 2u
+#define LEVEL_EVIDENCE 2u     /* policies may ask for any evidence format */
+#define LEVEL_SHARES 2u       /* profile 4 and a policy's `shares` */
+#define LEVEL_APPROVALS 2u    /* policies may ask for approvals */
+#define LEVEL_TEMPLATES 2u    /* templates, and rules for a chain's `lineup` */
+#define LEVEL_KEYS 2u         /* envelopes may have `key` and `pin` */
+#define LEVEL_PARTS 2u        /* the inventory and the status may have parts */
+#define LEVEL_BOUND 3u        /* shares are bound to their template */
+#define LEVEL_STAGE_QUOTAS 3u /* nodes stop updating the quota counters that release 0.2 reads */
+#define LEVEL_COLLATERAL 2u   /* a node may request collateral */
+#define LEVEL_DEVICES 3u      /* policies may ask for vouchers, and every `chip` is compared */
 
 #endif

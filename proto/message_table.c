@@ -1,4 +1,4 @@
-/* message_table: a row's limit and its name. */
+/* message_table: looks up a message type's size limit and name. */
 #include "proto/message_table.h"
 
 size_t message_max(enum message_type type)

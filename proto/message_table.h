@@ -1,5 +1,6 @@
-/* message_table: every message as a plain struct of borrowed views, and the one table of their names, type numbers and
- * largest sizes. tests/vectors/python reads the rows from here too. */
+/* message_table: declares every message as a plain struct of borrowed views, with its name, type number and size limit.
+ *
+ * The Python tests also parse MESSAGE_TABLE. */
 #ifndef ENFILADE_PROTO_MESSAGE_TABLE_H
 #define ENFILADE_PROTO_MESSAGE_TABLE_H
 

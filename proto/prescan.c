@@ -79,7 +79,7 @@ static int scan_value(const struct shape *s, uint64_t number, unsigned wire_type
     const struct shape_field *f = &s->fields[number - 1];
     bool is_number = f->kind == SHAPE_U64 || f->kind == SHAPE_ENUM;
     if (wire_type != (is_number ? WIRE_VARINT : WIRE_LENGTH))
-        return err_set(err, ERR_FORMAT, "%s: wire type %u does not fit", f->name, wire_type);
+        return err_set(err, ERR_FORMAT, "%s: unexpected wire type %u", f->name, wire_type);
     uint64_t v;
     if (take_varint(c, &v) != 0)
         return err_set(err, ERR_FORMAT, "%s: bad varint", f->name);

@@ -1,8 +1,7 @@
-/* shape: the tables of all messages and the check that they agree with the schema. */
+/* shape: the tables of all messages. */
 #include "proto/shape.h"
 #include "proto/enfilade.pb-c.h"
 #include <stddef.h>
-#include <string.h>
 
 /* Largest sizes in bytes. Who uses a field checks its exact length; these only bound what a stranger can send. */
 #define HASH_MAX 32
@@ -246,53 +245,5 @@ const struct shape *shape_find(enum message_type type)
     for (size_t i = 0; i < TABLE_COUNT; i++)
         if (table[i].type == type)
             return table[i].shape;
-    return NULL;
-}
-
-static const struct {
-    ProtobufCType type;
-    ProtobufCLabel label;
-    size_t size; /* in the plain struct; 0: that of sub */
-} kinds[] = {
-    [SHAPE_BYTES] = {PROTOBUF_C_TYPE_BYTES, PROTOBUF_C_LABEL_NONE, sizeof(struct bytes)},
-    [SHAPE_STRING] = {PROTOBUF_C_TYPE_STRING, PROTOBUF_C_LABEL_NONE, sizeof(struct bytes)},
-    [SHAPE_TEXT] = {PROTOBUF_C_TYPE_STRING, PROTOBUF_C_LABEL_NONE, sizeof(struct bytes)},
-    [SHAPE_U64] = {PROTOBUF_C_TYPE_UINT64, PROTOBUF_C_LABEL_NONE, sizeof(uint64_t)},
-    [SHAPE_ENUM] = {PROTOBUF_C_TYPE_ENUM, PROTOBUF_C_LABEL_NONE, sizeof(uint64_t)},
-    [SHAPE_MESSAGE] = {PROTOBUF_C_TYPE_MESSAGE, PROTOBUF_C_LABEL_NONE, 0},
-    [SHAPE_LIST] = {PROTOBUF_C_TYPE_MESSAGE, PROTOBUF_C_LABEL_REPEATED, sizeof(struct shape_list)},
-};
-
-static bool limit_fits(const struct shape_field *f)
-{
-    bool counted = f->kind != SHAPE_U64 && f->kind != SHAPE_ENUM && f->kind != SHAPE_MESSAGE;
-    return counted == (f->max > 0);
-}
-
-static bool shape_fits(const struct shape *s, unsigned depth)
-{
-    const ProtobufCMessageDescriptor *d = s->descriptor;
-    if (depth > SHAPE_DEPTH_MAX || d->n_fields != s->field_count)
-        return false;
-    size_t end = 0;
-    for (unsigned i = 0; i < s->field_count; i++) {
-        const struct shape_field *f = &s->fields[i];
-        const ProtobufCFieldDescriptor *p = &d->fields[i];
-        bool nested = f->kind == SHAPE_MESSAGE || f->kind == SHAPE_LIST;
-        if (p->id != i + 1 || strcmp(p->name, f->name) != 0 || p->type != kinds[f->kind].type ||
-            p->label != kinds[f->kind].label || f->offset < end || nested != (f->sub != NULL) || !limit_fits(f))
-            return false;
-        end = f->offset + (f->kind == SHAPE_MESSAGE ? f->sub->size : kinds[f->kind].size);
-        if (nested && (f->sub->descriptor != p->descriptor || !shape_fits(f->sub, depth + 1)))
-            return false;
-    }
-    return end <= s->size;
-}
-
-const char *shape_check_all(void)
-{
-    for (size_t i = 0; i < TABLE_COUNT; i++)
-        if (!shape_fits(table[i].shape, 1))
-            return table[i].shape->descriptor->short_name;
     return NULL;
 }

@@ -43,8 +43,4 @@ struct shape {
 
 const struct shape *shape_find(enum message_type type); /* NULL for unknown types */
 
-/* Does every table match its descriptor: number of fields, field numbers, names, kinds, order and layout, depth?
- * Returns NULL, or the name of the first message that does not. For the unit test. */
-const char *shape_check_all(void);
-
 #endif

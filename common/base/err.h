@@ -30,57 +30,57 @@ enum exit_code {
 #define ERR_TABLE(X)                                                                                                   \
     X(INTERNAL, 1, ELSEWHERE, INTERNAL, "internal error; the operator's log has the details")                          \
     X(NOMEM, 2, ELSEWHERE, INTERNAL, "out of memory")                                                                  \
-    X(IO, 3, ELSEWHERE, INTERNAL, "a read or write on this host failed")                                               \
-    X(USAGE, 4, NEVER, USAGE, "wrong use of a command or call")                                                        \
-    X(CONFIG, 5, NEVER, USAGE, "a configuration file is wrong")                                                        \
+    X(IO, 3, ELSEWHERE, INTERNAL, "a read or write failed on this host")                                               \
+    X(USAGE, 4, NEVER, USAGE, "a command or function was used incorrectly")                                            \
+    X(CONFIG, 5, NEVER, USAGE, "the configuration is invalid")                                                         \
     X(FORMAT, 6, NEVER, INTEGRITY, "malformed input")                                                                  \
-    X(TOO_LONG, 7, NEVER, INTEGRITY, "longer than its limit")                                                          \
+    X(TOO_LONG, 7, NEVER, INTEGRITY, "the input exceeds its size limit")                                               \
     X(ORDER, 8, NEVER, INTEGRITY, "message out of order")                                                              \
     X(DEADLINE, 9, ELSEWHERE, UNAVAILABLE, "a deadline passed")                                                        \
     X(CLOSED, 10, ELSEWHERE, UNAVAILABLE, "the connection was closed")                                                 \
-    X(UNAVAILABLE, 11, ELSEWHERE, UNAVAILABLE, "not reachable, or too few members are")                                \
-    X(BUSY, 12, HERE, UNAVAILABLE, "busy; try again after the time given")                                             \
-    X(FULL, 13, ELSEWHERE, UNAVAILABLE, "a bounded table is full")                                                     \
+    X(UNAVAILABLE, 11, ELSEWHERE, UNAVAILABLE, "a node is unreachable, or too few members are reachable")              \
+    X(BUSY, 12, HERE, UNAVAILABLE, "busy; retry after the given delay")                                                \
+    X(FULL, 13, ELSEWHERE, UNAVAILABLE, "a table has reached its size limit")                                          \
     X(TLS, 14, NEVER, DENIED, "TLS handshake or certificate refused")                                                  \
-    X(IDENTITY, 15, ELSEWHERE, INTEGRITY, "the peer is not who the roster says")                                       \
+    X(IDENTITY, 15, ELSEWHERE, INTEGRITY, "the peer's identity does not match the roster")                             \
     X(SIGNATURE, 16, NEVER, INTEGRITY, "a signature is missing or wrong")                                              \
     X(THRESHOLD, 17, NEVER, INTEGRITY, "too few distinct signers")                                                     \
     X(EXPIRED, 18, ELSEWHERE, DENIED, "expired or not yet valid")                                                      \
-    X(STALE, 19, HERE, DENIED, "older than the version in force")                                                      \
-    X(EQUIVOCATION, 20, NEVER, INTEGRITY, "two different things under one version")                                    \
-    X(DOCUMENTS, 21, HERE, DENIED, "a document is missing here")                                                       \
+    X(STALE, 19, HERE, DENIED, "older than the current version")                                                       \
+    X(EQUIVOCATION, 20, NEVER, INTEGRITY, "two different documents or logs have the same version")                     \
+    X(DOCUMENTS, 21, HERE, DENIED, "a required document is missing")                                                   \
     X(STATUS, 22, HERE, DENIED, "the network's status document is missing or expired")                                 \
     X(HALTED, 23, NEVER, DENIED, "halted by the operators")                                                            \
     X(REVOKED, 24, NEVER, DENIED, "revoked")                                                                           \
-    X(CLOCK, 25, ELSEWHERE, DENIED, "the clock of this host cannot be right")                                          \
+    X(CLOCK, 25, ELSEWHERE, DENIED, "the clock of this host is wrong")                                                 \
     X(CHAIN, 26, NEVER, DENIED, "the chain is not admissible under the policy")                                        \
-    X(STAGE, 27, NEVER, DENIED, "this stage and slot are not this node's")                                             \
+    X(STAGE, 27, NEVER, DENIED, "this stage and slot belong to another node")                                          \
     X(SESSION_KEY, 28, NEVER, DENIED, "the session key is not acceptable")                                             \
-    X(LINK, 29, NEVER, DENIED, "the links of the earlier stages do not hold")                                          \
-    X(PROOF, 30, NEVER, INTEGRITY, "an inclusion or consistency proof fails")                                          \
+    X(LINK, 29, NEVER, DENIED, "the links from the earlier stages are invalid")                                        \
+    X(PROOF, 30, NEVER, INTEGRITY, "an inclusion or consistency proof is invalid")                                     \
     X(QUORUM, 31, HERE, DENIED, "too few cosignatures")                                                                \
-    X(NONCE, 32, NEVER, DENIED, "the challenge is not this connection's, or its time is over")                         \
+    X(NONCE, 32, NEVER, DENIED, "the challenge has expired or belongs to another connection")                          \
     X(BIND, 33, NEVER, DENIED, "the evidence is not bound to this session and connection")                             \
     X(EVIDENCE, 34, NEVER, DENIED, "the evidence does not meet the policy")                                            \
-    X(DEVICE, 35, NEVER, DENIED, "the device is not enrolled, or its keys, chip or vouchers do not fit")               \
+    X(DEVICE, 35, NEVER, DENIED, "the device is not enrolled, or its keys, chip or vouchers do not match")             \
     X(NETWORK, 36, NEVER, DENIED, "the network location is not allowed")                                               \
     X(TIME, 37, HERE, DENIED, "outside the time window")                                                               \
     X(APPROVALS, 38, NEVER, DENIED, "too few approvals")                                                               \
     X(QUOTA, 39, HERE, DENIED, "the quota is used up")                                                                 \
     X(RATE, 40, HERE, DENIED, "too many requests from this source")                                                    \
     X(REISSUE, 41, NEVER, DENIED, "this grant cannot be issued again")                                                 \
-    X(TOKEN, 42, ELSEWHERE, UNAVAILABLE, "the token did not do it")                                                    \
-    X(STORAGE, 43, ELSEWHERE, UNAVAILABLE, "the storage did not do it")                                                \
+    X(TOKEN, 42, ELSEWHERE, UNAVAILABLE, "a token operation failed")                                                   \
+    X(STORAGE, 43, ELSEWHERE, UNAVAILABLE, "a storage operation failed")                                               \
     X(COMMITMENT, 44, ELSEWHERE, INTEGRITY, "a share does not match its commitment")                                   \
-    X(SHARES, 45, NEVER, INTEGRITY, "shares that cannot be combined")                                                  \
-    X(PAYLOAD, 46, NEVER, INTEGRITY, "the payload does not open under this key")                                       \
+    X(SHARES, 45, NEVER, INTEGRITY, "the shares cannot be combined")                                                   \
+    X(PAYLOAD, 46, NEVER, INTEGRITY, "the payload cannot be decrypted with this key")                                  \
     X(INTEGRITY, 47, NEVER, INTEGRITY, "stored data was altered")                                                      \
-    X(KEYS, 48, NEVER, USAGE, "the token's keys are not as they must be")                                              \
-    X(NOT_FOUND, 49, NEVER, USAGE, "there is no such thing")                                                           \
+    X(KEYS, 48, NEVER, USAGE, "the token's keys do not meet the requirements")                                         \
+    X(NOT_FOUND, 49, NEVER, USAGE, "not found")                                                                        \
     X(POLICY, 50, NEVER, DENIED, "the policy does not open this envelope")                                             \
     X(VERSION, 51, NEVER, DENIED, "unknown protocol or profile version")                                               \
     X(REFUSED, 52, NEVER, DENIED, "an approver said no")                                                               \
-    X(CANCELLED, 53, NEVER, UNAVAILABLE, "the caller ended the call")                                                  \
+    X(CANCELLED, 53, NEVER, UNAVAILABLE, "the caller cancelled the call")                                              \
     X(NEEDS, 54, NEVER, DENIED, "no chain that the policy admits meets the workload's needs")
 
 #define ERR_ENUM(name, wire, advice, exit_, text) ERR_##name = -(wire),

@@ -20,11 +20,11 @@ int file_fault(const char *path, int error, const char *doing, struct err *err)
         {EISDIR, "name a file in it"},
         {ENOTDIR, "check the path"},
         {ENOENT, "check the path"},
-        {ELOOP, "check its links"},
+        {ELOOP, "check its symbolic links"},
         {ENAMETOOLONG, "check the path"},
-        {EACCES, "check its mode and owner, and its folder's"},
-        {EPERM, "check its mode and owner, and its folder's"},
-        {ETXTBSY, "it is a program that runs"},
+        {EACCES, "check its mode and owner, and those of its directory"},
+        {EPERM, "check its mode and owner, and those of its directory"},
+        {ETXTBSY, "it is a running program"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if (rows[i].error == error)
@@ -45,7 +45,7 @@ int file_read(const char *path, size_t max, struct buf *ret_buf, struct err *err
 {
     buf_init(ret_buf, max);
     if (path[0] == '\0')
-        return err_set(err, ERR_CONFIG, "the name of a file is empty; is a variable not set?");
+        return err_set(err, ERR_CONFIG, "the file name is empty; is a variable not set?");
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
         return err_set(err, ERR_NOT_FOUND, "%s: no such file; check the path", path);
@@ -80,7 +80,8 @@ static bool sync_folder(const char *path)
 
 int file_sync_folder(const char *path, struct err *err)
 {
-    return sync_folder(path) ? 0 : err_set(err, ERR_IO, "%s: its folder cannot be synced: %s", path, strerror(errno));
+    return sync_folder(path) ? 0
+                             : err_set(err, ERR_IO, "%s: its directory cannot be synced: %s", path, strerror(errno));
 }
 
 static int replace(const char *path, struct bytes data, unsigned mode, struct err *err)
@@ -139,7 +140,7 @@ int file_hold_standard(struct err *err)
             continue;
         int got = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
         if (got < 0)
-            return err_set(err, ERR_IO, "descriptor %d is closed, and /dev/null cannot stand in for it: %s", fd,
+            return err_set(err, ERR_IO, "descriptor %d is closed, and /dev/null cannot be opened in its place: %s", fd,
                            strerror(errno));
         if (got != fd)
             (void)close(got); /* another thread was faster */
@@ -155,7 +156,7 @@ int file_make_folder(const char *path, unsigned mode, struct err *err)
     int error = errno;
     if (error == EEXIST && stat(path, &st) == 0 && S_ISDIR(st.st_mode))
         return 0;
-    return file_fault(path, error == EEXIST ? ENOTDIR : error, "made", err);
+    return file_fault(path, error == EEXIST ? ENOTDIR : error, "created", err);
 }
 
 /* ---- private keys */
@@ -163,9 +164,9 @@ int file_make_folder(const char *path, unsigned mode, struct err *err)
 static int check_private(const struct stat *st, const char *path, struct err *err)
 {
     if (!S_ISREG(st->st_mode))
-        return err_set(err, ERR_CONFIG, "%s: a private key must be a plain file", path);
+        return err_set(err, ERR_CONFIG, "%s: a private key must be a regular file", path);
     if ((st->st_mode & 077) != 0)
-        return err_set(err, ERR_CONFIG, "%s: mode %03o lets others at a private key: chmod 600", path,
+        return err_set(err, ERR_CONFIG, "%s: mode %03o gives other users access to a private key; run chmod 600", path,
                        (unsigned)st->st_mode & 0777);
     if (st->st_size <= 0 || st->st_size > FILE_PRIVATE_MAX)
         return err_set(err, ERR_CONFIG, "%s: %s; a private key has 1 to %u bytes", path,

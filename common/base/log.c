@@ -96,9 +96,8 @@ void log_line(enum log_level level, const char *format, ...)
     va_end(ap);
     if (n < 0)
         return;
-    struct clock clock = clock_system();
     size_t len = (size_t)snprintf(line, sizeof(line), "%s", log_priority(level));
-    len += log_format(level, clock.now_ms(clock.arg), text, line + len);
+    len += log_format(level, clock_system_now_ms(), text, line + len);
     /* One write a line, so that lines of several threads do not mix. A log that cannot be written has nowhere to say
      * so. */
     ssize_t written = write(STDERR_FILENO, line, len);

@@ -1,11 +1,11 @@
-/* normalize: byte-order marks, UTF-16, line ends and the characters that people do not see. */
+/* normalize: handles byte-order marks, UTF-16, line endings and invisible characters. */
 #include "common/base/normalize.h"
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- conversion, into memory of the caller's: secrets take the same way */
+/* ---- conversion into the caller's memory, so that it also works for secrets */
 
-#define ROOM(len) ((len) / 2 * 3 + 2) /* a unit of UTF-16 becomes up to three bytes */
+#define CONVERTED_MAX(len) ((len) / 2 * 3 + 2) /* a unit of UTF-16 becomes up to three bytes */
 
 static bool begins(struct bytes text, const char *mark, size_t len)
 {
@@ -40,20 +40,20 @@ static int from_utf16(struct bytes text, bool big, uint8_t *out, size_t *ret_len
                 i += 2;
             }
         }
-        if (c >= 0xd800 && c < 0xe000) /* half a character */
+        if (c >= 0xd800 && c < 0xe000) /* an unpaired surrogate */
             return err_set(err, ERR_FORMAT, "damaged UTF-16 text; save it as UTF-8");
         n += put_utf8(c, out + n);
     }
     if (i != text.len)
-        return err_set(err, ERR_FORMAT, "UTF-16 text that is cut off; save it as UTF-8");
+        return err_set(err, ERR_FORMAT, "truncated UTF-16 text; save it as UTF-8");
     *ret_len = n;
     return 0;
 }
 
-/* In place. A '\r' that ends no line stays where lines end with '\n': the reader names it. */
-static size_t end_lines(uint8_t *text, size_t len, unsigned *changes)
+/* Normalizes line endings in place. In a file with '\n' line endings, a stray '\r' is kept for the parser to report. */
+static size_t normalize_lines(uint8_t *text, size_t len, unsigned *changes)
 {
-    size_t n = 0, last = 0; /* last: behind the last character of this line that is no blank */
+    size_t n = 0, last = 0; /* last: the position after this line's last non-blank character */
     bool old_mac = len > 0 && memchr(text, '\n', len) == NULL;
     for (size_t i = 0; i <= len; i++) {
         if (i < len && text[i] == '\r' && old_mac) {
@@ -92,8 +92,8 @@ static int convert(struct bytes typed, uint8_t *out, size_t *ret_len, unsigned *
     else if (typed.len > 0)
         memcpy(out, typed.p, typed.len);
     if (len > 0 && memchr(out, 0, len) != NULL)
-        return err_set(err, ERR_FORMAT, "binary data, not a text");
-    *ret_len = end_lines(out, len, ret_changes);
+        return err_set(err, ERR_FORMAT, "binary data, not text");
+    *ret_len = normalize_lines(out, len, ret_changes);
     return 0;
 }
 
@@ -101,8 +101,8 @@ int normalize_text(struct bytes typed, struct buf *ret_text, unsigned *ret_chang
 {
     size_t len = 0;
     unsigned changes;
-    buf_init(ret_text, ROOM(typed.len));
-    uint8_t *out = malloc(ROOM(typed.len));
+    buf_init(ret_text, CONVERTED_MAX(typed.len));
+    uint8_t *out = malloc(CONVERTED_MAX(typed.len));
     if (out == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     int rc = convert(typed, out, &len, &changes, err);
@@ -118,16 +118,16 @@ int normalize_text(struct bytes typed, struct buf *ret_text, unsigned *ret_chang
 
 int normalize_secret(const struct secret *typed, struct secret **ret_text, struct err *err)
 {
-    struct secret *room = NULL;
+    struct secret *scratch = NULL;
     size_t len = 0;
     unsigned changes;
-    int rc = secret_new(ROOM(secret_len(typed)), &room);
+    int rc = secret_new(CONVERTED_MAX(secret_len(typed)), &scratch);
     if (rc != 0)
         return err_set(err, rc, "no memory for a secret");
-    rc = convert(secret_borrow(typed), secret_write(room), &len, &changes, err);
-    if (rc == 0 && secret_copy(BYTES(secret_borrow(room).p, len), ret_text) != 0)
+    rc = convert(secret_borrow(typed), secret_write(scratch), &len, &changes, err);
+    if (rc == 0 && secret_copy(BYTES(secret_borrow(scratch).p, len), ret_text) != 0)
         rc = err_set(err, ERR_NOMEM, "no memory for a secret");
-    secret_free(room);
+    secret_free(scratch);
     return rc;
 }
 
@@ -148,23 +148,22 @@ static const struct row {
     {0xab, 0xab, NORMALIZE_LOOKALIKE, "a smart quote", "type a plain one"},
     {0xad, 0xad, NORMALIZE_HIDDEN, "an invisible hyphen", "remove it"},
     {0xbb, 0xbb, NORMALIZE_LOOKALIKE, "a smart quote", "type a plain one"},
-    {0x2000, 0x200a, NORMALIZE_LOOKALIKE, "a space that is not a plain one", "type a plain space"},
+    {0x2000, 0x200a, NORMALIZE_LOOKALIKE, "a special space character", "type a plain space"},
     {0x200b, 0x200f, NORMALIZE_LOOKALIKE, "an invisible character", "remove it"},
     {0x2010, 0x2015, NORMALIZE_LETTER, "a typographic dash", "type a plain '-'"},
-    {0x2019, 0x2019, NORMALIZE_LETTER, "a smart quote",
-     "type a plain one"}, /* also the apostrophe in a folder's name */
+    {0x2019, 0x2019, NORMALIZE_LETTER, "a smart quote", "type a plain one"}, /* also an apostrophe in a path */
     {0x2018, 0x201f, NORMALIZE_LOOKALIKE, "a smart quote", "type a plain one"},
     {0x2028, 0x2029, NORMALIZE_HIDDEN, "an invisible line break", "remove it"},
-    {0x202a, 0x202e, NORMALIZE_HIDDEN, "an invisible mark that turns the direction of reading", "remove it"},
+    {0x202a, 0x202e, NORMALIZE_HIDDEN, "an invisible mark that changes the text direction", "remove it"},
     {0x202f, 0x202f, NORMALIZE_LOOKALIKE, "a no-break space", "type a plain space"},
-    {0x205f, 0x205f, NORMALIZE_LOOKALIKE, "a space that is not a plain one", "type a plain space"},
+    {0x205f, 0x205f, NORMALIZE_LOOKALIKE, "a special space character", "type a plain space"},
     {0x2060, 0x206f, NORMALIZE_HIDDEN, "an invisible character", "remove it"},
     {0x2212, 0x2212, NORMALIZE_LOOKALIKE, "a minus sign", "type a plain '-'"},
-    {0x3000, 0x3000, NORMALIZE_LOOKALIKE, "a space that is not a plain one", "type a plain space"},
+    {0x3000, 0x3000, NORMALIZE_LOOKALIKE, "a special space character", "type a plain space"},
     {0xfeff, 0xfeff, NORMALIZE_HIDDEN, "a byte-order mark", "save the text as UTF-8 without it"},
     {0xff01, 0xff5e, NORMALIZE_LOOKALIKE, "a full-width character", "type the plain one"},
-    {0xfffd, 0xffff, NORMALIZE_HIDDEN, "what an editor puts for a character that it could not read", "type it again"},
-    {0, 0x10ffff, NORMALIZE_LETTER, "not ASCII", "write it without accents and signs"},
+    {0xfffd, 0xffff, NORMALIZE_HIDDEN, "a placeholder for a character that an editor could not read", "type it again"},
+    {0, 0x10ffff, NORMALIZE_LETTER, "not ASCII", "use only ASCII characters"},
 };
 
 static const struct row *row_of(uint32_t c)
@@ -178,7 +177,7 @@ static const struct row *row_of(uint32_t c)
 enum normalize_kind normalize_next(struct cursor *c)
 {
     uint32_t value = 0;
-    if (c->left.p[0] == '\n' || (c->left.p[0] >= 0x20 && c->left.p[0] < 0x7f)) { /* nearly always */
+    if (c->left.p[0] == '\n' || (c->left.p[0] >= 0x20 && c->left.p[0] < 0x7f)) { /* the common case */
         c->left = BYTES(c->left.p + 1, c->left.len - 1);
         return NORMALIZE_ASCII;
     }

@@ -1,37 +1,38 @@
-/* normalize: texts as people and their editors save them become plain, or are named for what they are.
+/* normalize: converts text, however an editor saved it, to plain UTF-8, and identifies confusing characters.
  *
- * Plain means UTF-8 without a byte-order mark, lines that end with '\n' and have no blanks before it. For what a user
- * of this host wrote: configuration, keys, a text that is about to be signed. What others signed or sent is judged byte
- * for byte, never changed. */
+ * Normalized text is UTF-8 without a byte-order mark, with '\n' line endings and without trailing spaces. Use this
+ * module for what a local user wrote: configuration, keys, and text that is about to be signed. Text that someone else
+ * signed or sent is checked byte for byte and must never be normalized. */
 #ifndef ENFILADE_COMMON_BASE_NORMALIZE_H
 #define ENFILADE_COMMON_BASE_NORMALIZE_H
 
 #include "common/base/secret.h"
 #include <stdint.h>
 
-/* What was changed: bits. */
-#define NORMALIZE_BOM 1u            /* a byte-order mark of UTF-8 left */
-#define NORMALIZE_UTF16 2u          /* it was UTF-16, as its mark said */
-#define NORMALIZE_CR 4u             /* it had line ends of Windows, or of old Macs */
-#define NORMALIZE_TRAILING_SPACE 8u /* lines ended with blanks or tabs */
+/* Flags that report what was changed. */
+#define NORMALIZE_BOM 1u            /* a UTF-8 byte-order mark was removed */
+#define NORMALIZE_UTF16 2u          /* the text was UTF-16 with a byte-order mark */
+#define NORMALIZE_CR 4u             /* the text had Windows or classic Mac line endings */
+#define NORMALIZE_TRAILING_SPACE 8u /* lines ended with spaces or tabs */
 
-/* ret_text is initialised here; buf_done is the caller's, also after an error. ret_changes may be NULL. A plain text
- * stays as it is. Bytes that are not UTF-8 pass: who reads the text judges them. ERR_FORMAT (UTF-32, UTF-16 that is cut
- * off or has no mark, binary data), ERR_NOMEM. */
+/* Initialises ret_text. The caller calls buf_done on it, also after an error. ret_changes may be NULL. Bytes that are
+ * not valid UTF-8 are passed through for the parser to reject. Returns ERR_FORMAT for UTF-32, for UTF-16 that is
+ * truncated or has no byte-order mark, and for binary data. Also returns ERR_NOMEM. */
 MUST_CHECK int normalize_text(struct bytes typed, struct buf *ret_text, unsigned *ret_changes, struct err *err);
-/* The same for what must stay in locked memory. */
+/* Like normalize_text, but the text stays in locked memory. */
 MUST_CHECK int normalize_secret(const struct secret *typed, struct secret **ret_text, struct err *err);
 
-/* How a character may stand in a text. */
+/* The classes of characters. They decide where a character is allowed. */
 enum normalize_kind {
     NORMALIZE_ASCII,     /* printable ASCII and '\n' */
     NORMALIZE_LETTER,    /* letters and signs of other scripts, typographic apostrophes and dashes */
-    NORMALIZE_LOOKALIKE, /* taken for plain ASCII by whoever reads it: no-break spaces, smart quotes; a tab */
-    NORMALIZE_HIDDEN,    /* control characters, invisible line breaks, marks that turn the direction; a broken byte */
+    NORMALIZE_LOOKALIKE, /* easily mistaken for ASCII: no-break spaces, smart quotes, tabs */
+    NORMALIZE_HIDDEN,    /* control characters, invisible line breaks, direction marks, invalid bytes */
 };
-/* The character in front of c, which moves behind it (one byte when that is no UTF-8). c is not empty. */
+/* Consumes and classifies the next character, or one byte if it is not valid UTF-8. c must not be empty. */
 enum normalize_kind normalize_next(struct cursor *c);
-/* Fails at text.p[at]: "line 3, character 12: a smart quote (U+201C); type a plain one". ERR_FORMAT. */
+/* Returns ERR_FORMAT with a message about the character at text.p[at], such as "line 3, character 12: a smart quote
+ * (U+201C); type a plain one". */
 int normalize_reject(struct bytes text, size_t at, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* notify: one datagram to the service manager. */
+/* notify: sends each notification as one datagram. */
 #include "common/base/notify.h"
 #include <inttypes.h>
 #include <stddef.h>

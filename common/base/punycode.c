@@ -1,4 +1,4 @@
-/* punycode: the procedures of RFC 3492, section 6. */
+/* punycode: implements the procedures in section 6 of RFC 3492. */
 #include "common/base/punycode.h"
 #include <string.h>
 
@@ -110,7 +110,7 @@ bool punycode_decode(const char *encoded, struct code_points *ret)
 {
     const char *dash = strrchr(encoded, '-'), *at = dash != NULL ? dash + 1 : encoded;
     size_t basic = dash != NULL ? (size_t)(dash - encoded) : 0;
-    uint64_t point = FIRST_POINT, place = 0, bias = FIRST_BIAS;
+    uint64_t point = FIRST_POINT, position = 0, bias = FIRST_BIAS;
     if (basic > PUNYCODE_POINTS_MAX)
         return false;
     for (ret->count = 0; ret->count < basic; ret->count++)
@@ -120,12 +120,12 @@ bool punycode_decode(const char *encoded, struct code_points *ret)
         if (ret->count == PUNYCODE_POINTS_MAX || !take_number(&at, bias, &delta))
             return false;
         bias = adapt(delta, ret->count + 1, ret->count == basic);
-        point += (place + delta) / (ret->count + 1);
-        place = (place + delta) % (ret->count + 1);
+        point += (position + delta) / (ret->count + 1);
+        position = (position + delta) % (ret->count + 1);
         if (point > LAST_POINT)
             return false;
-        memmove(ret->at + place + 1, ret->at + place, (ret->count - place) * sizeof(ret->at[0]));
-        ret->at[place++] = (uint32_t)point;
+        memmove(ret->at + position + 1, ret->at + position, (ret->count - position) * sizeof(ret->at[0]));
+        ret->at[position++] = (uint32_t)point;
         ret->count++;
     }
     return true;

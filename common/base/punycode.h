@@ -1,6 +1,7 @@
-/* punycode: RFC 3492 between code points and ASCII. Pure.
+/* punycode: converts between code points and Punycode (RFC 3492).
  *
- * libidn2 and OpenSSL do not export theirs, and their IDNA functions take only labels of domain names. */
+ * libidn2 and OpenSSL do not export their Punycode functions, and their IDNA functions accept only domain name
+ * labels. */
 #ifndef ENFILADE_BASE_PUNYCODE_H
 #define ENFILADE_BASE_PUNYCODE_H
 
@@ -15,7 +16,7 @@ struct code_points {
 
 /* Returns the length of the whole encoding, and writes as much of it as fits into size bytes, without a NUL. */
 size_t punycode_encode(const struct code_points *text, char *ret, size_t size);
-/* Digits are lower case. False: malformed, or too long. */
+/* Accepts only lower-case digits. Returns false if the input is malformed or too long. */
 bool punycode_decode(const char *encoded, struct code_points *ret);
 
 #endif

@@ -74,7 +74,7 @@ int secret_forbid(bool may_trace, struct err *err)
     struct rlimit none = {0, 0};
     if (setrlimit(RLIMIT_CORE, &none) != 0 ||
         (!may_trace && !mutant("UNDUMPABLE") && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0))
-        return err_set(err, ERR_INTERNAL, "cannot forbid core dumps: %s", strerror(errno));
+        return err_set(err, ERR_INTERNAL, "cannot disable core dumps: %s", strerror(errno));
     return 0;
 }
 

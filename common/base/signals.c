@@ -1,10 +1,10 @@
-/* signals: what comes too early stays pending. */
+/* signals: changes the signal mask. */
 #include "common/base/signals.h"
 #include <signal.h>
 #include <stddef.h>
 #include <time.h>
 
-static void change(int how)
+static void change_sighup_mask(int how)
 {
     sigset_t hup;
     (void)sigemptyset(&hup);
@@ -14,24 +14,24 @@ static void change(int how)
 
 void signals_hold_reload(void)
 {
-    change(SIG_BLOCK);
+    change_sighup_mask(SIG_BLOCK);
 }
 
 void signals_allow_reload(void)
 {
-    change(SIG_UNBLOCK);
+    change_sighup_mask(SIG_UNBLOCK);
 }
 
-/* Blocked, they also reach the first process of a container, which otherwise hears no signal without a handler. */
+/* The signals are blocked so that they also reach PID 1 of a container, which ignores signals that have no handler. */
 bool signals_wait_for_stop(unsigned ms)
 {
-    struct timespec most = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
+    struct timespec timeout = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
     sigset_t end, before;
     (void)sigemptyset(&end);
     (void)sigaddset(&end, SIGTERM);
     (void)sigaddset(&end, SIGINT);
     (void)pthread_sigmask(SIG_BLOCK, &end, &before);
-    bool came = sigtimedwait(&end, NULL, &most) > 0;
+    bool has_arrived = sigtimedwait(&end, NULL, &timeout) > 0;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return came;
+    return has_arrived;
 }

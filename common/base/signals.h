@@ -1,12 +1,14 @@
-/* signals: a reload that is asked for (SIGHUP) before anybody listens waits instead of ending the program. */
+/* signals: handles signals that arrive while a program is still starting. */
 #ifndef ENFILADE_BASE_SIGNALS_H
 #define ENFILADE_BASE_SIGNALS_H
 
 #include <stdbool.h>
 
-void signals_hold_reload(void);  /* the first thing that a program does; threads and children inherit it */
-void signals_allow_reload(void); /* once its handler stands; on the thread that has called the first one */
-/* True when SIGTERM or SIGINT came within ms. For a program that waits before it has a loop. */
+/* Blocks SIGHUP, so that an early reload request stays pending and does not kill the program. Call it first in main.
+ * Threads and children inherit the mask. */
+void signals_hold_reload(void);
+void signals_allow_reload(void); /* Unblocks SIGHUP. Call it on the same thread, once the handler is installed. */
+/* Waits up to `ms` for SIGTERM or SIGINT, and returns whether one arrived. For use before the event loop runs. */
 bool signals_wait_for_stop(unsigned ms);
 
 #endif

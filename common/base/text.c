@@ -56,8 +56,9 @@ int text_hex(const char *text, const char *field, uint8_t *ret, size_t len, stru
     lower[i] = '\0';
     if (digits == 2 * len && len <= HEX_MAX && hex_decode(BYTES(lower, i), ret, len) == 0)
         return 0;
-    return err_set(err, ERR_FORMAT, "%s: must be %zu bytes as lower-case hex: %zu digits, here are %zu characters",
-                   field, len, 2 * len, digits);
+    return err_set(err, ERR_FORMAT,
+                   "%s: must be %zu bytes as lower-case hex: %zu digits are expected, but it has %zu characters", field,
+                   len, 2 * len, digits);
 }
 
 int text_base64(const char *text, const char *field, size_t max, struct buf *ret, struct err *err)
@@ -91,7 +92,7 @@ int text_base64_exact(const char *text, const char *field, uint8_t *ret, size_t 
     if (raw.len == len && len > 0)
         memcpy(ret, raw.p, len);
     else
-        rc = err_set(err, ERR_FORMAT, "%s: holds %zu bytes, must be %zu", field, raw.len, len);
+        rc = err_set(err, ERR_FORMAT, "%s: has %zu bytes, must have %zu", field, raw.len, len);
     buf_done(&raw);
     return rc;
 }
@@ -161,7 +162,8 @@ int text_name(const char *text, const char *field, struct err *err)
     if (text == NULL)
         return missing(field, err);
     if (!name_ok(bytes_str(text)))
-        return err_set(err, ERR_FORMAT, "%s: '%.70s' is not a name: 1 to %d of a-z 0-9 . _ -, first a letter or digit",
+        return err_set(err, ERR_FORMAT,
+                       "%s: '%.70s' is not a name: use 1 to %d of a-z 0-9 . _ - and begin with a letter or digit",
                        field, text, NAME_MAX_LEN);
     return 0;
 }

@@ -1,4 +1,4 @@
-/* unicode_line: which characters a text may have, and its signed form. */
+/* unicode_line: checks which characters a line contains, and converts it to and from its signed form. */
 #include "common/base/unicode_line.h"
 #include "common/base/punycode.h"
 #include <stdio.h>
@@ -14,8 +14,8 @@ _Static_assert(PUNYCODE_POINTS_MAX == UNICODE_LINE_SIGNED_MAX, "a character take
 
 enum kind { VISIBLE, RIGHT_TO_LEFT, JOINER, SELECTOR, CONTROL, DIRECTION, INVISIBLE, UNDEFINED };
 
-/* The first row that has a character counts. The invisible ones are Unicode's Default_Ignorable_Code_Point, which
- * includes the ranges that are reserved for more of them. libc has no such class, and its others vary by release. */
+/* The first matching row applies. The invisible characters are Unicode's Default_Ignorable_Code_Point, including the
+ * ranges reserved for future ones. libc has no such class, and its other classes vary between releases. */
 static const struct {
     uint32_t first, last;
     enum kind kind;
@@ -64,7 +64,7 @@ static enum kind kind_of(uint32_t c)
     return (c & 0xfffe) == 0xfffe ? UNDEFINED : VISIBLE;
 }
 
-/* Joiners and selectors shape the character before them. Latin, Greek and Cyrillic letters have no such shapes. */
+/* Joiners and selectors change the shape of the previous character. They have no effect on Latin, Greek or Cyrillic. */
 static bool shapes_previous(const struct code_points *text, size_t i)
 {
     enum kind previous = i > 0 && text->at[i - 1] >= 0x590 ? kind_of(text->at[i - 1]) : CONTROL;
@@ -73,12 +73,12 @@ static bool shapes_previous(const struct code_points *text, size_t i)
 
 static int check_characters(const struct code_points *text, struct err *err)
 {
-    static const char *const faults[] = {[JOINER] = "an invisible character that joins nothing here",
-                                         [SELECTOR] = "an invisible character that shapes nothing here",
+    static const char *const faults[] = {[JOINER] = "an invisible joiner that has no effect here",
+                                         [SELECTOR] = "an invisible variation selector that has no effect here",
                                          [CONTROL] = "a line break or control character",
-                                         [DIRECTION] = "an invisible mark that changes the direction of reading",
+                                         [DIRECTION] = "an invisible mark that changes the text direction",
                                          [INVISIBLE] = "an invisible character",
-                                         [UNDEFINED] = "a character without an agreed appearance"};
+                                         [UNDEFINED] = "an unassigned or private-use character"};
     for (size_t i = 0; i < text->count; i++) {
         enum kind kind = kind_of(text->at[i]);
         if (faults[kind] != NULL && !((kind == JOINER || kind == SELECTOR) && shapes_previous(text, i)))

@@ -39,7 +39,7 @@ static void say_kind(struct bytes plain, struct err *err)
     if (n == 0 || strstr(err->text, ": unknown key; ") == NULL)
         return;
     if (yaml_scan_claims(plain, true, &claim, 1, NULL) == 0 && kind[0] != '\0')
-        (void)snprintf(err->text + n, sizeof(err->text) - n, " (the file says that it is %s)", kind);
+        (void)snprintf(err->text + n, sizeof(err->text) - n, " (the file declares its type as %s)", kind);
 }
 
 int yaml_load(struct bytes text, const char *source, const cyaml_schema_value_t *schema, void **ret_data,

@@ -1,4 +1,4 @@
-/* yaml_scan: one walk over libyaml's events; a check, the line of a field and claims are what is asked on the way. */
+/* yaml_scan: makes one pass over libyaml's events, and calls a visitor for each value. */
 #include "common/base/yaml_scan.h"
 #include "common/base/normalize.h"
 #include <assert.h>
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <yaml.h>
 
-/* ---- the walk over libyaml's events; every check of the pre-scan happens here */
+/* ---- the pass over libyaml's events, which makes all checks */
 
 #define PATH_MAX_LEN 256
 #define INPUT_PIECE 256
@@ -20,25 +20,25 @@ struct level {
     char keys[YAML_KEYS_MAX][YAML_KEYS_MAX + 1];
 };
 
-struct walk {
-    bool typed; /* by a user of this host: other scripts and a "---" in front may stand there */
+struct scan {
+    bool typed; /* see yaml_scan */
     size_t depth, nodes, documents;
-    size_t column;                          /* of the event at hand */
+    size_t column;                          /* of the current event */
     struct level level[YAML_DEPTH_MAX + 1]; /* level[1] is the top mapping */
 };
 
-/* Called for every value; scalar is NULL for mappings and sequences. True ends the walk. */
-typedef bool (*walk_visit)(void *arg, const struct walk *w, const char *scalar);
+/* Called for every value. scalar is NULL for mappings and sequences. Returning true stops the scan. */
+typedef bool (*scan_visit)(void *arg, const struct scan *s, const char *scalar);
 
-/* Signed texts are printable ASCII. Typed ones may have what people see as it is; in comments also what looks like
- * something else. */
+/* Signed text must be printable ASCII. Typed text may also contain visible non-ASCII characters, and its comments may
+ * contain characters that look like ASCII. */
 static int check_bytes(struct bytes text, bool typed, struct err *err)
 {
     struct cursor c = {text};
     bool comment = false;
     while (c.left.len > 0) {
         const uint8_t *at = c.left.p;
-        if (*at >= ' ' && *at < 0x7f && *at != '#') { /* nearly always */
+        if (*at >= ' ' && *at < 0x7f && *at != '#') { /* the common case */
             c.left = BYTES(at + 1, c.left.len - 1);
             continue;
         }
@@ -55,13 +55,13 @@ static int check_bytes(struct bytes text, bool typed, struct err *err)
     return 0;
 }
 
-/* "nodes[3].kem" for the value that the walk has just met */
-static void walk_path(const struct walk *w, char ret[PATH_MAX_LEN])
+/* Writes the path of the current value, such as "nodes[3].kem". */
+static void scan_path(const struct scan *s, char ret[PATH_MAX_LEN])
 {
     size_t n = 0;
     ret[0] = '\0';
-    for (size_t d = 1; d <= w->depth && n < PATH_MAX_LEN; d++) {
-        const struct level *l = &w->level[d];
+    for (size_t d = 1; d <= s->depth && n < PATH_MAX_LEN; d++) {
+        const struct level *l = &s->level[d];
         int more;
         if (!l->mapping)
             more = snprintf(ret + n, PATH_MAX_LEN - n, "[%zu]", l->index);
@@ -73,7 +73,7 @@ static void walk_path(const struct walk *w, char ret[PATH_MAX_LEN])
     }
 }
 
-static int walk_key(struct level *l, const yaml_event_t *e, size_t line, struct err *err)
+static int scan_key(struct level *l, const yaml_event_t *e, size_t line, struct err *err)
 {
     if (e->type != YAML_SCALAR_EVENT || e->data.scalar.length == 0)
         return err_set(err, ERR_FORMAT, "line %zu: a key must be a plain word", line);
@@ -83,7 +83,7 @@ static int walk_key(struct level *l, const yaml_event_t *e, size_t line, struct 
     const char *key = (const char *)e->data.scalar.value;
     for (size_t i = 0; i < l->key_count; i++)
         if (strcmp(l->keys[i], key) == 0)
-            return err_set(err, ERR_FORMAT, "line %zu: %s: this key stands here twice; keep one", line, key);
+            return err_set(err, ERR_FORMAT, "line %zu: %s: this key appears twice; keep one", line, key);
     memcpy(l->keys[l->key_count], key, e->data.scalar.length + 1);
     l->key_count++;
     l->line = line;
@@ -91,26 +91,26 @@ static int walk_key(struct level *l, const yaml_event_t *e, size_t line, struct 
     return 0;
 }
 
-/* A value begins: where does it stand? */
-static void walk_place(struct walk *w, size_t line)
+/* Advances the current mapping or sequence to the value that begins here. */
+static void begin_value(struct scan *s, size_t line)
 {
-    struct level *l = &w->level[w->depth];
-    if (w->depth == 0)
+    struct level *l = &s->level[s->depth];
+    if (s->depth == 0)
         return;
     if (l->mapping)
         l->key_next = true;
     else {
         l->index++;
         l->line = line;
-        l->column = w->column;
+        l->column = s->column;
     }
 }
 
-static int walk_push(struct walk *w, bool mapping, size_t line, struct err *err)
+static int scan_push(struct scan *s, bool mapping, size_t line, struct err *err)
 {
-    if (w->depth == YAML_DEPTH_MAX)
+    if (s->depth == YAML_DEPTH_MAX)
         return err_set(err, ERR_TOO_LONG, "line %zu: nested deeper than %d levels", line, YAML_DEPTH_MAX);
-    struct level *l = &w->level[++w->depth];
+    struct level *l = &s->level[++s->depth];
     l->mapping = l->key_next = mapping;
     l->index = SIZE_MAX; /* the first entry makes it 0 */
     l->key_count = 0;
@@ -122,7 +122,7 @@ static int check_scalar(const yaml_event_t *e, size_t line, bool typed, struct e
 {
     yaml_scalar_style_t style = e->data.scalar.style;
     if (style == YAML_LITERAL_SCALAR_STYLE || style == YAML_FOLDED_SCALAR_STYLE)
-        return err_set(err, ERR_FORMAT, "line %zu: block text (| or >) is not used here; write the value on one line",
+        return err_set(err, ERR_FORMAT, "line %zu: block text (| or >) is not supported; write the value on one line",
                        line);
     if (e->end_mark.line != e->start_mark.line) /* "1\, newline, 0" would read as 10 */
         return err_set(err, ERR_FORMAT, "line %zu: write the value on one line", line);
@@ -131,13 +131,14 @@ static int check_scalar(const yaml_event_t *e, size_t line, bool typed, struct e
         bool control = *c.left.p < 0x20;
         enum normalize_kind kind = normalize_next(&c);
         if (control || kind == NORMALIZE_HIDDEN || (!typed && kind != NORMALIZE_ASCII))
-            return err_set(err, ERR_FORMAT, "line %zu: a tab, or an escape for what is not printable%s, in a value",
+            return err_set(err, ERR_FORMAT,
+                           "line %zu: a value contains a tab, or an escape for a character that is not printable%s",
                            line, typed ? "" : " ASCII");
     }
     return 0;
 }
 
-static int check_marks(const yaml_event_t *e, size_t line, struct err *err)
+static int check_anchor_and_tag(const yaml_event_t *e, size_t line, struct err *err)
 {
     bool anchor = false, tag = false;
     switch (e->type) {
@@ -166,60 +167,60 @@ static int check_marks(const yaml_event_t *e, size_t line, struct err *err)
     return 0;
 }
 
-/* Linters ask for a "---" before a configuration; a signed text has one beginning. */
-static int check_document(struct walk *w, const yaml_event_t *e, size_t line, struct err *err)
+/* A configuration may begin with "---", because linters ask for it. A signed text may not. */
+static int check_document(struct scan *s, const yaml_event_t *e, size_t line, struct err *err)
 {
     bool start = e->type == YAML_DOCUMENT_START_EVENT;
     bool implicit = start ? e->data.document_start.implicit : e->data.document_end.implicit;
     bool directive =
         start && (e->data.document_start.version_directive != NULL ||
                   e->data.document_start.tag_directives.start != e->data.document_start.tag_directives.end);
-    if (start && ++w->documents > 1)
-        return err_set(err, ERR_FORMAT, "line %zu: a second document begins here; one text holds one", line);
-    if (directive || (!implicit && !w->typed))
+    if (start && ++s->documents > 1)
+        return err_set(err, ERR_FORMAT, "line %zu: a second document begins here; a file may contain only one", line);
+    if (directive || (!implicit && !s->typed))
         return err_set(err, ERR_FORMAT, "line %zu: document markers (---, ...) and directives (%%) are refused", line);
     return 0;
 }
 
-/* One event; *ret_value says that a value stands at the walk's place. */
-static int walk_event(struct walk *w, const yaml_event_t *e, bool *ret_value, struct err *err)
+/* Processes one event. *ret_value is set if the event begins a value. */
+static int scan_event(struct scan *s, const yaml_event_t *e, bool *ret_value, struct err *err)
 {
     size_t line = e->start_mark.line + 1;
     *ret_value = false;
-    TRY(check_marks(e, line, err));
+    TRY(check_anchor_and_tag(e, line, err));
     switch (e->type) {
     case YAML_DOCUMENT_START_EVENT:
     case YAML_DOCUMENT_END_EVENT:
-        return check_document(w, e, line, err);
+        return check_document(s, e, line, err);
     case YAML_SCALAR_EVENT:
-        TRY(check_scalar(e, line, w->typed, err));
+        TRY(check_scalar(e, line, s->typed, err));
         break;
     case YAML_SEQUENCE_START_EVENT:
     case YAML_MAPPING_START_EVENT:
         break;
     case YAML_SEQUENCE_END_EVENT:
     case YAML_MAPPING_END_EVENT:
-        assert(w->depth > 0); /* libyaml ends only what it has begun */
-        w->depth--;
+        assert(s->depth > 0); /* libyaml ends only what it has begun */
+        s->depth--;
         return 0;
     default:
         return 0;
     }
-    if (++w->nodes > YAML_NODES_MAX)
+    if (++s->nodes > YAML_NODES_MAX)
         return err_set(err, ERR_TOO_LONG, "line %zu: more than %d values", line, YAML_NODES_MAX);
-    if (w->depth == 0 && e->type != YAML_MAPPING_START_EVENT)
+    if (s->depth == 0 && e->type != YAML_MAPPING_START_EVENT)
         return err_set(err, ERR_FORMAT, "line %zu: the text must be a list of \"key: value\" lines", line);
-    struct level *l = &w->level[w->depth];
-    if (w->depth > 0 && l->mapping && l->key_next) {
-        l->column = w->column;
-        return walk_key(l, e, line, err);
+    struct level *l = &s->level[s->depth];
+    if (s->depth > 0 && l->mapping && l->key_next) {
+        l->column = s->column;
+        return scan_key(l, e, line, err);
     }
-    walk_place(w, line);
+    begin_value(s, line);
     *ret_value = true;
     return 0;
 }
 
-/* libyaml's words, but for what people do not see. */
+/* Reports libyaml's message, unless the line contains a tab, which users cannot see. */
 static int not_yaml(struct bytes text, const yaml_parser_t *parser, struct err *err)
 {
     size_t line = parser->problem_mark.line + 1;
@@ -229,55 +230,55 @@ static int not_yaml(struct bytes text, const yaml_parser_t *parser, struct err *
         if (cursor_line(&c, &at) != 0)
             at = c.left;
     if (at.len > 0 && memchr(at.p, '\t', at.len) != NULL)
-        return err_set(err, ERR_FORMAT, "line %zu: a tab stands here; indent with spaces", line);
+        return err_set(err, ERR_FORMAT, "line %zu: this line contains a tab; indent with spaces", line);
     return err_set(err, ERR_FORMAT, "line %zu: not YAML: %s", line,
                    parser->problem != NULL ? parser->problem : "cannot be read");
 }
 
-static int walk_step(struct walk *w, struct bytes text, yaml_parser_t *parser, walk_visit visit, void *arg,
+static int scan_step(struct scan *s, struct bytes text, yaml_parser_t *parser, scan_visit visit, void *arg,
                      bool *ret_end, struct err *err)
 {
     yaml_event_t e;
     bool is_yaml = yaml_parser_parse(parser, &e);
-    w->column = (is_yaml ? e.start_mark : parser->problem_mark).column + 1;
+    s->column = (is_yaml ? e.start_mark : parser->problem_mark).column + 1;
     if (!is_yaml)
         return not_yaml(text, parser, err);
     bool value;
-    int rc = walk_event(w, &e, &value, err);
+    int rc = scan_event(s, &e, &value, err);
     bool open = e.type == YAML_SEQUENCE_START_EVENT || e.type == YAML_MAPPING_START_EVENT;
-    if (rc == 0 && value && visit != NULL && w->depth > 0)
-        *ret_end = visit(arg, w, open ? NULL : (const char *)e.data.scalar.value);
+    if (rc == 0 && value && visit != NULL && s->depth > 0)
+        *ret_end = visit(arg, s, open ? NULL : (const char *)e.data.scalar.value);
     if (rc == 0 && value && open)
-        rc = walk_push(w, e.type == YAML_MAPPING_START_EVENT, e.start_mark.line + 1, err);
+        rc = scan_push(s, e.type == YAML_MAPPING_START_EVENT, e.start_mark.line + 1, err);
     if (e.type == YAML_STREAM_END_EVENT)
         *ret_end = true;
     yaml_event_delete(&e);
     return rc;
 }
 
-/* What people take for a configuration, where libyaml's words would not help. */
+/* Recognises files that users mistake for a configuration, where libyaml's message would not help. */
 static int check_begin(struct bytes text, struct err *err)
 {
     static const struct {
-        const char *begin, *words;
+        const char *begin, *message;
     } rows[] = {
-        {"-----BEGIN ", "this is a key or a certificate (PEM), not a text of \"key: value\" lines"},
-        {"```", "a Markdown fence (```) stands here; remove it, and the one at the end"},
+        {"-----BEGIN ", "this is a key or a certificate (PEM), not a file of \"key: value\" lines"},
+        {"```", "the file begins with a Markdown fence (```); remove it and the one at the end"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if (text.len >= strlen(rows[i].begin) && memcmp(text.p, rows[i].begin, strlen(rows[i].begin)) == 0)
-            return err_set(err, ERR_FORMAT, "line 1: %s", rows[i].words);
+            return err_set(err, ERR_FORMAT, "line 1: %s", rows[i].message);
     if (text.len > 0 && memmem(text.p, text.len, "\n\n\xe2\x80\x94 ", 6) != NULL)
         return err_set(err, ERR_FORMAT, "line 1: this is a signed document, not a configuration");
     return 0;
 }
 
-/* In small pieces: libyaml decodes all that it is given, and who asks for claims stops after a few lines. */
-static int on_input(void *arg, unsigned char *out, size_t room, size_t *ret_len)
+/* Supplies input in small chunks, because libyaml decodes all that it gets and yaml_claims stops after a few lines. */
+static int on_input(void *arg, unsigned char *out, size_t size, size_t *ret_len)
 {
     struct bytes *left = arg;
     size_t len = left->len < INPUT_PIECE ? left->len : INPUT_PIECE;
-    *ret_len = len < room ? len : room;
+    *ret_len = len < size ? len : size;
     if (*ret_len > 0) {
         memcpy(out, left->p, *ret_len);
         *left = BYTES(left->p + *ret_len, left->len - *ret_len);
@@ -285,32 +286,32 @@ static int on_input(void *arg, unsigned char *out, size_t room, size_t *ret_len)
     return 1;
 }
 
-/* ret_column: NULL, or the one at which the walk failed; written only then. */
-static int walk_text(struct bytes text, bool typed, walk_visit visit, void *arg, size_t *ret_column, struct err *err)
+/* On failure, writes the column to ret_column unless that is NULL. */
+static int scan_text(struct bytes text, bool typed, scan_visit visit, void *arg, size_t *ret_column, struct err *err)
 {
     TRY(check_begin(text, err));
     TRY(check_bytes(text, typed, err));
-    struct walk *w = malloc(sizeof(*w));
+    struct scan *s = malloc(sizeof(*s));
     yaml_parser_t parser;
-    if (w == NULL || !yaml_parser_initialize(&parser)) {
-        free(w);
+    if (s == NULL || !yaml_parser_initialize(&parser)) {
+        free(s);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
-    w->typed = typed;
-    w->depth = w->nodes = w->documents = 0;
+    s->typed = typed;
+    s->depth = s->nodes = s->documents = 0;
     yaml_parser_set_encoding(&parser, YAML_UTF8_ENCODING);
     struct bytes left = text;
     yaml_parser_set_input(&parser, on_input, &left);
     bool end = false;
     int rc = 0;
     while (rc == 0 && !end)
-        rc = walk_step(w, text, &parser, visit, arg, &end, err);
+        rc = scan_step(s, text, &parser, visit, arg, &end, err);
     if (rc != 0 && ret_column != NULL)
-        *ret_column = w->column;
-    if (rc == 0 && w->documents == 0)
+        *ret_column = s->column;
+    if (rc == 0 && s->documents == 0)
         rc = err_set(err, ERR_FORMAT, "line 1: the text is empty");
     yaml_parser_delete(&parser);
-    free(w);
+    free(s);
     return rc;
 }
 
@@ -322,12 +323,12 @@ struct find {
     size_t line, column;
 };
 
-static bool on_find(void *arg, const struct walk *w, const char *scalar)
+static bool on_find(void *arg, const struct scan *s, const char *scalar)
 {
     struct find *f = arg;
     (void)scalar;
     char path[PATH_MAX_LEN];
-    walk_path(w, path);
+    scan_path(s, path);
     size_t n = strlen(path);
     if (n <= f->best_len || strncmp(path, f->field, n) != 0)
         return false;
@@ -335,17 +336,17 @@ static bool on_find(void *arg, const struct walk *w, const char *scalar)
     if (next != '\0' && next != '.' && next != '[')
         return false;
     f->best_len = n;
-    f->line = w->level[w->depth].line;
-    f->column = w->level[w->depth].column;
+    f->line = s->level[s->depth].line;
+    f->column = s->level[s->depth].column;
     return next == '\0';
 }
 
-/* In a text as it was typed or signed. */
+/* Accepts both typed and signed text. */
 static bool find_field(struct bytes text, struct find *f)
 {
     struct buf plain;
     bool found =
-        normalize_text(text, &plain, NULL, NULL) == 0 && walk_text(buf_view(&plain), true, on_find, f, NULL, NULL) == 0;
+        normalize_text(text, &plain, NULL, NULL) == 0 && scan_text(buf_view(&plain), true, on_find, f, NULL, NULL) == 0;
     buf_done(&plain);
     return found;
 }
@@ -372,7 +373,7 @@ void yaml_add_column(struct bytes text, struct err *err)
     if (line == 0 || strncmp(end, ": ", 2) != 0)
         return;
     (void)snprintf(field, sizeof(field), "%.*s", (int)strcspn(end + 2, ":"), end + 2);
-    if (walk_text(text, false, NULL, NULL, &column, NULL) == 0 && find_field(text, &f) && f.line == line)
+    if (scan_text(text, false, NULL, NULL, &column, NULL) == 0 && find_field(text, &f) && f.line == line)
         column = f.column;
     if (column != 0)
         (void)err_set(err, err->code, "%.*s, column %zu%s", (int)(end - old), old, column, end);
@@ -401,12 +402,12 @@ struct claims {
     const char *too_long;
 };
 
-static bool on_claim(void *arg, const struct walk *w, const char *scalar)
+static bool on_claim(void *arg, const struct scan *s, const char *scalar)
 {
     struct claims *c = arg;
-    if (w->depth != 1 || scalar == NULL)
+    if (s->depth != 1 || scalar == NULL)
         return false;
-    const struct level *l = &w->level[1];
+    const struct level *l = &s->level[1];
     for (size_t i = 0; i < c->count; i++) {
         const struct yaml_claim *claim = &c->claims[i];
         if (strcmp(claim->key, l->keys[l->key_count - 1]) != 0)
@@ -425,7 +426,7 @@ int yaml_scan_claims(struct bytes text, bool typed, const struct yaml_claim *cla
     for (size_t i = 0; i < count; i++)
         claims[i].ret[0] = '\0';
     struct claims c = {.claims = claims, .count = count};
-    TRY(walk_text(text, typed, on_claim, &c, NULL, err));
+    TRY(scan_text(text, typed, on_claim, &c, NULL, err));
     if (c.too_long != NULL)
         return err_set(err, ERR_FORMAT, "line %u: %s: too long", yaml_line(text, c.too_long), c.too_long);
     return 0;
@@ -438,5 +439,5 @@ int yaml_claims(struct bytes text, const struct yaml_claim *claims, size_t count
 
 int yaml_scan(struct bytes text, bool typed, struct err *err)
 {
-    return walk_text(text, typed, NULL, NULL, NULL, err);
+    return scan_text(text, typed, NULL, NULL, NULL, err);
 }

@@ -1,10 +1,10 @@
-/* yaml_trace: libcyaml tells an error inside out, one line a level; people get the field, its line and the remedy. */
+/* yaml_trace: builds a field's path from libcyaml's log, which has one line per nesting level, innermost first. */
 #include "common/base/yaml_trace.h"
 #include <stdio.h>
 #include <string.h>
 
 #define FIELD_MAX 256 /* "nodes[3].kem" */
-#define WORDS_MAX 200
+#define CHOICES_MAX 200
 
 static void on_cyaml_log(cyaml_log_t level, void *ctx, const char *format, va_list args)
 {
@@ -27,7 +27,8 @@ static void on_cyaml_log(cyaml_log_t level, void *ctx, const char *format, va_li
         t->step[t->count++] = s; /* a mapping before its first key */
 }
 
-/* Outermost first; cyaml counts entries from 1. `own` is false when the innermost key only tells the mapping. */
+/* Writes the path, outermost first. libcyaml counts entries from 1. If `own` is false, the innermost key is omitted,
+ * because it only identifies the enclosing mapping. */
 static void trace_path(const struct trace *t, bool own, char ret[FIELD_MAX])
 {
     size_t n = 0;
@@ -50,14 +51,14 @@ static const struct {
     bool names_key; /* the message ends with the key, which belongs to the path */
     bool sequence;  /* about the whole sequence: the innermost entry does not belong to the path */
 } trace_rows[] = {
-    {"Load: Unexpected key: ", "unknown key; see the manual for the keys that may stand here", true, false},
+    {"Load: Unexpected key: ", "unknown key; see the manual for the keys that are allowed here", true, false},
     {"Load: Missing required mapping field: ", "missing; add this key", true, false},
-    {"Load: Mapping field already seen: ", "this key stands here twice; keep one", true, false},
+    {"Load: Mapping field already seen: ", "this key appears twice; keep one", true, false},
     {"Load: Insufficient entries ", "too few entries", false, true},
     {"Load: Excessive entries ", "too many entries", false, true},
-    {"Load: STRING length < ", "empty, or shorter than it must be", false, false},
+    {"Load: STRING length < ", "empty or too short", false, false},
     {"Load: STRING length > ", "too long", false, false},
-    {"Load: Invalid ENUM value: ", "not one of the words that may stand here", false, false},
+    {"Load: Invalid ENUM value: ", "not one of the allowed values", false, false},
     {"Load: Expecting MAPPING", "must be a mapping (key: value)", false, false},
     {"Load: Expecting SEQUENCE", "must be a list", false, false},
     {"Load: Expecting STRING", "must be one value", false, false},
@@ -77,8 +78,8 @@ static const cyaml_schema_value_t *schema_field(const cyaml_schema_value_t *sche
     return f != NULL && f->key != NULL ? &f->value : NULL;
 }
 
-/* The words of the schema at the place of the trace: ": local, confirmed"; "" when there are none. */
-static void trace_words(const struct trace *t, const cyaml_schema_value_t *schema, char ret[WORDS_MAX])
+/* Lists the enum values that the schema allows at the trace's path, as in ": local, confirmed", or writes "". */
+static void trace_choices(const struct trace *t, const cyaml_schema_value_t *schema, char ret[CHOICES_MAX])
 {
     size_t n = 0;
     ret[0] = '\0';
@@ -88,14 +89,15 @@ static void trace_words(const struct trace *t, const cyaml_schema_value_t *schem
                                              : schema;
     if (schema == NULL || schema->type != CYAML_ENUM)
         return;
-    for (uint32_t i = 0; i < schema->enumeration.count && n < WORDS_MAX; i++)
-        n += (size_t)snprintf(ret + n, WORDS_MAX - n, "%s %s", i == 0 ? ":" : ",", schema->enumeration.strings[i].str);
+    for (uint32_t i = 0; i < schema->enumeration.count && n < CHOICES_MAX; i++)
+        n +=
+            (size_t)snprintf(ret + n, CHOICES_MAX - n, "%s %s", i == 0 ? ":" : ",", schema->enumeration.strings[i].str);
 }
 
 int yaml_trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_t *schema, struct bytes text,
                     const char *source, struct err *err)
 {
-    char path[FIELD_MAX], field[2 * FIELD_MAX], words[WORDS_MAX];
+    char path[FIELD_MAX], field[2 * FIELD_MAX], choices[CHOICES_MAX];
     if (code == CYAML_ERR_OOM)
         return err_set(err, ERR_NOMEM, "%s: out of memory", source);
     for (size_t i = 0; i < sizeof(trace_rows) / sizeof(trace_rows[0]); i++) {
@@ -107,9 +109,9 @@ int yaml_trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_
         trace_path(t, !trace_rows[i].names_key, path);
         const char *key = trace_rows[i].names_key ? t->message + n : "";
         (void)snprintf(field, sizeof(field), "%s%s%s", path, path[0] != '\0' && key[0] != '\0' ? "." : "", key);
-        trace_words(t, schema, words);
+        trace_choices(t, schema, choices);
         return err_set(err, ERR_FORMAT, "%s: line %u: %s: %s%s", source, yaml_line(text, field), field,
-                       trace_rows[i].ours, words);
+                       trace_rows[i].ours, choices);
     }
     trace_path(t, true, path);
     return err_set(err, ERR_FORMAT, "%s: line %u: %s: %s", source, yaml_line(text, path), path,

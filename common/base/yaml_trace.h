@@ -1,5 +1,4 @@
-/* yaml_trace: what libcyaml says of a text that does not fit its schema, as one line for people. Only yaml.c uses it.
- */
+/* yaml_trace: turns libcyaml's error log into a one-line message. Only yaml.c uses it. */
 #ifndef ENFILADE_BASE_YAML_TRACE_H
 #define ENFILADE_BASE_YAML_TRACE_H
 
@@ -20,9 +19,9 @@ struct trace {
     size_t count;
 };
 
-/* How libcyaml is called; t collects what it says, and may be NULL. It must begin as {0}. */
+/* Returns the configuration for libcyaml. t, which must be zeroed or NULL, collects the error log. */
 cyaml_config_t yaml_trace_config(struct trace *t);
-/* "SOURCE: line 3: stages[0].audit: …". Returns ERR_FORMAT or ERR_NOMEM. */
+/* Sets a message such as "SOURCE: line 3: stages[0].audit: …". Returns ERR_FORMAT or ERR_NOMEM. */
 int yaml_trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_t *schema, struct bytes text,
                     const char *source, struct err *err);
 

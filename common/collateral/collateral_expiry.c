@@ -1,9 +1,9 @@
-/* collateral_expiry: the evidence leaves of the policies in force, against the labels of a stock. */
+/* collateral_expiry: compares the evidence factors of the current policies with the labels of a collateral set. */
 #include "common/collateral/collateral_expiry.h"
 #include "common/factors/evidence.h"
 #include <string.h>
 
-/* Nobody renewed it so long: its machines are gone. */
+/* An item that has been expired for this long is assumed to belong to retired machines. */
 #define RETIRED_MS (UINT64_C(14) * 86400000)
 #define FORMATS_MAX 32
 
@@ -40,15 +40,15 @@ bool collateral_is_needed(const struct shelf *s)
     return any;
 }
 
-struct survey {
-    const struct collateral_set *stock;
+struct usage {
+    const struct collateral_set *set;
     uint64_t now_ms;
     const char *missing[FORMATS_MAX];
     size_t missing_count;
     bool is_used[COLLATERAL_SET_NAMES_MAX];
 };
 
-static void note_missing(struct survey *v, const char *format)
+static void note_missing(struct usage *v, const char *format)
 {
     for (size_t i = 0; i < v->missing_count; i++)
         if (strcmp(v->missing[i], format) == 0)
@@ -57,50 +57,50 @@ static void note_missing(struct survey *v, const char *format)
         v->missing[v->missing_count++] = format;
 }
 
-static void survey_leaf(void *arg, const struct factor *leaf)
+static void add_usage(void *arg, const struct factor *leaf)
 {
-    struct survey *v = arg;
-    bool lacks = evidence_needs_collateral(leaf);
-    for (size_t i = 0, count = collateral_set_count(v->stock); i < count; i++) {
-        if (v->is_used[i] && !lacks)
+    struct usage *v = arg;
+    bool is_missing = evidence_needs_collateral(leaf);
+    for (size_t i = 0, count = collateral_set_count(v->set); i < count; i++) {
+        if (v->is_used[i] && !is_missing)
             continue;
-        const struct collateral_item *item = collateral_set_at(v->stock, i);
+        const struct collateral_item *item = collateral_set_at(v->set, i);
         if (!evidence_uses_item(leaf, item->label.name))
             continue;
         v->is_used[i] = true;
-        lacks = lacks && (item->size == 0 || item->label.expires_ms <= v->now_ms);
+        is_missing = is_missing && (item->size == 0 || item->label.expires_ms <= v->now_ms);
     }
-    if (lacks)
+    if (is_missing)
         note_missing(v, evidence_asked(leaf));
 }
 
-static void tell_step(const struct survey *v, enum expiry_step step, collateral_expiry_fn ending, void *arg)
+static void report_step(const struct usage *v, enum expiry_step step, collateral_expiry_fn report, void *arg)
 {
     struct expiry_item more = {EXPIRY_COLLATERAL_MORE, "", 0, UINT64_MAX};
     size_t found = 0;
-    for (size_t i = 0; i < collateral_set_count(v->stock); i++) {
-        const struct collateral_label *l = &collateral_set_at(v->stock, i)->label;
+    for (size_t i = 0; i < collateral_set_count(v->set); i++) {
+        const struct collateral_label *l = &collateral_set_at(v->set, i)->label;
         if (!v->is_used[i] || expiry_step(l->issued_ms, l->expires_ms, v->now_ms) != step ||
             (step == EXPIRY_OVER && v->now_ms - l->expires_ms > RETIRED_MS))
             continue;
         if (found++ < COLLATERAL_EXPIRY_NAMED_MAX) {
-            ending(arg, &(struct expiry_item){EXPIRY_COLLATERAL, l->name, 0, l->expires_ms}, step);
+            report(arg, &(struct expiry_item){EXPIRY_COLLATERAL, l->name, 0, l->expires_ms}, step);
             continue;
         }
         more.version++;
         more.expires_ms = l->expires_ms < more.expires_ms ? l->expires_ms : more.expires_ms;
     }
     if (more.version > 0)
-        ending(arg, &more, step);
+        report(arg, &more, step);
 }
 
-void collateral_expiry_each(const struct shelf *s, const struct collateral_set *stock, uint64_t now_ms,
-                            collateral_expiry_fn ending, void *arg)
+void collateral_expiry_each(const struct shelf *s, const struct collateral_set *set, uint64_t now_ms,
+                            collateral_expiry_fn report, void *arg)
 {
-    struct survey v = {.stock = stock, .now_ms = now_ms};
-    each_leaf(s, survey_leaf, &v);
+    struct usage v = {.set = set, .now_ms = now_ms};
+    each_leaf(s, add_usage, &v);
     for (size_t i = 0; i < v.missing_count; i++)
-        ending(arg, &(struct expiry_item){EXPIRY_COLLATERAL_MISSING, v.missing[i], 0, 0}, EXPIRY_OVER);
+        report(arg, &(struct expiry_item){EXPIRY_COLLATERAL_MISSING, v.missing[i], 0, 0}, EXPIRY_OVER);
     for (enum expiry_step step = EXPIRY_OVER; step > EXPIRY_FAR; step--)
-        tell_step(&v, step, ending, arg);
+        report_step(&v, step, report, arg);
 }

@@ -1,4 +1,4 @@
-/* collateral_file: finds where items end; the codec reads them. */
+/* collateral_file: finds the boundaries between items, and lets the codec parse them. */
 #include "common/collateral/collateral_file.h"
 
 #define PIECES_TAG 0x0a /* field 1, with a length */
@@ -26,7 +26,7 @@ int collateral_file_next_batch(struct cursor *file, struct message **ret, struct
     size_t len = 0;
     for (size_t i = 0; i < COLLATERAL_BATCH_MAX && len < COLLATERAL_BATCH_BYTES && len < all.len; i++) {
         if (take_item(file, &item) != 0)
-            return err_set(err, ERR_FORMAT, "cut off, or another kind of file");
+            return err_set(err, ERR_FORMAT, "truncated, or not a collateral file");
         if (item.len > COLLATERAL_ITEM_MAX)
             return err_set(err, ERR_TOO_LONG, "an item of more than %zu bytes", COLLATERAL_ITEM_MAX);
         len = all.len - file->left.len;

@@ -1,4 +1,4 @@
-/* collateral_set: a sorted array of shared items. */
+/* collateral_set: keeps reference-counted items in an array that is sorted by name. */
 #include "common/collateral/collateral_set.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -6,18 +6,18 @@
 
 struct collateral_set {
     struct collateral_item **at;
-    size_t count, places, bytes, refs;
+    size_t count, capacity, bytes, refs;
     uint8_t digest[HASH_LEN];
 };
 
 /* ---- items */
 
-static struct bytes copy_to(uint8_t **place, struct bytes from)
+static struct bytes copy_to(uint8_t **dest, struct bytes from)
 {
-    struct bytes copy = BYTES(*place, from.len);
+    struct bytes copy = BYTES(*dest, from.len);
     if (from.len > 0)
-        memcpy(*place, from.p, from.len);
-    *place += from.len;
+        memcpy(*dest, from.p, from.len);
+    *dest += from.len;
     return copy;
 }
 
@@ -32,12 +32,12 @@ int collateral_item_new(const struct collateral_label *label, const struct msg_p
     struct collateral_item *item = malloc(sizeof(*item) + count * sizeof(item->parts[0]) + size);
     if (item == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    uint8_t *place = (uint8_t *)(item->parts + count);
+    uint8_t *dest = (uint8_t *)(item->parts + count);
     *item = (struct collateral_item){.label = *label, .size = size, .refs = 1};
-    item->piece = (struct msg_piece){copy_to(&place, piece->format), {item->parts, count}};
+    item->piece = (struct msg_piece){copy_to(&dest, piece->format), {item->parts, count}};
     for (size_t i = 0; i < count; i++) {
-        item->parts[i].name = copy_to(&place, piece->parts.at[i].name);
-        item->parts[i].data = copy_to(&place, piece->parts.at[i].data);
+        item->parts[i].name = copy_to(&dest, piece->parts.at[i].name);
+        item->parts[i].data = copy_to(&dest, piece->parts.at[i].data);
     }
     *ret = item;
     return 0;
@@ -49,19 +49,19 @@ void collateral_item_unref(struct collateral_item *item)
         free(item);
 }
 
-/* ---- life */
+/* ---- creating and freeing */
 
 int collateral_set_copy(const struct collateral_set *s, struct collateral_set **ret)
 {
-    size_t count = collateral_set_count(s), places = count + COLLATERAL_BATCH_MAX;
+    size_t count = collateral_set_count(s), capacity = count + COLLATERAL_BATCH_MAX;
     struct collateral_set *copy = malloc(sizeof(*copy));
-    struct collateral_item **at = calloc(places, sizeof(struct collateral_item *));
+    struct collateral_item **at = calloc(capacity, sizeof(struct collateral_item *));
     if (copy == NULL || at == NULL) {
         free(copy);
         free(at);
         return ERR_NOMEM;
     }
-    *copy = (struct collateral_set){.at = at, .count = count, .places = places, .refs = 1};
+    *copy = (struct collateral_set){.at = at, .count = count, .capacity = capacity, .refs = 1};
     collateral_set_digest(s, copy->digest);
     for (size_t i = 0; i < count; i++) {
         at[i] = s->at[i];
@@ -148,15 +148,15 @@ static bool is_newer(const struct collateral_label *a, const struct collateral_l
     return a->issued_ms != b->issued_ms ? a->issued_ms > b->issued_ms : a->expires_ms > b->expires_ms;
 }
 
-/* Parts that a wrong clock has cost may come again. */
+/* An item whose data was dropped as expired may be added again, because the clock may have been wrong. */
 bool collateral_set_lacks(const struct collateral_set *s, const struct collateral_label *label)
 {
     const struct collateral_item *held = collateral_set_find(s, bytes_str(label->name));
     return held == NULL || is_newer(label, &held->label) || (held->size == 0 && !is_newer(&held->label, label));
 }
 
-/* Into the digest, or out of it. */
-static void toggle(struct collateral_set *s, const struct collateral_item *item)
+/* XORs the item's hash into the digest, which adds or removes it. */
+static void toggle_digest(struct collateral_set *s, const struct collateral_item *item)
 {
     uint8_t hash[HASH_LEN];
     struct th *t = th_begin("collateral-label");
@@ -174,30 +174,30 @@ static void toggle(struct collateral_set *s, const struct collateral_item *item)
 static void replace(struct collateral_set *s, size_t i, struct collateral_item *item)
 {
     if (s->at[i] != NULL) {
-        toggle(s, s->at[i]);
+        toggle_digest(s, s->at[i]);
         s->bytes -= s->at[i]->size;
         collateral_item_unref(s->at[i]);
     }
-    toggle(s, item);
+    toggle_digest(s, item);
     s->bytes += item->size;
     s->at[i] = item;
 }
 
-static int make_room(struct collateral_set *s, const struct collateral_item *item, const struct collateral_item *held,
-                     uint64_t now_ms, struct err *err)
+static int drop_expired_until_it_fits(struct collateral_set *s, const struct collateral_item *item,
+                                      const struct collateral_item *held, uint64_t now_ms, struct err *err)
 {
     static const struct msg_piece nothing;
-    size_t most = COLLATERAL_SET_BYTES_MAX - item->size + (held != NULL ? held->size : 0);
-    for (size_t i = 0; i < s->count && s->bytes > most; i++) {
-        struct collateral_item *bare = NULL;
+    size_t limit = COLLATERAL_SET_BYTES_MAX - item->size + (held != NULL ? held->size : 0);
+    for (size_t i = 0; i < s->count && s->bytes > limit; i++) {
+        struct collateral_item *label_only = NULL;
         if (s->at[i] == held || s->at[i]->size == 0 || s->at[i]->label.expires_ms > now_ms)
             continue;
-        TRY(collateral_item_new(&s->at[i]->label, &nothing, &bare, err));
-        replace(s, i, bare);
+        TRY(collateral_item_new(&s->at[i]->label, &nothing, &label_only, err));
+        replace(s, i, label_only);
     }
-    if (s->bytes > most)
+    if (s->bytes > limit)
         return err_set(err, ERR_FULL,
-                       "no room for %s: %zu MiB of collateral are in date; import only what your "
+                       "no space for %s: unexpired collateral has reached the limit of %zu MiB; import only what your "
                        "machines need",
                        item->label.name, COLLATERAL_SET_BYTES_MAX >> 20);
     return 0;
@@ -205,12 +205,12 @@ static int make_room(struct collateral_set *s, const struct collateral_item *ite
 
 static int open_gap(struct collateral_set *s, size_t i, struct err *err)
 {
-    if (s->count == s->places) {
-        struct collateral_item **at = reallocarray(s->at, 2 * s->places, sizeof(struct collateral_item *));
+    if (s->count == s->capacity) {
+        struct collateral_item **at = reallocarray(s->at, 2 * s->capacity, sizeof(struct collateral_item *));
         if (at == NULL)
             return err_set(err, ERR_NOMEM, "out of memory");
         s->at = at;
-        s->places *= 2;
+        s->capacity *= 2;
     }
     memmove(s->at + i + 1, s->at + i, (s->count++ - i) * sizeof(struct collateral_item *));
     s->at[i] = NULL;
@@ -224,13 +224,14 @@ int collateral_set_put(struct collateral_set *s, struct collateral_item *item, u
     assert(s->refs == 1);
     const struct collateral_item *held = collateral_set_find(s, bytes_str(name));
     if (held != NULL && is_newer(&held->label, &item->label))
-        return err_set(err, ERR_STALE, "a newer %s is here", name);
+        return err_set(err, ERR_STALE, "a newer %s is already stored", name);
     if (held == NULL && s->count == COLLATERAL_SET_NAMES_MAX)
-        return err_set(err, ERR_FULL, "no room for %s: a node knows at most %u names", name, COLLATERAL_SET_NAMES_MAX);
+        return err_set(err, ERR_FULL, "no space for %s: a node stores at most %u names", name,
+                       COLLATERAL_SET_NAMES_MAX);
     bool is_new = collateral_set_lacks(s, &item->label);
     if (is_new) {
         size_t i = collateral_set_after(s, bytes_str(name)) - (held != NULL);
-        TRY(make_room(s, item, held, now_ms, err));
+        TRY(drop_expired_until_it_fits(s, item, held, now_ms, err));
         if (held == NULL)
             TRY(open_gap(s, i, err));
         item->refs++;

@@ -1,7 +1,6 @@
 /* ec: P-256 key agreement and its points, in software.
  *
- * Private scalars live in BIGNUMs of the secure heap: OpenSSL allocates them there in key generation and in
- * EVP_PKEY_fromdata. */
+ * Private scalars live in BIGNUMs of the secure heap: OpenSSL allocates them there in key generation. */
 #include "common/crypto/ec.h"
 #include "common/base/abort_unless.h"
 #include "common/crypto/curve.h"
@@ -11,7 +10,6 @@
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
-#include <openssl/param_build.h>
 #include <pthread.h>
 #include <string.h>
 
@@ -52,40 +50,6 @@ int ec_point_check(struct bytes point)
     return good ? 0 : ERR_FORMAT;
 }
 
-static int pkey_make(const BIGNUM *priv, const uint8_t point[EC_POINT_LEN], EVP_PKEY **ret_pkey)
-{
-    EVP_PKEY *pkey = NULL;
-    OSSL_PARAM *params = NULL;
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, CURVE_ALGORITHM, NULL);
-    OSSL_PARAM_BLD *bld = OSSL_PARAM_BLD_new();
-    bool good = ctx != NULL && bld != NULL &&
-                OSSL_PARAM_BLD_push_utf8_string(bld, OSSL_PKEY_PARAM_GROUP_NAME, "P-256", 0) &&
-                OSSL_PARAM_BLD_push_octet_string(bld, OSSL_PKEY_PARAM_PUB_KEY, point, EC_POINT_LEN) &&
-                OSSL_PARAM_BLD_push_BN(bld, OSSL_PKEY_PARAM_PRIV_KEY, priv) &&
-                (params = OSSL_PARAM_BLD_to_param(bld)) != NULL && EVP_PKEY_fromdata_init(ctx) == 1 &&
-                EVP_PKEY_fromdata(ctx, &pkey, EVP_PKEY_KEYPAIR, params) == 1;
-    OSSL_PARAM_free(params); /* wipes its secure part */
-    OSSL_PARAM_BLD_free(bld);
-    EVP_PKEY_CTX_free(ctx);
-    if (!good) {
-        EVP_PKEY_free(pkey);
-        return ERR_INTERNAL;
-    }
-    *ret_pkey = pkey;
-    return 0;
-}
-
-static int wrap_key(EVP_PKEY *pkey, const uint8_t point[EC_POINT_LEN], struct ec_key **ret_key)
-{
-    struct ec_key *key = OPENSSL_zalloc(sizeof(*key));
-    if (key == NULL)
-        return ERR_NOMEM;
-    key->pkey = pkey;
-    memcpy(key->point, point, EC_POINT_LEN);
-    *ret_key = key;
-    return 0;
-}
-
 void *ec_pkey_new(void)
 {
     EVP_PKEY *pkey = NULL;
@@ -96,56 +60,29 @@ void *ec_pkey_new(void)
     return pkey;
 }
 
+int ec_key_adopt(void *pkey, struct ec_key **ret_key)
+{
+    struct ec_key *key = OPENSSL_zalloc(sizeof(*key));
+    size_t len = 0;
+    if (key == NULL) {
+        EVP_PKEY_free(pkey);
+        return ERR_NOMEM;
+    }
+    key->pkey = pkey;
+    if (EVP_PKEY_get_octet_string_param(pkey, OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, key->point, EC_POINT_LEN, &len) !=
+            1 ||
+        len != EC_POINT_LEN || key->point[0] != POINT_CONVERSION_UNCOMPRESSED) {
+        ec_key_free(key);
+        return ERR_INTERNAL;
+    }
+    *ret_key = key;
+    return 0;
+}
+
 int ec_key_new(struct ec_key **ret_key)
 {
-    uint8_t point[EC_POINT_LEN];
-    size_t len = 0;
     EVP_PKEY *pkey = ec_pkey_new();
-    int rc = ERR_INTERNAL;
-    if (pkey != NULL &&
-        EVP_PKEY_get_octet_string_param(pkey, OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, point, sizeof(point), &len) == 1 &&
-        len == EC_POINT_LEN && point[0] == POINT_CONVERSION_UNCOMPRESSED)
-        rc = wrap_key(pkey, point, ret_key);
-    if (rc != 0)
-        EVP_PKEY_free(pkey);
-    return rc;
-}
-
-static int scalar_point(const BIGNUM *scalar, uint8_t ret_point[EC_POINT_LEN])
-{
-    EC_POINT *q = EC_POINT_new(curve());
-    BN_CTX *ctx = BN_CTX_secure_new();
-    bool good =
-        q != NULL && ctx != NULL && EC_POINT_mul(curve(), q, scalar, NULL, NULL, ctx) == 1 &&
-        EC_POINT_point2oct(curve(), q, POINT_CONVERSION_UNCOMPRESSED, ret_point, EC_POINT_LEN, ctx) == EC_POINT_LEN;
-    BN_CTX_free(ctx);
-    EC_POINT_free(q);
-    return good ? 0 : ERR_INTERNAL;
-}
-
-int ec_key_from_scalar(const struct secret *scalar, struct ec_key **ret_key)
-{
-    if (secret_len(scalar) != SCALAR_LEN)
-        return ERR_FORMAT;
-    BIGNUM *bn = BN_secure_new();
-    if (bn == NULL)
-        return ERR_NOMEM;
-    BN_set_flags(bn, BN_FLG_CONSTTIME);
-    uint8_t point[EC_POINT_LEN];
-    EVP_PKEY *pkey = NULL;
-    int rc = BN_bin2bn(secret_borrow(scalar).p, SCALAR_LEN, bn) != NULL ? 0 : ERR_NOMEM;
-    if (rc == 0 && (BN_is_zero(bn) || BN_cmp(bn, EC_GROUP_get0_order(curve())) >= 0))
-        rc = ERR_FORMAT;
-    if (rc == 0)
-        rc = scalar_point(bn, point);
-    if (rc == 0)
-        rc = pkey_make(bn, point, &pkey);
-    if (rc == 0)
-        rc = wrap_key(pkey, point, ret_key);
-    if (rc != 0)
-        EVP_PKEY_free(pkey);
-    BN_clear_free(bn);
-    return rc;
+    return pkey != NULL ? ec_key_adopt(pkey, ret_key) : ERR_INTERNAL;
 }
 
 void ec_key_free(struct ec_key *key)

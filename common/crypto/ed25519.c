@@ -11,15 +11,12 @@
 #include <sodium/crypto_sign_ed25519.h>
 #include <string.h>
 
-#define SEED_LEN 32
-
 struct ed25519_key {
     EVP_PKEY *pkey;
     uint8_t public[ED25519_PUBLIC_LEN];
 };
 
-/* Takes pkey over, also when it fails. */
-static int adopt(EVP_PKEY *pkey, struct ed25519_key **ret_key)
+int ed25519_key_adopt(void *pkey, struct ed25519_key **ret_key)
 {
     struct ed25519_key *key = OPENSSL_zalloc(sizeof(*key));
     size_t len = ED25519_PUBLIC_LEN;
@@ -36,15 +33,7 @@ static int adopt(EVP_PKEY *pkey, struct ed25519_key **ret_key)
 int ed25519_key_new(struct ed25519_key **ret_key)
 {
     EVP_PKEY *pkey = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
-    return pkey != NULL ? adopt(pkey, ret_key) : ERR_INTERNAL;
-}
-
-int ed25519_key_from_seed(const struct secret *seed, struct ed25519_key **ret_key)
-{
-    if (secret_len(seed) != SEED_LEN)
-        return ERR_FORMAT;
-    EVP_PKEY *pkey = EVP_PKEY_new_raw_private_key_ex(NULL, "ED25519", NULL, secret_borrow(seed).p, SEED_LEN);
-    return pkey != NULL ? adopt(pkey, ret_key) : ERR_INTERNAL;
+    return pkey != NULL ? ed25519_key_adopt(pkey, ret_key) : ERR_INTERNAL;
 }
 
 void ed25519_key_free(struct ed25519_key *key)
@@ -64,7 +53,7 @@ int ed25519_key_load(const char *path, struct ed25519_key **ret_key, struct err 
 {
     void *pkey = NULL;
     TRY(key_file_load(path, KEY_FILE_ED25519, &pkey, NULL, err));
-    int rc = adopt(pkey, ret_key);
+    int rc = ed25519_key_adopt(pkey, ret_key);
     return rc == 0 ? 0 : err_set(err, rc, "%s: the key cannot be used", path);
 }
 

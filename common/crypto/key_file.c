@@ -1,4 +1,4 @@
-/* key_file: PEM and DER as people have them, and names for what they take for a key or a certificate. */
+/* key_file: parses PEM and DER, and identifies files that contain something else. */
 #include "common/crypto/key_file.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define CHAIN_MOST 16
+#define CHAIN_MAX 16
 #define PUBLIC_FILE_MAX (64u * 1024u)
 
 static const struct {
@@ -25,14 +25,14 @@ static const struct {
     [KEY_FILE_ED25519] = {"Ed25519", "ED25519", "openssl genpkey -algorithm ed25519 -out NEW"},
 };
 
-/* ---- what a file holds instead */
+/* ---- identifying a file's content */
 
-enum content { NOTHING, KEY, LOCKED_KEY, OPENSSH_KEY, PUBLIC_KEY, CERTIFICATE, REQUEST, ARCHIVE, BUNDLE };
+enum content { NOTHING, KEY, ENCRYPTED_KEY, OPENSSH_KEY, PUBLIC_KEY, CERTIFICATE, REQUEST, ARCHIVE, BUNDLE };
 
 static const char *const content_names[] = {
     [NOTHING] = "neither PEM nor DER",
     [KEY] = "a private key, perhaps damaged",
-    [LOCKED_KEY] = "an encrypted private key",
+    [ENCRYPTED_KEY] = "an encrypted private key",
     [OPENSSH_KEY] = "a key in OpenSSH's own format",
     [PUBLIC_KEY] = "a public key",
     [CERTIFICATE] = "a certificate, perhaps damaged",
@@ -41,9 +41,9 @@ static const char *const content_names[] = {
     [BUNDLE] = "a PKCS#7 bundle (.p7b)",
 };
 
-static bool has(struct bytes text, const char *words)
+static bool has(struct bytes text, const char *needle)
 {
-    return memmem(text.p, text.len, words, strlen(words)) != NULL;
+    return memmem(text.p, text.len, needle, strlen(needle)) != NULL;
 }
 
 static enum content content_of_pem(struct bytes text)
@@ -52,8 +52,8 @@ static enum content content_of_pem(struct bytes text)
         const char *label;
         enum content content;
     } rows[] = {
-        {"-----BEGIN ENCRYPTED PRIVATE KEY-----", LOCKED_KEY},
-        {"Proc-Type: 4,ENCRYPTED", LOCKED_KEY},
+        {"-----BEGIN ENCRYPTED PRIVATE KEY-----", ENCRYPTED_KEY},
+        {"Proc-Type: 4,ENCRYPTED", ENCRYPTED_KEY},
         {"-----BEGIN OPENSSH PRIVATE KEY-----", OPENSSH_KEY},
         {"PRIVATE KEY-----", KEY},
         {"-----BEGIN CERTIFICATE REQUEST-----", REQUEST},
@@ -83,7 +83,7 @@ static enum content content_of_der(struct bytes der)
         enum content content;
     } rows[] = {
         {ASN1_ITEM_rptr(X509), CERTIFICATE}, {ASN1_ITEM_rptr(X509_REQ), REQUEST},
-        {ASN1_ITEM_rptr(PKCS12), ARCHIVE},   {ASN1_ITEM_rptr(X509_SIG), LOCKED_KEY},
+        {ASN1_ITEM_rptr(PKCS12), ARCHIVE},   {ASN1_ITEM_rptr(X509_SIG), ENCRYPTED_KEY},
         {ASN1_ITEM_rptr(PKCS7), BUNDLE},     {ASN1_ITEM_rptr(X509_PUBKEY), PUBLIC_KEY},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
@@ -94,7 +94,7 @@ static enum content content_of_der(struct bytes der)
 
 /* ---- private keys */
 
-/* OpenSSL asks for the passphrase of an encrypted key here; by default it would at the terminal. */
+/* OpenSSL calls this for the passphrase of an encrypted key. Its default would prompt at the terminal. */
 static int no_passphrase(char *out, int size, int writing, void *arg)
 {
     (void)out;
@@ -110,8 +110,8 @@ static EVP_PKEY *parse_der(struct bytes der)
     return der.len > 0 && der.p[0] == 0x30 ? d2i_AutoPrivateKey(NULL, &p, (long)der.len) : NULL;
 }
 
-/* The form in which we write keys. Told what to expect, OpenSSL 3.0 needs a third of the time. */
-static EVP_PKEY *parse_usual(struct bytes file, enum key_file_kind kind)
+/* Parses PKCS#8 PEM, the format that we write. OpenSSL 3.0 is three times faster when it is told the format. */
+static EVP_PKEY *parse_pkcs8_pem(struct bytes file, enum key_file_kind kind)
 {
     static const char first[] = "-----BEGIN " PEM_STRING_PKCS8INF "-----\n";
     if (file.len < strlen(first) || memcmp(file.p, first, strlen(first)) != 0)
@@ -136,7 +136,7 @@ static EVP_PKEY *parse_key(const struct secret *file, enum key_file_kind kind, e
 {
     struct secret *text = NULL;
     bool asked = false;
-    EVP_PKEY *key = parse_usual(secret_borrow(file), kind);
+    EVP_PKEY *key = parse_pkcs8_pem(secret_borrow(file), kind);
     if (key == NULL)
         key = parse_der(secret_borrow(file));
     if (key != NULL)
@@ -146,7 +146,7 @@ static EVP_PKEY *parse_key(const struct secret *file, enum key_file_kind kind, e
         return NULL;
     BIO *bio = BIO_new_mem_buf(secret_borrow(text).p, (int)secret_len(text));
     key = bio != NULL ? PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, &asked) : NULL;
-    *ret_content = asked ? LOCKED_KEY : content_of_pem(secret_borrow(text));
+    *ret_content = asked ? ENCRYPTED_KEY : content_of_pem(secret_borrow(text));
     BIO_free(bio);
     secret_free(text);
     return key;
@@ -156,22 +156,22 @@ static int refuse_key(const char *path, enum key_file_kind kind, enum content co
 {
     const char *what = content_names[content], *name = kinds[kind].name;
     switch (content) {
-    case LOCKED_KEY:
-        return err_set(
-            err, ERR_CONFIG,
-            "%s: %s, and nobody is asked for its passphrase; write it without one: openssl pkey -in %s -out NEW", path,
-            what, path);
+    case ENCRYPTED_KEY:
+        return err_set(err, ERR_CONFIG,
+                       "%s: %s, but passphrases are not supported; decrypt it: openssl pkey -in %s -out NEW", path,
+                       what, path);
     case ARCHIVE:
-        return err_set(err, ERR_CONFIG, "%s: %s; take the key out: openssl pkcs12 -in %s -nocerts -nodes -out NEW",
-                       path, what, path);
+        return err_set(err, ERR_CONFIG, "%s: %s; extract the key: openssl pkcs12 -in %s -nocerts -nodes -out NEW", path,
+                       what, path);
     case CERTIFICATE:
     case PUBLIC_KEY:
     case REQUEST:
-        return err_set(err, ERR_CONFIG, "%s: %s, where a private key (%s) is expected; name the key's own file", path,
-                       what, name);
+        return err_set(err, ERR_CONFIG, "%s: %s, where a private key (%s) is expected; give the path of the key file",
+                       path, what, name);
     default:
-        return err_set(err, ERR_CONFIG, "%s: %s, where a private key (%s, PEM) is expected; this makes a new one: %s",
-                       path, what, name, kinds[kind].make);
+        return err_set(err, ERR_CONFIG,
+                       "%s: %s, where a private key (%s, PEM) is expected; to generate a new one, run: %s", path, what,
+                       name, kinds[kind].make);
     }
 }
 
@@ -186,8 +186,8 @@ static int check_kind(const char *path, enum key_file_kind kind, const EVP_PKEY 
     bool fits = kind == KEY_FILE_ED25519 ? EVP_PKEY_is_a(key, "ED25519") == 1
                                          : strcmp(group, "prime256v1") == 0 || strcmp(group, "P-256") == 0;
     return fits ? 0
-                : err_set(err, ERR_CONFIG, "%s: a private key of type %s, where %s is needed; this makes one: %s", path,
-                          group, kinds[kind].name, kinds[kind].make);
+                : err_set(err, ERR_CONFIG, "%s: a private key of type %s, where %s is needed; to generate one, run: %s",
+                          path, group, kinds[kind].name, kinds[kind].make);
 }
 
 int key_file_load(const char *path, enum key_file_kind kind, void **ret_pkey, unsigned *ret_uid, struct err *err)
@@ -252,20 +252,20 @@ static int refuse_certificate(enum content content, struct err *err)
     switch (content) {
     case ARCHIVE:
         return err_set(err, ERR_CONFIG,
-                       "%s; take the certificate out: openssl pkcs12 -in FILE -clcerts -nokeys -out NEW", what);
+                       "%s; extract the certificate: openssl pkcs12 -in FILE -clcerts -nokeys -out NEW", what);
     case BUNDLE:
-        return err_set(err, ERR_CONFIG, "%s; take the certificates out: openssl pkcs7 -in FILE -print_certs -out NEW",
+        return err_set(err, ERR_CONFIG, "%s; extract the certificates: openssl pkcs7 -in FILE -print_certs -out NEW",
                        what);
     case REQUEST:
         return err_set(err, ERR_CONFIG, "%s, where a certificate is expected; have its CA sign it", what);
     default:
         return err_set(err, ERR_CONFIG,
-                       "%s, where a certificate (PEM or DER) is expected; name the certificate's own file", what);
+                       "%s, where a certificate (PEM or DER) is expected; give the path of the certificate file", what);
     }
 }
 
-/* The one that issued none of the others: in a chain it is the first, or the last of a chain upside down. */
-static X509 *find_subject(X509 *const *all, size_t count)
+/* Finds the leaf: the one certificate that issued none of the others. The chain may be in either order. */
+static X509 *find_leaf(X509 *const *all, size_t count)
 {
     X509 *found = NULL;
     for (size_t i = 0; i < count; i++) {
@@ -273,32 +273,33 @@ static X509 *find_subject(X509 *const *all, size_t count)
         for (size_t j = 0; j < count; j++)
             issuer = issuer || (j != i && X509_check_issued(all[i], all[j]) == X509_V_OK);
         if (!issuer && found != NULL)
-            return NULL; /* two that have nothing to do with one another */
+            return NULL; /* two unrelated certificates */
         if (!issuer)
             found = all[i];
     }
     return found;
 }
 
-static int choose(struct bytes text, void **ret_x509, struct err *err)
+static int read_leaf(struct bytes text, void **ret_x509, struct err *err)
 {
-    X509 *all[CHAIN_MOST] = {NULL};
+    X509 *all[CHAIN_MAX] = {NULL};
     size_t count = 0;
     bool asked = false;
     BIO *bio = BIO_new_mem_buf(text.p, (int)text.len);
-    while (bio != NULL && count < CHAIN_MOST &&
+    while (bio != NULL && count < CHAIN_MAX &&
            (all[count] = PEM_read_bio_X509(bio, NULL, no_passphrase, &asked)) != NULL)
         count++;
     BIO_free(bio);
-    X509 *found = find_subject(all, count);
+    X509 *found = find_leaf(all, count);
     if (found != NULL && X509_up_ref(found) == 1)
         *ret_x509 = found;
     for (size_t i = 0; i < count; i++)
         X509_free(all[i]);
     if (found != NULL)
         return 0;
-    return count > 0 ? err_set(err, ERR_CONFIG, "%zu certificates that are no chain; keep the one that is meant", count)
-                     : refuse_certificate(content_of_pem(text), err);
+    return count > 0
+               ? err_set(err, ERR_CONFIG, "%zu certificates that do not form a chain; keep only the one to use", count)
+               : refuse_certificate(content_of_pem(text), err);
 }
 
 int key_file_certificate(struct bytes file, void **ret_x509, struct err *err)
@@ -315,7 +316,7 @@ int key_file_certificate(struct bytes file, void **ret_x509, struct err *err)
     enum content content = key != NULL ? KEY : content_of_der(file);
     EVP_PKEY_free(key);
     bool pem = normalize_text(file, &text, NULL, NULL) == 0 && content == NOTHING;
-    int rc = pem ? choose(buf_view(&text), ret_x509, err) : refuse_certificate(content, err);
+    int rc = pem ? read_leaf(buf_view(&text), ret_x509, err) : refuse_certificate(content, err);
     buf_done(&text);
     ERR_clear_error();
     return rc;

@@ -97,7 +97,7 @@ int note_key_parse_as(const char *vkey, uint8_t type, struct note_key *ret_key, 
     struct note_key key;
     char name[NOTE_NAME_MAX + 1] = {0};
     if (second == NULL || (size_t)(plus - vkey) > NOTE_NAME_MAX)
-        return err_set(err, ERR_FORMAT, "not a verification key: want name+hash+key");
+        return err_set(err, ERR_FORMAT, "not a verification key: expected name+hash+key");
     memcpy(name, vkey, (size_t)(plus - vkey));
     if (hex_decode(BYTES(plus + 1, (size_t)(second - plus - 1)), id, sizeof(id)) != 0)
         return err_set(err, ERR_FORMAT, "verification key: the hash is not 8 lower-case hex digits");
@@ -105,7 +105,7 @@ int note_key_parse_as(const char *vkey, uint8_t type, struct note_key *ret_key, 
         typed[0] != type)
         return err_set(err, ERR_FORMAT, "verification key: not base64 of type %u and 32 bytes", type);
     if (note_key_make(name, typed + 1, &key) != 0)
-        return err_set(err, ERR_FORMAT, "verification key: the name is empty or has characters that names cannot have");
+        return err_set(err, ERR_FORMAT, "verification key: the name is empty or contains invalid characters");
     note_key_id_as(&key, type, want);
     if (memcmp(id, want, sizeof(id)) != 0)
         return err_set(err, ERR_FORMAT, "verification key %s: the hash does not belong to this name and key", key.name);
@@ -150,7 +150,7 @@ static int parse_line(struct bytes raw, struct line *ret_line, struct err *err)
     struct bytes base64 = BYTES(space + 1, rest.len - ret_line->name.len - 1);
     int rc = base64_decode(base64, ret_line->blob, BLOB_MAX, &ret_line->blob_len);
     if (rc != 0 || ret_line->blob_len <= KEY_ID_LEN)
-        return err_set(err, ERR_FORMAT, "signed note: a signature is not base64, or has no proper length");
+        return err_set(err, ERR_FORMAT, "signed note: a signature is not base64, or has the wrong length");
     return 0;
 }
 
@@ -265,7 +265,8 @@ static int before_adding(struct bytes text_or_note, const struct note_key *key, 
     int rc = note_verify(text_or_note, key, 1, ret_signed, ret_text, err);
     return rc == 0 ? 0
                    : err_wrap(err, rc,
-                              "to be signed: neither printable ASCII text that ends with a newline nor a sound note");
+                              "cannot sign: the input is neither printable ASCII text that ends with a newline nor a "
+                              "valid note");
 }
 
 void note_line(const char *name, struct bytes blob, struct buf *out)
@@ -296,7 +297,7 @@ int note_add(struct bytes text_or_note, const struct note_key *key, const uint8_
         note_line(key->name, BYTES_OF(blob), ret_note);
     }
     if (!buf_ok(ret_note))
-        return err_set(err, ERR_TOO_LONG, "signed note: no room for the signature of %s", key->name);
+        return err_set(err, ERR_TOO_LONG, "signed note: no space for the signature of %s", key->name);
     int rc = note_text(BYTES(ret_note->p + start, ret_note->len - start), &ignored, err); /* the limits hold still */
     if (rc != 0)
         ret_note->len = start;

@@ -22,10 +22,5 @@ void payload_free(struct payload *p);
  * ret_out may not overlap in. A payload that was not opened to its last chunk is not complete: the caller knows whether
  * it gave it. */
 MUST_CHECK int payload_chunk(struct payload *p, struct bytes in, bool last, uint8_t *ret_out);
-size_t payload_sealed_len(size_t plain_len);
-/* Whole payloads in memory, up to SECRET_MAX to open. ret_sealed has room for payload_sealed_len (else ERR_TOO_LONG).
- */
-MUST_CHECK int payload_seal(const struct secret *key, struct bytes aad, struct bytes plain, struct buf *ret_sealed);
-MUST_CHECK int payload_open(const struct secret *key, struct bytes aad, struct bytes sealed, struct secret **ret_plain);
 
 #endif

@@ -187,8 +187,7 @@ static int connect_next(struct dial *d, struct err *err)
     bool is_last = d->found_next == d->found_count && d->next == d->address_count;
     const char *text = d->addresses[d->next - 1];
     if (d->has_from && d->from.ss_family != to->ss_family)
-        return err_set(err, ERR_UNAVAILABLE, "%s is reached by the other IP version than that of the source address",
-                       text);
+        return err_set(err, ERR_UNAVAILABLE, "%s and the source address use different IP versions", text);
     int rc = conn_dial(d->loop, (const struct sockaddr *)to, d->has_from ? (const struct sockaddr *)&d->from : NULL,
                        d->tls, is_last ? DIAL_HANDSHAKE_MS : DIAL_EARLY_MS, &conn_events, d, &d->conn);
     return rc == 0 ? 0 : err_set(err, rc, "cannot dial %s: %s", text, err_advice_text(rc));

@@ -102,7 +102,7 @@ int fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct dial_targ
                 struct err *err)
 {
     if (count == 0 || count > FETCH_WANTS_MAX)
-        return err_set(err, ERR_TOO_LONG, "%zu documents wanted at once", count);
+        return err_set(err, ERR_TOO_LONG, "cannot request %zu documents at once", count);
     struct fetch *f = calloc(1, sizeof(*f));
     if (f == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");

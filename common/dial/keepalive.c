@@ -1,50 +1,50 @@
-/* keepalive: one empty question to each member. */
+/* keepalive: sends one request to each member. */
 #include "common/dial/keepalive.h"
 #include "common/dial/fetch.h"
 #include <stdlib.h>
 
 struct keepalive {
-    struct fetch *asked[DIAL_POOL_MAX];
+    struct fetch *requests[DIAL_POOL_MAX];
     size_t count, answered;
     bool busy;
 };
 
 static void on_answer(void *arg, const struct msg_documents *documents, const struct err *err)
 {
-    struct keepalive *w = arg;
+    struct keepalive *k = arg;
     (void)documents;
     (void)err;
-    w->busy = ++w->answered < w->count;
+    k->busy = ++k->answered < k->count;
 }
 
 struct keepalive *keepalive_start(uv_loop_t *loop, struct tls_context *tls, struct dial_pool *pool, const char *source,
                                   const struct document *roster, const struct document *chain)
 {
     const struct fetch_want nothing = {.type = DOCUMENT_POLICY, .by_hash = true};
-    struct keepalive *w = calloc(1, sizeof(*w));
-    for (size_t i = 0; w != NULL && i < chain->chain.stage_count; i++) {
+    struct keepalive *k = calloc(1, sizeof(*k));
+    for (size_t i = 0; k != NULL && i < chain->chain.stage_count; i++) {
         const struct chain_stage *stage = &chain->chain.stages[i];
-        for (size_t k = 0; k < stage->count && w->count < DIAL_POOL_MAX; k++) {
+        for (size_t j = 0; j < stage->count && k->count < DIAL_POOL_MAX; j++) {
             const struct dial_target to = {
-                .node = roster_find(roster, bytes_str(stage->members[k].node)), .source = source, .pool = pool};
+                .node = roster_find(roster, bytes_str(stage->members[j].node)), .source = source, .pool = pool};
             if (to.node != NULL &&
-                fetch_start(loop, tls, &to, &nothing, 1, on_answer, w, &w->asked[w->count], NULL) == 0)
-                w->count++;
+                fetch_start(loop, tls, &to, &nothing, 1, on_answer, k, &k->requests[k->count], NULL) == 0)
+                k->count++;
         }
     }
-    if (w != NULL)
-        w->busy = w->count > 0;
-    return w;
+    if (k != NULL)
+        k->busy = k->count > 0;
+    return k;
 }
 
-const bool *keepalive_busy(const struct keepalive *w)
+const bool *keepalive_busy(const struct keepalive *k)
 {
-    return &w->busy;
+    return &k->busy;
 }
 
-void keepalive_free(struct keepalive *w)
+void keepalive_free(struct keepalive *k)
 {
-    for (size_t i = 0; w != NULL && i < w->count; i++)
-        fetch_free(w->asked[i]);
-    free(w);
+    for (size_t i = 0; k != NULL && i < k->count; i++)
+        fetch_free(k->requests[i]);
+    free(k);
 }

@@ -1,4 +1,4 @@
-# enf_evidence: evidence in, verified claims out; one folder per format.
+# enf_evidence: verifies attestation evidence. Each format has its own directory.
 add_library(enf_evidence STATIC
     boot_pcrs.c chip.c claims.c reference_compare.c evidence.c explanation.c verification.c match.c piece.c reference.c
     reference_read.c suggest.c
@@ -15,6 +15,6 @@ add_library(enf_evidence STATIC
     snp/snp.c snp/snp_keys.c snp/snp_report.c
     tdx/tdx.c
     tpm2/tpm2.c tpm2/tpm2_pcrs.c tpm2/tpm2_wire.c)
-# tpm2 stays the first: see reference.h
+# tpm2 must be listed first: see reference.h.
 enf_rows(enf_evidence EVIDENCE_FORMATS tpm2 snp tdx sgx nitro cca psa ear azure nvidia)
 target_link_libraries(enf_evidence PUBLIC enf_reader enf_proto PkgConfig::JANSSON PkgConfig::CBOR)

@@ -1,6 +1,6 @@
-/* boot_pcrs: what each PCR measures. Source: TCG PC Client Platform Firmware Profile, and TPM
- * Profile.
- */
+/* boot_pcrs: knows what each PCR measures.
+ *
+ * Sources: TCG PC Client Platform Firmware Profile and TPM Profile. */
 #include "common/evidence/boot_pcrs.h"
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 #define LOADER_PCRS (PCR(4) | PCR(7) | DYNAMIC_LAUNCH_PCRS) /* the loader, or who signed it */
 #define RESETTABLE_PCRS (PCR(16) | PCR(23))
 
-/* A PCR starts as zeros, or as ones while there was no dynamic launch. */
+/* An unused PCR is all zeros, or all ones if it belongs to a dynamic launch that did not happen. */
 static bool admits_unused(const struct value_list *l)
 {
     for (size_t i = 0; i < l->count; i++)
@@ -41,14 +41,14 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
         if ((named & RESETTABLE_PCRS & PCR(i)) == 0)
             continue;
         (void)snprintf(index, sizeof(index), "%u", i);
-        (void)snprintf(text, sizeof(text), "PCR %u proves nothing: software can reset it, and extend it to any value",
+        (void)snprintf(text, sizeof(text), "PCR %u proves nothing: software can reset it and extend it to any value",
                        i);
         warn(arg, "resettable-pcr", index, text);
     }
     if (named != 0 && (measured & (FIRMWARE_PCRS | DYNAMIC_LAUNCH_PCRS)) == 0)
         warn(arg, "no-boot-pcr", want->format,
-             "no PCR of the boot (0 to 7) holds a measurement: any other system that is booted on "
-             "the machine can reproduce these values. Add PCRs 4 and 7");
+             "no boot PCR (0 to 7) holds a measurement: any other system that boots on the machine can reproduce these "
+             "values. Add PCRs 4 and 7");
     else if (named != 0 && (measured & LOADER_PCRS) == 0)
         warn(arg, "no-loader-pcr", want->format,
              "neither PCR 4 nor 7 holds a measurement: the same firmware can boot another system "

@@ -1,10 +1,10 @@
-/* chip: finds the ids of a machine among claims, by the table of their format. */
+/* chip: looks up the claims that a format lists as machine ids. */
 #include "common/evidence/chip.h"
 #include "common/evidence/kit/field.h"
 #include <string.h>
 
-/* Turin's id has 8 bytes, which its reports fill up with zeros: both spellings are the same id. */
-static struct bytes significant(const struct device *d)
+/* Turin's id has 8 bytes, which its reports pad with zeros. Both forms are the same id. */
+static struct bytes without_padding(const struct device *d)
 {
     size_t len = d->chip_id_len;
     while (len > 0 && d->chip_id[len - 1] == 0)
@@ -12,13 +12,13 @@ static struct bytes significant(const struct device *d)
     return BYTES(d->chip_id, len);
 }
 
-/* An id that the host has masked is all zeros, and names nothing. */
+/* An id that the host has masked is all zeros and does not identify a chip. */
 static bool read_claim(const struct claims *c, const char *path, struct device *ret)
 {
     struct bytes hex = bytes_str(claims_text(c, path));
     ret->chip_id_len = hex.len / 2;
     return ret->chip_id_len <= sizeof(ret->chip_id) && hex_decode(hex, ret->chip_id, ret->chip_id_len) == 0 &&
-           significant(ret).len > 0;
+           without_padding(ret).len > 0;
 }
 
 bool chip_take(const struct evidence_format *f, const struct claims *c, struct device *to)
@@ -38,7 +38,7 @@ bool chip_is_named(const struct evidence_format *f, const struct claims *c, cons
 {
     for (const char *const *path = f->chips; path != NULL && *path != NULL; path++) {
         struct device named = {.chip_id_len = 0};
-        if (read_claim(c, *path, &named) && bytes_equal(significant(&named), significant(d)))
+        if (read_claim(c, *path, &named) && bytes_equal(without_padding(&named), without_padding(d)))
             return true;
     }
     return false;

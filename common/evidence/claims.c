@@ -1,4 +1,4 @@
-/* claims: names of checks, the caveats that several formats share, fields by their path. */
+/* claims: defines the names of checks and the shared caveats, and looks up fields by path. */
 #include "common/evidence/claims.h"
 #include <jansson.h>
 #include <string.h>
@@ -10,12 +10,12 @@ const struct caveat caveat_no_collateral = {"no-collateral", CHECK_COLLATERAL, t
 const struct caveat caveat_stale_collateral = {"stale-collateral", CHECK_COLLATERAL, true,
                                                "the vendor's collateral is out of date"};
 const struct caveat caveat_no_revocation = {"no-revocation", CHECK_COLLATERAL, false,
-                                            "the vendor's word on revocations is missing"};
-const struct caveat caveat_test_key = {"test-key", CHECK_TEST_KEY, false, "the private half of its key is published"};
-const struct caveat caveat_unknown_key = {"unknown-key", CHECK_TRUST, true,
-                                          "nobody vouches for the key that signed it"};
+                                            "the vendor's revocation data is missing"};
+const struct caveat caveat_test_key = {"test-key", CHECK_TEST_KEY, false,
+                                       "it is signed with a test key whose private key is published"};
+const struct caveat caveat_unknown_key = {"unknown-key", CHECK_TRUST, true, "the key that signed it is not trusted"};
 const struct caveat caveat_unmarked_ak = {"unmarked-ak", CHECK_KEY, false,
-                                          "its certificate does not say that it is an attestation key's"};
+                                          "its certificate does not mark the key as an attestation key"};
 
 const char *check_code(enum check check)
 {

@@ -1,7 +1,7 @@
-/* collateral: what a vendor signs about its hardware: certificates, CRLs, TCB info.
+/* collateral: declares how verifiers find the certificates, CRLs and TCB info that a vendor signs.
  *
- * An item is a piece that carries its own chain to the vendor's root, so it needs no signature of
- * ours. Its content gives it its name, by which verifiers look for it. */
+ * A collateral item is a piece that includes its own chain to the vendor's root, so it needs no signature from the
+ * network. Its name is derived from its content, and verifiers look it up by that name. */
 #ifndef ENFILADE_EVIDENCE_COLLATERAL_H
 #define ENFILADE_EVIDENCE_COLLATERAL_H
 
@@ -10,13 +10,13 @@
 
 struct collateral_label {
     name_text name;      /* "tdx-b0c06f000000-platform": begins with the format */
-    uint64_t serial;     /* the vendor's count of re-evaluations, or 0 */
-    uint64_t issued_ms;  /* of two items of one name the greater (serial, issued_ms) is the newer */
-    uint64_t expires_ms; /* of the part that ends first */
+    uint64_t serial;     /* the vendor's evaluation number, or 0 */
+    uint64_t issued_ms;  /* of two items with one name, the greater (serial, issued_ms) is newer */
+    uint64_t expires_ms; /* the earliest expiry of its parts */
 };
 
-struct collateral { /* where a verifier looks; zeroed: there is none */
-    /* Also an expired item is found. *ret stays valid until the verification is over. */
+struct collateral { /* a source of items; a zeroed struct has none */
+    /* Also finds expired items. *ret stays valid until the verification ends. */
     bool (*find)(const void *arg, const char *name, struct piece *ret);
     const void *arg;
 };

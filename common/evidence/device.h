@@ -1,11 +1,11 @@
-/* device: what the inventory says of one machine; evidence is compared with it. */
+/* device: describes one machine as the inventory lists it, for comparison with evidence. */
 #ifndef ENFILADE_EVIDENCE_DEVICE_H
 #define ENFILADE_EVIDENCE_DEVICE_H
 
 #include "common/crypto/hash.h"
 #include "common/reader/reader.h"
 
-/* Each hash is SHA-256, zero when the device has no such thing. */
+/* Each hash is SHA-256. It is all zeros if the device has no such key. */
 struct device {
     name_text id;
     uint8_t key_hash[HASH_LEN]; /* SPKI of the device certificate's key */

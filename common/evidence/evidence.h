@@ -1,4 +1,4 @@
-/* evidence: the door to all formats: verifies a piece of evidence, or an item of collateral.
+/* evidence: verifies a piece of evidence or an item of collateral, in any format.
  *
  * Pure: no clock, no network, no files. Verified means that structure, signatures and chains hold.
  * Whether the claims are good enough, match.h says. */

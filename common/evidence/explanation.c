@@ -1,4 +1,4 @@
-/* explanation: appends words to a finding. */
+/* explanation: appends formatted text. */
 #include "common/evidence/explanation.h"
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* explanation: what a policy expects and what was found, in words for the operator. */
+/* explanation: describes to the operator what a policy expected and what was found. */
 #ifndef ENFILADE_COMMON_EVIDENCE_EXPLANATION_H
 #define ENFILADE_COMMON_EVIDENCE_EXPLANATION_H
 
@@ -8,7 +8,7 @@ struct explanation {
     char expected[EXPLANATION_TEXT_MAX], actual[EXPLANATION_TEXT_MAX];
 };
 
-/* Both append; what does not fit is cut. */
+/* Both functions append, and truncate text that does not fit. */
 __attribute__((format(printf, 2, 3))) void explanation_expected(struct explanation *f, const char *s, ...);
 __attribute__((format(printf, 2, 3))) void explanation_actual(struct explanation *f, const char *s, ...);
 

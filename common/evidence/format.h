@@ -1,45 +1,46 @@
-/* format: what a format of evidence provides: a verifier, and its keys in a policy as a table. */
+/* format: declares what each evidence format provides: a verifier, and a table of the keys that a policy may use. */
 #ifndef ENFILADE_EVIDENCE_FORMAT_H
 #define ENFILADE_EVIDENCE_FORMAT_H
 
 #include "common/evidence/verification.h"
 
 enum rule_kind {
-    RULE_HEX,       /* a list; the claim, or each of a list of claims, is one of them */
-    RULE_TEXT,      /* the same with texts */
-    RULE_KEYS,      /* the same with public keys in base64, which become anchors */
-    RULE_ROOTS,     /* the same with fingerprints of certificates, which become anchors */
-    RULE_EACH,      /* a list of texts; each is among the claim's */
+    RULE_HEX,       /* a list of hex values; the claim, or each element of an array claim, must be in it */
+    RULE_TEXT,      /* the same with strings */
+    RULE_KEYS,      /* the same with base64 public keys, which become trust anchors */
+    RULE_ROOTS,     /* the same with certificate fingerprints, which become trust anchors */
+    RULE_EACH,      /* a list of strings; each must be a key of the claim */
     RULE_REGISTERS, /* a list of {index, values}; the claim has one of the values at each index */
-    RULE_LEAST,     /* a number */
+    RULE_LEAST,     /* a minimum; the next two are a maximum and an exact number */
     RULE_MOST,
     RULE_EQUAL,
-    RULE_BITS,  /* a number whose bits are all set in the claim, a text "0x…" */
-    RULE_COUNT, /* a number: so many different devices meet the other rules */
+    RULE_BITS,  /* a number whose bits must all be set in the claim, a string "0x…" */
+    RULE_COUNT, /* the number of different devices that must meet the other rules */
 };
 
 enum {
-    RULE_REQUIRED = 1,     /* a policy must have it */
-    RULE_IDENTIFIES = 2,   /* it names the workload: a policy must have one such */
+    RULE_REQUIRED = 1,     /* a policy must set this key */
+    RULE_IDENTIFIES = 2,   /* it identifies the workload; a policy must set at least one such key */
     RULE_SUGGESTED = 4,    /* `policy reference` writes it */
-    RULE_DEFAULT = 8,      /* it holds where a policy lacks it: with `number`, or with `text` alone */
-    RULE_ALWAYS = 16,      /* and even where there is no policy */
-    RULE_IF_PRESENT = 32,  /* the verifier leaves the claim out where the rule cannot apply */
+    RULE_DEFAULT = 8,      /* if a policy omits it, it applies with `number` or `text` */
+    RULE_ALWAYS = 16,      /* like RULE_DEFAULT, and it applies even without a policy */
+    RULE_IF_PRESENT = 32,  /* it is met if the claim is absent */
     RULE_FIRST_LEVEL = 64, /* release 0.1 reads it */
 };
 
-struct claim_rule { /* a table ends with one that has no key; formats may share a key of one kind */
+/* A table of rules ends with RULES_END. Formats may share a key if they give it the same kind. */
+struct claim_rule {
     const char *key;
     enum rule_kind kind;
-    const char *claim;    /* its path */
-    const char *or_claim; /* NULL, or another text that may be the listed one */
+    const char *claim;    /* the path of the claim */
+    const char *or_claim; /* NULL, or a second claim that may match instead */
     unsigned flags;
-    unsigned len;             /* bytes of a value in hex; 0: 1 to 64 */
-    enum check check;         /* CHECK_NONE: the measurement where it is suggested, else the policy */
-    uint64_t number;          /* RULE_DEFAULT; RULE_REGISTERS: the highest index */
-    const char *text;         /* is always allowed; RULE_REGISTERS: what people call one */
-    const char *const *words; /* NULL, or all that a policy may list; RULE_REGISTERS: the indexes to suggest */
-    const char *with;         /* NULL, or a key that a policy must have beside it */
+    unsigned len;             /* bytes of a hex value; 0 allows 1 to 64 */
+    enum check check;         /* reported on failure; CHECK_NONE means MEASUREMENT if suggested, else POLICY */
+    uint64_t number;          /* the default; for RULE_REGISTERS, the highest index */
+    const char *text;         /* a value that is always allowed; for RULE_REGISTERS, a name such as "PCR" */
+    const char *const *words; /* NULL, or the allowed values; for RULE_REGISTERS, the indexes to suggest */
+    const char *with;         /* NULL, or another key that the policy must also set */
 };
 #define RULE(key_, kind_, claim_, ...)                                                                                 \
     {                                                                                                                  \
@@ -50,13 +51,13 @@ struct claim_rule { /* a table ends with one that has no key; formats may share 
         .key = NULL                                                                                                    \
     }
 
-/* How collateral comes from a vendor's service; enfilade-collateral has the only one. */
+/* A request to a vendor's service. Only enfilade-collateral sends these; nodes never do. */
 struct fetch_request {
-    const char *service, *default_url; /* "amd", and where it is unless the operator says otherwise */
+    const char *service, *default_url; /* such as "amd"; the operator may override the URL */
     char path[320];
-    struct bytes post; /* with its media type; empty: GET */
+    struct bytes post; /* the request body, of type post_type; empty for a GET */
     const char *post_type;
-    const char *header; /* NULL, or the one of the answer that is wanted, percent-decoded */
+    const char *header; /* NULL, or the response header to return, percent-decoded */
 };
 struct fetcher {
     MUST_CHECK int (*ask)(void *arg, struct verification *q, const struct fetch_request *r, struct bytes *ret_body,
@@ -68,56 +69,56 @@ struct fetcher {
 enum evidence_subject {
     OF_DEVICE,
     OF_TEE,
-    OF_ACCESSORY, /* proves itself, not the machine that it is in: asked for only beside a TEE's */
+    OF_ACCESSORY, /* attests itself but not its host, so a policy must also require a TEE */
 };
 enum evidence_binding {
-    BY_NONCE,  /* bind, in a field of its length */
-    BY_FIELD,  /* bind, in 64 bytes that others fill up with zeros */
-    BY_SHA256, /* SHA-256(bind) */
+    BY_NONCE,  /* the evidence carries bind in a nonce of the same length */
+    BY_FIELD,  /* it carries bind in a fixed 64-byte field, in which shorter nonces are padded with zeros */
+    BY_SHA256, /* it carries SHA-256(bind) */
 };
 
-struct evidence_format { /* <name>_format, in the folder <name>; lists end with NULL */
+struct evidence_format { /* Each format defines <name>_format in the directory <name>. All lists end with NULL. */
     const char *name, *title;
     enum evidence_subject subject;
     enum evidence_binding binding;
-    const char *const *parts; /* the evidence proper first */
-    const char *bare_part;    /* NULL, or the part that may come without a message Pieces */
+    const char *const *parts; /* the names of its parts, the evidence itself first */
+    const char *bare_part;    /* NULL, or the part that may be sent without a Pieces message around it */
     /* Writes the claims, sets is_read, and then authenticates them. */
     MUST_CHECK int (*verify)(struct verification *q);
 
     const struct claim_rule *rules;
     const struct caveat *const *allowable;
-    bool is_enrolled;         /* the inventory vouches for its key, unless a policy names roots */
-    const char *const *chips; /* NULL, or the claims, in hex, that name the machine: chip.h */
+    bool is_enrolled;         /* the inventory must list its key, unless the policy names roots */
+    const char *const *chips; /* NULL, or the hex claims that identify the machine (chip.h) */
 
     /* All NULL for a format without collateral. */
-    const char *const *items; /* how the names of its items begin */
+    const char *const *items; /* the prefixes of its items' names */
     const char *const *item_parts;
-    MUST_CHECK int (*endorse)(struct verification *q, struct collateral_label *label); /* q has an item */
-    MUST_CHECK int (*fetch)(struct verification *q, const struct fetcher *f);          /* q has evidence */
-    const char *manifests; /* NULL, or a pattern of files with signed reference values */
+    MUST_CHECK int (*endorse)(struct verification *q, struct collateral_label *label); /* q->piece is an item */
+    MUST_CHECK int (*fetch)(struct verification *q, const struct fetcher *f);          /* q->piece is evidence */
+    const char *manifests; /* NULL, or a glob for files with signed reference values */
 };
 #define LIST_OF(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define CAVEATS_OF(...) ((const struct caveat *const[]){__VA_ARGS__, NULL})
 
-/* ---- a policy's values for the rules of one format; the reader's memory owns them */
+/* ---- the values that a policy gives for the rules of one format; the reader's arena owns them */
 
 struct value_list {
-    unsigned index; /* RULE_REGISTERS */
+    unsigned index; /* only for RULE_REGISTERS */
     const char **texts;
-    struct bytes *decoded; /* all but RULE_TEXT and RULE_EACH */
+    struct bytes *decoded; /* for all kinds except RULE_TEXT and RULE_EACH */
     size_t count;
 };
 struct rule_value {
     bool is_given;
     uint64_t number;
-    struct value_list *lists; /* one; RULE_REGISTERS: by ascending index */
+    struct value_list *lists; /* one list; for RULE_REGISTERS, one per index in ascending order */
     size_t count;
 };
 struct reference {
     name_text format;
-    const struct evidence_format *known; /* NULL: no evidence meets it */
-    const char *why_unknown;             /* NULL, or what is wrong with it under a known name */
+    const struct evidence_format *known; /* NULL if the format is unknown; then no evidence meets it */
+    const char *why_unknown;             /* NULL, or why the values are invalid although the format's name is known */
     struct rule_value *terms;            /* one for each rule */
     struct rule_value allow;
 };

@@ -1,4 +1,5 @@
-/* match: caveats first, then each rule against its claim. An absent claim meets nothing. */
+/* match: checks the caveats, and then each rule against its claim. An absent claim fails unless the rule is
+ * RULE_IF_PRESENT. */
 #include "common/evidence/match.h"
 #include <inttypes.h>
 #include <jansson.h>
@@ -107,7 +108,7 @@ static bool meets(const struct claim_rule *rule, const struct rule_value *t, con
     return meets_list(rule, l, claim, overrides, ret);
 }
 
-/* Those that are given, and those with one of these flags. */
+/* Checks the rules that the policy sets, and the rules that have one of `flags`. */
 static enum check match_rules(const struct claim_rule *rules, const struct rule_value *terms, unsigned flags,
                               const struct claims *c, const struct match_overrides *overrides, struct explanation *ret)
 {

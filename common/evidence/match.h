@@ -1,23 +1,23 @@
-/* match: are verified claims good enough? */
+/* match: checks verified claims against a policy's reference values. */
 #ifndef ENFILADE_EVIDENCE_MATCH_H
 #define ENFILADE_EVIDENCE_MATCH_H
 
 #include "common/evidence/reference.h"
 
-struct match_overrides { /* granted beside the policy; zeroed: none */
+struct match_overrides { /* what the caller accepts in addition to the policy; zeroed: nothing */
     bool enrolled, debug, no_collateral;
     uint64_t vmpl;
-    const char *const *tcb; /* statuses */
+    const char *const *tcb; /* accepted TCB statuses */
     size_t tcb_count;
 };
 
-/* CHECK_NONE, or the first check that fails; words in both cases. want NULL: there is no policy,
- * and only what is grave counts. */
+/* Returns CHECK_NONE or the first check that fails, and writes an explanation in both cases. If `want` is NULL, there
+ * is no policy, and only grave caveats and RULE_ALWAYS rules apply. */
 enum check match_claims(const struct evidence_format *f, const struct reference *want, const struct claims *c,
                         const struct match_overrides *overrides, struct explanation *ret);
-/* The same without caveats and defaults: only the values that `want` names. */
+/* Like match_claims, but checks only the values that `want` gives. It ignores caveats and defaults. */
 enum check match_values(const struct reference *want, const struct claims *c, struct explanation *ret);
-/* Is it met where a policy leaves its key out? Words when not. */
+/* Returns whether the claims meet the rule if a policy omits its key. Writes an explanation if they do not. */
 bool match_default(const struct claim_rule *rule, const struct claims *c, struct explanation *ret);
 
 #endif

@@ -34,7 +34,7 @@ int piece_view(const struct msg_piece *m, struct piece *ret, struct err *err)
         struct bytes name = m->parts.at[i].name;
         for (size_t j = 0; j < i; j++)
             if (bytes_equal(p.parts[j].name, name))
-                return err_set(err, ERR_FORMAT, "two parts are called %.*s", (int)name.len, (const char *)name.p);
+                return err_set(err, ERR_FORMAT, "two parts are named %.*s", (int)name.len, (const char *)name.p);
         p.parts[i] = m->parts.at[i];
     }
     *ret = p;

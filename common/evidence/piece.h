@@ -1,7 +1,7 @@
-/* piece: one piece of evidence, or of collateral: named parts, as the vendors' tools write them.
+/* piece: represents one piece of evidence or collateral as a list of named parts.
  *
- * In a folder each part is a file; on the wire a piece stands in a message Pieces. The names are in
- * deploy/manual/evidence.md. Everything in a piece is borrowed. */
+ * Each part is a file as the vendor's tools write it. On the wire, pieces are sent in a Pieces message.
+ * deploy/manual/evidence.md lists the names of the parts. A piece borrows all its data. */
 #ifndef ENFILADE_EVIDENCE_PIECE_H
 #define ENFILADE_EVIDENCE_PIECE_H
 
@@ -16,13 +16,13 @@ struct piece {
     size_t count;
 };
 
-struct bytes piece_part(const struct piece *p, const char *name); /* empty: absent */
-/* Empty data adds nothing. There must be room. */
+struct bytes piece_part(const struct piece *p, const char *name); /* empty if the part is absent */
+/* Adds a part unless `data` is empty. The piece must have fewer than PIECE_PARTS_MAX parts. */
 void piece_add(struct piece *p, const char *name, struct bytes data);
-/* Appends a message Pieces of this one; several of them in a row are one such message too.
- * ERR_TOO_LONG, ERR_FORMAT, ERR_NOMEM. */
+/* Appends a Pieces message with this one piece. Such messages can be concatenated to form a longer one. Returns
+ * ERR_TOO_LONG, ERR_FORMAT or ERR_NOMEM. */
 MUST_CHECK int piece_pack(const struct piece *p, struct buf *out, struct err *err);
-/* One of an unpacked Pieces. ERR_FORMAT: a name stands twice. */
+/* Views one piece of an unpacked Pieces message. Returns ERR_FORMAT if two parts have the same name. */
 MUST_CHECK int piece_view(const struct msg_piece *m, struct piece *ret, struct err *err);
 
 #endif

@@ -1,9 +1,10 @@
-/* reference: what a reference asks of attesters, verifiers and the network. */
+/* reference: answers what a reference requires of attesters, verifiers and the network's level. */
 #include "common/evidence/reference.h"
 #include "proto/level.h"
 #include <string.h>
 
-/* The next given term of that kind from *at on, which moves behind it; NULL: there is none. */
+/* Returns the next value of this kind that the policy sets, starting at *at, and moves *at past it. Returns NULL if
+ * there is none. */
 static const struct rule_value *next(const struct reference *want, enum rule_kind kind, size_t *at)
 {
     while (want->known != NULL && want->known->rules[*at].key != NULL) {

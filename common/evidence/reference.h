@@ -1,13 +1,13 @@
-/* reference: reads `evidence: {format: NAME, ...}` of a policy by the rules of that format.
+/* reference: reads a policy's `evidence: {format: NAME, ...}` according to the rules of that format.
  *
- * libcyaml cannot choose a schema by a value. So it reads the keys of all formats, each as
- * optional, and reference_read sees to it that only those of the named format are there. */
+ * libcyaml cannot select a schema by a value. It therefore reads the keys of all formats as optional, and
+ * reference_read checks that only keys of the named format are present. */
 #ifndef ENFILADE_EVIDENCE_REFERENCE_H
 #define ENFILADE_EVIDENCE_REFERENCE_H
 
 #include "common/evidence/evidence.h"
 
-#define REFERENCE_KEYS_MAX 96 /* distinct ones of all formats */
+#define REFERENCE_KEYS_MAX 96 /* distinct keys of all formats together */
 
 struct raw_reference {
     char *format;
@@ -16,19 +16,19 @@ struct raw_reference {
         unsigned count; /* of a list */
     } key[REFERENCE_KEYS_MAX];
 };
-extern cyaml_schema_field_t reference_fields[]; /* of a raw_reference */
-void reference_fields_init(void);               /* once, before they are used */
+extern cyaml_schema_field_t reference_fields[]; /* the schema of a raw_reference */
+void reference_fields_init(void);               /* call it once, before reference_fields is used */
 
-/* Release 0.1 read any name of a format with its one format's keys. What was signed so stays
- * readable, and no evidence meets it. Errors: the reader's. */
+/* Release 0.1 accepted any format name with the keys of tpm2. Such a signed policy can still be read, but no evidence
+ * meets the factor. Returns the reader's errors. */
 MUST_CHECK int reference_read(struct reader *r, const struct raw_reference *raw, struct reference *ret);
 
-/* Adds its keys and roots, each once. ERR_FULL. */
+/* Adds the reference's keys and roots to `to`, without duplicates. Returns ERR_FULL. */
 MUST_CHECK int reference_anchors(const struct reference *want, struct anchors *to);
-void reference_registers(const struct reference *want, struct registers *to); /* adds them */
+void reference_registers(const struct reference *want, struct registers *to); /* adds the registers that it reads */
 bool reference_needs_enrolment(const struct reference *want);
 bool reference_allows(const struct reference *want, const struct caveat *caveat);
-uint64_t reference_devices(const struct reference *want); /* so many must meet it */
-unsigned reference_level(const struct reference *want);   /* the least that reads it */
+uint64_t reference_devices(const struct reference *want); /* how many devices must meet it */
+unsigned reference_level(const struct reference *want);   /* the lowest level that can read it */
 
 #endif

@@ -1,4 +1,4 @@
-/* reference_compare: reads the rules as match.c does, with another reference in the place of claims. */
+/* reference_compare: interprets the rules as match.c does, with a second reference in place of the claims. */
 #include "common/evidence/reference_compare.h"
 #include <inttypes.h>
 #include <jansson.h>
@@ -13,7 +13,7 @@ static bool lists(const struct value_list *l, const char *text)
     return false;
 }
 
-/* The one list of a term has the index 0. NULL: none. */
+/* Returns the list with this index, or NULL. A rule with a single list has it at index 0. */
 static const struct value_list *list_at(const struct rule_value *t, unsigned index)
 {
     for (size_t i = 0; i < t->count; i++)
@@ -32,9 +32,9 @@ static uint64_t bound_of(const struct claim_rule *rule, const struct rule_value 
     return t->is_given ? t->number : rule->number;
 }
 
-/* ---- one reference against another */
+/* ---- comparing two references */
 
-/* usual: NULL, or a text that counts as listed. */
+/* `usual` is NULL, or a value that always counts as listed. */
 static bool is_within(const struct value_list *some, const struct value_list *all, const char *usual)
 {
     for (size_t i = 0; some != NULL && i < some->count; i++)
@@ -89,8 +89,8 @@ bool reference_implies(const struct reference *a, const struct reference *b)
     return true;
 }
 
-/* Accessories come in numbers, and keys of a policy's own may vouch for several parts of a machine.
- */
+/* Returns no pins for accessories, because a machine may have several. Returns none if the policy lists its own keys
+ * either, because those may attest several parts of one machine. */
 size_t reference_pins(const struct reference *want, struct pin ret[PINS_MAX])
 {
     struct anchors own = {.key_count = 0};
@@ -128,8 +128,8 @@ static json_t *pick(const struct example *e, size_t rule, const struct value_lis
     return json_string(l->texts[0]);
 }
 
-/* Takes both. NULL: out of memory. */
-static json_t *with(json_t *object, const char *key, json_t *value)
+/* Takes ownership of object and value. Returns NULL if memory runs out. */
+static json_t *with_member(json_t *object, const char *key, json_t *value)
 {
     if (json_object_set_new(object, key, value) == 0)
         return object;
@@ -151,16 +151,16 @@ static json_t *value_of(const struct example *e, size_t i)
         return pick(e, i, t->lists);
     json_t *object = json_object();
     for (size_t j = 0; rule->kind == RULE_EACH && j < t->lists->count; j++)
-        object = with(object, t->lists->texts[j], json_true());
+        object = with_member(object, t->lists->texts[j], json_true());
     for (size_t j = 0; rule->kind == RULE_REGISTERS && j < t->count; j++) {
         char index[16];
         (void)snprintf(index, sizeof(index), "%u", t->lists[j].index);
-        object = with(object, index, pick(e, i, &t->lists[j]));
+        object = with_member(object, index, pick(e, i, &t->lists[j]));
     }
     return object;
 }
 
-/* Takes the value. */
+/* Takes ownership of the value. */
 static int set_claim(json_t *at, const char *path, json_t *value)
 {
     for (size_t len; path[len = strcspn(path, ".")] == '.'; path += len + 1) {

@@ -1,4 +1,4 @@
-/* reference_read: one schema for the keys of all formats, and from it the terms of one. */
+/* reference_read: builds one schema from the keys of all formats, and reads the values of one format with it. */
 #include "common/evidence/reference.h"
 #include <assert.h>
 #include <stdio.h>
@@ -29,14 +29,14 @@ static const cyaml_schema_value_t as_list = {CYAML_VALUE_SEQUENCE(OPTIONAL, char
 static const cyaml_schema_value_t as_registers = {
     CYAML_VALUE_SEQUENCE(OPTIONAL, struct raw_register, &register_value, 1, REGISTERS_MAX)};
 
-/* `format`, a field for each of raw_reference.key that is in use, the end. */
+/* Holds `format`, then one field for each entry of raw_reference.key that is in use, then the terminator. */
 cyaml_schema_field_t reference_fields[1 + REFERENCE_KEYS_MAX + 1] = {
     FIELD_TEXT("format", struct raw_reference, format),
 };
 static cyaml_schema_field_t *const all_keys = reference_fields + 1;
 static const struct claim_rule allow_rule = RULE("allow", TEXT, NULL, 0);
 
-/* The index of that key, or of the list's end. */
+/* Returns the index of the key, or the index of the terminator. */
 static size_t index_of(const char *key)
 {
     size_t i = 0;
@@ -81,7 +81,7 @@ static int copy_text(struct reader *r, const char *text, const char **ret)
     return 0;
 }
 
-static int check_word(struct reader *r, const char *place, const char *text, const char *const *words)
+static int check_word(struct reader *r, const char *path, const char *text, const char *const *words)
 {
     char all[200] = "";
     for (size_t i = 0; words[i] != NULL; i++) {
@@ -89,33 +89,33 @@ static int check_word(struct reader *r, const char *place, const char *text, con
             return 0;
         (void)snprintf(all + strlen(all), sizeof(all) - strlen(all), "%s%s", i > 0 ? ", " : "", words[i]);
     }
-    return read_fail(r, ERR_FORMAT, place, "must be one of %s", all);
+    return read_fail(r, ERR_FORMAT, path, "must be one of %s", all);
 }
 
-static int read_value(struct reader *r, const char *place, const struct claim_rule *rule, const char *text,
+static int read_value(struct reader *r, const char *path, const struct claim_rule *rule, const char *text,
                       struct bytes *ret)
 {
     uint8_t *data;
     if (rule->kind == RULE_TEXT || rule->kind == RULE_EACH)
-        return rule->words != NULL ? check_word(r, place, text, rule->words) : 0;
+        return rule->words != NULL ? check_word(r, path, text, rule->words) : 0;
     if (rule->kind == RULE_KEYS)
-        return read_base64(r, place, text, KEY_MAX, ret);
+        return read_base64(r, path, text, KEY_MAX, ret);
     size_t len = rule->len != 0 ? rule->len : (strlen(text) + 1) / 2;
     if (len > HEX_MAX)
-        return read_fail(r, ERR_FORMAT, place, "must be at most %d bytes in hex", HEX_MAX);
+        return read_fail(r, ERR_FORMAT, path, "must be at most %d bytes in hex", HEX_MAX);
     TRY(read_array(r, len, 1, &data));
     *ret = BYTES(data, len);
-    return read_hex(r, place, text, data, len);
+    return read_hex(r, path, text, data, len);
 }
 
-static int read_list(struct reader *r, const char *place, const struct claim_rule *rule, char **texts, size_t count,
+static int read_list(struct reader *r, const char *path, const struct claim_rule *rule, char **texts, size_t count,
                      struct value_list *ret)
 {
     TRY(read_array(r, count, sizeof(*ret->texts), &ret->texts));
     TRY(read_array(r, count, sizeof(*ret->decoded), &ret->decoded));
     for (size_t i = 0; i < count; i++) {
         char entry[160];
-        (void)snprintf(entry, sizeof(entry), "%s[%zu]", place, i);
+        (void)snprintf(entry, sizeof(entry), "%s[%zu]", path, i);
         TRY(read_value(r, entry, rule, texts[i], &ret->decoded[i]));
         TRY(copy_text(r, texts[i], &ret->texts[i]));
     }
@@ -123,43 +123,43 @@ static int read_list(struct reader *r, const char *place, const struct claim_rul
     return 0;
 }
 
-static int read_registers(struct reader *r, const char *place, const struct claim_rule *rule,
+static int read_registers(struct reader *r, const char *path, const struct claim_rule *rule,
                           const struct raw_register *raw, struct rule_value *t)
 {
     for (size_t i = 0; i < t->count; i++) {
         char key[128];
-        (void)snprintf(key, sizeof(key), "%s[%zu].index", place, i);
+        (void)snprintf(key, sizeof(key), "%s[%zu].index", path, i);
         TRY(read_unsigned(r, key, raw[i].index, 0, (unsigned)rule->number, &t->lists[i].index));
-        (void)snprintf(key, sizeof(key), "%s[%zu].values", place, i);
+        (void)snprintf(key, sizeof(key), "%s[%zu].values", path, i);
         TRY(read_list(r, key, rule, raw[i].values, raw[i].values_count, &t->lists[i]));
         if (i > 0 && t->lists[i].index <= t->lists[i - 1].index)
-            return read_fail(r, ERR_FORMAT, place, "indexes must ascend, each once");
+            return read_fail(r, ERR_FORMAT, path, "indexes must be unique and in ascending order");
     }
     return 0;
 }
 
 /* ---- keys */
 
-static int read_term(struct reader *r, const struct raw_reference *raw, const struct claim_rule *rule,
-                     struct rule_value *t)
+static int read_rule_value(struct reader *r, const struct raw_reference *raw, const struct claim_rule *rule,
+                           struct rule_value *t)
 {
     const struct raw_key *given = &raw->key[index_of(rule->key)];
-    char place[64];
-    (void)snprintf(place, sizeof(place), "evidence.%s", rule->key);
+    char path[64];
+    (void)snprintf(path, sizeof(path), "evidence.%s", rule->key);
     t->is_given = given->value != NULL;
     if (!t->is_given && (rule->flags & RULE_REQUIRED) != 0)
-        return read_fail(r, ERR_FORMAT, place, "missing; add this key");
+        return read_fail(r, ERR_FORMAT, path, "missing; add this key");
     if (!t->is_given)
         return 0;
     if (rule->with != NULL && raw->key[index_of(rule->with)].value == NULL)
-        return read_fail(r, ERR_FORMAT, place, "needs the key %s beside it", rule->with);
+        return read_fail(r, ERR_FORMAT, path, "also requires the key %s", rule->with);
     if (rule->kind >= RULE_LEAST)
-        return read_u64(r, place, given->value, rule->kind == RULE_COUNT, INT64_MAX, &t->number);
+        return read_u64(r, path, given->value, rule->kind == RULE_COUNT, INT64_MAX, &t->number);
     t->count = rule->kind == RULE_REGISTERS ? given->count : 1;
     TRY(read_array(r, t->count, sizeof(*t->lists), &t->lists));
     if (rule->kind == RULE_REGISTERS)
-        return read_registers(r, place, rule, given->value, t);
-    return read_list(r, place, rule, given->value, given->count, t->lists);
+        return read_registers(r, path, rule, given->value, t);
+    return read_list(r, path, rule, given->value, given->count, t->lists);
 }
 
 static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw, const struct evidence_format *f,
@@ -167,37 +167,37 @@ static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw
 {
     for (size_t i = 0; all_keys[i].key != NULL; i++) {
         const char *key = all_keys[i].key;
-        char place[64];
+        char path[64];
         if (raw->key[i].value == NULL)
             continue;
         bool is_own = f->allowable != NULL && strcmp(key, allow_rule.key) == 0;
         for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++)
             is_own |= strcmp(rule->key, key) == 0 && (rule->flags & flags) == flags;
-        (void)snprintf(place, sizeof(place), "evidence.%s", key);
+        (void)snprintf(path, sizeof(path), "evidence.%s", key);
         if (!is_own)
-            return read_fail(r, ERR_FORMAT, place, "format %s has no such key%s", raw->format,
+            return read_fail(r, ERR_FORMAT, path, "format %s has no such key%s", raw->format,
                              flags != 0 ? ": it is unknown here" : "");
     }
     return 0;
 }
 
-static int need_a_name(struct reader *r, const struct evidence_format *f, const struct rule_value *terms)
+static int require_identifying_key(struct reader *r, const struct evidence_format *f, const struct rule_value *terms)
 {
-    char place[64] = "", others[128] = "";
+    char path[64] = "", others[128] = "";
     for (size_t i = 0; f->rules[i].key != NULL; i++) {
         if ((f->rules[i].flags & RULE_IDENTIFIES) == 0)
             continue;
         if (terms[i].is_given)
             return 0;
-        if (place[0] == '\0')
-            (void)snprintf(place, sizeof(place), "evidence.%s", f->rules[i].key);
+        if (path[0] == '\0')
+            (void)snprintf(path, sizeof(path), "evidence.%s", f->rules[i].key);
         else
             (void)snprintf(others + strlen(others), sizeof(others) - strlen(others), " or %s", f->rules[i].key);
     }
-    return read_fail(r, ERR_FORMAT, place, "missing; add this key%s", others);
+    return read_fail(r, ERR_FORMAT, path, "missing; add this key%s", others);
 }
 
-/* Only keys whose rules have these flags may be there. */
+/* Accepts only keys whose rules have all of `flags`. */
 static int read_as(struct reader *r, const struct raw_reference *raw, const struct evidence_format *f, unsigned flags,
                    struct reference *ret)
 {
@@ -209,12 +209,12 @@ static int read_as(struct reader *r, const struct raw_reference *raw, const stru
     TRY(refuse_foreign_keys(r, raw, f, flags));
     TRY(read_array(r, count, sizeof(*ret->terms), &ret->terms));
     for (size_t i = 0; i < count; i++)
-        TRY(read_term(r, raw, &f->rules[i], &ret->terms[i]));
-    TRY(need_a_name(r, f, ret->terms));
+        TRY(read_rule_value(r, raw, &f->rules[i], &ret->terms[i]));
+    TRY(require_identifying_key(r, f, ret->terms));
     for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
         caveats[i] = f->allowable[i]->name;
     allow.words = caveats;
-    return read_term(r, raw, &allow, &ret->allow);
+    return read_rule_value(r, raw, &allow, &ret->allow);
 }
 
 int reference_read(struct reader *r, const struct raw_reference *raw, struct reference *ret)

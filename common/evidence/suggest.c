@@ -1,4 +1,4 @@
-/* suggest: the rules of a format, read the other way. */
+/* suggest: uses a format's rules to turn claims into policy values. */
 #include "common/evidence/suggest.h"
 #include "common/evidence/kit/jose.h"
 #include <ctype.h>
@@ -39,7 +39,7 @@ static void add_value(struct verification *q, json_t *to, const char *key, const
         field_hex(q, to, key, value);
 }
 
-/* Counts them: a file with the measurements of two images names none. */
+/* Finds the key only if it occurs once, because a file with the measurements of two images is ambiguous. */
 static void search(json_t *object, const char *key, const char **found, unsigned *count)
 {
     for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
@@ -94,7 +94,7 @@ json_t *suggest_of_text(const struct evidence_format *f, struct bytes text)
     return q.claims.fields;
 }
 
-/* JSON is YAML. */
+/* JSON is valid YAML. */
 static void write_value(const json_t *value, struct buf *out)
 {
     char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
@@ -123,7 +123,7 @@ void suggest_write(const struct evidence_format *f, const json_t *values, struct
     for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
         const json_t *value = json_object_get(values, rule->key);
         if (value == NULL && (rule->flags & RULE_REQUIRED) != 0)
-            buf_printf(out, "  # %s: is needed too\n", rule->key);
+            buf_printf(out, "  # %s: also required\n", rule->key);
         if (value == NULL)
             continue;
         buf_printf(out, "  %s:%s", rule->key, rule->kind == RULE_REGISTERS ? "" : " ");

@@ -1,4 +1,4 @@
-/* verification: keeps the books of one verification. */
+/* verification: records checks and caveats, and tracks the objects to free. */
 #include "common/evidence/verification.h"
 #include <assert.h>
 #include <jansson.h>
@@ -69,10 +69,10 @@ struct bytes verification_take_buf(struct verification *q, struct buf *b)
 struct piece verification_collateral(struct verification *q, const char *name)
 {
     struct piece item = {.count = 0};
-    bool has_told = false; /* the first one that was found wanting stays */
+    bool has_caveat = false; /* keep the name of the first item that was missing or stale */
     for (size_t i = 0; i < q->claims.caveat_count; i++)
-        has_told |= q->claims.caveats[i]->check == CHECK_COLLATERAL;
-    if (!has_told)
+        has_caveat |= q->claims.caveats[i]->check == CHECK_COLLATERAL;
+    if (!has_caveat)
         (void)json_object_set_new(q->claims.fields, "collateral", json_string(name));
     if (q->collateral.find == NULL || !q->collateral.find(q->collateral.arg, name, &item))
         item.count = 0;
@@ -113,14 +113,14 @@ int verification_record(struct verification *q, enum check check, int rc)
 
 void verification_fail(struct verification *q, enum check check, const char *format, ...)
 {
-    char words[256];
+    char message[256];
     va_list ap;
     va_start(ap, format);
-    (void)vsnprintf(words, sizeof(words), format, ap);
+    (void)vsnprintf(message, sizeof(message), format, ap);
     va_end(ap);
-    for (char *c = words; *c != '\0'; c++) /* some are a stranger's */
+    for (char *c = message; *c != '\0'; c++) /* the message may quote untrusted input */
         if (*c < ' ' || *c > '~')
             *c = '?';
     q->claims.failed = check;
-    (void)err_set(q->err, ERR_EVIDENCE, "%s", words);
+    (void)err_set(q->err, ERR_EVIDENCE, "%s", message);
 }

@@ -1,7 +1,7 @@
-/* verification: one verification: what is given, what was found, and the memory of everything between.
+/* verification: holds the input, the result and all temporary memory of one verification.
  *
- * A verifier returns at its first refusal and frees nothing. Where memory ends, the functions here
- * give NULL or do nothing, and verification_end refuses whatever the verifier said. */
+ * A verifier returns at its first refusal and frees nothing. If memory runs out, the functions here return NULL or do
+ * nothing, and verification_end then fails regardless of the verifier's result. */
 #ifndef ENFILADE_COMMON_EVIDENCE_VERIFICATION_H
 #define ENFILADE_COMMON_EVIDENCE_VERIFICATION_H
 
@@ -10,21 +10,21 @@
 
 #define TRUSTED_MAX 64
 
-struct anchors {                    /* trusted beside the vendors' roots: what a policy or the caller names */
+struct anchors { /* Keys and roots that a policy or the caller trusts in addition to the vendors' roots. */
     struct bytes keys[TRUSTED_MAX]; /* SubjectPublicKeyInfo, DER */
     size_t key_count;
     struct bytes roots[TRUSTED_MAX]; /* SHA-256 of a certificate */
     size_t root_count;
-    struct bytes certificates; /* PEM of such roots, for evidence that does not bring them */
+    struct bytes certificates; /* those roots as PEM, for evidence that does not include them */
 };
 
 struct verification {
     const struct piece *piece;
     uint64_t now_ms;
-    uint64_t skew_ms; /* what begins so much later is valid already: a signer's clock may be ahead */
+    uint64_t skew_ms; /* a validity period may start this far in the future, to allow for clock skew */
     struct collateral collateral;
-    const struct anchors *anchors;  /* NULL: none */
-    const struct reference *wanted; /* NULL, or values to try where evidence has only their digest */
+    const struct anchors *anchors;  /* NULL if there are none */
+    const struct reference *wanted; /* NULL, or PCR values to try if the evidence has only their digest */
     struct err *err;
 
     struct claims claims;
@@ -34,27 +34,29 @@ struct verification {
 };
 
 void verification_begin(struct verification *q);
-void verification_release(struct verification *q); /* all but the claims */
-/* Releases, and returns rc, or ERR_NOMEM. */
+void verification_release(struct verification *q); /* frees everything except the claims */
+/* Calls verification_release. Returns rc, or ERR_NOMEM if memory ran out at any point. */
 MUST_CHECK int verification_end(struct verification *q, int rc);
 
-void *verification_alloc(struct verification *q, size_t len);                         /* zeroed */
-void *verification_own(struct verification *q, void *thing, void (*release)(void *)); /* thing may be NULL */
-struct bytes verification_take_buf(struct verification *q, struct buf *b);            /* takes over what b holds */
-/* Empty when there is none. The claim `collateral` tells the operator what was looked for. */
+void *verification_alloc(struct verification *q, size_t len); /* returns zeroed memory */
+/* Calls release(thing) when the verification ends. Returns thing, or NULL if it was NULL or memory ran out. */
+void *verification_own(struct verification *q, void *thing, void (*release)(void *));
+/* Moves the content of b into the verification's memory, and frees b. */
+struct bytes verification_take_buf(struct verification *q, struct buf *b);
+/* Returns the item, or an empty piece. The claim `collateral` records the name for the operator. */
 struct piece verification_collateral(struct verification *q, const char *name);
 
 void verification_caveat(struct verification *q, bool applies, const struct caveat *caveat);
 void verification_set_report_data(struct verification *q, struct bytes report_data);
-/* Notes rc as the outcome of a check whose words are in q->err, and returns it. */
+/* Records rc as the result of a check whose message is already in q->err, and returns rc. */
 MUST_CHECK int verification_record(struct verification *q, enum check check, int rc);
 void verification_pass(struct verification *q, enum check check);
 void verification_fail(struct verification *q, enum check check, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* ERR_EVIDENCE, with these words. */
+/* Records that the check failed with this message, and evaluates to ERR_EVIDENCE. */
 #define REFUSE(q, check, ...) (verification_fail(q, CHECK_##check, __VA_ARGS__), ERR_EVIDENCE)
-/* 0 when it holds. */
+/* Records that the check passed and evaluates to 0 if `holds` is true. Otherwise it acts as REFUSE. */
 #define REQUIRE(q, check, holds, ...)                                                                                  \
     ((holds) ? (verification_pass(q, CHECK_##check), 0) : REFUSE(q, check, __VA_ARGS__))
 

@@ -1,4 +1,4 @@
-# enf_factors: what a stage can demand; one file per type.
+# enf_factors: the conditions that a stage can require. Each type has its own file.
 set(types evidence device device_ca device_name network time quota approvals vouched)
 list(TRANSFORM types APPEND .c OUTPUT_VARIABLE sources)
 add_library(enf_factors STATIC solver_space.c evidence_tree.c leaves.c evidence_set.c solver.c hypothetical.c

@@ -1,4 +1,4 @@
-/* approvals: so many people of a set have said yes, the requester aside. */
+/* approvals: requires approvals from a number of people in a set, not counting the requester. */
 #include "common/factors/approvals.h"
 #include "common/base/mutant.h"
 #include "common/factors/leaves.h"
@@ -26,12 +26,12 @@ static const cyaml_schema_field_t approvals_fields[] = {
     CYAML_FIELD_END,
 };
 
-bool approvals_text_ok(struct bytes words)
+bool approvals_text_ok(struct bytes text)
 {
-    for (size_t i = 0; i < words.len; i++)
-        if (words.p[i] < ' ' || words.p[i] > '~')
+    for (size_t i = 0; i < text.len; i++)
+        if (text.p[i] < ' ' || text.p[i] > '~')
             return false;
-    return words.len <= APPROVALS_TEXT_MAX;
+    return text.len <= APPROVALS_TEXT_MAX;
 }
 
 static int read_approvals(struct reader *r, const void *raw, void *ret_terms)
@@ -86,7 +86,7 @@ static bool has_approved(const struct appraise_facts *facts, const struct approv
     return facts->all_approve;
 }
 
-static int judge_approvals(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_approvals(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct approvals_terms *t = terms;
     const char *device = facts->device != NULL ? facts->device->id : "";
@@ -95,7 +95,7 @@ static int judge_approvals(const void *terms, const struct appraise_facts *facts
         const struct approver *who = &t->set->people[i];
         count += has_approved(facts, who) && !approver_is_requester(t->set, who, device);
     }
-    explanation_expected(ret, "%u of %s, the requester aside", t->count, t->of);
+    explanation_expected(ret, "%u of %s, not counting the requester", t->count, t->of);
     explanation_actual(ret, facts->all_approve ? "%u may approve for this device" : "%u approved", count);
     return count >= t->count ? 0 : ERR_APPROVALS;
 }
@@ -105,7 +105,7 @@ const struct factor_type approvals_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_approvals, approvals_fields)},
     .read = read_approvals,
     .terms_len = sizeof(struct approvals_terms),
-    .evaluate = judge_approvals,
+    .evaluate = evaluate_approvals,
     .level = factors_second_level,
 };
 

@@ -1,4 +1,4 @@
-/* device: the key of the workload's TLS certificate is that of an enrolled device. */
+/* device: requires that the key of the workload's TLS certificate belongs to an enrolled device. */
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
 #include <string.h>
@@ -12,13 +12,13 @@ static int read_device(struct reader *r, const void *raw, void *ret_terms)
     return 0;
 }
 
-static int judge_device(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_device(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     static const char unknown[] = "a key that the inventory does not list, or that is revoked";
     char key[2 * HASH_LEN + 1];
     (void)terms;
     hex_encode(BYTES(facts->device_key, HASH_LEN), key);
-    explanation_expected(ret, "a device of the inventory");
+    explanation_expected(ret, "a device that the inventory lists");
     explanation_actual(ret, "%s (key %s)", facts->device != NULL ? facts->device->id : unknown, key);
     return facts->device != NULL ? 0 : ERR_DEVICE;
 }
@@ -27,6 +27,6 @@ const struct factor_type device_factor = {
     .name = "device",
     .raw = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, SCALAR_MAX)},
     .read = read_device,
-    .evaluate = judge_device,
+    .evaluate = evaluate_device,
     .level = factors_first_level,
 };

@@ -1,19 +1,19 @@
-/* device: the terms of the three factors that judge who calls. */
+/* device: declares the terms of the three factors that check which device is calling. */
 #ifndef ENFILADE_FACTORS_DEVICE_H
 #define ENFILADE_FACTORS_DEVICE_H
 
 #include "common/factors/factor.h"
 
-#define DEVICE_CAS_MAX 16 /* as in a root */
+#define DEVICE_CAS_MAX 16 /* the same limit as in the root document */
 #define DEVICE_PATTERNS_MAX 64
 
 struct device_ca_terms {
-    uint8_t (*hashes)[HASH_LEN]; /* of CAs' certificates */
+    uint8_t (*hashes)[HASH_LEN]; /* of the CAs' certificates */
     size_t count;
 };
-struct device_pattern { /* "web-*-eu": "web-", "-eu" */
+struct device_pattern { /* "web-*-eu" has the head "web-" and the tail "-eu" */
     name_text head, tail;
-    bool has_star; /* else the head is the whole name */
+    bool has_star; /* if false, the head is the whole name */
 };
 struct device_name_terms {
     struct device_pattern *patterns;
@@ -21,7 +21,7 @@ struct device_name_terms {
 };
 extern const struct factor_type device_factor, device_ca_factor, device_name_factor;
 
-bool device_ca_holds(const struct device_ca_terms *f, const uint8_t *hash); /* NULL: a guest */
+bool device_ca_holds(const struct device_ca_terms *f, const uint8_t *hash); /* hash is NULL for a guest */
 bool device_pattern_matches(const struct device_pattern *p, const char *id);
 bool device_name_holds(const struct device_name_terms *f, const char *id);
 

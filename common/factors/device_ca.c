@@ -1,10 +1,10 @@
-/* device_ca: the workload's certificate was issued by one of the listed device CAs. */
+/* device_ca: requires that one of the listed device CAs issued the workload's certificate. */
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
 #include <stdio.h>
 #include <string.h>
 
-#define SHOWN_LEN 8 /* bytes of a hash in words */
+#define SHOWN_LEN 8 /* bytes of a hash that messages show */
 
 struct raw_cas {
     char **sha256;
@@ -36,19 +36,19 @@ bool device_ca_holds(const struct device_ca_terms *f, const uint8_t *hash)
     return false;
 }
 
-static int judge_ca(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_ca(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct device_ca_terms *f = terms;
     char hex[2 * HASH_LEN + 1];
     for (size_t i = 0; i < f->count; i++) {
         hex_encode(BYTES(f->hashes[i], SHOWN_LEN), hex);
-        explanation_expected(ret, "%s %s...", i == 0 ? "a certificate of the CA" : " or", hex);
+        explanation_expected(ret, "%s %s...", i == 0 ? "a certificate from the CA" : " or", hex);
     }
     if (facts->device_ca != NULL) {
         hex_encode(BYTES(facts->device_ca, HASH_LEN), hex);
-        explanation_actual(ret, "one of the CA %s", hex);
+        explanation_actual(ret, "a certificate from the CA %s", hex);
     } else {
-        explanation_actual(ret, "a self-signed one");
+        explanation_actual(ret, "a self-signed certificate");
     }
     return device_ca_holds(f, facts->device_ca) ? 0 : ERR_DEVICE;
 }
@@ -58,6 +58,6 @@ const struct factor_type device_ca_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_cas, cas_fields)},
     .read = read_cas,
     .terms_len = sizeof(struct device_ca_terms),
-    .evaluate = judge_ca,
+    .evaluate = evaluate_ca,
     .level = factors_second_level,
 };

@@ -1,7 +1,7 @@
-/* device_name: the device is enrolled under an id that fits one of the patterns.
+/* device_name: requires that the device is enrolled under an id that matches one of the patterns.
  *
- * The id is the inventory's, which its role signs; the name in a certificate is only a CA's word.
- * A pattern has one star at most, so that what two policies admit can be compared exactly. */
+ * The id comes from the signed inventory. The name in the certificate is ignored, because a CA can write any name
+ * there. A pattern has at most one star, so that tools can compare two policies exactly. */
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
 #include <stdio.h>
@@ -63,7 +63,7 @@ bool device_name_holds(const struct device_name_terms *f, const char *id)
     return false;
 }
 
-static int judge_name(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_name(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct device_name_terms *f = terms;
     for (const struct device_pattern *p = f->patterns; p < f->patterns + f->count; p++)
@@ -78,6 +78,6 @@ const struct factor_type device_name_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_names, names_fields)},
     .read = read_patterns,
     .terms_len = sizeof(struct device_name_terms),
-    .evaluate = judge_name,
+    .evaluate = evaluate_name,
     .level = factors_second_level,
 };

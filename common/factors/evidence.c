@@ -1,4 +1,4 @@
-/* evidence: one of the workload's pieces is of the format, and has the reference values. */
+/* evidence: requires a verified piece of evidence that has the format and matches the reference values. */
 #include "common/factors/evidence.h"
 #include "common/base/mutant.h"
 #include "common/evidence/chip.h"
@@ -12,7 +12,7 @@ static int read_evidence(struct reader *r, const void *raw, void *ret_terms)
     return reference_read(r, raw, ret_terms);
 }
 
-static int none_holds(const struct reference *want, int code, const char *why, struct explanation *ret)
+static int explain_failure(const struct reference *want, int code, const char *why, struct explanation *ret)
 {
     explanation_expected(ret, "evidence of format %s, bound to this session", want->format);
     explanation_actual(ret, "%s", why);
@@ -26,8 +26,8 @@ static bool is_enrolled_key(const struct claims *c, const struct device *d)
     return memcmp(d->ak_hash, c->key_hash, HASH_LEN) == 0 || mutant("TUPLE");
 }
 
-/* An id is only as true as the rest of its evidence: Azure's comes from the measured paravisor,
- * and Arm's from a key that the policy must list. */
+/* A chip id can be trusted only if its evidence also meets the policy: Azure's id comes from the measured paravisor,
+ * and Arm's is signed by a key that the policy must list. */
 static bool meets_a_leaf(const struct appraise_evidence *e, const struct factor *tree)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];
@@ -52,8 +52,8 @@ static bool has_chip_attested(const struct appraise_facts *facts)
     return false;
 }
 
-/* A device has one chip. Its TPM is known by the enrolled key instead, or comes beside that chip.
- */
+/* A device has one chip. A TPM quote cannot name it, so the quote must use the enrolled key or come with evidence from
+ * that chip. */
 static bool is_of_another_chip(const struct appraise_evidence *e, const struct appraise_facts *facts)
 {
     const struct device *d = facts->device;
@@ -77,13 +77,13 @@ static int refuse_chip(const struct appraise_evidence *e, const struct device *d
     return ERR_DEVICE;
 }
 
-static int judge_piece(const struct reference *want, const struct appraise_evidence *e,
-                       const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_piece(const struct reference *want, const struct appraise_evidence *e,
+                          const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct device *d = facts->device;
     struct match_overrides overrides = {.enrolled = reference_needs_enrolment(want)};
     if (e->code != 0)
-        return none_holds(want, e->code, e->why, ret);
+        return explain_failure(want, e->code, e->why, ret);
     if (overrides.enrolled && !is_enrolled_key(&e->claims, d)) {
         explanation_expected(ret, "the attestation key that the inventory lists for this device");
         explanation_actual(ret, "another attestation key, or the device is not enrolled with one");
@@ -94,7 +94,7 @@ static int judge_piece(const struct reference *want, const struct appraise_evide
     return match_claims(e->format, want, &e->claims, &overrides, ret) == CHECK_NONE ? 0 : ERR_EVIDENCE;
 }
 
-/* met: a bit for each piece before the last one that counts already. */
+/* `met` has a bit for each piece before `last` that has already been counted. */
 static bool is_new_device(const struct appraise_evidence *all, size_t last, uint64_t met)
 {
     for (size_t i = 0; i < last; i++)
@@ -103,17 +103,17 @@ static bool is_new_device(const struct appraise_evidence *all, size_t last, uint
     return true;
 }
 
-/* Where too few pieces meet it, code and words are those of the last one that does not. */
-static int judge_evidence(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+/* If too few pieces meet the factor, the code and the explanation come from the last piece that failed. */
+static int evaluate_evidence(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct reference *want = terms;
     uint64_t met = 0, count = 0, need = reference_devices(want);
-    int code = none_holds(want, ERR_EVIDENCE, need > 1 ? "no more" : "none", ret);
+    int code = explain_failure(want, ERR_EVIDENCE, need > 1 ? "no more" : "none", ret);
     for (size_t i = 0; want->known != NULL && i < facts->evidence_count && code != 0; i++) {
         struct explanation found = {"", ""};
         if (facts->evidence[i].format != want->known)
             continue;
-        int rc = judge_piece(want, &facts->evidence[i], facts, &found);
+        int rc = evaluate_piece(want, &facts->evidence[i], facts, &found);
         if (rc == 0 && is_new_device(facts->evidence, i, met)) {
             met |= UINT64_C(1) << i;
             count++;
@@ -139,7 +139,7 @@ const struct factor_type evidence_factor = {
     .init = reference_fields_init,
     .read = read_evidence,
     .terms_len = sizeof(struct reference),
-    .evaluate = judge_evidence,
+    .evaluate = evaluate_evidence,
     .level = level_of,
 };
 

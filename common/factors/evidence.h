@@ -1,4 +1,4 @@
-/* evidence: the factor that asks for evidence of one format; its terms are a struct reference. */
+/* evidence: declares the factor that requires evidence of one format. Its terms are a struct reference. */
 #ifndef ENFILADE_FACTORS_EVIDENCE_H
 #define ENFILADE_FACTORS_EVIDENCE_H
 
@@ -6,21 +6,26 @@
 #include "common/factors/factor.h"
 
 extern const struct factor_type evidence_factor;
-const char *evidence_asked(const struct factor *f);                /* the format; NULL: f is another factor */
-const struct evidence_format *evidence_of(const struct factor *f); /* NULL too when nothing meets it */
-bool evidence_allows_guests(const struct factor *leaf);            /* a workload that nobody enrolled can meet it */
+/* Returns the name of the format, or NULL if f is another kind of factor. */
+const char *evidence_asked(const struct factor *f);
+/* Returns the format, or NULL if f is another kind of factor or its format is unknown. */
+const struct evidence_format *evidence_of(const struct factor *f);
+/* Returns whether a workload without an enrolled device can meet the leaf. */
+bool evidence_allows_guests(const struct factor *leaf);
 bool evidence_needs_collateral(const struct factor *leaf);
 bool evidence_uses_item(const struct factor *leaf, const char *item_name);
 
-/* ---- evidence_tree.c: of all leaves of a tree */
+/* ---- evidence_tree.c: queries over all leaves of a tree */
 
 bool evidence_is_asked(const struct factor *tree, const struct evidence_format *f);
 MUST_CHECK int evidence_anchors(const struct factor *tree, const struct evidence_format *f,
-                                struct anchors *to); /* adds them; ERR_FULL */
+                                struct anchors *to); /* adds to `to`; returns ERR_FULL */
 struct registers evidence_registers(const struct factor *tree, const char *format);
-/* An accessory stands only where a TEE is needed too; the anchors fit. ERR_FORMAT. */
+/* Checks that accessory evidence is required only together with a TEE's, and that the anchors are within their limit.
+ * Returns ERR_FORMAT. */
 MUST_CHECK int evidence_check_placement(struct reader *r, const struct factor *top);
-/* Before it is signed: every format is known, every key is one and no test key. ERR_CONFIG. */
+/* Checks a policy before signing: every format must be known, and every key must be valid and not a published test key.
+ * Returns ERR_CONFIG. */
 MUST_CHECK int evidence_check_usable(const struct factor *tree, struct err *err);
 
 #endif

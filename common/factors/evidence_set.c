@@ -1,11 +1,11 @@
-/* evidence_set: from the bytes on the wire to claims that are bound to this visit. */
+/* evidence_set: turns the bytes from the wire into claims that are bound to this visit. */
 #include "common/factors/evidence_set.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/factors/evidence.h"
 #include <stdio.h>
 
-#define PER_FORMAT_MAX 2 /* a TPM's quote by its enrolled key, and one by its certified key */
+#define PER_FORMAT_MAX 2 /* a TPM may quote with its enrolled key and with its certified key */
 
 static void refuse(struct appraise_evidence *e, int code, const char *why)
 {
@@ -37,12 +37,12 @@ static void verify_piece(struct evidence_set *p, const struct evidence_format *f
     if (rc == 0 && !mutant("BIND"))
         rc = evidence_check_bind(f, &e->claims, p->bind);
     if (rc == ERR_BIND)
-        refuse(e, rc, "made for another session, node, connection or challenge");
-    else if (rc != 0) /* whatever was wrong: to the workload it is evidence that does not do */
+        refuse(e, rc, "generated for another session, node, connection or challenge");
+    else if (rc != 0) /* the workload gets the same code for every other failure */
         refuse(e, ERR_EVIDENCE, err.text);
 }
 
-static bool has_room(const struct evidence_set *p, const struct evidence_format *f)
+static bool is_below_limit(const struct evidence_set *p, const struct evidence_format *f)
 {
     size_t counted = 0;
     for (size_t i = 0; i < p->count; i++)
@@ -58,11 +58,11 @@ static void verify_data(struct evidence_set *p, const struct evidence_format *f,
     if (data.len > EVIDENCE_MAX) {
         refuse(add(p, f), ERR_EVIDENCE, "too long");
     } else if (message_unpack(MESSAGE_PIECES, data, &m, &err) == 0) {
-        for (size_t i = 0; i < m->pieces.pieces.count && has_room(p, f); i++) {
+        for (size_t i = 0; i < m->pieces.pieces.count && is_below_limit(p, f); i++) {
             if (piece_view(&m->pieces.pieces.at[i], &piece, &err) == 0 && bytes_is(piece.format, f->name))
                 verify_piece(p, f, &piece);
             else
-                refuse(add(p, f), ERR_EVIDENCE, "a piece of another format, or with a part twice");
+                refuse(add(p, f), ERR_EVIDENCE, "a piece has another format or a duplicate part");
         }
     } else if (f->bare_part != NULL) {
         piece_add(&piece, f->bare_part, data);
@@ -88,7 +88,7 @@ static void verify_some(struct evidence_set *p, const struct msg_evidence *all, 
         if (f == NULL || (f->subject == OF_ACCESSORY) != accessories || !evidence_is_asked(p->tree, f))
             continue;
         if (accessories && !has_tee(p))
-            refuse(add(p, f), ERR_EVIDENCE, "not looked at: no TEE has proven itself beside it");
+            refuse(add(p, f), ERR_EVIDENCE, "not verified, because no valid TEE evidence came with it");
         else
             verify_data(p, f, all[i].data);
     }

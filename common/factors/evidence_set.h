@@ -1,7 +1,7 @@
-/* evidence_set: the evidence of an Attest, verified as far as a stage asks for it.
+/* evidence_set: verifies the evidence in an Attest message, as far as the stage asks for it.
  *
- * The work that a stranger can cause is bounded: formats that the stage does not name are not
- * looked at, of the others two pieces each, and accessories only after a TEE has proven itself. */
+ * The work that an untrusted workload can cause is limited. Formats that the stage does not name are ignored, at most
+ * two pieces of each other format are verified, and accessories are verified only after a TEE's evidence has passed. */
 #ifndef ENFILADE_COMMON_FACTORS_EVIDENCE_SET_H
 #define ENFILADE_COMMON_FACTORS_EVIDENCE_SET_H
 

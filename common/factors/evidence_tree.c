@@ -1,4 +1,4 @@
-/* evidence_tree: what a whole tree of factors asks of evidence. */
+/* evidence_tree: collects and checks what a whole factor tree requires of evidence. */
 #include "common/evidence/kit/key.h"
 #include "common/factors/evidence.h"
 #include <string.h>
@@ -33,7 +33,7 @@ struct registers evidence_registers(const struct factor *tree, const char *forma
     return all;
 }
 
-/* It cannot be met without the evidence of a TEE. */
+/* Returns whether the factor cannot be met without evidence from a TEE. */
 static bool needs_tee(const struct factor *f)
 {
     size_t without = 0;
@@ -49,7 +49,7 @@ static int check_accessories(struct reader *r, const struct factor *f)
     const struct evidence_format *format = evidence_of(f);
     if (format != NULL && format->subject == OF_ACCESSORY)
         return read_fail(r, ERR_FORMAT, NULL,
-                         "%s says nothing of the machine around it: ask for a TEE's evidence in the same all",
+                         "%s does not attest the machine that it is in: require a TEE's evidence in the same all",
                          format->name);
     for (size_t i = 0; i < f->child_count && !needs_tee(f); i++)
         TRY(check_accessories(r, &f->children[i]));
@@ -70,8 +70,8 @@ static int check_keys(const struct reference *want, struct err *err)
     TRY(reference_anchors(want, &all));
     for (size_t i = 0; i < all.key_count; i++) {
         EVP_PKEY *key = key_read(all.keys[i]);
-        const char *fault = key == NULL             ? "no public key (SubjectPublicKeyInfo)"
-                            : key_is_published(key) ? "a test key, whose private half is published"
+        const char *fault = key == NULL             ? "not a public key (SubjectPublicKeyInfo)"
+                            : key_is_published(key) ? "a test key whose private key is published"
                                                     : NULL;
         EVP_PKEY_free(key);
         if (fault != NULL)
@@ -94,8 +94,8 @@ int evidence_check_usable(const struct factor *tree, struct err *err)
         return err_set(err, ERR_CONFIG, "%s", want->why_unknown);
     buf_init(&names, 1024);
     evidence_names(&names);
-    (void)err_set(err, ERR_CONFIG, "no node can verify evidence of format '%s'; the known ones: %.*s", want->format,
-                  (int)names.len, (const char *)names.p);
+    (void)err_set(err, ERR_CONFIG, "no node can verify evidence of format '%s'; the known formats are: %.*s",
+                  want->format, (int)names.len, (const char *)names.p);
     buf_done(&names);
     return ERR_CONFIG;
 }

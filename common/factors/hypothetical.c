@@ -1,9 +1,9 @@
-/* hypothetical: made-up claims and keys in the places where verifiers put real ones. */
+/* hypothetical: fills in synthetic claims and keys where verifiers would put real ones. */
 #include "common/factors/hypothetical.h"
 #include "common/evidence/reference_compare.h"
 #include <string.h>
 
-#define ENROLLED_KEY 0xff /* first byte of the hash; other keys have their piece's number */
+#define ENROLLED_KEY 0xff /* the first byte of its hash; other keys use their piece's number */
 
 int hypothetical_add_evidence(struct hypothetical *s, const struct reference *want,
                               const struct reference *const *others, size_t other_count)

@@ -1,4 +1,4 @@
-/* leaves: questions to a tree of factors that need no facts. */
+/* leaves: traverses a factor tree. */
 #include "common/factors/leaves.h"
 #include "proto/level.h"
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* network: the workload's address lies in one of the listed networks. */
+/* network: requires that the workload's address is in one of the listed networks. */
 #include "common/factors/network.h"
 #include "common/base/mutant.h"
 #include "common/factors/leaves.h"
@@ -22,7 +22,7 @@ static bool is_v4(const uint8_t a[16])
     return memcmp(a, mapped, sizeof(mapped)) == 0;
 }
 
-/* One spelling: no bits beyond the prefix, IPv6 as inet_ntop writes it, IPv4 never inside IPv6. */
+/* Accepts only the canonical form: no bits beyond the prefix, IPv6 as inet_ntop writes it, and no mapped IPv4. */
 bool network_cidr_parse(const char *text, struct cidr *ret)
 {
     const char *slash = strchr(text, '/');
@@ -31,18 +31,18 @@ bool network_cidr_parse(const char *text, struct cidr *ret)
         return false;
     memcpy(host, text, (size_t)(slash - text));
     host[slash - text] = '\0';
-    bool four = strchr(host, ':') == NULL;
-    uint8_t *at = four ? ret->address + 12 : ret->address;
+    bool is_ipv4 = strchr(host, ':') == NULL;
+    uint8_t *at = is_ipv4 ? ret->address + 12 : ret->address;
     uint64_t prefix;
-    if (inet_pton(four ? AF_INET : AF_INET6, host, at) != 1 ||
-        inet_ntop(four ? AF_INET : AF_INET6, at, again, sizeof(again)) == NULL || strcmp(host, again) != 0 ||
-        text_u64(slash + 1, "prefix", 0, four ? 32 : 128, &prefix, NULL) != 0)
+    if (inet_pton(is_ipv4 ? AF_INET : AF_INET6, host, at) != 1 ||
+        inet_ntop(is_ipv4 ? AF_INET : AF_INET6, at, again, sizeof(again)) == NULL || strcmp(host, again) != 0 ||
+        text_u64(slash + 1, "prefix", 0, is_ipv4 ? 32 : 128, &prefix, NULL) != 0)
         return false;
-    if (!four && is_v4(ret->address))
+    if (!is_ipv4 && is_v4(ret->address))
         return false;
-    if (four)
+    if (is_ipv4)
         memcpy(ret->address, mapped, sizeof(mapped));
-    ret->prefix = (unsigned)prefix + (four ? 96 : 0);
+    ret->prefix = (unsigned)prefix + (is_ipv4 ? 96 : 0);
     for (unsigned bit = ret->prefix; bit < 128; bit++)
         if ((ret->address[bit / 8] >> (7 - bit % 8) & 1) != 0)
             return false;
@@ -104,7 +104,7 @@ unsigned network_prefix(const struct cidr *c)
     return is_v4(c->address) ? c->prefix - 96 : c->prefix;
 }
 
-static int judge_network(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_network(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct network_terms *f = terms;
     char text[NETWORK_TEXT_MAX];
@@ -123,6 +123,6 @@ const struct factor_type network_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_network, network_fields)},
     .read = read_network,
     .terms_len = sizeof(struct network_terms),
-    .evaluate = judge_network,
+    .evaluate = evaluate_network,
     .level = factors_first_level,
 };

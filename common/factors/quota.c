@@ -1,4 +1,4 @@
-/* quota: at most so many grants in a window. */
+/* quota: limits the number of grants in a time window. */
 #include "common/factors/quota.h"
 #include "common/factors/leaves.h"
 #include <inttypes.h>
@@ -7,12 +7,12 @@ struct raw_quota {
     char *count, *window_s;
     enum quota_per per;
 };
-static const cyaml_strval_t per_words[] = {
+static const cyaml_strval_t per_names[] = {
     {"device", QUOTA_PER_DEVICE}, {"secret", QUOTA_PER_SECRET}, {"policy", QUOTA_PER_POLICY}};
 static const cyaml_schema_field_t quota_fields[] = {
     FIELD_TEXT("count", struct raw_quota, count),
     FIELD_TEXT("window_s", struct raw_quota, window_s),
-    CYAML_FIELD_ENUM("per", CYAML_FLAG_STRICT, struct raw_quota, per, per_words, 3),
+    CYAML_FIELD_ENUM("per", CYAML_FLAG_STRICT, struct raw_quota, per, per_names, 3),
     CYAML_FIELD_END,
 };
 
@@ -28,14 +28,14 @@ static int read_quota(struct reader *r, const void *raw, void *ret_terms)
     return 0;
 }
 
-/* Met as far as facts go: the node counts when everything else holds. */
-static int judge_quota(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+/* Always succeeds, because the node counts the grant only after all other factors are met. */
+static int evaluate_quota(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct quota_terms *q = terms;
     (void)facts;
     explanation_expected(ret, "at most %" PRIu64 " in %" PRIu64 " s", q->count, q->window_ms / 1000);
-    explanation_expected(ret, " per %s", per_words[q->per].str);
-    explanation_actual(ret, "counted when all else holds");
+    explanation_expected(ret, " per %s", per_names[q->per].str);
+    explanation_actual(ret, "counted once all other factors are met");
     return 0;
 }
 
@@ -44,7 +44,7 @@ const struct factor_type quota_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_quota, quota_fields)},
     .read = read_quota,
     .terms_len = sizeof(struct quota_terms),
-    .evaluate = judge_quota,
+    .evaluate = evaluate_quota,
     .level = factors_first_level,
 };
 
@@ -71,7 +71,8 @@ int quota_check_placement(struct reader *r, const struct factor *top)
     for (size_t i = 0; i < top->child_count; i++) {
         const struct factor *f = &top->children[i];
         if (has_quota(f) && (top->kind != FACTOR_ALL || quota_of(f) == NULL))
-            return read_fail(r, ERR_FORMAT, NULL, "a quota stands alone or directly under the topmost all");
+            return read_fail(r, ERR_FORMAT, NULL,
+                             "a quota must be the only factor or be directly under the topmost all");
         for (size_t j = 0; j < i; j++)
             if (is_same_counter(quota_of(f), quota_of(&top->children[j])))
                 return read_fail(r, ERR_FORMAT, NULL, "two quotas with the same window_s and per; keep one");

@@ -1,4 +1,4 @@
-/* quota: the terms of the factor that bounds grants; node/release/quota.c counts them. */
+/* quota: declares the terms of the factor that limits the number of grants. node/release/quota.c counts them. */
 #ifndef ENFILADE_FACTORS_QUOTA_H
 #define ENFILADE_FACTORS_QUOTA_H
 
@@ -7,7 +7,7 @@
 #define QUOTA_COUNT_MAX 1000000u
 #define QUOTA_WINDOW_MAX_S (UINT64_C(366) * 86400)
 
-enum quota_per { QUOTA_PER_DEVICE, QUOTA_PER_SECRET, QUOTA_PER_POLICY }; /* in the store's keys */
+enum quota_per { QUOTA_PER_DEVICE, QUOTA_PER_SECRET, QUOTA_PER_POLICY }; /* these values are stored */
 struct quota_terms {
     uint64_t count;     /* 1..QUOTA_COUNT_MAX grants */
     uint64_t window_ms; /* 1 s..QUOTA_WINDOW_MAX_S */
@@ -15,9 +15,9 @@ struct quota_terms {
 };
 extern const struct factor_type quota_factor;
 
-const struct quota_terms *quota_of(const struct factor *f); /* NULL: f is another factor */
-/* A quota stands alone or directly under the topmost all: under any or at_least it would be open
- * whether a unit is to be taken. No two share a counter. ERR_FORMAT. */
+const struct quota_terms *quota_of(const struct factor *f); /* NULL if f is another kind of factor */
+/* Checks that each quota is the only factor or is directly under the topmost all. Under any or at_least it would be
+ * unclear whether a grant uses up the quota. Two quotas must not share a counter. Returns ERR_FORMAT. */
 MUST_CHECK int quota_check_placement(struct reader *r, const struct factor *top);
 
 #endif

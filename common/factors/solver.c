@@ -1,7 +1,7 @@
-/* solver: one choice for each aspect, depth first.
+/* solver: searches depth first, with one choice for each dimension.
  *
- * Trees only gain by a leaf that is met. So a branch ends as soon as the wanted tree fails with all
- * that may still be met, or the excluded one holds with what certainly is. */
+ * Meeting one more leaf never makes a tree fail. A branch is therefore abandoned as soon as the wanted tree fails even
+ * with all leaves that could still be met, or the excluded tree holds with the leaves that are certainly met. */
 #include "common/factors/solver.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -10,17 +10,17 @@
 #include <string.h>
 
 #define STEPS_MAX 500000 /* about a tenth of a second */
-#define JUDGING_STEPS 2000
+#define CONFIRM_STEPS 2000
 
-struct search {
+struct solver {
     struct solver_space a;
     const struct choice *chosen[DIMENSIONS_MAX];
     long steps_left;
-    bool has_doubt; /* the judges did not confirm a candidate */
+    bool has_unconfirmed; /* the evaluation did not confirm a candidate */
     struct hypothetical *found;
 };
 
-static bool is_judged_met(const struct search *s, size_t side)
+static bool is_tree_met(const struct solver *s, size_t side)
 {
     struct appraise_facts facts = hypothetical_facts(s->found, s->a.tree[side]);
     uint64_t met = 0;
@@ -32,7 +32,7 @@ static bool is_judged_met(const struct search *s, size_t side)
     return factors_hold(s->a.tree[side], met);
 }
 
-static void take_choice(const struct search *s, enum dimension_kind kind, const struct choice *c)
+static void apply_choice(const struct solver *s, enum dimension_kind kind, const struct choice *c)
 {
     struct hypothetical *to = s->found;
     if (kind == DIMENSION_TIME)
@@ -49,8 +49,8 @@ static void take_choice(const struct search *s, enum dimension_kind kind, const 
         solver_space_approvers(&s->a, c->id, to);
 }
 
-/* Shows no more evidence than the tree needs. */
-static int show_evidence(const struct search *s, uint64_t met)
+/* Adds only the evidence that the tree needs. */
+static int add_evidence(const struct solver *s, uint64_t met)
 {
     const struct reference *others[FACTOR_LEAVES_MAX];
     size_t count = 0;
@@ -69,19 +69,19 @@ static int show_evidence(const struct search *s, uint64_t met)
     return 0;
 }
 
-static bool is_confirmed(struct search *s, uint64_t met)
+static bool is_confirmed(struct solver *s, uint64_t met)
 {
     hypothetical_done(s->found);
     *s->found = (struct hypothetical){.has_ca = true};
     for (size_t i = 0; i < s->a.count; i++)
-        take_choice(s, s->a.at[i].kind, s->chosen[i]);
-    bool is = show_evidence(s, met) == 0 && is_judged_met(s, 0) && !is_judged_met(s, 1);
-    s->steps_left -= JUDGING_STEPS;
-    s->has_doubt |= !is;
+        apply_choice(s, s->a.at[i].kind, s->chosen[i]);
+    bool is = add_evidence(s, met) == 0 && is_tree_met(s, 0) && !is_tree_met(s, 1);
+    s->steps_left -= CONFIRM_STEPS;
+    s->has_unconfirmed |= !is;
     return is;
 }
 
-static bool descend(struct search *s, size_t depth, const uint64_t fails[2], uint64_t holds)
+static bool descend(struct solver *s, size_t depth, const uint64_t fails[2], uint64_t holds)
 {
     const struct solver_space *a = &s->a;
     if (s->steps_left-- <= 0 || !factors_hold(a->tree[0], ~fails[0]))
@@ -99,7 +99,7 @@ static bool descend(struct search *s, size_t depth, const uint64_t fails[2], uin
     return false;
 }
 
-/* ---- a shortcut for trees of one shape, however large */
+/* ---- a shortcut for two trees of the same shape, whatever their size */
 
 static bool has_shape_of(const struct factor *f, const struct factor *other)
 {
@@ -111,7 +111,7 @@ static bool has_shape_of(const struct factor *f, const struct factor *other)
     return true;
 }
 
-/* Whoever meets a leaf meets the one at its place in the excluded tree. */
+/* Returns whether each leaf implies the leaf at the same position in the excluded tree. */
 static bool follows_leaf_by_leaf(const struct solver_space *a)
 {
     uint64_t follows = 0;
@@ -127,7 +127,7 @@ static bool follows_leaf_by_leaf(const struct solver_space *a)
 static enum answer run(const struct factor *tree, const struct factor *second, struct span when,
                        struct hypothetical *found)
 {
-    struct search *s = calloc(1, sizeof(*s));
+    struct solver *s = calloc(1, sizeof(*s));
     enum answer answer = ANSWER_UNKNOWN;
     if (s == NULL)
         return answer;
@@ -139,11 +139,11 @@ static enum answer run(const struct factor *tree, const struct factor *second, s
     s->steps_left = STEPS_MAX;
     s->found = found;
     solver_space_build(&s->a);
-    if (!s->a.is_cut) {
-        bool is_plain = found != NULL && follows_leaf_by_leaf(&s->a);
-        if (!is_plain && descend(s, 0, (const uint64_t[2]){0, 0}, 0))
+    if (!s->a.is_truncated) {
+        bool is_implied = found != NULL && follows_leaf_by_leaf(&s->a);
+        if (!is_implied && descend(s, 0, (const uint64_t[2]){0, 0}, 0))
             answer = ANSWER_YES;
-        else if (s->steps_left > 0 && !s->has_doubt)
+        else if (s->steps_left > 0 && !s->has_unconfirmed)
             answer = ANSWER_NO;
     }
     free(s);

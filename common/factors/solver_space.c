@@ -1,4 +1,4 @@
-/* solver_space: for each side of a workload, the cases worth trying and what the leaves say to them. */
+/* solver_space: lists the choices of each dimension, and records which leaves each choice meets. */
 #include "common/factors/solver_space.h"
 #include "common/evidence/reference_compare.h"
 #include "common/factors/device.h"
@@ -11,11 +11,11 @@
 #include <string.h>
 
 #define WEEK_MS (UINT64_C(7) * 86400000)
-#define AFFIXES_MAX 128      /* different heads, and different tails, of patterns */
-#define SIGNER_SETS_MAX 4096 /* that are tried */
+#define AFFIXES_MAX 128      /* distinct prefixes, and distinct suffixes, of patterns */
+#define SIGNER_SETS_MAX 4096 /* sets of signers to try */
 #define BIT(i) (UINT64_C(1) << (i))
 
-/* The leaves of both trees are counted through as one list. */
+/* The leaves of both trees are numbered as one list. */
 static size_t leaf_total(const struct solver_space *a)
 {
     return a->leaf_count[0] + a->leaf_count[1];
@@ -26,7 +26,7 @@ static const struct factor *leaf_at(const struct solver_space *a, size_t i)
     return i < a->leaf_count[0] ? a->leaf[0][i] : a->leaf[1][i - a->leaf_count[0]];
 }
 
-/* NULL: that leaf is of another type. */
+/* Returns NULL if that leaf has another type. */
 static const void *terms_at(const struct solver_space *a, size_t i, const struct factor_type *type)
 {
     return leaf_at(a, i)->type == type ? leaf_at(a, i)->terms : NULL;
@@ -42,12 +42,12 @@ static void mark(const struct solver_space *a, size_t i, bool is_met, struct cho
         c->fails[side] |= is_met ? 0 : bit;
 }
 
-static void begin(struct solver_space *a, enum dimension_kind kind)
+static void begin_dimension(struct solver_space *a, enum dimension_kind kind)
 {
     if (a->count < DIMENSIONS_MAX)
         a->at[a->count++] = (struct dimension){kind, &a->choices[a->choice_count], 0};
     else
-        a->is_cut = true;
+        a->is_truncated = true;
 }
 
 static bool is_as_good(const struct choice *x, const struct choice *y)
@@ -55,16 +55,17 @@ static bool is_as_good(const struct choice *x, const struct choice *y)
     return (x->fails[0] & ~y->fails[0]) == 0 && (x->fails[1] & ~y->fails[1]) == 0 && (x->holds & ~y->holds) == 0;
 }
 
-/* To the aspect that was begun last. */
-static void offer(struct solver_space *a, const struct choice *c)
+/* Adds a choice to the current dimension, unless an existing one is as good. Drops the choices that it makes
+ * redundant. */
+static void add_choice(struct solver_space *a, const struct choice *c)
 {
     struct dimension *to = &a->at[a->count - 1];
     size_t kept = 0;
     for (size_t i = 0; i < to->count; i++)
         if (is_as_good(&to->choices[i], c))
             return;
-    a->is_cut |= a->choice_count == CHOICES_MAX;
-    if (a->is_cut)
+    a->is_truncated |= a->choice_count == CHOICES_MAX;
+    if (a->is_truncated)
         return;
     for (size_t i = 0; i < to->count; i++)
         if (!is_as_good(c, &to->choices[i]))
@@ -78,7 +79,7 @@ static void offer(struct solver_space *a, const struct choice *c)
 
 static void add_times(struct solver_space *a)
 {
-    begin(a, DIMENSION_TIME);
+    begin_dimension(a, DIMENSION_TIME);
     for (uint64_t at_ms = a->from_ms, steady_ms = at_ms; at_ms < a->until_ms;) {
         struct choice c = {.at_ms = at_ms};
         uint64_t edge_ms = UINT64_MAX, change_ms = UINT64_MAX;
@@ -91,68 +92,68 @@ static void add_times(struct solver_space *a)
             change_ms = change < change_ms ? change : change_ms;
             mark(a, i, time_holds(t, at_ms), &c);
         }
-        offer(a, &c);
+        add_choice(a, &c);
         at_ms = edge_ms - steady_ms > WEEK_MS ? change_ms : edge_ms;
         steady_ms = at_ms == change_ms ? at_ms : steady_ms;
     }
 }
 
-/* ---- address: the first of each network, and the one behind its last */
+/* ---- address: the first address of each network, and the one after its last */
 
-static void offer_address(struct solver_space *a, const uint8_t address[16])
+static void add_address(struct solver_space *a, const uint8_t address[16])
 {
     struct choice c = {.holds = 0};
     memcpy(c.address, address, sizeof(c.address));
     for (size_t i = 0; i < leaf_total(a); i++)
         if (terms_at(a, i, &network_factor) != NULL)
             mark(a, i, network_holds(terms_at(a, i, &network_factor), address), &c);
-    offer(a, &c);
+    add_choice(a, &c);
 }
 
-static void offer_network(struct solver_space *a, const struct cidr *net)
+static void add_network(struct solver_space *a, const struct cidr *net)
 {
-    uint8_t behind[16];
-    memcpy(behind, net->address, sizeof(behind));
+    uint8_t after[16];
+    memcpy(after, net->address, sizeof(after));
     for (unsigned bit = net->prefix; bit-- > 0;) { /* adds one at the prefix's last bit */
         uint8_t mask = (uint8_t)(0x80 >> bit % 8);
-        behind[bit / 8] ^= mask;
-        if ((behind[bit / 8] & mask) != 0)
+        after[bit / 8] ^= mask;
+        if ((after[bit / 8] & mask) != 0)
             break;
     }
-    offer_address(a, net->address);
-    offer_address(a, behind);
+    add_address(a, net->address);
+    add_address(a, after);
 }
 
 static void add_addresses(struct solver_space *a)
 {
-    begin(a, DIMENSION_ADDRESS);
+    begin_dimension(a, DIMENSION_ADDRESS);
     for (size_t i = 0; i < leaf_total(a); i++) {
         const struct network_terms *t = terms_at(a, i, &network_factor);
         for (size_t j = 0; t != NULL && j < t->cidr_count; j++)
-            offer_network(a, &t->cidrs[j]);
+            add_network(a, &t->cidrs[j]);
     }
-    offer_address(a, (const uint8_t[16]){0});
+    add_address(a, (const uint8_t[16]){0});
 }
 
-/* ---- CA: each listed one, and another */
+/* ---- CA: each listed one, and one that is not listed */
 
-static void offer_ca(struct solver_space *a, const uint8_t *ca)
+static void add_ca(struct solver_space *a, const uint8_t *ca)
 {
     struct choice c = {.ca = ca};
     for (size_t i = 0; i < leaf_total(a); i++)
         if (terms_at(a, i, &device_ca_factor) != NULL)
             mark(a, i, device_ca_holds(terms_at(a, i, &device_ca_factor), ca), &c);
-    offer(a, &c);
+    add_choice(a, &c);
 }
 
 static void add_cas(struct solver_space *a)
 {
-    begin(a, DIMENSION_CA);
-    offer_ca(a, NULL);
+    begin_dimension(a, DIMENSION_CA);
+    add_ca(a, NULL);
     for (size_t i = 0; i < leaf_total(a); i++) {
         const struct device_ca_terms *t = terms_at(a, i, &device_ca_factor);
         for (size_t j = 0; t != NULL && j < t->count; j++)
-            offer_ca(a, t->hashes[j]);
+            add_ca(a, t->hashes[j]);
     }
 }
 
@@ -189,7 +190,7 @@ static bool is_approved(const struct solver_space *a, const struct approvals_ter
     return count >= t->count;
 }
 
-static void offer_device(struct solver_space *a, const char *id)
+static void add_device(struct solver_space *a, const char *id)
 {
     bool is_enrolled = id[0] != '\0';
     for (int approves = 0; approves < 2; approves++) {
@@ -207,7 +208,7 @@ static void offer_device(struct solver_space *a, const char *id)
                      (f->type == &vouched_factor || (f->type == &evidence_factor && !evidence_allows_guests(f))))
                 mark(a, i, false, &c);
         }
-        offer(a, &c);
+        add_choice(a, &c);
     }
 }
 
@@ -224,28 +225,28 @@ static void add_affix(struct solver_space *a, struct affixes *to, const char *te
     if (to->count < AFFIXES_MAX)
         to->at[to->count++] = text;
     else
-        a->is_cut = true;
+        a->is_truncated = true;
 }
 
-/* Patterns see of an id its longest listed head and tail, and how far these overlap. */
-static void offer_joined(struct solver_space *a, const char *head, const char *tail)
+/* For patterns, only an id's longest listed prefix, its longest listed suffix and their overlap matter. */
+static void add_joined_ids(struct solver_space *a, const char *head, const char *tail)
 {
     size_t head_len = strlen(head), tail_len = strlen(tail);
     name_text id;
     if (snprintf(id, sizeof(id), "%s*%s", head, tail) <= NAME_MAX_LEN)
-        offer_device(a, id);
+        add_device(a, id);
     for (size_t shared = 0; shared <= head_len && shared <= tail_len; shared++)
         if (memcmp(head + head_len - shared, tail, shared) == 0 &&
             snprintf(id, sizeof(id), "%s%s", head, tail + shared) <= NAME_MAX_LEN && name_ok(bytes_str(id)))
-            offer_device(a, id);
+            add_device(a, id);
 }
 
 static void add_devices(struct solver_space *a)
 {
     struct affixes heads = {{""}, 1}, tails = {{""}, 1};
-    begin(a, DIMENSION_DEVICE);
-    offer_device(a, "*");
-    offer_device(a, "");
+    begin_dimension(a, DIMENSION_DEVICE);
+    add_device(a, "*");
+    add_device(a, "");
     for (size_t i = 0; i < leaf_total(a); i++) {
         const struct device_name_terms *t = terms_at(a, i, &device_name_factor);
         const struct approvals_terms *asked = terms_at(a, i, &approvals_factor);
@@ -253,18 +254,18 @@ static void add_devices(struct solver_space *a)
             if (t->patterns[j].has_star)
                 add_affix(a, &heads, t->patterns[j].head);
             else
-                offer_device(a, t->patterns[j].head);
+                add_device(a, t->patterns[j].head);
             add_affix(a, &tails, t->patterns[j].tail);
         }
         for (size_t j = 0; asked != NULL && j < asked->set->count; j++)
             for (size_t k = 0; k < asked->set->people[j].device_count; k++)
-                offer_device(a, asked->set->people[j].devices[k]);
+                add_device(a, asked->set->people[j].devices[k]);
     }
     for (size_t i = 0; i < heads.count * tails.count; i++)
-        offer_joined(a, heads.at[i / tails.count], tails.at[i % tails.count]);
+        add_joined_ids(a, heads.at[i / tails.count], tails.at[i % tails.count]);
 }
 
-/* ---- vouchers against an excluded tree: any set of the first tree's signers may have signed */
+/* ---- vouchers, with an excluded tree: any subset of the first tree's signers may have signed */
 
 void solver_space_vouchers(const struct solver_space *a, uint32_t signers, struct vouchers *ret)
 {
@@ -274,8 +275,8 @@ void solver_space_vouchers(const struct solver_space *a, uint32_t signers, struc
             vouchers_add(ret, a->signers[i]);
 }
 
-/* Every leaf lists both or neither, so it makes no difference which of the two signs. */
-static bool are_alike(const struct solver_space *a, size_t one, size_t other)
+/* Two signers are interchangeable if every leaf lists both or neither. */
+static bool are_interchangeable(const struct solver_space *a, size_t one, size_t other)
 {
     struct vouchers both;
     solver_space_vouchers(a, (uint32_t)(BIT(one) | BIT(other)), &both);
@@ -290,8 +291,8 @@ static bool are_alike(const struct solver_space *a, size_t one, size_t other)
     return true;
 }
 
-/* Decides on the signers from `next` on. Of those who are alike, only the first few ever sign. */
-static void offer_signers(struct solver_space *a, size_t next, uint32_t signers, size_t *tried)
+/* Enumerates the subsets of the signers from `next` on. Interchangeable signers are only chosen in order. */
+static void add_signer_sets(struct solver_space *a, size_t next, uint32_t signers, size_t *tried)
 {
     if (next == a->signer_count) {
         struct choice c = {.signers = signers};
@@ -300,16 +301,16 @@ static void offer_signers(struct solver_space *a, size_t next, uint32_t signers,
         for (size_t i = 0; i < leaf_total(a); i++)
             if (terms_at(a, i, &vouched_factor) != NULL)
                 mark(a, i, vouched_holds(terms_at(a, i, &vouched_factor), &some), &c);
-        offer(a, &c);
-        a->is_cut |= ++*tried > SIGNER_SETS_MAX;
+        add_choice(a, &c);
+        a->is_truncated |= ++*tried > SIGNER_SETS_MAX;
         return;
     }
-    offer_signers(a, next + 1, signers, tried);
+    add_signer_sets(a, next + 1, signers, tried);
     for (size_t i = 0; i < next; i++)
-        if ((signers >> i & 1) == 0 && are_alike(a, i, next))
+        if ((signers >> i & 1) == 0 && are_interchangeable(a, i, next))
             return;
-    if (!a->is_cut)
-        offer_signers(a, next + 1, signers | (uint32_t)BIT(next), tried);
+    if (!a->is_truncated)
+        add_signer_sets(a, next + 1, signers | (uint32_t)BIT(next), tried);
 }
 
 static void add_vouchers(struct solver_space *a)
@@ -320,17 +321,17 @@ static void add_vouchers(struct solver_space *a)
         if (vouchers_have(&seen, signer))
             continue;
         if (a->signer_count == VOUCHERS_MAX) {
-            a->is_cut = true;
+            a->is_truncated = true;
             return;
         }
         vouchers_add(&seen, signer);
         a->signers[a->signer_count++] = signer;
     }
-    begin(a, DIMENSION_VOUCHERS);
-    offer_signers(a, 0, 0, &(size_t){0});
+    begin_dimension(a, DIMENSION_VOUCHERS);
+    add_signer_sets(a, 0, 0, &(size_t){0});
 }
 
-/* ---- evidence that one machine shows: a measurement has one value */
+/* ---- evidence from one machine: each measurement has a single value */
 
 static const struct value_list *pinned(const struct solver_space *a, size_t i, const struct evidence_format *f,
                                        const struct pin *like)
@@ -358,18 +359,18 @@ static void add_pin(struct solver_space *a, size_t first, const struct pin *pin)
     for (size_t i = 0; i < total; i++) {
         lists[i] = pinned(a, i, evidence_of(leaf_at(a, first)), pin);
         users += lists[i] != NULL;
-        if (lists[i] != NULL && i < first) /* it was added then */
+        if (lists[i] != NULL && i < first) /* already added for that leaf */
             return;
     }
     if (users < 2)
         return;
-    begin(a, DIMENSION_OTHER);
+    begin_dimension(a, DIMENSION_OTHER);
     for (size_t i = first; i < total; i++) {
         for (size_t v = 0; lists[i] != NULL && v < lists[i]->count; v++) {
             struct choice c = {.holds = 0};
             for (size_t j = first; j < total; j++)
                 mark(a, j, lists[j] == NULL || has_value(lists[j], lists[i]->decoded[v]), &c);
-            offer(a, &c);
+            add_choice(a, &c);
         }
     }
 }
@@ -384,7 +385,7 @@ static void add_pins(struct solver_space *a)
     }
 }
 
-/* ---- evidence against an excluded tree: any pieces may be shown together, or held back */
+/* ---- evidence, with an excluded tree: each piece may be presented or withheld */
 
 static void add_pieces(struct solver_space *a)
 {
@@ -395,13 +396,13 @@ static void add_pieces(struct solver_space *a)
         for (size_t j = 0; j < a->leaf_count[1]; j++)
             if (evidence_of(a->leaf[1][j]) != NULL && reference_implies(a->leaf[0][i]->terms, a->leaf[1][j]->terms))
                 shown.holds |= BIT(j);
-        begin(a, DIMENSION_OTHER);
-        offer(a, &(struct choice){.fails = {BIT(i)}});
-        offer(a, &shown);
+        begin_dimension(a, DIMENSION_OTHER);
+        add_choice(a, &(struct choice){.fails = {BIT(i)}});
+        add_choice(a, &shown);
     }
 }
 
-/* A type that is unknown here stays unmarked: it may be met, and is not certainly so. */
+/* A factor type that this file does not know stays unmarked, which means that it may or may not be met. */
 static void add_constants(struct solver_space *a)
 {
     struct choice c = {.holds = 0};
@@ -413,8 +414,8 @@ static void add_constants(struct solver_space *a)
                  (evidence_of(f) == NULL || reference_devices(f->terms) > EVIDENCE_SET_MAX))
             mark(a, i, false, &c);
     }
-    begin(a, DIMENSION_OTHER);
-    offer(a, &c);
+    begin_dimension(a, DIMENSION_OTHER);
+    add_choice(a, &c);
 }
 
 void solver_space_build(struct solver_space *a)

@@ -1,14 +1,15 @@
-/* solver_space: the independent sides of a workload, each with the few cases that two trees tell apart.
+/* solver_space: reduces all possible workloads to the few cases that two factor trees can distinguish.
  *
- * Of all addresses, say, only those matter at which a listed network begins or ends. Only solver.c
- * uses this. */
+ * A workload has independent dimensions, such as its time, address and device. Each dimension gets a short list of
+ * choices. For example, the only addresses that matter are those where a listed network begins or ends. Only solver.c
+ * uses this module. */
 #ifndef ENFILADE_COMMON_FACTORS_SOLVER_SPACE_H
 #define ENFILADE_COMMON_FACTORS_SOLVER_SPACE_H
 
 #include "common/factors/hypothetical.h"
 
 #define DIMENSIONS_MAX 256
-#define CHOICES_MAX 2048 /* of all aspects */
+#define CHOICES_MAX 2048 /* of all dimensions together */
 
 enum dimension_kind {
     DIMENSION_TIME,
@@ -20,29 +21,29 @@ enum dimension_kind {
 };
 
 struct choice {
-    uint64_t fails[2]; /* leaves of either tree that cannot be met then */
-    uint64_t holds;    /* leaves of an excluded tree that are certainly met then */
+    uint64_t fails[2]; /* for each tree, the leaves that cannot be met with this choice */
+    uint64_t holds;    /* the leaves of an excluded tree that are certainly met with it */
     union {
         uint64_t at_ms;
         uint8_t address[16];
-        const uint8_t *ca; /* NULL: one that is not listed */
-        uint32_t signers;  /* bits: those of aspects.signers who have vouched */
+        const uint8_t *ca; /* NULL stands for a CA that is not listed */
+        uint32_t signers;  /* a bit for each of solver_space.signers who has vouched */
         struct {
-            name_text id;     /* "": not enrolled; a * stands for whatever no pattern spells */
-            bool is_approved; /* by solver_space_approvers */
+            name_text id;     /* "" if not enrolled; * is text that no pattern contains */
+            bool is_approved; /* see solver_space_approvers */
         };
     };
 };
 struct dimension {
     enum dimension_kind kind;
-    struct choice *choices; /* none serves the search better than another in every way */
+    struct choice *choices; /* no choice is at least as good as another in every respect */
     size_t count;
 };
 
 struct solver_space {
-    /* Set by the caller; the rest is zero. */
+    /* The caller sets these fields and zeroes the rest. */
     const struct factor *tree[2]; /* the second may be NULL */
-    bool is_excluded;             /* the second shall not be met */
+    bool is_excluded;             /* the second tree must not be met */
     uint64_t from_ms, until_ms;
 
     const struct factor *leaf[2][FACTOR_LEAVES_MAX];
@@ -51,13 +52,13 @@ struct solver_space {
     size_t count;
     struct choice choices[CHOICES_MAX];
     size_t choice_count;
-    const struct note_key *signers[VOUCHERS_MAX]; /* of the first tree's `vouched`, each once */
+    const struct note_key *signers[VOUCHERS_MAX]; /* the distinct signers of the first tree's `vouched` */
     size_t signer_count;
-    bool is_cut; /* there are more cases than these */
+    bool is_truncated; /* a limit was reached, so cases are missing */
 };
 
 void solver_space_build(struct solver_space *a);
-/* Enough people for the first tree's approvals, of whom the fewest count in the second. */
+/* Chooses enough approvers for the first tree, such that as few as possible also count in the second. */
 void solver_space_approvers(const struct solver_space *a, const char *id, struct hypothetical *to);
 void solver_space_vouchers(const struct solver_space *a, uint32_t signers, struct vouchers *ret);
 

@@ -1,4 +1,4 @@
-/* time: the node's time lies in a window of the week. */
+/* time: requires that the node's current time is in a weekly window. */
 #include "common/factors/time.h"
 #include "common/base/mutant.h"
 #include "proto/level.h"
@@ -13,9 +13,9 @@ struct raw_time {
     unsigned days_count;
     char *from, *to, *zone;
 };
-static const cyaml_strval_t day_words[] = {{"mon", 0}, {"tue", 1}, {"wed", 2}, {"thu", 3},
+static const cyaml_strval_t day_names[] = {{"mon", 0}, {"tue", 1}, {"wed", 2}, {"thu", 3},
                                            {"fri", 4}, {"sat", 5}, {"sun", 6}};
-static const cyaml_schema_value_t day_value = {CYAML_VALUE_ENUM(CYAML_FLAG_STRICT, unsigned, day_words, 7)};
+static const cyaml_schema_value_t day_value = {CYAML_VALUE_ENUM(CYAML_FLAG_STRICT, unsigned, day_names, 7)};
 static const cyaml_schema_field_t time_fields[] = {
     CYAML_FIELD_SEQUENCE("days", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_time, days, &day_value, 1, 7),
     FIELD_TEXT("from", struct raw_time, from),
@@ -44,7 +44,7 @@ static int read_window(struct reader *r, const void *raw, void *ret_terms)
     struct time_terms *f = ret_terms;
     for (size_t i = 0; i < t->days_count; i++) {
         if ((f->days >> t->days[i] & 1) != 0)
-            return read_fail(r, ERR_FORMAT, "time.days", "a day stands here twice; keep one");
+            return read_fail(r, ERR_FORMAT, "time.days", "a day is listed twice; keep one");
         f->days |= 1u << t->days[i];
     }
     if (t->days_count == 0)
@@ -72,32 +72,32 @@ static bool is_inside(const struct time_terms *f, unsigned day, unsigned minute)
     return minute >= f->from_minute ? today : yesterday && minute < f->to_minute;
 }
 
-struct wall { /* what a clock on the wall shows */
+struct local_time { /* the local time */
     unsigned day, minute;
 };
 
-static bool read_wall(const struct time_terms *f, uint64_t at_ms, struct wall *ret)
+static bool to_local_time(const struct time_terms *f, uint64_t at_ms, struct local_time *ret)
 {
     int offset_minutes = 0;
     if (f->zone_name[0] != '\0' && !zone_offset(f->zone, at_ms, &offset_minutes))
         return false;
-    /* 1970-01-01 was a Thursday; counted from the Monday before, no offset leads below zero */
+    /* 1970-01-01 was a Thursday. Counting from the Monday before keeps the sum positive for every offset. */
     uint64_t minutes = (uint64_t)((int64_t)(at_ms / MINUTE_MS) + offset_minutes + 3 * 1440L);
-    *ret = (struct wall){(unsigned)(minutes / DAY_MINUTES % 7), (unsigned)(minutes % DAY_MINUTES)};
+    *ret = (struct local_time){(unsigned)(minutes / DAY_MINUTES % 7), (unsigned)(minutes % DAY_MINUTES)};
     return true;
 }
 
 bool time_holds(const struct time_terms *f, uint64_t at_ms)
 {
-    struct wall w;
-    return read_wall(f, at_ms, &w) && is_inside(f, w.day, w.minute);
+    struct local_time w;
+    return to_local_time(f, at_ms, &w) && is_inside(f, w.day, w.minute);
 }
 
 uint64_t time_next_edge(const struct time_terms *f, uint64_t at_ms)
 {
     uint64_t change_ms = zone_next_change(f->zone, at_ms);
-    struct wall w;
-    if (!read_wall(f, at_ms, &w))
+    struct local_time w;
+    if (!to_local_time(f, at_ms, &w))
         return change_ms;
     unsigned to_from = (f->from_minute + DAY_MINUTES - w.minute - 1) % DAY_MINUTES + 1;
     unsigned to_end = (f->to_minute + DAY_MINUTES - w.minute - 1) % DAY_MINUTES + 1;
@@ -105,20 +105,20 @@ uint64_t time_next_edge(const struct time_terms *f, uint64_t at_ms)
     return edge_ms < change_ms ? edge_ms : change_ms;
 }
 
-static int judge_time(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_time(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct time_terms *f = terms;
     const char *zone = f->zone_name[0] != '\0' ? f->zone_name : "UTC";
-    struct wall w;
+    struct local_time w;
     for (unsigned i = 0; i < 7; i++)
         if ((f->days >> i & 1) != 0)
-            explanation_expected(ret, "%s%s", ret->expected[0] != '\0' ? " " : "", day_words[i].str);
+            explanation_expected(ret, "%s%s", ret->expected[0] != '\0' ? " " : "", day_names[i].str);
     explanation_expected(ret, ", %02u:%02u", f->from_minute / 60, f->from_minute % 60);
     explanation_expected(ret, " to %02u:%02u %s", f->to_minute / 60, f->to_minute % 60, zone);
-    if (read_wall(f, facts->now_ms, &w))
-        explanation_actual(ret, "%s %02u:%02u %s", day_words[w.day].str, w.minute / 60, w.minute % 60, zone);
+    if (to_local_time(f, facts->now_ms, &w))
+        explanation_actual(ret, "%s %02u:%02u %s", day_names[w.day].str, w.minute / 60, w.minute % 60, zone);
     else
-        explanation_actual(ret, "a time for which the policy's zones have no offset of %s", zone);
+        explanation_actual(ret, "a time for which the policy lists no UTC offset for %s", zone);
     return time_holds(f, facts->now_ms) ? 0 : ERR_TIME;
 }
 
@@ -133,6 +133,6 @@ const struct factor_type time_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_time, time_fields)},
     .read = read_window,
     .terms_len = sizeof(struct time_terms),
-    .evaluate = judge_time,
+    .evaluate = evaluate_time,
     .level = level_of,
 };

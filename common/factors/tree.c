@@ -1,4 +1,4 @@
-/* tree: the schema of a tree of factors, made from the table of their types; its reader. */
+/* tree: builds the schema of a factor tree from the table of types, and reads trees with it. */
 #include "common/factors/tree.h"
 #include "common/factors/evidence.h"
 #include "common/factors/quota.h"
@@ -15,7 +15,7 @@ static const struct factor_type *const types[] = {FACTOR_TYPES};
 #define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
 _Static_assert(TYPE_COUNT <= FACTOR_TYPES_MAX, "each has a place in raw_factor.leaf");
 
-/* ---- the schema: the tree stands within itself */
+/* ---- the schema, which is recursive */
 
 #define BRANCH_KEYS 3 /* all, any, at_least */
 #define FIELD_FACTORS(key_, flags_, struct_, member_)                                                                  \
@@ -58,22 +58,22 @@ void factors_fields_init(void)
     (void)pthread_once(&once, add_types);
 }
 
-/* ---- reading; r stands at the factor's own place */
+/* ---- reading; r is positioned at the factor */
 
 static int read_factor(struct reader *r, const struct raw_factor *raw, unsigned depth, struct factor *f);
 
 static int read_children(struct reader *r, const char *key, const struct raw_factor *raw, size_t count, unsigned depth,
                          struct factor *f)
 {
-    char place[sizeof(r->at)];
-    (void)snprintf(place, sizeof(place), "%s", r->at);
+    char path[sizeof(r->at)];
+    (void)snprintf(path, sizeof(path), "%s", r->at);
     TRY(read_array(r, count, sizeof(*f->children), &f->children));
     f->child_count = count;
     for (size_t i = 0; i < count; i++) {
-        reader_at(r, "%s.%s[%zu]", place, key, i);
+        reader_at(r, "%s.%s[%zu]", path, key, i);
         TRY(read_factor(r, &raw[i], depth + 1, &f->children[i]));
     }
-    reader_at(r, "%s", place);
+    reader_at(r, "%s", path);
     return 0;
 }
 
@@ -97,7 +97,7 @@ static int check_one_key(struct reader *r, const struct raw_factor *raw)
         return 0;
     for (size_t i = 0; i < TYPE_COUNT; i++)
         (void)snprintf(keys + strlen(keys), sizeof(keys) - strlen(keys), ", %s", types[i]->name);
-    return read_fail(r, ERR_FORMAT, NULL, "holds %d factors, must be exactly one of %s", count, keys);
+    return read_fail(r, ERR_FORMAT, NULL, "has %d factors, but must have exactly one of %s", count, keys);
 }
 
 static int read_factor(struct reader *r, const struct raw_factor *raw, unsigned depth, struct factor *f)

@@ -1,4 +1,4 @@
-/* vouched: so many of the listed signers have confirmed the keys that the inventory lists. */
+/* vouched: requires that enough of the listed signers have confirmed the device's keys in the inventory. */
 #include "common/factors/vouched.h"
 #include "common/factors/leaves.h"
 #include "proto/level.h"
@@ -49,7 +49,7 @@ bool vouched_holds(const struct vouched_terms *t, const struct vouchers *v)
     return count_signers(t, v) >= t->count;
 }
 
-static int judge_vouched(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_vouched(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct vouched_terms *t = terms;
     const struct vouchers *v = facts->vouchers;
@@ -79,7 +79,7 @@ const struct factor_type vouched_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_vouched, vouched_fields)},
     .read = read_vouched,
     .terms_len = sizeof(struct vouched_terms),
-    .evaluate = judge_vouched,
+    .evaluate = evaluate_vouched,
     .level = level_of,
 };
 

@@ -1,4 +1,4 @@
-/* zone: reads a policy's tables of offsets, and looks a time up in one. */
+/* zone: reads a policy's offset tables and looks up times in them. */
 #include "common/factors/zone.h"
 #include <string.h>
 
@@ -23,7 +23,7 @@ static const cyaml_schema_field_t zone_fields[] = {
 };
 const cyaml_schema_value_t zone_value = {CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_zone, zone_fields)};
 
-/* The capital keeps out tzdata's "localtime" and "right/…", which differ from host to host. */
+/* Requiring an initial capital excludes tzdata's "localtime" and "right/…", which differ between hosts. */
 bool zone_name_ok(const char *text)
 {
     size_t len = strspn(text, CAPITALS DIGITS "abcdefghijklmnopqrstuvwxyz/_+-");
@@ -53,7 +53,7 @@ static int read_zone(struct reader *r, size_t index, const struct raw_zone *raw,
     reader_at(r, "zones[%zu]", index);
     TRY(zone_read_name(r, "name", raw->name, z->name));
     if (zones_find(r->zones, z->name) != NULL)
-        return read_fail(r, ERR_FORMAT, "name", "%s stands here twice; keep one", z->name);
+        return read_fail(r, ERR_FORMAT, "name", "%s is listed twice; keep one", z->name);
     TRY(read_time(r, "until", raw->until, &z->until_ms));
     TRY(read_array(r, raw->offsets_count, sizeof(*z->offsets), &z->offsets));
     for (; z->count < raw->offsets_count; z->count++) {
@@ -61,7 +61,7 @@ static int read_zone(struct reader *r, size_t index, const struct raw_zone *raw,
         reader_at(r, "zones[%zu].offsets[%zu]", index, z->count);
         TRY(read_time(r, "since", raw->offsets[z->count].since, &o->since_ms));
         if (o->since_ms >= z->until_ms || (z->count > 0 && o->since_ms <= o[-1].since_ms))
-            return read_fail(r, ERR_FORMAT, "since", "times must ascend, and lie before until");
+            return read_fail(r, ERR_FORMAT, "since", "times must be in ascending order and earlier than until");
         if (!offset_parse(raw->offsets[z->count].utc, &o->minutes))
             return read_fail(r, ERR_FORMAT, "utc", "must be like \"+01:00\" or \"-03:30\"");
     }

@@ -1,7 +1,7 @@
-/* zone: the offsets from UTC that a policy states for the time zones that it names.
+/* zone: holds the UTC offsets that a policy lists for its time zones.
  *
- * They are signed with the policy, so every node judges alike, whichever tzdata it has or lacks.
- * The signer's tzdata gives them: orchestrator/admin/time_zones.h. */
+ * The offsets are signed with the policy, so all nodes reach the same decision whatever tzdata they have. The signing
+ * tools copy them from the signer's tzdata (orchestrator/admin/time_zones.h). */
 #ifndef ENFILADE_FACTORS_ZONE_H
 #define ENFILADE_FACTORS_ZONE_H
 
@@ -9,7 +9,7 @@
 
 #define ZONES_MAX 16
 #define ZONE_NAME_MAX 48
-#define ZONE_OFFSETS_MAX 256 /* more than a century of summer times */
+#define ZONE_OFFSETS_MAX 256 /* enough for more than a century of daylight saving time */
 
 struct zone_offset {
     uint64_t since_ms;
@@ -19,7 +19,7 @@ struct zone {
     char name[ZONE_NAME_MAX + 1];
     struct zone_offset *offsets; /* ascending */
     size_t count;
-    uint64_t until_ms; /* the last one's end */
+    uint64_t until_ms; /* when the last offset ends */
 };
 struct zones {
     struct zone *at;
@@ -31,16 +31,18 @@ struct raw_zone {
     struct raw_offset *offsets;
     unsigned offsets_count;
 };
-extern const cyaml_schema_value_t zone_value; /* of a raw_zone */
+extern const cyaml_schema_value_t zone_value; /* the schema of a raw_zone */
 
-/* The top key `zones`; sets r->zones, for the factors that are read next. Errors: the reader's. */
+/* Reads the top-level key `zones`, and sets r->zones for the factors that are read next. Returns the reader's
+ * errors. */
 MUST_CHECK int zones_read(struct reader *r, const struct raw_zone *raw, size_t count);
 MUST_CHECK int zone_read_name(struct reader *r, const char *key, const char *text, char ret[ZONE_NAME_MAX + 1]);
-bool zone_name_ok(const char *text); /* as tzdata spells them; it leads out of no folder */
+bool zone_name_ok(const char *text); /* a tzdata name, which is also safe as a relative path */
 
-/* All take NULL, which has nothing. */
+/* These functions treat NULL as empty. */
 const struct zone *zones_find(const struct zones *all, const char *name);
-bool zone_offset(const struct zone *z, uint64_t at_ms, int *ret_minutes); /* false: not covered */
-uint64_t zone_next_change(const struct zone *z, uint64_t at_ms);          /* UINT64_MAX: none */
+/* False if the table does not cover at_ms. */
+bool zone_offset(const struct zone *z, uint64_t at_ms, int *ret_minutes);
+uint64_t zone_next_change(const struct zone *z, uint64_t at_ms); /* UINT64_MAX: none */
 
 #endif

@@ -55,20 +55,20 @@ static int parse(struct bytes text, bool is_ours, struct checkpoint *ret, struct
     struct bytes origin, size, root, extension;
     if (text.len > CHECKPOINT_MAX || cursor_line(&c, &origin) != 0 || cursor_line(&c, &size) != 0 ||
         cursor_line(&c, &root) != 0)
-        return err_set(err, ERR_FORMAT, "checkpoint: it has not three lines");
+        return err_set(err, ERR_FORMAT, "checkpoint: it does not have three lines");
     if (is_ours && c.left.len != 0)
         return err_set(err, ERR_FORMAT, "checkpoint: extension lines are not accepted");
     while (c.left.len != 0)
         if (cursor_line(&c, &extension) != 0 || extension.len == 0)
-            return err_set(err, ERR_FORMAT, "checkpoint: an extension line is empty or has no end");
+            return err_set(err, ERR_FORMAT, "checkpoint: an extension line is empty or has no final newline");
     struct checkpoint out = {.size = 0};
     if (!is_origin(origin, is_ours))
-        return err_set(err, ERR_FORMAT, "checkpoint: line 1 is no origin");
+        return err_set(err, ERR_FORMAT, "checkpoint: line 1 is not an origin");
     memcpy(out.origin, origin.p, origin.len);
     if (line_u64(size, &out.size) != 0 || out.size > MERKLE_SIZE_MAX)
-        return err_set(err, ERR_FORMAT, "checkpoint: line 2 is no size, or more than %" PRIu64, MERKLE_SIZE_MAX);
+        return err_set(err, ERR_FORMAT, "checkpoint: line 2 is not a size, or is more than %" PRIu64, MERKLE_SIZE_MAX);
     if (line_hash(root, out.root) != 0)
-        return err_set(err, ERR_FORMAT, "checkpoint: line 3 is no root");
+        return err_set(err, ERR_FORMAT, "checkpoint: line 3 is not a root hash");
     *ret = out;
     return 0;
 }
@@ -76,11 +76,6 @@ static int parse(struct bytes text, bool is_ours, struct checkpoint *ret, struct
 int checkpoint_parse(struct bytes text, struct checkpoint *ret, struct err *err)
 {
     return parse(text, true, ret, err);
-}
-
-int checkpoint_parse_any(struct bytes text, struct checkpoint *ret, struct err *err)
-{
-    return parse(text, false, ret, err);
 }
 
 int checkpoint_peek(struct bytes note, struct checkpoint *ret, struct err *err)
@@ -106,7 +101,8 @@ static int open_note(struct bytes note, const struct note_key *log_key, const ch
         return err_set(err, ERR_SIGNATURE, "checkpoint: not signed by %s", log_key->name);
     TRY(parse(text, is_ours, &out, err));
     if (strcmp(out.origin, origin) != 0)
-        return err_set(err, ERR_SIGNATURE, "checkpoint: of %s, but signed by %s", out.origin, log_key->name);
+        return err_set(err, ERR_SIGNATURE, "checkpoint: its origin is %s, but it is signed by %s", out.origin,
+                       log_key->name);
     *ret = out;
     return 0;
 }

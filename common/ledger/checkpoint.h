@@ -29,7 +29,6 @@ MUST_CHECK int checkpoint_open(struct bytes note, const struct note_key *log_key
 
 /* The same for any log's, as auditors and witnesses meet them: extension lines are passed over, and the origin may have
  * spaces and need not be the key's name. */
-MUST_CHECK int checkpoint_parse_any(struct bytes text, struct checkpoint *ret, struct err *err);
 MUST_CHECK int checkpoint_open_any(struct bytes note, const struct note_key *log_key, const char *origin,
                                    struct checkpoint *ret, struct err *err);
 /* What a note claims; no signature is checked. */

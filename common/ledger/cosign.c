@@ -93,7 +93,7 @@ static int count_line(void *arg, struct bytes text, struct bytes name, struct by
         if (memcmp(id, blob.p, KEY_ID_LEN) != 0)
             continue;
         if (blob.len != KEY_ID_LEN + COSIGN_LEN)
-            return err_set(err, ERR_SIGNATURE, "the cosignature of %s has not its length", key->name);
+            return err_set(err, ERR_SIGNATURE, "the cosignature of %s has the wrong length", key->name);
         TRY(verify_text(text, key, blob.p + KEY_ID_LEN, err));
         memcpy(count->last, blob.p + KEY_ID_LEN, COSIGN_LEN);
         count->signed_[i] = true;
@@ -146,25 +146,6 @@ int cosign_count(struct bytes note, const struct mirrors *mirrors, bool *ret_sig
         memcpy(ret_signed, count.signed_, mirrors->count * sizeof(*ret_signed));
     *ret_count = (unsigned)note_count(mirrors->key, count.signed_, mirrors->count);
     return 0;
-}
-
-int cosign_add(struct bytes note, const struct note_key *mirror, const uint8_t cosignature[COSIGN_LEN],
-               struct buf *ret_note, struct err *err)
-{
-    struct count count = {.keys = mirror, .key_count = 1};
-    struct bytes text;
-    struct checkpoint c;
-    TRY(count_keys(note, &count, &text, err));
-    TRY(checkpoint_parse(text, &c, err));
-    TRY(cosign_verify(&c, mirror, cosignature, err));
-    size_t start = ret_note->len;
-    buf_put(ret_note, note);
-    if (!count.signed_[0])
-        cosign_line(mirror, cosignature, ret_note);
-    if (buf_ok(ret_note) && ret_note->len - start <= CHECKPOINT_MAX)
-        return 0;
-    ret_note->len = start;
-    return err_set(err, ERR_TOO_LONG, "checkpoint: no room for the cosignature of %s", mirror->name);
 }
 
 unsigned mirrors_quorum(size_t count)

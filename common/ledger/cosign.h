@@ -21,10 +21,6 @@ MUST_CHECK int cosign_message(const struct checkpoint *c, uint64_t time_s, struc
 /* Is this mirror's cosignature on this checkpoint? ERR_SIGNATURE. */
 MUST_CHECK int cosign_verify(const struct checkpoint *c, const struct note_key *mirror,
                              const uint8_t cosignature[COSIGN_LEN], struct err *err);
-/* note ‖ one line more, verified before; a mirror that is there already changes nothing. ERR_SIGNATURE, ERR_TOO_LONG.
- */
-MUST_CHECK int cosign_add(struct bytes note, const struct note_key *mirror, const uint8_t cosignature[COSIGN_LEN],
-                          struct buf *ret_note, struct err *err);
 /* "mirror+keyid+base64(0x04 ‖ public)" as C2SP policies name it. */
 void cosign_key_text(const struct note_key *mirror, struct buf *out);
 
@@ -58,9 +54,5 @@ MUST_CHECK int checkpoint_confirmed(struct bytes note, const struct note_key *lo
 /* C2SP tlog-policy for one log: "log <vkey>", "witness <name> <vkey>" per mirror, "group <name> q …", "quorum <name>".
  */
 void mirrors_policy(const struct note_key *log_key, const struct mirrors *mirrors, struct buf *out);
-/* Reads back such a file: one log, one group of all its mirrors; ERR_FORMAT for others, which policy_file.h reads.
- * *ret_quorum: as the file says. */
-MUST_CHECK int mirrors_policy_parse(struct bytes text, struct note_key *ret_log, struct mirrors *ret,
-                                    unsigned *ret_quorum, struct err *err);
 
 #endif

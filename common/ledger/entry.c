@@ -64,8 +64,7 @@ static int field_check(const struct msg_entry *e, size_t i, struct err *err)
     bool present = f->len > 0 ? view->len > 0 : *number != 0;
     char rule = types[e->type].rule[i];
     if (rule == '-' && present)
-        return err_set(err, ERR_FORMAT, "entry of type %s: %s does not belong there", entry_type_name(e->type),
-                       f->name);
+        return err_set(err, ERR_FORMAT, "entry of type %s: %s is not allowed", entry_type_name(e->type), f->name);
     if (rule == 'R' && !present)
         return err_set(err, ERR_FORMAT, "entry of type %s: %s is missing", entry_type_name(e->type), f->name);
     if (present && f->len > 0 && view->len != f->len)
@@ -78,15 +77,15 @@ static int field_check(const struct msg_entry *e, size_t i, struct err *err)
 static int items_check(const struct msg_entry *e, struct err *err)
 {
     if (e->type != ENTRY_FRONTIER && e->items.count > 0)
-        return err_set(err, ERR_FORMAT, "entry of type %s: items do not belong there", entry_type_name(e->type));
+        return err_set(err, ERR_FORMAT, "entry of type %s: items are not allowed", entry_type_name(e->type));
     for (size_t i = 0; i < e->items.count; i++) {
         const struct msg_frontier_item *item = &e->items.at[i];
         const char *wrong = !name_ok(item->node) ? "node: not a name"
                             : i > 0 && bytes_compare(e->items.at[i - 1].node, item->node) >= 0
-                                ? "node: not in order, or twice"
+                                ? "node: out of order or duplicated"
                             : item->size == 0            ? "size is missing"
                             : item->root.len != HASH_LEN ? "root: not 32 bytes"
-                            : item->note.len != 0        ? "note does not belong there"
+                            : item->note.len != 0        ? "note is not allowed"
                                                          : NULL;
         if (wrong != NULL)
             return err_set(err, ERR_FORMAT, "entry of type frontier: items[%zu].%s", i, wrong);
@@ -98,7 +97,7 @@ static int approvers_check(const struct msg_entry *e, struct err *err)
 {
     size_t most = e->type == ENTRY_GRANT || e->type == ENTRY_REISSUE ? SIZE_MAX : e->type == ENTRY_DENY;
     if (e->approvers.count > most)
-        return err_set(err, ERR_FORMAT, "entry of type %s: %zu approvers do not belong there", entry_type_name(e->type),
+        return err_set(err, ERR_FORMAT, "entry of type %s: %zu approvers are not allowed", entry_type_name(e->type),
                        e->approvers.count);
     for (size_t i = 0; i < e->approvers.count; i++) {
         const struct msg_approver *a = &e->approvers.at[i];
@@ -130,11 +129,11 @@ static int entry_check(const struct msg_entry *e, struct err *err)
     for (size_t i = 0; i < FIELD_COUNT; i++)
         TRY(field_check(e, i, err));
     if (e->type != ENTRY_START && e->release.len > 0)
-        return err_set(err, ERR_FORMAT, "entry of type %s: release does not belong there", entry_type_name(e->type));
+        return err_set(err, ERR_FORMAT, "entry of type %s: release is not allowed", entry_type_name(e->type));
     TRY(approvers_check(e, err));
     TRY(numbers_check(e, err));
     if (e->type == ENTRY_PRUNE && e->minimum > e->size)
-        return err_set(err, ERR_FORMAT, "entry of type prune: it keeps from a later index on than its size");
+        return err_set(err, ERR_FORMAT, "entry of type prune: its minimum is greater than its size");
     return items_check(e, err);
 }
 

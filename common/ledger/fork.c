@@ -8,17 +8,15 @@ static int check_path(const struct msg_hash *at, size_t count, struct bytes leaf
 {
     uint8_t path[MERKLE_PROOF_MAX][HASH_LEN];
     if (leaf.len != HASH_LEN || count > MERKLE_PROOF_MAX)
-        return err_set(err, ERR_FORMAT, "fork: a leaf is no hash, or a path too long");
+        return err_set(err, ERR_FORMAT, "fork: a leaf is not a hash, or a path is too long");
     for (size_t i = 0; i < count; i++) {
         if (at[i].hash.len != HASH_LEN)
-            return err_set(err, ERR_FORMAT, "fork: a path holds what is no hash");
+            return err_set(err, ERR_FORMAT, "fork: a path contains a value that is not a hash");
         memcpy(path[i], at[i].hash.p, HASH_LEN);
     }
     int rc =
         merkle_verify_inclusion(leaf.p, index, c->size, (const uint8_t(*)[HASH_LEN])path, (unsigned)count, c->root);
-    return rc == 0 ? 0
-                   : err_set(err, rc, "fork: a leaf is not number %llu of the log it is said to be in",
-                             (unsigned long long)index);
+    return rc == 0 ? 0 : err_set(err, rc, "fork: a leaf is not number %llu of its log", (unsigned long long)index);
 }
 
 static int check_leaves(const struct msg_fork *f, const struct checkpoint *a, const struct checkpoint *b,
@@ -26,8 +24,9 @@ static int check_leaves(const struct msg_fork *f, const struct checkpoint *a, co
 {
     TRY(check_path(f->path_a.at, f->path_a.count, f->leaf_a, f->index, a, err));
     TRY(check_path(f->path_b.at, f->path_b.count, f->leaf_b, f->index, b, err));
-    return bytes_equal(f->leaf_a, f->leaf_b) ? err_set(err, ERR_PROOF, "fork: the same leaf twice contradicts nothing")
-                                             : 0;
+    return bytes_equal(f->leaf_a, f->leaf_b)
+               ? err_set(err, ERR_PROOF, "fork: the two leaves are equal, so there is no contradiction")
+               : 0;
 }
 
 /* Two notes of one size say all; nothing else may come along, so that a pair of notes has one fork. */
@@ -35,10 +34,10 @@ static int check_same_size(const struct msg_fork *f, const struct checkpoint *a,
                            struct err *err)
 {
     if (f->index != 0 || f->leaf_a.len != 0 || f->leaf_b.len != 0 || f->path_a.count != 0 || f->path_b.count != 0)
-        return err_set(err, ERR_FORMAT, "fork: of one size, but with leaves or paths");
+        return err_set(err, ERR_FORMAT, "fork: checkpoints of equal size must not have leaves or paths");
     return memcmp(a->root, b->root, HASH_LEN) != 0
                ? 0
-               : err_set(err, ERR_PROOF, "fork: two checkpoints that agree contradict nothing");
+               : err_set(err, ERR_PROOF, "fork: the two checkpoints agree, so there is no contradiction");
 }
 
 static int check(const struct msg_fork *f, const struct note_key *log_key, struct fork_seen *ret, struct err *err)
@@ -47,7 +46,7 @@ static int check(const struct msg_fork *f, const struct note_key *log_key, struc
     if (!name_ok(f->author))
         return err_set(err, ERR_FORMAT, "fork: its author is not a name");
     if (!checkpoint_origin_split(bytes_str(log_key->name), &network, &node) || !bytes_equal(node, f->author))
-        return err_set(err, ERR_SIGNATURE, "fork: it accuses another node than the one with the key %s", log_key->name);
+        return err_set(err, ERR_SIGNATURE, "fork: the accused node does not own the key %s", log_key->name);
     TRY(checkpoint_open(f->note_a, log_key, &ret->a, err));
     TRY(checkpoint_open(f->note_b, log_key, &ret->b, err));
     TRY(note_text(f->note_a, &text_a, err));

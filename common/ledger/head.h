@@ -1,6 +1,6 @@
-/* head: a log as nodes compare it: by its size and its root.
+/* head: identifies the state of a log by its size and root hash.
  *
- * A checkpoint (checkpoint.h) is a head with the log's name and its author's signature. */
+ * A checkpoint (checkpoint.h) is a head together with the log's name and its author's signature. */
 #ifndef ENFILADE_LEDGER_HEAD_H
 #define ENFILADE_LEDGER_HEAD_H
 
@@ -17,15 +17,15 @@ static inline bool head_equal(const struct tree_head *a, const struct tree_head 
     return a->size == b->size && memcmp(a->root, b->root, HASH_LEN) == 0;
 }
 
-/* What a mirror made of entries under a head. On the wire: SegmentAnswer.result. */
+/* A mirror's result for a segment of entries. It is sent as SegmentAnswer.result. */
 enum gossip_result {
-    GOSSIP_STORED = 1, /* was new; `size` is what is held now */
-    GOSSIP_KNOWN,      /* was there already */
-    GOSSIP_GAP,        /* begins after what is held: send from `size` */
-    GOSSIP_BAD,        /* does not verify */
-    GOSSIP_CONFLICT,   /* verifies, but is not a continuation of what is held */
+    GOSSIP_STORED = 1, /* the entries were new; `size` is the size that the mirror now holds */
+    GOSSIP_KNOWN,      /* the mirror already had them */
+    GOSSIP_GAP,        /* they begin after the mirror's copy ends; send from `size` */
+    GOSSIP_BAD,        /* they do not verify */
+    GOSSIP_CONFLICT,   /* they verify, but do not continue the mirror's copy */
     GOSSIP_FROZEN,     /* the author is frozen */
-    GOSSIP_BUSY,       /* again after retry_after_ms */
+    GOSSIP_BUSY,       /* retry after retry_after_ms */
     GOSSIP_UNKNOWN,    /* no such author in the roster */
 };
 

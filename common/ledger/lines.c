@@ -34,9 +34,9 @@ int line_proof(struct cursor *c, uint8_t ret[MERKLE_PROOF_MAX][HASH_LEN], unsign
         if (line.len == 0)
             return 0;
         if (count == MERKLE_PROOF_MAX || line_hash(line, ret[count]) != 0)
-            return err_set(err, ERR_FORMAT, "line %u of the proof is no hash, or one too many", count + 1);
+            return err_set(err, ERR_FORMAT, "line %u of the proof is not a hash, or the proof is too long", count + 1);
     }
-    return err_set(err, ERR_FORMAT, "it ends within the proof");
+    return err_set(err, ERR_FORMAT, "the proof is truncated");
 }
 
 void line_put_proof(const uint8_t (*proof)[HASH_LEN], unsigned count, struct buf *out)

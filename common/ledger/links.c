@@ -66,7 +66,7 @@ static int check_times(const struct links_expect *x, const struct msg_link_body 
     if (b->issued_ms > latest)
         return RULE(err, "issued in the future");
     if (b->not_after_ms < earliest)
-        return RULE(err, "its time is over");
+        return RULE(err, "it has expired");
     return 0;
 }
 
@@ -80,7 +80,7 @@ static int check_entry(const struct links_expect *x, const struct msg_entry *e, 
         return RULE(err, "its entry is for another link body");
     context_walk_id(x->sid, walk_id);
     if (!bytes_equal(e->walk_id, BYTES_OF(walk_id)))
-        return RULE(err, "its entry is of another walk");
+        return RULE(err, "its entry is for another walk");
     if (!is_hash(e->policy_hash, x->policy_hash))
         return RULE(err, "its entry is under another policy");
     if (answer == NULL)
@@ -111,9 +111,9 @@ static int check_receipt(const struct links_expect *x, const struct msg_link *li
         return RULE(err, "its node is not in the roster, or revoked");
     TRY(as_link(receipt_verify(link->receipt, link->entry, from->log, &index, &c, err), err));
     if (index != seen->entry_index)
-        return RULE(err, "its entry says number %" PRIu64 ", its receipt %" PRIu64, seen->entry_index, index);
+        return RULE(err, "its entry has number %" PRIu64 ", its receipt %" PRIu64, seen->entry_index, index);
     if (!checkpoint_origin_is(bytes_str(c.origin), x->network, from->node))
-        return RULE(err, "its receipt is of %s, which is not its node's log", c.origin);
+        return RULE(err, "its receipt is from %s, which is not its node's log", c.origin);
     TRY(as_link(receipt_note(link->receipt, &seen->note, err), err));
     return confirmed ? check_quorum(seen->note, from, err) : 0;
 }
@@ -140,11 +140,11 @@ static int check_one(const struct links_expect *x, const struct msg_link *link, 
     if (body->slot != from->slot)
         return RULE(err, "of slot %" PRIu64 " instead of %u", body->slot, from->slot);
     if (!bytes_equal(body->node, from->node))
-        return RULE(err, "of another node than the chain lists in this slot");
+        return RULE(err, "from a node that the chain does not list in this slot");
     TRY(check_session(x, body, err));
     TRY(check_times(x, body, err));
     if (!is_hash(body->prevhash, prevhash))
-        return RULE(err, "made after other links than these");
+        return RULE(err, "issued after a different set of earlier links");
     sha256(link->body, seen.hash);
     TRY(check_proof(x, link, from, confirmed, answer, &seen, err));
     *ret = seen;
@@ -226,10 +226,10 @@ static const struct link_member *find_member(const struct link_stage *stage, uin
 static int check_distinct(const struct links_seen *s, uint64_t stage, const struct link_member *from, struct err *err)
 {
     if (s->count > 0 && s->at[s->count - 1].stage == stage && s->at[s->count - 1].slot >= from->slot)
-        return RULE(err, "slot %u is there twice, or out of order", from->slot);
+        return RULE(err, "slot %u appears twice or is out of order", from->slot);
     for (size_t i = 0; i < s->count; i++)
         if (bytes_equal(s->at[i].node, from->node))
-            return RULE(err, "node %.*s counts once", (int)from->node.len, (const char *)from->node.p);
+            return RULE(err, "node %.*s appears more than once", (int)from->node.len, (const char *)from->node.p);
     return 0;
 }
 

@@ -122,7 +122,7 @@ static int on_log(const struct words *w, struct reading *r, struct err *err)
 {
     struct policy_file *f = r->file;
     if (w->count < 2 || w->count > 3)
-        return err_set(err, ERR_FORMAT, "want: log VKEY [URL]");
+        return err_set(err, ERR_FORMAT, "expected: log VKEY [URL]");
     if (f->log_count == POLICY_FILE_LOGS_MAX)
         return err_set(err, ERR_FORMAT, "more than %d logs", POLICY_FILE_LOGS_MAX);
     TRY(read_vkey(w->at[1], NOTE_TYPE_ED25519, &f->log[f->log_count], err));
@@ -137,7 +137,7 @@ static int on_witness(const struct words *w, struct reading *r, struct err *err)
 {
     struct quorum *q = &r->file->quorum;
     if (w->count < 3 || w->count > 4)
-        return err_set(err, ERR_FORMAT, "want: witness NAME VKEY [URL]");
+        return err_set(err, ERR_FORMAT, "expected: witness NAME VKEY [URL]");
     if (q->witness_count == COSIGN_KEYS_MAX)
         return err_set(err, ERR_FORMAT, "more than %d witnesses", COSIGN_KEYS_MAX);
     struct note_key *key = &q->witness[q->witness_count];
@@ -146,7 +146,7 @@ static int on_witness(const struct words *w, struct reading *r, struct err *err)
     if (bytes_is(w->at[1], "none"))
         return err_set(err, ERR_FORMAT, "no witness can be named none");
     if (find(r, w->at[1]) != NULL || is_among(key, q->witness, q->witness_count))
-        return err_set(err, ERR_FORMAT, "this witness is there already, by name or key");
+        return err_set(err, ERR_FORMAT, "a witness with this name or key is already listed");
     r->names[r->name_count++] = (struct name){.word = w->at[1], .index = q->witness_count++};
     return 0;
 }
@@ -171,7 +171,7 @@ static int on_group(const struct words *w, struct reading *r, struct err *err)
 {
     struct quorum *q = &r->file->quorum;
     if (w->count < 4)
-        return err_set(err, ERR_FORMAT, "want: group NAME k|any|all NAME...");
+        return err_set(err, ERR_FORMAT, "expected: group NAME k|any|all NAME...");
     if (q->group_count == QUORUM_GROUPS_MAX)
         return err_set(err, ERR_FORMAT, "more than %d groups", QUORUM_GROUPS_MAX);
     if (bytes_is(w->at[1], "none"))
@@ -182,7 +182,8 @@ static int on_group(const struct words *w, struct reading *r, struct err *err)
     for (size_t i = 3; i < w->count; i++) {
         struct name *member = find(r, w->at[i]);
         if (member == NULL || member->is_member)
-            return err_set(err, ERR_FORMAT, "word %zu names no witness or group above, or one that is a member already",
+            return err_set(err, ERR_FORMAT,
+                           "word %zu is not a witness or group defined above, or is already a member of a group",
                            i + 1);
         member->is_member = true;
         *(member->is_group ? &g->groups : &g->witnesses) |= UINT64_C(1) << member->index;
@@ -200,13 +201,13 @@ static int on_quorum(const struct words *w, struct reading *r, struct err *err)
     if (r->has_quorum)
         return err_set(err, ERR_FORMAT, "a second quorum");
     if (w->count != 2)
-        return err_set(err, ERR_FORMAT, "want: quorum NAME");
+        return err_set(err, ERR_FORMAT, "expected: quorum NAME");
     r->has_quorum = true;
     if (bytes_is(w->at[1], "none"))
         return 0;
     const struct name *name = find(r, w->at[1]);
     if (name == NULL)
-        return err_set(err, ERR_FORMAT, "the quorum is not a witness or group above, nor none");
+        return err_set(err, ERR_FORMAT, "the quorum must be none, or a witness or group defined above");
     q->top = name->is_group ? q->group[name->index]
                             : (struct quorum_group){.need = 1, .witnesses = UINT64_C(1) << name->index};
     name_group(&q->top, w->at[1]);
@@ -227,7 +228,7 @@ static int on_line(struct bytes line, struct reading *r, struct err *err)
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
         if (bytes_is(w.at[0], kinds[i].word))
             return kinds[i].on(&w, r, err);
-    return err_set(err, ERR_FORMAT, "begins with none of log, witness, group, quorum");
+    return err_set(err, ERR_FORMAT, "does not begin with log, witness, group or quorum");
 }
 
 int policy_file_parse(struct bytes text, struct policy_file *ret, struct err *err)
@@ -248,26 +249,5 @@ int policy_file_parse(struct bytes text, struct policy_file *ret, struct err *er
     }
     if (ret->log_count == 0 || !r.has_quorum)
         return err_set(err, ERR_FORMAT, "policy: no %s", ret->log_count > 0 ? "quorum" : "log");
-    return 0;
-}
-
-int mirrors_policy_parse(struct bytes text, struct note_key *ret_log, struct mirrors *ret, unsigned *ret_quorum,
-                         struct err *err)
-{
-    struct policy_file f;
-    const struct quorum *q = &f.quorum;
-    TRY(policy_file_parse(text, &f, err));
-    if (q->witness_count > COSIGN_MIRRORS_MAX)
-        return err_set(err, ERR_FORMAT, "policy: more than %d witnesses", COSIGN_MIRRORS_MAX);
-    bool is_plain = f.log_count == 1 && q->group_count == (q->witness_count > 0 ? 1 : 0) &&
-                    q->top.witnesses == (UINT64_C(1) << q->witness_count) - 1;
-    for (size_t i = 0; i < q->witness_count; i++)
-        is_plain = is_plain && q->witness[i].name[0] != '\0';
-    if (!is_plain)
-        return err_set(err, ERR_FORMAT, "policy: not of one log and one group of all its mirrors");
-    *ret_log = f.log[0];
-    ret->count = q->witness_count;
-    memcpy(ret->key, q->witness, ret->count * sizeof(ret->key[0]));
-    *ret_quorum = q->top.need;
     return 0;
 }

@@ -1,4 +1,4 @@
-/* quorum: groups are judged in the order of their definition, so each finds its members judged. */
+/* quorum: evaluates groups in the order of their definition, so that members are evaluated before their group. */
 #include "common/ledger/quorum.h"
 #include <string.h>
 
@@ -17,7 +17,7 @@ void quorum_of_mirrors(const struct mirrors *mirrors, struct quorum *ret)
     memcpy(ret->witness, mirrors->key, mirrors->count * sizeof(mirrors->key[0]));
 }
 
-/* Its cheapest members; nobody is a member twice. */
+/* Sums the cost of the group's cheapest members. This is exact because no witness or group is a member twice. */
 static unsigned least_of(const struct quorum_group *g, const unsigned *least)
 {
     unsigned taken = bits(g->witnesses) < g->need ? bits(g->witnesses) : g->need, sum = taken;
@@ -59,10 +59,10 @@ int quorum_verify(const struct quorum *q, struct bytes note, unsigned *ret_count
     if (met_in(g, witnesses, groups) >= g->need)
         return 0;
     if (g->groups == 0 && bits(g->witnesses) == q->witness_count)
-        return err_set(err, ERR_QUORUM, "%u cosignatures of %zu mirrors, and the policy demands %u", *ret_count,
+        return err_set(err, ERR_QUORUM, "%u cosignatures of %zu mirrors, but the policy requires %u", *ret_count,
                        q->witness_count, g->need);
     while ((g->groups & ~groups) != 0)
         g = &q->group[__builtin_ctzll(g->groups & ~groups)];
-    return err_set(err, ERR_QUORUM, "%u cosignatures, but of '%s' only %u, and the policy demands %u", *ret_count,
-                   g->name, met_in(g, witnesses, groups), g->need);
+    return err_set(err, ERR_QUORUM, "%u cosignatures, but group '%s' has only %u and the policy requires %u",
+                   *ret_count, g->name, met_in(g, witnesses, groups), g->need);
 }

@@ -1,4 +1,4 @@
-/* quorum: whose cosignatures make a checkpoint valid: witnesses, in groups of groups (C2SP tlog-policy). Pure. */
+/* quorum: checks a checkpoint's cosignatures against nested groups of witnesses (C2SP tlog-policy). */
 #ifndef ENFILADE_LEDGER_QUORUM_H
 #define ENFILADE_LEDGER_QUORUM_H
 
@@ -8,13 +8,13 @@
 #define QUORUM_NAME_MAX 63
 
 struct quorum_group {
-    char name[QUORUM_NAME_MAX + 1]; /* for messages; may be cut */
-    unsigned need;                  /* of its members; 0: none is needed */
-    uint64_t witnesses, groups;     /* its members, as bits 1 << index; the groups stand before this one */
+    char name[QUORUM_NAME_MAX + 1]; /* for messages; may be truncated */
+    unsigned need;                  /* how many members must be met; may be 0 */
+    uint64_t witnesses, groups;     /* its members as bits; member groups have lower indexes */
 };
 
 struct quorum {
-    struct note_key witness[COSIGN_KEYS_MAX]; /* without a name: of a type that we cannot verify */
+    struct note_key witness[COSIGN_KEYS_MAX]; /* the name is empty for key types that we cannot verify */
     size_t witness_count;
     struct quorum_group group[QUORUM_GROUPS_MAX];
     size_t group_count;
@@ -22,9 +22,9 @@ struct quorum {
 };
 
 void quorum_of_mirrors(const struct mirrors *mirrors, struct quorum *ret);
-unsigned quorum_least(const struct quorum *q); /* so many witnesses can meet it, if they are the right ones */
-/* ERR_QUORUM names a group that is short; *ret_count, the witnesses that cosigned, is set then too. ERR_FORMAT,
- * ERR_SIGNATURE (a line of one of them does not hold). */
+unsigned quorum_least(const struct quorum *q); /* the smallest number of witnesses that can meet it */
+/* Returns ERR_QUORUM with the name of a group that is not met, ERR_FORMAT, or ERR_SIGNATURE if a listed witness's
+ * cosignature is invalid. *ret_count is the number of witnesses that cosigned. It is also set with ERR_QUORUM. */
 MUST_CHECK int quorum_verify(const struct quorum *q, struct bytes note, unsigned *ret_count, struct err *err);
 
 #endif

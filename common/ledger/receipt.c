@@ -54,7 +54,8 @@ static int parse(struct bytes receipt, bool is_ours, struct receipt *ret, struct
         rc = cursor_line(&c, &line);
     }
     if (rc != 0 || !take_word(&line, INDEX) || line_u64(line, &ret->index) != 0)
-        return err_set(err, ERR_FORMAT, "receipt: the %s line is no index", ret->extra.p != NULL ? "third" : "second");
+        return err_set(err, ERR_FORMAT, "receipt: the %s line is not an index",
+                       ret->extra.p != NULL ? "third" : "second");
     if (line_proof(&c, ret->proof, &ret->count, err) != 0)
         return err_wrap(err, ERR_FORMAT, "receipt");
     ret->checkpoint = c.left;

@@ -226,8 +226,7 @@ struct check {
     const char *folder;
     uint64_t size;
     struct tiles_place at;
-    const struct tiles_place *from; /* or NULL, as are the next two */
-    int (*visit)(void *arg, uint64_t index, struct bytes entry, struct err *err);
+    const struct tiles_place *from; /* or NULL, as is the next */
     void (*tell)(void *arg, const struct tiles_place *place, bool is_first);
     void *arg;
     struct tiles_report *report;
@@ -272,8 +271,7 @@ static int differs(struct check *c, const struct tiles_difference *d)
         (void)snprintf(what, sizeof(what), "node %" PRIu64 " of level %u", d->index, d->level);
     c->report->is_difference = true;
     c->report->difference = *d;
-    return err_set(c->err, ERR_INTEGRITY, "%s: %s is %s, recomputed from the entries %s", c->folder, what, stored,
-                   recomputed);
+    return err_set(c->err, ERR_INTEGRITY, "%s: %s is %s, but the entries give %s", c->folder, what, stored, recomputed);
 }
 
 static void compare_node(void *arg, unsigned level, uint64_t index, const uint8_t hash[HASH_LEN])
@@ -326,20 +324,19 @@ static int check_bundle(struct check *c, uint64_t index)
         uint8_t leaf[HASH_LEN];
         struct bytes entry;
         if (cursor_u16be(&cursor, &len) != 0 || cursor_take(&cursor, len, &entry) != 0) {
-            c->rc = err_set(c->err, ERR_INTEGRITY, "%s/%s ends within entry %" PRIu64, c->folder, name, range->size);
+            c->rc =
+                err_set(c->err, ERR_INTEGRITY, "%s/%s is truncated in entry %" PRIu64, c->folder, name, range->size);
             break;
         }
         merkle_leaf(entry, leaf);
         merkle_range_append(range, leaf, compare_node, c);
         if (c->rc == 0)
             c->rc = pruned_said(entry, &c->at.said, c->err);
-        if (c->rc == 0 && c->visit != NULL)
-            c->rc = c->visit(c->arg, range->size - 1, entry, c->err);
         if (c->rc == 0 && c->tell != NULL)
             c->tell(c->arg, &c->at, false);
     }
     if (c->rc == 0 && cursor.left.len != 0)
-        c->rc = err_set(c->err, ERR_INTEGRITY, "%s/%s holds more than its entries", c->folder, name);
+        c->rc = err_set(c->err, ERR_INTEGRITY, "%s/%s has extra data after its entries", c->folder, name);
     buf_done(&data);
     return c->rc;
 }
@@ -395,8 +392,8 @@ static int check_said(struct check *c)
         return 0;
     tiles_path(ENTRIES, 0, TILE_HASHES, name);
     return err_set(c->err, ERR_INTEGRITY,
-                   "%s: %s is missing, and no PRUNE entry says that this log begins at entry %" PRIu64, c->folder, name,
-                   c->report->minimum);
+                   "%s: %s is missing, and no PRUNE entry records that this log begins at entry %" PRIu64, c->folder,
+                   name, c->report->minimum);
 }
 
 static int check_root(struct check *c, const struct merkle_range *range)
@@ -434,14 +431,6 @@ static int check_folder(struct check c, const struct note_key *log_key)
         if (c.tile[level].is_open)
             buf_done(&c.tile[level].hashes);
     return rc;
-}
-
-int tiles_verify(const char *folder, const struct note_key *log_key,
-                 int (*visit)(void *arg, uint64_t index, struct bytes entry, struct err *err), void *arg,
-                 struct tiles_report *ret, struct err *err)
-{
-    return check_folder((struct check){.folder = folder, .visit = visit, .arg = arg, .report = ret, .err = err},
-                        log_key);
 }
 
 int tiles_resume(const char *folder, const struct note_key *log_key, const struct tiles_place *from,

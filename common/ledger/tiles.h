@@ -42,22 +42,13 @@ struct tiles_difference {
     bool is_root;   /* the checkpoint's root, not a node */
     uint8_t stored[HASH_LEN], recomputed[HASH_LEN];
 };
-/* Recomputes every leaf and node from the entries, compares with every tile and at last with the checkpoint, which must
- * be signed by log_key. visit, if not NULL, is told every entry after its leaf was compared; non-zero ends with that
- * error. Bundles may be missing from entry 0 up to ret->minimum, as C2SP has it for a pruned log: then the tiles above
- * stand for them, and a PRUNE entry must say so. ERR_INTEGRITY: a difference (*ret_difference is set, is_difference
- * true), or a file that is missing or has not the length it must have; ERR_SIGNATURE, ERR_FORMAT (checkpoint), ERR_IO.
- */
 struct tiles_report {
     struct checkpoint checkpoint;
     uint64_t minimum; /* the first entry that is there */
-    uint64_t resumed; /* tiles_resume: the first entry that was read; 0: all were */
+    uint64_t resumed; /* the first entry that was read; 0: all were */
     bool is_difference;
     struct tiles_difference difference;
 };
-MUST_CHECK int tiles_verify(const char *folder, const struct note_key *log_key,
-                            int (*visit)(void *arg, uint64_t index, struct bytes entry, struct err *err), void *arg,
-                            struct tiles_report *ret, struct err *err);
 
 /* How far a check has come. */
 struct tiles_place {
@@ -65,9 +56,17 @@ struct tiles_place {
     uint64_t said;           /* the largest minimum of the PRUNE entries so far */
     uint8_t files[HASH_LEN]; /* over inode, length and time of change of the files with these entries and leaves */
 };
-/* The same from a place at the end of a tile that an earlier check was told of, if none of the files before it has been
- * touched and the tiles above still say the same; else from the beginning. tell hears where it begins (perhaps twice),
- * and of every entry. ret->checkpoint and ret->minimum are set by then. */
+/* Verifies an exported log. It recomputes every leaf and node from the entries, and compares them with the tiles and
+ * finally with the checkpoint, which log_key must have signed. A pruned log may lack the entries before ret->minimum,
+ * as C2SP allows. The higher tiles then replace them, and a PRUNE entry must record the pruning.
+ *
+ * `from` is NULL, or a position at the end of a tile that an earlier call passed to `tell`. The check resumes there if
+ * no earlier file has changed and the higher tiles still match. Otherwise it starts from the beginning. `tell`, unless
+ * NULL, receives the starting position (possibly twice) and the position after every entry. ret->checkpoint and
+ * ret->minimum are set by then.
+ *
+ * Returns ERR_INTEGRITY for a hash that differs (ret->is_difference is set) and for a file that is missing or has the
+ * wrong length, ERR_SIGNATURE or ERR_FORMAT for the checkpoint, or ERR_IO. */
 MUST_CHECK int tiles_resume(const char *folder, const struct note_key *log_key, const struct tiles_place *from,
                             void (*tell)(void *arg, const struct tiles_place *place, bool is_first), void *arg,
                             struct tiles_report *ret, struct err *err);

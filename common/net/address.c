@@ -74,15 +74,15 @@ static const char *judge_name(const char *host)
     const char *label = host;
     size_t len = 0;
     if (strspn(host, LETTERS DIGITS ".-") != strlen(host))
-        return "a host name has only letters, digits, '-' and '.'";
+        return "a host name may contain only letters, digits, '-' and '.'";
     while (*label != '\0') {
         len = strcspn(label, ".");
         if (len == 0)
-            return "a host name has no empty part between its dots";
+            return "a host name must not have an empty part between its dots";
         if (len > LABEL_MAX)
             return "a part of a host name has at most 63 characters";
         if (label[0] == '-' || label[len - 1] == '-')
-            return "no part of a host name begins or ends with '-'";
+            return "no part of a host name may begin or end with '-'";
         if (label[len] == '\0' || label[len + 1] == '\0')
             break;
         label += len + 1;
@@ -97,7 +97,7 @@ static const char *judge_host(const char *host, bool in_brackets, bool *ret_is_n
     if (host[0] == '\0')
         return "the host is missing";
     if (in_brackets)
-        return inet_pton(AF_INET6, host, ip) == 1 ? NULL : "only an IPv6 address stands in brackets";
+        return inet_pton(AF_INET6, host, ip) == 1 ? NULL : "only an IPv6 address may be in brackets";
     if (inet_pton(AF_INET, host, ip) == 1)
         return NULL;
     *ret_is_name = true;
@@ -111,11 +111,11 @@ int address_read(const char *text, struct address *ret, struct err *err)
     const char *start = in_brackets ? text + 1 : text;
     const char *end = strchr(start, in_brackets ? ']' : ':');
     if (strstr(text, "://") != NULL)
-        return refuse(err, text, "write host:port alone, no URL");
+        return refuse(err, text, "write host:port, not a URL");
     if (end == NULL)
         return refuse(err, text, in_brackets ? "the ']' is missing" : "the port is missing: write host:port");
     if (!in_brackets && strchr(end + 1, ':') != NULL)
-        return refuse(err, text, "an IPv6 address stands in brackets: [::1]:7600");
+        return refuse(err, text, "put an IPv6 address in brackets: [::1]:7600");
     if ((size_t)(end - start) > ADDRESS_HOST_MAX)
         return refuse(err, text, "a host name has at most 253 characters");
     memcpy(a.host, start, (size_t)(end - start));

@@ -1,4 +1,4 @@
-/* alpn: lists of names, each behind one byte of length. */
+/* alpn: reads and writes lists of names, each prefixed by a length byte. */
 #include "common/net/alpn.h"
 #include "proto/level.h"
 #include <stdio.h>
@@ -21,7 +21,7 @@ void alpn_offer(struct buf *out)
     }
 }
 
-/* 0: none. */
+/* Returns the level with this name, or 0. */
 static unsigned find(struct bytes name)
 {
     char text[ALPN_NAME_MAX];

@@ -1,7 +1,7 @@
-/* alpn: levels (proto/level.h) as names of TLS's protocol negotiation, RFC 7301: "enfilade/2".
+/* alpn: negotiates the protocol level (proto/level.h) through TLS ALPN names (RFC 7301) such as "enfilade/2".
  *
- * It costs no round trip, the handshake protects it against a downgrade, and release 0.1, which
- * refuses every unknown field and message, ignores it. */
+ * ALPN needs no extra round trip, and the handshake protects it against a downgrade. Release 0.1 ignores it, whereas it
+ * refuses every unknown field and message. */
 #ifndef ENFILADE_NET_ALPN_H
 #define ENFILADE_NET_ALPN_H
 
@@ -9,11 +9,11 @@
 
 #define ALPN_OFFER_MAX 512u
 
-/* Appends a client's list: each level that this release reads. */
+/* Appends a client's offer, which lists every level that this release supports. */
 void alpn_offer(struct buf *out);
-/* The name of the highest level in a client's list that this release reads; empty: none. */
+/* Returns the name of the highest supported level in a client's offer, or an empty view. */
 struct bytes alpn_choose(struct bytes offer);
-/* LEVEL_FIRST for anything that names none of ours. */
+/* Returns LEVEL_FIRST for a name that is empty or unknown. */
 unsigned alpn_level(struct bytes name);
 
 #endif

@@ -1,4 +1,4 @@
-/* certificate: reads single values out of certificates. */
+/* certificate: parses certificates with OpenSSL and inspects them. */
 #include "common/net/certificate.h"
 #include "common/base/clock.h"
 #include "common/net/identity.h"
@@ -7,8 +7,8 @@
 #include <string.h>
 #include <time.h>
 
-#define LEVEL 2          /* of OpenSSL's security levels, which TLS has on Debian */
-#define KEY_BITS_MIN 112 /* of security, at that level: RSA 2048, P-224 */
+#define LEVEL 2          /* OpenSSL's security level for TLS on Debian */
+#define KEY_BITS_MIN 112 /* bits of security at that level: RSA 2048, P-224 */
 
 int certificate_name(struct bytes der, char ret[CERTIFICATE_NAME_MAX + 1])
 {
@@ -67,23 +67,23 @@ int certificate_spki(struct bytes der, struct buf *ret_der)
     return rc;
 }
 
-/* What OpenSSL would hold against every device later. */
-static const char *judge_ca(X509 *x)
+/* Returns the reason why OpenSSL would refuse every device under this CA, or NULL. */
+static const char *find_ca_problem(X509 *x)
 {
     uint32_t flags = X509_get_extension_flags(x);
     const EVP_PKEY *key = X509_get0_pubkey(x);
     if ((flags & EXFLAG_INVALID) != 0 || (flags & EXFLAG_CRITICAL) != 0)
-        return "it has extensions that cannot be read or are unknown here";
+        return "it has extensions that are malformed or unsupported";
     if ((flags & EXFLAG_CA) == 0)
-        return "it is no CA: basicConstraints must say CA:TRUE";
+        return "it is not a CA: basicConstraints must be CA:TRUE";
     if ((X509_get_key_usage(x) & KU_KEY_CERT_SIGN) == 0)
         return "it may not issue certificates: keyUsage must have keyCertSign";
     if (X509_check_purpose(x, X509_PURPOSE_SSL_CLIENT, 1) != 1)
         return "it may not issue certificates for TLS clients: extendedKeyUsage must have clientAuth, or be absent";
     if (key == NULL)
-        return "its key is of a kind that is unknown here: take P-256";
+        return "its key type is not supported: use P-256";
     if (EVP_PKEY_get_security_bits(key) < KEY_BITS_MIN)
-        return "its key is too weak for TLS: take P-256, or RSA with 2048 bits or more";
+        return "its key is too weak for TLS: use P-256, or RSA with 2048 bits or more";
     return NULL;
 }
 
@@ -94,21 +94,22 @@ int certificate_check_ca(struct bytes der, uint64_t now_ms, uint64_t until_ms, s
     X509 *x = identity_cert(der);
     if (x == NULL || certificate_times_of(x, &from, &to) != 0) {
         X509_free(x);
-        return err_set(err, ERR_CONFIG, "not one certificate of at most %d bytes in DER", IDENTITY_CERT_MAX);
+        return err_set(err, ERR_CONFIG, "not a single DER certificate of at most %d bytes", IDENTITY_CERT_MAX);
     }
-    const char *wrong = judge_ca(x);
+    const char *problem = find_ca_problem(x);
     X509_free(x);
     ERR_clear_error();
-    if (wrong != NULL)
-        return err_set(err, ERR_CONFIG, "%s", wrong);
+    if (problem != NULL)
+        return err_set(err, ERR_CONFIG, "%s", problem);
     clock_text(from > now_ms ? from : to, end);
     clock_text(until_ms, until);
     if (from > now_ms + CLOCK_SKEW_MS)
         return err_set(err, ERR_CONFIG, "it is not valid before %s", end);
     if (to < until_ms)
-        return err_set(err, ERR_CONFIG,
-                       "it ends at %s, before this document does (%s): renew it, or let the document end earlier", end,
-                       until);
+        return err_set(
+            err, ERR_CONFIG,
+            "it expires at %s, before this document does (%s): renew it, or give the document an earlier expiry", end,
+            until);
     return 0;
 }
 
@@ -117,20 +118,21 @@ int certificate_check_device(struct bytes ca_der, struct bytes der, struct err *
     X509 *ca = identity_cert(ca_der), *x = identity_cert(der);
     X509_STORE *store = X509_STORE_new();
     X509_STORE_CTX *c = X509_STORE_CTX_new();
-    const char *wrong = "out of memory";
+    const char *problem = "out of memory";
     if (ca != NULL && x != NULL && store != NULL && c != NULL && X509_STORE_add_cert(store, ca) == 1 &&
         X509_STORE_CTX_init(c, store, x, NULL) == 1) {
-        X509_VERIFY_PARAM *how = X509_STORE_CTX_get0_param(c); /* as in tls.c */
-        X509_VERIFY_PARAM_set_auth_level(how, LEVEL);
-        (void)X509_VERIFY_PARAM_set_flags(how, X509_V_FLAG_PARTIAL_CHAIN);
-        (void)X509_VERIFY_PARAM_set_purpose(how, X509_PURPOSE_SSL_CLIENT);
-        wrong = X509_verify_cert(c) == 1 ? NULL : X509_verify_cert_error_string(X509_STORE_CTX_get_error(c));
+        X509_VERIFY_PARAM *params = X509_STORE_CTX_get0_param(c); /* as in tls.c */
+        X509_VERIFY_PARAM_set_auth_level(params, LEVEL);
+        (void)X509_VERIFY_PARAM_set_flags(params, X509_V_FLAG_PARTIAL_CHAIN);
+        (void)X509_VERIFY_PARAM_set_purpose(params, X509_PURPOSE_SSL_CLIENT);
+        problem = X509_verify_cert(c) == 1 ? NULL : X509_verify_cert_error_string(X509_STORE_CTX_get_error(c));
     }
     X509_STORE_CTX_free(c);
     X509_STORE_free(store);
     X509_free(ca);
     X509_free(x);
     ERR_clear_error();
-    return wrong == NULL ? 0
-                         : err_set(err, ERR_CONFIG, "nodes would refuse a device certificate of this CA: %s", wrong);
+    return problem == NULL
+               ? 0
+               : err_set(err, ERR_CONFIG, "nodes would refuse a device certificate from this CA: %s", problem);
 }

@@ -1,4 +1,4 @@
-/* certificate: what a certificate says of itself, for who holds only its DER. */
+/* certificate: reads single values from DER certificates, and checks device CAs and device certificates. */
 #ifndef ENFILADE_NET_CERTIFICATE_H
 #define ENFILADE_NET_CERTIFICATE_H
 
@@ -6,22 +6,22 @@
 
 #define CERTIFICATE_NAME_MAX 64 /* RFC 5280 ub-common-name */
 
-/* The CN of its subject, a C string. ERR_FORMAT: not one certificate in DER, or it has none. */
+/* Writes the subject's CN as a C string. Returns ERR_FORMAT if the certificate is malformed or has no CN. */
 MUST_CHECK int certificate_name(struct bytes der, char ret[CERTIFICATE_NAME_MAX + 1]);
-/* From when to when it is valid. ERR_FORMAT. */
+/* Reads the validity period. Returns ERR_FORMAT. */
 MUST_CHECK int certificate_times(struct bytes der, uint64_t *ret_not_before_ms, uint64_t *ret_not_after_ms);
-/* The same of an X509 *. */
+/* Like certificate_times, for an X509 *. */
 MUST_CHECK int certificate_times_of(const void *x509, uint64_t *ret_not_before_ms, uint64_t *ret_not_after_ms);
-/* Its public key, to certify that again. ret_der is initialised here. ERR_FORMAT. */
+/* Initialises ret_der and writes the certificate's SubjectPublicKeyInfo to it. Returns ERR_FORMAT. */
 MUST_CHECK int certificate_spki(struct bytes der, struct buf *ret_der);
 
-/* Can devices come with certificates of this CA, until then? It need not be self-signed. Refused: no CA (CA:TRUE,
- * keyCertSign), one that issues nothing for TLS clients, keys too weak for TLS, dates that do not reach so far.
- * ERR_CONFIG; text says what is wrong and what to do. Whether the issuer of its own certificate is alive is nobody's
- * matter: the root document vouches for it. */
+/* Checks that devices can use certificates from this CA until until_ms. This requires that it is a CA (CA:TRUE and
+ * keyCertSign), may issue for TLS clients, has a key that is strong enough for TLS, and is valid that long. It need not
+ * be self-signed, and its own issuer is not checked, because the root document makes it trusted. Returns ERR_CONFIG
+ * with a remedy. */
 MUST_CHECK int certificate_check_ca(struct bytes der, uint64_t now_ms, uint64_t until_ms, struct err *err);
-/* Would TLS take this device certificate under this CA now? A CA can forbid names, which shows only here. ERR_CONFIG.
- */
+/* Checks that TLS would accept this device certificate under this CA now. Only this check detects a violation of the
+ * CA's name constraints. Returns ERR_CONFIG. */
 MUST_CHECK int certificate_check_device(struct bytes ca_der, struct bytes der, struct err *err);
 
 #endif

@@ -210,10 +210,10 @@ static void on_guard(uv_timer_t *timer)
     case STATE_SHAKING:
         if (!mutant("HANDSHAKE_TIME"))
             fail(c, ERR_DEADLINE,
-                 c->on_proxied != NULL ? "no PROXY header came in time" : "the TLS handshake took too long");
+                 c->on_proxied != NULL ? "no PROXY header arrived in time" : "the TLS handshake took too long");
         break;
     case STATE_OPEN:
-        fail(c, ERR_DEADLINE, "a message that began did not end in time");
+        fail(c, ERR_DEADLINE, "the rest of a message did not arrive in time");
         break;
     case STATE_CLOSING:
     case STATE_CLOSED:
@@ -292,7 +292,7 @@ static int flush(struct conn *c, struct err *err)
     if (out.len == 0)
         return 0;
     if (out.len > 2 * CONN_QUEUE_MAX - c->queued)
-        return err_set(err, ERR_FULL, "the peer makes us send and does not read");
+        return err_set(err, ERR_FULL, "the peer is not reading the responses that it causes");
     TRY(write_bytes(c, out, err));
     tls_sent(c->tls, out.len);
     return 0;
@@ -301,10 +301,10 @@ static int flush(struct conn *c, struct err *err)
 static int send_frame(struct conn *c, struct bytes frame, struct err *err)
 {
     if (c->queued > CONN_QUEUE_MAX || frame.len > CONN_QUEUE_MAX - c->queued)
-        return err_set(err, ERR_FULL, "%zu bytes wait to be written already", c->queued);
+        return err_set(err, ERR_FULL, "%zu bytes are already waiting to be written", c->queued);
     size_t more = beyond_own(c->queued + frame.len) - beyond_own(c->queued);
     if (c->shared != NULL && more > 0 && *c->shared + more > c->shared_max)
-        return err_set(err, ERR_BUSY, "too much waits on all connections together: %zu bytes", *c->shared);
+        return err_set(err, ERR_BUSY, "too much output is queued on all connections together: %zu bytes", *c->shared);
     int rc = c->tls != NULL ? tls_write(c->tls, frame, err) : write_bytes(c, frame, err);
     if (rc == 0)
         rc = flush(c, err);
@@ -350,7 +350,7 @@ static int take_piece(struct conn *c, struct bytes *data, struct message **ret_m
     if (account(c, c->arrived + before - data->len, c->queued))
         return 0;
     message_free(*ret_message);
-    return err_set(err, ERR_BUSY, "too much arrives on all connections together: %zu bytes", *c->shared);
+    return err_set(err, ERR_BUSY, "too much input is buffered on all connections together: %zu bytes", *c->shared);
 }
 
 /* Feeds the reader until the data is used up or the owner pauses. */
@@ -593,11 +593,6 @@ void conn_deadline(struct conn *c, unsigned ms, const char *what)
     }
     (void)snprintf(c->deadline_what, sizeof(c->deadline_what), "%s", what);
     (void)uv_timer_start(&c->owner, on_owner_deadline, ms, 0);
-}
-
-void conn_frame_deadline(struct conn *c, unsigned ms)
-{
-    c->frame_ms = ms;
 }
 
 void conn_close(struct conn *c)

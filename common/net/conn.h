@@ -59,11 +59,10 @@ void conn_pause(struct conn *c, bool paused);
 #define CONN_OWN_BYTES 65536u
 void conn_share(struct conn *c, size_t *total, size_t max);
 void conn_deadline(struct conn *c, unsigned ms,
-                   const char *what);                  /* 0: none. Passing closes with ERR_DEADLINE "<what>" */
-void conn_frame_deadline(struct conn *c, unsigned ms); /* another CONN_FRAME_MS for frames that begin later */
-bool conn_is_sending(const struct conn *c);            /* something waits to be written */
-bool conn_was_reached(const struct conn *c);           /* dialled, and somebody listened there */
-void conn_close(struct conn *c); /* flushes what is queued (bounded time), then closes; idempotent */
+                   const char *what);        /* 0: none. Passing closes with ERR_DEADLINE "<what>" */
+bool conn_is_sending(const struct conn *c);  /* something waits to be written */
+bool conn_was_reached(const struct conn *c); /* dialled, and somebody listened there */
+void conn_close(struct conn *c);             /* flushes what is queued (bounded time), then closes; idempotent */
 void conn_abort(struct conn *c, int code, const char *why); /* closes at once; on_close gets code and text */
 struct tls *conn_tls(struct conn *c);
 void conn_address(const struct conn *c, uint8_t ret_v6[16],

@@ -1,4 +1,4 @@
-/* conn_internal: what conn.c and conn_start.c share. The states are drawn in conn.c. */
+/* conn_internal: declares what conn.c and conn_start.c share. conn.c has a diagram of the states. */
 #ifndef ENFILADE_COMMON_NET_CONN_INTERNAL_H
 #define ENFILADE_COMMON_NET_CONN_INTERNAL_H
 
@@ -21,34 +21,34 @@ struct conn {
     uv_idle_t kick;
     uv_connect_t connect;
     uv_shutdown_t shutdown;
-    int not_begun; /* why no connection could be asked for: libuv's error */
+    int connect_error; /* libuv's error if the connect could not be started */
     enum state state;
     bool accepted, is_tcp, was_reached;
-    bool silent; /* the owner never got this conn: tell nothing */
+    bool silent; /* the owner never received this conn, so it gets no events */
     bool told_ready, paused, reading, has_peer_ended;
-    unsigned handles;  /* not closed yet */
+    unsigned handles;  /* the number of handles that are not closed yet */
     unsigned frame_ms; /* how long a frame may take */
     size_t queued;     /* bytes that uv_write holds */
     struct tls_context *context;
     struct tls *tls;             /* NULL: plain */
     struct frame_reader *reader; /* NULL: nothing is read any more */
     struct buf held;
-    size_t arrived;             /* bytes of the frame under way, or of the message that the owner paused for */
-    size_t *shared, shared_max; /* conn_share's */
+    size_t arrived;             /* bytes of the incomplete frame, or of the message that the owner paused for */
+    size_t *shared, shared_max; /* see conn_share */
     const struct conn_events *events;
     void *arg;
     struct err why;
     char deadline_what[64];
     uint8_t address[16];
     char address_text[64];
-    conn_proxied on_proxied; /* not NULL: a PROXY header comes before anything else */
+    conn_proxied on_proxied; /* if not NULL, a PROXY header is expected first */
     struct proxy_header proxy;
 };
 
-void conn_free(struct conn *c);               /* one that has no handles */
-void conn_guard(struct conn *c, unsigned ms); /* it must be open by then */
-void conn_name_address(struct conn *c);       /* address_text from address */
-/* The socket is connected: shake hands, or be ready in the next round of the loop. */
+void conn_free(struct conn *c);               /* only for a conn without handles */
+void conn_guard(struct conn *c, unsigned ms); /* sets the deadline for connecting and the handshake */
+void conn_name_address(struct conn *c);       /* sets address_text from address */
+/* Call it once the socket is connected. It starts the handshake, or without TLS schedules on_ready. */
 MUST_CHECK int conn_connected(struct conn *c);
 
 #endif

@@ -1,4 +1,4 @@
-/* conn_start: a conn's socket, accepted or dialled. */
+/* conn_start: creates a conn by accepting or dialling a socket. */
 #include "common/net/conn_internal.h"
 #include <arpa/inet.h>
 #include <assert.h>
@@ -12,7 +12,7 @@
 #define KEEPALIVE_S 60
 #define HANDLES 4
 
-static void watch(struct conn *c, void *handle)
+static void add_handle(struct conn *c, void *handle)
 {
     ((uv_handle_t *)handle)->data = c;
     c->handles++;
@@ -44,16 +44,16 @@ static int conn_new(uv_loop_t *loop, bool is_tcp, struct tls_context *tls, const
     (void)uv_timer_init(loop, &c->guard); /* these three cannot fail */
     (void)uv_timer_init(loop, &c->owner);
     (void)uv_idle_init(loop, &c->kick);
-    watch(c, &c->u.handle);
-    watch(c, &c->guard);
-    watch(c, &c->owner);
-    watch(c, &c->kick);
+    add_handle(c, &c->u.handle);
+    add_handle(c, &c->guard);
+    add_handle(c, &c->owner);
+    add_handle(c, &c->kick);
     assert(c->handles == HANDLES);
     *ret = c;
     return 0;
 }
 
-/* For the starters: the owner never hears of this conn. */
+/* Closes a conn that could not be started, without an event for the owner. */
 static int give_up(struct conn *c, int code)
 {
     c->silent = true;
@@ -115,8 +115,8 @@ int conn_accept(uv_loop_t *loop, uv_stream_t *listener, struct tls_context *tls,
     return 0;
 }
 
-/* This host has no way there, or not yet: a network that is being set up. */
-static bool is_no_way(int status)
+/* These errors mean that this host has no route, which may be temporary while the network is being set up. */
+static bool is_unreachable(int status)
 {
     return status == UV_ENETUNREACH || status == UV_ENETDOWN || status == UV_EHOSTUNREACH || status == UV_EADDRNOTAVAIL;
 }
@@ -129,17 +129,17 @@ static void on_connect(uv_connect_t *req, int status)
     c->was_reached = status == 0 || status == UV_ECONNRESET || status == UV_EPIPE;
     if (status != 0 || connected(c) != 0) {
         struct err why = {0};
-        (void)err_set(&why, is_no_way(status) ? ERR_UNAVAILABLE : ERR_CLOSED, "cannot connect to %s: %s",
-                      c->address_text, status != 0 ? uv_strerror(status) : "the connection did not hold");
+        (void)err_set(&why, is_unreachable(status) ? ERR_UNAVAILABLE : ERR_CLOSED, "cannot connect to %s: %s",
+                      c->address_text, status != 0 ? uv_strerror(status) : "the connection was lost immediately");
         conn_abort(c, why.code, why.text);
     }
 }
 
-static void on_not_begun(uv_idle_t *idle)
+static void on_connect_error(uv_idle_t *idle)
 {
     struct conn *c = idle->data;
     (void)uv_idle_stop(idle);
-    on_connect(&c->connect, c->not_begun);
+    on_connect(&c->connect, c->connect_error);
 }
 
 int conn_dial(uv_loop_t *loop, const struct sockaddr *to, const struct sockaddr *from, struct tls_context *tls,
@@ -152,9 +152,9 @@ int conn_dial(uv_loop_t *loop, const struct sockaddr *to, const struct sockaddr 
     int rc = from != NULL ? uv_tcp_bind(&c->u.tcp, from, 0) : 0;
     if (rc == 0)
         rc = uv_tcp_connect(&c->connect, &c->u.tcp, to, on_connect);
-    if (rc != 0) { /* the loop tells it like every other failure to connect */
-        c->not_begun = rc;
-        (void)uv_idle_start(&c->kick, on_not_begun);
+    if (rc != 0) { /* report it from the loop, like every other failure to connect */
+        c->connect_error = rc;
+        (void)uv_idle_start(&c->kick, on_connect_error);
     }
     conn_guard(c, handshake_ms);
     *ret = c;

@@ -297,15 +297,15 @@ static int check_words(const char *common_name, const char *address, uint64_t no
 {
     size_t len = strlen(common_name);
     if (len == 0 || len > CN_MAX)
-        return err_set(err, ERR_FORMAT, "a certificate's name has 1 to %d characters", CN_MAX);
+        return err_set(err, ERR_FORMAT, "a certificate's name must have 1 to %d characters", CN_MAX);
     for (const char *p = common_name; *p != '\0'; p++)
         if (*p < 0x21 || *p > 0x7e)
-            return err_set(err, ERR_FORMAT, "a certificate's name is printable ASCII without spaces");
+            return err_set(err, ERR_FORMAT, "a certificate's name must be printable ASCII without spaces");
     for (const char *p = address; p != NULL && *p != '\0'; p++)
         if (*p < 0x21 || *p > 0x7e)
-            return err_set(err, ERR_FORMAT, "%s: an address is printable ASCII without spaces", common_name);
+            return err_set(err, ERR_FORMAT, "%s: an address must be printable ASCII without spaces", common_name);
     if (not_after_ms <= not_before_ms || not_after_ms / 1000 > NO_END_S)
-        return err_set(err, ERR_FORMAT, "%s: a certificate ends after it begins, and before the year 10000",
+        return err_set(err, ERR_FORMAT, "%s: notAfter must be later than notBefore and before the year 10000",
                        common_name);
     return 0;
 }
@@ -320,7 +320,7 @@ int identity_self_signed(void *pkey, const char *common_name, uint64_t not_befor
         X509_set_issuer_name(x, X509_get_subject_name(x)) != 1 || X509_set_pubkey(x, pkey) != 1 ||
         !add_basic(x, true) || !add_key_usage(x, BIT_KEY_CERT_SIGN) || !add_subject_key_id(x) ||
         X509_sign(x, pkey, EVP_sha256()) <= 0 || cert_to_der(x, ret_der) != 0)
-        return refuse(err, ERR_INTERNAL, "the identity certificate cannot be made");
+        return refuse(err, ERR_INTERNAL, "cannot create the identity certificate");
     return 0;
 }
 
@@ -332,7 +332,7 @@ int identity_guest(void *pkey, struct buf *ret_der, struct err *err)
         X509_set_issuer_name(x, X509_get_subject_name(x)) != 1 || X509_set_pubkey(x, pkey) != 1 ||
         !add_basic(x, false) || !add_extended_usage(x, true) || X509_sign(x, pkey, EVP_sha256()) <= 0 ||
         cert_to_der(x, ret_der) != 0)
-        return refuse(err, ERR_INTERNAL, "a self-signed certificate cannot be made");
+        return refuse(err, ERR_INTERNAL, "cannot create a self-signed certificate");
     return 0;
 }
 
@@ -357,7 +357,7 @@ int identity_leaf_template(struct bytes issuer_der, struct bytes spki_der, const
         X509_set_issuer_name(x, X509_get_subject_name(issuer)) != 1 || !add_basic(x, false) ||
         !add_key_usage(x, BIT_DIGITAL_SIGNATURE) || !add_extended_usage(x, device) || !add_subject_key_id(x) ||
         !add_authority_key_id(x, issuer) || !add_alt_names(x, common_name, address))
-        return refuse(err, ERR_INTERNAL, "the leaf cannot be made (has the issuer a subject key id?)");
+        return refuse(err, ERR_INTERNAL, "cannot create the leaf certificate (does the issuer have a subject key id?)");
     *ret_x509 = x;
     x = NULL;
     return 0;

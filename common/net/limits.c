@@ -1,4 +1,4 @@
-/* limits: token buckets per address. */
+/* limits: keeps token buckets for each address. */
 #include "common/net/limits.h"
 #include <stdlib.h>
 #include <string.h>
@@ -7,14 +7,14 @@
 
 enum use { BEGINS, DOCUMENTS, ARRIVALS, HANDSHAKES, USES };
 
-struct bucket {               /* of one minute's size; zero: full */
+struct bucket {               /* holds one minute's tokens; a zeroed bucket is full */
     uint64_t spent, since_ms; /* spent: in requests × MINUTE_MS */
 };
 
 struct source {
     uint8_t prefix[16];
     unsigned connections;
-    uint64_t booked_ms; /* when the last one who was refused may come again */
+    uint64_t last_retry_ms; /* the retry time that the last refused request was given */
     struct bucket buckets[USES];
 };
 
@@ -50,7 +50,7 @@ void limits_source(const uint8_t address[16], uint8_t ret[16])
         memset(ret + 8, 0, 8);
 }
 
-/* Whole requests that are left. */
+/* Refills the bucket and returns the number of whole tokens in it. */
 static uint64_t refill(struct bucket *b, unsigned per_minute, uint64_t now_ms)
 {
     uint64_t passed = now_ms > b->since_ms ? now_ms - b->since_ms : 0;
@@ -69,7 +69,7 @@ static bool take(struct bucket *b, unsigned per_minute, uint64_t now_ms)
     return true;
 }
 
-/* What strangers can spend keeps no place: they could fill the table. */
+/* An entry is idle even if its handshake buckets are not full. Otherwise unauthenticated peers could fill the table. */
 static bool is_idle(const struct limits *l, struct source *a, uint64_t now_ms)
 {
     unsigned full = l->per_minute[BEGINS];
@@ -77,31 +77,31 @@ static bool is_idle(const struct limits *l, struct source *a, uint64_t now_ms)
            refill(&a->buckets[DOCUMENTS], full, now_ms) == full;
 }
 
-static struct source *find(struct limits *l, const uint8_t address[16], bool make, uint64_t now_ms)
+static struct source *find(struct limits *l, const uint8_t address[16], bool create, uint64_t now_ms)
 {
     uint8_t prefix[16];
-    struct source *place = NULL;
+    struct source *slot = NULL;
     limits_source(address, prefix);
     for (unsigned i = 0; i < l->count; i++)
         if (memcmp(l->at[i].prefix, prefix, sizeof(prefix)) == 0)
             return &l->at[i];
-    if (!make)
+    if (!create)
         return NULL;
     bool is_full = l->count == LIMITS_ADDRESSES_MAX;
-    for (struct source *a = l->at; is_full && a < l->at + l->count; a++) /* who connected longest ago */
-        if ((place == NULL || a->buckets[HANDSHAKES].since_ms < place->buckets[HANDSHAKES].since_ms) &&
+    for (struct source *a = l->at; is_full && a < l->at + l->count; a++) /* evict the least recently connected */
+        if ((slot == NULL || a->buckets[HANDSHAKES].since_ms < slot->buckets[HANDSHAKES].since_ms) &&
             is_idle(l, a, now_ms))
-            place = a;
+            slot = a;
     if (!is_full)
-        place = &l->at[l->count++];
-    if (place != NULL) {
-        *place = (struct source){.connections = 0};
-        memcpy(place->prefix, prefix, sizeof(prefix));
+        slot = &l->at[l->count++];
+    if (slot != NULL) {
+        *slot = (struct source){.connections = 0};
+        memcpy(slot->prefix, prefix, sizeof(prefix));
     }
-    return place;
+    return slot;
 }
 
-static bool is_welcome(const struct limits *l, struct source *a, uint64_t now_ms)
+static bool may_connect(const struct limits *l, struct source *a, uint64_t now_ms)
 {
     return a->connections < l->per_address && refill(&a->buckets[HANDSHAKES], LIMITS_HANDSHAKES, now_ms) > 0;
 }
@@ -109,7 +109,7 @@ static bool is_welcome(const struct limits *l, struct source *a, uint64_t now_ms
 bool limits_connect(struct limits *l, const uint8_t address[16], uint64_t now_ms)
 {
     struct source *a = l->connections < l->connections_max ? find(l, address, true, now_ms) : NULL;
-    if (a == NULL || !is_welcome(l, a, now_ms))
+    if (a == NULL || !may_connect(l, a, now_ms))
         return false;
     a->connections++;
     l->connections++;
@@ -119,7 +119,7 @@ bool limits_connect(struct limits *l, const uint8_t address[16], uint64_t now_ms
 bool limits_lack_room(struct limits *l, const uint8_t address[16], uint64_t now_ms)
 {
     struct source *a = find(l, address, false, 0);
-    return l->connections >= l->connections_max && (a == NULL || is_welcome(l, a, now_ms));
+    return l->connections >= l->connections_max && (a == NULL || may_connect(l, a, now_ms));
 }
 
 bool limits_lack_own_room(struct limits *l, const uint8_t address[16], uint64_t now_ms)
@@ -144,21 +144,21 @@ static bool spend(struct limits *l, const uint8_t address[16], enum use use, uin
     return a != NULL && take(&a->buckets[use], l->per_minute[use], now_ms);
 }
 
-/* Each who is refused is told of a later token than the one before: else all would come again for the next. */
-static uint64_t book(struct limits *l, const uint8_t address[16], enum use use, uint64_t now_ms)
+/* Gives each refused request a later retry time than the previous one, so that they do not all retry for one token. */
+static uint64_t schedule_retry(struct limits *l, const uint8_t address[16], enum use use, uint64_t now_ms)
 {
     struct source *a = find(l, address, false, 0);
-    uint64_t ahead_ms = a != NULL && a->booked_ms > now_ms ? a->booked_ms - now_ms : 0;
+    uint64_t ahead_ms = a != NULL && a->last_retry_ms > now_ms ? a->last_retry_ms - now_ms : 0;
     uint64_t ms = (ahead_ms < LIMITS_BOOKED_MS ? ahead_ms : LIMITS_BOOKED_MS) + MINUTE_MS / l->per_minute[use] + 1;
     if (a != NULL)
-        a->booked_ms = now_ms + ms;
+        a->last_retry_ms = now_ms + ms;
     return ms;
 }
 
 bool limits_begin(struct limits *l, const uint8_t address[16], uint64_t now_ms, uint64_t *ret_retry_ms)
 {
     bool is_within = spend(l, address, BEGINS, now_ms);
-    *ret_retry_ms = is_within ? MINUTE_MS / l->per_minute[BEGINS] + 1 : book(l, address, BEGINS, now_ms);
+    *ret_retry_ms = is_within ? MINUTE_MS / l->per_minute[BEGINS] + 1 : schedule_retry(l, address, BEGINS, now_ms);
     return is_within;
 }
 
@@ -169,7 +169,7 @@ bool limits_documents(struct limits *l, const uint8_t address[16], uint64_t now_
 
 uint64_t limits_documents_retry_ms(struct limits *l, const uint8_t address[16], uint64_t now_ms)
 {
-    return book(l, address, DOCUMENTS, now_ms);
+    return schedule_retry(l, address, DOCUMENTS, now_ms);
 }
 
 bool limits_arrival(struct limits *l, const uint8_t address[16], uint64_t now_ms)
@@ -183,5 +183,6 @@ void limits_failed(struct limits *l, const uint8_t address[16], uint64_t now_ms)
     if (a == NULL)
         return;
     (void)refill(&a->buckets[HANDSHAKES], LIMITS_HANDSHAKES, now_ms);
-    a->buckets[HANDSHAKES].spent += MINUTE_MS; /* also into debt: many may have come in on the last token */
+    /* May go into debt, since many connections can enter on the last token. */
+    a->buckets[HANDSHAKES].spent += MINUTE_MS;
 }

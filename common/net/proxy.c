@@ -1,5 +1,7 @@
-/* proxy: signature (12 bytes), version and command, family, u16be length; then that many bytes of addresses and TLVs.
- */
+/* proxy: parses the header incrementally.
+ *
+ * It has a 12-byte signature, the version and command, the family and a u16be length, followed by that many bytes of
+ * addresses and TLVs. */
 #include "common/net/proxy.h"
 #include <string.h>
 
@@ -17,7 +19,7 @@ static size_t least(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-/* Until `end` bytes of the header are seen. */
+/* Consumes input until `end` bytes of the header have been seen. */
 static void take(struct proxy_header *h, struct bytes *data, size_t end)
 {
     size_t len = h->seen < end ? least(end - h->seen, data->len) : 0;
@@ -49,7 +51,7 @@ int proxy_feed(struct proxy_header *h, struct bytes *data, struct err *err)
 {
     take(h, data, FIXED_LEN);
     if (memcmp(h->kept, signature, least(h->seen, sizeof(signature))) != 0)
-        return err_set(err, ERR_FORMAT, "no header of the PROXY protocol, version 2: make the load balancer send one");
+        return err_set(err, ERR_FORMAT, "no PROXY protocol version 2 header: configure the load balancer to send one");
     if (h->seen < FIXED_LEN)
         return 0;
     size_t rest_len = (size_t)h->kept[AT_LENGTH] << 8 | h->kept[AT_LENGTH + 1];

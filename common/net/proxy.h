@@ -1,7 +1,7 @@
-/* proxy: reads the header of HAProxy's PROXY protocol, version 2, with which a load balancer begins a connection.
+/* proxy: parses the PROXY protocol version 2 header, with which a load balancer reports its client's address.
  *
- * The header says where the balancer's client is. Its TLVs are skipped. Pure, and it allocates nothing.
- * Source: proxy-protocol.txt in the documentation of HAProxy, section 2.2. */
+ * TLVs are skipped. The parser is pure and allocates nothing. Source: section 2.2 of proxy-protocol.txt in HAProxy's
+ * documentation. */
 #ifndef ENFILADE_NET_PROXY_H
 #define ENFILADE_NET_PROXY_H
 
@@ -15,15 +15,15 @@ enum proxy_result {
     PROXY_CLIENT, /* `address` is the client's */
 };
 
-struct proxy_header { /* zeroed at first */
+struct proxy_header { /* the caller zeroes it */
     enum proxy_result result;
     uint8_t address[16]; /* IPv4 as ::ffff:a.b.c.d */
     uint8_t kept[32];    /* the fixed part and the source address */
     size_t seen;
 };
 
-/* Takes the header's bytes from the front of *data, and no more. Call it until h->result is not PROXY_INCOMPLETE.
- * ERR_FORMAT: no such header, or not one for TCP over IPv4 or IPv6. ERR_TOO_LONG. */
+/* Consumes only the header's bytes from the front of *data. Call it until h->result is not PROXY_INCOMPLETE. Returns
+ * ERR_FORMAT if there is no valid header for TCP over IPv4 or IPv6, or ERR_TOO_LONG. */
 MUST_CHECK int proxy_feed(struct proxy_header *h, struct bytes *data, struct err *err);
 
 #endif

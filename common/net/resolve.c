@@ -1,9 +1,10 @@
-/* resolve: one detached thread for a question; the loop's part and the thread's part end in any order.
+/* resolve: runs getaddrinfo on a detached thread.
  *
- * `lock` guards `deaf`: from then on the thread touches no handle. Whoever ends last, loop or thread, frees.
+ * The loop and the thread each hold a reference and may finish in either order. `lock` guards `is_closed`. Once that is
+ * set, the thread does not touch any handle.
  *
- * libuv's pool is not used because it is joined at exit: with a silent name server, `enfilade
- * open` would outlive its deadline by half a minute. */
+ * libuv's thread pool is not used because it is joined at exit. With an unresponsive name server, `enfilade open` would
+ * outlive its deadline by half a minute. */
 #include "common/net/resolve.h"
 #include "common/net/address.h"
 #include <netdb.h>
@@ -21,15 +22,15 @@
 
 struct resolve {
     uv_async_t answered;
-    uv_timer_t late;
+    uv_timer_t timeout;
     unsigned open_handles;
-    resolve_done done; /* NULL: nobody waits any more */
+    resolve_done done; /* NULL once it was called or cancelled */
     void *arg;
     unsigned ms;
     pthread_mutex_t lock;
-    bool deaf;
-    atomic_uint parts; /* that have not ended: loop, thread */
-    /* the thread's, until it has rung */
+    bool is_closed;
+    atomic_uint refs; /* held by the loop and by the thread */
+    /* The thread owns the following fields until it signals `answered`. */
     char host[ADDRESS_HOST_MAX + 1];
     uint16_t port;
     int failure; /* of getaddrinfo */
@@ -39,9 +40,9 @@ struct resolve {
 
 static atomic_uint threads;
 
-static void part_ends(struct resolve *r)
+static void unref(struct resolve *r)
 {
-    if (atomic_fetch_sub(&r->parts, 1) != 1)
+    if (atomic_fetch_sub(&r->refs, 1) != 1)
         return;
     (void)pthread_mutex_destroy(&r->lock);
     free(r);
@@ -67,8 +68,8 @@ static const struct addrinfo *next_of(const struct addrinfo *a, int family, bool
     return a;
 }
 
-/* One of the family that the system prefers, one of the other, and so on. */
-static void take_by_turns(struct resolve *r, const struct addrinfo *all)
+/* Alternates between the address family that the system prefers and the other one. */
+static void take_alternating(struct resolve *r, const struct addrinfo *all)
 {
     int family = all->ai_family;
     const struct addrinfo *first = all, *second = next_of(all, family, false);
@@ -84,29 +85,29 @@ static void take_by_turns(struct resolve *r, const struct addrinfo *all)
     }
 }
 
-static void *ask(void *arg)
+static void *lookup_thread(void *arg)
 {
     struct resolve *r = arg;
     char port[8];
     struct addrinfo *all = NULL;
-    /* without AI_ADDRCONFIG: on a host that has only its loopback, it would find nobody */
+    /* AI_ADDRCONFIG is not set, because it would find nothing on a host that has only loopback addresses. */
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     (void)snprintf(port, sizeof(port), "%u", r->port);
     r->failure = getaddrinfo(r->host, port, &hints, &all);
     if (r->failure == 0) {
-        take_by_turns(r, all);
+        take_alternating(r, all);
         freeaddrinfo(all);
     }
     (void)pthread_mutex_lock(&r->lock);
-    if (!r->deaf)
+    if (!r->is_closed)
         (void)uv_async_send(&r->answered);
     (void)pthread_mutex_unlock(&r->lock);
     atomic_fetch_sub(&threads, 1);
-    part_ends(r);
+    unref(r);
     return NULL;
 }
 
-/* It takes no signals: those are for the program that this may be a part of. */
+/* The thread blocks all signals, because they belong to the program that embeds this code. */
 static int start_thread(struct resolve *r)
 {
     sigset_t all, before;
@@ -117,7 +118,7 @@ static int start_thread(struct resolve *r)
     (void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int rc = pthread_create(&thread, &attributes, ask, r);
+    int rc = pthread_create(&thread, &attributes, lookup_thread, r);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     (void)pthread_attr_destroy(&attributes);
     return rc == 0 ? 0 : ERR_NOMEM;
@@ -129,25 +130,25 @@ static void on_closed(uv_handle_t *handle)
 {
     struct resolve *r = handle->data;
     if (--r->open_handles == 0)
-        part_ends(r);
+        unref(r);
 }
 
 static void close_handles(struct resolve *r)
 {
-    if (uv_is_closing((uv_handle_t *)&r->late))
+    if (uv_is_closing((uv_handle_t *)&r->timeout))
         return;
     (void)pthread_mutex_lock(&r->lock);
-    r->deaf = true;
+    r->is_closed = true;
     (void)pthread_mutex_unlock(&r->lock);
     uv_close((uv_handle_t *)&r->answered, on_closed);
-    uv_close((uv_handle_t *)&r->late, on_closed);
+    uv_close((uv_handle_t *)&r->timeout, on_closed);
 }
 
-static void tell(struct resolve *r, size_t count, const struct err *err)
+static void call_done(struct resolve *r, size_t count, const struct err *err)
 {
     resolve_done done = r->done;
     r->done = NULL;
-    (void)uv_timer_stop(&r->late);
+    (void)uv_timer_stop(&r->timeout);
     if (done != NULL)
         done(r->arg, r->found, count, err); /* may free r */
 }
@@ -159,15 +160,15 @@ static void on_answered(uv_async_t *async)
     if (r->count == 0)
         (void)err_set(&err, ERR_UNAVAILABLE, "host name '%s': %s", r->host,
                       r->failure != 0 ? gai_strerror(r->failure) : "it has no address");
-    tell(r, r->count, &err);
+    call_done(r, r->count, &err);
 }
 
-static void on_late(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
     struct resolve *r = timer->data;
     struct err err = {.code = 0};
     (void)err_set(&err, ERR_UNAVAILABLE, "host name '%s': no name server answered within %u ms", r->host, r->ms);
-    tell(r, 0, &err);
+    call_done(r, 0, &err);
 }
 
 int resolve_start(uv_loop_t *loop, const char *host, uint16_t port, unsigned ms, resolve_done done, void *arg,
@@ -183,23 +184,23 @@ int resolve_start(uv_loop_t *loop, const char *host, uint16_t port, unsigned ms,
         free(r);
         return ERR_NOMEM;
     }
-    (void)uv_timer_init(loop, &r->late);
-    r->answered.data = r->late.data = r;
+    (void)uv_timer_init(loop, &r->timeout);
+    r->answered.data = r->timeout.data = r;
     r->open_handles = HANDLES;
     r->done = done;
     r->arg = arg;
     r->ms = ms;
     strcpy(r->host, host);
     r->port = port;
-    atomic_init(&r->parts, 2);
+    atomic_init(&r->refs, 2);
     int rc = atomic_fetch_add(&threads, 1) < RESOLVE_THREADS_MAX ? start_thread(r) : ERR_BUSY;
     if (rc != 0) {
         atomic_fetch_sub(&threads, 1);
-        atomic_fetch_sub(&r->parts, 1); /* the thread's */
+        atomic_fetch_sub(&r->refs, 1); /* the thread's reference */
         close_handles(r);
         return rc;
     }
-    (void)uv_timer_start(&r->late, on_late, ms, 0);
+    (void)uv_timer_start(&r->timeout, on_timeout, ms, 0);
     *ret = r;
     return 0;
 }

@@ -1,7 +1,7 @@
-/* resolve: where a host name is now, asked without blocking the loop.
+/* resolve: resolves a host name without blocking the event loop.
  *
- * A question has a thread of its own, since a name server that is silent holds the C library's resolver for half a
- * minute, and nothing can call it off: not the end of a walk, of its loop or of the process waits for that. */
+ * Each lookup has its own detached thread. An unresponsive name server blocks getaddrinfo for half a minute and the
+ * call cannot be cancelled, so neither a walk, the loop nor the process waits for that thread when it ends. */
 #ifndef ENFILADE_NET_RESOLVE_H
 #define ENFILADE_NET_RESOLVE_H
 
@@ -14,16 +14,17 @@ struct sockaddr_storage;
 struct resolve;
 
 #define RESOLVE_FOUND_MAX 8
-#define RESOLVE_THREADS_MAX 64 /* of the process; those that nobody waits for any more count too */
+#define RESOLVE_THREADS_MAX 64 /* per process, including abandoned lookups */
 
-/* found: numeric addresses with the port, IPv6 and IPv4 by turns, the system's first choice first (RFC 6724); valid
- * during the call. count 0: err says why. Once, from the loop; resolve_free is needed after it too. */
+/* Called once, from the loop. `found` holds the addresses with the port and is valid during the call. They alternate
+ * between IPv6 and IPv4, starting with the system's first choice (RFC 6724). If count is 0, err has the reason. The
+ * caller still has to call resolve_free. */
 typedef void (*resolve_done)(void *arg, const struct sockaddr_storage *found, size_t count, const struct err *err);
 
-/* done's errors: ERR_UNAVAILABLE (no such name, no name server, nothing within ms). Here: ERR_BUSY (too many threads),
- * ERR_NOMEM; then done never comes. */
+/* `done` reports ERR_UNAVAILABLE if the name is unknown or no answer arrives within `ms`. resolve_start itself returns
+ * ERR_BUSY (too many threads) or ERR_NOMEM, and then `done` is never called. */
 MUST_CHECK int resolve_start(uv_loop_t *loop, const char *host, uint16_t port, unsigned ms, resolve_done done,
                              void *arg, struct resolve **ret);
-void resolve_free(struct resolve *r); /* done does not come after it; NULL is fine */
+void resolve_free(struct resolve *r); /* `done` is not called afterwards; accepts NULL */
 
 #endif

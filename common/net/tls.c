@@ -52,18 +52,18 @@ struct reason {
 
 /* Alerts that the peer sent: it refused us. */
 static const struct reason refusals[] = {
-    {SSL_R_TLSV1_ALERT_UNKNOWN_CA, "%s refused our certificate: its issuer is not known there (compare the roster's "
+    {SSL_R_TLSV1_ALERT_UNKNOWN_CA, "%s refused our certificate: it does not know the issuer (compare the roster's "
                                    "identity or the root's device CA)"},
     {SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED,
-     "%s refused our certificate: expired there (renew it, or set one of the clocks)"},
+     "%s refused our certificate: it has expired by the peer's clock (renew it, or check both clocks)"},
     {SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED, "%s refused our certificate: revoked"},
-    {SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE, "%s refused our certificate: not made for this end of a connection"},
-    {SSL_R_SSLV3_ALERT_BAD_CERTIFICATE,
-     "%s refused our certificate: bad certificate (is it still valid, not yet valid?)"},
+    {SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE,
+     "%s refused our certificate: its key usage does not allow this side of a connection"},
+    {SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, "%s refused our certificate: bad certificate (check its validity period)"},
     {SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN, "%s refused our certificate"},
     {SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED, "%s refused us: it asks for a certificate and we have none"},
     {SSL_R_TLSV1_ALERT_ACCESS_DENIED, "%s refused our certificate: access denied"},
-    {SSL_R_TLSV1_ALERT_DECRYPT_ERROR, "%s refused our certificate: its signature does not hold"},
+    {SSL_R_TLSV1_ALERT_DECRYPT_ERROR, "%s refused our certificate: its signature is invalid"},
     {SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "%s refused us: it does not speak TLS 1.3"},
     {SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE, "%s refused us: no common key exchange or signature"},
 };
@@ -74,10 +74,10 @@ static const struct reason ours[] = {
     {SSL_R_UNSUPPORTED_PROTOCOL, "we refused %s: it does not speak TLS 1.3"},
     {SSL_R_NO_SUITABLE_KEY_SHARE, "we refused %s: it offers neither X25519 nor P-256"},
     {SSL_R_NO_SHARED_GROUPS, "we refused %s: it offers neither X25519 nor P-256"},
-    {SSL_R_EXCESSIVE_MESSAGE_SIZE, "we refused %s: it sent more certificates than one"},
+    {SSL_R_EXCESSIVE_MESSAGE_SIZE, "we refused %s: it sent more than one certificate"},
     {SSL_R_WRONG_VERSION_NUMBER, "%s does not speak TLS"},
-    {SSL_R_HTTP_REQUEST, "%s does not speak TLS but HTTP"},
-    {SSL_R_BAD_SIGNATURE, "we refused %s: the signature of its handshake does not hold"},
+    {SSL_R_HTTP_REQUEST, "%s sent HTTP instead of TLS"},
+    {SSL_R_BAD_SIGNATURE, "we refused %s: its handshake signature is invalid"},
 };
 
 static const char *find_reason(const struct reason *table, size_t count, int code)
@@ -108,8 +108,7 @@ static int explain_refusal(struct tls *t, struct err *err)
     long code = SSL_get_verify_result(t->ssl);
     bool is_late = code == X509_V_ERR_CERT_NOT_YET_VALID || code == X509_V_ERR_CERT_HAS_EXPIRED;
     const STACK_OF(X509) *chain = is_late ? SSL_get0_verified_chain(t->ssl) : NULL;
-    struct clock clock = clock_system();
-    uint64_t now = clock.now_ms(clock.arg), from, to;
+    uint64_t now = clock_system_now_ms(), from, to;
     char time[CLOCK_TEXT_LEN + 1];
     bool has_times = !t->context->server && chain != NULL && sk_X509_num(chain) > 0 &&
                      certificate_times_of(sk_X509_value(chain, 0), &from, &to) == 0;
@@ -143,7 +142,7 @@ static int explain(struct tls *t, struct err *err)
     const char *text = FIND(refusals, code);
     text = text != NULL ? text : FIND(ours, code);
     if (code == SSL_R_TLSV1_ALERT_UNKNOWN_CA && are_we_guest(t))
-        text = "%s refused our certificate: it is self-signed, and no policy in force there admits that "
+        text = "%s refused our certificate: it is self-signed, and none of the node's current policies admits guests "
                "(enrol this workload, and name its `device` in client.yaml)";
     int rc;
     if (text != NULL)
@@ -260,7 +259,7 @@ static int use_leaf(struct tls_context *c, const struct tls_settings *s, struct 
     X509_free(leaf);
     ERR_clear_error();
     if (!ok)
-        return err_set(err, ERR_TLS, "our own certificate and key do not fit each other");
+        return err_set(err, ERR_TLS, "our own certificate and key do not match");
     sha256(s->leaf_der, c->leaf_hash);
     identity_spki_hash(s->leaf_key, c->key_hash);
     return 0;
@@ -484,7 +483,7 @@ int tls_write(struct tls *t, struct bytes plain, struct err *err)
         int rc = SSL_write_ex(t->ssl, plain.p, plain.len, &n);
         if (rc != 1) {
             rc = outcome(t, rc, err);
-            return rc != 0 ? rc : err_set(err, ERR_TLS, "the connection with %s does not take data", peer_word(t));
+            return rc != 0 ? rc : err_set(err, ERR_TLS, "the connection with %s does not accept data", peer_word(t));
         }
         plain = BYTES(plain.p + n, plain.len - n);
     }

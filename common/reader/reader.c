@@ -1,4 +1,4 @@
-/* reader: strict converters behind libcyaml's strings, and errors that name the place. */
+/* reader: wraps the strict converters, and adds the source, line and path to their errors. */
 #include "common/reader/reader.h"
 #include "common/base/mutant.h"
 #include <stdio.h>
@@ -19,7 +19,7 @@ int read_array(struct reader *r, size_t count, size_t size, void *ret_pointer)
     return 0;
 }
 
-/* ---- places and failures */
+/* ---- paths and errors */
 
 void reader_at(struct reader *r, const char *format, ...)
 {
@@ -38,7 +38,7 @@ static const char *field(struct reader *r, const char *key)
     return r->field;
 }
 
-/* A converter has set "FIELD: what" for r->field; put source and line before it. */
+/* Prefixes a converter's message about r->field with the source and line. */
 static int located(struct reader *r, int rc)
 {
     if (rc == 0 || r->err == NULL)
@@ -74,8 +74,9 @@ int read_unsigned(struct reader *r, const char *key, const char *text, unsigned 
 
 int read_hex(struct reader *r, const char *key, const char *text, uint8_t *ret, size_t len)
 {
-    if (text != NULL && text[strcspn(text, "ABCDEF")] != '\0') /* one spelling per value in what is signed */
-        return read_fail(r, ERR_FORMAT, key, "must be %zu bytes as lower-case hex; this has capitals", len);
+    if (text != NULL && text[strcspn(text, "ABCDEF")] != '\0') /* signed text has one spelling per value */
+        return read_fail(r, ERR_FORMAT, key, "must be %zu bytes as lower-case hex; it contains upper-case letters",
+                         len);
     return located(r, text_hex(text, field(r, key), ret, len, r->err));
 }
 
@@ -102,7 +103,7 @@ int read_names(struct reader *r, const char *key, char *const *texts, size_t cou
         TRY(read_name(r, entry, texts[i], names[i]));
         for (size_t j = 0; j < i; j++)
             if (strcmp(names[j], names[i]) == 0)
-                return read_fail(r, ERR_FORMAT, entry, "%s stands here twice; keep one", names[i]);
+                return read_fail(r, ERR_FORMAT, entry, "%s is listed twice; keep one", names[i]);
     }
     *ret_names = names;
     *ret_count = count;
@@ -186,7 +187,7 @@ int read_distinct(struct reader *r, struct distinct *values, size_t count)
         if (bytes_compare(a->value, b->value) != 0)
             continue;
         reader_at(r, "%s[%zu]", b->list, b->index);
-        return read_fail(r, ERR_FORMAT, b->key, "the same as %s[%zu].%s; every one must differ", a->list, a->index,
+        return read_fail(r, ERR_FORMAT, b->key, "the same as %s[%zu].%s; each must be unique", a->list, a->index,
                          a->key);
     }
     return 0;

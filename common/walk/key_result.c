@@ -1,4 +1,4 @@
-/* key_result: wraps a signature, and opens both kinds of result in software. */
+/* key_result: wraps a signature, and unwraps both kinds of result in software. */
 #include "common/walk/key_result.h"
 
 size_t key_result_wrapped_len(enum key_use use)

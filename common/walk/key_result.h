@@ -1,11 +1,12 @@
-/* key_result: what the use of a key gives, on its way from the token to the workload.
+/* key_result: encrypts the result of a token key's operation on its way from the token to the workload.
  *
- *   decrypt   AES-KW(KEK, x of ECDH(key, point)), made in the token like a wrapped tag
+ *   decrypt   AES-KW(KEK, x of ECDH(key, point)), computed in the token like a wrapped tag
  *   sign      AES-KW(cover, r ‖ s)
  *             cover = AES-256-CBC(derive(kem, E, ctx_signature), IV 0, TH("lock", node, node))
  *
- * A token hands a signature to its host, and many take no plain value in to wrap it. So it makes `cover`, as it makes
- * a lock, and tokend wraps. Both keys need E and the tags of the stage before. */
+ * A token returns a signature to its host, and many tokens refuse to import a plain value in order to wrap it. The
+ * token therefore computes the key `cover` in the same way as a lock, and tokend wraps the signature. To compute either
+ * key, the workload needs E and the tags from the previous stage. */
 #ifndef ENFILADE_COMMON_WALK_KEY_RESULT_H
 #define ENFILADE_COMMON_WALK_KEY_RESULT_H
 
@@ -25,7 +26,8 @@ struct key_result_session { /* the workload's side of the last visit */
     const struct session_fields *fields;
     const struct secret *kek;
 };
-/* r ‖ s, not yet verified; or x. ERR_FORMAT (its length), ERR_SIGNATURE (it does not unwrap). */
+/* Returns r ‖ s, which the caller must still verify, or x. Fails with ERR_FORMAT for a wrong length, or ERR_SIGNATURE
+ * if unwrapping fails. */
 MUST_CHECK int key_result_open(const struct key_result_session *s, enum key_use use, struct bytes wrapped,
                                struct secret **ret);
 

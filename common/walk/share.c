@@ -44,17 +44,14 @@ static int make_frame(const struct secret *share, struct secret **ret_frame)
 int share_seal(const struct share_fields *f, const uint8_t seal_point[EC_POINT_LEN], const struct secret *share,
                struct sealed_share *ret)
 {
-    struct secret *frame = NULL;
+    struct secret *salt = NULL;
     struct ec_key *r = NULL;
-    struct rng rng = rng_system();
-    TRY(make_frame(share, &frame));
-    int rc = rng.fill(rng.arg, secret_write(frame) + SHARE_LEN, SALT_LEN);
+    TRY(secret_random(SALT_LEN, &salt));
+    int rc = ec_key_new(&r);
     if (rc == 0)
-        rc = ec_key_new(&r);
-    if (rc == 0)
-        rc = seal_frame(f, seal_point, frame, r, ret);
+        rc = share_seal_with(f, seal_point, share, secret_borrow(salt).p, r, ret);
     ec_key_free(r);
-    secret_free(frame);
+    secret_free(salt);
     return rc;
 }
 

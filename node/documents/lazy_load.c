@@ -35,14 +35,14 @@ static int find_note(struct store_txn *t, enum document_type type, const uint8_t
     return s.note.len > 0 ? 0 : ERR_NOT_FOUND;
 }
 
-struct checkpoint_set {
+struct newest_scan {
     struct notes *notes;
     struct document_claim claim; /* the highest version so far of the policy that is being read */
     struct bytes note;
     int rc;
 };
 
-static void keep_newest(struct checkpoint_set *n)
+static void keep_newest(struct newest_scan *n)
 {
     if (n->rc == 0 && n->note.len > 0)
         n->rc = notes_add(n->notes, n->note, "store");
@@ -51,7 +51,7 @@ static void keep_newest(struct checkpoint_set *n)
 
 static bool on_version(void *arg, struct bytes key, struct bytes value)
 {
-    struct checkpoint_set *n = arg;
+    struct newest_scan *n = arg;
     struct document_claim claim;
     if (key.len < strlen(prefix) || memcmp(key.p, prefix, strlen(prefix)) != 0)
         return false;
@@ -70,7 +70,7 @@ static bool on_version(void *arg, struct bytes key, struct bytes value)
 
 int lazy_load_newest_policies(struct store_txn *t, struct notes *ret)
 {
-    struct checkpoint_set n = {.notes = ret};
+    struct newest_scan n = {.notes = ret};
     TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(prefix), on_version, &n));
     keep_newest(&n);
     return n.rc;

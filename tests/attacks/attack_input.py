@@ -384,7 +384,7 @@ def frames_half_sent(a):
             except (wire.Closed, OSError, SSL.Error):
                 pass
         try:
-            worlds.until(lambda: "too much arrives on all connections together" in a.world.log("n1")[said:], 3, "one is closed")
+            worlds.until(lambda: "too much input is buffered on all connections together" in a.world.log("n1")[said:], 3, "one is closed")
             return lines
         except worlds.Late:
             for line in lines:

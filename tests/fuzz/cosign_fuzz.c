@@ -1,6 +1,8 @@
 /* cosign_fuzz: cosigned checkpoints and policy files from strangers, under the keys of
  * tests/vectors/generators/receipts. */
 #include "common/ledger/policy_file.h"
+#include "tests/lib/cosigned_notes.h"
+#include "tests/lib/fixed_keys.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /* fork_fuzz: proofs of forks from strangers, under the log key of tests/vectors/generators/receipts. */
 #include "common/ledger/fork.h"
+#include "tests/lib/fixed_keys.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,7 @@
 /* log_world: the log's surroundings for tests. */
 #include "tests/lib/log_world.h"
 #include "common/ledger/entry.h"
+#include "tests/lib/fixed_keys.h"
 #include "tests/lib/scratch.h"
 #include <assert.h>
 #include <dirent.h>

@@ -1,6 +1,8 @@
 /* made_log: a log made of memory. */
 #include "tests/lib/made_log.h"
 #include "common/ledger/entry.h"
+#include "tests/lib/cosigned_notes.h"
+#include "tests/lib/fixed_keys.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>

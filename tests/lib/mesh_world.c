@@ -2,6 +2,7 @@
 #include "tests/lib/mesh_world.h"
 #include "common/base/secret.h"
 #include "common/net/identity.h"
+#include "tests/lib/fixed_keys.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,6 @@
 /* network: makes keys, certificates and documents of a test network. */
 #include "tests/lib/network.h"
+#include "tests/lib/fixed_keys.h"
 #include <assert.h>
 #include <openssl/evp.h>
 #include <openssl/x509v3.h>

@@ -4,6 +4,7 @@
 #include "common/documents/write.h"
 #include "common/net/identity.h"
 #include "orchestrator/seal/seal.h"
+#include "tests/lib/fixed_keys.h"
 #include "tests/sim/quote.h"
 #include <assert.h>
 #include <stdio.h>

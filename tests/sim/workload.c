@@ -3,6 +3,7 @@
 #include "common/admission/generate.h"
 #include "common/crypto/payload.h"
 #include "common/documents/write.h"
+#include "tests/lib/whole_payload.h"
 #include "tests/sim/attempt.h"
 #include "tests/sim/oracle.h"
 #include <assert.h>

@@ -140,7 +140,8 @@ static void long_checkpoints_are_for_outsiders(void **state)
     assert_int_equal(checkpoint_open_any(buf_view(&note), &log_key, "log.example", &c, NULL), 0);
     assert_int_equal(checkpoint_open_any(buf_view(&note), &log_key, "another", &c, NULL), ERR_SIGNATURE);
     assert_int_equal(checkpoint_open_any(buf_view(&note), &keys[0], "log.example", &c, NULL), ERR_SIGNATURE);
-    assert_int_equal(checkpoint_parse_any(bytes_str(TEXT "\nmore\n"), &c, NULL), ERR_FORMAT);
+    assert_int_equal(checkpoint_peek(bytes_str(TEXT "more\n\n\xe2\x80\x94 a AAAAAAAA\n"), &c, NULL), 0);
+    assert_int_equal(checkpoint_peek(bytes_str(TEXT "\nmore\n\n\xe2\x80\x94 a AAAAAAAA\n"), &c, NULL), ERR_FORMAT);
     buf_done(&note);
 }
 

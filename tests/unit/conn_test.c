@@ -143,7 +143,7 @@ static void on_connection(uv_stream_t *listener, int status)
         conn_accept(&f->loop, listener, f->server_tls, f->server_handshake_ms, &events, &f->server, &f->server.conn),
         0);
     if (f->server_frame_ms > 0)
-        conn_frame_deadline(f->server.conn, f->server_frame_ms);
+        f->server.conn->frame_ms = f->server_frame_ms;
     if (f->total_max > 0)
         conn_share(f->server.conn, &f->total, f->total_max);
 }
@@ -393,7 +393,7 @@ static void bad_frames_close(void **state)
         {"00000000ff", ERR_FORMAT, "without a type"},
         {"00000001ff", ERR_FORMAT, "unknown frame type 0xff"},
         {"0000000180", ERR_FORMAT, "unknown frame type 0x80"},
-        {"0000000101", ERR_ORDER, "begin may not come now"},
+        {"0000000101", ERR_ORDER, "begin is not allowed at this point"},
         {"00000003040800", ERR_FORMAT, "busy: retry_after_ms: a default value"},
         {"0000000304080100000003040800", ERR_FORMAT, "busy: retry_after_ms: a default value"}, /* after a good one */
     };
@@ -433,7 +433,7 @@ static void a_slow_frame_meets_its_deadline(void **state)
     raw_send(fd, "0000000304080100"); /* a whole message, then one byte of the next */
     RUN_UNTIL(&f, f.server.closed);
     assert_int_equal(f.server.messages, 1);
-    check_why(&f.server, ERR_DEADLINE, "did not end in time");
+    check_why(&f.server, ERR_DEADLINE, "did not arrive in time");
     (void)close(fd);
     finish(&f);
 }
@@ -606,7 +606,7 @@ static void what_others_fill_leaves_room_for_small_messages(void **state)
         assert_int_equal(f.server.messages, 20);
         send_documents(&f.client, 80000);
         RUN_UNTIL(&f, f.server.closed);
-        check_why(&f.server, ERR_BUSY, "too much arrives on all connections together");
+        check_why(&f.server, ERR_BUSY, "too much input is buffered on all connections together");
         assert_int_equal(f.server.messages, 20);
         assert_int_equal(f.total, 999999);
         finish(&f);

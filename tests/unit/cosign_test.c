@@ -1,5 +1,7 @@
 /* cosign_test: what a mirror signs, what counts towards a quorum and what refuses a note; policy files both ways. */
 #include "common/ledger/cosign.h"
+#include "tests/lib/cosigned_notes.h"
+#include "tests/lib/fixed_keys.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -377,36 +379,36 @@ static void policies_refused(void **state)
         {"quorum none\n", "policy: no log"},
         {"log @\nquorum none", "line 2: the last newline"},
         {"log @\nlog @\nquorum none\n", "line 2: a second log"},
-        {"log\nquorum none\n", "line 1: want: log"},
-        {"log @ u v\n", "line 1: want: log"},
+        {"log\nquorum none\n", "line 1: expected: log"},
+        {"log @ u v\n", "line 1: expected: log"},
         {"log A\n", "line 1: verification key: not base64 of type 1"},
         {"log @\nwitness x @\n", "line 2: verification key: not base64 of type 4"},
-        {"log @\nwitness x\n", "line 2: want: witness"},
-        {"log @\nwitness x A u v\n", "line 2: want: witness"},
+        {"log @\nwitness x\n", "line 2: expected: witness"},
+        {"log @\nwitness x A u v\n", "line 2: expected: witness"},
         {"log @\nwitness none A\n", "line 2: no witness can be named none"},
-        {"log @\nwitness x A\nwitness x B\n", "line 3: this witness is there"},
-        {"log @\nwitness x A\nwitness y A\n", "line 3: this witness is there"},
+        {"log @\nwitness x A\nwitness x B\n", "line 3: a witness with this name or key"},
+        {"log @\nwitness x A\nwitness y A\n", "line 3: a witness with this name or key"},
         {"log @\nwitness x A\nquorum none\n", "not of one log and one group"},
         {"log @\nwitness x A\nquorum x\n", "not of one log and one group"},
-        {"log @\nwitness x A\ngroup g 1 x\nquorum h\n", "line 4: the quorum is not"},
+        {"log @\nwitness x A\ngroup g 1 x\nquorum h\n", "line 4: the quorum must be none"},
         {"log @\nwitness x A\ngroup g 1 x\nquorum none\n", "not of one log and one group"},
         {"log @\nwitness x A\ngroup g 1 x\nquorum g\nquorum g\n", "line 5: a second quorum"},
-        {"log @\nwitness x A\ngroup g 1 x\ngroup h 1 x\n", "line 4: word 4 names no witness"},
+        {"log @\nwitness x A\ngroup g 1 x\ngroup h 1 x\n", "line 4: word 4 is not a witness"},
         {"log @\nwitness x A\ngroup g 1 x\nwitness y B\nquorum g\n", "not of one log and one group"},
         {"log @\nwitness x A\nwitness y B\ngroup g 1 x\nquorum g\n", "not of one log and one group"},
-        {"log @\nwitness x A\nwitness y B\ngroup g 1 x x\n", "line 4: word 5 names no witness"},
-        {"log @\nwitness x A\nwitness y B\ngroup g 1 x z\n", "line 4: word 5 names no witness"},
+        {"log @\nwitness x A\nwitness y B\ngroup g 1 x x\n", "line 4: word 5 is not a witness"},
+        {"log @\nwitness x A\nwitness y B\ngroup g 1 x z\n", "line 4: word 5 is not a witness"},
         {"log @\nwitness x A\ngroup g 0 x\n", "line 3: the group's number"},
         {"log @\nwitness x A\ngroup g 2 x\n", "line 3: the group's number"},
         {"log @\nwitness x A\ngroup g 01 x\n", "line 3: the group's number"},
         {"log @\nwitness x A\ngroup g none x\n", "line 3: the group's number"},
         {"log @\nwitness x A\ngroup none 1 x\n", "line 3: no group can be named none"},
         {"log @\nwitness x A\ngroup x 1 x\n", "line 3: a group with the name of a witness"},
-        {"log @\ngroup g 1\n", "line 2: want: group"},
-        {"log @\nquorum none none\n", "line 2: want: quorum"},
-        {"log @\nlogs @\n", "line 2: begins with none of"},
+        {"log @\ngroup g 1\n", "line 2: expected: group"},
+        {"log @\nquorum none none\n", "line 2: expected: quorum"},
+        {"log @\nlogs @\n", "line 2: does not begin with"},
         {"log @\nquorum none\r\n", "line 2: a control character"},
-        {"log @\nquorum a b c d e f g h i j k l m n o p q r s t\n", "line 2: want: quorum"},
+        {"log @\nquorum a b c d e f g h i j k l m n o p q r s t\n", "line 2: expected: quorum"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf file = expanded(rows[i].text);

@@ -234,7 +234,7 @@ static void without_a_way_is_another_thing_than_refused(void **state)
     struct caller x = call("127.0.0.1", NULL, "192.0.2.1"); /* not an address of this host */
     check_lost(&x, ERR_UNAVAILABLE, "cannot connect to 127.0.0.1: address not available");
     x = call("[::1]", NULL, "127.0.0.1");
-    check_lost(&x, ERR_UNAVAILABLE, "the other IP version");
+    check_lost(&x, ERR_UNAVAILABLE, "different IP versions");
     x = call("127.0.0.3", "nobody.test", NULL);
     check_lost(&x, ERR_CLOSED, "cannot connect to 127.0.0.3: connection refused");
 }

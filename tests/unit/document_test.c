@@ -140,8 +140,8 @@ static void written_texts_parse_to_the_same(void **state)
     struct document bad = *net.chain;
     (void)snprintf(bad.network, sizeof(bad.network), "Example");
     assert_int_equal(document_write(&bad, &text, &err), ERR_FORMAT);
-    assert_string_equal(
-        err.text, "chain: line 2: network: 'Example' is not a name: 1 to 64 of a-z 0-9 . _ -, first a letter or digit");
+    assert_string_equal(err.text, "chain: line 2: network: 'Example' is not a name: use 1 to 64 of a-z 0-9 . _ - and "
+                                  "begin with a letter or digit");
 }
 
 /* ---- bad texts */
@@ -188,10 +188,9 @@ static void heads_are_strict(void **state)
          "t: line 1: approvals are created and submitted with"},
         {&net.roster_text, "enfilade: roster/v1", "enfilade: root/v1", "t: line 6: nodes: unknown key"},
         {&net.roster_text, "enfilade: roster/v1", " enfilade: roster/v1", "t: line 1: the first line must be"},
-        {&net.roster_text, "version: 1\n", "version: 1\nversion: 1\n",
-         "t: line 4: version: this key stands here twice"},
+        {&net.roster_text, "version: 1\n", "version: 1\nversion: 1\n", "t: line 4: version: this key appears twice"},
         {&net.roster_text, "version: 1\n", "version: 1\nenfilade: roster/v1\n",
-         "t: line 4: enfilade: this key stands here twice"},
+         "t: line 4: enfilade: this key appears twice"},
         {&net.roster_text, "version: 1\n", "version: 1\nverzion: 1\n", "t: line 4: verzion: unknown key"},
         {&net.roster_text, "version: 1\n", "", "t: line 1: version: missing"},
         {&net.roster_text, "version: 1\n", "version: 0\n", "t: line 3: version: 0 is not between 1 and"},
@@ -262,8 +261,8 @@ static void roots_are_strict(void **state)
         {&net.root_text, "threshold: 2", "threshold: 4", "t: line 9: roles[0].threshold: 4 is not between 1 and 3"},
         {&net.root_text, both, twice, "t: line 10: roles[0].keys[1]: the same public key as keys[0]"},
         {&net.root_text, "role: roster", "role: root", "t: line 11: roles[1].role: root is listed twice"},
-        {&net.root_text, "role: roster", "role: rooster", "t: line 11: roles[1].role: not one of the words"},
-        {&net.root_text, "role: roster", "role: 1", "t: line 11: roles[1].role: not one of the words"},
+        {&net.root_text, "role: roster", "role: rooster", "t: line 11: roles[1].role: not one of the allowed values"},
+        {&net.root_text, "role: roster", "role: 1", "t: line 11: roles[1].role: not one of the allowed values"},
         {&net.root_text, "tag_profile: 1", "tag_profile: 4", "t: line 6: tag_profile: 4 is not between 1 and 3"},
         {&net.root_text, "device_cas:\n  - ", "device_cas:\n  - AAAA\n  - ",
          "t: line 24: device_cas[0]: not one DER certificate"},
@@ -304,8 +303,8 @@ static void rosters_are_strict(void **state)
         {&net.roster_text, "name: n2\n", "name: n1\n",
          "t: line 33: nodes[1].log: the key's name must be example.test/n1/log"},
         {&net.roster_text, seal2, seal1, "t: line 31: nodes[1].seal: the same as nodes[0].kem"},
-        {&net.roster_text, mapped, compressed, "t: line 16: nodes[0].kem: holds 33 bytes, must be 65"},
-        {&net.roster_text, mapped, "kem: BAAA", "t: line 16: nodes[0].kem: holds 3 bytes, must be 65"},
+        {&net.roster_text, mapped, compressed, "t: line 16: nodes[0].kem: has 33 bytes, must have 65"},
+        {&net.roster_text, mapped, "kem: BAAA", "t: line 16: nodes[0].kem: has 3 bytes, must have 65"},
         {&net.roster_text, "127.0.0.11:7600", "127.0.0.11",
          "t: line 9: nodes[0].addresses: '127.0.0.11' is not host:port"},
         {&net.roster_text, "127.0.0.11:7600", "127.0.0.11:0", "t: line 9: nodes[0].addresses: '127.0.0.11:0' is not"},
@@ -321,7 +320,7 @@ static void rosters_are_strict(void **state)
         {&net.roster_text, "name: n1\n    roles: [hsm, mirror]", "name: n1\n    roles: [config]",
          "t: line 15: nodes[0].profile: only with the role hsm"},
         {&net.roster_text, "name: n1\n    roles: [hsm, mirror]", "name: n1\n    roles: [admin]",
-         "t: line 8: nodes[0].roles[0]: not one of the words"},
+         "t: line 8: nodes[0].roles[0]: not one of the allowed values"},
         {&net.roster_text, "name: n1\n    roles: [hsm, mirror]", "name: n1\n    roles: []",
          "t: line 8: nodes[0].roles: too few entries"},
         {&net.roster_text, "name: n1\n", "name: n0\n",
@@ -352,7 +351,7 @@ static void rosters_are_strict(void **state)
     d.roster = (struct roster){.nodes = twins, .count = 2};
     struct err err = {0};
     assert_int_equal(document_write(&d, &b, &err), ERR_FORMAT);
-    assert_string_equal(err.text, "roster: line 15: nodes[1].name: the same as nodes[0].name; every one must differ");
+    assert_string_equal(err.text, "roster: line 15: nodes[1].name: the same as nodes[0].name; each must be unique");
     OPENSSL_free(twins[1].identity.der);
 }
 
@@ -409,8 +408,7 @@ static void policies_are_strict(void **state)
     char **p = &net.policy_text;
     const struct bad rows[] = {
         {p, "name: db-policy", "name: db/policy", "t: line 3: name: 'db/policy' is not a name"},
-        {p, "[unlock-db, rotate-db]", "[unlock-db, unlock-db]",
-         "t: line 7: operations[1]: unlock-db stands here twice"},
+        {p, "[unlock-db, rotate-db]", "[unlock-db, unlock-db]", "t: line 7: operations[1]: unlock-db is listed twice"},
         {p, "[unlock-db, rotate-db]", "[]", "t: line 7: operations: too few entries"},
         {p, "chain_lifetime_s: 3600", "chain_lifetime_s: 99999999",
          "t: line 9: chain_lifetime_s: 99999999 is not between"},
@@ -421,7 +419,7 @@ static void policies_are_strict(void **state)
         {p, "name: vault\n    need: 2", "name: vault\n    need: 17", "t: line 25: stages[1].need: 17 is not between"},
         {p, "[r1, r2, r3]", "[]", "t: line 26: stages[1].regions: too few entries"},
         {p, "min_regions: 2", "min_regions: 0", "t: line 28: stages[1].min_regions: 0 is not between"},
-        {p, "audit: local", "audit: Local", "t: line 14: stages[0].audit: not one of the words that may stand here: "},
+        {p, "audit: local", "audit: Local", "t: line 14: stages[0].audit: not one of the allowed values: "},
         {p, "    audit: local\n", "", "t: line 11: stages[0].audit: missing"},
         {p, "- network: {cidrs:", "- network: {days: [mon], cidrs:",
          "t: line 23: stages[0].factors.all[2].network.days: unknown key"},
@@ -434,13 +432,14 @@ static void policies_are_strict(void **state)
         {p, "fd00::/8", "fd00:0::/8", "t: line 23: stages[0].factors.all[2].network.cidrs[2]: 'fd00:0::/8'"},
         {p, "index: 14", "index: 24",
          "t: line 22: stages[0].factors.all[1].evidence.pcrs[1].index: 24 is not between 0 and 23"},
-        {p, "index: 14", "index: 7", "t: line 20: stages[0].factors.all[1].evidence.pcrs: indexes must ascend"},
+        {p, "index: 14", "index: 7",
+         "t: line 20: stages[0].factors.all[1].evidence.pcrs: indexes must be unique and in ascending order"},
         {p, "format: tpm2", "format: TPM2",
          "t: line 19: stages[0].factors.all[1].evidence.format: 'TPM2' is not a name"},
         {p, "count: 2\n", "count: 4\n", "t: line 34: stages[1].factors.at_least.count: 4 is not between 1 and 3"},
         {p, "count: 2\n", "count: 0\n", "t: line 34: stages[1].factors.at_least.count: 0 is not between 1 and 3"},
         {p, "[mon, fri]", "[mon, mon]",
-         "t: line 37: stages[1].factors.at_least.of[1].time.days: a day stands here twice"},
+         "t: line 37: stages[1].factors.at_least.of[1].time.days: a day is listed twice"},
         {p, "[mon, fri]", "[mon, Fri]", "t: line 37: stages[1].factors.at_least.of[1].time.days[1]: not one of"},
         {p, "from: \"08:00\"", "from: \"8:00\"", "t: line 37: stages[1].factors.at_least.of[1].time.from: must be"},
         {p, "from: \"08:00\"", "from: \"24:00\"", "t: line 37: stages[1].factors.at_least.of[1].time.from: must be"},
@@ -451,9 +450,9 @@ static void policies_are_strict(void **state)
          "t: line 40: stages[1].factors.at_least.of[2].any[1].device: must be the word enrolled"},
         {p, "              - device: enrolled\n",
          "              - {device: enrolled, time: {from: \"01:00\", to: \"02:00\"}}\n",
-         "t: line 40: stages[1].factors.at_least.of[2].any[1]: holds 2 factors, must be exactly one"},
+         "t: line 40: stages[1].factors.at_least.of[2].any[1]: has 2 factors, but must have exactly one"},
         {p, "              - device: enrolled\n", "              - {}\n",
-         "t: line 40: stages[1].factors.at_least.of[2].any[1]: holds 0 factors, must be exactly one"},
+         "t: line 40: stages[1].factors.at_least.of[2].any[1]: has 0 factors, but must have exactly one"},
         {p, "              - device: enrolled\n", "              - any: []\n",
          "t: line 40: stages[1].factors.at_least.of[2].any[1].any: too few entries"},
         {p, "              - device: enrolled\n", "              - any: [{all: [{device: enrolled}]}]\n",
@@ -468,12 +467,12 @@ static void policies_are_strict(void **state)
         {p, DEVICE, QUOTA("5", "60", "secret") QUOTA("6", "60", "secret") EVIDENCE,
          "t: line 15: stages[0].factors: two quotas with the same window_s and per"},
         {p, DEVICE, "        - any: [{quota: {count: 5, window_s: 60, per: device}}]\n" EVIDENCE,
-         "t: line 15: stages[0].factors: a quota stands alone or directly under"},
+         "t: line 15: stages[0].factors: a quota must be the only factor or be directly under"},
         {p, "              - device: enrolled\n", "              - quota: {count: 5, window_s: 60, per: device}\n",
-         "t: line 32: stages[1].factors: a quota stands alone or directly under"},
+         "t: line 32: stages[1].factors: a quota must be the only factor or be directly under"},
         {p, "          - time: {days",
          "          - quota: {count: 5, window_s: 60, per: device}\n          - time: {days",
-         "t: line 32: stages[1].factors: a quota stands alone or directly under"},
+         "t: line 32: stages[1].factors: a quota must be the only factor or be directly under"},
     };
     /* depth 4 itself is fine */
     char *text = network_replace(net.policy_text, "              - device: enrolled\n",
@@ -553,7 +552,7 @@ static void envelopes_are_strict(void **state)
          "t: line 26: stages[0].members[1].slot: 17 is not between"},
         {e, "node: n2\n        profile: 1", "node: n2\n        profile: 9",
          "t: line 28: stages[0].members[1].profile: 9 is not"},
-        {e, "sealed: AQEB", "sealed: AQEBAQEB", "t: line 24: stages[0].members[0].sealed: holds 75 bytes, must be 72"},
+        {e, "sealed: AQEB", "sealed: AQEBAQEB", "t: line 24: stages[0].members[0].sealed: has 75 bytes, must have 72"},
         {e, "commitment: " H64("01"), "commitment: " H64("01") "01",
          "t: line 25: stages[0].members[0].commitment: must be 32"},
     };
@@ -573,14 +572,14 @@ static void statuses_are_strict(void **state)
     char **s = &net.status_text;
     const struct bad rows[] = {
         {s, "type: inventory\n", "type: roster\n", "t: line 6: documents: holds 2 entries of type roster, must be one"},
-        {s, "type: inventory\n", "type: chain\n", "t: line 13: documents[2].type: not one of the words"},
+        {s, "type: inventory\n", "type: chain\n", "t: line 13: documents[2].type: not one of the allowed values"},
         {s, "type: inventory\n", "type: inventory\n    name: x\n",
          "t: line 14: documents[2].name: only with type policy"},
         {s, "    name: db-policy\n", "", "t: line 16: documents[3].name: missing"},
         {s, "id: n9", "hash: " H64("01"), "t: line 22: revocations[0].hash: a node or device is revoked by its id"},
         {s, "id: n9", "id: N9", "t: line 22: revocations[0].id: 'N9' is not a name"},
         {s, "kind: chain", "kind: chain\n    id: x", "t: line 26: revocations[2].id: a chain is revoked by its hash"},
-        {s, "kind: chain", "kind: policy", "t: line 25: revocations[2].kind: not one of the words"},
+        {s, "kind: chain", "kind: policy", "t: line 25: revocations[2].kind: not one of the allowed values"},
         {s, "- node: n8", "- {node: n8, network: halted}", "t: line 28: halts[0]: must hold exactly one of"},
         {s, "- node: n8", "- {}", "t: line 28: halts[0]: must hold exactly one of"},
         {s, "- node: n8", "- network: yes", "t: line 28: halts[0].network: must be the word halted"},

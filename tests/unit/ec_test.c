@@ -1,6 +1,7 @@
 /* ec: points, agreement and Ed25519 against published examples; bad points, bad keys, bad key files refused. */
 #include "common/crypto/ec.h"
 #include "common/crypto/hash.h"
+#include "tests/lib/fixed_keys.h"
 #include "tests/lib/hex.h"
 #include <openssl/crypto.h>
 #include <openssl/evp.h>

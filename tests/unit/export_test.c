@@ -72,7 +72,7 @@ static void expect_export(uint64_t size, uint64_t minimum)
 {
     struct tiles_report *r = calloc(1, sizeof(*r));
     assert_non_null(r);
-    if (export() != 0 || tiles_verify(folder, &w.key, NULL, NULL, r, &err) != 0)
+    if (export() != 0 || tiles_resume(folder, &w.key, NULL, NULL, NULL, r, &err) != 0)
         fail_msg("%s", err.text);
     assert_int_equal(r->checkpoint.size, size);
     assert_int_equal(r->minimum, minimum);

@@ -103,7 +103,7 @@ static void what_is_no_private_file_is_refused(void **state)
     static char large[FILE_PRIVATE_MAX + 1];
     struct secret *s = NULL;
     refused(path, ERR_NOT_FOUND, "No such file");
-    refused(folder, ERR_CONFIG, "plain file");
+    refused(folder, ERR_CONFIG, "regular file");
     for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
         put("x", 1, modes[i]);
         refused(path, ERR_CONFIG, "chmod 600");
@@ -118,7 +118,7 @@ static void what_is_no_private_file_is_refused(void **state)
     secret_free(s);
     assert_int_equal(unlink(path), 0);
     assert_int_equal(mkfifo(path, 0600), 0);
-    refused(path, ERR_CONFIG, "plain file"); /* and nobody waits for a writer */
+    refused(path, ERR_CONFIG, "regular file"); /* and nobody waits for a writer */
 }
 
 static void a_failed_write_leaves_nothing(void **state)

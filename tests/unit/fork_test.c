@@ -1,5 +1,6 @@
 /* fork_test: what proves that a node showed two logs, and that nothing less does. */
 #include "common/ledger/fork.h"
+#include "tests/lib/cosigned_notes.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -110,19 +110,21 @@ static void what_is_no_such_key_is_named(void **state)
         enum key_file_kind kind;
         const char *words;
     } rows[] = {
-        {"locked", KEY_FILE_P256, "an encrypted private key, and nobody is asked for its passphrase"},
-        {"locked", KEY_FILE_ED25519, "write it without one: openssl pkey -in "},
+        {"locked", KEY_FILE_P256, "an encrypted private key, but passphrases are not supported"},
+        {"locked", KEY_FILE_ED25519, "decrypt it: openssl pkey -in "},
         {"locked.der", KEY_FILE_P256, "an encrypted private key"},
         {"locked-sec1", KEY_FILE_P256, "an encrypted private key"},
-        {"pkcs1", KEY_FILE_P256, "of type RSA, where P-256 is needed; this makes one: openssl genpkey -algorithm EC"},
+        {"pkcs1", KEY_FILE_P256,
+         "of type RSA, where P-256 is needed; to generate one, run: openssl genpkey -algorithm EC"},
         {"p384", KEY_FILE_P256, "of type secp384r1, where P-256 is needed"},
         {"ed25519", KEY_FILE_P256, "of type ED25519, where P-256 is needed"},
-        {"p256", KEY_FILE_ED25519, "of type prime256v1, where Ed25519 is needed; this makes one: openssl genpkey"},
+        {"p256", KEY_FILE_ED25519,
+         "of type prime256v1, where Ed25519 is needed; to generate one, run: openssl genpkey"},
         {"public", KEY_FILE_P256, "a public key, where a private key (P-256) is expected"},
         {"ca.pem", KEY_FILE_P256, "a certificate, perhaps damaged, where a private key"},
         {"leaf.der", KEY_FILE_ED25519, "a certificate"},
         {"request", KEY_FILE_P256, "a certificate request"},
-        {"archive", KEY_FILE_P256, "a PKCS#12 archive (.p12, .pfx); take the key out: openssl pkcs12 -in "},
+        {"archive", KEY_FILE_P256, "a PKCS#12 archive (.p12, .pfx); extract the key: openssl pkcs12 -in "},
         {"openssh", KEY_FILE_ED25519, "a key in OpenSSH's own format"},
         {"rubbish", KEY_FILE_P256, "neither PEM nor DER"},
         {"binary", KEY_FILE_P256, "neither PEM nor DER"},
@@ -156,13 +158,13 @@ static void certificates_are_found(void **state)
     static const struct {
         const char *name, *words;
     } rows[] = {
-        {"strangers", "2 certificates that are no chain; keep the one that is meant"},
+        {"strangers", "2 certificates that do not form a chain; keep only the one to use"},
         {"p256", "a private key, perhaps damaged, where a certificate (PEM or DER) is expected"},
         {"p256.der", "a private key"},
         {"locked", "an encrypted private key, where a certificate"},
         {"request", "a certificate request, where a certificate is expected; have its CA sign it"},
-        {"bundle", "take the certificates out: openssl pkcs7"},
-        {"archive", "take the certificate out: openssl pkcs12"},
+        {"bundle", "extract the certificates: openssl pkcs7"},
+        {"archive", "extract the certificate: openssl pkcs12"},
         {"rubbish", "neither PEM nor DER"},
         {"binary", "neither PEM nor DER"},
     };

@@ -145,15 +145,15 @@ static void test_frontier_items(void **state)
     } rows[] = {
         {NULL, ENTRY_FRONTIER, 0, {{.size = 0}}},
         {NULL, ENTRY_FRONTIER, 3, {ITEM("n1"), ITEM("n10"), ITEM("n2")}},
-        {"items do not belong there", ENTRY_START, 1, {ITEM("n1")}},
-        {"items[1].node: not in order, or twice", ENTRY_FRONTIER, 2, {ITEM("n2"), ITEM("n1")}},
-        {"items[2].node: not in order, or twice", ENTRY_FRONTIER, 3, {ITEM("n1"), ITEM("n2"), ITEM("n2")}},
+        {"items are not allowed", ENTRY_START, 1, {ITEM("n1")}},
+        {"items[1].node: out of order or duplicated", ENTRY_FRONTIER, 2, {ITEM("n2"), ITEM("n1")}},
+        {"items[2].node: out of order or duplicated", ENTRY_FRONTIER, 3, {ITEM("n1"), ITEM("n2"), ITEM("n2")}},
         {"items[0].node: not a name", ENTRY_FRONTIER, 1, {ITEM("")}},
         {"items[0].node: not a name", ENTRY_FRONTIER, 1, {ITEM("N1")}},
         {"items[0].size is missing", ENTRY_FRONTIER, 1, {{.node = BYTES("n1", 2), .root = h}}},
         {"items[0].root: not 32 bytes", ENTRY_FRONTIER, 1, {{.node = BYTES("n1", 2), .size = 5}}},
         {"items[0].root: not 32 bytes", ENTRY_FRONTIER, 1, {{.node = BYTES("n1", 2), .size = 5, .root = short_hash}}},
-        {"items[0].note does not belong", ENTRY_FRONTIER, 1, {{BYTES("n1", 2), 5, h, BYTES("x", 1)}}},
+        {"items[0].note is not allowed", ENTRY_FRONTIER, 1, {{BYTES("n1", 2), 5, h, BYTES("x", 1)}}},
     };
 #undef ITEM
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {

@@ -1,6 +1,8 @@
 /* links_test: every rule for links, each by a walk that is right but for one thing. */
 #include "common/ledger/entry.h"
 #include "common/ledger/links.h"
+#include "tests/lib/cosigned_notes.h"
+#include "tests/lib/fixed_keys.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -562,24 +564,24 @@ static const struct {
     B(other_generation, ERR_LINK, "generation 6 instead of 7"),
     B(other_stage_named, ERR_LINK, "of stage 1 instead of 2"),
     B(unlisted_slot, ERR_LINK, "slot 4 is not in the chain"),
-    B(other_slot_of_the_stage, ERR_LINK, "of another node than the chain lists"),
-    B(node_from_elsewhere, ERR_LINK, "of another node than the chain lists"),
-    B(earlier_alternate_for_later_stage, ERR_LINK, "of another node than the chain lists"),
+    B(other_slot_of_the_stage, ERR_LINK, "from a node that the chain does not list"),
+    B(node_from_elsewhere, ERR_LINK, "from a node that the chain does not list"),
+    B(earlier_alternate_for_later_stage, ERR_LINK, "from a node that the chain does not list"),
     B(issued_in_the_future, ERR_LINK, "issued in the future"),
-    B(over, ERR_LINK, "its time is over"),
-    B(other_prevhash, ERR_LINK, "made after other links"),
-    B(prevhash_at_stage_one, ERR_LINK, "made after other links"),
+    B(over, ERR_LINK, "it has expired"),
+    B(other_prevhash, ERR_LINK, "issued after a different set of earlier links"),
+    B(prevhash_at_stage_one, ERR_LINK, "issued after a different set of earlier links"),
     B(only_a_reissue, ERR_LINK, "only a grant counts"),
     B(only_a_document, ERR_LINK, "only a grant counts"),
     B(entry_of_other_body, ERR_LINK, "for another link body"),
-    B(entry_of_other_walk, ERR_LINK, "of another walk"),
+    B(entry_of_other_walk, ERR_LINK, "for another walk"),
     B(entry_under_other_policy, ERR_LINK, "under another policy"),
-    B(other_index_in_the_entry, ERR_LINK, "says number 4, its receipt 5"),
+    B(other_index_in_the_entry, ERR_LINK, "has number 4, its receipt 5"),
     B(in_the_log_of_another_member, ERR_SIGNATURE, "not signed by example.test/n3/log"),
     B(revoked, ERR_LINK, "not in the roster"),
     B(signed_by_a_rotated_key, ERR_SIGNATURE, "not signed by example.test/n3/log"),
     B(key_of_another_log_in_the_roster, ERR_LINK, "not its node's log"),
-    B(node_twice_in_the_chain, ERR_LINK, "node n1 counts once"),
+    B(node_twice_in_the_chain, ERR_LINK, "node n1 appears more than once"),
     B(one_cosignature_short, ERR_QUORUM, "log, size 13: 2 of the 3 cosignatures needed"),
     B(not_cosigned, ERR_QUORUM, "0 of the 3 cosignatures needed"),
     B(nobody_to_confirm_it, ERR_QUORUM, "no mirrors"),
@@ -593,8 +595,8 @@ static const struct {
     A(first_stage_short, ERR_LINK, "of stage 2 instead of 1"),
     A(first_stage_skipped, ERR_LINK, "stage 1: 1 links of the 2 needed"),
     A(one_link_more, ERR_LINK, "4 links where 3 are needed"),
-    A(the_same_twice, ERR_LINK, "there twice, or out of order"),
-    A(out_of_order, ERR_LINK, "there twice, or out of order"),
+    A(the_same_twice, ERR_LINK, "appears twice or is out of order"),
+    A(out_of_order, ERR_LINK, "appears twice or is out of order"),
     A(need_is_more, ERR_LINK, "of stage 2 instead of 1"),
     A(need_is_nothing, ERR_LINK, "stage 2"),
     A(receipt_of_another_entry, ERR_PROOF, "is not number 5"),

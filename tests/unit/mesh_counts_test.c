@@ -2,6 +2,7 @@
  *
  * One real node among six that the test plays, in the test's time: the counts are the same on every machine. */
 #include "node/ledger/own_checkpoints.h"
+#include "tests/lib/fixed_keys.h"
 #include "tests/lib/mesh_world.h"
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,6 @@
 /* mesh_peers_test: what happens when the carrier does not take a peer, does not start, or is told of two changes; when
  * a roster is not here yet, or gives a mirror another key. */
+#include "tests/lib/fixed_keys.h"
 #include "tests/lib/mesh_world.h"
 #include <setjmp.h>
 #include <stdarg.h>

@@ -150,12 +150,54 @@ static void check_inverse(enum message_type type, struct bytes wire, const struc
     message_free(m);
 }
 
+static const struct {
+    ProtobufCType type;
+    ProtobufCLabel label;
+    size_t size; /* in the plain struct; 0: that of sub */
+} shape_kinds[] = {
+    [SHAPE_BYTES] = {PROTOBUF_C_TYPE_BYTES, PROTOBUF_C_LABEL_NONE, sizeof(struct bytes)},
+    [SHAPE_STRING] = {PROTOBUF_C_TYPE_STRING, PROTOBUF_C_LABEL_NONE, sizeof(struct bytes)},
+    [SHAPE_TEXT] = {PROTOBUF_C_TYPE_STRING, PROTOBUF_C_LABEL_NONE, sizeof(struct bytes)},
+    [SHAPE_U64] = {PROTOBUF_C_TYPE_UINT64, PROTOBUF_C_LABEL_NONE, sizeof(uint64_t)},
+    [SHAPE_ENUM] = {PROTOBUF_C_TYPE_ENUM, PROTOBUF_C_LABEL_NONE, sizeof(uint64_t)},
+    [SHAPE_MESSAGE] = {PROTOBUF_C_TYPE_MESSAGE, PROTOBUF_C_LABEL_NONE, 0},
+    [SHAPE_LIST] = {PROTOBUF_C_TYPE_MESSAGE, PROTOBUF_C_LABEL_REPEATED, sizeof(struct shape_list)},
+};
+
+static bool limit_fits(const struct shape_field *f)
+{
+    bool counted = f->kind != SHAPE_U64 && f->kind != SHAPE_ENUM && f->kind != SHAPE_MESSAGE;
+    return counted == (f->max > 0);
+}
+
+static bool shape_fits(const struct shape *s, unsigned depth)
+{
+    const ProtobufCMessageDescriptor *d = s->descriptor;
+    if (depth > SHAPE_DEPTH_MAX || d->n_fields != s->field_count)
+        return false;
+    size_t end = 0;
+    for (unsigned i = 0; i < s->field_count; i++) {
+        const struct shape_field *f = &s->fields[i];
+        const ProtobufCFieldDescriptor *p = &d->fields[i];
+        bool nested = f->kind == SHAPE_MESSAGE || f->kind == SHAPE_LIST;
+        if (p->id != i + 1 || strcmp(p->name, f->name) != 0 || p->type != shape_kinds[f->kind].type ||
+            p->label != shape_kinds[f->kind].label || f->offset < end || nested != (f->sub != NULL) || !limit_fits(f))
+            return false;
+        end = f->offset + (f->kind == SHAPE_MESSAGE ? f->sub->size : shape_kinds[f->kind].size);
+        if (nested && (f->sub->descriptor != p->descriptor || !shape_fits(f->sub, depth + 1)))
+            return false;
+    }
+    return end <= s->size;
+}
+
 static void the_tables_fit_the_schema(void **state)
 {
     (void)state;
-    const char *wrong = shape_check_all();
-    if (wrong != NULL)
-        fail_msg("the table of %s does not fit proto/enfilade.proto", wrong);
+#define TYPE_OF(name, type, field, max) MESSAGE_##name,
+    static const enum message_type all[] = {MESSAGE_TABLE(TYPE_OF)};
+    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+        if (!shape_fits(shape_find(all[i]), 1))
+            fail_msg("the table of %s does not match proto/enfilade.proto", message_name(all[i]));
 }
 
 static void random_messages_survive(void **state)

@@ -71,7 +71,7 @@ static void what_is_no_text_is_named(void **state)
         {LITERAL("\0a\0\n"), "UTF-16 text without"},
         {LITERAL("\xff\xfe"
                  "a\0\n"),
-         "cut off"},
+         "truncated"},
         {LITERAL("\xff\xfe\x3d\xd8"), "damaged UTF-16"},
         {LITERAL("\xfe\xff\xde\x00\0a"), "damaged UTF-16"},
         {LITERAL("ab\0c"), "binary data"},

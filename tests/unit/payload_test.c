@@ -1,6 +1,7 @@
 /* payload: round trips of all interesting lengths; altered, moved, missing and added chunks refused. */
 #include "common/crypto/payload.h"
 #include "tests/lib/hex.h"
+#include "tests/lib/whole_payload.h"
 #include <openssl/evp.h>
 #include <setjmp.h>
 #include <stdarg.h>

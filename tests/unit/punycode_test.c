@@ -62,12 +62,12 @@ static void test_hidden_characters_are_refused(void **state)
     is_refused("\x1b[2J", "U+001B");
     is_refused("é\xc2\x9b", "character 2 is a line break or control character (U+009B)");
     is_refused("a\u2028b", "U+2028");
-    is_refused((const char[]){'a', '\xe2', '\x80', '\xae', '\0'}, "direction of reading (U+202E)");
-    is_refused((const char[]){'\xe2', '\x81', '\xa7', '\0'}, "direction of reading (U+2067)");
+    is_refused((const char[]){'a', '\xe2', '\x80', '\xae', '\0'}, "text direction (U+202E)");
+    is_refused((const char[]){'\xe2', '\x81', '\xa7', '\0'}, "text direction (U+2067)");
     is_refused("pay\u200broll", "U+200B");
-    is_refused("pay\u200droll", "joins nothing");
+    is_refused("pay\u200droll", "joiner that has no effect");
     is_refused("ی\u200c\u200cخ", "character 3");
-    is_refused("❤\ufe0f\ufe01", "shapes nothing");
+    is_refused("❤\ufe0f\ufe01", "selector that has no effect");
     is_refused("ok\U000e0041", "U+E0041");
     is_refused("\u3164", "U+3164");
     is_refused("\ue000", "U+E000");

@@ -5,6 +5,8 @@
 #include "orchestrator/seal/payload_file.h"
 #include "orchestrator/seal/seal.h"
 #include "orchestrator/walk/harvest.h"
+#include "tests/lib/cosigned_notes.h"
+#include "tests/lib/fixed_keys.h"
 #include "tests/lib/network.h"
 #include <setjmp.h>
 #include <stdarg.h>

@@ -148,13 +148,12 @@ static int export(uint64_t size, const uint8_t root[HASH_LEN], void *arg)
     return export_from(0, size, root, arg);
 }
 
-static int count_entry(void *arg, uint64_t index, struct bytes entry, struct err *err)
+/* Counts the entries as long as the check visits them in order. */
+static void count_entry(void *arg, const struct tiles_place *place, bool is_first)
 {
     uint64_t *next = arg;
-    if (index != *next || !bytes_equal(entry, fake_entry(index)))
-        return err_set(err, ERR_INTERNAL, "not the entry");
-    ++*next;
-    return 0;
+    *next += !is_first;
+    assert_int_equal(place->range.size, *next);
 }
 
 static void test_paths(void **state)
@@ -188,7 +187,7 @@ static void test_sizes(void **state)
         struct err err = {.code = 0};
         uint64_t seen = 0;
         assert_int_equal(export(sizes[i], roots_of_size[sizes[i]], NULL), 0); /* over the one before */
-        if (tiles_verify(folder, &key, count_entry, &seen, &report, &err) != 0)
+        if (tiles_resume(folder, &key, NULL, count_entry, &seen, &report, &err) != 0)
             fail_msg("%" PRIu64 ": %s", sizes[i], err.text);
         assert_int_equal(seen, sizes[i]);
         assert_int_equal(report.checkpoint.size, sizes[i]);
@@ -237,7 +236,7 @@ static void damaged(int code, bool is_difference, unsigned level, uint64_t index
 {
     struct tiles_report report;
     struct err err = {.code = 0};
-    int rc = tiles_verify(folder, &key, NULL, NULL, &report, &err);
+    int rc = tiles_resume(folder, &key, NULL, NULL, NULL, &report, &err);
     if (rc != code || strstr(err.text, words) == NULL)
         fail_msg("%d: %s", rc, err.text);
     assert_int_equal(report.is_difference, is_difference);
@@ -314,12 +313,12 @@ static void test_missing(void **state)
     damaged(ERR_INTEGRITY, false, 0, 0, false, "is longer than");
     assert_int_equal(export(300, roots_of_size[300], NULL), 0);
     change_length("tile/entries/001.p/44", 500);
-    damaged(ERR_INTEGRITY, false, 0, 0, false, "ends within entry 283");
+    damaged(ERR_INTEGRITY, false, 0, 0, false, "is truncated in entry 283");
     change_length("tile/entries/001.p/44", 0);
-    damaged(ERR_INTEGRITY, false, 0, 0, false, "ends within entry 256");
+    damaged(ERR_INTEGRITY, false, 0, 0, false, "is truncated in entry 256");
     assert_int_equal(export(300, roots_of_size[300], NULL), 0);
     change_length("tile/entries/001.p/44", 2000);
-    damaged(ERR_INTEGRITY, false, 0, 0, false, "more than its entries");
+    damaged(ERR_INTEGRITY, false, 0, 0, false, "extra data after its entries");
     assert_int_equal(export(300, roots_of_size[300], NULL), 0);
     damaged(0, false, 0, 0, false, "");
 }
@@ -341,7 +340,7 @@ static void test_pruned(void **state)
         struct err err = {.code = 0};
         uint64_t seen = minimum[i];
         assert_int_equal(export_from(minimum[i], MOST, roots_of_size[MOST], NULL), 0);
-        if (tiles_verify(folder, &key, count_entry, &seen, &report, &err) != 0)
+        if (tiles_resume(folder, &key, NULL, count_entry, &seen, &report, &err) != 0)
             fail_msg("%s", err.text);
         assert_int_equal(seen, MOST);
         assert_int_equal(report.minimum, minimum[i]);
@@ -364,7 +363,7 @@ static void test_pruned_damaged(void **state)
     remove_file("tile/entries/257.p/208");
     damaged(ERR_INTEGRITY, false, 0, 0, false, "is missing");
     assert_int_equal(export_from(512, 65000, roots_of_size[65000], NULL), 0); /* nothing says so */
-    damaged(ERR_INTEGRITY, false, 0, 0, false, "no PRUNE entry says that this log begins at entry 512");
+    damaged(ERR_INTEGRITY, false, 0, 0, false, "no PRUNE entry records that this log begins at entry 512");
 }
 
 static void test_pruned_too_far(void **state)

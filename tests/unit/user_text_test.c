@@ -145,7 +145,7 @@ static void mistakes_are_the_users_and_named(void **state)
          "this is not a document"},
         {"enfilade: node/v1\n", "'node' is not a type of document"},
         {"enfilade: policy/v1\nnetwork: Z\xc3\xbcrich\n",
-         "t: line 2, character 11: not ASCII (U+00FC); write it without"},
+         "t: line 2, character 11: not ASCII (U+00FC); use only ASCII"},
         {"enfilade: policy/v1\nnetwork: \xe2\x80\x9cx\xe2\x80\x9d\n",
          "t: line 2, character 10: a smart quote (U+201C)"},
         {"enfilade: policy/v1\n\tnetwork: x\n", "t: line 2, character 1: a tab (U+0009); type spaces"},

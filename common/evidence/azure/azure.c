@@ -1,8 +1,8 @@
-/* azure: the format "azure": a quote of the virtual TPM inside one of Azure's confidential VMs.
+/* azure: verifies a quote from the virtual TPM of an Azure confidential VM.
  *
  *   SNP report or TD quote ─ hash of the paravisor's claims ─ their key HCLAkPub ─ quote ─ nonce
  *
- * Any guest can write such claims: it is the paravisor's measurement that makes the TPM one. */
+ * Any VM can write such claims. Only the measurement of the paravisor shows that the key belongs to a TPM. */
 #include "common/evidence/chip.h"
 #include "common/evidence/snp/snp.h"
 #include "common/evidence/tdx/tdx.h"
@@ -14,7 +14,7 @@ enum { TYPE_SNP = 2, TYPE_TDX = 4 };
 
 static const struct caveat no_secure_boot = {"no-secure-boot", CHECK_POLICY, false, "secure boot is off"};
 static const struct caveat tpm_persisted = {"tpm-persisted", CHECK_POLICY, false,
-                                            "the state of its TPM is kept outside the VM"};
+                                            "its TPM state is stored outside the VM"};
 
 static const struct field fields[] = {
     {"sig", AS_HEX, 0, 4},
@@ -30,8 +30,8 @@ static const struct field fields[] = {
 
 struct hcl {
     bool is_tdx;
-    struct bytes hardware;   /* an SNP report, or a TDREPORT, which only its own processor can verify */
-    uint8_t report_data[64]; /* as it must be */
+    struct bytes hardware;   /* an SNP report, or a TDREPORT, which only the same CPU can verify */
+    uint8_t report_data[64]; /* the expected value: the hash of the claims */
     json_t *claims;
     struct snp_report snp;
     struct dcap_quote tdx;
@@ -45,14 +45,14 @@ static int read_hcl(struct verification *q, struct hcl *h)
     TRY(REQUIRE(q, FORMAT,
                 cursor_take(&c, AT_CLAIMS, &head) == 0 && memcmp(head.p, "HCLA", 4) == 0 &&
                     field_take_sized(&c, 4, &claims) == 0,
-                "not a whole HCL report"));
+                "not a complete HCL report"));
     uint64_t type = field_le(head, AT_TYPE, 4), hash = field_le(head, AT_HASH, 4);
-    TRY(REQUIRE(q, FORMAT, type == TYPE_SNP || type == TYPE_TDX, "the HCL report is of neither SNP nor TDX"));
+    TRY(REQUIRE(q, FORMAT, type == TYPE_SNP || type == TYPE_TDX, "the HCL report is neither an SNP nor a TDX report"));
     TRY(REQUIRE(q, ALGORITHM, hash >= 1 && hash <= 3, "the HCL report names an unknown hash"));
     *h = (struct hcl){.is_tdx = type == TYPE_TDX,
                       .hardware = field_at(head, AT_HARDWARE, SNP_REPORT_LEN),
                       .claims = jose_parse(q, claims)};
-    TRY(REQUIRE(q, FORMAT, h->claims != NULL, "the HCL report's claims are no JSON"));
+    TRY(REQUIRE(q, FORMAT, h->claims != NULL, "the HCL report's claims are not valid JSON"));
     q->is_out_of_memory |= EVP_Q_digest(NULL, hashes[hash - 1], NULL, claims.p, claims.len, h->report_data, NULL) != 1;
     field_table(q, q->claims.fields, all, fields);
     field_set(q, q->claims.fields, "report_type", json_string(h->is_tdx ? "TDX" : "SNP"));
@@ -60,7 +60,7 @@ static int read_hcl(struct verification *q, struct hcl *h)
     return 0;
 }
 
-static int read_all(struct verification *q, struct hcl *h)
+static int read_reports(struct verification *q, struct hcl *h)
 {
     json_t *to = q->claims.fields;
     TRY(read_hcl(q, h));
@@ -89,13 +89,13 @@ static int authenticate_claims(struct verification *q, struct hcl *h)
     struct bytes wanted = BYTES_OF(h->report_data);
     if (!h->is_tdx) {
         TRY(snp_authenticate(q, &h->snp, piece_part(q->piece, "vcek.der")));
-        return REQUIRE(q, BINDING, bytes_equal(h->snp.report_data, wanted), "the report vouches for other claims");
+        return REQUIRE(q, BINDING, bytes_equal(h->snp.report_data, wanted), "the report does not match the HCL claims");
     }
     TRY(dcap_authenticate(q, &h->tdx));
     bool is_same = bytes_equal(field_at(h->tdx.body, TDX_AT_REPORT_DATA, 64), wanted) &&
                    bytes_equal(field_at(h->hardware, TDREPORT_DATA, 64), wanted) &&
                    bytes_equal(field_at(h->hardware, TDREPORT_MRTD, 48), field_at(h->tdx.body, TDX_AT_MRTD, 48));
-    return REQUIRE(q, BINDING, is_same, "the TD quote vouches for other claims");
+    return REQUIRE(q, BINDING, is_same, "the TD quote does not match the HCL claims");
 }
 
 static EVP_PKEY *attestation_key(struct verification *q, const json_t *claims)
@@ -107,7 +107,7 @@ static EVP_PKEY *attestation_key(struct verification *q, const json_t *claims)
     return NULL;
 }
 
-/* As the attesters of Confidential Containers write them: each in hex, or as a list of bytes. */
+/* Reads PCRs as the attesters of Confidential Containers write them: each as hex or as an array of bytes. */
 static struct bytes pcrs_of_json(struct verification *q, struct bytes text)
 {
     struct bytes unused;
@@ -129,7 +129,7 @@ static int verify(struct verification *q)
     struct bytes quote = piece_part(q->piece, "tpm_quote.msg"), pcrs = piece_part(q->piece, "pcrs.bin");
     struct tpm2_attest attest;
     struct hcl h;
-    TRY(read_all(q, &h));
+    TRY(read_reports(q, &h));
     TRY(tpm2_read_quote(q, quote, field_set(q, q->claims.fields, "tpm", json_object()), &attest));
     if (pcrs.len == 0)
         pcrs = pcrs_of_json(q, piece_part(q->piece, "evidence.json"));
@@ -144,7 +144,7 @@ static int verify(struct verification *q)
 static int fetch(struct verification *q, const struct fetcher *f)
 {
     struct hcl h;
-    TRY(read_all(q, &h));
+    TRY(read_reports(q, &h));
     if (h.is_tdx)
         return dcap_collateral_fetch(q, &h.tdx, f);
     return snp_keys_fetch(q, &h.snp, piece_part(q->piece, "vcek.der"), f);

@@ -1,5 +1,4 @@
-/* cca: the format "cca": the token of an Arm CCA realm with the platform token that vouches for its
- * key.
+/* cca: verifies the token of an Arm CCA realm, and the platform token that certifies its key.
  *
  * Source: draft-ffm-rats-cca-token. */
 #include "common/evidence/psa/psa.h"
@@ -30,7 +29,7 @@ static int read_token(struct verification *q, const struct item *top, int64_t la
         TRY(REQUIRE(q, FORMAT,
                     entry->kind == ITEM_ARRAY && entry->count == 2 && entry->at[0].kind == ITEM_NUMBER &&
                         entry->at[0].number == CMW_EAT_CWT,
-                    "its %s token is missing or of another media type", name));
+                    "its %s token is missing or has the wrong media type", name));
         entry = &entry->at[1];
     }
     TRY(REQUIRE(q, FORMAT, entry->kind == ITEM_BYTES, "it has no %s token", name));
@@ -68,11 +67,11 @@ static int read_realm(struct verification *q, const struct item *r)
         ok = psa_is_hash(item_bytes(&rems->at[i]));
         field_indexed(q, to, i, rems->at[i].bytes);
     }
-    verification_set_report_data(q, item_get(r, CHALLENGE)->bytes); /* the platform's is no nonce */
+    verification_set_report_data(q, item_get(r, CHALLENGE)->bytes); /* the platform's challenge is not a nonce */
     return REQUIRE(q, FORMAT, ok, "the realm token lacks a mandatory claim");
 }
 
-/* A raw point of P-384, or a COSE_Key. */
+/* The realm attestation key (RAK) is a raw P-384 point or a COSE_Key. */
 static int read_rak(struct verification *q, struct bytes rak, EVP_PKEY **ret)
 {
     enum { KEY_TYPE = 1, TYPE_EC2 = 2, KEY_X = -2, KEY_Y = -3 };
@@ -83,13 +82,13 @@ static int read_rak(struct verification *q, struct bytes rak, EVP_PKEY **ret)
         *ret = key_own(q, key_ec(field_at(rak, 1, 48), field_at(rak, 49, 48)));
     } else {
         TRY(item_parse(q, rak, &key));
-        TRY(REQUIRE(q, KEY, item_get(&key, KEY_TYPE)->number == TYPE_EC2, "the realm's key is no EC key"));
+        TRY(REQUIRE(q, KEY, item_get(&key, KEY_TYPE)->number == TYPE_EC2, "the realm's key is not an EC key"));
         *ret = key_own(q, key_ec(item_bytes(item_get(&key, KEY_X)), item_bytes(item_get(&key, KEY_Y))));
     }
     return REQUIRE(q, KEY, *ret != NULL, "the realm's key is not on the curve");
 }
 
-/* Without the binding any genuine platform token would vouch for anybody's realm. */
+/* The last check binds the two tokens. Without it, any genuine platform token would certify any realm. */
 static int authenticate(struct verification *q, const struct token *platform, const struct token *realm)
 {
     struct bytes rak = item_bytes(item_get(&realm->claims, RAK));
@@ -105,7 +104,7 @@ static int authenticate(struct verification *q, const struct token *platform, co
     TRY(REQUIRE(q, SIGNATURE, key_verify(key, realm->cose.alg, realm->cose.signed_bytes, realm->cose.signature),
                 "the realm token's signature does not verify"));
     return REQUIRE(q, BINDING, bytes_equal(key_digest(q, md, rak), item_get(&platform->claims, CHALLENGE)->bytes),
-                   "the platform vouches for another key than the realm's");
+                   "the platform token is not bound to the realm's key");
 }
 
 static int verify(struct verification *q)
@@ -114,7 +113,7 @@ static int verify(struct verification *q)
     struct token platform, realm;
     TRY(item_parse(q, piece_part(q->piece, "token.cbor"), &top));
     TRY(REQUIRE(q, FORMAT, (top.tag == TAG_COLLECTION || top.tag == TAG_CMW) && top.count == 2,
-                "not two tokens under tag 399 or 907"));
+                "expected two tokens under tag 399 or 907"));
     field_number(q, q->claims.fields, "outer_tag", (uint64_t)top.tag);
     TRY(read_token(q, &top, REALM_TOKEN, "realm", &realm));
     TRY(read_token(q, &top, PLATFORM_TOKEN, "platform", &platform));

@@ -1,4 +1,4 @@
-/* dcap: the signatures from Intel's root down to a quote. */
+/* dcap: verifies the signatures from Intel's root down to a quote. */
 #include "common/evidence/dcap/dcap.h"
 
 #define PADDING_MAX 8192 /* the quoting service fills its buffer with zeros */
@@ -22,12 +22,12 @@ int dcap_authenticate(struct verification *q, const struct dcap_quote *quote)
     TRY(REQUIRE(q, SIGNATURE,
                 key_verify(X509_get0_pubkey(pck.chain.at[0]), "ES256", quote->qe_report, quote->qe_signature),
                 "the signature of the quoting enclave's report does not verify"));
-    TRY(REQUIRE(q, BINDING, vouches_for_key(q, quote), "the quoting enclave vouches for another attestation key"));
+    TRY(REQUIRE(q, BINDING, vouches_for_key(q, quote), "the quoting enclave's report is for another attestation key"));
     EVP_PKEY *key = key_own(q, key_ec(field_at(quote->key, 0, 32), field_at(quote->key, 32, 32)));
     TRY(REQUIRE(q, KEY, key != NULL, "the attestation key is not on the curve"));
     TRY(REQUIRE(q, SIGNATURE, key_verify(key, "ES256", quote->signed_bytes, quote->signature),
                 "the quote's signature does not verify"));
     TRY(dcap_collateral_verify(q, quote, &pck));
     return REQUIRE(q, FORMAT, quote->trailing.len <= PADDING_MAX && bytes_is_zero(quote->trailing),
-                   "%zu bytes after its end are no padding", quote->trailing.len);
+                   "%zu bytes after its end are not padding", quote->trailing.len);
 }

@@ -1,8 +1,8 @@
-/* dcap: what Intel's quotes of SGX enclaves and of TDX guests share: envelope, keys, collateral.
+/* dcap: verifies what Intel's SGX and TDX quotes have in common: their layout, keys and collateral.
  *
  *   Intel's root ─ PCK CA ─ PCK ─ report of the quoting enclave (QE) ─ attestation key ─ quote
  *
- * Sources: Intel's SGX and TDX DCAP quoting library references; the API of its PCS, version 4. */
+ * Sources: Intel's SGX and TDX DCAP quoting library references, and version 4 of its PCS API. */
 #ifndef ENFILADE_EVIDENCE_DCAP_H
 #define ENFILADE_EVIDENCE_DCAP_H
 
@@ -30,20 +30,20 @@ struct dcap_pck {
     const char *ca; /* "platform" or "processor" */
 };
 
-/* dcap_quote.c. Writes all fields but the body's into `to`. */
+/* dcap_quote.c: parses a quote, and writes all its fields except those of the body into `to`. */
 MUST_CHECK int dcap_quote_read(struct verification *q, struct bytes data, bool is_tdx, json_t *to,
                                struct dcap_quote *ret);
 extern const struct field dcap_enclave_fields[];
 
-/* dcap_pck.c. Dates are not judged. */
+/* dcap_pck.c: verifies the PCK chain, except for its dates, and reads the platform's description. */
 MUST_CHECK int dcap_pck_read(struct verification *q, const struct dcap_quote *quote, struct dcap_pck *ret);
-const char *dcap_pck_ca(const X509 *x); /* NULL: it is neither */
+const char *dcap_pck_ca(const X509 *x); /* "platform", "processor" or NULL */
 extern const char *const dcap_pins[];
 
-/* dcap_tcb.c. From authentic TCB info and QE identity to the claims that DCAP_RULES read. */
+/* dcap_tcb.c: computes the claims that DCAP_RULES read, from authenticated TCB info and QE identity. */
 MUST_CHECK int dcap_tcb_evaluate(struct verification *q, const struct dcap_quote *quote, const struct dcap_pck *pck,
                                  const json_t *tcb_info, const json_t *qe_identity);
-extern const char *const dcap_statuses[]; /* all that a policy may allow */
+extern const char *const dcap_statuses[]; /* the statuses that a policy may allow */
 
 /* dcap_collateral.c */
 MUST_CHECK int dcap_collateral_verify(struct verification *q, const struct dcap_quote *quote,
@@ -52,11 +52,11 @@ MUST_CHECK int dcap_collateral_endorse(struct verification *q, struct collateral
 MUST_CHECK int dcap_collateral_fetch(struct verification *q, const struct dcap_quote *quote, const struct fetcher *f);
 #define DCAP_ITEM_PARTS "tcb_info.json", "qe_identity.json", "tcb_signing_chain.pem", "root_ca_crl.der", "pck_crl.der"
 
-/* dcap.c. All of the above, in order. */
+/* dcap.c: verifies a parsed quote with all of the above. */
 MUST_CHECK int dcap_authenticate(struct verification *q, const struct dcap_quote *quote);
 
 #define DCAP_CAVEATS &caveat_debug, &caveat_no_collateral, &caveat_stale_collateral
-/* Of the platform, for a quote whose fields stand at the path `at`. */
+/* The rules about the platform, for a quote whose claims are under the path `at`. */
 /* clang-format off */
 #define DCAP_RULES(at) \
     RULE("tcb_status", TEXT, "tcb_status", RULE_ALWAYS | RULE_IF_PRESENT, .check = CHECK_TCB, \

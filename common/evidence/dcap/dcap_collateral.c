@@ -1,5 +1,6 @@
-/* dcap_collateral: the item "tdx-FMSPC-CA" or "sgx-FMSPC-CA": TCB info, QE identity and two CRLs.
- */
+/* dcap_collateral: verifies and fetches the items "tdx-FMSPC-CA" and "sgx-FMSPC-CA".
+ *
+ * Each item holds the TCB info, the QE identity and two CRLs. */
 #include "common/base/clock.h"
 #include "common/evidence/dcap/dcap.h"
 #include "common/evidence/kit/signature_cache.h"
@@ -35,7 +36,7 @@ static int check_crl(struct verification *q, const struct reading *r, const char
     return 0;
 }
 
-/* Only the bytes that are signed are read. */
+/* Parses only the signed bytes of the part. */
 static int read_signed(struct verification *q, const struct reading *r, const char *part, const char *key,
                        const json_t **ret)
 {
@@ -74,7 +75,7 @@ static bool is_kind(const json_t *body, const char *id, uint64_t version)
     return strcmp(jose_text(body, "id"), id) == 0 && number(body, "version") == version;
 }
 
-/* root: Intel's certificate, where the item's chain may lack it. */
+/* `root` is Intel's root certificate, in case the item's chain omits it. */
 static int read_item(struct verification *q, struct reading *r, struct bytes root)
 {
     struct x509_given given = {{piece_part(r->item, "tcb_signing_chain.pem"), root}, dcap_pins, false};
@@ -91,7 +92,7 @@ static int read_item(struct verification *q, struct reading *r, struct bytes roo
     uint64_t a = number(r->tcb_info, "tcbEvaluationDataNumber");
     uint64_t b = number(r->qe_identity, "tcbEvaluationDataNumber");
     r->label->serial = a < b ? a : b;
-    return REQUIRE(q, COLLATERAL, fits, "the collateral is of another version or kind of TEE");
+    return REQUIRE(q, COLLATERAL, fits, "the collateral has an unsupported version or is for another kind of TEE");
 }
 
 int dcap_collateral_verify(struct verification *q, const struct dcap_quote *quote, const struct dcap_pck *pck)
@@ -119,11 +120,11 @@ int dcap_collateral_endorse(struct verification *q, struct collateral_label *lab
     struct x509_chain ca;
     TRY(read_item(q, &r, BYTES_NONE));
     TRY(x509_chain(q, &given, &ca));
-    label->issued_ms = 0; /* dated by this CRL, or a newer part could bring an older one back */
+    label->issued_ms = 0; /* Only this CRL dates the item. Otherwise a newer part could bring back an older CRL. */
     TRY(check_crl(q, &r, "pck_crl.der", &ca, 0));
     struct bytes fmspc = jose_hex(q, jose_text(r.tcb_info, "fmspc"));
     const char *kind = dcap_pck_ca(ca.at[0]);
-    TRY(REQUIRE(q, COLLATERAL, fmspc.len == 6 && kind != NULL, "it names no platform, or no PCK CA"));
+    TRY(REQUIRE(q, COLLATERAL, fmspc.len == 6 && kind != NULL, "it does not name a platform and a PCK CA"));
     name_item(r.is_tdx, fmspc, kind, label->name);
     return 0;
 }

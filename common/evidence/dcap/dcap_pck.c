@@ -1,4 +1,4 @@
-/* dcap_pck: a platform's certificate, with what Intel says of the platform in its extension. */
+/* dcap_pck: reads a platform's PCK certificate, whose extension describes the platform. */
 #include "common/evidence/dcap/dcap.h"
 #include <string.h>
 
@@ -8,8 +8,8 @@
 
 const char *const dcap_pins[] = {"44a0196b2b99f889b8e149e95b807a350e7424964399e885a7cbb8ccfab674d3", NULL};
 
-/* In a SEQUENCE of {OID, value} the value of OID.arc, or of OID.arc.sub; empty unless it is there
- * once. */
+/* Searches a SEQUENCE of {OID, value} for OID.arc or OID.arc.sub. Returns the value if it occurs exactly once, and
+ * otherwise an empty cursor. */
 static struct cursor member(struct cursor sequence, uint8_t arc, uint8_t sub)
 {
     uint8_t wanted[11] = OID_DER;
@@ -85,7 +85,7 @@ int dcap_pck_read(struct verification *q, const struct dcap_quote *quote, struct
     TRY(REQUIRE(q, KEY,
                 ret->chain.count == 3 && ret->ca != NULL &&
                     bytes_is(x509_name(ret->chain.at[0]), "Intel SGX PCK Certificate"),
-                "its certificate is no PCK certificate"));
+                "its certificate is not a PCK certificate"));
     json_t *to = field_set(q, quote->fields, "pck", json_object());
     return REQUIRE(q, KEY, read_extension(q, to, ret) == 0, "the PCK certificate does not describe its platform");
 }

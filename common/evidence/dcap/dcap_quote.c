@@ -1,4 +1,4 @@
-/* dcap_quote: the layout of quotes of versions 3, 4 and 5. */
+/* dcap_quote: parses quotes of versions 3, 4 and 5. */
 #include "common/evidence/dcap/dcap.h"
 
 #define HEADER_LEN 48
@@ -89,14 +89,14 @@ int dcap_quote_read(struct verification *q, struct bytes data, bool is_tdx, json
     uint64_t version = field_le(header, 0, 2);
     TRY(REQUIRE(q, FORMAT,
                 version >= (is_tdx ? 4 : 3) && version <= 5 && field_le(header, 4, 4) == (is_tdx ? TEE_TDX : 0),
-                "a quote of another version or kind of TEE"));
+                "the quote has an unsupported version or is from another kind of TEE"));
     field_table(q, to, header, header_fields);
     if (version == 3)
         field_table(q, to, header, v3_fields);
     TRY(REQUIRE(q, ALGORITHM, field_le(header, 2, 2) == KEY_ECDSA_P256, "its key is not ECDSA P-256"));
     TRY(REQUIRE(q, FORMAT, bytes_equal(field_at(header, 12, 16), BYTES_OF(intel)),
                 "the vendor of its quoting enclave is not Intel"));
-    TRY(REQUIRE(q, FORMAT, take_body(q, &c, version, &d) == 0, "the quote's body is truncated or of another type"));
+    TRY(REQUIRE(q, FORMAT, take_body(q, &c, version, &d) == 0, "the quote's body is truncated or has the wrong type"));
     d.signed_bytes = field_at(data, 0, data.len - c.left.len);
     TRY(REQUIRE(q, FORMAT, take_signatures(q, &c, version, &d) == 0,
                 "the lengths in the quote's signature data do not add up"));

@@ -1,4 +1,4 @@
-/* dcap_tcb: one status from the levels of platform, TDX module and quoting enclave. */
+/* dcap_tcb: combines the TCB levels of the platform, the TDX module and the quoting enclave into one status. */
 #include "common/base/clock.h"
 #include "common/evidence/dcap/dcap.h"
 #include <stdio.h>
@@ -39,14 +39,14 @@ static bool platform_reaches(const struct dcap_pck *pck, const uint8_t *td_svn, 
         const json_t *least = component(tcb, "sgxtcbcomponents", i);
         if (!reaches(pck->svn[i], least != NULL ? least : json_object_get(tcb, of_v2)))
             return false;
-        /* The first two of a module with a major version are judged by its own identity. */
+        /* If the module has a major version, its own identity covers the first two components. */
         if (td_svn != NULL && (i >= 2 || td_svn[1] == 0) && !reaches(td_svn[i], component(tcb, "tdxtcbcomponents", i)))
             return false;
     }
     return reaches(pck->svn[DCAP_SVNS], json_object_get(tcb, "pcesvn"));
 }
 
-/* Levels descend: the first that is reached counts. NULL: none is. */
+/* Returns the first level that the platform reaches, or NULL. Intel lists the levels in descending order. */
 static const json_t *platform_level(const json_t *info, const struct dcap_pck *pck, const uint8_t *td_svn)
 {
     const json_t *all = json_object_get(info, "tcbLevels"), *level;
@@ -78,7 +78,7 @@ static const json_t *module_identity(const json_t *info, uint8_t major)
     return one;
 }
 
-/* False: one of the two has no level. A module without a major version shares the platform's. */
+/* Returns false if the platform or the module has no level. A module without a major version uses the platform's. */
 static bool find_levels(const json_t *info, const struct dcap_pck *pck, const uint8_t *td_svn,
                         const json_t *ret[LEVELS])
 {
@@ -88,8 +88,8 @@ static bool find_levels(const json_t *info, const struct dcap_pck *pck, const ui
     return ret[PLATFORM] != NULL && ret[MODULE] != NULL;
 }
 
-/* False: one is revoked, or has a status that is unknown here. */
-static bool converge(const json_t *const levels[LEVELS], enum status *ret)
+/* Returns false if a level is revoked or has an unknown status. */
+static bool combine_statuses(const json_t *const levels[LEVELS], enum status *ret)
 {
     bool is_old = false, configure = false, harden = false;
     for (size_t i = 0; i < LEVELS; i++) {
@@ -140,7 +140,7 @@ static int check_identities(struct verification *q, const struct dcap_quote *quo
     return REQUIRE(q, TCB,
                    is_hex_of(q, module_identity(info, td.p[1]), "mrsigner", field_at(td, 64, 48)) &&
                        bytes_is_zero(field_at(td, 112, 8)),
-                   "its TDX module is none that Intel lists");
+                   "Intel does not list its TDX module");
 }
 
 static void add_advisory(struct verification *q, json_t *to, json_t *id)
@@ -173,7 +173,7 @@ int dcap_tcb_evaluate(struct verification *q, const struct dcap_quote *quote, co
                       const json_t *tcb_info, const json_t *qe_identity)
 {
     const json_t *qe = identity_level(qe_identity, field_le(quote->qe_report, 258, 2));
-    const json_t *launch[LEVELS] = {[QE] = qe}, *today[LEVELS] = {[QE] = qe};
+    const json_t *launch[LEVELS] = {[QE] = qe}, *current[LEVELS] = {[QE] = qe};
     enum status status, updated;
     TRY(REQUIRE(q, COLLATERAL,
                 is_hex_of(q, tcb_info, "fmspc", pck->fmspc) && is_hex_of(q, tcb_info, "pceId", pck->pce_id),
@@ -181,11 +181,12 @@ int dcap_tcb_evaluate(struct verification *q, const struct dcap_quote *quote, co
     TRY(check_identities(q, quote, tcb_info, qe_identity));
     TRY(REQUIRE(q, TCB, qe != NULL && find_levels(tcb_info, pck, quote->is_tdx ? quote->body.p : NULL, launch),
                 "its TCB is below every level that Intel supports"));
-    TRY(REQUIRE(q, REVOCATION, converge(launch, &status), "its TCB is revoked, or has an unknown status"));
+    TRY(REQUIRE(q, REVOCATION, combine_statuses(launch, &status), "its TCB is revoked, or has an unknown status"));
     field_set(q, q->claims.fields, "tcb_launch_status", json_string(dcap_statuses[status]));
-    /* TEE_TCB_SVN2: the module was updated under the running guest. */
+    /* TEE_TCB_SVN2 shows whether the module was updated while the VM was running. */
     if (status >= OLD && quote->body.len == DCAP_TD_15_LEN &&
-        find_levels(tcb_info, pck, quote->body.p + DCAP_TD_LEN, today) && converge(today, &updated) && updated < OLD)
+        find_levels(tcb_info, pck, quote->body.p + DCAP_TD_LEN, current) && combine_statuses(current, &updated) &&
+        updated < OLD)
         status = status == OLD && updated < CONFIGURE ? RELAUNCH : RELAUNCH_CONFIGURE;
     describe(q, launch, status);
     return 0;

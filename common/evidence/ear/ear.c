@@ -1,7 +1,7 @@
-/* ear: the format "ear": what a remote verifier says of evidence, as a JWT.
+/* ear: verifies an attestation result, which a remote verifier has signed as a JWT.
  *
- * The key is a configured one, and decides the algorithm; jwk, jku and x5c are not looked at.
- * Sources: draft-ietf-rats-ear, draft-ietf-rats-ar4si. */
+ * Only configured keys are used, and the algorithm must match the key. The headers jwk, jku and x5c are ignored.
+ * Sources: draft-ietf-rats-ear and draft-ietf-rats-ar4si. */
 #include "common/evidence/format.h"
 #include "common/evidence/kit/jose.h"
 #include <string.h>
@@ -26,40 +26,41 @@ static int read_jws(struct verification *q, struct bytes text, struct jws *ret)
         text.len--;
     const uint8_t *first = text.len > 0 ? memchr(text.p, '.', text.len) : NULL;
     const uint8_t *last = text.len > 0 ? memrchr(text.p, '.', text.len) : NULL;
-    TRY(REQUIRE(q, FORMAT, first != NULL && last > first, "not the three parts of a JWT"));
+    TRY(REQUIRE(q, FORMAT, first != NULL && last > first, "not a JWT with three parts"));
     ret->signed_bytes = BYTES(text.p, (size_t)(last - text.p));
     ret->header = jose_parse(q, jose_base64url(q, BYTES(text.p, (size_t)(first - text.p))));
     ret->payload = jose_parse(q, jose_base64url(q, BYTES(first + 1, (size_t)(last - first) - 1)));
     ret->signature = jose_base64url(q, BYTES(last + 1, text.len - ret->signed_bytes.len - 1));
     return REQUIRE(q, FORMAT, json_is_object(ret->header) && json_is_object(ret->payload),
-                   "a part is not base64url of a JSON object with each key once");
+                   "a part is not base64url of a JSON object with unique keys");
 }
 
-/* *ms stays where the claim is absent. */
+/* Leaves *ms unchanged if the claim is absent. */
 static int read_date(struct verification *q, const json_t *payload, const char *key, uint64_t *ms)
 {
     const json_t *claim = json_object_get(payload, key);
     double seconds = json_number_value(claim);
     if (claim == NULL)
         return 0;
-    TRY(REQUIRE(q, FORMAT, json_is_number(claim) && seconds >= 0 && seconds <= SECONDS_MAX, "%s is no date", key));
+    TRY(REQUIRE(q, FORMAT, json_is_number(claim) && seconds >= 0 && seconds <= SECONDS_MAX, "%s is not a date", key));
     *ms = (uint64_t)(seconds * 1000);
     return 0;
 }
 
 static int check_dates(struct verification *q, const json_t *payload)
 {
-    uint64_t made_ms = UINT64_MAX, from_ms = 0, until_ms = UINT64_MAX;
-    TRY(read_date(q, payload, "iat", &made_ms));
+    uint64_t issued_ms = UINT64_MAX, from_ms = 0, until_ms = UINT64_MAX;
+    TRY(read_date(q, payload, "iat", &issued_ms));
     TRY(read_date(q, payload, "nbf", &from_ms));
     TRY(read_date(q, payload, "exp", &until_ms));
-    TRY(REQUIRE(q, FORMAT, made_ms != UINT64_MAX, "it has no iat"));
-    field_age(q, made_ms);
+    TRY(REQUIRE(q, FORMAT, issued_ms != UINT64_MAX, "it has no iat"));
+    field_age(q, issued_ms);
     return REQUIRE(q, TIME, from_ms <= q->now_ms + q->skew_ms && q->now_ms < until_ms,
                    "it is expired or not yet valid");
 }
 
-/* By its own word, and by every entry of its vector: -32 to 31 affirm, or say nothing. */
+/* Both the status and every entry of the trustworthiness vector must agree. Entries from -32 to 31 are affirming or
+ * make no claim. */
 static bool is_affirming(const json_t *submod)
 {
     json_t *vector = json_object_get(submod, "ear.trustworthiness-vector");
@@ -104,7 +105,7 @@ static struct bytes read_nonce(struct verification *q, const json_t *payload)
     return jose_base64url(q, BYTES(url, len));
 }
 
-/* The token's claims first: ours take the place of any that bear the same name. */
+/* Copies the token's claims first, so that ours overwrite any with the same name. */
 static void describe(struct verification *q, const struct jws *t)
 {
     json_t *to = q->claims.fields, *submods = json_object_get(t->payload, "submods");
@@ -125,7 +126,7 @@ static int verify(struct verification *q)
     describe(q, &t);
     const char *alg = jose_text(t.header, "alg");
     TRY(REQUIRE(q, ALGORITHM, is_one_of(alg, LIST_OF("ES256", "ES384", "ES512", "EdDSA")),
-                "alg '%.16s' is none of ES256, ES384, ES512, EdDSA", alg));
+                "alg '%.16s' is not one of ES256, ES384, ES512, EdDSA", alg));
     TRY(REQUIRE(q, FORMAT, json_object_get(t.header, "crit") == NULL, "it has critical headers"));
     TRY(key_verify_anchored(q, alg, t.signed_bytes, t.signature));
     return check_result(q, t.payload);

@@ -1,4 +1,4 @@
-/* cose: the four members of a COSE_Sign1, and the bytes that it signs. */
+/* cose: reads the four members of a COSE_Sign1 and builds the bytes that it signs. */
 #include "common/evidence/kit/cose.h"
 #include <cbor.h>
 

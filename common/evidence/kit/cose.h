@@ -1,4 +1,4 @@
-/* cose: a COSE_Sign1 taken apart, ready for key_verify (RFC 9052 §4). */
+/* cose: parses a COSE_Sign1 (RFC 9052 §4) into the arguments for key_verify. */
 #ifndef ENFILADE_EVIDENCE_COSE_H
 #define ENFILADE_EVIDENCE_COSE_H
 

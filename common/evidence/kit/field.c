@@ -1,4 +1,4 @@
-/* field: values into Jansson's objects. */
+/* field: converts values to Jansson objects. */
 #include "common/evidence/kit/field.h"
 #include <assert.h>
 #include <inttypes.h>

@@ -1,4 +1,5 @@
-/* item: a tree from libcbor's stream decoder; its own trees allocate whatever a length claims. */
+/* item: builds the tree with libcbor's stream decoder, because libcbor's own trees allocate any length that the input
+ * declares. */
 #include "common/evidence/kit/item.h"
 #include <cbor.h>
 #include <inttypes.h>
@@ -113,7 +114,7 @@ static const struct item *find(const struct item *map, const struct item *key)
 
 static int take(struct parser *p, unsigned depth, struct item *ret);
 
-static int make_room(struct parser *p, struct item *i, int64_t entries)
+static int allocate_children(struct parser *p, struct item *i, int64_t entries)
 {
     if (entries > ENTRIES_MAX)
         return ERR_FORMAT;
@@ -146,7 +147,7 @@ static int take(struct parser *p, unsigned depth, struct item *ret)
         return ERR_FORMAT;
     if (ret->kind != ITEM_ARRAY && ret->kind != ITEM_MAP)
         return 0;
-    TRY(make_room(p, ret, ret->number));
+    TRY(allocate_children(p, ret, ret->number));
     while (ret->count < (size_t)ret->number)
         TRY(take_entry(p, depth + 1, ret));
     return 0;
@@ -155,7 +156,7 @@ static int take(struct parser *p, unsigned depth, struct item *ret)
 static int finish(const struct parser *p, int rc)
 {
     if (rc != 0)
-        return REFUSE(p->q, FORMAT, "CBOR: malformed, too large, or with a key twice");
+        return REFUSE(p->q, FORMAT, "CBOR: malformed, too large, or has a duplicate key");
     return REQUIRE(p->q, FORMAT, p->c.left.len == 0, "CBOR: %zu bytes after its end", p->c.left.len);
 }
 
@@ -171,7 +172,7 @@ int item_parse_open(struct verification *q, struct bytes data, struct item *ret)
         return item_parse(q, data, ret);
     struct parser p = parser_of(q, field_at(data, 1, data.len - 2));
     *ret = (struct item){.kind = ITEM_MAP, .tag = ITEM_UNTAGGED};
-    int rc = make_room(&p, ret, ENTRIES_MAX);
+    int rc = allocate_children(&p, ret, ENTRIES_MAX);
     while (rc == 0 && p.c.left.len > 0 && ret->count < ENTRIES_MAX)
         rc = take_entry(&p, 1, ret);
     return finish(&p, rc);
@@ -197,7 +198,7 @@ struct bytes item_text(const struct item *i)
     return i->kind == ITEM_TEXT ? i->bytes : BYTES_NONE;
 }
 
-/* A text is quoted, so that "10" cannot stand in for claim 10. */
+/* A string key is quoted, so that the key "10" cannot be mistaken for claim 10. */
 static void describe_pair(struct verification *q, json_t *to, const struct item *key)
 {
     struct buf name;

@@ -1,4 +1,4 @@
-/* jose: Jansson and the strict decoders of common/base, put together. */
+/* jose: combines Jansson with the strict decoders of common/base. */
 #include "common/evidence/kit/jose.h"
 #include <stdio.h>
 #include <string.h>
@@ -41,16 +41,16 @@ const char *jose_text(const json_t *object, const char *key)
 struct bytes jose_base64url(struct verification *q, struct bytes text)
 {
     size_t padded = (text.len + 3) / 4 * 4, len;
-    uint8_t *usual = verification_alloc(q, padded), *data = verification_alloc(q, padded);
-    if (usual == NULL || data == NULL)
+    uint8_t *standard = verification_alloc(q, padded), *data = verification_alloc(q, padded);
+    if (standard == NULL || data == NULL)
         return BYTES_NONE;
-    memset(usual, '=', padded);
+    memset(standard, '=', padded);
     for (size_t i = 0; i < text.len; i++) {
         if (memchr("+/=", text.p[i], 3) != NULL)
             return BYTES_NONE;
-        usual[i] = text.p[i] == '-' ? '+' : text.p[i] == '_' ? '/' : text.p[i];
+        standard[i] = text.p[i] == '-' ? '+' : text.p[i] == '_' ? '/' : text.p[i];
     }
-    return base64_decode(BYTES(usual, padded), data, padded, &len) == 0 ? BYTES(data, len) : BYTES_NONE;
+    return base64_decode(BYTES(standard, padded), data, padded, &len) == 0 ? BYTES(data, len) : BYTES_NONE;
 }
 
 struct bytes jose_hex(struct verification *q, const char *text)

@@ -1,4 +1,4 @@
-/* key: OpenSSL's keys and verifiers behind byte strings. */
+/* key: wraps OpenSSL's keys and signature verification. */
 #include "common/evidence/kit/key.h"
 #include "common/crypto/curve.h"
 #include "common/crypto/hash.h"
@@ -25,7 +25,7 @@ static const struct curve {
 };
 #define CURVE_COUNT (sizeof(curves) / sizeof(curves[0]))
 
-/* The first 16 bytes of x. */
+/* Published test keys, identified by the first 16 bytes of their x coordinate. */
 static const char *const published[] = {
     "212867c52e2b9508b0a420a90560f394", /* Trusted Firmware-A: the CCA platform key */
     "79eba90e8bf450a6751576ad4599b07a", /* Trusted Firmware-M: the initial attestation key */
@@ -199,7 +199,7 @@ bool key_verify(EVP_PKEY *key, const char *alg, struct bytes data, struct bytes 
 
 int key_verify_anchored(struct verification *q, const char *alg, struct bytes data, struct bytes signature)
 {
-    TRY(REQUIRE(q, TRUST, q->anchors->key_count > 0, "no key is trusted to sign it"));
+    TRY(REQUIRE(q, TRUST, q->anchors->key_count > 0, "no trusted key is configured to verify it"));
     for (size_t i = 0; i < q->anchors->key_count; i++) {
         struct bytes spki = q->anchors->keys[i];
         EVP_PKEY *key = key_own(q, key_read(spki));

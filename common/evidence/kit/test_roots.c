@@ -1,6 +1,6 @@
-/* test_roots: the answer of every program that is installed.
+/* test_roots: makes every installed program refuse the test attester's roots.
  *
- * Alone in its file: the linker leaves it out where tests/lib/programs/test_roots.c is linked in. */
+ * The function has its own file so that the linker omits it from test programs, which define their own version. */
 #include "common/evidence/kit/x509.h"
 
 bool x509_takes_test_roots(void)

@@ -1,4 +1,4 @@
-/* x509: what OpenSSL says of a chain or a CRL, asked once for the same bytes. */
+/* x509: lets OpenSSL verify chains and CRLs, and caches the valid signatures. */
 #include "common/evidence/kit/x509.h"
 #include "common/base/clock.h"
 #include "common/evidence/kit/signature_cache.h"
@@ -29,7 +29,7 @@ static bool is_trusted(const struct verification *q, const char *const *pins, co
     return found;
 }
 
-static int read_all(struct verification *q, const struct x509_given *given, STACK_OF(X509) * *ret)
+static int read_certificates(struct verification *q, const struct x509_given *given, STACK_OF(X509) * *ret)
 {
     STACK_OF(X509) * more;
     TRY(x509_read(q, given->texts[0], ret));
@@ -56,15 +56,15 @@ static int find_roots(struct verification *q, const char *const *pins, STACK_OF(
             q->is_out_of_memory |= X509_add_cert(*ret, x, X509_ADD_FLAG_UP_REF) != 1;
     }
     if (sk_X509_num(*ret) == 0 && has_test_root)
-        return REFUSE(q, TEST_KEY, "its root is the test attester's, which a release refuses");
+        return REFUSE(q, TEST_KEY, "it chains to the test attester's root, which release builds refuse");
     return REQUIRE(q, TRUST, sk_X509_num(*ret) > 0, "no trusted root is among its certificates");
 }
 
-/* Not X509_STRICT and no purpose: the leaves of AMD and AWS have neither key ids nor usages. */
+/* X509_STRICT and a purpose cannot be used, because the leaves of AMD and AWS have neither key ids nor key usages. */
 static int build(struct verification *q, const struct x509_given *given, STACK_OF(X509) * *ret)
 {
     STACK_OF(X509) * all, *roots;
-    TRY(read_all(q, given, &all));
+    TRY(read_certificates(q, given, &all));
     TRY(find_roots(q, given->pins, all, &roots));
     int why = X509_V_ERR_OUT_OF_MEM;
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
@@ -80,7 +80,7 @@ static int build(struct verification *q, const struct x509_given *given, STACK_O
     return REQUIRE(q, CHAIN, *ret != NULL, "certificates: %s", X509_verify_cert_error_string(why));
 }
 
-/* Apart from line ends, and NULs behind the last. */
+/* Ignores line endings and trailing NULs. */
 static bool is_same_text(struct bytes given, struct bytes pem)
 {
     size_t i = 0, j = 0;
@@ -101,13 +101,13 @@ static void release_chain(void *chain)
     sk_X509_pop_free(chain, X509_free);
 }
 
-static void identify(const struct verification *q, const struct x509_given *given, uint8_t ret[HASH_LEN])
+static void cache_id(const struct verification *q, const struct x509_given *given, uint8_t ret[HASH_LEN])
 {
     struct th *t = th_begin("memo/chain");
     for (size_t i = 0; i < X509_GIVEN_MAX; i++)
         th_add(t, given->texts[i]);
     th_add(t, q->anchors->certificates);
-    for (size_t i = 0; i < q->anchors->root_count; i++) /* under other roots another chain may hold */
+    for (size_t i = 0; i < q->anchors->root_count; i++) /* other roots may give another chain */
         th_add(t, q->anchors->roots[i]);
     th_add_u64(t, given->is_exact);
     th_finish(t, ret);
@@ -117,12 +117,12 @@ int x509_chain(struct verification *q, const struct x509_given *given, struct x5
 {
     struct x509_chain c = {.valid = {0, UINT64_MAX}};
     STACK_OF(X509) *chain = NULL;
-    identify(q, given, c.id);
-    bool is_known = signature_cache_get(c.id, &chain);
-    if (!is_known)
+    cache_id(q, given, c.id);
+    bool is_cached = signature_cache_get(c.id, &chain);
+    if (!is_cached)
         TRY(build(q, given, &chain));
     int count = sk_X509_num(verification_own(q, chain, release_chain));
-    TRY(REQUIRE(q, CHAIN, count >= 2 && count <= X509_GIVEN_MAX, "a root alone is no chain"));
+    TRY(REQUIRE(q, CHAIN, count >= 2 && count <= X509_GIVEN_MAX, "a root certificate alone is not a chain"));
     for (; c.count < (size_t)count; c.count++) {
         X509 *x = c.at[c.count] = sk_X509_value(chain, (int)c.count);
         uint64_t from_ms = x509_time_ms(X509_get0_notBefore(x));
@@ -132,9 +132,9 @@ int x509_chain(struct verification *q, const struct x509_given *given, struct x5
     }
     TRY(REQUIRE(q, TRUST, is_trusted(q, given->pins, c.at[c.count - 1], c.root),
                 "no trusted root is among its certificates"));
-    if (!is_known && given->is_exact && !is_same_text(given->texts[0], x509_pem(q, c.at, c.count)))
-        return REFUSE(q, CHAIN, "something else than the chain stands among its certificates");
-    if (!is_known)
+    if (!is_cached && given->is_exact && !is_same_text(given->texts[0], x509_pem(q, c.at, c.count)))
+        return REFUSE(q, CHAIN, "its certificate list contains data other than the chain");
+    if (!is_cached)
         signature_cache_put(c.id, chain);
     *ret = c;
     return 0;
@@ -177,11 +177,11 @@ int x509_crl(struct verification *q, struct bytes crl, const struct x509_chain *
     uint8_t id[HASH_LEN];
     X509 *ca = chain->at[issuer];
     X509_CRL *list = verification_own(q, read_crl(crl), release_crl);
-    /* A critical extension makes it a part of a list, or a difference between two. */
+    /* A critical extension marks a partial CRL or a delta CRL. */
     TRY(REQUIRE(q, COLLATERAL, list != NULL && X509_CRL_get_ext_by_critical(list, 1, -1) < 0,
                 "a CRL is missing, malformed or partial"));
     TRY(REQUIRE(q, COLLATERAL, X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(ca)) == 0,
-                "a CRL is of another issuer"));
+                "a CRL is from another issuer"));
     const ASN1_BIT_STRING *key = X509_get0_pubkey_bitstr(ca);
     struct th *t = th_begin("memo/crl");
     th_add(t, crl);

@@ -1,4 +1,4 @@
-/* x509_read: certificates from their bytes, and values from certificates. */
+/* x509_read: parses certificates and reads values from them. */
 #include "common/evidence/kit/x509.h"
 #include <openssl/pem.h>
 #include <string.h>
@@ -10,7 +10,7 @@ static void release(void *all)
     sk_X509_pop_free(all, X509_free);
 }
 
-/* OpenSSL reads BER too; around the signed part that would be bytes which nobody has signed. */
+/* Requires exact DER. OpenSSL also accepts BER, which would let unsigned bytes around the signed part vary. */
 static bool add_der(struct bytes der, STACK_OF(X509) * all)
 {
     uint8_t *again = NULL;
@@ -33,7 +33,7 @@ static bool take_until(struct cursor *c, const char *mark, struct bytes *ret)
            cursor_take(c, strlen(mark), &found) == 0;
 }
 
-/* Not OpenSSL's reader: quotes have certificates without a line break between them. */
+/* OpenSSL's PEM reader cannot be used, because quotes have no line break between their certificates. */
 static bool add_pem(struct bytes text, STACK_OF(X509) * all)
 {
     struct cursor c = {text};

@@ -1,7 +1,7 @@
-/* nitro: the format "nitro": the attestation document of an AWS Nitro enclave.
+/* nitro: verifies the attestation document of an AWS Nitro enclave.
  *
- * Source: attestation_process.md of aws-nitro-enclaves-nsm-api. Genuine documents differ from it:
- * they have no tag, null for what is absent, and up to 1024 bytes in a field. */
+ * Source: attestation_process.md in aws-nitro-enclaves-nsm-api. Real documents differ from that description: they have
+ * no tag, use null for absent fields, and have up to 1024 bytes in a field. */
 #include "common/evidence/chip.h"
 #include "common/evidence/format.h"
 #include "common/evidence/kit/cose.h"
@@ -30,7 +30,7 @@ static int read_pcrs(struct verification *q, const struct item *pcrs)
     return 0;
 }
 
-/* Of "i-0123456789abcdef0-enc0123456789abcdef" the second half changes with each start. */
+/* In "i-0123456789abcdef0-enc0123456789abcdef", the second half changes each time the enclave starts. */
 static struct bytes parent_instance(struct bytes module_id)
 {
     const uint8_t *end = memmem(module_id.p, module_id.len, "-enc", strlen("-enc"));
@@ -40,21 +40,21 @@ static struct bytes parent_instance(struct bytes module_id)
 static int read_document(struct verification *q, const struct item *d)
 {
     json_t *to = q->claims.fields;
-    const struct item *made = item_named(d, "timestamp"), *id = item_named(d, "module_id");
-    TRY(REQUIRE(q, FORMAT, item_text(id).len > 0 && made->kind == ITEM_NUMBER && made->number > 0,
+    const struct item *timestamp = item_named(d, "timestamp"), *id = item_named(d, "module_id");
+    TRY(REQUIRE(q, FORMAT, item_text(id).len > 0 && timestamp->kind == ITEM_NUMBER && timestamp->number > 0,
                 "it lacks module_id or timestamp"));
     TRY(REQUIRE(q, ALGORITHM, bytes_is(item_text(item_named(d, "digest")), "SHA384"), "its digest is not SHA384"));
     item_describe(q, to, "module_id", id);
     chip_describe_text(q, parent_instance(item_text(id)));
     item_describe(q, to, "digest", item_named(d, "digest"));
-    item_describe(q, to, "timestamp_ms", made);
-    field_age(q, (uint64_t)made->number);
+    item_describe(q, to, "timestamp_ms", timestamp);
+    field_age(q, (uint64_t)timestamp->number);
     TRY(read_pcrs(q, item_named(d, "pcrs")));
     for (const char *const *key = LIST_OF("public_key", "user_data", "nonce"); *key != NULL; key++) {
         const struct item *i = item_named(d, *key);
         bool is_absent = i->kind == ITEM_NONE || i->kind == ITEM_NULL;
         TRY(REQUIRE(q, FORMAT, is_absent || (i->kind == ITEM_BYTES && i->bytes.len <= FIELD_MAX),
-                    "its %s is not up to %d bytes", *key, FIELD_MAX));
+                    "its %s is not a byte string of at most %d bytes", *key, FIELD_MAX));
         item_describe(q, to, *key, i);
     }
     json_t *keys = field_set(q, to, "keys", json_array());
@@ -74,7 +74,7 @@ static void describe_envelope(struct verification *q, struct bytes data, const s
     field_number(q, to, "sig_len", c->signature.len);
 }
 
-/* At our time: at the document's own it would be valid for ever. */
+/* Checks the chain at the current time. At the document's own timestamp it would stay valid forever. */
 static int find_key(struct verification *q, const struct item *d, EVP_PKEY **ret)
 {
     const struct item *bundle = item_named(d, "cabundle");
@@ -103,7 +103,7 @@ static int verify(struct verification *q)
     describe_envelope(q, data, &c);
     q->claims.is_read = true;
     TRY(REQUIRE(q, ALGORITHM, bytes_is(c.protected, "\xa1\x01\x38\x22") && !c.has_unprotected,
-                "its headers say something else than ES384"));
+                "its headers must specify only ES384"));
     TRY(find_key(q, &d, &key));
     return REQUIRE(q, SIGNATURE, key_verify(key, c.alg, c.signed_bytes, c.signature),
                    "the document's signature does not verify");

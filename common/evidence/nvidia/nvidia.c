@@ -1,6 +1,6 @@
-/* nvidia: the format "nvidia": the signed measurements of a GPU or a switch.
+/* nvidia: verifies the signed measurements of an NVIDIA GPU or switch.
  *
- * A request GET_MEASUREMENTS, then its response. Source: DMTF DSP0274 (SPDM) 1.1. */
+ * The report is a GET_MEASUREMENTS request followed by its response. Source: DMTF DSP0274 (SPDM) 1.1. */
 #include "common/evidence/nvidia/nvidia.h"
 #include <string.h>
 
@@ -20,7 +20,7 @@ struct report {
 static int read_blocks(struct verification *q, struct cursor c, size_t count)
 {
     json_t *set = field_set(q, q->claims.fields, "measurements", json_object());
-    json_t *all = field_set(q, q->claims.fields, "blocks", json_object()); /* zeros too */
+    json_t *all = field_set(q, q->claims.fields, "blocks", json_object()); /* also the blocks that are zero */
     for (size_t i = 0; i < count; i++) {
         struct cursor block;
         struct bytes value;
@@ -94,7 +94,8 @@ static void describe(struct verification *q, const struct report *r)
     q->claims.is_read = true;
 }
 
-/* "GH100 A01 GSP FMC LF". People want to know it of a broken chain too. */
+/* Also takes the claim `chip` from the leaf's name, such as "GH100 A01 GSP FMC LF". It does so even if the chain is
+ * invalid, because the name helps with diagnosis. */
 static int read_chain(struct verification *q, struct x509_chain *ret)
 {
     STACK_OF(X509) *all = NULL;
@@ -107,7 +108,8 @@ static int read_chain(struct verification *q, struct x509_chain *ret)
     return rc;
 }
 
-/* As an OCTET STRING in the DICE extension of Blackwell or of Hopper, whose structures differ. */
+/* Searches the DICE extension for the FWID as an OCTET STRING, because Blackwell and Hopper use different
+ * structures. */
 static bool certifies(const X509 *leaf, struct bytes fwid)
 {
     uint8_t wanted[2 + FWID_LEN] = {V_ASN1_OCTET_STRING, FWID_LEN};
@@ -125,17 +127,17 @@ static int verify(struct verification *q)
     struct report r = {.head = BYTES_NONE};
     struct x509_chain chain;
     TRY(REQUIRE(q, FORMAT, read_report(q, piece_part(q->piece, "report.bin"), &r) == 0,
-                "not a request for all measurements with its well-formed response"));
+                "not a well-formed request for all measurements followed by its response"));
     describe(q, &r);
     TRY(REQUIRE(q, FORMAT, r.tail.len <= 1 && bytes_is_zero(r.tail), "%zu bytes after its end", r.tail.len));
     TRY(read_chain(q, &chain));
     TRY(x509_in_date(q, &chain));
-    TRY(REQUIRE(q, CHAIN, chain.count == 5, "a device has five certificates, this has %zu", chain.count));
+    TRY(REQUIRE(q, CHAIN, chain.count == 5, "a device must have five certificates, but this one has %zu", chain.count));
     TRY(REQUIRE(q, SIGNATURE, key_verify(X509_get0_pubkey(chain.at[0]), "ES384", r.signed_bytes, r.signature),
                 "the report's signature does not verify"));
     if (r.opaque[OPAQUE_FWID].p != NULL)
         TRY(REQUIRE(q, BINDING, certifies(chain.at[0], r.opaque[OPAQUE_FWID]), "its certificate is for another FWID"));
-    /* The boot ROM's key stays when the firmware changes. */
+    /* The boot ROM's key identifies the device, because it stays the same when the firmware changes. */
     q->is_out_of_memory |= X509_pubkey_digest(chain.at[1], EVP_sha256(), q->claims.key_hash, NULL) != 1;
     field_hex(q, q->claims.fields, "device_id", BYTES_OF(q->claims.key_hash));
     return nvidia_ocsp_verify(q, &chain);

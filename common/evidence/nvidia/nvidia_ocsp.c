@@ -1,4 +1,4 @@
-/* nvidia_ocsp: asks for OCSP answers, and reads them (RFC 6960). */
+/* nvidia_ocsp: fetches and verifies OCSP responses (RFC 6960). */
 #include "common/evidence/nvidia/nvidia.h"
 #include <openssl/ocsp.h>
 #include <stdio.h>
@@ -24,13 +24,13 @@ static void name_item(struct verification *q, const X509 *x, name_text ret)
     (void)snprintf(ret, sizeof(name_text), "nvidia-%s", hex);
 }
 
-static void release(void *answer)
+static void release(void *response)
 {
-    OCSP_BASICRESP_free(answer);
+    OCSP_BASICRESP_free(response);
 }
 
-/* By the issuer, or by a responder that it has certified; at the time when it was signed. */
-static bool is_signed(OCSP_BASICRESP *answer, const struct x509_chain *chain)
+/* The signer must be the issuer or a responder that it certified. Certificates are checked at the time of signing. */
+static bool is_signed(OCSP_BASICRESP *response, const struct x509_chain *chain)
 {
     X509_STORE *store = X509_STORE_new();
     STACK_OF(X509) *others = sk_X509_new_null();
@@ -38,33 +38,33 @@ static bool is_signed(OCSP_BASICRESP *answer, const struct x509_chain *chain)
     for (size_t i = 0; ok && i < chain->count; i++)
         ok = sk_X509_push(others, chain->at[i]) > 0;
     if (ok) {
-        uint64_t made_ms = x509_time_ms(OCSP_resp_get0_produced_at(answer));
-        X509_VERIFY_PARAM_set_time(X509_STORE_get0_param(store), (time_t)(made_ms / 1000));
-        ok = OCSP_basic_verify(answer, others, store, OCSP_NOEXPLICIT) == 1;
+        uint64_t produced_ms = x509_time_ms(OCSP_resp_get0_produced_at(response));
+        X509_VERIFY_PARAM_set_time(X509_STORE_get0_param(store), (time_t)(produced_ms / 1000));
+        ok = OCSP_basic_verify(response, others, store, OCSP_NOEXPLICIT) == 1;
     }
     sk_X509_free(others);
     X509_STORE_free(store);
     return ok;
 }
 
-/* What it says of chain->at[i]. */
-static int read_answer(struct verification *q, struct bytes der, const struct x509_chain *chain, size_t i,
-                       struct collateral_label *label, int *ret_status)
+/* Verifies a response and returns the status that it gives chain->at[i]. */
+static int read_response(struct verification *q, struct bytes der, const struct x509_chain *chain, size_t i,
+                         struct collateral_label *label, int *ret_status)
 {
-    const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* they only name it */
+    const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* only for the certificate's id */
     ASN1_GENERALIZEDTIME *from = NULL, *until = NULL;
     bool found = false;
     OCSP_RESPONSE *whole = der.len > 0 ? d2i_OCSP_RESPONSE(NULL, &der.p, (long)der.len) : NULL;
-    OCSP_BASICRESP *answer = verification_own(q, whole != NULL ? OCSP_response_get1_basic(whole) : NULL, release);
+    OCSP_BASICRESP *response = verification_own(q, whole != NULL ? OCSP_response_get1_basic(whole) : NULL, release);
     OCSP_RESPONSE_free(whole);
-    TRY(REQUIRE(q, COLLATERAL, answer != NULL && is_signed(answer, chain),
-                "an OCSP answer is malformed, or not signed for its issuer"));
+    TRY(REQUIRE(q, COLLATERAL, response != NULL && is_signed(response, chain),
+                "an OCSP response is malformed, or not signed by the issuer or its responder"));
     for (size_t h = 0; h < sizeof(hashes) / sizeof(hashes[0]) && !found; h++) {
         OCSP_CERTID *id = OCSP_cert_to_id(hashes[h], chain->at[i], chain->at[i + 1]);
-        found = id != NULL && OCSP_resp_find_status(answer, id, ret_status, NULL, NULL, &from, &until) == 1;
+        found = id != NULL && OCSP_resp_find_status(response, id, ret_status, NULL, NULL, &from, &until) == 1;
         OCSP_CERTID_free(id);
     }
-    TRY(REQUIRE(q, COLLATERAL, found, "an OCSP answer is about another certificate"));
+    TRY(REQUIRE(q, COLLATERAL, found, "an OCSP response is about another certificate"));
     x509_collateral_dates(q, (struct validity){x509_time_ms(from), x509_time_ms(until)}, label);
     return 0;
 }
@@ -81,7 +81,7 @@ int nvidia_ocsp_verify(struct verification *q, const struct x509_chain *chain)
         verification_caveat(q, item.count == 0, &caveat_no_revocation);
         if (item.count == 0)
             continue;
-        TRY(read_answer(q, piece_part(&item, "ocsp.der"), chain, i, NULL, &status));
+        TRY(read_response(q, piece_part(&item, "ocsp.der"), chain, i, NULL, &status));
         TRY(REQUIRE(q, REVOCATION, status == V_OCSP_CERTSTATUS_GOOD, "a certificate is %s (%s)",
                     OCSP_cert_status_str(status), name));
     }
@@ -94,10 +94,10 @@ int nvidia_ocsp_endorse(struct verification *q, struct collateral_label *label)
     int status;
     TRY(nvidia_chain(q, &chain));
     name_item(q, chain.at[0], label->name);
-    return read_answer(q, piece_part(q->piece, "ocsp.der"), &chain, 0, label, &status);
+    return read_response(q, piece_part(q->piece, "ocsp.der"), &chain, 0, label, &status);
 }
 
-static struct bytes question(struct verification *q, const X509 *x, const X509 *issuer)
+static struct bytes build_request(struct verification *q, const X509 *x, const X509 *issuer)
 {
     OCSP_REQUEST *request = OCSP_REQUEST_new();
     OCSP_CERTID *id = OCSP_cert_to_id(EVP_sha384(), x, issuer);
@@ -127,12 +127,12 @@ int nvidia_ocsp_fetch(struct verification *q, const struct fetcher *f)
     TRY(nvidia_chain(q, &chain));
     for (size_t i = 0; i + 1 < chain.count; i++) {
         struct piece item = {.format = bytes_str("nvidia")};
-        struct bytes answer;
+        struct bytes response;
         if (!names_responder(chain.at[i]))
             continue;
-        r.post = question(q, chain.at[i], chain.at[i + 1]);
-        TRY(f->ask(f->arg, q, &r, &answer, NULL));
-        piece_add(&item, "ocsp.der", answer);
+        r.post = build_request(q, chain.at[i], chain.at[i + 1]);
+        TRY(f->ask(f->arg, q, &r, &response, NULL));
+        piece_add(&item, "ocsp.der", response);
         piece_add(&item, "chain.pem", x509_pem(q, &chain.at[i], chain.count - i));
         TRY(f->keep(f->arg, q, &item));
     }

@@ -1,4 +1,4 @@
-/* nvidia_rim: xmlsec checks the signature, with a key that our own chain has vouched for. */
+/* nvidia_rim: verifies the signer's chain itself, and lets xmlsec check the signature with that key. */
 #include "common/evidence/nvidia/nvidia_rim.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/kit/x509.h"
@@ -8,7 +8,7 @@
 #include <xmlsec/openssl/crypto.h>
 #include <xmlsec/openssl/evp.h>
 #include <xmlsec/xmldsig.h>
-/* It needs the types of those above. */
+/* This header needs the types from those above. */
 #include <xmlsec/errors.h>
 
 /* NVIDIA CoRIM signing Root CA */
@@ -31,7 +31,7 @@ static void release_context(void *context)
     xmlSecDSigCtxDestroy(context);
 }
 
-/* This element or the next one of that name. */
+/* Returns this element or the next sibling that has the name. */
 static xmlNode *named(xmlNode *n, const char *name)
 {
     while (n != NULL && (n->type != XML_ELEMENT_NODE || strcmp((const char *)n->name, name) != 0))
@@ -44,7 +44,7 @@ static xmlNode *child(xmlNode *n, const char *name)
     return n != NULL ? named(n->children, name) : NULL;
 }
 
-static const char *kept(struct verification *q, xmlChar *text)
+static const char *own_text(struct verification *q, xmlChar *text)
 {
     const char *owned = verification_own(q, text, xmlFree);
     return owned != NULL ? owned : "";
@@ -52,7 +52,7 @@ static const char *kept(struct verification *q, xmlChar *text)
 
 static const char *attribute(struct verification *q, xmlNode *n, const char *name)
 {
-    return kept(q, xmlGetProp(n, (const xmlChar *)name));
+    return own_text(q, xmlGetProp(n, (const xmlChar *)name));
 }
 
 static int find_signer(struct verification *q, xmlNode *signature, struct x509_chain *ret)
@@ -61,12 +61,13 @@ static int find_signer(struct verification *q, xmlNode *signature, struct x509_c
     xmlNode *n = child(child(child(signature, "KeyInfo"), "X509Data"), "X509Certificate");
     buf_init(&pem, 8 * PIECE_PART_MAX);
     for (; n != NULL; n = named(n->next, "X509Certificate"))
-        buf_printf(&pem, "-----BEGIN CERTIFICATE-----%s-----END CERTIFICATE-----", kept(q, xmlNodeGetContent(n)));
+        buf_printf(&pem, "-----BEGIN CERTIFICATE-----%s-----END CERTIFICATE-----", own_text(q, xmlNodeGetContent(n)));
     TRY(x509_chain(q, &(struct x509_given){{verification_take_buf(q, &pem)}, pins, false}, ret));
     return x509_in_date(q, ret);
 }
 
-/* Over the whole document: no other reference, and no transform that could leave something out. */
+/* The signature must cover the whole document. Other references, and transforms that could omit content, are
+ * refused. */
 static bool is_signed(struct verification *q, xmlNode *signature, X509 *signer)
 {
     xmlSecTransformId allowed[] = {
@@ -95,7 +96,7 @@ static int read_resource(struct verification *q, xmlNode *n, json_t *to)
     char name[32];
     if (text_u64(attribute(q, n, "index"), "", 0, 254, &index, NULL) != 0 ||
         text_u64(attribute(q, n, "alternatives"), "", 1, 16, &count, NULL) != 0)
-        return REFUSE(q, FORMAT, "a resource has no index, or not 1 to 16 alternatives");
+        return REFUSE(q, FORMAT, "a resource must have an index and 1 to 16 alternatives");
     (void)snprintf(name, sizeof(name), "%u", (unsigned)index + 1);
     TRY(REQUIRE(q, FORMAT, json_object_get(to, name) == NULL, "measurement %s is given twice", name));
     json_t *values = field_set(q, to, name, json_array());
@@ -114,7 +115,7 @@ int nvidia_rim_read(struct verification *q, struct bytes xml, json_t *to)
     xmlDoc *document =
         verification_own(q, xmlReadMemory((const char *)xml.p, (int)xml.len, NULL, NULL, options), release_document);
     struct x509_chain chain;
-    TRY(REQUIRE(q, FORMAT, document != NULL && document->intSubset == NULL, "no XML, or with a DTD"));
+    TRY(REQUIRE(q, FORMAT, document != NULL && document->intSubset == NULL, "it is not XML, or it has a DTD"));
     xmlNode *top = named(document->children, "SoftwareIdentity"), *signature = child(top, "Signature");
     TRY(REQUIRE(q, FORMAT, signature != NULL, "no signed SoftwareIdentity"));
     TRY(find_signer(q, signature, &chain));

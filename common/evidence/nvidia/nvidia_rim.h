@@ -1,14 +1,14 @@
-/* nvidia_rim: NVIDIA's signed manifests of reference values (TCG RIM: SWID with XML-DSig).
+/* nvidia_rim: reads NVIDIA's signed manifests of reference values (TCG RIM, which is SWID with XML-DSig).
  *
- * Only enfilade-manifest is linked with this: nodes read no XML. */
+ * Only enfilade-manifest links this file, so nodes never parse XML. */
 #ifndef ENFILADE_EVIDENCE_NVIDIA_RIM_H
 #define ENFILADE_EVIDENCE_NVIDIA_RIM_H
 
 #include "common/evidence/kit/field.h"
 
-bool nvidia_rim_init(void); /* once */
-/* Verifies it at q->now_ms, and adds a list of hex values to `to` for each active measurement, by
- * its index in a report. ERR_EVIDENCE, also when `to` has that index already. */
+bool nvidia_rim_init(void); /* call it once */
+/* Verifies the manifest at q->now_ms. For each active measurement, adds a list of hex values to `to` under the
+ * measurement's index in a report. Returns ERR_EVIDENCE, also if `to` already has that index. */
 MUST_CHECK int nvidia_rim_read(struct verification *q, struct bytes xml, json_t *to);
 
 #endif

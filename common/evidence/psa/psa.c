@@ -1,4 +1,4 @@
-/* psa: the format "psa": a PSA attestation token, of RFC 9783 or of the two profiles before it. */
+/* psa: verifies a PSA attestation token in the profile of RFC 9783 or in one of the two earlier profiles. */
 #include "common/evidence/psa/psa.h"
 
 enum { SOFTWARE_MEASUREMENT = 2, SOFTWARE_SIGNER = 5 };
@@ -17,7 +17,7 @@ static int read_software(struct verification *q, const struct item *all)
 {
     if (all->kind == ITEM_NONE)
         return 0;
-    TRY(REQUIRE(q, FORMAT, all->kind == ITEM_ARRAY && all->count > 0, "its software components are no list"));
+    TRY(REQUIRE(q, FORMAT, all->kind == ITEM_ARRAY && all->count > 0, "its software components are not a list"));
     json_t *measurements = field_set(q, q->claims.fields, "software", json_array());
     json_t *signers = field_set(q, q->claims.fields, "software_signers", json_array());
     for (size_t i = 0; i < all->count; i++) {
@@ -35,10 +35,10 @@ int psa_read(struct verification *q, const struct item *token, const struct psa_
     struct bytes implementation = item_bytes(item_get(token, labels->implementation));
     const struct item *lifecycle = item_get(token, labels->lifecycle);
     TRY(REQUIRE(q, FORMAT, psa_is_hash(item_bytes(item_get(token, labels->nonce))),
-                "it has not one nonce of 32, 48 or 64 bytes"));
+                "it must have one nonce of 32, 48 or 64 bytes"));
     TRY(REQUIRE(q, FORMAT, instance.len == 33 && instance.p[0] == 1 && implementation.len == 32,
                 "its instance or implementation id is missing or malformed"));
-    TRY(REQUIRE(q, FORMAT, lifecycle->kind == ITEM_NUMBER, "it tells no lifecycle"));
+    TRY(REQUIRE(q, FORMAT, lifecycle->kind == ITEM_NUMBER, "it has no lifecycle claim"));
     field_hex(q, q->claims.fields, "instance_id", instance);
     field_hex(q, q->claims.fields, "implementation_id", implementation);
     item_describe(q, q->claims.fields, "lifecycle", lifecycle);
@@ -57,7 +57,7 @@ int psa_authenticate(struct verification *q, const struct cose *c)
 static int find_labels(struct verification *q, const struct item *token, const struct psa_labels **ret)
 {
     const struct item *profile = item_get(token, psa_labels.profile);
-    const struct item *legacy = item_get(token, legacy_labels.profile); /* it was optional */
+    const struct item *legacy = item_get(token, legacy_labels.profile); /* optional in that profile */
     bool is_known = bytes_is(item_text(profile), "tag:psacertified.org,2023:psa#tfm") ||
                     bytes_is(item_text(profile), "http://arm.com/psa/2.0.0");
     *ret = profile->kind != ITEM_NONE ? &psa_labels : &legacy_labels;
@@ -71,7 +71,7 @@ static int check_mandatory(struct verification *q, const struct item *token, boo
     bool has_none = item_get(token, LEGACY_NO_SOFTWARE)->kind != ITEM_NONE;
     bool has_some = claims_at(&q->claims, "software") != NULL;
     TRY(REQUIRE(q, FORMAT, has_some ? !has_none : has_none && is_legacy,
-                "it must either list software components or say that it has none"));
+                "it must either list software components or declare that it has none"));
     TRY(REQUIRE(q, FORMAT, item_get(token, is_legacy ? psa_labels.nonce : legacy_labels.nonce)->kind == ITEM_NONE,
                 "it has two nonces"));
     TRY(REQUIRE(q, FORMAT, !is_legacy || item_bytes(item_get(token, LEGACY_BOOT_SEED)).len >= 32,

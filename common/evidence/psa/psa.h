@@ -1,4 +1,4 @@
-/* psa: the claims that a PSA token shares with the platform token of Arm CCA (RFC 9783). */
+/* psa: reads the claims that a PSA token (RFC 9783) shares with the platform token of Arm CCA. */
 #ifndef ENFILADE_EVIDENCE_PSA_H
 #define ENFILADE_EVIDENCE_PSA_H
 
@@ -12,9 +12,9 @@ struct psa_labels {
 extern const struct psa_labels psa_labels;
 
 bool psa_is_hash(struct bytes data); /* 32, 48 or 64 bytes */
-/* Checks them, and writes the claims that PSA_RULES read. Software components may be absent. */
+/* Checks the shared claims, and writes those that PSA_RULES read. Software components may be absent. */
 MUST_CHECK int psa_read(struct verification *q, const struct item *token, const struct psa_labels *labels);
-/* Signature and lifecycle. */
+/* Checks the signature and the lifecycle state. */
 MUST_CHECK int psa_authenticate(struct verification *q, const struct cose *c);
 
 /* clang-format off */

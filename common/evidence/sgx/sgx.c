@@ -1,4 +1,4 @@
-/* sgx: the format "sgx": the DCAP quote of an Intel SGX enclave. */
+/* sgx: verifies the DCAP quote of an Intel SGX enclave. */
 #include "common/evidence/dcap/dcap.h"
 
 #define ATTRIBUTE_INIT 1u

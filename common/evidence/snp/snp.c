@@ -1,14 +1,15 @@
-/* snp: the format "snp": a report, its signature, its caveats, its keys in a policy. */
+/* snp: verifies an SEV-SNP report, and defines the format's caveats and policy keys. */
 #include "common/evidence/snp/snp.h"
 
 #define POLICY_MIGRATE_MA (1u << 18)
 #define POLICY_DEBUG (1u << 19)
 #define PLATFORM_ALIAS_CHECKED (1u << 5)
 
-const struct caveat snp_milan = {"milan", CHECK_POLICY, false, "it is of a Milan, whose reports can be forged"};
-const struct caveat snp_report_v2 = {"report-v2", CHECK_POLICY, false, "its firmware is too old to name the processor"};
+const struct caveat snp_milan = {"milan", CHECK_POLICY, false,
+                                 "it comes from a Milan CPU, whose reports can be forged"};
+const struct caveat snp_report_v2 = {"report-v2", CHECK_POLICY, false, "its firmware is too old to identify the CPU"};
 const struct caveat snp_old_tcb = {"old-tcb", CHECK_TCB, false,
-                                   "its firmware or microcode is below the built-in floor"};
+                                   "its firmware or microcode is below the built-in minimum"};
 const struct caveat snp_no_alias_check = {"no-alias-check", CHECK_POLICY, false,
                                           "its memory was not checked for aliases (BadRAM)"};
 

@@ -1,6 +1,6 @@
-/* snp: the attestation report of an AMD SEV-SNP guest, versions 2 to 5.
+/* snp: declares the parts of the verifier for AMD SEV-SNP attestation reports, versions 2 to 5.
  *
- * Sources: AMD 56860 (the report), AMD 57230 (certificates and their service). */
+ * Sources: AMD 56860 (the report) and AMD 57230 (certificates and the key distribution service). */
 #ifndef ENFILADE_EVIDENCE_SNP_H
 #define ENFILADE_EVIDENCE_SNP_H
 
@@ -16,8 +16,8 @@ struct snp_product {
     const char *name, *lower_name;
     const char *root; /* the fingerprint of its ARK */
     size_t chip_id_len;
-    int tcb_at[SNP_COMPONENTS];    /* the byte of a TCB_VERSION; -1: it has none */
-    uint8_t floor[SNP_COMPONENTS]; /* below it: the caveat old-tcb */
+    int tcb_at[SNP_COMPONENTS];    /* each component's byte in a TCB_VERSION, or -1 */
+    uint8_t floor[SNP_COMPONENTS]; /* a lower TCB gets the caveat old-tcb */
 };
 enum { SNP_MILAN, SNP_GENOA, SNP_TURIN, SNP_PRODUCTS };
 extern const struct snp_product snp_products[SNP_PRODUCTS];
@@ -27,27 +27,27 @@ struct snp_report {
     uint8_t signature[96]; /* r ‖ s, big-endian */
     uint64_t version, policy, platform_info, vmpl;
     bool is_vlek;
-    const struct snp_product *product; /* NULL: version 2 does not tell; Milan or Genoa */
+    const struct snp_product *product; /* NULL for version 2, which may be Milan or Genoa */
     uint8_t reported[SNP_COMPONENTS];
-    uint8_t least[SNP_COMPONENTS]; /* of the reported, the committed and the launch's TCB */
+    uint8_t least[SNP_COMPONENTS]; /* the minimum of the reported, committed and launch TCB */
 };
 
-/* snp_report.c. Writes its fields into `to`. */
+/* snp_report.c: parses a report and writes its fields into `to`. */
 MUST_CHECK int snp_report_read(struct verification *q, struct bytes data, json_t *to, struct snp_report *ret);
 
-/* snp_keys.c. The certified, unrevoked key of this chip at this TCB, from `leaf` or else from
- * collateral. Sets r->product. */
+/* snp_keys.c: finds the certified, unrevoked key of this chip at this TCB, in `leaf` or otherwise in the collateral.
+ * Sets r->product. */
 MUST_CHECK int snp_keys_find(struct verification *q, struct snp_report *r, struct bytes leaf, EVP_PKEY **ret);
 MUST_CHECK int snp_keys_endorse(struct verification *q, struct collateral_label *label);
 MUST_CHECK int snp_keys_fetch(struct verification *q, const struct snp_report *r, struct bytes leaf,
                               const struct fetcher *f);
 
-/* snp.c. Adds the caveats, and the claims that SNP_RULES read. */
+/* snp.c: verifies a parsed report, and adds its caveats and the claims that SNP_RULES read. */
 MUST_CHECK int snp_authenticate(struct verification *q, struct snp_report *r, struct bytes leaf);
 
 extern const struct caveat snp_milan, snp_report_v2, snp_old_tcb, snp_no_alias_check;
 #define SNP_CAVEATS &snp_milan, &snp_report_v2, &snp_old_tcb, &snp_no_alias_check, &caveat_no_revocation
-/* Of the platform, for a report whose fields stand at the path `at`. */
+/* The rules about the platform, for a report whose claims are under the path `at`. */
 /* clang-format off */
 #define SNP_RULES(at, flags_) \
     RULE("product", TEXT, "product", 0, .words = LIST_OF("milan", "genoa", "turin")), \

@@ -1,7 +1,7 @@
-/* snp_keys: AMD's certificates: ARK, then ASK and VCEK, or ASVK and VLEK.
+/* snp_keys: verifies and fetches AMD's certificate chains, which are ARK, ASK, VCEK or ARK, ASVK, VLEK.
  *
- * Items of collateral: "snp-genoa-vcek" has the two upper ones and the CRL; "snp-CHIP-TCB" has a
- * VCEK with the two above it, for hosts that give their guests none. */
+ * There are two kinds of collateral item. One like "snp-genoa-vcek" holds the two upper certificates and the CRL.
+ * "snp-CHIP-TCB" holds a VCEK with its chain, for hosts that do not supply it to their VMs. */
 #include "common/evidence/snp/snp.h"
 #include <stdio.h>
 #include <string.h>
@@ -28,13 +28,13 @@ static void name_chip(struct bytes chip_id, const uint8_t tcb[SNP_COMPONENTS], n
     (void)snprintf(ret, sizeof(name_text), "snp-%s-%s", id_hex, tcb_hex);
 }
 
-/* A report of version 2 from Turin would have an ambiguous TCB. */
+/* A version 2 report is not accepted from Turin, because its TCB layout would be ambiguous. */
 static bool may_be(const struct snp_report *r, size_t product)
 {
     return r->product != NULL ? r->product == &snp_products[product] : product != SNP_TURIN;
 }
 
-/* By the name of an ASK or ASVK; NULL: it is none of that kind. */
+/* Returns the product that an ASK or ASVK names, or NULL if x is not such a certificate. */
 static const struct snp_product *signs_for(const X509 *x, bool is_vlek)
 {
     for (size_t i = 0; i < SNP_PRODUCTS; i++) {
@@ -53,7 +53,7 @@ static int read_tcb(struct verification *q, const X509 *leaf, const struct snp_p
         struct cursor c = {x509_extension(leaf, oids[i])};
         uint64_t level = 0;
         if (p->tcb_at[i] >= 0 && (x509_take_number(&c, &level) != 0 || c.left.len > 0 || level > UINT8_MAX))
-            return REFUSE(q, KEY, "the certificate's extension %s is absent, malformed or there twice", oids[i]);
+            return REFUSE(q, KEY, "the certificate's extension %s is missing, malformed or duplicated", oids[i]);
         ret[i] = (uint8_t)level;
     }
     return 0;
@@ -63,8 +63,7 @@ static int check_leaf(struct verification *q, const struct snp_report *r, const 
 {
     uint8_t tcb[SNP_COMPONENTS];
     TRY(read_tcb(q, leaf, r->product, tcb));
-    TRY(REQUIRE(q, KEY, memcmp(tcb, r->reported, sizeof(tcb)) == 0,
-                "the certificate is for another TCB than the reported one"));
+    TRY(REQUIRE(q, KEY, memcmp(tcb, r->reported, sizeof(tcb)) == 0, "the certificate does not match the reported TCB"));
     if (r->is_vlek) {
         struct cursor c = {x509_extension(leaf, OID "5")};
         struct bytes provider;
@@ -74,12 +73,12 @@ static int check_leaf(struct verification *q, const struct snp_report *r, const 
     }
     size_t len = r->product->chip_id_len;
     TRY(REQUIRE(q, KEY, !bytes_is_zero(r->chip_id), "the host masks the chip's id"));
-    bool is_same = bytes_equal(x509_extension(leaf, OID "4"), field_at(r->chip_id, 0, len)); /* no DER */
+    bool is_same = bytes_equal(x509_extension(leaf, OID "4"), field_at(r->chip_id, 0, len)); /* not DER-encoded */
     return REQUIRE(q, KEY, is_same && bytes_is_zero(field_at(r->chip_id, len, 64 - len)),
-                   "the VCEK is of another chip");
+                   "the VCEK is for another chip");
 }
 
-/* The report chooses the root. What the host gave, else what collateral has, leads there. */
+/* The report's product selects the root. The chain comes from the host, or otherwise from the collateral. */
 static int find_chain(struct verification *q, const struct snp_report *r, struct bytes leaf, struct x509_chain *ret)
 {
     const char *pins[SNP_PRODUCTS + 1] = {NULL};
@@ -129,7 +128,7 @@ int snp_keys_find(struct verification *q, struct snp_report *r, struct bytes lea
     TRY(find_chain(q, r, leaf, &chain));
     TRY(x509_in_date(q, &chain));
     TRY(REQUIRE(q, KEY, bytes_is(x509_name(chain.at[0]), r->is_vlek ? "SEV-VLEK" : "SEV-VCEK"),
-                "the report names another kind of key than the certificate"));
+                "the report and the certificate name different kinds of key"));
     const struct snp_product *p = signs_for(chain.at[1], r->is_vlek);
     TRY(REQUIRE(q, CHAIN, chain.count == 3 && p != NULL && may_be(r, (size_t)(p - snp_products)),
                 "the certificates are for another product or kind of key"));
@@ -146,7 +145,7 @@ static int endorse_chip(struct verification *q, const struct x509_chain *chain, 
     uint8_t tcb[SNP_COMPONENTS];
     const struct snp_product *p = signs_for(chain->at[1], false);
     struct bytes chip_id = x509_extension(chain->at[0], OID "4");
-    TRY(REQUIRE(q, COLLATERAL, p != NULL && chip_id.len > 0, "leaf.der is no VCEK"));
+    TRY(REQUIRE(q, COLLATERAL, p != NULL && chip_id.len > 0, "leaf.der is not a VCEK"));
     TRY(read_tcb(q, chain->at[0], p, tcb));
     name_chip(chip_id, tcb, label->name);
     x509_collateral_dates(q, chain->valid, label);
@@ -168,7 +167,7 @@ int snp_keys_endorse(struct verification *q, struct collateral_label *label)
     bool is_vlek = signs_for(chain.at[0], true) != NULL;
     const struct snp_product *p = signs_for(chain.at[0], is_vlek);
     TRY(REQUIRE(q, COLLATERAL, p != NULL, "intermediate.pem is neither an ASK nor an ASVK"));
-    /* A CRL that revokes this very ASK must get to the nodes too. */
+    /* Only the CRL's signature is checked here, because a CRL that revokes this ASK must also reach the nodes. */
     struct x509_chain root = {.at = {chain.at[1]}, .count = 1};
     TRY(x509_crl(q, piece_part(q->piece, "crl.der"), &root, 0, &valid));
     name_product(p, is_vlek, label->name);
@@ -177,16 +176,16 @@ int snp_keys_endorse(struct verification *q, struct collateral_label *label)
     return 0;
 }
 
-static int fetch_item(struct verification *q, const struct fetcher *f, const char *folder, const char *file,
+static int fetch_item(struct verification *q, const struct fetcher *f, const char *base_path, const char *file,
                       const char *part)
 {
     struct fetch_request r = {.service = "amd", .default_url = "https://kdsintf.amd.com"};
     struct piece item = {.format = bytes_str("snp")};
     struct bytes body;
-    (void)snprintf(r.path, sizeof(r.path), "%s/cert_chain", folder);
+    (void)snprintf(r.path, sizeof(r.path), "%s/cert_chain", base_path);
     TRY(f->ask(f->arg, q, &r, &body, NULL));
     piece_add(&item, "intermediate.pem", body); /* the ARK follows in it */
-    (void)snprintf(r.path, sizeof(r.path), "%s/%s", folder, file);
+    (void)snprintf(r.path, sizeof(r.path), "%s/%s", base_path, file);
     TRY(f->ask(f->arg, q, &r, &body, NULL));
     piece_add(&item, part, body);
     return f->keep(f->arg, q, &item);
@@ -195,24 +194,24 @@ static int fetch_item(struct verification *q, const struct fetcher *f, const cha
 static int fetch_for(struct verification *q, const struct snp_report *r, const struct snp_product *p, bool has_leaf,
                      const struct fetcher *f)
 {
-    char folder[32], id[2 * 64 + 1], fmc[16] = "", file[256];
+    char base_path[32], id[2 * 64 + 1], fmc[16] = "", file[256];
     const uint8_t *tcb = r->reported;
-    (void)snprintf(folder, sizeof(folder), "/%s/v1/%s", kind_of(r->is_vlek), p->name);
-    TRY(fetch_item(q, f, folder, "crl", "crl.der"));
-    if (has_leaf || r->is_vlek) /* only its provider has a VLEK */
+    (void)snprintf(base_path, sizeof(base_path), "/%s/v1/%s", kind_of(r->is_vlek), p->name);
+    TRY(fetch_item(q, f, base_path, "crl", "crl.der"));
+    if (has_leaf || r->is_vlek) /* only the cloud provider can fetch a VLEK */
         return 0;
     hex_encode(field_at(r->chip_id, 0, p->chip_id_len), id);
     if (p->tcb_at[SNP_FMC] >= 0)
         (void)snprintf(fmc, sizeof(fmc), "fmcSPL=%u&", tcb[SNP_FMC]);
     (void)snprintf(file, sizeof(file), "%s?%sblSPL=%u&teeSPL=%u&snpSPL=%u&ucodeSPL=%u", id, fmc, tcb[SNP_BL],
                    tcb[SNP_TEE], tcb[SNP_SNP], tcb[SNP_UCODE]);
-    return fetch_item(q, f, folder, file, "leaf.der");
+    return fetch_item(q, f, base_path, file, "leaf.der");
 }
 
 int snp_keys_fetch(struct verification *q, const struct snp_report *r, struct bytes leaf, const struct fetcher *f)
 {
     if (r->product == NULL && leaf.len == 0)
-        return REFUSE(q, COLLATERAL, "a report of version 2 does not name its product: its host must give the VCEK");
+        return REFUSE(q, COLLATERAL, "a version 2 report does not name its product, so its host must supply the VCEK");
     for (size_t i = 0; i < SNP_PRODUCTS; i++)
         if (may_be(r, i))
             TRY(fetch_for(q, r, &snp_products[i], leaf.len > 0, f));

@@ -1,4 +1,4 @@
-/* snp_report: the layout of a report, and what it may not contain. */
+/* snp_report: parses a report and checks its reserved fields. */
 #include "common/evidence/snp/snp.h"
 #include <string.h>
 
@@ -145,7 +145,7 @@ static void describe(struct verification *q, struct bytes data, json_t *to, cons
     field_printf(q, to, "committed_fw", "%u.%u.%u", firmware[6], firmware[5], firmware[4]);
 }
 
-/* PLATFORM_INFO is not among them: genuine reports have bits there that no document names. */
+/* PLATFORM_INFO is not checked, because real reports set undocumented bits in it. */
 static bool has_reserved(struct verification *q, struct bytes data, json_t *to, uint64_t version)
 {
     static const struct field ranges[] = {
@@ -171,13 +171,13 @@ static int check(struct verification *q, struct bytes data, json_t *to, const st
     uint64_t flags = field_le(data, AT_FLAGS, 4);
     TRY(REQUIRE(q, FORMAT, !has_reserved(q, data, to, r->version), "reserved bytes are not zero"));
     TRY(REQUIRE(q, FORMAT, (r->policy >> 17 & 1) == 1 && r->policy >> 26 == 0,
-                "reserved bits of the guest's policy are wrong"));
-    TRY(REQUIRE(q, FORMAT, r->version == 2 || r->product != NULL, "the processor is none of Milan, Genoa, Turin"));
+                "reserved bits of the guest policy are wrong"));
+    TRY(REQUIRE(q, FORMAT, r->version == 2 || r->product != NULL, "the CPU is not Milan, Genoa or Turin"));
     TRY(REQUIRE(q, ALGORITHM, field_le(data, AT_ALGORITHM, 4) == 1, "not ECDSA P-384 with SHA-384"));
     TRY(REQUIRE(q, KEY, (flags & 2) == 0 && flags >> 2 <= 1, "signed by neither a VCEK nor a VLEK"));
     if (!bytes_is_zero(field_at(data, AT_R + 48, 24)) || !bytes_is_zero(field_at(data, AT_S + 48, 24)))
         return REFUSE(q, SIGNATURE, "r or s of the signature is too large");
-    return r->vmpl <= 3 ? 0 : REFUSE(q, VMPL, "the host asked for this report, not the guest");
+    return r->vmpl <= 3 ? 0 : REFUSE(q, VMPL, "this report was requested by the host, not by the VM");
 }
 
 int snp_report_read(struct verification *q, struct bytes data, json_t *to, struct snp_report *ret)

@@ -1,4 +1,4 @@
-/* tdx: the format "tdx": a guest's report, its caveats, its keys in a policy. */
+/* tdx: verifies a TDX quote, and defines the format's caveats and policy keys. */
 #include "common/evidence/tdx/tdx.h"
 
 #define AT_ATTRIBUTES 120

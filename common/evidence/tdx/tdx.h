@@ -1,4 +1,4 @@
-/* tdx: the DCAP quote of an Intel TDX guest, for the formats that contain one. */
+/* tdx: parses the DCAP quote of an Intel TDX VM, for the formats that contain one. */
 #ifndef ENFILADE_EVIDENCE_TDX_H
 #define ENFILADE_EVIDENCE_TDX_H
 
@@ -7,7 +7,7 @@
 #define TDX_AT_MRTD 136 /* in the quote's body */
 #define TDX_AT_REPORT_DATA 520
 
-/* Writes its fields into `to` and adds its caveats; dcap_authenticate is to follow. */
+/* Writes the quote's fields into `to` and adds its caveats. The caller must then call dcap_authenticate. */
 MUST_CHECK int tdx_read(struct verification *q, struct bytes data, json_t *to, struct dcap_quote *ret);
 
 extern const struct caveat tdx_sept_ve, tdx_perfmon;

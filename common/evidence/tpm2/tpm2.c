@@ -102,10 +102,10 @@ static int read_public(struct verification *q, struct bytes public, const struct
     TRY(verification_record(q, CHECK_KEY, tpm2_public_parse(public, &ak, q->err)));
     TRY(verification_record(q, CHECK_KEY, tpm2_public_check_ak(&ak, q->err)));
     TRY(REQUIRE(q, ALGORITHM, ak.scheme == sig->scheme && ak.scheme_hash == sig->hash->id,
-                "the signature is not of the key's scheme and hash"));
+                "the signature does not use the key's scheme and hash"));
     sha256(public, q->claims.key_hash);
     *ret = key_own(q, tpm2_public_key(&ak));
-    return REQUIRE(q, KEY, *ret != NULL, "attestation key: it is no valid key");
+    return REQUIRE(q, KEY, *ret != NULL, "attestation key: it is not a valid key");
 }
 
 static void describe_google(struct verification *q, const X509 *x)
@@ -177,7 +177,7 @@ static int find_key(struct verification *q, const struct quote *quote, const str
         is_pinned |= pinned != NULL && EVP_PKEY_eq(*ret, pinned) == 1;
     }
     verification_caveat(q, !is_pinned, &caveat_unknown_key);
-    return *ret != NULL ? 0 : REFUSE(q, TRUST, "no key is trusted to sign it");
+    return *ret != NULL ? 0 : REFUSE(q, TRUST, "no trusted key is configured to verify it");
 }
 
 /* A quote's own clock never starts anew; TPM2_GetTime tells the time since power came. Waking from
@@ -196,7 +196,7 @@ static int read_boot_age(struct verification *q, EVP_PKEY *key, const struct tpm
     TRY(REQUIRE(q, BINDING,
                 bytes_equal(t.head.extra_data, quote->extra_data) && t.head.reset_count == quote->reset_count &&
                     t.head.restart_count == quote->restart_count,
-                "the time is of another challenge or another boot than the quote"));
+                "the signed time and the quote come from different challenges or boots"));
     if (t.restart_count == 0)
         field_number(q, q->claims.fields, "boot_age_s", t.time_ms / 1000);
     return 0;

@@ -1,5 +1,4 @@
-/* tpm2: a TPM 2.0 quote with the values of the PCRs that it covers, for the formats that contain
- * one. */
+/* tpm2: parses a TPM 2.0 quote and checks its PCR values, for the formats that contain one. */
 #ifndef ENFILADE_EVIDENCE_TPM2_H
 #define ENFILADE_EVIDENCE_TPM2_H
 
@@ -9,14 +8,14 @@
 
 extern const struct evidence_format tpm2_format;
 
-/* Writes its fields into `to`; its extraData is what the evidence is bound to. */
+/* Writes the quote's fields into `to`. Its extraData becomes the report data. */
 MUST_CHECK int tpm2_read_quote(struct verification *q, struct bytes data, json_t *to, struct tpm2_attest *ret);
 
-/* tpm2_pcrs.c. values: the selected ones in the quote's order; empty: unknown. When they hash to
+/* tpm2_pcrs.c: `values` holds the selected PCRs in the quote's order, or is empty if they are unknown. If they hash to
  * the quoted digest under the signature's hash, they become the claims `pcrs.BANK.INDEX`. */
 MUST_CHECK int tpm2_pcrs_check(struct verification *q, const struct tpm2_attest *a, const EVP_MD *md,
                                struct bytes values);
-/* Such values from a TpmEvidence, and from the file that `tpm2_quote --pcr` writes. */
+/* These extract such values from a TpmEvidence message, and from the file that `tpm2_quote --pcr` writes. */
 MUST_CHECK int tpm2_pcrs_of_message(struct verification *q, const struct tpm2_attest *a,
                                     const struct msg_tpm_evidence *m, struct bytes *ret);
 MUST_CHECK int tpm2_pcrs_of_tools(struct verification *q, struct bytes file, struct bytes *ret);

@@ -1,4 +1,4 @@
-/* tpm2_pcrs: which values stand behind a quote's digest. */
+/* tpm2_pcrs: checks PCR values against a quote's digest. */
 #include "common/base/mutant.h"
 #include "common/evidence/tpm2/tpm2.h"
 #include <string.h>
@@ -32,7 +32,7 @@ static const struct value_list *wanted_for(const struct reference *want, struct 
     return NULL;
 }
 
-/* Of the policy's values those that hash to the digest; empty: none do. */
+/* Tries the combinations of the policy's values. Returns the one that hashes to the digest, or an empty view. */
 static struct bytes guess(struct verification *q, const struct tpm2_attest *a, const EVP_MD *md)
 {
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
@@ -59,7 +59,7 @@ int tpm2_pcrs_check(struct verification *q, const struct tpm2_attest *a, const E
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
     size_t count = list_selected(a, pcrs), len = 0;
     TRY(REQUIRE(q, FORMAT, a->digest.len == (size_t)EVP_MD_get_size(md),
-                "the PCR digest is not of the signature's hash"));
+                "the PCR digest does not use the signature's hash"));
     if (values.len == 0 && q->wanted != NULL)
         values = guess(q, a, md);
     if (values.len == 0)
@@ -86,8 +86,7 @@ int tpm2_pcrs_of_message(struct verification *q, const struct tpm2_attest *a, co
     struct buf all;
     for (size_t i = 0; i < count; i++) {
         if (i == m->pcrs.count || m->pcrs.at[i].index != pcrs[i].index)
-            return REFUSE(q, PCRS, "PCR values: the next must be that of PCR %u, which the quote selects",
-                          pcrs[i].index);
+            return REFUSE(q, PCRS, "PCR values: expected the value of PCR %u, which the quote selects", pcrs[i].index);
         if (m->pcrs.at[i].value.len != pcrs[i].bank->len)
             return verification_record(q, CHECK_PCRS,
                                        err_set(q->err, ERR_FORMAT, "PCR values: PCR %u has %zu bytes, not %zu",
@@ -102,7 +101,7 @@ int tpm2_pcrs_of_message(struct verification *q, const struct tpm2_attest *a, co
     return 0;
 }
 
-/* The structs of tpm2-tss as they lie in memory: a selection, a count, lists of eight digests. */
+/* The file is a memory dump of tpm2-tss structs: a selection, a count, and lists of eight digests. */
 int tpm2_pcrs_of_tools(struct verification *q, struct bytes file, struct bytes *ret)
 {
     enum { HEAD_LEN = 136, DIGEST_LEN = 2 + 64, LIST_LEN = 4 + 8 * DIGEST_LEN };
@@ -118,5 +117,5 @@ int tpm2_pcrs_of_tools(struct verification *q, struct bytes file, struct bytes *
         }
     }
     *ret = verification_take_buf(q, &all);
-    return REQUIRE(q, FORMAT, ok && ret->len > 0, "PCR values: not a file of tpm2_quote");
+    return REQUIRE(q, FORMAT, ok && ret->len > 0, "PCR values: not a file written by tpm2_quote");
 }

@@ -92,7 +92,7 @@ class CliTest(unittest.TestCase):
                 (tmp / "no/such", "check the path", (*local, tmp / "no/such", *self.ca, *self.inventory)),
                 (hello, "Not a directory", ("network", "init", hello)),
                 (hello, "Not a directory", ("audit", "export", "n1", hello, *config)),
-                (hello, "begins with none of log", ("audit", "receipt", status, "--entry", status, "--policy", hello)),
+                (hello, "does not begin with log", ("audit", "receipt", status, "--entry", status, "--policy", hello)),
                 (key, "P-256 is needed", (*local, tmp / "new", *self.ca, *self.inventory, "--ca-key", key)),
                 (net / "devices/d1/device.key", "name the CA's key",
                  (*local, tmp / "other", *self.ca, *self.inventory, "--ca-key", net / "devices/d1/device.key")),

@@ -19,7 +19,7 @@ from enfilade_ref import note
 NODE = (
     ("bad version", "node/v1", "node/v2", "enfilade", "is not node/v1"),
     ("unknown key", "^state:", "colour: blue\nstate:", "colour", "unknown key; see the manual"),
-    ("duplicate key", "^(name: n1)", r"name: n1\n\1", "name", "stands here twice; keep one"),
+    ("duplicate key", "^(name: n1)", r"name: n1\n\1", "name", "appears twice; keep one"),
     ("a word for a list", "^listen: .*", 'listen: "127.0.0.1:7600"', "listen", "must be a list"),
     ("a list for a word", "^state: .*", "state: [a]", "state", "must be one value"),
     ("missing key", "^state: .*\n", "", None, "state: missing; add this key"),
@@ -33,7 +33,7 @@ NODE = (
     ("gossip on a name", "^listen: .*", '\\g<0>\ngossip_listen: "localhost:7700"', "gossip_listen",
      "'localhost:7700' is not a numeric address with a port"),
     ("not in the roster", "^name: n1", "name: n9", "name", "the roster has no node n9 with role hsm"),
-    ("no name", "^name: n1", "name: N1", "name", "is not a name: 1 to 64 of a-z"),
+    ("no name", "^name: n1", "name: N1", "name", "is not a name: use 1 to 64 of a-z"),
     ("unknown role", "^role: hsm", "role: boss", "role", "is neither hsm nor config"),
     ("a token for role config", "^role: hsm", "role: config", None, "token: role config has no token; remove it"),
     ("no token", "^token:\n  socket: .*\n", "", None, "token: role hsm needs it"),
@@ -43,14 +43,14 @@ NODE = (
     ("limit in words", r"\Z", "limits:\n  connections: many\n", "limits.connections", "'many' is not a decimal number"),
     ("anchor", "^name: n1", "name: &a n1", None, "anchors .* are refused; write the value out"),
     ("second document", r"\Z", "---\nx: y\n", None, "a second document begins here"),
-    ("tab", "^  socket:", "\tsocket:", None, r"line \d+: a tab stands here; indent with spaces"),
+    ("tab", "^  socket:", "\tsocket:", None, r"line \d+: this line contains a tab; indent with spaces"),
     ("smart quotes", "^name: n1", "name: \u201cn1\u201d", None, r"line 4, character 7: a smart quote \(U\+201C\); type a plain one"),
     ("no-break space", "^name: n1", "name:\u00a0n1", None, "character 6: a no-break space .*; type a plain space"),
 )
 TOKEND = (
     ("bad version", "tokend/v1", "tokend/v2", "enfilade", "must be tokend/v1"),
     ("unknown key", "^node:", "colour: blue\nnode:", "colour", "unknown key; see the manual"),
-    ("duplicate key", "^(node: n1)", r"node: n1\n\1", "node", "stands here twice; keep one"),
+    ("duplicate key", "^(node: n1)", r"node: n1\n\1", "node", "appears twice; keep one"),
     ("missing key", "^node: .*\n", "", None, "node: missing; add this key"),
     ("missing module", "^module: .*", "module: /nothing.so", "module", "/nothing.so: cannot open"),
     ("not a module", "^module: .*", "module: /usr/lib/x86_64-linux-gnu/libuv.so.1", "module", "is not a PKCS#11 module"),
@@ -71,14 +71,14 @@ TOKEND = (
 CLIENT = (
     ("bad version", "client/v1", "client/v2", "enfilade", "must be client/v1"),
     ("unknown key", "^root:", "colour: blue\nroot:", "colour", "unknown key; see the manual"),
-    ("duplicate key", "^(documents: .*)", r"documents: here\n\1", "documents", "stands here twice; keep one"),
+    ("duplicate key", "^(documents: .*)", r"documents: here\n\1", "documents", "appears twice; keep one"),
     ("short hash", "root_hash: ..", "root_hash: ", "root_hash", "must be 32 bytes as lower-case hex"),
     ("wrong hash", "root_hash: ....", "root_hash: 0000", None, "root.note: the first root must be the one that root_hash pins"),
     ("missing root", "^root: .*", "root: nothing.note", None, "nothing.note: no such file; check the path"),
     ("missing folder", "^documents: .*", "documents: nothing", None, "nothing: cannot be read: No such file"),
     ("another network", "^network: quick", "network: slow", None, "belongs to network quickstart.example"),
     ("short id", "envelope: ..", "envelope: ", None, "operations: envelope: must be 16 bytes"),
-    ("no key", "owner: .*", "owner: bob", None, "owner of 'unlock-db': not a verification key: want name"),
+    ("no key", "owner: .*", "owner: bob", None, "owner of 'unlock-db': not a verification key: expected name"),
     ("missing certificate", "certificate: .*", "certificate: nothing.pem", None, "nothing.pem: no such file; check the path"),
     ("missing key", "key: .*device.key", "key: nothing.key", None, "nothing.key: No such file"),
     ("a key as certificate", "device.pem", "device.key", None, "web-1/device.key: a private key.* where a certificate"),
@@ -99,7 +99,7 @@ DOCUMENTS = (
     ("signed by another role", "roster", "west", "east", POLICY, False, "0 of the 1 signatures that role roster needs; have more"),
     ("of another network", "roster", f"network: {NET}", "network: other", ROSTER, False, f"belongs to network other, this is {NET}"),
     ("unknown key", "policy-db-policy", "^operations:", "colour: blue\noperations:", POLICY, True, "colour: unknown key; see"),
-    ("duplicate key", "policy-db-policy", "^(    need: 2)", r"    need: 2\n\1", POLICY, True, "need: this key stands here twice; keep one"),
+    ("duplicate key", "policy-db-policy", "^(    need: 2)", r"    need: 2\n\1", POLICY, True, "need: this key appears twice; keep one"),
     ("a word for a number", "policy-db-policy", "need: 2", "need: two", POLICY, True, r"stages\[1\]\.need: 'two' is not a decimal"),
     ("an impossible PCR", "policy-db-policy", "index: 14", "index: 99", POLICY, True, r"pcrs\[0\]\.index: 99 is not between 0 and 23"),
     ("no time", "status", "^expires: .*", "expires: tomorrow", STATUS, True, "expires: 'tomorrow' is not a time like"),
@@ -253,7 +253,7 @@ class ConfigTest(unittest.TestCase):
     def test_4_evidence_that_no_node_can_verify(self):
         """Such a policy would never be met: whoever signs or checks it hears so; a node takes it, and refuses at the door."""
         text = note.parse((self.n1 / "documents/policy-db-policy.note").read_bytes())[0].decode().replace("format: tpm2", "format: sev-snp")
-        words = "policy db-policy: stage [a-z]+: no node can verify evidence of format 'sev-snp'; the known ones: tpm2, snp, .*, nvidia$"
+        words = "policy db-policy: stage [a-z]+: no node can verify evidence of format 'sev-snp'; the known formats are: tpm2, snp, .*, nvidia$"
         bare, signed = self.w.tmp / "policy.yaml", self.w.tmp / "policy.note"
         self.addCleanup(bare.unlink)
         self.addCleanup(signed.unlink)

@@ -80,14 +80,14 @@ class Commands(unittest.TestCase):
     def test_a_gpu_is_asked_for_only_beside_a_tee(self):
         card = f"{{evidence: {{format: nvidia, measurements: [{{index: 2, values: [{M}]}}]}}}}"
         for factors in (card, f"{{any: [{SNP % M}, {card}]}}", f"{{at_least: {{count: 2, of: [{SNP % M}, {card}, {{device: enrolled}}]}}}}"):
-            self.wrong("says nothing of the machine", "document", "show", file(POLICY % factors))
+            self.wrong("does not attest the machine", "document", "show", file(POLICY % factors))
         self.assertEqual(run("document", "show", file(POLICY % f"{{all: [{SNP % M}, {card}]}}")).returncode, 0)
 
     def test_reference_warns_of_pcrs_that_prove_too_little(self):
         def factor(*pcrs):
             place = folder(made("tpm2", banks=((32, sum(1 << pcr for pcr in pcrs)),)))
             return run("policy", "reference", "--trust-given", "--from", place).stdout
-        self.assertIn("# warning: no PCR of the boot", factor(14))
+        self.assertIn("# warning: no boot PCR", factor(14))
         self.assertIn("# warning: PCR 16 proves nothing", factor(4, 7, 16))
         self.assertRegex(factor(4, 7, 11), r"index: 11.*\n$")
 

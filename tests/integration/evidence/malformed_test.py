@@ -21,14 +21,14 @@ def collection(tag, entry):
 
 
 def evidence():
-    yield "azure", edited("azure", "hcl_report.bin", 0x4c8, b"\3"), "neither SNP nor TDX"
+    yield "azure", edited("azure", "hcl_report.bin", 0x4c8, b"\3"), "neither an SNP nor a TDX"
     yield "azure", edited("azure", "hcl_report.bin", 0x4cc, b"\4"), "an unknown hash"
 
-    yield "cca", collection(907, [264, b""]), "another media type"
+    yield "cca", collection(907, [264, b""]), "wrong media type"
     yield "cca", collection(399, 0), "it has no"
     yield "cca", made("cca", platform={2401: ...}), "platform token lacks"
     yield "cca", made("cca", realm={44238: ...}), "realm token lacks"
-    yield "cca", made("cca", realm={44237: cbor2.dumps({1: 1})}), "no EC key"
+    yield "cca", made("cca", realm={44237: cbor2.dumps({1: 1})}), "not an EC key"
     yield "cca", made("cca", realm={44240: "sha-1"}), "an unknown algorithm"
 
     yield "ear", made("ear", header={"crit": ["b64"]}), "critical headers"
@@ -54,17 +54,17 @@ def evidence():
 
     quote, _ = tpm.attest(b"", every.MEASUREMENT, hash_len=48)
     signature = struct.pack(">HH", 0x14, 11) + tpm.two_b(CA.sign("rsa ak", quote, 32))
-    yield "tpm2", made("tpm2", key="rsa ak") | {"quote.bin": quote, "sig.bin": signature}, "not of the signature's hash"
-    yield "tpm2", edited("tpm2", "ak_tpmt_public.bin", 15, b"\x0c"), "not of the key's scheme and hash"
-    yield "tpm2", made("tpm2") | {"pcrs.bin": None, "pcrs_keylime.bin": b"\xff" * 700}, "not a file of tpm2_quote"
+    yield "tpm2", made("tpm2", key="rsa ak") | {"quote.bin": quote, "sig.bin": signature}, "not use the signature's hash"
+    yield "tpm2", edited("tpm2", "ak_tpmt_public.bin", 15, b"\x0c"), "not use the key's scheme and hash"
+    yield "tpm2", made("tpm2") | {"pcrs.bin": None, "pcrs_keylime.bin": b"\xff" * 700}, "not a file written by tpm2_quote"
 
 
 def collateral():
     vlek = made("snp", ca=TESTERS, vlek=True)
     other = pki.pem(TESTERS.above("rsa SEV-Other", "rsa ARK-Genoa")[0])
-    yield "snp", {part: vlek[part] for part in ("leaf.der", "intermediate.pem", "root_ark.pem")}, "is no VCEK"
+    yield "snp", {part: vlek[part] for part in ("leaf.der", "intermediate.pem", "root_ark.pem")}, "is not a VCEK"
     yield "snp", amd.collateral(TESTERS) | {"intermediate.pem": other}, "neither an ASK nor an ASVK"
-    yield "tdx", intel.collateral(TESTERS, info={"fmspc": "00"}), "names no platform"
+    yield "tdx", intel.collateral(TESTERS, info={"fmspc": "00"}), "does not name a platform"
     sibling = pki.pem(*TESTERS.above("p384 Other ICA", gpu.IDENTITY, gpu.ROOT))
     yield "nvidia", gpu.collateral(TESTERS) | {"chain.pem": sibling}, "about another certificate"
 

@@ -129,7 +129,7 @@ class Tpm(Case):
 
     def test_a_policy_takes_only_a_certificate_that_is_marked_as_an_attestation_keys(self):
         roots = f"ak_roots: [{hashlib.sha256(CA.above(tpm.ROOT)[0]).hexdigest()}]"
-        unmarked = {"policy": roots, "words": "does not say that it is an attestation key's"}
+        unmarked = {"policy": roots, "words": "does not mark the key as an attestation key"}
         self.gives("key", marks=[], **unmarked)
         self.gives("key", marks=[], parts={"ak_tpmt_public.bin": None}, **unmarked)
         for usage in ("1.3.6.1.5.5.7.3.2", "2.5.29.37.0", "2.23.133.8.1", "2.23.133.8.30"):  # TLS client, any, EK
@@ -168,14 +168,14 @@ class Snp(Case):
 
     def test_signing_key_is_read(self):
         self.gives("ok", policy="provider: [CN=cloud.example]", vlek=True)
-        self.gives("key", vlek=True, fields={0x48: b"\0"}, words="kind of key")
+        self.gives("key", vlek=True, fields={0x48: b"\0"}, words="different kinds of key")
         for flags in (1 << 2, 2 << 2, 7 << 2, 2):
             self.gives("key", fields={0x48: le(flags, 4)})
 
     def test_extensions_match_exactly_and_once(self):
-        self.gives("key", extensions=lambda all_: [(all_[0][0] + "0", all_[0][1]), *all_[1:]], words="absent")
-        self.gives("key", extensions=lambda all_: all_ + all_[:1], words="twice")
-        self.gives("key", fields={0x187: b"\xff"}, words="another TCB")
+        self.gives("key", extensions=lambda all_: [(all_[0][0] + "0", all_[0][1]), *all_[1:]], words="is missing, malformed")
+        self.gives("key", extensions=lambda all_: all_ + all_[:1], words="duplicated")
+        self.gives("key", fields={0x187: b"\xff"}, words="does not match the reported TCB")
 
     def test_an_spl_above_127_and_milan_by_opt_in_badfuse(self):
         self.gives("policy", policy="", product="Milan", words="Milan")
@@ -212,7 +212,7 @@ class Snp(Case):
     def test_ids_count_only_with_their_keys(self):
         self.gives("policy", policy=f"author_key_digest: [{M}]", fields={0x110: every.MEASUREMENT})
         self.gives("ok", policy=f"author_key_digest: [{M}]", fields={0x110: every.MEASUREMENT, 0x48: b"\1"})
-        self.unusable(f"{self.named}, min_guest_svn: 1", "needs the key id_key_digest")
+        self.unusable(f"{self.named}, min_guest_svn: 1", "also requires the key id_key_digest")
 
     def test_the_crl_fails_closed(self):
         self.gives("revocation", parts=amd.collateral(CA, revoked=["rsa SEV-Genoa"]))
@@ -234,7 +234,7 @@ class Tdx(Case):
 
     def test_types_and_lengths_agree(self):
         self.gives("algorithm", header={2: b"\3"})
-        self.gives("format", parts=intel.sgx(CA, BIND, every.MEASUREMENT, 5, header={4: b"\x81"}), words="another type")
+        self.gives("format", parts=intel.sgx(CA, BIND, every.MEASUREMENT, 5, header={4: b"\x81"}), words="wrong type")
         self.gives("format", slack=b"\0", words="add up")
         self.gives("chain", certificate_type=1)
         self.gives("key", pck="p256 something else")
@@ -290,7 +290,7 @@ class Tdx(Case):
         self.gives("tcb", fields={0: b"\3\0" + svns}, words="below every level")
         self.gives("tcb", fields={0: b"\3\1" + svns}, words="OutOfDate")
         for fields in ({1: b"\2"}, {64: b"\1"}, {112: b"\1"}):
-            self.gives("tcb", fields=fields, words="none that Intel lists")
+            self.gives("tcb", fields=fields, words="Intel does not list its TDX module")
 
     def test_statuses_converge(self):
         self.gives("tcb", qe={258: b"\3"}, parts=self.levels((5, "ConfigurationNeeded")), words="OutOfDateConfigurationNeeded")
@@ -332,7 +332,7 @@ class Sgx(Case):
         self.gives("status", fields={48: b"\4"})
 
     def test_a_signer_alone_names_no_workload(self):
-        self.unusable(self.named, "needs the key isv_prod_id")
+        self.unusable(self.named, "also requires the key isv_prod_id")
         for reason, product, svn in (("ok", 0, 0), ("policy", 1, 0), ("policy", 0, 1)):
             self.gives(reason, policy=f"isv_prod_id: {product}, min_isv_svn: {svn}")
 

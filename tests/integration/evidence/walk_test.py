@@ -73,7 +73,7 @@ class Walk(unittest.TestCase):
     def test_4_evidence_of_another_visit_is_refused(self):
         text = self.w.config("mixed").read_text().replace("command: [", """command: [sh, -c, 'yes | "$0" "$@"', """)
         self.w.config("replay").write_text(text)
-        self.assertIn("made for another session", self.explained("mixed", "replay"))
+        self.assertIn("generated for another session", self.explained("mixed", "replay"))
 
     def test_5_gpus_count_once_each_and_only_beside_a_tee(self):
         def has(*cards, formats="nitro, nvidia"):
@@ -90,7 +90,7 @@ class Walk(unittest.TestCase):
         has(0, 1, 1)
         self.assertIn("2 of 3 devices", self.explained("gpus", "gpus"))
         has(0, 1, 2, formats="nvidia")
-        self.assertIn("no TEE has proven itself", self.explained("gpus", "gpus"))
+        self.assertIn("no valid TEE evidence came with it", self.explained("gpus", "gpus"))
 
     def test_6_a_newer_part_brings_no_older_crl_back(self):
         def imports(parts):
@@ -103,7 +103,7 @@ class Walk(unittest.TestCase):
     def test_7_the_nodes_of_a_release_refuse_the_test_attester(self):
         self.w.localnet("stop", "n1", "n2")
         self.w.localnet("start", "n1", "n2", env={"ENFILADE_BIN": str(BIN)})
-        self.assertIn("the test attester's, which a release refuses", self.explained("mixed", "mixed"))
+        self.assertIn("the test attester's root, which release builds refuse", self.explained("mixed", "mixed"))
 
 
 unittest.main(failfast=True)

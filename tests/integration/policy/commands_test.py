@@ -112,7 +112,7 @@ class Cases(Commands):
         usual = f"usual: {{address: 11.0.0.1, ca: {A}}}\n"
         done = self.call("policy", "test", rules, self.cases("expect: released", usual=usual), code=3)
         self.assertIn("network: wanted 10.0.0.0/8, got 11.0.0.1", done.out)
-        self.assertRegex(done.out, "No case fails these factors\n.*a certificate of the CA aaaa")
+        self.assertRegex(done.out, "No case fails these factors\n.*a certificate from the CA aaaa")
         rows = ("expect: refused, reason: network", "expect: refused, reason: time", "address: 10.0.0.1, expect: refused",
                 "address: 10.0.0.1, expect: released", f"address: 10.0.0.1, ca: {B}, expect: refused", 'address: 10.0.0.1, ca: "", expect: refused')
         report = self.said("policy", "test", rules, self.cases(*rows, usual=usual), code=3)

@@ -137,9 +137,9 @@ class BehindHaproxy(unittest.TestCase):
 
     def test_listed_address_must_send_the_header(self):
         self.connect(58, first=b"\x16\x03\x01")
-        self.is_logged(f"from {self.world.subnet}.58 closed: no header of the PROXY protocol, version 2")
+        self.is_logged(f"from {self.world.subnet}.58 closed: no PROXY protocol version 2 header")
         self.assertEqual(self.connect(59, first=header("192.0.2.7")[:20]).recv(1), b"")
-        self.is_logged(f"from {self.world.subnet}.59 closed: no PROXY header came in time")
+        self.is_logged(f"from {self.world.subnet}.59 closed: no PROXY header arrived in time")
 
     def test_ipv6_client(self):
         self.connect(60, first=header("2001:db8::7") + b"GET / HTTP/1.0\r\n\r\n")

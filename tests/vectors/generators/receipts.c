@@ -13,6 +13,8 @@
 #include "common/ledger/receipt.h"
 #include "common/walk/link.h"
 #include "proto/frame.h"
+#include "tests/lib/cosigned_notes.h"
+#include "tests/lib/fixed_keys.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

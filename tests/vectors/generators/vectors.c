@@ -1,5 +1,6 @@
 /* vectors: the table of groups, and what all of them need of a case. */
 #include "tests/vectors/generators/vectors.h"
+#include "tests/lib/fixed_keys.h"
 #include "tests/vectors/generators/vectors_run.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,6 +4,8 @@
 #include "common/crypto/note.h"
 #include "common/crypto/payload.h"
 #include "common/crypto/shamir.h"
+#include "tests/lib/fixed_keys.h"
+#include "tests/lib/whole_payload.h"
 #include "tests/vectors/generators/vectors_run.h"
 #include <string.h>
 

@@ -1,5 +1,7 @@
 /* vectors_ledger: the group of common/ledger: cosignatures and policy files. */
 #include "common/ledger/cosign.h"
+#include "tests/lib/cosigned_notes.h"
+#include "tests/lib/fixed_keys.h"
 #include "tests/vectors/generators/vectors_run.h"
 #include <stdio.h>
 #include <string.h>

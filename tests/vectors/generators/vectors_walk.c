@@ -3,6 +3,7 @@
 #include "common/walk/committee.h"
 #include "common/walk/link.h"
 #include "common/walk/share.h"
+#include "tests/lib/fixed_keys.h"
 #include "tests/vectors/generators/vectors_run.h"
 #include <stdio.h>
 #include <string.h>

@@ -59,7 +59,7 @@ static int judge_tiles(char **w, struct err *err)
     struct note_key key;
     struct tiles_report report;
     TRY(note_key_parse(w[2], &key, err));
-    return tiles_verify(w[1], &key, NULL, NULL, &report, err);
+    return tiles_resume(w[1], &key, NULL, NULL, NULL, &report, err);
 }
 
 static int judge_entry(char **w, struct err *err)
