@@ -66,7 +66,7 @@ static int read_long_option(struct options *p, const char *argument, struct err 
     size_t len = strcspn(name, "=");
     const char *attached = name[len] == '=' ? name + len + 1 : NULL;
     size_t matches = find_by_name(p, name, len, &p->option);
-    if (matches != 1)
+    if (p->option == NULL || matches > 1)
         return err_set(err, ERR_USAGE, "%s option '%s'", matches == 0 ? "unknown" : "ambiguous", argument);
     if (p->option->flag == NULL)
         return store_value(p, attached, err);

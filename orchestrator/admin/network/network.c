@@ -188,30 +188,14 @@ static int publish_files(struct publication *p, char **files, size_t count, stru
     return ceremony_serve_named(c, err);
 }
 
-/* There may be more than a cli_list holds: they are moved to the front of argv. Returns as cli_parse does. */
-static int take_words(int argc, char **argv, bool *ret_allows_outage, size_t *ret_count)
-{
-    const struct cli_option option = {OUTAGE_OPTION, .flag = ret_allows_outage};
-    bool only_words = false;
-    *ret_count = 0;
-    for (int i = 0; i < argc; i++) {
-        struct cli_list word = {.count = only_words};
-        int exit_code = only_words ? CLI_GO : cli_parse(1, &argv[i], &option, 1, help, &word);
-        if (exit_code != CLI_GO)
-            return exit_code;
-        only_words = only_words || strcmp(argv[i], "--") == 0;
-        if (word.count > 0)
-            argv[(*ret_count)++] = argv[i];
-    }
-    return CLI_GO;
-}
-
 static int network_publish(int argc, char **argv)
 {
     struct err err = {0};
     struct publication p = {.roster = NULL};
-    size_t count;
-    int exit_code = take_words(argc, argv, &p.allows_outage, &count);
+    const struct cli_option option = {OUTAGE_OPTION, .flag = &p.allows_outage};
+    size_t count = 0;
+    /* There may be more files than a cli_list holds, so the operands are moved to the front of argv. */
+    int exit_code = cli_parse_many(argc, argv, &option, 1, help, (void *)argv, (size_t)argc, &count);
     if (exit_code != CLI_GO)
         return exit_code;
     if (count < 2)

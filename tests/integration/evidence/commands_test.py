@@ -66,7 +66,7 @@ class Commands(unittest.TestCase):
 
     def test_wrong_calls(self):
         call, place = ("evidence", "verify", "--format"), folder(made("snp"))
-        self.wrong("none of tpm2, snp", *call, "sev", "--at", NOW, place)
+        self.wrong("not one of tpm2, snp", *call, "sev", "--at", NOW, place)
         self.wrong("--at", *call, "snp", "--at", "today", place)
         self.wrong("--nonce", *call, "snp", "--at", NOW, "--nonce", "abc", place)
         self.wrong("quote.bin", *call, "tdx", "--at", NOW, place)
