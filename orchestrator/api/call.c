@@ -23,8 +23,8 @@ static void end_late(struct enf_request *r)
     else if (q->current == r)
         err_set(&why, ERR_DEADLINE, "not finished after %.1f s: stuck in %s", seconds, doing);
     else if (q->current != NULL)
-        err_set(&why, ERR_DEADLINE, "no turn in %.1f s: the handle is busy with '%s', in %s", seconds, q->current->name,
-                doing);
+        err_set(&why, ERR_DEADLINE, "not started within %.1f s: the handle is busy with '%s', in %s", seconds,
+                q->current->name, doing);
     else
         err_set(&why, ERR_DEADLINE, "not started within %.1f s", seconds);
     /* The error of its last attempt says more. */

@@ -102,7 +102,7 @@ int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct
                                         &handle, &out, NULL, NULL, NULL, NULL, NULL));
     if (tpm_has_refused(rc))
         return err_set(err, ERR_CONFIG,
-                       "TPM: making a key: %s: it lacks this type of key, or its endorsement "
+                       "TPM: creating a key: %s: it lacks this type of key, or its endorsement "
                        "hierarchy is disabled or has a password",
                        Tss2_RC_Decode(rc));
     TRY(tpm_check(rc, "creating a key", err));

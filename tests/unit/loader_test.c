@@ -245,6 +245,27 @@ static void superseded_rosters_are_listed_and_verified(void **state)
     folder_done(&files);
 }
 
+/* A workload deletes its oldest roster while an auditor lists them. */
+static void a_roster_that_vanishes_from_the_state_is_no_error(void **state)
+{
+    struct folder files = {0};
+    (void)state;
+    assert_int_equal(mkdir(at("state/rosters").text, 0700), 0);
+    put_version("config/roster.note", net.roster, 3, tomorrow(), KEY_ROSTER);
+    assert_int_equal(LOAD(.config = client_yaml.text), 0);
+    assert_int_equal(symlink("gone", at("state/rosters/1.note").text), 0);
+    assert_int_equal(loader_list(&loaded, DOCUMENT_ROSTER, &files, &err), 0);
+    assert_int_equal(files.count, 1);
+    folder_done(&files);
+}
+
+static void a_damaged_root_of_a_test_network_is_an_integrity_error(void **state)
+{
+    (void)state;
+    put("config/root.note", bytes_str("junk\n"));
+    assert_int_equal(LOAD(.mode = LOADER_STRICT, .network = top), ERR_FORMAT);
+}
+
 static void unverified_files_are_only_parsed(void **state)
 {
     const char *const paths[] = {documents.text};
@@ -268,6 +289,12 @@ static void the_lock_is_held_until_it_is_released(void **state)
     int lock = -1;
     (void)state;
     assert_int_equal(LOAD(.mode = LOADER_WITH_EXPIRED, .network = top, .locks = true), 0);
+    assert_int_equal(path_lock(top, LOCK_EX | LOCK_NB, &lock, &err), ERR_BUSY); /* the lock of ceremony_open */
+    loader_unlock(&loaded);
+    assert_int_equal(path_lock(top, LOCK_EX | LOCK_NB, &lock, &err), 0);
+    assert_int_equal(close(lock), 0);
+
+    assert_int_equal(LOAD(.mode = LOADER_WITH_EXPIRED, .config = client_yaml.text, .locks = true), 0);
     assert_int_equal(path_lock(documents.text, LOCK_EX | LOCK_NB, &lock, &err), ERR_BUSY);
     loader_unlock(&loaded);
     assert_int_equal(path_lock(documents.text, LOCK_EX | LOCK_NB, &lock, &err), 0);
@@ -328,6 +355,8 @@ int main(void)
         TEST(an_envelope_is_loaded_without_its_unrelated_neighbours),
         TEST(the_newest_status_is_found_wherever_it_is),
         TEST(superseded_rosters_are_listed_and_verified),
+        TEST(a_roster_that_vanishes_from_the_state_is_no_error),
+        TEST(a_damaged_root_of_a_test_network_is_an_integrity_error),
         TEST(unverified_files_are_only_parsed),
         TEST(the_lock_is_held_until_it_is_released),
         TEST(the_active_version_survives_its_file),

@@ -213,9 +213,17 @@ static int load_beside(struct loader *l, const struct loader_source *source, str
 
 static int offer_network_root(struct loader *l, struct err *err)
 {
-    TRY(folder_add(&l->files, path_in(l->directory, "root.note").text, err));
-    TRY(new_shelf(l, l->files.at[0]->claim.network, NULL, err));
-    return offer_file(l, l->files.at[0], err);
+    struct folder_file root = {0};
+    TRY(file_join(l->directory, "root.note", root.path, sizeof(root.path), err));
+    int rc = file_read(root.path, NOTE_MAX, &root.note, err);
+    if (rc == 0)
+        rc = document_peek(buf_view(&root.note), &root.claim, err);
+    if (rc == 0)
+        rc = new_shelf(l, root.claim.network, NULL, err);
+    if (rc == 0)
+        rc = offer_file(l, &root, err);
+    buf_done(&root.note);
+    return rc;
 }
 
 static int load_strict(struct loader *l, struct err *err)
@@ -224,7 +232,7 @@ static int load_strict(struct loader *l, struct err *err)
     if (rc != 0)
         return err_wrap(err, rc, "%s is not a network made by `enfilade network init`", l->network);
     rc = depot_load(l->shelf, l->directory, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s: repair or replace this file", l->directory);
+    return rc == 0 ? 0 : err_wrap(err, rc, "repair or replace this file");
 }
 
 /* ---- LOADER_UNVERIFIED */
@@ -270,7 +278,7 @@ static int load(struct loader *l, const struct loader_source *source, struct err
         TRY(config_load(source->config, &l->config, err));
     TRY(find_directory(l, source, err));
     if (source->locks)
-        TRY(path_lock(l->directory, LOCK_EX, &l->lock, err));
+        TRY(path_lock(l->network != NULL ? l->network : l->directory, LOCK_EX, &l->lock, err));
     l->is_locked = source->locks;
     switch (source->mode) {
     case LOADER_CURRENT:
@@ -390,9 +398,13 @@ int loader_add_statuses(struct loader *l, const char *out, struct err *err)
 
 int loader_list(const struct loader *l, enum document_type type, struct folder *ret, struct err *err)
 {
-    if (type == DOCUMENT_ROSTER && l->config != NULL && l->config->state != NULL &&
-        path_exists(l->config->state, ROSTERS_DIRECTORY))
-        TRY(folder_read(path_in(l->config->state, ROSTERS_DIRECTORY).text, ret, err));
+    if (type == DOCUMENT_ROSTER && l->config != NULL && l->config->state != NULL) {
+        /* The directory may not exist, and a workload may delete its oldest roster at any time. */
+        int rc = folder_read(path_in(l->config->state, ROSTERS_DIRECTORY).text, ret, err);
+        if (rc != 0 && rc != ERR_NOT_FOUND)
+            return rc;
+        *err = (struct err){0};
+    }
     return l->directory[0] != '\0' ? read_type(l->directory, type, ret, err) : 0;
 }
 

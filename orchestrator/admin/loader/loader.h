@@ -43,7 +43,7 @@ struct loader_source {
 
     bool requires_pinned_root; /* the root with the pinned hash must exist and verify; see loader.pinned_root */
     bool skips_bad_envelopes;  /* reports them on stderr and continues, so that no owner can block a signer */
-    bool locks;                /* waits for an exclusive lock on the directory before it reads */
+    bool locks;                /* first waits for an exclusive lock on `network`, or else on the directory */
 };
 
 /* The loaded set. A zeroed one is empty. */

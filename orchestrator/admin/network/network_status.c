@@ -17,7 +17,7 @@ static const char help[] =
     "  --config FILE    the client.yaml whose list `nodes` names the control sockets\n"
     "  --watch          show one line for each node of the network, refreshed every two seconds\n"
     "  --envelopes      list the envelopes in place of the nodes, each with its lost members and how many more\n"
-    "                   node failures that it tolerates. The exit code is 4 if one cannot be opened\n"
+    "                   node failures it tolerates. The exit code is 4 if one cannot be opened\n"
     "  --without NODE   for envelopes, treat this node as lost too (repeatable)\n"
     "  --json           print JSON\n"
     "\n"
