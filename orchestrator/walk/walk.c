@@ -595,7 +595,7 @@ int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err)
     stage_begin(w);
     walk_step(w);
     if (!loop_run_while(w->in.loop, &w->is_running, LOOP_FOR_EVER))
-        walk_finish(w, err_set(&w->err, ERR_CANCELLED, "stage %s: the caller ended the call", stage_of(w)->name));
+        walk_finish(w, err_set(&w->err, ERR_CANCELLED, "stage %s: the caller cancelled the call", stage_of(w)->name));
     close_timers(w);
     if (w->rc == 0) {
         for (size_t s = 0; s < w->in.chain->chain.stage_count; s++) {

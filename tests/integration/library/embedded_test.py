@@ -325,7 +325,7 @@ class Examples(Case):
         for line in ("hello", "stop"):
             program.stdin.write(f"{line}\n".encode())
             self.assertEqual(world.read_line(program), f"you said: {line}")
-        self.assertEqual((program.wait(world.LONG_S), world.read_line(program, errors=True)), (4, "cancelled: the caller ended the call"))
+        self.assertEqual((program.wait(world.LONG_S), world.read_line(program, errors=True)), (4, "cancelled: the caller cancelled the call"))
 
     def test_libuv_follows_the_generations(self):
         secrets.seal("followed", b"one")
