@@ -73,7 +73,8 @@ class Arithmetic(unittest.TestCase):
     def test_failures_have_a_row(self):
         mixed = json.dumps({**json.loads(figure([1])), "rounds": [{"value": 1, "peer": 1}, {"value": 1}]})
         wrong = ["words", "7", "[]", "{}", figure([]), figure([1], [0]), figure(["1"]), figure([float("nan")]), mixed, curve(name="../x")]
-        for got in [table_of(), table.build({"envelopes": None}), table_of(figure([1]), failure="why"), *(table_of(figure([1]), one) for one in wrong)]:
+        for got in [table_of(), table.build({"envelopes": None}), table_of(figure([1]), failure="why"),
+                    *(table_of(figure([1]), one) for one in wrong)]:
             self.assertEqual((got.exit_code(), report.grid(got)[-1][::5]), (1, ["subject envelopes", "FAILED"]))
 
     def test_numbers_are_short(self):

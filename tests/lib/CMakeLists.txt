@@ -1,4 +1,4 @@
-# What several tests need to set a scene.
+# Fixtures that several tests share. See README.md.
 add_library(enf_test_network STATIC network.c)
 target_link_libraries(enf_test_network PUBLIC enf_admission)
 

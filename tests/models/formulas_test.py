@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3 -B
 """Every label that the product hashes under is in formulas.py, and the C code, the models and the Python reference agree on its fields."""
 import ast
 import functools
 import pathlib
 import re
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
 import formulas
 import walk
 

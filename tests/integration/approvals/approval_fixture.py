@@ -259,12 +259,9 @@ def guarded_rules(fx, *first_stages):
     return fx.approvers({"alice": "laptop"}) + stages
 
 
-def guarded():
-    """The network that this file's first comment describes. The approvers ssh, locked and token have keys of those kinds."""
-    fx = Fixture(7200, "guarded", ["unlock"])
+def add_ssh_and_token_approvers(fx):
+    """Adds the approvers ssh, locked (an SSH key with a passphrase) and token. It needs ssh-keygen and pkcs11-tool."""
     w = fx.w
-    for name in ("alice", "bob", "carol", "dave", "stranger"):
-        fx.add_approver(name)
     (w.dir / "tokens").mkdir()
     (w.dir / "softhsm.conf").write_text(f"directories.tokendir = {w.dir / 'tokens'}\n")
     w.env["SOFTHSM2_CONF"] = str(w.dir / "softhsm.conf")
@@ -277,6 +274,15 @@ def guarded():
     (w.dir / "pin").touch(0o600)
     (w.dir / "pin").write_text(PIN + "\r\n")
     fx.add_approver("token", "--module", SOFTHSM, "--pin-file", w.dir / "pin")
+
+
+def guarded(key_files_only=False):
+    """The network that this file's first comment describes."""
+    fx = Fixture(7200, "guarded", ["unlock"])
+    for name in ("alice", "bob", "carol", "dave", "stranger"):
+        fx.add_approver(name)
+    if not key_files_only:
+        add_ssh_and_token_approvers(fx)
     fx.start_network(guarded_rules(fx, testnet.stage("gate")), {"bare": (["pair", "single"], guarded_rules(fx))},
                      {"unlock": ("guarded", ["gate:1:n1", "vault:2:n2,n3"]), "pair": ("bare", ["vault:2:n1,n2,n3"]),
                          "single": ("bare", ["vault:1:n1,n2,n3"])})

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 # approvals_test: runs the cases of attack_cases.py and user_cases.py on one network.
-"""Usage: approvals_test.py [--mutants] [PATTERN…]. With --mutants, ENFILADE_BIN must be the mutants' build. Each case that names a defence then
-runs without that defence and must fail."""
+"""Usage: approvals_test.py [--mutants] [--key-files-only] [PATTERN…]
+
+With --mutants, ENFILADE_BIN must be the mutants' build. Each case that names a defence then runs without that defence and must fail.
+--key-files-only omits the approvers with SSH keys and tokens, for the cases that need neither."""
 import fnmatch
 import signal
 import sys
@@ -29,9 +31,9 @@ def verdict(fx, function, mutant):
 
 
 def main(arguments):
-    with_mutants, patterns = "--mutants" in arguments, [word for word in arguments if word != "--mutants"] or ["*"]
+    with_mutants, patterns = "--mutants" in arguments, [word for word in arguments if not word.startswith("--")] or ["*"]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))  # the network goes with it
-    fx, failed = guarded(), 0
+    fx, failed = guarded("--key-files-only" in arguments), 0
     try:
         for function, mutants in CASES:
             name = function.__name__

@@ -223,7 +223,7 @@ class SubmitTest(unittest.TestCase):
         self.assertEqual({(r.get("device"), r.get("operation")) for r in rows if r["outcome"] == "granted"}, {("web-1", "unlock")})
 
 
-class DeskTest(unittest.TestCase):
+class ServerTest(unittest.TestCase):
     def ask(self, body, method="POST", path="/add-checkpoint"):
         line = http.client.HTTPConnection(f"{w.subnet}.18", 7900, timeout=world.LONG_S)
         try:

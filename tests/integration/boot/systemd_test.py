@@ -51,7 +51,7 @@ class Systemd(unittest.TestCase):
         w.set_clock(wrong_s=-400 * 86400)
         cls.system = system = System("host")
         boot_network.install_client(w, system.root / "etc/enfilade", "/var/lib/enfilade-agent", "swtpm:path=/srv/tpm/measured")
-        shutil.copy(os.environ["ENFILADE_SHIFT"], system.root / "usr/lib/shift.so")
+        shutil.copy(w.shifted["LD_PRELOAD"], system.root / "usr/lib/shift.so")
         system.write("/etc/enfilade/agent.yaml", AGENT)
         system.write("/etc/machine-id", os.urandom(16).hex() + "\n")
         system.write("/etc/systemd/system/enfilade-agent.service.d/clock.conf",  # a container has its host's

@@ -20,7 +20,7 @@ SCHEMAS = {  # page: section: the folder whose source has its keys, and a word o
     "documents": {name: ("common", f"schema {name}_schema = ")
                   for name in ("root", "roster", "inventory", "policy", "envelope", "status", "chain")}}
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
-SCENE = r"""
+SETUP = r"""
 set -euo pipefail
 ip link set lo up
 cmake --install "$BUILD" --prefix "$SCRATCH/usr" >/dev/null
@@ -134,7 +134,7 @@ def run_commands():
         return 77
     with tempfile.TemporaryDirectory(prefix="enf-manual-") as scratch:
         environment = {key: value for key, value in os.environ.items() if not key.startswith("ENFILADE_")}
-        done = subprocess.run([*apart, "bash", "-c", SCENE + "".join(blocks)], stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, check=False,
+        done = subprocess.run([*apart, "bash", "-c", SETUP + "".join(blocks)], stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, check=False,
                               timeout=SECONDS, env={**environment, "SCRATCH": scratch, "TOP": str(TOP), "BUILD": str(BUILD)})
     return done.returncode
 

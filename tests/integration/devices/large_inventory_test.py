@@ -27,7 +27,7 @@ def rows_of(note):
     return parts.rows(note.read_text(), lambda name: (note.parent / "parts" / f"{name}.part").read_bytes())
 
 
-class Fleet(unittest.TestCase):
+class LargeInventory(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         w = cls.w = testnet.Network("fleet", fake_clock=True)

@@ -1,4 +1,4 @@
-enf_test(integration.secret_ids PYTHON secret_ids_test.py TIMEOUT 180)
+enf_test(integration.secret_ids PYTHON secret_ids_test.py LABELS integration quick TIMEOUT 180)
 if(SANITIZE)
   enf_test(integration.documents PYTHON documents_test.py TIMEOUT 900) # without the case that preloads a library
   return()
@@ -6,7 +6,7 @@ endif()
 enf_test(integration.documents PYTHON documents_test.py TIMEOUT 900 ENV ENFILADE_AHEAD_LIBRARY=$<TARGET_FILE:ahead>)
 enf_test(integration.distribution PYTHON distribution_test.py TIMEOUT 360 ENV ${SHIFT})
 enf_test(integration.expiry PYTHON expiry_test.py TIMEOUT 360 ENV ${SHIFT})
-enf_test(integration.renew PYTHON renew_test.py TIMEOUT 180 ENV ${SHIFT})
+enf_test(integration.renew PYTHON renew_test.py LABELS integration quick TIMEOUT 180 ENV ${SHIFT})
 enf_test(integration.renewal PYTHON renewal_test.py TIMEOUT 180 ENV ${SHIFT})
 enf_test(integration.year PYTHON year_test.py TIMEOUT 1800 ENV ${SHIFT} PROPERTIES COST 700)
 

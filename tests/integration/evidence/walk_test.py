@@ -60,12 +60,12 @@ class Walk(unittest.TestCase):
         def configure(offset, value):
             command = ", ".join(f'"{word}"'
                                 for word in (sys.executable, "-B", file(ATTESTER), world.TOP / "tests/lib", self.w.dir / "tee/ca", offset, value))
-            text = re.sub(r"(?m)^attester:.*\n( .*\n)*", "", self.w.config("guest").read_text())
+            text = re.sub(r"(?m)^attesters?:.*\n( .*\n)*", "", self.w.config("guest").read_text())
             self.w.config("altered").write_text(text + f"attester: {{kind: command, formats: [snp], command: [{command}]}}\n")
         configure(0x30, "00")  # the control: VMPL 0, as in the unchanged report
         self.assertEqual(self.must("open", "guest", config="altered"), "the secret of guest\n")
         for offset, value, words in ((0x08, "00000b00", "debug"), (0x08, "00000700", "migration"), (0x30, "02", "vmpl"), (0x1e7, "53", "tcb"),
-                                     (0x187, "ff", "another TCB")):
+                                     (0x187, "ff", "does not match the reported TCB")):
             with self.subTest(words):
                 configure(offset, value)
                 self.assertRegex(self.explained("guest", "altered"), f"(?i){words}")

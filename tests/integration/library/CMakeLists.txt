@@ -10,6 +10,8 @@ target_link_libraries(library_libuv PRIVATE PkgConfig::UV)
 
 set(env ENFILADE_HOSTS=${CMAKE_CURRENT_BINARY_DIR} ${LIBRARY} ${SHIFT})
 enf_test(library.embedded PYTHON embedded_test.py TIMEOUT 600 ENV ${env})
+enf_test(library.quick PYTHON embedded_test.py ARGS Requests Changes.test_nothing_changes Examples.test_libuv_follows_the_generations
+         LABELS integration quick TIMEOUT 300 ENV ${env})
 if(LONG)
   enf_test(library.soak PYTHON soak_test.py ARGS 3600 TIMEOUT 4200 ENV ${env})
 endif()

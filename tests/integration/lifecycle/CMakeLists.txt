@@ -9,5 +9,5 @@ foreach(case Replacing Policies Statuses RostersAndRoots)
   enf_test(lifecycle.outage_${name} PYTHON outage_test.py ARGS ${case} TIMEOUT 600 ENV ${SHIFT})
 endforeach()
 enf_test(integration.replace PYTHON replace_test.py TIMEOUT 180 ENV ${SHIFT})
-enf_test(integration.reseal PYTHON reseal_test.py TIMEOUT 360 ENV ${SHIFT})
+enf_test(integration.reseal PYTHON reseal_test.py LABELS integration quick TIMEOUT 360 ENV ${SHIFT})
 enf_test(integration.upgrade PYTHON upgrade_test.py TIMEOUT 1500 ENV TMPDIR=/tmp) # needs a real disk

@@ -15,7 +15,7 @@ GATES = concurrent_opens.STAGES[0]
 FIRST = {"n1", "n3", "n4", "n6"}
 
 
-class Turns(unittest.TestCase):
+class Spreading(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.w = concurrent_opens.network("turns", owners=["plain"], mirrors=False)
@@ -67,7 +67,7 @@ class Turns(unittest.TestCase):
         self.assertIn("spread: write yes or no, not 'maybe'", done.err)
 
 
-class Crowds(unittest.TestCase):
+class Bursts(unittest.TestCase):
     """Small forms of a rack that boots: the gate's tokens are slow and an address has few connections, so that few are a crowd."""
 
     @classmethod

@@ -14,7 +14,7 @@ from enfilade_ref import wire
 HANDSHAKES, LINES = 600, 10
 
 
-class Crowds(unittest.TestCase):
+class Overload(unittest.TestCase):
     def setUp(self):
         self.w = testnet.Network("crowds", fake_clock=True)
         self.addCleanup(self.w.close)

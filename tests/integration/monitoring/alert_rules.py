@@ -30,7 +30,7 @@ def scraped(series):
     return ("" if name == "up" else "enfilade_") + name + '{job="enfilade",instance="n1",' + labels + "}"
 
 
-class Scenes:
+class Replays:
     def __init__(self):
         self.tests, self.fired = [], set()
 

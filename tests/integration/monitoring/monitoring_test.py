@@ -23,13 +23,13 @@ CLIENTS, REQUEST_BYTES = 64, 8192  # common/http/http_server.h
 CONNECTIONS_PER_ADDRESS = 64
 
 
-class WatchTest(unittest.TestCase):
+class Monitoring(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.w = monitored.network()
         cls.metrics = monitored.Metrics(cls.w)
         cls.addClassCleanup(cls.w.close)
-        cls.scenes = alert_rules.Scenes()
+        cls.replays = alert_rules.Replays()
         cls.disk = failing.Order(cls.w)
         cls.token_removed = monitored.make_token_removable(cls.w)
         cls.w.enrol_another()
@@ -69,7 +69,7 @@ class WatchTest(unittest.TestCase):
         self.assertTrue((config.parent / "taken").exists())
 
     def test_b_ready_only_after_the_start(self):
-        self.scenes.fires(held(self.metrics.page()), "NodeDown")
+        self.replays.fires(held(self.metrics.page()), "NodeDown")
         journal = self.w.net / "run/n1.node.log"
         journal.parent.mkdir(exist_ok=True)
         journal.touch()
@@ -94,8 +94,8 @@ class WatchTest(unittest.TestCase):
         denial = world.until(lambda: world.denial_ids(self.w.enfilade("open", "unlock", config="lost").err), 20, "a denial")[0]
         self.assertRegex(self.w.log("n1"), rf"(?m)^<4>.* decision=deny walk=\w{{32}} .* code=revoked denial={denial}$")
         denied = self.metrics.shows(lambda page: page['denials_total{code="revoked"}'])
-        self.scenes.fires(held(denied, granted), "Denials")
-        self.scenes.fills_dashboard(held(denied, before))
+        self.replays.fires(held(denied, granted), "Denials")
+        self.replays.fills_dashboard(held(denied, before))
 
     def test_d_the_page_is_well_formed_and_names_nobody(self):
         text = self.metrics.get("/metrics")[1]
@@ -143,7 +143,7 @@ class WatchTest(unittest.TestCase):
         world.until(are_turned_away, 20, "strangers are turned away")
         self.assertIn(self.w.log("n1").count("too many connections"), range(1, 5))  # one a minute
         page = self.metrics.page()
-        self.scenes.fires(held(page, before), "TurningAway")
+        self.replays.fires(held(page, before), "TurningAway")
 
     def test_g_a_token_that_hangs(self):
         def slow(page):
@@ -157,13 +157,13 @@ class WatchTest(unittest.TestCase):
         self.refuses("token")  # before any workload has come
         self.metrics.shows(lambda page: page["token_queue"])
         world.until(is_denied, 20, "the log has the denial as an error")
-        self.scenes.fires(held(self.metrics.shows(lambda page: slow(page) > slow(before)), before), "Slow")
+        self.replays.fires(held(self.metrics.shows(lambda page: slow(page) > slow(before)), before), "Slow")
         self.w.thaw(pids[::-1])  # the master last: it may replace workers
         self.is_ready()
 
     def test_h_an_idle_token_is_removed(self):
         self.token_removed.touch()
-        self.scenes.fires(held(self.refuses("token")), "TokenDown")
+        self.replays.fires(held(self.refuses("token")), "TokenDown")
         self.token_removed.unlink()
         self.is_ready()
 
@@ -175,15 +175,15 @@ class WatchTest(unittest.TestCase):
                 os.kill(self.w.token_pids("n1")[1], signal.SIGKILL)
             return self.metrics.page()[worker] > before[worker]
         world.until(is_counted, 10, "a killed worker is counted")
-        self.scenes.fires(held(self.metrics.page(), before), "TokenRestarting")
+        self.replays.fires(held(self.metrics.page(), before), "TokenRestarting")
         self.w.localnet("token-stop", "n1")
-        self.scenes.fires(held(self.refuses("token")), "TokenDown")
+        self.replays.fires(held(self.refuses("token")), "TokenDown")
         self.w.localnet("token-start", "n1")
         self.metrics.shows(lambda page: page["ready"] and page['token_restarts_total{process="tokend"}'])
 
     def test_i_a_full_disk(self):
         self.disk.set(failing.NO_ROOM)
-        self.scenes.fires(held(self.refuses("storage")), "Refusing")
+        self.replays.fires(held(self.refuses("storage")), "Refusing")
         self.disk.set()
         self.is_ready()
 
@@ -191,8 +191,8 @@ class WatchTest(unittest.TestCase):
         broken = self.w.net / "nodes/n1/documents/broken.note"
         broken.write_text("half a document")
         monitored.publish_status(self.w, "--halt-policy", "plain")
-        self.scenes.fires(held(self.refuses("halted")), "Halted")
-        self.scenes.fires(held(self.metrics.shows(lambda page: page["documents_left_out"])), "DocumentsLeftOut")
+        self.replays.fires(held(self.refuses("halted")), "Halted")
+        self.replays.fires(held(self.metrics.shows(lambda page: page["documents_left_out"])), "DocumentsLeftOut")
         broken.unlink()
         monitored.publish_status(self.w, "--lift-halts")
         self.metrics.shows(lambda page: page["ready"] and not page["documents_left_out"])
@@ -202,7 +202,7 @@ class WatchTest(unittest.TestCase):
         self.w.run("document", "renew", self.w.net / "config/policy-plain.note", "--key", keys / "policy.pem", "--out", draft)
         self.w.run("network", "publish", self.w.net, draft)
         monitored.publish_status(self.w, "--allow-outage")
-        self.scenes.fires(held(self.metrics.shows(lambda page: page["secrets_closed"] == 1, "c1")), "SecretClosed")
+        self.replays.fires(held(self.metrics.shows(lambda page: page["secrets_closed"] == 1, "c1")), "SecretClosed")
         self.assertRegex(self.w.log("c1"), r"secret unlock .* of year.example/owner/dba cannot be opened .* did not sign")
         status = self.w.enfilade("network", "status")
         self.assertEqual(status.code, 4)
@@ -219,21 +219,21 @@ class WatchTest(unittest.TestCase):
         def but(changes):
             self.assertLessEqual(set(changes), set(well))
             return well | changes
-        self.scenes.is_quiet(well)
-        self.scenes.is_quiet(but({"confirmation_age_seconds": "9000+60x20"}))  # idle
-        self.scenes.is_quiet(but({  # busy
+        self.replays.is_quiet(well)
+        self.replays.is_quiet(but({"confirmation_age_seconds": "9000+60x20"}))  # idle
+        self.replays.is_quiet(but({  # busy
             "log_entries": "0+600x20", 'mirror_lag_entries{mirror="n2"}': "50x20", "token_queue": "32x20",
             "log_unconfirmed_entries": "5x20", "confirmation_age_seconds": "0x20",
             "releases_total": "0+500x20", 'denials_total{code="evidence"}': "0+100x20"}))
-        self.scenes.is_quiet(but({"up": "1 0 1x18", "ready": "1 _ 0 1x17", "uptime_seconds": "900 _ 0+60x18"}))
-        self.scenes.fires(but({"token_queue": "33x20"}), "TokenQueue")
-        self.scenes.is_quiet(but({"store_used_bytes": "79000+1x20", "store_limit_bytes": "100000x20"}))  # it prunes
-        self.scenes.is_quiet(but({"store_used_bytes": "60000x20", "store_limit_bytes": "100000x20"}))
-        self.scenes.is_quiet(but({"store_used_bytes": "10000+10x20", "store_limit_bytes": "100000x20"}))  # a young store grows fast
-        self.scenes.fires(but({"store_used_bytes": "60000+1x20", "store_limit_bytes": "100000x20"}), "StoreFilling")
-        self.scenes.fires(but({"store_used_bytes": "84000x20", "store_limit_bytes": "100000x20"}), "StoreNearlyFull")
-        self.scenes.fires(but({"uptime_seconds": "10 70 " * 10 + "10"}), "NodeRestarting")
-        self.scenes.fires(but({'peers{state="frozen"}': "1x20"}), "Fork")
+        self.replays.is_quiet(but({"up": "1 0 1x18", "ready": "1 _ 0 1x17", "uptime_seconds": "900 _ 0+60x18"}))
+        self.replays.fires(but({"token_queue": "33x20"}), "TokenQueue")
+        self.replays.is_quiet(but({"store_used_bytes": "79000+1x20", "store_limit_bytes": "100000x20"}))  # it prunes
+        self.replays.is_quiet(but({"store_used_bytes": "60000x20", "store_limit_bytes": "100000x20"}))
+        self.replays.is_quiet(but({"store_used_bytes": "10000+10x20", "store_limit_bytes": "100000x20"}))  # a young store grows fast
+        self.replays.fires(but({"store_used_bytes": "60000+1x20", "store_limit_bytes": "100000x20"}), "StoreFilling")
+        self.replays.fires(but({"store_used_bytes": "84000x20", "store_limit_bytes": "100000x20"}), "StoreNearlyFull")
+        self.replays.fires(but({"uptime_seconds": "10 70 " * 10 + "10"}), "NodeRestarting")
+        self.replays.fires(but({'peers{state="frozen"}': "1x20"}), "Fork")
 
     def test_l_mirrors_that_cannot_cosign(self):
         self.w.localnet("token-stop", "n3", "n4")
@@ -241,7 +241,7 @@ class WatchTest(unittest.TestCase):
         self.metrics.shows(lambda page: page["log_unconfirmed_entries"])
         self.refuses("quorum")
         self.w.jump(61)
-        self.scenes.fires(held(self.metrics.shows(lambda page: page["confirmation_age_seconds"] > 60)), "NotConfirmed")
+        self.replays.fires(held(self.metrics.shows(lambda page: page["confirmation_age_seconds"] > 60)), "NotConfirmed")
         self.w.localnet("token-start", "n3", "n4")
         self.metrics.shows(lambda page: page["ready"] and page["confirmation_age_seconds"] < 60)
 
@@ -250,16 +250,16 @@ class WatchTest(unittest.TestCase):
         self.opens()
         page = self.metrics.shows(lambda page: page['mirror_lag_entries{mirror="n4"}'] and page["spare_nodes"] == 0 and
                                   page['peers{state="lost"}'])
-        self.scenes.fires(held(page), "MirrorBehind", "NoSpareNode")
+        self.replays.fires(held(page), "MirrorBehind", "NoSpareNode")
         self.w.localnet("kill", "n3")
-        self.scenes.fires(held(self.metrics.shows(lambda page: page["spare_nodes"] < 0)), "TooFewNodes")
+        self.replays.fires(held(self.metrics.shows(lambda page: page["spare_nodes"] < 0)), "TooFewNodes")
         self.refuses("quorum")
 
     def test_n_an_altered_copy(self):
         self.assertEqual(world.execute([world.FLIP, self.w.state("n4"), "2", "n1"]).code, 0)
         self.w.localnet("start", "n3", "n4")
         page = self.metrics.shows(lambda page: page['peers{state="damaged"}'], "n4")
-        self.scenes.fires(held(page), "CopyDamaged")
+        self.replays.fires(held(page), "CopyDamaged")
         self.assertLess(page["uptime_seconds"], self.metrics.page()["uptime_seconds"])
 
     @unittest.skipUnless(os.environ.get("ENFILADE_LONG") == "ON", "starts all nodes once more")
@@ -272,22 +272,22 @@ class WatchTest(unittest.TestCase):
         with contextlib.suppress(AssertionError):  # it may find too few mirrors to serve
             self.w.localnet("start", "n1", env={"LOCALNET_SECONDS": "1"})
         page = self.metrics.shows(lambda page: page.get('refusing{code="equivocation"}') or page['peers{state="frozen"}'])
-        self.scenes.fires(held(page), "Fork")
+        self.replays.fires(held(page), "Fork")
 
     def test_p_documents_end(self):
         status = 'document_remaining_seconds{type="status"}'
         self.w.localnet("kill", *HSM[1:])
         self.assertAlmostEqual(self.metrics.page()[status], 3 * DAY, delta=3600)
         self.w.jump(5 * DAY // 2)
-        self.scenes.fires(held(self.metrics.shows(lambda page: 0 < page[status] < DAY)), "RenewNow")
+        self.replays.fires(held(self.metrics.shows(lambda page: 0 < page[status] < DAY)), "RenewNow")
         self.w.jump(15 * DAY)
-        self.scenes.fires(held(self.refuses("status", "c1")), "Refusing", "RenewNow", "RenewSoon")
+        self.replays.fires(held(self.refuses("status", "c1")), "Refusing", "RenewNow", "RenewSoon")
 
     def test_q_every_alert_fires_and_stands_in_the_runbook(self):
         alert_rules.promtool("check", "config", alert_rules.FOLDER / "prometheus.yml")
-        self.scenes.check(self.w.tmp / "scenes.yml")
+        self.replays.check(self.w.tmp / "replays.yml")
         names = [rule["alert"] for rule in alert_rules.RULES]
-        self.assertEqual(self.scenes.fired, set(names))
+        self.assertEqual(self.replays.fired, set(names))
         self.assertEqual(re.findall(r"(?m)^## (\w+)", (MANUAL / "runbook.md").read_text()), names)
         for rule in alert_rules.RULES:
             self.assertEqual(rule["annotations"]["runbook"], f"runbook.md#{rule['alert'].lower()}")

@@ -2,7 +2,7 @@
 # hosts.sh: fresh Debian hosts that boot systemd, on a network that leads nowhere. For a process 1
 # with namespaces of its own, with which they all end. Needs $roots, $release and $debs.
 
-scene=/run/scene
+work=/run/work
 declare -A inits
 
 # eventually COMMAND…: until it succeeds; after three minutes its failure counts
@@ -15,17 +15,17 @@ eventually() {
     done
 }
 
-scene_make() {
+make_work_dir() {
     mount -t tmpfs -o mode=0755 tmpfs /run
     mount -t tmpfs tmpfs /sys/fs/cgroup # a cgroup2 cannot be mounted right on itself
     mount -t cgroup2 cgroup2 /sys/fs/cgroup
-    mkdir -p $scene/transfer
+    mkdir -p $work/transfer
     ip link add switch up type bridge
 }
 
-# layer NAME ROOT: $scene/NAME/root looks like that root, which stays as it is
+# layer NAME ROOT: $work/NAME/root looks like that root, which stays as it is
 layer() {
-    local at=$scene/$1
+    local at=$work/$1
     mkdir -p "$at"/{root,upper,work}
     mount -t overlay -o "lowerdir=$roots/$release/$2,upperdir=$at/upper,workdir=$at/work" \
         overlay "$at/root"
@@ -52,23 +52,23 @@ boot() { # HOST
         echo $BASHPID >"/sys/fs/cgroup/$1/cgroup.procs"
         SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 exec systemd-nspawn --boot --register=no --keep-unit \
             --capability=CAP_NET_ADMIN --machine="$1" \
-            --directory="$scene/$1/root" --network-namespace-path="/run/netns/$1" \
-            --bind=$scene/transfer:/srv/transfer --link-journal=no --console=read-only \
+            --directory="$work/$1/root" --network-namespace-path="/run/netns/$1" \
+            --bind=$work/transfer:/srv/transfer --link-journal=no --console=read-only \
             --system-call-filter='@memlock memfd_secret' --rlimit="NOFILE=1024:$(ulimit -Hn)"
-    ) >"$scene/$1/console" 2>&1 &
-    echo $! >"$scene/$1/pid"
+    ) >"$work/$1/console" 2>&1 &
+    echo $! >"$work/$1/pid"
     eventually test -e "/sys/fs/cgroup/$1/payload/init.scope" -o ! -e /proc/$!
-    [ -e /proc/$! ] || die "$1 does not boot: $(cat "$scene/$1/console")"
+    [ -e /proc/$! ] || die "$1 does not boot: $(cat "$work/$1/console")"
     eventually has_booted "$1"
 }
 
 # host NAME ADDRESS: a new one, with the packages' files in /root. All share /srv/transfer.
 host() {
     layer "$1" guest
-    : >"$scene/$1/root/etc/machine-id"
-    echo "$1" >"$scene/$1/root/etc/hostname"
+    : >"$work/$1/root/etc/machine-id"
+    echo "$1" >"$work/$1/root/etc/hostname"
     echo 'APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";' \
-        >"$scene/$1/root/etc/apt/apt.conf.d/unattended"
+        >"$work/$1/root/etc/apt/apt.conf.d/unattended"
     ip netns add "$1"
     ip link add "to-$1" up master switch type veth peer name eth0 netns "$1"
     ip -n "$1" address add "$2/24" dev eth0
@@ -81,7 +81,7 @@ host() {
 power_off() { # HOST
     kill -s RTMIN+4 "${inits[$1]}"
     unset "inits[$1]"
-    wait "$(<"$scene/$1/pid")"
+    wait "$(<"$work/$1/pid")"
     find "/sys/fs/cgroup/$1" -mindepth 1 -depth -type d -delete
 }
 

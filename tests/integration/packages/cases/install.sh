@@ -37,7 +37,7 @@ S
 
 layer developer builder
 # shellcheck disable=SC2016 # expanded there
-root_run "$scene/developer/root" env -C /root sh -exc '
+root_run "$work/developer/root" env -C /root sh -exc '
     dpkg -i libenfilade*.deb
     cp /usr/share/doc/libenfilade-dev/examples/workload.c .
     cc workload.c $(pkg-config --cflags --libs enfilade) -o workload

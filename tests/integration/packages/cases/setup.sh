@@ -7,12 +7,12 @@ for i in 1 2 3; do
 done
 
 # Blocks that follow one another on the same hosts share a shell.
-awk -v to="$scene/step" '
+awk -v to="$work/step" '
     /^```$/ { code = 0 }
     code && /^# on / && $0 != hosts { hosts = $0; step++ }
     code { print >sprintf("%s%02d", to, step) }
     /^```sh/ { code = 1 }' "$top/deploy/manual/setup.md"
-for step in "$scene"/step*; do
+for step in "$work"/step*; do
     IFS=', ' read -ra line <"$step"
     [ "${line[1]}" = on ] || die "a block of setup.md does not begin with '# on HOST'"
     for name in "${line[@]:2}"; do

@@ -23,8 +23,8 @@ S
 
 old=$roots/$release/builder/$before
 host n1 10.0.0.11
-cp -r "$old/installed/usr/local" "$scene/n1/root/usr/"
-cp -r "$old/deploy" "$scene/n1/root/root/"
+cp -r "$old/installed/usr/local" "$work/n1/root/usr/"
+cp -r "$old/deploy" "$work/n1/root/root/"
 on n1 <<'S'
 apt-get satisfy softhsm2 openssl libtss2-esys-3.0.2-0 "$(dpkg-deb -f enfilade_*.deb Depends)" \
     "$(dpkg-deb -f enfilade-node_*.deb Depends | sed 's/enfilade ([^)]*), //')"
@@ -36,8 +36,8 @@ sed -n '/^```sh$/,/^```$/p' "$old/deploy/README.md" |
 on n1 <<<'eventually enfilade open unlock --config client.yaml'
 serves /usr/local/sbin
 
-blocks packages 'Upgrade from /usr/local' | on n1 | tee "$scene/said"
-grep -q 'in /usr/local hides' "$scene/said"
+blocks packages 'Upgrade from /usr/local' | on n1 | tee "$work/said"
+grep -q 'in /usr/local hides' "$work/said"
 on n1 <<'S'
 test -z "$(find /usr/local -name '*enfilade*')"
 S
