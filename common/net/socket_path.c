@@ -27,10 +27,10 @@ int socket_path_clear(const char *path, const char *if_taken, struct err *err)
     if (lstat(path, &st) != 0)
         return 0;
     if (!S_ISSOCK(st.st_mode))
-        return err_set(err, ERR_CONFIG, "%s is in the way and is no socket: move it", path);
+        return err_set(err, ERR_CONFIG, "%s exists and is not a socket; move it or choose another path", path);
     if (!is_stale(path))
         return err_set(err, ERR_CONFIG, "%s: %s", path, if_taken);
     if (unlink(path) != 0)
-        return err_set(err, ERR_CONFIG, "%s is in the way and cannot be removed: %s", path, strerror(errno));
+        return err_set(err, ERR_CONFIG, "cannot remove the stale socket %s: %s", path, strerror(errno));
     return 0;
 }

@@ -57,7 +57,7 @@ class Monitoring(unittest.TestCase):
         config, taken = self.w.net / "nodes/c1/wrong.yaml", self.w.address("c1")
         cases = {"0.0.0.0:7800": "neither a loopback", "[::]:7800": "neither a loopback", "localhost:7800": "neither",
                  "unix:": "nor unix:PATH", "unix:" + "x" * 108: "shorten"}
-        at_start = {"unix:wrong.yaml": "is no socket", "unix:none/metrics": "choose a directory",
+        at_start = {"unix:wrong.yaml": "is not a socket", "unix:none/metrics": "choose a directory",
                     f"{taken}:{PORT}": "another program", "unix:taken": "another program"}
         with socket.create_server((taken, PORT)), socket.create_server(str(config.parent / "taken"), family=socket.AF_UNIX):
             for where, words in (cases | at_start).items():

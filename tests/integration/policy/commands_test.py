@@ -360,7 +360,7 @@ class Lint(Commands):
 
     def test_the_weakest_way_and_what_signing_would_refuse(self):
         text = policy(f"{{at_least: {{count: 2, of: [{tpm(A)}, {NET % '10.0.0.0/8'}, {ENROLLED}]}}}}")
-        self.assertIn("stage gate: 1 node asks for an address in 10.0.0.0/8; a device of the inventory\n",
+        self.assertIn("stage gate: 1 node asks for an address in 10.0.0.0/8; a device that the inventory lists\n",
                       self.call("policy", "lint", self.file(text)).out)
         self.assertFalse(self.said("policy", "lint", self.file(policy(both(CA % A, CA % B))), code=2)["signable"])
 
