@@ -61,7 +61,7 @@ class Target:
     def fresh(self, programs, mutant):
         shutil.rmtree(self.w.net)
         shutil.copytree(self.w.dir / "first", self.w.net)
-        self.w.jump(-self.ahead_s)
+        self.w.jump(-self.w.ahead_s)
         self.w.env |= {"ENFILADE_BIN": str(programs), "ENFILADE_MUTANT": mutant}
         self.programs, self.client = programs, client.Client(self.w.config("python"))
         try:

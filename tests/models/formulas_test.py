@@ -23,7 +23,8 @@ def product_sources():
 
 
 def reference_sources():
-    return {p.name: p.read_text(encoding="utf-8") for p in (TOP / "tests/vectors/python/enfilade_ref").glob("*.py") if not p.name.startswith("vectors")}
+    files = (TOP / "tests/vectors/python/enfilade_ref").glob("*.py")
+    return {p.name: p.read_text(encoding="utf-8") for p in files if not p.name.startswith("vectors")}
 
 
 def field_name(arguments):
