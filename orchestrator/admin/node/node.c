@@ -76,7 +76,7 @@ static const struct command {
      "enfilade node move DIR: stop the node permanently on this host, and save it with its store\n\n"
      "DIR must be new, and is not encrypted. Pass it to `enfilade node restore`.\n\n"
      HOST},
-    {"restore", "DIR", .on_host = restore_run, .makes_host = true, .help =
+    {"restore", "DIR", .on_host = restore_node, .makes_host = true, .help =
      "enfilade node restore DIR: restore a backup or move on an empty host\n\n"
      "The node keeps its name and its shares. A new identity key locks out every other copy of it.\n\n"
      ADDRESSES DOWN

@@ -190,7 +190,7 @@ static int resume(struct host *h, struct err *err)
     return roster_entry_apply_options(&h->me, h->command, err);
 }
 
-int restore_run(struct host *h, struct err *err)
+int restore_node(struct host *h, struct err *err)
 {
     const char *from = h->command->word;
     bool is_in_place = host_has(h, "node.yaml");

@@ -11,7 +11,7 @@ MUST_CHECK int start_run(struct host *h, struct err *err);
 MUST_CHECK int rotate_run(struct host *h, struct err *err);
 MUST_CHECK int backup_run(struct host *h, struct err *err);
 MUST_CHECK int backup_move(struct host *h, struct err *err);
-MUST_CHECK int restore_run(struct host *h, struct err *err);
+MUST_CHECK int restore_node(struct host *h, struct err *err);
 /* The last step of join, rotate and restore. Starts the node if the roster lists h->me, and otherwise writes its
  * entry for the roster's signers. */
 MUST_CHECK int start_or_write_entry(struct host *h, struct err *err);

@@ -329,7 +329,7 @@ static int read_cases(struct reading *g, const struct raw_file *raw, cases_visit
 
 int cases_each(const char *path, const struct document *policy, cases_visit visit, void *arg, struct err *err)
 {
-    struct arena memory = {NULL};
+    struct arena memory = {0};
     struct buf file;
     void *raw = NULL;
     factors_fields_init();
