@@ -335,8 +335,8 @@ class ProofTest(unittest.TestCase):
                           f"group many 17 {' '.join(names[:18])}\ngroup few any PQ {' '.join(names[18:])}\ngroup both all many few\nquorum both\n")
         others = "".join(ML_DSA_LINE % i for i in range(20)).encode()
         for receipt, code, words in ((proof + others + cosigned(text, *keys), 0, "cosigned by 20 of 21 mirrors: confirmed"),
-                                     (proof + others + cosigned(text, *keys[:18]), 5, "of 'few' only 0"),
-                                     (proof + cosigned(text, *keys[2:]), 5, "of 'many' only 16"),
+                                     (proof + others + cosigned(text, *keys[:18]), 5, "group 'few' has only 0"),
+                                     (proof + cosigned(text, *keys[2:]), 5, "group 'many' has only 16"),
                                      (proof.replace(b"extra YSA3Nw==", b"extra YSA3OA==") + cosigned(text, *keys), 5, "is not number 77")):
             file.write_bytes(receipt)
             done = w.enfilade("audit", "receipt", file, "--policy", policy, config=None)
