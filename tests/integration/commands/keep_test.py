@@ -132,11 +132,11 @@ class KeepTest(unittest.TestCase):
         self.assertEqual(self.first.code, 0, self.first.err)
         self.assertIn(ROWS, self.first.out)
         self.assertEqual(self.first.err.splitlines()[-1], "enfilade: ok")
-        for words in ("building", "making seven HSM nodes", "(a) the walk", "(b) what is refused", "(c) nodes fail", "(d) the ledgers",
-                      "(e) a token goes away", r"gate +1 +n1 +device,network,evidence:tpm2 +\d", r"evidence +denial [0-9a-f]{32}",
+        for words in ("building", "creating seven HSM nodes", "(a) the walk", "(b) what is refused", "(c) nodes fail", "(d) the ledgers",
+                      "(e) tokens become unavailable", r"gate +1 +n1 +device,network,evidence:tpm2 +\d", r"evidence +denial [0-9a-f]{32}",
                       r"device +denial [0-9a-f]{32}", r"network +denial [0-9a-f]{32}", r"time +denial [0-9a-f]{32}",
                       "evidence:tpm2: NOT MET; expected", r"stage vault: 1 of 2 members", r"exit 4 after \d{2,4} ms",
-                      r"n5: ALTERED: entry 3: stored hash [0-9a-f]{64}, recomputed [0-9a-f]{64}", "it opens again"):
+                      r"n5: ALTERED: entry 3: stored hash [0-9a-f]{64}, recomputed [0-9a-f]{64}", "the secret opens again"):
             self.assertRegex(self.first.err, re.escape(words) if "(" in words and "\\" not in words else words)
 
     def test_2_the_transcript_holds(self):
@@ -194,7 +194,7 @@ class KeepTest(unittest.TestCase):
         target = self.base / "other"
         self.quickstart("--stop", self.dir)  # when this test runs alone
         with socket.create_server(("127.0.0.14", world.PORT)):
-            self.refused(2, r"127\.0\.0\.14:7600 is in use by another program .*--stop DIR", target)
+            self.refused(2, r"127\.0\.0\.14:7600 is in use by another program; .*--stop DIR", target)
         self.refused(2, r"has only \d+ MiB free: quickstart needs \d+ MiB; choose another directory", target,
                      QUICKSTART_DISK_KIB=str(1 << 50))
         target.mkdir(exist_ok=True)

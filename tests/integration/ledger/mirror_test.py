@@ -121,6 +121,7 @@ class Mirrors(unittest.TestCase):
         for pair in (("n2", "n5"), ("n1", "n6"), ("n4", "n7")):
             self.settle()
             sizes = {n: audit(self.w, n)[0]["signed_size"] for n in pair}
+            self.settle()  # A node may have written a FRONTIER entry since the first one.
             self.w.localnet("kill", *pair)
             self.opens()
             for dead, size in sizes.items():
