@@ -130,7 +130,7 @@ inline event(m)
        c_code { plan_busy(&now.plan, now.member, 250, now.at_ms); }
 #else /* as walk_patience.c does it; of the first member only, or the search would take minutes */
     :: m == 0 && patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
-       c_code { now.plan.is_crowded = 1; now.plan.patient_until_ms = now.at_ms + CROWD; plan_busy(&now.plan, now.member, 250, now.at_ms); }
+       c_code { now.plan.is_overloaded = 1; now.plan.patient_until_ms = now.at_ms + CROWD; plan_busy(&now.plan, now.member, 250, now.at_ms); }
     :: m == 0 && patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
        c_code { now.plan.patient_until_ms = now.at_ms + CROWD; plan_postpone(&now.plan, now.member, ERR_CLOSED, 250, now.at_ms); }
 #endif
