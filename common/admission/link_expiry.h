@@ -15,8 +15,8 @@ struct link_expiry_walk { /* the chain must have passed chain_check */
     const struct document *status; /* NULL: revocations are not checked */
 };
 
-/* Returns the not_after_ms that the issuer writes into a link. Stages count from 1. approved_until_ms is when the first
- * of the approvals that were used expires, or 0 if none was used. */
+/* Returns the not_after_ms that the issuer writes into a link. Stages count from 1. visit_approvals_expiry_ms is when
+ * the first of the approvals that were used expires, or 0 if none was used. */
 uint64_t link_expiry_time(const struct link_expiry_walk *w, uint64_t stage, const struct appraise_verdict *verdict,
                           uint64_t issued_ms, uint64_t visit_approvals_expiry_ms);
 /* Returns the milliseconds that the stages after this one may spend waiting for approvals. */

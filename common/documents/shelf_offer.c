@@ -320,7 +320,7 @@ static int put_in_force(struct offer *o, struct document *d)
     struct document **incomplete = &o->s->incomplete[slot];
     if (*incomplete != NULL && rc != ERR_DOCUMENTS &&
         (rc == 0 ? (*incomplete)->version <= d->version : memcmp((*incomplete)->hash, d->hash, HASH_LEN) == 0))
-        forget(incomplete); /* overtaken, or judged at last */
+        forget(incomplete); /* superseded, or finally verified */
     if (rc == ERR_THRESHOLD && d->type != DOCUMENT_ROSTER)
         (void)keep_newest(&o->s->waiting[slot], d);
     TRY(rc);

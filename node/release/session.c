@@ -43,7 +43,7 @@ struct session {
     bool counted, ready, closing;
     bool awaits_header; /* of a load balancer: its client's address is not known yet */
     bool is_device;     /* its certificate was a device CA's at the handshake */
-    bool is_revoked;    /* when shut_out last looked */
+    bool is_revoked;    /* when refuse_if_revoked last looked */
     bool was_asked;     /* for documents, by the last answer */
     bool was_dropped;   /* its offer found no room: the next Begin hears Busy */
     struct session *next, *previous;

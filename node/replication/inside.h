@@ -110,7 +110,7 @@ struct stranger {             /* a connection that asked for something without a
     unsigned count;           /* in the second that began then */
 };
 
-struct mesh_call { /* to a peer; call_send takes it over */
+struct mesh_call { /* to a peer; mesh_call_send takes it over */
     struct mesh *mesh;
     uint64_t number; /* the core's */
     uint32_t peer, author;
@@ -118,16 +118,16 @@ struct mesh_call { /* to a peer; call_send takes it over */
     bool with_notes;
     bool taken; /* done has kept the answer */
     struct search *search;
-    /* Once, never from inside call_send. answer NULL: none came, or one of no sense. */
+    /* Once, never from inside mesh_call_send. answer NULL: none came, or one of no sense. */
     void (*done)(struct mesh_call *c, struct message *answer);
     struct mesh_call *next; /* late, or waiting for the same read */
 };
 
-struct mesh_job { /* on a pool's thread; job_submit takes it over */
+struct mesh_job { /* on a pool's thread; mesh_job_submit takes it over */
     struct worker_job worker;
     struct mesh *mesh;
     void (*run)(struct mesh_job *j);
-    void (*done)(struct mesh_job *j); /* on the loop, once, never from inside job_submit; j is freed afterwards */
+    void (*done)(struct mesh_job *j); /* on the loop, once, never from inside mesh_job_submit; j is freed afterwards */
     struct err err;                   /* ERR_CLOSED: was not run */
     uint64_t number, request;         /* the core's job or call; the carrier's request */
     uint32_t peer, author;
@@ -292,9 +292,10 @@ bool rate_limit_member(struct mesh *m, struct member *o, size_t len, unsigned co
 struct mesh_job *mesh_job_new(struct mesh *m, uint32_t author, void (*run)(struct mesh_job *j),
                               void (*done)(struct mesh_job *j)); /* NULL */
 void mesh_job_submit(struct mesh_job *j, struct worker_pool *pool);
-void mesh_job_run_now(struct mesh_job *j);    /* instead of job_submit, for what does not block: run and done at once */
+void mesh_job_run_now(
+    struct mesh_job *j); /* instead of mesh_job_submit, for what does not block: run and done at once */
 void mesh_job_finish_failed(struct mesh *m);  /* those that no pool took */
-void mesh_job_join_group(struct mesh_job *j); /* instead of job_submit: j->storing is stored, with others */
+void mesh_job_join_group(struct mesh_job *j); /* instead of mesh_job_submit: j->storing is stored, with others */
 void mesh_job_submit_group(struct mesh *m);   /* at the end of each turn */
 
 /* ---- mesh_call.c */

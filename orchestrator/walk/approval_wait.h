@@ -28,7 +28,7 @@ struct approval_wait_order { /* borrowed until approval_wait_free */
 };
 
 struct approval_wait;
-/* *ret is NULL if the stage requires no approvals. Errors: ERR_USAGE if language_encode refuses the reason,
+/* *ret is NULL if the stage requires no approvals. Errors: ERR_USAGE if unicode_line_encode refuses the reason,
  * ERR_NOMEM. */
 MUST_CHECK int approval_wait_new(const struct approval_wait_order *order, struct approval_wait **ret, struct err *err);
 void approval_wait_free(struct approval_wait *p); /* ends a wait without calling `done`; NULL is fine */

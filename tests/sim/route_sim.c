@@ -118,7 +118,7 @@ static void release(struct world *w, unsigned member, enum kind acts)
     plan_got(&w->plan, member);
 }
 
-/* As walk_patience.c tells the plan of it. */
+/* As walk_backoff.c tells the plan of it. */
 static void crowd(struct world *w, unsigned member)
 {
     w->plan.patient_until_ms = w->now_ms + PATIENT_MS;
