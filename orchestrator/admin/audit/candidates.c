@@ -189,8 +189,10 @@ struct candidates *candidates_new(const struct history *h)
         return NULL;
     }
     shelf_each(shelf->shelf, add_document, c);
-    for (const struct client_operation *o = config->operations; o < config->operations + config->operation_count; o++)
+    for (size_t i = 0; i < config->operation_count; i++) {
+        const struct client_operation *o = &config->operations[i];
         add_secret(c, BYTES_OF(o->owner.public), BYTES_OF(o->envelope), bytes_str(o->name));
+    }
     return c;
 }
 

@@ -2,6 +2,7 @@
 import base64
 import http.server
 import json
+import ssl
 import struct
 import unittest
 
@@ -111,8 +112,9 @@ class Azure(Case):
             self.assertEqual(self.made(self.azure)["td_quote.bin"], EVERY_BYTE * 20)
         self.assertEqual(self.service.asked[0],
                          ("POST", "/acc/tdquote", "true", {"report": base64url(EVERY_BYTE * 4)}))
+        # OpenSSL's client reports a status of 400 or more in version 3.0. Later versions return the body, which holds no quote.
         for self.service.answer, says in (
-                (b"HTTP/1.1 429 Too Many\r\n\r\n", "code=429"),
+                (b"HTTP/1.1 429 Too Many\r\n\r\n", "code=429" if ssl.OPENSSL_VERSION_INFO < (3, 1) else "holds no quote"),
                 (b"HTTP/1.1 302 Found\r\nLocation: /other\r\n\r\n", "HTTP: "),
                 (b"hello\r\n\r\n", "header parse error"),
                 (sized(body)[:-1], "truncated"),

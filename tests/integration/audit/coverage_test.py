@@ -171,19 +171,6 @@ class Missing(unittest.TestCase):
         for verb in ("status", "evidence"):
             self.assertIn("HSM node", audit("c1", "today", verb, code=4).err)
 
-    def test_the_page_says_it_at_the_top(self):
-        browser = Browser(f.w.tmp / "browser", f.w.env)
-        self.addCleanup(browser.close)
-        for name, node, more, code, top in (("whole", "n1", [], 0, "✓ All"), ("incomplete", "n4", [], 4, "This report is INCOMPLETE."),
-                                            ("without", "n4", ["--without", "n3"], 0, "The log of n3 is not covered"),
-                                            ("server", "c1", [], 4, "This report is INCOMPLETE.")):
-            page = f.w.tmp / f"{name}.html"
-            audit(node, "first-day", "report", "--out", page, *more, code=code)
-            browser.open(page.as_uri())
-            browser.picture(f"coverage-{name}", height=1300)
-            self.assertTrue(browser.text("h1 + p + *").startswith(top), browser.text("body"))
-            self.assertEqual("✓" in browser.text("body"), name == "whole")
-
     def test_a_roster_that_no_root_signed_is_ignored(self):
         def forge(history):
             for roster in history["rosters"]:
@@ -215,6 +202,23 @@ class Missing(unittest.TestCase):
             shutil.copytree(f.w.dir / "today", f.w.dir / "both")
             shutil.copy(f.w.dir / "with-n3/roster.note", f.w.dir / "both/roster-with-n3.note")
             self.assertEqual(len(granted(rows("n1", "both", "report", socket=socket))), len(RELEASES))
+
+
+class Page(unittest.TestCase):
+    """This case needs a browser, which the quick tests do not install."""
+
+    def test_the_page_says_it_at_the_top(self):
+        browser = Browser(f.w.tmp / "browser", f.w.env)
+        self.addCleanup(browser.close)
+        for name, node, more, code, top in (("whole", "n1", [], 0, "✓ All"), ("incomplete", "n4", [], 4, "This report is INCOMPLETE."),
+                                            ("without", "n4", ["--without", "n3"], 0, "The log of n3 is not covered"),
+                                            ("server", "c1", [], 4, "This report is INCOMPLETE.")):
+            page = f.w.tmp / f"{name}.html"
+            audit(node, "first-day", "report", "--out", page, *more, code=code)
+            browser.open(page.as_uri())
+            browser.picture(f"coverage-{name}", height=1300)
+            self.assertTrue(browser.text("h1 + p + *").startswith(top), browser.text("body"))
+            self.assertEqual("✓" in browser.text("body"), name == "whole")
 
 
 if __name__ == "__main__":

@@ -57,7 +57,7 @@ class DockerScriptsTest(unittest.TestCase):
         child = self.start("up")
         said, _ = child.communicate(timeout=SECONDS)
         self.assertEqual((child.returncode, self.called("build")), (2, []), said)
-        self.assertIn("there is no compose: apt-get install docker-compose", said)
+        self.assertIn("docker compose is not installed: apt-get install docker-compose", said)
 
     def test_down_removes_without_compose(self):
         child = self.start("down")
