@@ -171,6 +171,7 @@ static bool read_value(const struct column *c, struct bytes word, uint8_t *ret)
                !bytes_is_zero(BYTES(ret + 1, len));
     if (c->form == NAME ? !name_ok(word) : !read_number(word, &number) || number == 0)
         return false;
+    assert(word.p != NULL); /* neither a name nor a number is empty */
     memcpy(ret + 1, word.p, len);
     return true;
 }

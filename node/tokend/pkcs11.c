@@ -151,7 +151,7 @@ static void copy_serial(const CK_TOKEN_INFO *info, char *ret)
     while (len > 0 && info->serialNumber[len - 1] == ' ')
         len--;
     for (size_t i = 0; i < len; i++)
-        ret[i] = info->serialNumber[i] > 0x20 && info->serialNumber[i] < 0x7f ? (char)info->serialNumber[i] : '?';
+        ret[i] = (char)(info->serialNumber[i] > 0x20 && info->serialNumber[i] < 0x7f ? info->serialNumber[i] : '?');
     ret[len] = '\0';
 }
 

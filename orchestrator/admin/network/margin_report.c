@@ -3,6 +3,7 @@
 #include "orchestrator/admin/control.h"
 #include "orchestrator/admin/network/exposure_report.h"
 #include "orchestrator/cli/json.h"
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -196,6 +197,7 @@ int margin_report_list(const struct client_config *c, const struct cli_list *los
     struct exposure_report exposed = {.codes = {0}};
     exposure_report_query(&exposed, c);
     int code = collect(c, lost, &s, &err) != 0 ? cli_fail(&err, json) : json ? put_all(&s, &exposed) : EXIT_DONE;
+    assert(s.count == 0 || s.at != NULL);
     for (size_t i = 0; !json && i < s.count; i++)
         print_one(&s.at[i]);
     if (!json)

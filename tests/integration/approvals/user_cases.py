@@ -269,7 +269,7 @@ def what_cannot_be_signed(fx):
                             ("- device: enrolled", "- approvals: {count: 1, of: on-call, text: x, within_s: 9}", "only one approvals factor")):
         (fx.w.dir / "draft").write_text(good.replace(old, new))
         done = fx.w.enfilade("document", "sign", "--key", fx.w.net / "keys/policy.pem", "--name", "x", fx.w.dir / "draft",
-                                fx.w.dir / "signed", config=None)
+                             fx.w.dir / "signed", config=None)
         assert done.code != 0 and re.search(words, done.err), done.err
     standing = ["standing", "--operation", "pair", "--secret", fx.secrets["pair"], "--comment", "x"]
     for options, words in ((["--uses", "11", "--until", "1d"], "--uses"), (["--uses", "1", "--until", "8d"], "in the next 604800 s"),
