@@ -172,7 +172,7 @@ if(NOT SANITIZE) # a sanitizer brings an allocator of its own
 endif()
 
 # No branch and no address depends on a secret: valgrind sees to it, and sees it when one does.
-if(NOT SANITIZE)
+if(NOT SANITIZE AND NOT COVERAGE) # both add branches of their own
   add_executable(constant_time_check constant_time_check.c)
   target_link_libraries(constant_time_check PRIVATE enf_crypto)
   foreach(what none branch table)
