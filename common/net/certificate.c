@@ -10,18 +10,23 @@
 #define LEVEL 2          /* OpenSSL's security level for TLS on Debian */
 #define KEY_BITS_MIN 112 /* bits of security at that level: RSA 2048, P-224 */
 
-int certificate_name(struct bytes der, char ret[CERTIFICATE_NAME_MAX + 1])
+static int name_of(const X509 *x, char ret[CERTIFICATE_NAME_MAX + 1])
 {
     char name[CERTIFICATE_NAME_MAX + 2];
-    X509 *x = identity_cert(der);
-    int len =
-        x != NULL ? X509_NAME_get_text_by_NID(X509_get_subject_name(x), NID_commonName, name, (int)sizeof(name)) : 0;
-    X509_free(x);
+    int len = X509_NAME_get_text_by_NID(X509_get_subject_name(x), NID_commonName, name, (int)sizeof(name));
     ERR_clear_error();
     if (len <= 0 || len > CERTIFICATE_NAME_MAX || strlen(name) != (size_t)len)
         return ERR_FORMAT;
     memcpy(ret, name, (size_t)len + 1);
     return 0;
+}
+
+int certificate_name(struct bytes der, char ret[CERTIFICATE_NAME_MAX + 1])
+{
+    X509 *x = identity_cert(der);
+    int rc = x != NULL ? name_of(x, ret) : ERR_FORMAT;
+    X509_free(x);
+    return rc;
 }
 
 static int time_ms(const ASN1_TIME *time, uint64_t *ret)
@@ -53,6 +58,19 @@ int certificate_times(struct bytes der, uint64_t *ret_not_before_ms, uint64_t *r
     X509 *x = identity_cert(der);
     int rc = x != NULL ? certificate_times_of(x, ret_not_before_ms, ret_not_after_ms) : ERR_FORMAT;
     X509_free(x);
+    return rc;
+}
+
+int certificate_summarize(struct bytes der, const void *private_key, struct certificate_summary *ret)
+{
+    X509 *x = identity_cert(der);
+    int rc = x != NULL ? identity_x509_key_hash(x, ret->key_hash) : ERR_FORMAT;
+    if (rc == 0 && X509_check_private_key(x, private_key) != 1)
+        rc = ERR_KEYS;
+    if (rc == 0 && (name_of(x, ret->name) != 0 || certificate_times_of(x, &ret->from_ms, &ret->to_ms) != 0))
+        ret->name[0] = '\0';
+    X509_free(x);
+    ERR_clear_error();
     return rc;
 }
 

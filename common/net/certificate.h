@@ -3,6 +3,7 @@
 #define ENFILADE_NET_CERTIFICATE_H
 
 #include "common/base/bytes.h"
+#include "common/crypto/hash.h"
 
 #define CERTIFICATE_NAME_MAX 64 /* RFC 5280 ub-common-name */
 
@@ -12,6 +13,17 @@ MUST_CHECK int certificate_name(struct bytes der, char ret[CERTIFICATE_NAME_MAX 
 MUST_CHECK int certificate_times(struct bytes der, uint64_t *ret_not_before_ms, uint64_t *ret_not_after_ms);
 /* Like certificate_times, for an X509 *. */
 MUST_CHECK int certificate_times_of(const void *x509, uint64_t *ret_not_before_ms, uint64_t *ret_not_after_ms);
+
+struct certificate_summary {
+    uint8_t key_hash[HASH_LEN];
+    char name[CERTIFICATE_NAME_MAX + 1]; /* empty if the CN or the validity period cannot be read */
+    uint64_t from_ms, to_ms;
+};
+
+/* Reads the certificate that belongs to a private key (an EVP_PKEY *). Returns ERR_KEYS if it certifies another key,
+ * and ERR_FORMAT if it is malformed. */
+MUST_CHECK int certificate_summarize(struct bytes der, const void *private_key, struct certificate_summary *ret);
+
 /* Initialises ret_der and writes the certificate's SubjectPublicKeyInfo to it. Returns ERR_FORMAT. */
 MUST_CHECK int certificate_spki(struct bytes der, struct buf *ret_der);
 

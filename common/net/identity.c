@@ -394,17 +394,15 @@ int identity_issued(struct bytes issuer_der, struct bytes leaf_der)
 
 int identity_x509_key_hash(const void *x509, uint8_t ret[HASH_LEN])
 {
-    const EVP_PKEY *k = X509_get0_pubkey(x509);
-    if (k == NULL) {
+    uint8_t *der = NULL;
+    int len = X509_get0_pubkey(x509) != NULL ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(x509), &der) : 0;
+    if (len <= 0) {
         ERR_clear_error();
         return ERR_FORMAT;
     }
-    struct buf der;
-    int rc = identity_spki(k, &der);
-    if (rc == 0)
-        sha256(buf_view(&der), ret);
-    buf_done(&der);
-    return rc == 0 ? 0 : ERR_FORMAT;
+    sha256(BYTES(der, (size_t)len), ret);
+    OPENSSL_free(der);
+    return 0;
 }
 
 int identity_cert_key_hash(struct bytes cert_der, uint8_t ret_spki_hash[HASH_LEN])

@@ -25,7 +25,8 @@ MUST_CHECK int identity_key_load(const char *path, void **ret_pkey,
 MUST_CHECK int identity_key_save(const void *pkey, const char *path, struct err *err); /* 0600, never over */
 MUST_CHECK int identity_spki(const void *pkey, struct buf *ret_der);
 void identity_spki_hash(const void *pkey, uint8_t ret[HASH_LEN]);
-MUST_CHECK int identity_x509_key_hash(const void *x509, uint8_t ret[HASH_LEN]); /* of its key, likewise; ERR_FORMAT */
+/* Hashes the SubjectPublicKeyInfo field of an X509 *. Returns ERR_FORMAT if OpenSSL cannot use the key. */
+MUST_CHECK int identity_x509_key_hash(const void *x509, uint8_t ret[HASH_LEN]);
 
 /* One DER certificate and nothing behind it, at most IDENTITY_CERT_MAX bytes: an X509 * for X509_free, or NULL. */
 void *identity_cert(struct bytes der);

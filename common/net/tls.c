@@ -255,13 +255,13 @@ static int use_leaf(struct tls_context *c, const struct tls_settings *s, struct 
 {
     X509 *leaf = identity_cert(s->leaf_der);
     bool ok = leaf != NULL && s->leaf_key != NULL && SSL_CTX_use_certificate(c->ssl, leaf) == 1 &&
-              SSL_CTX_use_PrivateKey(c->ssl, s->leaf_key) == 1 && SSL_CTX_check_private_key(c->ssl) == 1;
+              SSL_CTX_use_PrivateKey(c->ssl, s->leaf_key) == 1 && SSL_CTX_check_private_key(c->ssl) == 1 &&
+              identity_x509_key_hash(leaf, c->key_hash) == 0;
     X509_free(leaf);
     ERR_clear_error();
     if (!ok)
         return err_set(err, ERR_TLS, "our own certificate and key do not match");
     sha256(s->leaf_der, c->leaf_hash);
-    identity_spki_hash(s->leaf_key, c->key_hash);
     return 0;
 }
 

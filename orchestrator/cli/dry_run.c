@@ -46,10 +46,10 @@ static void find_device(struct enf *e, struct self *s)
 static const char *obstacle(struct enf *e, const struct self *s)
 {
     const struct document *status = shelf_find(depot_shelf(e->depot), DOCUMENT_STATUS, BYTES_NONE);
-    struct depot_device own;
-    if (depot_device(e->depot, &own) != 0 || depot_is_guest(e->depot))
+    const struct certificate_summary *own = depot_device(e->depot);
+    if (own == NULL)
         return NULL;
-    if (own.to_ms <= s->facts.now_ms)
+    if (own->to_ms <= s->facts.now_ms)
         return "the device's certificate has expired";
     if (s->facts.device_ca == NULL)
         return "no device CA of the root has issued the device's certificate";

@@ -273,13 +273,12 @@ static int become_guest(struct depot *d, struct err *err)
     return identity_guest(d->leaf_key, &d->leaf, err);
 }
 
-static int read_device(const struct client_config *c, struct buf *leaf, void **key, struct err *err)
+static int read_device(const struct client_config *c, struct buf *leaf, void **key, struct certificate_summary *device,
+                       struct err *err)
 {
-    uint8_t certified[HASH_LEN], ours[HASH_LEN];
     TRY(identity_cert_load(c->device_certificate, leaf, err));
     TRY(identity_key_load(c->device_key, key, err));
-    identity_spki_hash(*key, ours);
-    if (identity_cert_key_hash(buf_view(leaf), certified) != 0 || memcmp(certified, ours, HASH_LEN) != 0)
+    if (certificate_summarize(buf_view(leaf), *key, device) != 0)
         return err_set(err, ERR_CONFIG, "%s is not the key of %s; name the two files that were enrolled together",
                        c->device_key, c->device_certificate);
     return 0;
@@ -294,17 +293,19 @@ static int load_device(struct depot *d, struct err *err)
 {
     struct buf leaf = {0};
     void *key = NULL;
+    struct certificate_summary device;
     if (d->config->device_certificate == NULL)
         return become_guest(d, err);
     d->device_stamp = stamp_device(d->config);
-    int rc = read_device(d->config, &leaf, &key, err);
+    int rc = read_device(d->config, &leaf, &key, &device, err);
     buf_done(rc == 0 ? &d->leaf : &leaf);
     identity_key_free(rc == 0 ? d->leaf_key : key);
     if (rc != 0)
         return rc;
     d->leaf = leaf;
     d->leaf_key = key;
-    identity_spki_hash(key, d->parts.device_key);
+    d->device = device;
+    memcpy(d->parts.device_key, device.key_hash, HASH_LEN);
     tls_context_unref(d->tls);
     d->tls = NULL;
     return 0;
@@ -548,12 +549,9 @@ const struct err *depot_unsaved(const struct depot *d)
     return &d->unsaved;
 }
 
-int depot_device(const struct depot *d, struct depot_device *ret)
+const struct certificate_summary *depot_device(const struct depot *d)
 {
-    if (depot_is_guest(d))
-        return ERR_FORMAT;
-    TRY(certificate_name(buf_view(&d->leaf), ret->id));
-    return certificate_times(buf_view(&d->leaf), &ret->from_ms, &ret->to_ms);
+    return d->device.name[0] != '\0' ? &d->device : NULL;
 }
 
 int depot_clock(const struct depot *d, uint64_t at_ms, struct err *err)

@@ -85,12 +85,8 @@ const struct err *depot_passed_over(const struct depot *d);
 const struct err *depot_unsaved(const struct depot *d);
 /* client.yaml names no device: it dials with a key that depot_open made, and needs no inventory. */
 bool depot_is_guest(const struct depot *d);
-/* What the device certificate says of itself. ERR_FORMAT: there is none. */
-struct depot_device {
-    char id[CERTIFICATE_NAME_MAX + 1];
-    uint64_t from_ms, to_ms;
-};
-MUST_CHECK int depot_device(const struct depot *d, struct depot_device *ret);
+/* Returns NULL if there is no device certificate, or if it has no name. */
+const struct certificate_summary *depot_device(const struct depot *d);
 /* ERR_CLOCK when a document was signed so much later than at_ms that this can only be a clock that is behind. */
 MUST_CHECK int depot_clock(const struct depot *d, uint64_t at_ms, struct err *err);
 

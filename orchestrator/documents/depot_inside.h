@@ -12,6 +12,7 @@ struct depot {
     struct shelf *shelf;
     struct buf leaf; /* DER */
     void *leaf_key;
+    struct certificate_summary device; /* all zero for a guest */
     struct tls_context *tls;
     uint8_t tls_roster[HASH_LEN];              /* the roster that tls was made from */
     struct document *chains[SHELF_CHAINS_MAX]; /* of the documents directory */

@@ -99,9 +99,9 @@ static void notify_expiring(struct enf *e, const struct gather_result *p)
 
 static void tell_device(struct enf *e)
 {
-    struct depot_device device;
-    if (depot_device(e->depot, &device) == 0)
-        expiry_notice_device(&e->notices, device.id, device.from_ms, device.to_ms, now_ms());
+    const struct certificate_summary *device = depot_device(e->depot);
+    if (device != NULL)
+        expiry_notice_device(&e->notices, device->name, device->from_ms, device->to_ms, now_ms());
 }
 
 /* ---- attester */

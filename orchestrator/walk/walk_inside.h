@@ -85,7 +85,7 @@ void walk_members_dial_next(const struct walk *w); /* those whom the next stage 
 
 /* walk_backoff.c */
 void walk_backoff_plan(struct walk *w); /* tells the new plan of the stage what earlier ones have seen */
-void walk_backoff_answered(const struct attempt *a, bool is_release); /* before the plan hears of it */
+void walk_backoff_answered(const struct attempt *a, bool is_release); /* call it before the plan is updated */
 void walk_backoff_busy(const struct attempt *a, uint64_t named_ms);
 bool walk_backoff_postpones(const struct attempt *a, int code, bool was_turned_away); /* else the member has failed */
 

@@ -1,4 +1,4 @@
-/* evidence_bench: processor time of a verification over that of the signatures in it.
+/* evidence_bench: CPU time of a verification over that of the signatures in it.
  *
  * evidence_bench UNIX DIR. The first round fills the memo of chains and collateral, so that
  * the signatures of the later ones are those that cannot be avoided. Both are timed in the same rounds. */

@@ -93,12 +93,30 @@ static void what_it_says_is_read(void **state)
     drop(&ca);
 }
 
+static void a_summary_needs_the_matching_key(void **state)
+{
+    (void)state;
+    struct party ca = make_ca("ca"), leaf = make_leaf(&ca, "web-1", true);
+    struct certificate_summary summary;
+    uint8_t expected[HASH_LEN];
+    assert_int_equal(certificate_summarize(buf_view(&leaf.cert), leaf.key, &summary), 0);
+    identity_spki_hash(leaf.key, expected);
+    assert_memory_equal(summary.key_hash, expected, HASH_LEN);
+    assert_string_equal(summary.name, "web-1");
+    assert_int_equal(summary.to_ms - summary.from_ms, 2 * HOUR);
+    assert_int_equal(certificate_summarize(buf_view(&leaf.cert), ca.key, &summary), ERR_KEYS);
+    assert_int_equal(certificate_summarize(bytes_str("x"), leaf.key, &summary), ERR_FORMAT);
+    drop(&leaf);
+    drop(&ca);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(device_cas_are_judged),
         cmocka_unit_test(a_ca_that_forbids_the_name_is_told),
         cmocka_unit_test(what_it_says_is_read),
+        cmocka_unit_test(a_summary_needs_the_matching_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

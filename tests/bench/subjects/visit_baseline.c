@@ -1,4 +1,4 @@
-/* visit_baseline: the processor time of exactly the operations that one visit needs, with nothing around them.
+/* visit_baseline: the CPU time of exactly the operations that one visit needs, with nothing around them.
  *
  *   visit_baseline TOKEND.YAML FILE      any node's token; a new file on the disk of the nodes' stores
  *

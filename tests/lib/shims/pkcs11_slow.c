@@ -1,4 +1,4 @@
-/* pkcs11_slow: a PKCS#11 module for tests: SoftHSM, but a share takes as long as in a device, and no processor time.
+/* pkcs11_slow: a PKCS#11 module for tests: SoftHSM, but a share takes as long as in a device, and no CPU time.
  *
  * ENFILADE_SLOW_MS: for each share that is unwrapped. A signature takes a tenth of that. */
 #include <dlfcn.h>
