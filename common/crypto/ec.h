@@ -40,6 +40,9 @@ MUST_CHECK int ed25519_key_new(struct ed25519_key **ret_key);
 MUST_CHECK int ed25519_key_load(const char *path, struct ed25519_key **ret_key, struct err *err);
 MUST_CHECK int ed25519_key_save(const struct ed25519_key *key, const char *path,
                                 struct err *err); /* 0600, never over */
+/* The same as encrypted PKCS#8, with PBKDF2-HMAC-SHA-256 and AES-256-CBC. */
+MUST_CHECK int ed25519_key_save_encrypted(const struct ed25519_key *key, const struct secret *passphrase,
+                                          const char *path, struct err *err);
 /* Takes over an Ed25519 EVP_PKEY *, also when it fails. */
 MUST_CHECK int ed25519_key_adopt(void *pkey, struct ed25519_key **ret_key);
 void ed25519_key_free(struct ed25519_key *key);
@@ -47,5 +50,13 @@ void ed25519_key_public(const struct ed25519_key *key, uint8_t ret_public[ED2551
 MUST_CHECK int ed25519_sign(const struct ed25519_key *key, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN]);
 MUST_CHECK int ed25519_verify(const uint8_t public[ED25519_PUBLIC_LEN], struct bytes data,
                               struct bytes sig); /* ERR_SIGNATURE */
+
+/* Signs with a key that may be outside this process, such as in an agent or a token. */
+struct ed25519_signer {
+    uint8_t public[ED25519_PUBLIC_LEN];
+    int (*sign)(void *holder, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN], struct err *err);
+    void *holder;
+};
+struct ed25519_signer ed25519_key_signer(const struct ed25519_key *key); /* borrows the key */
 
 #endif

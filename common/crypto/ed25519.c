@@ -6,10 +6,14 @@
 #include <openssl/bio.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
+#include <openssl/pkcs12.h>
 #include <pthread.h>
 #include <sodium/core.h>
 #include <sodium/crypto_sign_ed25519.h>
 #include <string.h>
+
+#define SALT_LEN 16
+#define PBKDF2_ITERATIONS 600000 /* OpenSSL's default of 2,048 makes guessing a passphrase cheap */
 
 struct ed25519_key {
     EVP_PKEY *pkey;
@@ -57,11 +61,25 @@ int ed25519_key_load(const char *path, struct ed25519_key **ret_key, struct err 
     return rc == 0 ? 0 : err_set(err, rc, "%s: the key cannot be used", path);
 }
 
-int ed25519_key_save(const struct ed25519_key *key, const char *path, struct err *err)
+static bool write_encrypted(BIO *bio, const EVP_PKEY *pkey, struct bytes passphrase)
+{
+    PKCS8_PRIV_KEY_INFO *plain = EVP_PKEY2PKCS8(pkey);
+    X509_SIG *encrypted = plain != NULL ? PKCS8_encrypt(-1, EVP_aes_256_cbc(), (const char *)passphrase.p,
+                                                        (int)passphrase.len, NULL, SALT_LEN, PBKDF2_ITERATIONS, plain)
+                                        : NULL;
+    bool ok = encrypted != NULL && PEM_write_bio_PKCS8(bio, encrypted) == 1;
+    X509_SIG_free(encrypted);
+    PKCS8_PRIV_KEY_INFO_free(plain); /* wipes it */
+    return ok;
+}
+
+static int save(const struct ed25519_key *key, const struct secret *passphrase, const char *path, struct err *err)
 {
     BIO *bio = BIO_new(BIO_s_secmem());
     char *text = NULL;
-    if (bio == NULL || PEM_write_bio_PKCS8PrivateKey(bio, key->pkey, NULL, NULL, 0, NULL, NULL) != 1) {
+    if (bio == NULL ||
+        !(passphrase != NULL ? write_encrypted(bio, key->pkey, secret_borrow(passphrase))
+                             : PEM_write_bio_PKCS8PrivateKey(bio, key->pkey, NULL, NULL, 0, NULL, NULL) == 1)) {
         BIO_free(bio);
         return err_set(err, ERR_INTERNAL, "%s: the key cannot be encoded", path);
     }
@@ -69,6 +87,17 @@ int ed25519_key_save(const struct ed25519_key *key, const char *path, struct err
     int rc = file_write_private(path, BYTES((const uint8_t *)text, (size_t)len), err);
     BIO_free(bio); /* secure memory is wiped when it is freed */
     return rc;
+}
+
+int ed25519_key_save(const struct ed25519_key *key, const char *path, struct err *err)
+{
+    return save(key, NULL, path, err);
+}
+
+int ed25519_key_save_encrypted(const struct ed25519_key *key, const struct secret *passphrase, const char *path,
+                               struct err *err)
+{
+    return save(key, passphrase, path, err);
 }
 
 int ed25519_sign(const struct ed25519_key *key, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN])
@@ -79,6 +108,18 @@ int ed25519_sign(const struct ed25519_key *key, struct bytes data, uint8_t ret_s
                 EVP_DigestSign(ctx, ret_sig, &len, data.p, data.len) == 1 && len == ED25519_SIGNATURE_LEN;
     EVP_MD_CTX_free(ctx);
     return good ? 0 : ERR_INTERNAL;
+}
+
+static int sign_in_memory(void *key, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN], struct err *err)
+{
+    return ed25519_sign(key, data, ret_sig) == 0 ? 0 : err_set(err, ERR_INTERNAL, "the key did not sign");
+}
+
+struct ed25519_signer ed25519_key_signer(const struct ed25519_key *key)
+{
+    struct ed25519_signer signer = {.sign = sign_in_memory, .holder = (void *)key};
+    ed25519_key_public(key, signer.public);
+    return signer;
 }
 
 /* ---- verifying

@@ -152,14 +152,52 @@ static EVP_PKEY *parse_key(const struct secret *file, enum key_file_kind kind, e
     return key;
 }
 
+static int give_passphrase(char *out, int size, int writing, void *arg)
+{
+    struct bytes passphrase = secret_borrow(arg);
+    (void)writing;
+    if (size < 0 || passphrase.len > (size_t)size)
+        return -1;
+    memcpy(out, passphrase.p, passphrase.len);
+    return (int)passphrase.len;
+}
+
+static EVP_PKEY *parse_encrypted(const struct secret *file, struct secret *passphrase)
+{
+    struct secret *text = NULL;
+    bool is_der = content_of_der(secret_borrow(file)) == ENCRYPTED_KEY;
+    if (!is_der && normalize_secret(file, &text, NULL) != 0)
+        return NULL;
+    struct bytes input = secret_borrow(is_der ? file : text);
+    BIO *bio = BIO_new_mem_buf(input.p, (int)input.len);
+    EVP_PKEY *key = NULL;
+    if (bio != NULL && is_der)
+        key = d2i_PKCS8PrivateKey_bio(bio, NULL, give_passphrase, passphrase);
+    else if (bio != NULL)
+        key = PEM_read_bio_PrivateKey(bio, NULL, give_passphrase, passphrase);
+    BIO_free(bio);
+    secret_free(text);
+    return key;
+}
+
+static int decrypt_key(const char *path, const struct secret *file, key_file_ask ask, EVP_PKEY **ret, struct err *err)
+{
+    struct secret *passphrase = NULL;
+    TRY(ask(path, &passphrase, err));
+    *ret = parse_encrypted(file, passphrase);
+    secret_free(passphrase);
+    return *ret != NULL ? 0 : err_set(err, ERR_CONFIG, "%s: the passphrase is wrong, or the file is damaged", path);
+}
+
 static int refuse_key(const char *path, enum key_file_kind kind, enum content content, struct err *err)
 {
     const char *what = content_names[content], *name = kinds[kind].name;
     switch (content) {
     case ENCRYPTED_KEY:
-        return err_set(err, ERR_CONFIG,
-                       "%s: %s, but passphrases are not supported; decrypt it: openssl pkey -in %s -out NEW", path,
-                       what, path);
+        return err_set(
+            err, ERR_CONFIG,
+            "%s: %s, but passphrases are not supported for this key; decrypt it: openssl pkey -in %s -out NEW", path,
+            what, path);
     case ARCHIVE:
         return err_set(err, ERR_CONFIG, "%s: %s; extract the key: openssl pkcs12 -in %s -nocerts -nodes -out NEW", path,
                        what, path);
@@ -190,20 +228,28 @@ static int check_kind(const char *path, enum key_file_kind kind, const EVP_PKEY 
                           path, group, kinds[kind].name, kinds[kind].make);
 }
 
-int key_file_load(const char *path, enum key_file_kind kind, void **ret_pkey, unsigned *ret_uid, struct err *err)
+int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask ask, void **ret_pkey,
+                         unsigned *ret_uid, struct err *err)
 {
     struct secret *file = NULL;
     enum content content = NOTHING;
     TRY(file_read_private(path, &file, ret_uid, err));
     EVP_PKEY *key = parse_key(file, kind, &content);
+    int rc = key == NULL && content == ENCRYPTED_KEY && ask != NULL ? decrypt_key(path, file, ask, &key, err) : 0;
     secret_free(file);
     ERR_clear_error();
-    int rc = key != NULL ? check_kind(path, kind, key, err) : refuse_key(path, kind, content, err);
+    if (rc == 0)
+        rc = key != NULL ? check_kind(path, kind, key, err) : refuse_key(path, kind, content, err);
     if (rc == 0)
         *ret_pkey = key;
     else
         EVP_PKEY_free(key);
     return rc;
+}
+
+int key_file_load(const char *path, enum key_file_kind kind, void **ret_pkey, unsigned *ret_uid, struct err *err)
+{
+    return key_file_load_asking(path, kind, NULL, ret_pkey, ret_uid, err);
 }
 
 /* ---- public keys */

@@ -2,7 +2,7 @@
  *
  * A file may be DER or PEM, in any encoding that common/base/normalize.h accepts, and may contain other text and PEM
  * blocks. For a file that cannot be used, the error says what it contains and which command converts it. The module
- * never prompts for a passphrase. */
+ * itself never prompts for a passphrase. */
 #ifndef ENFILADE_CRYPTO_KEY_FILE_H
 #define ENFILADE_CRYPTO_KEY_FILE_H
 
@@ -14,6 +14,10 @@ enum key_file_kind { KEY_FILE_P256, KEY_FILE_ED25519 };
  * file's owner. Returns the errors of file_read_private, or ERR_CONFIG for unusable content. */
 MUST_CHECK int key_file_load(const char *path, enum key_file_kind kind, void **ret_pkey, unsigned *ret_uid,
                              struct err *err);
+/* The same, but if the file is encrypted, it calls `ask` once for the passphrase. Also returns the errors of `ask`. */
+typedef int (*key_file_ask)(const char *path, struct secret **ret_passphrase, struct err *err);
+MUST_CHECK int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask ask, void **ret_pkey,
+                                    unsigned *ret_uid, struct err *err);
 /* Reads a P-256 SubjectPublicKeyInfo into ret_point, 65 bytes. Returns the errors of file_read, or ERR_CONFIG. */
 MUST_CHECK int key_file_public(const char *path, uint8_t *ret_point, struct err *err);
 /* Reads a certificate, or the leaf of a chain. The caller frees *ret_x509, an X509 *. Returns ERR_CONFIG. */

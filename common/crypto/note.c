@@ -304,21 +304,25 @@ int note_add(struct bytes text_or_note, const struct note_key *key, const uint8_
     return rc;
 }
 
-int note_sign(struct bytes text_or_note, const char *name, const struct ed25519_key *key, struct buf *ret_note,
-              struct err *err)
+int note_sign_by(struct bytes text_or_note, const char *name, const struct ed25519_signer *signer, struct buf *ret_note,
+                 struct err *err)
 {
-    uint8_t public[ED25519_PUBLIC_LEN], sig[ED25519_SIGNATURE_LEN];
+    uint8_t sig[ED25519_SIGNATURE_LEN];
     struct note_key note_key;
     struct bytes text;
     bool is_note, has_signed;
-    ed25519_key_public(key, public);
-    int rc = note_key_make(name, public, &note_key);
+    int rc = note_key_make(name, signer->public, &note_key);
     if (rc != 0)
         return err_set(err, rc, "a signer's name is 1 to %d printable characters without spaces and '+'",
                        NOTE_NAME_MAX);
     TRY(before_adding(text_or_note, &note_key, &text, &is_note, &has_signed, err));
-    rc = ed25519_sign(key, text, sig);
-    if (rc != 0)
-        return err_set(err, rc, "signing as %s failed", name);
+    TRY(signer->sign(signer->holder, text, sig, err));
     return note_add(text_or_note, &note_key, sig, ret_note, err);
+}
+
+int note_sign(struct bytes text_or_note, const char *name, const struct ed25519_key *key, struct buf *ret_note,
+              struct err *err)
+{
+    const struct ed25519_signer signer = ed25519_key_signer(key);
+    return note_sign_by(text_or_note, name, &signer, ret_note, err);
 }

@@ -56,6 +56,9 @@ size_t note_count(const struct note_key *keys, const bool *signed_, size_t count
  * ERR_TOO_LONG. */
 MUST_CHECK int note_sign(struct bytes text_or_note, const char *name, const struct ed25519_key *key,
                          struct buf *ret_note, struct err *err);
+/* The same with a key that may be outside this process. Also returns the signer's errors. */
+MUST_CHECK int note_sign_by(struct bytes text_or_note, const char *name, const struct ed25519_signer *signer,
+                            struct buf *ret_note, struct err *err);
 /* The same with a signature over the text made elsewhere (a token); it is verified first: ERR_SIGNATURE. */
 MUST_CHECK int note_add(struct bytes text_or_note, const struct note_key *key, const uint8_t sig[ED25519_SIGNATURE_LEN],
                         struct buf *ret_note, struct err *err);

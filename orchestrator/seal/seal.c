@@ -27,10 +27,8 @@ struct sealing {
 static int find_owner(struct sealing *s, struct err *err)
 {
     const struct policy *p = &s->o->policy->policy;
-    uint8_t public[ED25519_PUBLIC_LEN];
-    ed25519_key_public(s->o->owner, public);
     for (size_t i = 0; i < p->owner_count; i++) {
-        if (memcmp(p->owners[i].public, public, sizeof(public)) == 0)
+        if (memcmp(p->owners[i].public, s->o->owner.public, ED25519_PUBLIC_LEN) == 0)
             s->owner = &p->owners[i];
     }
     return s->owner != NULL
@@ -324,7 +322,7 @@ static int sign(struct sealing *s, struct buf *ret_note, struct err *err)
     struct document *made = NULL;
     struct document_trust trust = {.policy = s->o->policy};
     TRY(document_write(&s->doc, &text, err));
-    int rc = note_sign(buf_view(&text), s->owner->name, s->o->owner, ret_note, err);
+    int rc = note_sign_by(buf_view(&text), s->owner->name, &s->o->owner, ret_note, err);
     buf_done(&text);
     if (rc == 0)
         rc = document_open(buf_view(ret_note), trust, "envelope", &made, err);

@@ -30,7 +30,7 @@ struct seal_order {
     size_t stage_count;
     const struct measurement_pin *pins; /* NULL, or one for each stage */
     struct envelope_key key;
-    const struct ed25519_key *owner;
+    struct ed25519_signer owner;
     /* The secret, piece by piece: fills room (64 KiB) as far as there is something; less than that is the last piece.
      */
     int (*read)(void *arg, struct secret *room, size_t *ret_len, struct err *err);

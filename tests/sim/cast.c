@@ -272,7 +272,7 @@ static struct document *make_envelope(const struct cast *c, struct document *pol
                            .expires_ms = EXPIRES_MS,
                            .stages = stages,
                            .stage_count = CAST_STAGES,
-                           .owner = c->key[CAST_OWNER],
+                           .owner = ed25519_key_signer(c->key[CAST_OWNER]),
                            .read = read_secret,
                            .arg = &done};
     buf_init(&note, NOTE_MAX);

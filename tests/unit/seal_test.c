@@ -62,7 +62,7 @@ static struct seal_order make_order(struct input *in)
                            .expires_ms = NETWORK_NOW_MS + 3600000,
                            .stages = stages,
                            .stage_count = STAGES,
-                           .owner = net.key[KEY_OWNER],
+                           .owner = ed25519_key_signer(net.key[KEY_OWNER]),
                            .read = read_input,
                            .arg = in};
     return o;
@@ -471,7 +471,7 @@ static void test_what_the_policy_does_not_admit_is_not_sealed(void **state)
     o.operation = "drop-db";
     refuse(&o, ERR_POLICY, "drop-db");
     o = make_order(&in);
-    o.owner = net.key[KEY_OTHER];
+    o.owner = ed25519_key_signer(net.key[KEY_OTHER]);
     refuse(&o, ERR_POLICY, "owner");
     o = make_order(&in);
     o.stage_count = 1;

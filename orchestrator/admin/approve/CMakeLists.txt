@@ -1,10 +1,2 @@
-# enfilade approve. Tokens need p11-kit's header to build, and no library.
-target_sources(enfilade PRIVATE answer.c approve.c display.c inbox.c user_key.c user_key_ssh.c board_client.c standing.c terminal.c)
-pkg_check_modules(PKCS11 QUIET p11-kit-1)
-if(PKCS11_FOUND)
-  target_sources(enfilade PRIVATE user_key_token.c)
-  target_include_directories(enfilade SYSTEM PRIVATE ${PKCS11_INCLUDE_DIRS})
-  target_link_libraries(enfilade PRIVATE ${CMAKE_DL_LIBS})
-else()
-  set_source_files_properties(user_key.c TARGET_DIRECTORY enfilade PROPERTIES COMPILE_DEFINITIONS WITHOUT_TOKENS)
-endif()
+# enfilade approve
+target_sources(enfilade PRIVATE answer.c approve.c display.c inbox.c board_client.c standing.c)

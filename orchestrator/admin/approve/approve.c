@@ -4,7 +4,7 @@
 #include "orchestrator/admin/approve/answer.h"
 #include "orchestrator/admin/approve/display.h"
 #include "orchestrator/admin/approve/standing.h"
-#include "orchestrator/admin/approve/terminal.h"
+#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/base/loop.h"
 #include <stdlib.h>
 #include <string.h>
@@ -335,7 +335,7 @@ static int do_key(struct approve_run *d, struct err *err)
 {
     struct note_key key;
     struct buf out;
-    if (strlen(d->name) > NAME_MAX_LEN || note_key_make(d->name, d->user_key.public, &key) != 0)
+    if (strlen(d->name) > NAME_MAX_LEN || note_key_make(d->name, d->user_key.signer.public, &key) != 0)
         return err_set(err, ERR_USAGE, "--name: at most %d ASCII characters, without spaces and '+'", NAME_MAX_LEN);
     buf_init(&out, APPROVAL_MAX);
     note_key_text(&key, &out);
@@ -352,7 +352,7 @@ static int run(struct approve_run *d, action act, struct err *err)
     TRY(secret_setup(err));
     if (act != do_key)
         TRY(config_load(cli_config(d->config_path), &d->config, err));
-    TRY(user_key_open(&d->key_source, &d->user_key, err));
+    TRY(user_key_open_source(&d->key_source, &d->user_key, err));
     if (act == do_key)
         return act(d, err);
     r->config = d->config;

@@ -51,7 +51,7 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
     struct board_node *s = arg;
     const struct board_client *r = s->client;
     const struct message m = {.type = MESSAGE_WATCH,
-                              .watch = {BYTES_OF(r->user_key->public), r->pass_ends_ms, BYTES_OF(r->pass)}};
+                              .watch = {BYTES_OF(r->user_key->signer.public), r->pass_ends_ms, BYTES_OF(r->pass)}};
     struct err err = {0};
     (void)peer;
     if (tls_level(conn_tls(conn)) >= LEVEL_APPROVALS) {

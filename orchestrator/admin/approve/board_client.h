@@ -6,7 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_BOARD_CLIENT_H
 
 #include "common/documents/approval.h"
-#include "orchestrator/admin/approve/user_key.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/documents/depot.h"
 #include "orchestrator/documents/depot_parts.h"
 

@@ -283,7 +283,7 @@ static void count_approvals(const struct inbox *d, const struct board_client *r,
             add_to_standing(m, status, d->notes[i]);
         else if (d->notes[i]->kind != APPROVAL_STANDING)
             approval_tally_add(&m->c, status, now_ms(), d->notes[i], &m->tally);
-    m->me = approver_by_key(m->c.terms->set, r->user_key->public);
+    m->me = approver_by_key(m->c.terms->set, r->user_key->signer.public);
     m->obstacle = find_obstacle(m, status);
 }
 

@@ -176,7 +176,7 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
     approval_short_id(a, ret->id);
     ret->c.need = stage->need;
     ret->until_ms = a->expires_ms;
-    ret->me = approver_by_key(ret->c.terms->set, r->user_key->public);
+    ret->me = approver_by_key(ret->c.terms->set, r->user_key->signer.public);
     return ret->me != NULL ? 0
                            : err_set(err, ERR_APPROVALS, "you are not in the group %s, which approves at stage %s",
                                      ret->c.terms->of, stage->name);

@@ -2,8 +2,8 @@
 #include "orchestrator/admin/device/vouch.h"
 #include "common/base/file.h"
 #include "common/documents/voucher.h"
-#include "orchestrator/admin/approve/user_key.h"
 #include "orchestrator/admin/document/device_table.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/cli/cli.h"
 #include <limits.h>
 #include <string.h>
@@ -71,8 +71,8 @@ static int prepare(struct signing *s, struct err *err)
     }
     TRY(device_table_read(s->table, true, &s->rows, &count, err));
     TRY(secret_setup(err));
-    TRY(user_key_open(&s->key_source, &s->user_key, err));
-    if (note_key_make(s->name, s->user_key.public, &s->signer) != 0)
+    TRY(user_key_open_source(&s->key_source, &s->user_key, err));
+    if (note_key_make(s->name, s->user_key.signer.public, &s->signer) != 0)
         return err_set(err, ERR_USAGE, "--name: give the key's name alone, without + or spaces");
     return file_make_folder(s->out, 0755, err);
 }

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/fault_tolerance.h"
 #include "orchestrator/admin/document/parts_diff.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/policy_location.h"
 #include "orchestrator/admin/precheck.h"
@@ -25,10 +26,12 @@ int document_renew(int argc, char **argv);  /* document_renew_command.c */
 static const char help[] =
     "enfilade document show FILE [--json]     print a document, its hash and its signers, without verifying it\n"
     "enfilade document show FILE --since OLD  print the rows that changed in the parts of an inventory or a status\n"
-    "enfilade document sign --key FILE --name KEYNAME IN OUT\n"
+    "enfilade document sign --key KEY --name KEYNAME IN OUT\n"
     "                                         sign a text, or add a signature to a note; OUT may be IN\n"
-    "enfilade document key --name KEYNAME OUT generate an Ed25519 key in OUT (mode 0600) and print its vkey\n"
-    "enfilade document vkey --key FILE --name KEYNAME\n"
+    "enfilade document key --name KEYNAME [--encrypt] OUT\n"
+    "                                         generate an Ed25519 key in OUT (mode 0600) and print its vkey;\n"
+    "                                         --encrypt asks for a passphrase that protects it\n"
+    "enfilade document vkey --key KEY --name KEYNAME\n"
     "                                         print the vkey (the public key) of an existing key\n"
     "enfilade document verify FILE...         verify each file against the ones before it, starting with the root,\n"
     "                                         or with --config against the documents of that client.yaml\n"
@@ -40,7 +43,8 @@ static const char help[] =
     "A draft may be any YAML. If it is not in the signed form, `sign` rewrites it without its comments and prints\n"
     "the result on stderr. `show` prints the same result without signing.\n"
     "The parts of a large inventory or status are stored in the directory `parts` next to it. `sign` copies them\n"
-    "next to OUT. It prints how they differ from the version in OUT, or else from the one that --config names.\n";
+    "next to OUT. It prints how they differ from the version in OUT, or else from the one that --config names.\n"
+    "\n" USER_KEY_HELP;
 
 /* The text of a note or a bare text. */
 static struct bytes text_of(struct bytes file)
@@ -195,11 +199,9 @@ static int show(int argc, char **argv)
 
 /* ---- keys and signatures */
 
-static int make_vkey(const struct ed25519_key *key, const char *name, struct note_key *ret, struct err *err)
+static int make_vkey(const struct ed25519_signer *key, const char *name, struct note_key *ret, struct err *err)
 {
-    uint8_t public[ED25519_PUBLIC_LEN];
-    ed25519_key_public(key, public);
-    return note_key_make(name, public, ret) == 0
+    return note_key_make(name, key->public, ret) == 0
                ? 0
                : err_set(err, ERR_USAGE,
                          "--name: '%s' cannot be the name of a key: 1 to %d printable characters without "
@@ -221,11 +223,12 @@ static int make_key(int argc, char **argv)
 {
     const char *name = NULL;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"name", .value = &name}};
+    bool encrypt = false;
+    const struct cli_option options[] = {{"name", .value = &name}, {"encrypt", .flag = &encrypt}};
     struct err err = {0};
     struct ed25519_key *key = NULL;
     struct note_key vkey;
-    int exit_code = cli_parse(argc, argv, options, 1, help, &words);
+    int exit_code = cli_parse(argc, argv, options, 2, help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 1 || name == NULL)
@@ -233,10 +236,12 @@ static int make_key(int argc, char **argv)
     int rc = secret_setup(&err);
     if (rc == 0 && ed25519_key_new(&key) != 0)
         rc = err_set(&err, ERR_INTERNAL, "cannot generate a key");
+    if (rc == 0) {
+        const struct ed25519_signer signer = ed25519_key_signer(key);
+        rc = make_vkey(&signer, name, &vkey, &err);
+    }
     if (rc == 0)
-        rc = make_vkey(key, name, &vkey, &err);
-    if (rc == 0)
-        rc = ed25519_key_save(key, words.at[0], &err);
+        rc = encrypt ? user_key_save_encrypted(key, words.at[0], &err) : ed25519_key_save(key, words.at[0], &err);
     ed25519_key_free(key);
     return rc == 0 ? print_vkey(&vkey) : cli_fail(&err, false);
 }
@@ -247,16 +252,16 @@ static int show_vkey(int argc, char **argv)
     struct cli_list words = {.count = 0};
     const struct cli_option options[] = {{"name", .value = &name}, {"key", .value = &path}};
     struct err err = {0};
-    struct ed25519_key *key = NULL;
+    struct user_key key = {.close = NULL};
     struct note_key vkey;
     int exit_code = cli_parse(argc, argv, options, 2, help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 0 || name == NULL || path == NULL)
         return cli_usage("document vkey: --name and --key are required");
-    bool done =
-        secret_setup(&err) == 0 && ed25519_key_load(path, &key, &err) == 0 && make_vkey(key, name, &vkey, &err) == 0;
-    ed25519_key_free(key);
+    bool done = secret_setup(&err) == 0 && user_key_open(path, &key, &err) == 0 &&
+                make_vkey(&key.signer, name, &vkey, &err) == 0;
+    user_key_close(&key);
     return done ? print_vkey(&vkey) : cli_fail(&err, false);
 }
 
@@ -328,7 +333,7 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
 {
     struct buf file, note;
     struct document *d = NULL;
-    struct ed25519_key *key = NULL;
+    struct user_key key = {.close = NULL};
     struct note_key vkey;
     buf_init(&note, NOTE_MAX);
     int rc = cli_read_typed(in, &file, &d, err);
@@ -337,11 +342,11 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
     if (rc == 0)
         rc = precheck_document(d, in, err);
     if (rc == 0)
-        rc = ed25519_key_load(key_path, &key, err);
+        rc = user_key_open(key_path, &key, err);
     if (rc == 0)
-        rc = make_vkey(key, name, &vkey, err); /* says what is wrong with the name */
+        rc = make_vkey(&key.signer, name, &vkey, err); /* says what is wrong with the name */
     if (rc == 0)
-        rc = note_sign(buf_view(&file), name, key, &note, err);
+        rc = note_sign_by(buf_view(&file), name, &key.signer, &note, err);
     if (rc == 0 && d->type == DOCUMENT_POLICY)
         rc = fit_network(d, in, config, err);
     if (rc == 0 && (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS))
@@ -354,7 +359,7 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
         fwrite(d->text.p, 1, d->text.len, stderr);
     if (rc == 0)
         print_approval_texts(d, stderr);
-    ed25519_key_free(key);
+    user_key_close(&key);
     document_unref(d);
     buf_done(&file);
     buf_done(&note);

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/renew_envelopes.h"
 #include "orchestrator/admin/document/signing.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/network_precheck.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
@@ -14,9 +15,9 @@
 int document_renew(int argc, char **argv);
 
 static const char help[] =
-    "enfilade document renew FILE --key FILE ...: sign a document again with the next version and new dates\n"
+    "enfilade document renew FILE --key KEY ...: sign a document again with the next version and new dates\n"
     "\n"
-    "  --key FILE        a key that must sign it (repeatable). Add --name NAME for each key unless the root document\n"
+    "  --key KEY         a key that must sign it (repeatable). Add --name NAME for each key unless the root document\n"
     "                    has its name. A root needs its role's threshold. A policy also needs each owner, because\n"
     "                    a secret sealed under an older version opens only under a version that its owner signed\n"
     "  --expires SPAN    the new lifetime; default: the same as before\n"
@@ -30,7 +31,8 @@ static const char help[] =
     "                    them up automatically\n"
     "\n"
     "An envelope keeps its generation and secret, and only its dates change. A version becomes active when a status\n"
-    "names it, so run `enfilade document status` afterwards. Renew at half of the lifetime to leave time for delays.\n";
+    "names it, so run `enfilade document status` afterwards. Renew at half of the lifetime to leave time for delays.\n"
+    "\n" USER_KEY_HELP;
 
 struct arguments {
     const char *file, *network, *out, *config, *expires;

@@ -9,7 +9,8 @@
 static bool is_key_file(const char *name)
 {
     size_t len = strlen(name);
-    return len > 4 && name[0] != '.' && strcmp(name + len - 4, ".pem") == 0;
+    const char *suffix = len > 4 && name[0] != '.' ? name + len - 4 : "";
+    return strcmp(suffix, ".pem") == 0 || strcmp(suffix, ".ssh") == 0 || strcmp(suffix, ".uri") == 0;
 }
 
 static int add_file(struct keyring *k, const char *directory, const char *name, struct err *err)
@@ -20,7 +21,7 @@ static int add_file(struct keyring *k, const char *directory, const char *name, 
         return err_set(err, ERR_TOO_LONG, "%s: the path is too long", directory);
     if (k->count == KEYRING_MAX)
         return err_set(err, ERR_FULL, "%s: more than %d keys", directory, KEYRING_MAX);
-    TRY(ed25519_key_load(path, &k->keys[k->count], err));
+    TRY(user_key_open(path, &k->keys[k->count], err));
     k->count++;
     return 0;
 }
@@ -38,7 +39,8 @@ int keyring_open(const char *directory, struct keyring *ret, struct err *err)
             rc = add_file(ret, directory, e->d_name, err);
     (void)closedir(dir);
     if (rc == 0 && ret->count == 0)
-        rc = err_set(err, ERR_CONFIG, "%s contains no key: put the signing keys there as *.pem files", directory);
+        rc = err_set(err, ERR_CONFIG, "%s contains no key: put the signing keys there as *.pem, *.ssh or *.uri files",
+                     directory);
     if (rc != 0)
         keyring_close(ret);
     return rc;
@@ -47,17 +49,14 @@ int keyring_open(const char *directory, struct keyring *ret, struct err *err)
 void keyring_close(struct keyring *k)
 {
     while (k->count > 0)
-        ed25519_key_free(k->keys[--k->count]);
+        user_key_close(&k->keys[--k->count]);
 }
 
-static const struct ed25519_key *find(const struct keyring *k, const struct note_key *wanted)
+static const struct ed25519_signer *find(const struct keyring *k, const struct note_key *wanted)
 {
-    uint8_t public[ED25519_PUBLIC_LEN];
-    for (size_t i = 0; i < k->count; i++) {
-        ed25519_key_public(k->keys[i], public);
-        if (memcmp(public, wanted->public, ED25519_PUBLIC_LEN) == 0)
-            return k->keys[i];
-    }
+    for (size_t i = 0; i < k->count; i++)
+        if (memcmp(k->keys[i].signer.public, wanted->public, ED25519_PUBLIC_LEN) == 0)
+            return &k->keys[i].signer;
     return NULL;
 }
 
@@ -66,12 +65,12 @@ static int sign_as(const struct keyring *k, const struct note_key *names, size_t
                    struct err *err)
 {
     for (size_t i = 0; i < count && need > 0; i++) {
-        const struct ed25519_key *key = find(k, &names[i]);
+        const struct ed25519_signer *key = find(k, &names[i]);
         struct buf next;
         if (key == NULL)
             continue;
         buf_init(&next, NOTE_MAX);
-        int rc = note_sign(buf_view(note), names[i].name, key, &next, err);
+        int rc = note_sign_by(buf_view(note), names[i].name, key, &next, err);
         if (rc != 0) {
             buf_done(&next);
             return rc;

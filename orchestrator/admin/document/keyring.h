@@ -4,15 +4,16 @@
 
 #include "common/crypto/note.h"
 #include "orchestrator/admin/document/next_version.h"
+#include "orchestrator/admin/key/user_key.h"
 
 #define KEYRING_MAX 256
 
 struct keyring {
-    struct ed25519_key *keys[KEYRING_MAX];
+    struct user_key keys[KEYRING_MAX];
     size_t count;
 };
-/* Loads every *.pem in the directory. Errors: ERR_NOT_FOUND if it does not exist, ERR_CONFIG if it has no key, and
- * those of ed25519_key_load. */
+/* Opens every *.pem, *.ssh and *.uri in the directory. Errors: ERR_NOT_FOUND if it does not exist, ERR_CONFIG if it has
+ * no key, and those of user_key_open. */
 MUST_CHECK int keyring_open(const char *directory, struct keyring *ret, struct err *err);
 void keyring_close(struct keyring *k); /* empty is fine */
 

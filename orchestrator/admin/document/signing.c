@@ -1,5 +1,6 @@
-/* signing: loads each key, signs with it and frees it. */
+/* signing: opens each key, signs with it and closes it. */
 #include "orchestrator/admin/document/signing.h"
+#include "orchestrator/admin/key/user_key.h"
 #include <string.h>
 
 static const char *find_name(const struct note_key *keys, size_t count, const uint8_t public[ED25519_PUBLIC_LEN])
@@ -10,11 +11,9 @@ static const char *find_name(const struct note_key *keys, size_t count, const ui
     return NULL;
 }
 
-static int name_key(const struct required_signers *who, const struct ed25519_key *key, const char *path,
+static int name_key(const struct required_signers *who, const uint8_t public[ED25519_PUBLIC_LEN], const char *path,
                     const char **ret, struct err *err)
 {
-    uint8_t public[ED25519_PUBLIC_LEN];
-    ed25519_key_public(key, public);
     const char *name = find_name(who->keys, who->count, public);
     if (name == NULL)
         name = find_name(who->owners, who->owner_count, public);
@@ -26,14 +25,14 @@ int signing_add(struct buf *note, const char *key_path, const char *name, const 
                 struct err *err)
 {
     struct buf next;
-    struct ed25519_key *key = NULL;
-    TRY(ed25519_key_load(key_path, &key, err));
+    struct user_key key;
+    TRY(user_key_open(key_path, &key, err));
     buf_init(&next, NOTE_MAX);
-    int rc = name == NULL ? name_key(who, key, key_path, &name, err) : 0;
+    int rc = name == NULL ? name_key(who, key.signer.public, key_path, &name, err) : 0;
     if (rc == 0)
-        rc = cli_value(note_sign(buf_view(note), name, key, &next, err),
+        rc = cli_value(note_sign_by(buf_view(note), name, &key.signer, &next, err),
                        err); /* only the user's name can be malformed */
-    ed25519_key_free(key);
+    user_key_close(&key);
     if (rc != 0) {
         buf_done(&next);
         return rc;

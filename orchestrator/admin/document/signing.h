@@ -1,4 +1,4 @@
-/* signing: signs a text with keys that the user names as files. */
+/* signing: signs a text with keys that the user names on the command line. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_SIGNING_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_SIGNING_H
 

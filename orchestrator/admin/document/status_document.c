@@ -9,6 +9,7 @@
 #include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/document/signing.h"
 #include "orchestrator/admin/document/withdrawal_report.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "proto/level.h"
 #include <stdlib.h>
@@ -23,9 +24,9 @@ static const char help[] =
     "  --network DIR            a network made by `network init`: sign the status and publish it there\n"
     "or\n"
     "  --config FILE            the client.yaml that names the current documents\n"
-    "  --key FILE --name NAME   the status key\n"
+    "  --key KEY --name NAME    the status key\n"
     "  --out FILE               where to write the signed status\n"
-    "  --root-key FILE          a key of the root role (repeatable). Add --root-name NAME for each key unless the\n"
+    "  --root-key KEY           a key of the root role (repeatable). Add --root-name NAME for each key unless the\n"
     "                           root document has its name\n"
     "\n"
     "  --expires SPAN           default 3d. Renew it twice a day, which leaves days to fix a failing renewal\n"
@@ -53,7 +54,8 @@ static const char help[] =
     "Revocations and halts carry over. A policy whose document is missing stays listed until it is halted.\n"
     "A new version that would close a secret or break a quorum is held back: the status names the previous one, and a\n"
     "message explains why. Revocations, halts and withdrawals are still included, and the exit code is 0.\n"
-    "Running nodes pick up the status automatically, from their own directory or from a configuration server.\n";
+    "Running nodes pick up the status automatically, from their own directory or from a configuration server.\n"
+    "\n" USER_KEY_HELP;
 
 struct given {
     const char *network, *config, *key, *name, *out, *expires, *level, *table, *issued;

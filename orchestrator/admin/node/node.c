@@ -37,7 +37,8 @@ static const char help[] =
 #define DOWN "  --down NAME        do not contact this node, which you know is down (repeatable)\n"
 #define SIGNER \
     "  --config FILE      the client.yaml whose documents directory gets the roster and status\n" \
-    "  --keys DIR         the signing keys, as *.pem files. If one is missing, it is named and the exit code is 4\n" \
+    "  --keys DIR         the signing keys: PEM files (*.pem), SSH keys (*.ssh), and files that contain a\n" \
+    "                     PKCS#11 URI (*.uri). If one is missing, it is named and the exit code is 4\n" \
     "  --network DIR      a network made by `network init`, in place of --config and --keys\n" \
     "  --lose-secrets     remove a node even if envelopes cannot open without it\n" \
     "  --allow-outage     publish the roster even if it closes secrets or breaks a quorum\n" JSON

@@ -227,7 +227,7 @@ int next_generation_make(struct enf *e, const struct next_generation_options *te
     struct bytes text;
     words_copy(m.wanted.name, sizeof(m.wanted.name), given->envelope.operation);
     memcpy(m.wanted.envelope, given->envelope.id, ENVELOPE_ID_LEN);
-    ed25519_key_public(terms->owner, m.wanted.owner.public);
+    memcpy(m.wanted.owner.public, terms->owner.public, ED25519_PUBLIC_LEN);
     TRY(note_each(note, take_name, &m.wanted.owner, &text, err));
     if (snprintf(m.path, PATH_MAX, "%s/envelope-%s.note", terms->directory, given->name) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");

@@ -9,7 +9,7 @@
 #include "orchestrator/walk/open.h"
 
 struct next_generation_options {
-    const struct ed25519_key *owner;
+    struct ed25519_signer owner;
     const char *directory;
     struct member_overrides overrides;
     uint64_t span_ms; /* 0 keeps the old expiry */

@@ -1,6 +1,7 @@
 /* reseal: `enfilade reseal` reseals a batch of envelopes, one at a time. */
 #include "common/base/file.h"
 #include "orchestrator/admin/admin.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/reseal/next_generation.h"
 #include "orchestrator/base/loop.h"
@@ -13,7 +14,7 @@
 #include <unistd.h>
 
 static const char help[] =
-    "enfilade reseal --owner-key FILE --out DIR [options] FILE|DIR...\n"
+    "enfilade reseal --owner-key KEY --out DIR [options] FILE|DIR...\n"
     "\n"
     "Open this owner's envelopes with ordinary walks, and seal each one again for the current roster as its next\n"
     "generation. Members that were removed or revoked are replaced, and members with new keys get new shares. Exposed\n"
@@ -21,7 +22,7 @@ static const char help[] =
     "policies allow a workload to open the envelopes. It is safe to run again after an interruption.\n"
     "A DIR may hold any number of envelopes, and its subdirectory `envelopes` is included.\n"
     "\n"
-    "  --owner-key FILE     the Ed25519 key (PEM) that signed the envelopes\n"
+    "  --owner-key KEY      the key that signed the envelopes\n"
     "  --out DIR            where to write the new envelopes and payloads; publish them from there\n"
     "  --replace OLD[=NEW]  also replace this node, with NEW or with any suitable node (repeatable)\n"
     "  --drop NODE          remove this member without replacing it (repeatable)\n"
@@ -33,7 +34,8 @@ static const char help[] =
     "  --config FILE        client.yaml; its list of operations is not used\n"
     "  --json               print one JSON object per line for each envelope\n"
     "\n"
-    "The command continues after a failure. The exit code is 0, or the highest one among the envelopes that failed.\n";
+    "The command continues after a failure. The exit code is 0, or the highest one among the envelopes that failed.\n"
+    "\n" USER_KEY_HELP;
 
 #define PER_CLIENT 256 /* envelopes, after which the client is recreated to empty its shelf */
 #define MANY 1000      /* envelopes: more requests than a server answers in a minute */
@@ -51,7 +53,7 @@ struct batch {
     bool json, is_newest;
 
     struct next_generation_options terms;
-    struct ed25519_key *owner;
+    struct user_key owner;
     int lock;
     struct envelope_index envelopes;
     bool is_member[MEMBER_OVERRIDES_MAX]; /* for each override: is its node a member of any envelope? */
@@ -82,9 +84,7 @@ static int add_override(struct member_overrides *all, const char *text, bool dro
 static bool is_own(void *arg, const struct envelope_header *c)
 {
     const struct batch *b = arg;
-    uint8_t owner[ED25519_PUBLIC_LEN];
-    ed25519_key_public(b->owner, owner);
-    return memcmp(c->owner, owner, sizeof(owner)) == 0;
+    return memcmp(c->owner, b->owner.signer.public, ED25519_PUBLIC_LEN) == 0;
 }
 
 static bool count_other(void *arg, const struct envelope_header *c)
@@ -149,8 +149,8 @@ static int prepare(struct batch *b, struct err *err)
     if (b->expires != NULL)
         TRY(cli_span(b->expires, "expires", &b->terms.span_ms, err));
     TRY(secret_setup(err));
-    TRY(ed25519_key_load(b->owner_key, &b->owner, err));
-    b->terms.owner = b->owner;
+    TRY(user_key_open(b->owner_key, &b->owner, err));
+    b->terms.owner = b->owner.signer;
     TRY(read_jobs(b, err));
     for (size_t i = 0; i < overrides->count; i++)
         if (!b->is_member[i])
@@ -292,7 +292,7 @@ int verb_reseal(int argc, char **argv)
     code = run(&b, &err) == 0 ? b.exit_code : cli_fail(&err, b.json);
     open_free(b.e);
     envelope_index_done(&b.envelopes);
-    ed25519_key_free(b.owner);
+    user_key_close(&b.owner);
     if (b.lock >= 0)
         (void)close(b.lock);
     return code;

@@ -3,6 +3,7 @@
 #include "common/base/io.h"
 #include "common/crypto/key_file.h"
 #include "orchestrator/admin/admin.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/seal/seal_target.h"
 #include "orchestrator/admin/seal/self_measure.h"
 #include "orchestrator/admin/seal/stage_options.h"
@@ -24,7 +25,7 @@ static const char help[] =
     "  --weakest TEMPLATE        for a policy with templates: seal for this template and all after it. A --stage then\n"
     "                            applies to each template that has a stage NAME, with the template's NEED if that is\n"
     "                            higher. TEMPLATE/NAME applies to one template only\n"
-    "  --owner-key FILE          the Ed25519 key (PEM) of an owner that the policy names\n"
+    "  --owner-key KEY           the key of an owner that the policy names\n"
     "  --in FILE|-               the secret\n"
     "  --self                    inside a workload: only its own measurement can open the secret, even if the policy\n"
     "                            allows others\n"
@@ -45,7 +46,8 @@ static const char help[] =
     "  --json                    print errors as JSON\n"
     "\n"
     "The command prints the id, and which secret it replaces, on stderr. The exit code is 0 on success, 2 for wrong\n"
-    "usage or if it is unclear which secret is meant, and 3 if the policy does not allow the envelope.\n";
+    "usage or if it is unclear which secret is meant, and 3 if the policy does not allow the envelope.\n"
+    "\n" USER_KEY_HELP;
 
 struct work { /* files of one sealing */
     int in;
@@ -107,7 +109,7 @@ static int fill_order(const struct given *g, struct loader *shelf, struct seal_o
                                    .replaces = g->replaces,
                                    .out = g->out,
                                    .is_new = g->is_new};
-    ed25519_key_public(o->owner, request.owner);
+    memcpy(request.owner, o->owner.public, sizeof(request.owner));
     TRY(seal_target_find(&request, shelf, &w->target, err));
     o->operation = g->operation;
     o->generation = w->target.generation;
@@ -192,10 +194,10 @@ static int close_files(struct work *w, struct err *err)
 static int seal_given(const struct given *g, struct loader *shelf, struct work *w, struct buf *note, struct err *err)
 {
     struct seal_stage *stages = calloc(STAGES_ALL_MAX, sizeof(*stages));
-    struct ed25519_key *owner = NULL;
+    struct user_key owner = {.close = NULL};
     struct seal_order o = {.stages = stages, .read = read_piece, .arg = w};
-    int rc = stages != NULL ? ed25519_key_load(g->owner_key, &owner, err) : err_set(err, ERR_NOMEM, "out of memory");
-    o.owner = owner;
+    int rc = stages != NULL ? user_key_open(g->owner_key, &owner, err) : err_set(err, ERR_NOMEM, "out of memory");
+    o.owner = owner.signer;
     if (rc == 0)
         rc = fill_order(g, shelf, &o, w, err);
     if (rc == 0)
@@ -218,7 +220,7 @@ static int seal_given(const struct given *g, struct loader *shelf, struct work *
         *err = close_err;
     }
     hex_encode(BYTES_OF(o.id), w->id);
-    ed25519_key_free(owner);
+    user_key_close(&owner);
     free(stages);
     free(w->self);
     return rc;

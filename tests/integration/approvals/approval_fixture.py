@@ -3,10 +3,7 @@
 `bare` has only the approvers' stage, on all three nodes. Its operation `pair` needs two of the nodes, and `single` needs one. Alice's own device
 is `laptop`. A workload at the address .100 needs no approval."""
 import json
-import os
-import pty
 import re
-import select
 import shutil
 import signal
 import subprocess
@@ -18,7 +15,7 @@ import testnet
 from attacker import Ledger, Missed, must
 from enfilade_ref import note, strict
 from testnet import NODES, SECRET
-from world import BIN, LONG_S, Late, execute, read_line, until
+from world import BIN, LONG_S, execute, read_line, until
 
 TEXT = "Opens the customers' database"
 SOFTHSM = "/usr/lib/softhsm/libsofthsm2.so"
@@ -52,52 +49,6 @@ def case(*mutants):
 
 def moment(ahead_s=0):
     return strict.time_text(int(time.time() + ahead_s) * 1000)
-
-
-class Terminal:
-    """A program whose controlling terminal is ours."""
-
-    def __init__(self, arguments, env):
-        self.seen, self.at = "", 0
-        self.pid, self.fd = pty.fork()
-        if self.pid == 0:
-            try:
-                os.execve(arguments[0], [str(word) for word in arguments], env)
-            finally:
-                os._exit(127)
-
-    def read(self):
-        """False: the program has closed it."""
-        if not select.select([self.fd], [], [], LONG_S)[0]:
-            raise Late(f"the terminal is silent after: {self.seen}")
-        try:
-            piece = os.read(self.fd, 4096)
-        except OSError:
-            return False
-        self.seen += piece.decode().replace("\r", "")
-        return bool(piece)
-
-    def shows(self, pattern):
-        """Waits for it, behind what was waited for before. -> the match"""
-        while not (found := re.compile(pattern).search(self.seen, self.at)):
-            must(self.read(), f"the terminal never showed {pattern!r}, but: {self.seen}")
-        self.at = found.end()
-        return found
-
-    def types(self, text):
-        os.write(self.fd, text.encode())
-
-    def ends(self):
-        while self.read():
-            pass
-        os.close(self.fd)
-        pid, self.pid = self.pid, None
-        return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
-
-    def close(self):
-        if self.pid is not None:
-            os.kill(self.pid, signal.SIGKILL)
-            self.ends()
 
 
 class Running:

@@ -5,9 +5,10 @@ import re
 import signal
 
 import many_devices
-from approval_fixture import PASSPHRASE, PIN, SOFTHSM, TEXT, Running, Terminal, case, guarded_rules, moment
+from approval_fixture import PASSPHRASE, PIN, SOFTHSM, TEXT, Running, case, guarded_rules, moment
 from attacker import DENY, GRANT, must
 from enfilade_ref import note, walk, wire
+from terminal import Terminal
 from testnet import NODES, SECRET
 from world import BIN, execute, promised, read_line, until
 
@@ -164,7 +165,7 @@ def a_terminal_at_each_end(fx):
     workload.shows(r"1 of 2 \(locked\)")
     for typed, code in (("\n", 4), ("y\n", 0)):
         other = fx.start(Terminal, "approve", "yes", id_[:6], "--module", SOFTHSM, config="approver")
-        other.shows("PIN of the token: ")
+        other.shows("PIN of the token mine: ")
         other.types(PIN + "\n")
         other.shows(r"(?s)deploy 4\.2.*1 of 2 from on-call: locked.*Approve it\? \[y/N\] ")
         other.types(typed)

@@ -41,7 +41,7 @@ def page(name):
 
 def index():
     """The pages, in the order of the index."""
-    return re.findall(r"(?m)^\| \[\w+\]\((\w+)\.md\) \|", page("README"))
+    return re.findall(r"(?m)^\| \[[\w-]+\]\(([\w-]+)\.md\) \|", page("README"))
 
 
 def sections(text):

@@ -1,6 +1,7 @@
 enf_test(integration.secret_ids PYTHON secret_ids_test.py LABELS integration quick TIMEOUT 180)
 if(SANITIZE)
   enf_test(integration.documents PYTHON documents_test.py TIMEOUT 900) # without the case that preloads a library
+  enf_test(integration.signing_keys PYTHON signing_keys_test.py LABELS integration TIMEOUT 300) # the same
   return()
 endif()
 enf_test(integration.documents PYTHON documents_test.py TIMEOUT 900 ENV ENFILADE_AHEAD_LIBRARY=$<TARGET_FILE:ahead>)
@@ -8,6 +9,7 @@ enf_test(integration.distribution PYTHON distribution_test.py TIMEOUT 360 ENV ${
 enf_test(integration.expiry PYTHON expiry_test.py TIMEOUT 360 ENV ${SHIFT})
 enf_test(integration.renew PYTHON renew_test.py LABELS integration quick TIMEOUT 180 ENV ${SHIFT})
 enf_test(integration.renewal PYTHON renewal_test.py TIMEOUT 180 ENV ${SHIFT})
+enf_test(integration.signing_keys PYTHON signing_keys_test.py LABELS integration TIMEOUT 300 ENV ${SHIFT})
 enf_test(integration.year PYTHON year_test.py TIMEOUT 1800 ENV ${SHIFT} PROPERTIES COST 700)
 
 # A node that accepts made-up collateral, so that the test can import thousands of items.

@@ -3,8 +3,9 @@
  * This code never reads a private key file. ssh-add asks for the passphrase and loads the key into an agent that
  * only this process can reach. Every signed text begins with "enfilade: ", so it cannot be mistaken for an SSH
  * message. */
+#include "common/base/normalize.h"
 #include "common/base/yaml.h"
-#include "orchestrator/admin/approve/user_key.h"
+#include "orchestrator/admin/key/user_key.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -19,6 +20,7 @@
 #define KEY_TYPE "ssh-ed25519"
 #define BLOB_LEN (4 + sizeof(KEY_TYPE) - 1 + 4 + ED25519_PUBLIC_LEN)
 #define MESSAGE_MAX 8192u
+#define REQUEST_MAX (256u * 1024u) /* OpenSSH's agent closes the connection on a longer request */
 #define NOT_ED25519 "%s is not a plain Ed25519 key; create one with `ssh-keygen -t ed25519`"
 
 enum { REQUEST_IDENTITIES = 11, IDENTITIES_ANSWER = 12, SIGN_REQUEST = 13, SIGN_RESPONSE = 14 };
@@ -68,7 +70,7 @@ static int ask(struct agent *a, struct bytes question, uint8_t type, struct curs
     struct buf frame;
     struct cursor head = {BYTES(a->answer, 4)};
     uint32_t len = 0;
-    buf_init(&frame, MESSAGE_MAX);
+    buf_init(&frame, 4 + REQUEST_MAX);
     put_string(&frame, question);
     bool is_sent = buf_ok(&frame) && send(a->socket, frame.p, frame.len, MSG_NOSIGNAL) == (ssize_t)frame.len;
     buf_done(&frame);
@@ -85,13 +87,18 @@ static int agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNA
     struct buf question;
     struct cursor answer;
     struct bytes signature;
-    buf_init(&question, MESSAGE_MAX);
+    buf_init(&question, REQUEST_MAX);
     buf_u8(&question, SIGN_REQUEST);
     put_string(&question, BYTES_OF(a->blob));
     put_string(&question, text);
     buf_u32be(&question, 0); /* flags */
-    int rc = buf_ok(&question) ? ask(a, buf_view(&question), SIGN_RESPONSE, &answer) : ERR_IO;
+    int rc = buf_ok(&question) ? ask(a, buf_view(&question), SIGN_RESPONSE, &answer) : ERR_TOO_LONG;
     buf_done(&question);
+    if (rc == ERR_TOO_LONG)
+        return err_set(err, ERR_CONFIG,
+                       "ssh-agent signs less than %u KiB, but this text has %zu KiB: seal a large secret with "
+                       "--payload, or use a key in a PEM file",
+                       REQUEST_MAX / 1024, text.len / 1024);
     if (rc == ERR_IO)
         return err_set(err, ERR_IO, "ssh-agent does not answer");
     if (rc != 0 || take_string(&answer, &signature) != 0 || unwrap(signature, ret, ED25519_SIGNATURE_LEN) != 0)
@@ -120,7 +127,7 @@ static struct agent *agent_new(struct user_key *user_key)
     struct agent *a = calloc(1, sizeof(*a));
     if (a != NULL)
         a->socket = a->keeper_input = -1;
-    *user_key = (struct user_key){.sign = agent_sign, .close = agent_close, .holder = a};
+    *user_key = (struct user_key){.signer = {.sign = agent_sign, .holder = a}, .close = agent_close};
     return a;
 }
 
@@ -161,16 +168,17 @@ static int users_agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519
 
 int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err *err)
 {
-    struct buf file;
+    struct buf file, text = {.p = NULL};
     struct agent *a = agent_new(ret);
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    ret->sign = users_agent_sign;
+    ret->signer.sign = users_agent_sign;
     int rc = file_read(path, MESSAGE_MAX, &file, err);
-    if (rc == 0 &&
-        (read_public(buf_view(&file), a) != 0 || unwrap(BYTES_OF(a->blob), ret->public, ED25519_PUBLIC_LEN) != 0))
+    if (rc == 0 && (normalize_text(buf_view(&file), &text, NULL, NULL) != 0 || read_public(buf_view(&text), a) != 0 ||
+                    unwrap(BYTES_OF(a->blob), ret->signer.public, ED25519_PUBLIC_LEN) != 0))
         rc = err_set(err, ERR_CONFIG, NOT_ED25519, path);
     buf_done(&file);
+    buf_done(&text);
     return rc;
 }
 
@@ -246,7 +254,7 @@ int user_key_open_ssh_private(const char *path, struct user_key *ret, struct err
         rc = agent_connect(a, socket_path, err);
     (void)unlink(socket_path); /* so that no other process can connect */
     (void)rmdir(folder);
-    if (rc == 0 && find_key(a, ret->public) != 0)
+    if (rc == 0 && find_key(a, ret->signer.public) != 0)
         rc = err_set(err, ERR_CONFIG, NOT_ED25519, path);
     return rc;
 }

@@ -1,6 +1,6 @@
 /* terminal: asks the user questions on the terminal. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_TERMINAL_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_TERMINAL_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_KEY_TERMINAL_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_KEY_TERMINAL_H
 
 #include "common/base/secret.h"
 
@@ -8,8 +8,8 @@ bool terminal_is_there(void); /* Are both stdin and stdout terminals? */
 /* Reads one line without its newline, and truncates it if necessary. Input that was typed before the question is
  * discarded. Returns false at the end of the input. */
 bool terminal_ask(const char *question, char *ret, size_t ret_size);
-/* Reads a PIN from the controlling terminal, without echo. Errors: ERR_USAGE if there is no terminal or no input,
- * ERR_NOMEM. */
-MUST_CHECK int terminal_pin(struct secret **ret, struct err *err);
+/* Shows `question`, `subject` and a colon on the controlling terminal, and reads a PIN or passphrase without echo.
+ * Errors: ERR_USAGE if there is no terminal or no input, ERR_NOMEM. */
+MUST_CHECK int terminal_secret(const char *question, const char *subject, struct secret **ret);
 
 #endif

@@ -1,12 +1,13 @@
 /* terminal: reads lines byte by byte, so that no answer or PIN remains in a buffer. */
-#include "orchestrator/admin/approve/terminal.h"
+#include "orchestrator/admin/key/terminal.h"
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <termios.h>
 #include <unistd.h>
 
-#define PIN_MAX 256u
+#define SECRET_LINE_MAX 1024u /* the longest passphrase that OpenSSL reads */
 
 bool terminal_is_there(void)
 {
@@ -42,34 +43,39 @@ static void on_interrupt(int number)
 }
 
 /* Ctrl-C interrupts the read and does not kill the process, so that echo is restored. */
-static ssize_t read_unseen(int fd, const struct termios *before, uint8_t *ret)
+static ssize_t read_unseen(int fd, const struct termios *before, struct bytes prompt, uint8_t *ret)
 {
-    static const char question[] = "PIN of the token: ";
     struct termios unseen = *before;
     struct sigaction interrupt = {.sa_handler = on_interrupt}, was;
     ssize_t len = -1;
     unseen.c_lflag = (unseen.c_lflag & ~(tcflag_t)ECHO) | ECHONL;
     (void)sigaction(SIGINT, &interrupt, &was);
-    if (tcsetattr(fd, TCSAFLUSH, &unseen) == 0 && write(fd, question, sizeof(question) - 1) > 0)
-        len = read_line(fd, ret, PIN_MAX);
+    if (tcsetattr(fd, TCSAFLUSH, &unseen) == 0 && write(fd, prompt.p, prompt.len) > 0)
+        len = read_line(fd, ret, SECRET_LINE_MAX);
     (void)tcsetattr(fd, TCSAFLUSH, before);
     (void)sigaction(SIGINT, &was, NULL);
     return len;
 }
 
-int terminal_pin(struct secret **ret, struct err *err)
+int terminal_secret(const char *question, const char *subject, struct secret **ret)
 {
+    struct buf prompt;
     struct termios before;
     struct secret *line = NULL;
     ssize_t len = -1;
-    if (secret_new(PIN_MAX, &line) != 0)
-        return err_set(err, ERR_NOMEM, "out of memory");
+    if (secret_new(SECRET_LINE_MAX, &line) != 0)
+        return ERR_NOMEM;
+    buf_init(&prompt, 8 * PATH_MAX);
+    buf_str(&prompt, question);
+    buf_printable(&prompt, bytes_str(subject));
+    buf_str(&prompt, ": ");
     int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
     if (fd >= 0 && tcgetattr(fd, &before) == 0)
-        len = read_unseen(fd, &before, secret_write(line));
+        len = read_unseen(fd, &before, buf_view(&prompt), secret_write(line));
     if (fd >= 0)
         (void)close(fd);
     int rc = len > 0 ? secret_copy(BYTES(secret_borrow(line).p, (size_t)len), ret) : ERR_USAGE;
     secret_free(line);
-    return rc == 0 ? 0 : err_set(err, rc, "no PIN: type it on a terminal, or name a file with --pin-file");
+    buf_done(&prompt);
+    return rc;
 }
