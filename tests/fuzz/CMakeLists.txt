@@ -6,8 +6,14 @@ if(BUILDS)
   foreach(harness tpm frame prescan link receipt note cosign fork segment documents approval jwe devices draft language http proxy voucher)
     enf_test(fuzz.${harness} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ARGS ${harness} ${BUILDS}/asan/tests/fuzz LABELS fuzz ENV ${seconds})
   endforeach()
-  enf_test(fuzz.evidence PYTHON evidence_fuzz.py ARGS ${BUILDS}/asan/tests/fuzz/evidence_fuzz LABELS fuzz TIMEOUT 9000 ENV ${seconds}
-           PROPERTIES SKIP_RETURN_CODE 77)
+  set(evidence PYTHON evidence_fuzz.py ARGS ${BUILDS}/asan/tests/fuzz/evidence_fuzz LABELS fuzz TIMEOUT 1800)
+  if(LONG) # Each format takes ten minutes, so the formats are divided among several tests, which can be resumed separately.
+    foreach(shard RANGE 1 10)
+      enf_test(fuzz.evidence.${shard} ${evidence} ENV ${seconds} FUZZ_SHARD=${shard}/10 PROPERTIES SKIP_RETURN_CODE 77)
+    endforeach()
+  else()
+    enf_test(fuzz.evidence ${evidence} PROPERTIES SKIP_RETURN_CODE 77)
+  endif()
 endif()
 
 if(NOT FUZZ) # This target is never built. It tells tests/lint how to compile the files.

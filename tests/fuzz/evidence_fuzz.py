@@ -1,5 +1,6 @@
 # evidence_fuzz: runs the harness evidence_fuzz.c for each format, seeded with generated evidence and the published samples.
-"""evidence_fuzz.py PROGRAM [FORMAT...] tries 1,000 inputs for each format, or runs for FUZZ_SECONDS."""
+"""evidence_fuzz.py PROGRAM [FORMAT...] tries 1,000 inputs for each format, or runs for FUZZ_SECONDS.
+FUZZ_SHARD=K/N selects every N-th format, starting with the K-th."""
 import os
 import sys
 import tempfile
@@ -26,4 +27,7 @@ def fuzz(program, name):
     return done.returncode != 0
 
 
-sys.exit(any([fuzz(sys.argv[1], name) for name in sys.argv[2:] or every.FORMATS]))
+shard, shards = map(int, os.environ.get("FUZZ_SHARD", "1/1").split("/"))
+formats = list(sys.argv[2:] or every.FORMATS)[shard - 1::shards]
+assert formats, "this shard has no format"
+sys.exit(any([fuzz(sys.argv[1], name) for name in formats]))
