@@ -393,7 +393,6 @@ static void start_service(struct server *s)
         }
     } else if (rc == 0) {
         papers_flush(&s->papers);
-        opening_leaf(s);
     }
     if (rc == 0 && n->config->metrics_listen != NULL)
         rc = start_metrics(s, &err);
@@ -401,6 +400,8 @@ static void start_service(struct server *s)
         rc = witnessing_start(&s->witnessing, n, &s->loop, &err);
     if (rc != 0)
         stopping_fail(s, &err);
+    else if (!n->config->hsm)
+        opening_leaf(s); /* reports that the server is ready, so all other ports must be open by now */
 }
 
 static void clean_up(struct server *s)

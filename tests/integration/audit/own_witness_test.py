@@ -38,6 +38,9 @@ class OwnWitness(unittest.TestCase):
         finally:
             connection.close()
 
+    def test_a_configuration_server_is_ready_only_after_its_witness_listens(self):
+        self.assertIn(f":{PORT}", self.other.log("c1").partition("ready: ")[0])
+
     def export(self, node, *options, code=0):
         directory = self.w.tmp / f"export-{node}"
         shutil.rmtree(directory, ignore_errors=True)
