@@ -3,12 +3,14 @@
 #include "node/ledger/tree_rows.h"
 #include "tests/lib/log_world.h"
 #include <errno.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/uio.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -70,8 +72,8 @@ static void child(int fd, bool killed_at_token, size_t in_flight)
             tree_key(v[told].index, head);
             tree_key(v[told].entry.len, head + 8);
             head[8] = (uint8_t)(v[told].err.code == 0 ? 1 : 2);
-            if (write(fd, head, 16) != 16 ||
-                write(fd, v[told].entry.p, v[told].entry.len) != (ssize_t)v[told].entry.len)
+            const struct iovec answer[] = {{head, 16}, {v[told].entry.p, v[told].entry.len}};
+            if (writev(fd, answer, 2) != (ssize_t)(16 + v[told].entry.len))
                 _exit(9);
         }
     }
@@ -161,6 +163,8 @@ static void test_killed_anywhere(void **state)
         bool starts = i % 8 == 7; /* some die while they start */
         if (!starts)
             assert_true(read_all(fd, &ready, 1));
+        if (i % 8 == 0) /* some die only after an answer, however slow the machine is */
+            assert_int_equal(poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, -1), 1);
         struct timespec pause = {0, random() % 20000000}; /* the moment of death, not a wait for something */
         nanosleep(&pause, NULL);
         kill(pid, SIGKILL);
