@@ -56,6 +56,8 @@ NOT_MODELLED = {
     "repair-verified": ("subject stage slot commitment", SIGNED_STATEMENT),
     "repair-accepted": ("agreed point sealed mlkem_ciphertext commitment commitment_slot", SIGNED_STATEMENT),
     "repair-objection": ("hash", SIGNED_STATEMENT),
+    "build-id": ("name version", "names a revoked version in a status; builds.py takes the set of revoked versions as given"),
+    "build-series": ("name format signer", "names a stored statement; a node compares these fields again, as in builds.py"),
     "commit-evidence": ("salt data*", LOG_ONLY),
     "commit-subject": ("salt id key_hash", LOG_ONLY),
     "commit-secret": ("salt owner id", LOG_ONLY),
@@ -73,6 +75,7 @@ LOCAL = {
     "memo/chain": CACHE,
     "memo/crl": CACHE,
     "memo/dcap": CACHE,
+    "memo/ocsp": CACHE,
     "memo/fetch": CACHE,
     "note": STORE,
     "request": STORE,
@@ -83,6 +86,7 @@ LOCAL = {
     "join-state": CACHE,
     "enroll-answer": "answers a TPM credential challenge; enfilade computes it at both ends, and devices.py takes enrolment as given",
     "collateral-record": "a checksum in the node's own store",
+    "issuer-keys-item": "the name under which nodes store a signer's issuer keys; the note itself is verified at each use",
     "collateral-label": "a digest that other nodes hand back unread",
 }
 
