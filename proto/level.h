@@ -14,7 +14,7 @@
  *       the parts of an inventory and of a status;
  *       an envelope's `key` and `pin`, a chain's `sign` and `decrypt`, Answer.result, TokenRelease.pin
  *   3   release 0.3: History*, KeyInput, SaltsGet.with_inputs, Salt.input (control socket only);
- *       a policy's `vouched` and `allow: [unmarked-ak]`, Attest.vouchers;
+ *       a policy's `vouched`, `allow: [unmarked-ak]` and `format: nitrotpm`, Attest.vouchers;
  *       an envelope's line `# shares-bound`, TokenRelease.is_bound and .templates,
  *       TokenPublic.unprotected, Exposures; Segment.is_spare; TokenRepair, TokenRepaired;
  *       frames 0x60 to 0x78; a root's lines `# auditor-key`, `# owner-key` and `# founding-root`;
@@ -22,7 +22,11 @@
  *       an envelope's line `# secret-name`;
  *       a policy's `post_quantum`, a member's `mlkem`, a roster's lines `# mlkem`, TokenRelease.mlkem;
  *       a roster's lines `# next-keys`, TokenRelease.seal, .kem and .own_peers, TokenPublic.next_keys, MarginsGet.seal;
- *       Nonce, Working, Begin.nonce, .attest and .opened_with, Attest.bindings, a policy's `quotes`
+ *       an envelope's `key.type`, a chain's `scheme` and `message`, Answer.signature;
+ *       Nonce, Working, Begin.nonce, .attest and .opened_with, Attest.bindings, a policy's `quotes`;
+ *       the evidence format `jwt`, and SPIFFE ids in `device_name`;
+ *       a policy's `builds` and `pcr11_keys`, Attest.pcr_signatures, Entry.builds, collateral of the format `build`,
+ *       a status's lines `# revoked-build` and `# revoked-pcr11`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -42,15 +46,19 @@
 #define LEVEL_TEMPLATES 2u    /* templates, and rules for a chain's `lineup` */
 #define LEVEL_KEYS 2u         /* envelopes may have `key` and `pin` */
 #define LEVEL_PARTS 2u        /* the inventory and the status may have parts */
+#define LEVEL_KEY_TYPES 3u    /* an envelope's key may be of another type than P-256 */
 #define LEVEL_BOUND 3u        /* shares are bound to their template */
 #define LEVEL_STAGE_QUOTAS 3u /* nodes stop updating the quota counters that release 0.2 reads */
 #define LEVEL_COLLATERAL 2u   /* a node may request collateral */
+#define LEVEL_TOKENS 3u       /* policies may ask for signed tokens and SPIFFE ids */
 #define LEVEL_DEVICES 3u      /* policies may ask for vouchers, and every `chip` is compared */
 #define LEVEL_MAJORITY 3u     /* policies may have `audit: majority` */
+#define LEVEL_NITROTPM 3u     /* policies may ask for the format `nitrotpm` */
 #define LEVEL_HSM_KEYS 3u     /* policies may ask for members with a key attestation */
 #define LEVEL_ONLINE 3u       /* people log in at nodes, and nodes replicate all documents */
 #define LEVEL_ONE_FLIGHT 3u   /* a Begin may bring its Attest along, and members may share a quote */
 #define LEVEL_POST_QUANTUM 3u /* envelopes may be hybrid, and policies may require that */
+#define LEVEL_BUILDS 3u       /* policies may leave measurements to signers */
 #define LEVEL_ROTATION 3u     /* a node may have a next set of keys */
 #define LEVEL_STALE_LINKS 3u  /* a link whose quorum a newer roster has raised is denied as stale */
 #define LEVEL_QUOTES 3u       /* policies may allow one quote for the whole walk */

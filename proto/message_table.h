@@ -35,7 +35,7 @@ struct msg_attest {
     } approvals;
     struct bytes reason;
     uint64_t wait_ms;
-    struct bytes vouchers, bindings;
+    struct bytes vouchers, bindings, pcr_signatures;
 };
 struct msg_begin {
     struct bytes network, node, chain;
@@ -116,7 +116,7 @@ struct msg_answer {
         struct msg_wrapped_tag *at;
         size_t count;
     } tags;
-    struct bytes result;
+    struct bytes result, signature;
 };
 struct msg_link_body {
     struct bytes network, sid, eid, chain_hash, policy_hash, envelope_hash;
@@ -166,6 +166,10 @@ struct msg_entry {
         struct msg_approver *at;
         size_t count;
     } approvers;
+    struct {
+        struct msg_document_version *at;
+        size_t count;
+    } builds;
 };
 struct msg_grant_record {
     struct bytes prevhash;

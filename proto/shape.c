@@ -29,6 +29,7 @@
 #define APPROVAL_MAX 4096
 #define VOUCHERS_MAX (16 * 1024)
 #define BINDINGS_LEN_MAX (32 * 64)
+#define PCR_SIGNATURES_MAX (64 * 1024)
 #define REASON_MAX 200
 #define TOPIC_MAX 160
 #define CURSOR_MAX 256
@@ -66,7 +67,8 @@ DEFINE(evidence, S(evidence, format, WORD_MAX), B(evidence, data, EVIDENCE_MAX))
 DEFINE(attest, L(attest, evidence, evidence, 8), L(attest, approvals, note, 32),
        SINCE(LEVEL_APPROVALS, attest, reason, STRING, REASON_MAX, NULL), SINCE(LEVEL_APPROVALS, attest, wait_ms, U64, 0, NULL),
        SINCE(LEVEL_DEVICES, attest, vouchers, BYTES, VOUCHERS_MAX, NULL),
-       SINCE(LEVEL_ONE_FLIGHT, attest, bindings, BYTES, BINDINGS_LEN_MAX, NULL))
+       SINCE(LEVEL_ONE_FLIGHT, attest, bindings, BYTES, BINDINGS_LEN_MAX, NULL),
+       SINCE(LEVEL_BUILDS, attest, pcr_signatures, BYTES, PCR_SIGNATURES_MAX, NULL))
 DEFINE(begin, S(begin, network, WORD_MAX), S(begin, node, WORD_MAX), B(begin, chain, CHAIN_MAX), U(begin, stage),
        U(begin, slot), B(begin, session_key, POINT_MAX), B(begin, client_nonce, NONCE_MAX), L(begin, links, link, 240),
        L(begin, versions, document_version, 64), SINCE(LEVEL_ONE_FLIGHT, begin, nonce, BYTES, NONCE_MAX, NULL),
@@ -85,7 +87,7 @@ DEFINE(release, M(release, link, link), B(release, answer, ANSWER_MAX))
 DEFINE(deny, U(deny, code), B(deny, denial_id, ID_MAX), U(deny, retry_after_ms))
 DEFINE(wrapped_tag, U(wrapped_tag, slot), B(wrapped_tag, tag, TAG_MAX))
 DEFINE(answer, B(answer, share, SEALED_MAX), L(answer, tags, wrapped_tag, 16),
-       SINCE(2, answer, result, BYTES, SEALED_MAX, NULL))
+       SINCE(2, answer, result, BYTES, SEALED_MAX, NULL), SINCE(LEVEL_KEY_TYPES, answer, signature, BYTES, 520, NULL))
 DEFINE(link_body, S(link_body, network, WORD_MAX), B(link_body, sid, HASH_MAX), B(link_body, eid, HASH_MAX),
        B(link_body, chain_hash, HASH_MAX), B(link_body, policy_hash, HASH_MAX), B(link_body, envelope_hash, HASH_MAX),
        U(link_body, generation), U(link_body, stage), U(link_body, slot), S(link_body, node, WORD_MAX),
@@ -100,7 +102,8 @@ DEFINE(entry, E(entry, type), U(entry, index), U(entry, time_ms), B(entry, walk_
        B(entry, secret, HASH_MAX), B(entry, link_hash, HASH_MAX), B(entry, response_hash, HASH_MAX), U(entry, count),
        B(entry, document_hash, HASH_MAX), B(entry, root, HASH_MAX), L(entry, items, frontier_item, 64), U(entry, minimum),
        U(entry, size), SINCE(LEVEL_ENTRY_RELEASE, entry, release, STRING, RELEASE_MAX, NULL),
-       SINCE(LEVEL_APPROVALS, entry, approvers, LIST, 16, &shape_approver))
+       SINCE(LEVEL_APPROVALS, entry, approvers, LIST, 16, &shape_approver),
+       SINCE(LEVEL_BUILDS, entry, builds, LIST, 16, &shape_document_version))
 DEFINE(tpm_pcr, U(tpm_pcr, index), B(tpm_pcr, value, HASH_MAX))
 DEFINE(tpm_evidence, B(tpm_evidence, attest, TPM_MAX), B(tpm_evidence, signature, TPM_MAX), B(tpm_evidence, ak, TPM_MAX),
        L(tpm_evidence, pcrs, tpm_pcr, 24))
