@@ -3,12 +3,14 @@
 #include "common/base/secret.h"
 #include "common/factors/network.h"
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #define SCHEME "http://"
+#define VSOCK_SCHEME "vsock://"
 #define LOOPBACK "localhost,127.0.0.0/8,::1"
 #define SEPARATORS ", \t"
 
@@ -33,25 +35,57 @@ static int decode_credentials(const char *text, size_t len, char ret[HTTP_PROXY_
     return 0;
 }
 
-int http_proxy_parse(const char *url, struct http_proxy *p, struct err *err)
+static int parse_host(const char *host, size_t len, struct http_proxy *p)
 {
     struct address checked;
-    if (strlen(url) > HTTP_PROXY_URL_MAX)
-        return err_set(err, ERR_CONFIG, "the URL is longer than %d characters", HTTP_PROXY_URL_MAX);
-    if (strncasecmp(url, SCHEME, strlen(SCHEME)) == 0)
-        url += strlen(SCHEME);
-    else if (strstr(url, "://") != NULL)
-        return err_set(err, ERR_CONFIG, "only proxies with an http:// URL are supported");
-    const char *at = strrchr(url, '@'), *host = at != NULL ? at + 1 : url;
-    size_t len = strcspn(host, "/");
     const char *bracket = memchr(host, ']', len), *after = bracket != NULL ? bracket : host;
     bool has_port = memchr(after, ':', len - (size_t)(after - host)) != NULL;
     int n = snprintf(p->address, sizeof(p->address), "%.*s%s", (int)len, host, has_port ? "" : ":80");
+    return n < 0 || (size_t)n >= sizeof(p->address) ? ERR_FORMAT : address_read(p->address, &checked, NULL);
+}
+
+/* Returns 0 unless the text is a decimal number below UINT32_MAX, which is vsock's wildcard. */
+static uint32_t vsock_number(const char *text, size_t len)
+{
+    unsigned long long n = len > 0 && strspn(text, "0123456789") == len ? strtoull(text, NULL, 10) : 0;
+    return n < UINT32_MAX ? (uint32_t)n : 0;
+}
+
+static int parse_vsock(const char *host, size_t len, struct http_proxy *p)
+{
+    size_t cid_len = strcspn(host, ":/");
+    uint32_t cid = vsock_number(host, cid_len);
+    uint32_t port = cid_len < len ? vsock_number(host + cid_len + 1, len - cid_len - 1) : 0;
+    if (cid == 0 || port == 0)
+        return ERR_FORMAT;
+    p->vsock_cid = cid;
+    p->vsock_port = port;
+    (void)snprintf(p->address, sizeof(p->address), VSOCK_SCHEME "%" PRIu32 ":%" PRIu32, cid, port);
+    return 0;
+}
+
+static bool skip_scheme(const char **url, const char *scheme)
+{
+    bool has_it = strncasecmp(*url, scheme, strlen(scheme)) == 0;
+    *url += has_it ? strlen(scheme) : 0;
+    return has_it;
+}
+
+int http_proxy_parse(const char *url, struct http_proxy *p, struct err *err)
+{
+    if (strlen(url) > HTTP_PROXY_URL_MAX)
+        return err_set(err, ERR_CONFIG, "the URL is longer than %d characters", HTTP_PROXY_URL_MAX);
+    bool is_vsock = skip_scheme(&url, VSOCK_SCHEME);
+    if (!is_vsock && !skip_scheme(&url, SCHEME) && strstr(url, "://") != NULL)
+        return err_set(err, ERR_CONFIG, "only proxies with an http:// URL or a vsock:// URL are supported");
+    const char *at = strrchr(url, '@'), *host = at != NULL ? at + 1 : url;
+    size_t len = strcspn(host, "/");
     bool has_path = host[len] != '\0' && host[len + 1] != '\0';
-    if (has_path || n < 0 || (size_t)n >= sizeof(p->address) || address_read(p->address, &checked, NULL) != 0) {
+    if (has_path || (is_vsock ? parse_vsock(host, len, p) : parse_host(host, len, p)) != 0) {
         p->address[0] = '\0';
-        return err_set(err, ERR_CONFIG,
-                       "the URL must have the form http://HOST:PORT or http://USER:PASSWORD@HOST:PORT");
+        return err_set(err, ERR_CONFIG, "the URL must have the form %s",
+                       is_vsock ? "vsock://CID:PORT, such as vsock://3:3128 in a Nitro enclave"
+                                : "http://HOST:PORT or http://USER:PASSWORD@HOST:PORT");
     }
     return decode_credentials(url, at != NULL ? (size_t)(at - url) : 0, p->credentials, err);
 }

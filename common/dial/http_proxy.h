@@ -13,11 +13,12 @@
 struct http_proxy {
     char address[ADDRESS_HOST_MAX + 9];       /* "host:port"; the only part of the URL that messages may show */
     char credentials[HTTP_PROXY_URL_MAX + 1]; /* "user:password", decoded; "": none */
+    uint32_t vsock_cid, vsock_port;           /* the port is 0 unless the proxy is reached through vsock */
     bool is_required;
-    char *exceptions;    /* the value of no_proxy, or NULL */
-    struct err unusable; /* why the environment's URL cannot be used; code 0 if it can */
-    bool has_worked;     /* a node has been reached through it */
-    bool works_without;  /* a node for which it is meant has been reached directly */
+    char *exceptions;           /* the value of no_proxy, or NULL */
+    struct err unusable;        /* why the environment's URL cannot be used; code 0 if it can */
+    _Atomic bool has_worked;    /* a node has been reached through it */
+    _Atomic bool works_without; /* a node for which it is meant has been reached directly */
 };
 
 /* `setting` is the value of `proxy` in client.yaml: a URL or "none". If it is NULL, https_proxy or HTTPS_PROXY and
@@ -25,8 +26,8 @@ struct http_proxy {
 MUST_CHECK int http_proxy_new(const char *setting, struct http_proxy **ret, struct err *err);
 void http_proxy_free(struct http_proxy *p); /* accepts NULL */
 
-/* Parses [http://][USER[:PASSWORD]@]HOST[:PORT][/] into p's address and credentials. ERR_CONFIG; the text never quotes
- * the URL. */
+/* Parses [http://][USER[:PASSWORD]@]HOST[:PORT][/] or vsock://[USER[:PASSWORD]@]CID:PORT[/] into p's address and
+ * credentials. ERR_CONFIG; the text never quotes the URL. */
 MUST_CHECK int http_proxy_parse(const char *url, struct http_proxy *p, struct err *err);
 /* May this "host:port" be reached through p? The environment's proxy is never used for loopback addresses, or for
  * those that no_proxy lists. p may be NULL. */

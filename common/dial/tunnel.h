@@ -9,7 +9,7 @@ struct sockaddr;
 struct tunnel;
 
 struct tunnel_order {
-    const struct sockaddr *at;   /* the proxy */
+    const struct sockaddr *at;   /* the proxy: IPv4, IPv6 or vsock */
     const struct sockaddr *from; /* the source address, or NULL */
     const char *credentials;     /* "user:password", or "" */
     const char *target;          /* "host:port" that address_read accepts; the proxy resolves a name */
