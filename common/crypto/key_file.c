@@ -270,23 +270,29 @@ static EVP_PKEY *parse_public(struct bytes file, enum content *ret_content)
     return key;
 }
 
-int key_file_public(const char *path, uint8_t *ret_point, struct err *err)
+int key_file_public(const char *path, enum key_type *ret_type, uint8_t ret_public[KEY_TYPE_PUBLIC_MAX], struct err *err)
 {
     struct buf file = {0};
     enum content content = NOTHING;
-    size_t len = 0;
+    unsigned char *spki = NULL;
+    struct bytes public;
     int rc = file_read(path, PUBLIC_FILE_MAX, &file, err);
     EVP_PKEY *key = rc == 0 ? parse_public(buf_view(&file), &content) : NULL;
-    bool fits =
-        key != NULL && check_kind(path, KEY_FILE_P256, key, NULL) == 0 &&
-        EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, ret_point, EC_POINT_LEN, &len) == 1 &&
-        ec_point_check(BYTES(ret_point, len)) == 0;
+    if (key != NULL && EVP_PKEY_is_a(key, "EC")) {
+        (void)EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "uncompressed");
+        (void)EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_ENCODING, "named_curve");
+    }
+    int len = key != NULL ? i2d_PUBKEY(key, &spki) : 0;
+    bool fits = len > 0 && key_type_from_spki(BYTES(spki, (size_t)len), ret_type, &public) == 0;
+    if (fits)
+        memcpy(ret_public, public.p, public.len);
+    OPENSSL_free(spki);
     EVP_PKEY_free(key);
     buf_done(&file);
     ERR_clear_error();
     if (rc != 0 || fits)
         return rc;
-    return err_set(err, ERR_CONFIG, "%s: %s, where a public key (P-256, PEM) is expected", path,
+    return err_set(err, ERR_CONFIG, "%s: %s, where a public key (PEM; " KEY_TYPE_NAMES ") is expected", path,
                    content == PUBLIC_KEY ? "a damaged public key, or one of another type" : content_names[content]);
 }
 

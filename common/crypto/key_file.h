@@ -7,6 +7,7 @@
 #define ENFILADE_CRYPTO_KEY_FILE_H
 
 #include "common/base/secret.h"
+#include "common/crypto/key_type.h"
 
 enum key_file_kind { KEY_FILE_P256, KEY_FILE_ED25519 };
 
@@ -18,8 +19,9 @@ MUST_CHECK int key_file_load(const char *path, enum key_file_kind kind, void **r
 typedef int (*key_file_ask)(const char *path, struct secret **ret_passphrase, struct err *err);
 MUST_CHECK int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask ask, void **ret_pkey,
                                     unsigned *ret_uid, struct err *err);
-/* Reads a P-256 SubjectPublicKeyInfo into ret_point, 65 bytes. Returns the errors of file_read, or ERR_CONFIG. */
-MUST_CHECK int key_file_public(const char *path, uint8_t *ret_point, struct err *err);
+/* Reads a SubjectPublicKeyInfo of one of the types in key_type.h. Returns the errors of file_read, or ERR_CONFIG. */
+MUST_CHECK int key_file_public(const char *path, enum key_type *ret_type, uint8_t ret_public[KEY_TYPE_PUBLIC_MAX],
+                               struct err *err);
 /* Reads a certificate, or the leaf of a chain. The caller frees *ret_x509, an X509 *. Returns ERR_CONFIG. */
 MUST_CHECK int key_file_certificate(struct bytes file, void **ret_x509, struct err *err);
 

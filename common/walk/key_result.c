@@ -1,20 +1,19 @@
 /* key_result: wraps a signature, and unwraps both kinds of result in software. */
 #include "common/walk/key_result.h"
 
-size_t key_result_wrapped_len(enum key_use use)
+size_t key_result_wrapped_len(enum key_use use, enum key_type type)
 {
-    return use == KEY_USE_SIGN      ? KEY_RESULT_WRAPPED_MAX
+    return use == KEY_USE_SIGN      ? key_type_signature_len(type) + KEYWRAP_OVERHEAD
            : use == KEY_USE_DECRYPT ? KEY_RESULT_Z_LEN + KEYWRAP_OVERHEAD
                                     : 0;
 }
 
-int key_result_wrap_signature(const uint8_t cover[32], const uint8_t sig[EC_SIGNATURE_LEN],
-                              uint8_t ret[KEY_RESULT_WRAPPED_MAX])
+int key_result_wrap_signature(const uint8_t cover[32], struct bytes sig, uint8_t ret[KEY_RESULT_WRAPPED_MAX])
 {
     struct secret *key = NULL, *plain = NULL;
     int rc = secret_copy(BYTES(cover, 32), &key);
     if (rc == 0)
-        rc = secret_copy(BYTES(sig, EC_SIGNATURE_LEN), &plain);
+        rc = secret_copy(sig, &plain);
     if (rc == 0)
         rc = keywrap_wrap(key, plain, ret);
     secret_free(key);
@@ -42,9 +41,10 @@ static int open_signature(const struct key_result_session *s, struct bytes wrapp
     return rc;
 }
 
-int key_result_open(const struct key_result_session *s, enum key_use use, struct bytes wrapped, struct secret **ret)
+int key_result_open(const struct key_result_session *s, enum key_use use, enum key_type type, struct bytes wrapped,
+                    struct secret **ret)
 {
-    if (wrapped.len != key_result_wrapped_len(use))
+    if (wrapped.len != key_result_wrapped_len(use, type))
         return ERR_FORMAT;
     return use == KEY_USE_SIGN ? open_signature(s, wrapped, ret) : keywrap_unwrap(s->kek, wrapped, ret);
 }
