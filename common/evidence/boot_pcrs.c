@@ -2,6 +2,7 @@
  *
  * Sources: TCG PC Client Platform Firmware Profile and TPM Profile. */
 #include "common/evidence/boot_pcrs.h"
+#include "common/evidence/build_terms.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -21,7 +22,7 @@ static bool admits_unused(const struct value_list *l)
     return false;
 }
 
-static bool is_of_tpm(const struct claim_rule *rule)
+bool boot_pcrs_is_rule(const struct claim_rule *rule)
 {
     return rule->kind == RULE_REGISTERS && strncmp(rule->claim, "pcrs.sha", strlen("pcrs.sha")) == 0;
 }
@@ -31,7 +32,11 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
     uint32_t named = 0, measured = 0;
     for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
         const struct rule_value *t = &want->terms[i];
-        for (size_t j = 0; is_of_tpm(&want->known->rules[i]) && j < t->count; j++) {
+        if (boot_pcrs_is_rule(&want->known->rules[i])) {
+            named |= build_terms_registers(want->builds, &want->known->rules[i]);
+            measured |= build_terms_registers(want->builds, &want->known->rules[i]);
+        }
+        for (size_t j = 0; boot_pcrs_is_rule(&want->known->rules[i]) && j < t->count; j++) {
             named |= PCR(t->lists[j].index);
             measured |= admits_unused(&t->lists[j]) ? 0 : PCR(t->lists[j].index);
         }
@@ -53,4 +58,28 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
         warn(arg, "no-loader-pcr", want->format,
              "neither PCR 4 nor 7 holds a measurement: the same firmware can boot another system "
              "that reproduces these values. Add both");
+}
+
+/* Returns whether the factor requires a value other than zero for this key, or leaves it to signers. */
+static bool is_pinned(const struct reference *want, const char *key)
+{
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
+        if (strcmp(want->known->rules[i].key, key) == 0)
+            return (want->terms[i].count > 0 && !admits_unused(want->terms[i].lists)) ||
+                   build_terms_cover(want->builds, &want->known->rules[i]);
+    return false;
+}
+
+/* The customers of AWS and Google can set neither host data nor an ID block. */
+const char *boot_pcrs_firmware_only(const struct reference *want)
+{
+    if (strcmp(want->format, "snp") == 0 && !is_pinned(want, "host_data") && !is_pinned(want, "id_key_digest") &&
+        !is_pinned(want, "author_key_digest"))
+        return "on AWS and Google Cloud, the SEV-SNP measurement covers only the firmware, so any customer's VM "
+               "passes. "
+               "Require the virtual TPM too. On your own host, measure the kernel and set host_data";
+    if (strcmp(want->format, "tdx") == 0 && !is_pinned(want, "rtmr1") && !is_pinned(want, "rtmr2"))
+        return "MRTD usually covers only the firmware, so any VM that uses the same firmware passes. Require the "
+               "values of rtmr1 and rtmr2 too";
+    return NULL;
 }

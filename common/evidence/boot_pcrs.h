@@ -1,4 +1,4 @@
-/* boot_pcrs: warns a policy's signer if the PCRs in a factor do not identify the system that was booted. */
+/* boot_pcrs: warns a policy's signer if the measurements in a factor do not identify the system that was booted. */
 #ifndef ENFILADE_EVIDENCE_BOOT_PCRS_H
 #define ENFILADE_EVIDENCE_BOOT_PCRS_H
 
@@ -8,5 +8,8 @@
 typedef void (*boot_pcrs_warn)(void *arg, const char *code, const char *subject, const char *text);
 /* Calls `warn` for each weakness. Formats without a TPM get no warnings. */
 void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *arg);
+/* Returns why an SEV-SNP or TDX factor may identify nothing but firmware that strangers can run too, or NULL. */
+const char *boot_pcrs_firmware_only(const struct reference *want);
+bool boot_pcrs_is_rule(const struct claim_rule *rule); /* whether it lists the PCRs of a TPM */
 
 #endif

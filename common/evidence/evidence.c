@@ -23,10 +23,22 @@ void evidence_names(struct buf *out)
         buf_printf(out, "%s%s", i > 0 ? ", " : "", evidence_formats[i]->name);
 }
 
+static void note_missing(const struct verification *q)
+{
+    const char *name = claims_text(&q->claims, "collateral");
+    bool is_missing =
+        q->claims.failed == CHECK_COLLATERAL || q->claims.failed == CHECK_TRUST; /* roots come as collateral */
+    for (size_t i = 0; i < q->claims.caveat_count; i++)
+        is_missing |= q->claims.caveats[i]->check == CHECK_COLLATERAL;
+    if (is_missing && name != NULL && q->collateral.note_missing != NULL)
+        q->collateral.note_missing(q->collateral.notes, name, q->piece);
+}
+
 int evidence_verify(const struct evidence_format *f, struct verification *q)
 {
     verification_begin(q);
     int rc = verification_end(q, f->verify(q));
+    note_missing(q);
     return rc == 0 ? 0 : err_wrap(q->err, rc, "%s", f->name);
 }
 

@@ -11,6 +11,7 @@ enum rule_kind {
     RULE_ROOTS,     /* the same with certificate fingerprints, which become trust anchors */
     RULE_EACH,      /* a list of strings; each must be a key of the claim */
     RULE_REGISTERS, /* a list of {index, values}; the claim has one of the values at each index */
+    RULE_TOKEN,     /* one of the keys that token_rules.h and issuer_signers.h read and check */
     RULE_LEAST,     /* a minimum; the next two are a maximum and an exact number */
     RULE_MOST,
     RULE_EQUAL,
@@ -19,21 +20,26 @@ enum rule_kind {
 };
 
 enum {
-    RULE_REQUIRED = 1,     /* a policy must set this key */
-    RULE_IDENTIFIES = 2,   /* it identifies the workload; a policy must set at least one such key */
-    RULE_SUGGESTED = 4,    /* `policy reference` writes it */
-    RULE_DEFAULT = 8,      /* if a policy omits it, it applies with `number` or `text` */
-    RULE_ALWAYS = 16,      /* like RULE_DEFAULT, and it applies even without a policy */
-    RULE_IF_PRESENT = 32,  /* it is met if the claim is absent */
-    RULE_FIRST_LEVEL = 64, /* release 0.1 reads it */
+    RULE_REQUIRED = 1,      /* a policy must set this key */
+    RULE_IDENTIFIES = 2,    /* it identifies the workload; a policy must set at least one such key */
+    RULE_SUGGESTED = 4,     /* `policy reference` writes it */
+    RULE_DEFAULT = 8,       /* if a policy omits it, it applies with `number` or `text` */
+    RULE_ALWAYS = 16,       /* like RULE_DEFAULT, and it applies even without a policy */
+    RULE_IF_PRESENT = 32,   /* it is met if the claim is absent */
+    RULE_FIRST_LEVEL = 64,  /* release 0.1 reads it */
+    RULE_THIRD_LEVEL = 128, /* a policy that sets it needs level 3 */
+    RULE_LOOKED_UP = 256,   /* for RULE_EACH: the verifier gets the values in anchors.names, to find their collateral */
+    RULE_ANCHOR = 1024,     /* it says whose signature counts; a policy must set exactly one such key */
 };
 
 /* A table of rules ends with RULES_END. Formats may share a key if they give it the same kind. */
 struct claim_rule {
     const char *key;
     enum rule_kind kind;
-    const char *claim;    /* the path of the claim */
-    const char *or_claim; /* NULL, or a second claim that may match instead */
+    const char *claim; /* the path of the claim */
+    /* NULL, or a second claim. For lists, it may match instead. For RULE_REGISTERS, its keys are indexes that are not
+     * compared. For RULE_EACH, it says why a key is absent from the claim. */
+    const char *or_claim;
     unsigned flags;
     unsigned len;             /* bytes of a hex value; 0 allows 1 to 64 */
     enum check check;         /* reported on failure; CHECK_NONE means MEASUREMENT if suggested, else POLICY */
@@ -41,6 +47,7 @@ struct claim_rule {
     const char *text;         /* a value that is always allowed; for RULE_REGISTERS, a name such as "PCR" */
     const char *const *words; /* NULL, or the allowed values; for RULE_REGISTERS, the indexes to suggest */
     const char *with;         /* NULL, or another key that the policy must also set */
+    const cyaml_schema_value_t *schema; /* only for RULE_TOKEN */
 };
 #define RULE(key_, kind_, claim_, ...)                                                                                 \
     {                                                                                                                  \
@@ -70,6 +77,7 @@ enum evidence_subject {
     OF_DEVICE,
     OF_TEE,
     OF_ACCESSORY, /* attests itself but not its host, so a policy must also require a TEE */
+    OF_CALLER,    /* a platform names the caller, and no hardware signs for it */
 };
 enum evidence_binding {
     BY_NONCE,  /* the evidence carries bind in a nonce of the same length */
@@ -86,6 +94,7 @@ struct evidence_format { /* Each format defines <name>_format in the directory <
     /* Writes the claims, sets is_read, and then authenticates them. */
     MUST_CHECK int (*verify)(struct verification *q);
 
+    unsigned level; /* 0, or the level that every policy needs which names this format */
     const struct claim_rule *rules;
     const struct caveat *const *allowable;
     bool is_enrolled;         /* the inventory must list its key, unless the policy names roots */
@@ -117,10 +126,13 @@ struct rule_value {
 };
 struct reference {
     name_text format;
+    const struct build_terms *builds;    /* NULL unless signers decide on some values (build_terms.h) */
     const struct evidence_format *known; /* NULL if the format is unknown; then no evidence meets it */
     const char *why_unknown;             /* NULL, or why the values are invalid although the format's name is known */
     struct rule_value *terms;            /* one for each rule */
     struct rule_value allow;
+    const struct token_rules *token;     /* NULL unless the format has keys of the kind RULE_TOKEN */
+    const struct issuer_signers *issuer; /* NULL, or the key `issuer_keys` */
 };
 
 #endif

@@ -1,6 +1,8 @@
 /* match: checks the caveats, and then each rule against its claim. An absent claim fails unless the rule is
  * RULE_IF_PRESENT. */
 #include "common/evidence/match.h"
+#include "common/evidence/issuer_signers.h"
+#include "common/evidence/token_rules.h"
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -43,16 +45,16 @@ static bool meets_list(const struct claim_rule *rule, const struct value_list *l
 }
 
 static bool meets_each(const struct claim_rule *rule, const struct value_list *l, const json_t *claim,
-                       struct explanation *ret)
+                       const json_t *reasons, struct explanation *ret)
 {
     for (size_t i = 0; i < l->count; i++)
         if (json_object_get(claim, l->texts[i]) == NULL)
-            return differs(rule->key, l->texts[i], 1, NULL, ret);
+            return differs(rule->key, l->texts[i], 1, json_string_value(json_object_get(reasons, l->texts[i])), ret);
     return true;
 }
 
 static bool meets_registers(const struct claim_rule *rule, const struct rule_value *t, const json_t *claim,
-                            struct explanation *ret)
+                            const json_t *skipped, struct explanation *ret)
 {
     for (size_t i = 0; i < t->count; i++) {
         const struct value_list *l = &t->lists[i];
@@ -60,7 +62,7 @@ static bool meets_registers(const struct claim_rule *rule, const struct rule_val
         (void)snprintf(index, sizeof(index), "%u", l->index);
         (void)snprintf(what, sizeof(what), "%s %u", rule->text, l->index);
         const char *is = json_string_value(json_object_get(claim, index));
-        if (!is_among(is, l->texts, l->count))
+        if (!is_among(is, l->texts, l->count) && json_object_get(skipped, index) == NULL)
             return differs(what, l->texts[0], l->count, is != NULL ? is : "not in the quote", ret);
     }
     return true;
@@ -87,9 +89,10 @@ static bool meets_number(const struct claim_rule *rule, uint64_t bound, const js
 static bool meets(const struct claim_rule *rule, const struct rule_value *t, const struct claims *c,
                   const struct match_overrides *overrides, struct explanation *ret)
 {
-    if (rule->kind == RULE_COUNT)
+    if (rule->kind == RULE_COUNT || rule->kind == RULE_TOKEN)
         return true;
     const json_t *claim = claims_at(c, rule->claim);
+    const json_t *second = rule->or_claim != NULL ? claims_at(c, rule->or_claim) : NULL;
     const struct value_list *l = t->count > 0 ? t->lists : &no_values;
     uint64_t bound = t->is_given ? t->number : rule->number;
     if (claim == NULL && (rule->flags & RULE_IF_PRESENT) != 0)
@@ -99,11 +102,10 @@ static bool meets(const struct claim_rule *rule, const struct rule_value *t, con
     if (rule->kind >= RULE_LEAST)
         return meets_number(rule, bound, claim, ret);
     if (rule->kind == RULE_REGISTERS)
-        return meets_registers(rule, t, claim, ret);
+        return meets_registers(rule, t, claim, second, ret);
     if (rule->kind == RULE_EACH)
-        return meets_each(rule, l, claim, ret);
-    if (rule->or_claim != NULL &&
-        meets_list(rule, l, claims_at(c, rule->or_claim), overrides, &(struct explanation){"", ""}))
+        return meets_each(rule, l, claim, second, ret);
+    if (rule->or_claim != NULL && meets_list(rule, l, second, overrides, &(struct explanation){"", ""}))
         return true;
     return meets_list(rule, l, claim, overrides, ret);
 }
@@ -116,6 +118,8 @@ static enum check match_rules(const struct claim_rule *rules, const struct rule_
     for (size_t i = 0; rules[i].key != NULL; i++) {
         const struct claim_rule *rule = &rules[i];
         const struct rule_value *t = terms != NULL ? &terms[i] : &absent;
+        if (flags == 0 && (rule->flags & RULE_LOOKED_UP) != 0) /* match_values: the verifier did not get them */
+            continue;
         count += rule->kind == RULE_REGISTERS ? t->count : t->is_given;
         if ((!t->is_given && (rule->flags & flags) == 0) || meets(rule, t, c, overrides, ret))
             continue;
@@ -152,13 +156,24 @@ enum check match_claims(const struct evidence_format *f, const struct reference 
             explanation_actual(ret, ": fetch and import %s", item);
         return caveat->check;
     }
+    if (want != NULL && want->builds != NULL && !overrides->checks_builds) {
+        explanation_expected(ret, "measurements that the policy's signers of builds have signed");
+        explanation_actual(ret, "no statements, which only nodes have; try `enfilade open` on the machine");
+        return CHECK_POLICY;
+    }
     if (want == NULL)
         return match_rules(f->rules, NULL, RULE_ALWAYS, c, overrides, ret);
+    if (want->issuer != NULL && !issuer_signers_hold(want->issuer, c, overrides->revoked_signers, ret))
+        return CHECK_TRUST;
+    if (want->token != NULL && !token_rules_hold(want->token, c, ret))
+        return CHECK_POLICY;
     return match_rules(f->rules, want->terms, RULE_ALWAYS | RULE_DEFAULT, c, overrides, ret);
 }
 
 enum check match_values(const struct reference *want, const struct claims *c, struct explanation *ret)
 {
+    if (want->token != NULL && !token_rules_hold(want->token, c, ret))
+        return CHECK_POLICY;
     return match_rules(want->known->rules, want->terms, 0, c, &no_overrides, ret);
 }
 

@@ -6,6 +6,8 @@
 
 struct match_overrides { /* what the caller accepts in addition to the policy; zeroed: nothing */
     bool enrolled, debug, no_collateral;
+    bool checks_builds;       /* the caller checks want->builds itself; otherwise such a reference is never met */
+    unsigned revoked_signers; /* a bit for each signer of want->issuer whom the status revokes */
     uint64_t vmpl;
     const char *const *tcb; /* accepted TCB statuses */
     size_t tcb_count;

@@ -1,5 +1,6 @@
 /* reference: answers what a reference requires of attesters, verifiers and the network's level. */
 #include "common/evidence/reference.h"
+#include "common/evidence/issuer_signers.h"
 #include "proto/level.h"
 #include <string.h>
 
@@ -29,18 +30,57 @@ static int add_all(const struct rule_value *t, struct bytes to[TRUSTED_MAX], siz
     return 0;
 }
 
+static int add_names(const struct reference *want, struct anchors *to)
+{
+    size_t rule = 0;
+    const struct rule_value *t = next(want, RULE_EACH, &rule);
+    if (t == NULL || (want->known->rules[rule - 1].flags & RULE_LOOKED_UP) == 0)
+        return 0;
+    for (size_t i = 0; i < t->lists->count; i++) {
+        size_t at = 0;
+        while (at < to->name_count && strcmp(to->names[at], t->lists->texts[i]) != 0)
+            at++;
+        if (at == TRUSTED_MAX)
+            return ERR_FULL;
+        if (at == to->name_count)
+            to->names[to->name_count++] = t->lists->texts[i];
+    }
+    return 0;
+}
+
+static int add_issuer(const struct issuer_signers *s, struct anchors *to)
+{
+    for (size_t i = 0; i < to->issuer_count; i++)
+        if (to->issuers[i]->count == s->count && issuer_signers_imply(s, to->issuers[i]) &&
+            issuer_signers_imply(to->issuers[i], s))
+            return 0;
+    if (to->issuer_count == TRUSTED_ISSUERS_MAX)
+        return ERR_FULL;
+    to->issuers[to->issuer_count++] = s;
+    return 0;
+}
+
 int reference_anchors(const struct reference *want, struct anchors *to)
 {
+    if (want->issuer != NULL)
+        TRY(add_issuer(want->issuer, to));
+    TRY(add_names(want, to));
     TRY(add_all(next(want, RULE_KEYS, &(size_t){0}), to->keys, &to->key_count));
     return add_all(next(want, RULE_ROOTS, &(size_t){0}), to->roots, &to->root_count);
+}
+
+static size_t bank_of(size_t len)
+{
+    return len == 32 ? BANK_SHA256 : len == 48 ? BANK_SHA384 : BANK_SHA512;
 }
 
 void reference_registers(const struct reference *want, struct registers *to)
 {
     size_t at = 0;
+    for (size_t i = 0; want->builds != NULL && want->known->rules[i].key != NULL; i++)
+        to->bank[bank_of(want->known->rules[i].len)] |= build_terms_registers(want->builds, &want->known->rules[i]);
     for (const struct rule_value *t; (t = next(want, RULE_REGISTERS, &at)) != NULL;) {
-        size_t len = t->lists->decoded->len;
-        size_t bank = len == 32 ? BANK_SHA256 : len == 48 ? BANK_SHA384 : BANK_SHA512;
+        size_t bank = bank_of(t->lists->decoded->len);
         for (size_t i = 0; i < t->count && t->lists[i].index < 32; i++)
             to->bank[bank] |= 1u << t->lists[i].index;
     }
@@ -70,8 +110,15 @@ uint64_t reference_devices(const struct reference *want)
 
 unsigned reference_level(const struct reference *want)
 {
+    if (want->known != NULL && want->known->level != 0)
+        return want->known->level;
     if (reference_allows(want, &caveat_unmarked_ak))
         return LEVEL_DEVICES;
+    if (want->builds != NULL)
+        return LEVEL_BUILDS;
+    for (size_t i = 0; want->known != NULL && want->known->rules[i].key != NULL; i++)
+        if (want->terms[i].is_given && (want->known->rules[i].flags & RULE_THIRD_LEVEL) != 0)
+            return LEVEL_DEVICES;
     for (size_t i = 0; want->known != NULL && want->known->rules[i].key != NULL; i++)
         if (want->terms[i].is_given && (want->known->rules[i].flags & RULE_FIRST_LEVEL) == 0)
             return LEVEL_EVIDENCE;

@@ -5,12 +5,14 @@
 #ifndef ENFILADE_EVIDENCE_REFERENCE_H
 #define ENFILADE_EVIDENCE_REFERENCE_H
 
+#include "common/evidence/build_terms.h"
 #include "common/evidence/evidence.h"
 
 #define REFERENCE_KEYS_MAX 96 /* distinct keys of all formats together */
 
 struct raw_reference {
     char *format;
+    struct raw_build_terms signers;
     struct raw_key {
         void *value;    /* NULL: absent */
         unsigned count; /* of a list */

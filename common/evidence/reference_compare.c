@@ -1,5 +1,7 @@
 /* reference_compare: interprets the rules as match.c does, with a second reference in place of the claims. */
 #include "common/evidence/reference_compare.h"
+#include "common/evidence/issuer_signers.h"
+#include "common/evidence/token_rules.h"
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -56,7 +58,7 @@ static bool registers_imply(const struct rule_value *a, const struct rule_value 
 static bool term_implies(const struct claim_rule *rule, const struct rule_value *a, const struct rule_value *b)
 {
     uint64_t x = bound_of(rule, a), y = bound_of(rule, b);
-    if (rule->kind == RULE_COUNT || !is_active(rule, b))
+    if (rule->kind == RULE_COUNT || rule->kind == RULE_TOKEN || !is_active(rule, b))
         return true;
     if (!is_active(rule, a))
         return false;
@@ -80,13 +82,17 @@ static bool term_implies(const struct claim_rule *rule, const struct rule_value 
 
 bool reference_implies(const struct reference *a, const struct reference *b)
 {
+    if (build_terms_exceed(a->builds, b->builds) != NULL)
+        return false;
     if (a->known != b->known || reference_needs_enrolment(a) != reference_needs_enrolment(b) ||
         reference_devices(a) < reference_devices(b) || !is_within(list_at(&a->allow, 0), list_at(&b->allow, 0), NULL))
         return false;
     for (size_t i = 0; a->known->rules[i].key != NULL; i++)
         if (!term_implies(&a->known->rules[i], &a->terms[i], &b->terms[i]))
             return false;
-    return true;
+    if (b->issuer != NULL && (a->issuer == NULL || !issuer_signers_imply(a->issuer, b->issuer)))
+        return false;
+    return a->token == NULL || token_rules_imply(a->token, b->token);
 }
 
 /* Returns no pins for accessories, because a machine may have several. Returns none if the policy lists its own keys
@@ -181,7 +187,10 @@ int reference_example(const struct reference *want, const struct reference *cons
         if (reference_allows(want, f->allowable[i]) && ret->caveat_count < CAVEATS_MAX)
             ret->caveats[ret->caveat_count++] = f->allowable[i];
     for (size_t i = 0; f->rules[i].key != NULL; i++)
-        if (f->rules[i].kind != RULE_COUNT && is_active(&f->rules[i], &want->terms[i]))
+        if (f->rules[i].kind != RULE_COUNT && f->rules[i].kind != RULE_TOKEN &&
+            is_active(&f->rules[i], &want->terms[i]))
             TRY(set_claim(ret->fields, f->rules[i].claim, value_of(&e, i)));
-    return 0;
+    if (want->issuer != NULL)
+        TRY(issuer_signers_example(want->issuer, others, other_count, ret));
+    return want->token != NULL ? token_rules_example(want, others, other_count, ret) : 0;
 }

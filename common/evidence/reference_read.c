@@ -1,5 +1,7 @@
 /* reference_read: builds one schema from the keys of all formats, and reads the values of one format with it. */
+#include "common/evidence/issuer_signers.h"
 #include "common/evidence/reference.h"
+#include "common/evidence/token_rules.h"
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,11 +31,15 @@ static const cyaml_schema_value_t as_list = {CYAML_VALUE_SEQUENCE(OPTIONAL, char
 static const cyaml_schema_value_t as_registers = {
     CYAML_VALUE_SEQUENCE(OPTIONAL, struct raw_register, &register_value, 1, REGISTERS_MAX)};
 
-/* Holds `format`, then one field for each entry of raw_reference.key that is in use, then the terminator. */
-cyaml_schema_field_t reference_fields[1 + REFERENCE_KEYS_MAX + 1] = {
+/* Holds the three common keys, then one field for each entry of raw_reference.key that is in use, then the
+ * terminator. */
+cyaml_schema_field_t reference_fields[3 + REFERENCE_KEYS_MAX + 1] = {
     FIELD_TEXT("format", struct raw_reference, format),
+    CYAML_FIELD_MAPPING_PTR("builds", OPTIONAL, struct raw_reference, signers.builds, build_terms_fields),
+    CYAML_FIELD_SEQUENCE("pcr11_keys", OPTIONAL, struct raw_reference, signers.pcr11_keys, &text_schema, 1,
+                         BUILD_PCR11_KEYS_MAX),
 };
-static cyaml_schema_field_t *const all_keys = reference_fields + 1;
+static cyaml_schema_field_t *const all_keys = reference_fields + 3;
 static const struct claim_rule allow_rule = RULE("allow", TEXT, NULL, 0);
 
 /* Returns the index of the key, or the index of the terminator. */
@@ -50,6 +56,8 @@ static void add_key(const struct claim_rule *rule)
     const cyaml_schema_value_t *as = rule->kind == RULE_REGISTERS ? &as_registers
                                      : rule->kind >= RULE_LEAST   ? &as_number
                                                                   : &as_list;
+    if (rule->kind == RULE_TOKEN)
+        as = rule->schema;
     size_t i = index_of(rule->key);
     size_t at = offsetof(struct raw_reference, key) + i * sizeof(struct raw_key);
     assert(i < REFERENCE_KEYS_MAX);
@@ -59,7 +67,7 @@ static void add_key(const struct claim_rule *rule)
         .value = *as,
         .data_offset = (uint32_t)(at + offsetof(struct raw_key, value)),
         .count_offset = (uint32_t)(at + offsetof(struct raw_key, count)),
-        .count_size = as == &as_number ? 0 : sizeof(unsigned),
+        .count_size = as->type == CYAML_SEQUENCE ? sizeof(unsigned) : 0,
     };
 }
 
@@ -141,18 +149,20 @@ static int read_registers(struct reader *r, const char *path, const struct claim
 /* ---- keys */
 
 static int read_rule_value(struct reader *r, const struct raw_reference *raw, const struct claim_rule *rule,
-                           struct rule_value *t)
+                           const struct build_terms *builds, struct rule_value *t)
 {
     const struct raw_key *given = &raw->key[index_of(rule->key)];
     char path[64];
     (void)snprintf(path, sizeof(path), "evidence.%s", rule->key);
     t->is_given = given->value != NULL;
-    if (!t->is_given && (rule->flags & RULE_REQUIRED) != 0)
+    if (!t->is_given && (rule->flags & RULE_REQUIRED) != 0 && !build_terms_cover(builds, rule))
         return read_fail(r, ERR_FORMAT, path, "missing; add this key");
     if (!t->is_given)
         return 0;
     if (rule->with != NULL && raw->key[index_of(rule->with)].value == NULL)
         return read_fail(r, ERR_FORMAT, path, "also requires the key %s", rule->with);
+    if (rule->kind == RULE_TOKEN)
+        return 0;
     if (rule->kind >= RULE_LEAST)
         return read_u64(r, path, given->value, rule->kind == RULE_COUNT, INT64_MAX, &t->number);
     t->count = rule->kind == RULE_REGISTERS ? given->count : 1;
@@ -165,6 +175,8 @@ static int read_rule_value(struct reader *r, const struct raw_reference *raw, co
 static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw, const struct evidence_format *f,
                                unsigned flags)
 {
+    if (flags != 0 && (raw->signers.builds != NULL || raw->signers.pcr11_keys != NULL))
+        return read_fail(r, ERR_FORMAT, "evidence.format", "there is no format %s", raw->format);
     for (size_t i = 0; all_keys[i].key != NULL; i++) {
         const char *key = all_keys[i].key;
         char path[64];
@@ -181,13 +193,13 @@ static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw
     return 0;
 }
 
-static int require_identifying_key(struct reader *r, const struct evidence_format *f, const struct rule_value *terms)
+static int require_identifying_key(struct reader *r, const struct evidence_format *f, const struct reference *want)
 {
     char path[64] = "", others[128] = "";
     for (size_t i = 0; f->rules[i].key != NULL; i++) {
         if ((f->rules[i].flags & RULE_IDENTIFIES) == 0)
             continue;
-        if (terms[i].is_given)
+        if (want->terms[i].is_given || build_terms_cover(want->builds, &f->rules[i]))
             return 0;
         if (path[0] == '\0')
             (void)snprintf(path, sizeof(path), "evidence.%s", f->rules[i].key);
@@ -195,6 +207,28 @@ static int require_identifying_key(struct reader *r, const struct evidence_forma
             (void)snprintf(others + strlen(others), sizeof(others) - strlen(others), " or %s", f->rules[i].key);
     }
     return read_fail(r, ERR_FORMAT, path, "missing; add this key%s", others);
+}
+
+static int require_one_anchor(struct reader *r, const struct evidence_format *f, const struct rule_value *terms)
+{
+    char keys[128] = "";
+    size_t count = 0;
+    for (size_t i = 0; f->rules[i].key != NULL; i++) {
+        if ((f->rules[i].flags & RULE_ANCHOR) == 0)
+            continue;
+        count += terms[i].is_given;
+        (void)snprintf(keys + strlen(keys), sizeof(keys) - strlen(keys), "%s%s", keys[0] != '\0' ? ", " : "",
+                       f->rules[i].key);
+    }
+    if (keys[0] == '\0' || count == 1)
+        return 0;
+    return read_fail(r, ERR_FORMAT, "evidence", "format %s needs exactly one of the keys %s", f->name, keys);
+}
+
+static struct raw_token_list token_list(const struct raw_reference *raw, const char *key)
+{
+    const struct raw_key *given = &raw->key[index_of(key)];
+    return (struct raw_token_list){given->value, given->count};
 }
 
 /* Accepts only keys whose rules have all of `flags`. */
@@ -207,14 +241,22 @@ static int read_as(struct reader *r, const struct raw_reference *raw, const stru
     while (f->rules[count].key != NULL)
         count++;
     TRY(refuse_foreign_keys(r, raw, f, flags));
+    TRY(build_terms_read(r, &raw->signers, f, &ret->builds));
     TRY(read_array(r, count, sizeof(*ret->terms), &ret->terms));
     for (size_t i = 0; i < count; i++)
-        TRY(read_rule_value(r, raw, &f->rules[i], &ret->terms[i]));
-    TRY(require_identifying_key(r, f, ret->terms));
+        TRY(read_rule_value(r, raw, &f->rules[i], ret->builds, &ret->terms[i]));
+    TRY(build_terms_check(r, f, ret));
+    TRY(require_identifying_key(r, f, ret));
+    TRY(require_one_anchor(r, f, ret->terms));
+    if (f->subject == OF_CALLER)
+        TRY(token_rules_read(r, token_list(raw, "subject"), token_list(raw, "subject_claim"), token_list(raw, "claims"),
+                             &ret->token));
+    if (token_list(raw, "issuer_keys").value != NULL)
+        TRY(issuer_signers_read(r, token_list(raw, "issuer_keys").value, &ret->issuer));
     for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
         caveats[i] = f->allowable[i]->name;
     allow.words = caveats;
-    return read_rule_value(r, raw, &allow, &ret->allow);
+    return read_rule_value(r, raw, &allow, NULL, &ret->allow);
 }
 
 int reference_read(struct reader *r, const struct raw_reference *raw, struct reference *ret)

@@ -9,6 +9,7 @@
 #include "common/evidence/collateral.h"
 
 #define TRUSTED_MAX 64
+#define TRUSTED_ISSUERS_MAX 16
 
 struct anchors { /* Keys and roots that a policy or the caller trusts in addition to the vendors' roots. */
     struct bytes keys[TRUSTED_MAX]; /* SubjectPublicKeyInfo, DER */
@@ -16,6 +17,10 @@ struct anchors { /* Keys and roots that a policy or the caller trusts in additio
     struct bytes roots[TRUSTED_MAX]; /* SHA-256 of a certificate */
     size_t root_count;
     struct bytes certificates; /* those roots as PEM, for evidence that does not include them */
+    const struct issuer_signers *issuers[TRUSTED_ISSUERS_MAX];
+    size_t issuer_count;
+    const char *names[TRUSTED_MAX]; /* the values of RULE_LOOKED_UP, which are not trusted themselves */
+    size_t name_count;
 };
 
 struct verification {

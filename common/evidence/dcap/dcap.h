@@ -13,6 +13,7 @@
 #define DCAP_ENCLAVE_LEN 384 /* an enclave's report */
 #define DCAP_TD_LEN 584
 #define DCAP_TD_15_LEN 648
+#define DCAP_TD_15_EX_LEN 885
 #define DCAP_SVNS 16
 
 struct dcap_quote {

@@ -5,6 +5,7 @@
 #define TEE_TDX 0x81
 #define KEY_ECDSA_P256 2
 #define CERTIFIED_BY_QE 6
+enum { BODY_ENCLAVE = 1, BODY_TD = 2, BODY_NEWEST = 4 };
 
 static const uint8_t intel[] = {0x93, 0x9a, 0x72, 0x33, 0xf7, 0x9c, 0x4c, 0xa9,
                                 0x94, 0x0a, 0x0d, 0xb3, 0x95, 0x7f, 0x06, 0x07};
@@ -38,18 +39,24 @@ const struct field dcap_enclave_fields[] = {
     {0},
 };
 
+/* Each TDX body so far has only added fields to the previous one. A later type is read in the same way, and a policy
+ * must accept it by name. */
 static int take_body(struct verification *q, struct cursor *c, uint64_t version, struct dcap_quote *d)
 {
-    static const size_t lens[] = {0, DCAP_ENCLAVE_LEN, DCAP_TD_LEN, DCAP_TD_15_LEN};
-    uint64_t type;
+    static const size_t lens[] = {0, DCAP_ENCLAVE_LEN, DCAP_TD_LEN, DCAP_TD_15_LEN, DCAP_TD_15_EX_LEN};
+    uint64_t type = d->is_tdx ? BODY_TD : BODY_ENCLAVE;
     if (version < 5)
-        return cursor_take(c, d->is_tdx ? DCAP_TD_LEN : DCAP_ENCLAVE_LEN, &d->body);
-    TRY(field_take_le(c, 2, &type));
-    TRY(field_take_sized(c, 4, &d->body));
+        return REQUIRE(q, FORMAT, cursor_take(c, lens[type], &d->body) == 0, "the quote's body is truncated");
+    TRY(REQUIRE(q, FORMAT, field_take_le(c, 2, &type) == 0 && field_take_sized(c, 4, &d->body) == 0,
+                "the quote's body is truncated"));
     field_number(q, d->fields, "body_type", type);
     field_number(q, d->fields, "body_size", d->body.len);
-    bool fits = d->is_tdx ? type == 2 || type == 3 : type == 1;
-    return fits && d->body.len == lens[type] ? 0 : ERR_FORMAT;
+    TRY(REQUIRE(q, FORMAT, d->is_tdx ? type >= BODY_TD : type == BODY_ENCLAVE,
+                "the quote's body has the wrong type, %u, for this kind of TEE", (unsigned)type));
+    if (type > BODY_NEWEST)
+        field_unknown(q, "body-type-%u", (unsigned)type);
+    return REQUIRE(q, FORMAT, type > BODY_NEWEST ? d->body.len >= lens[BODY_NEWEST] : d->body.len == lens[type],
+                   "a body of type %u cannot have %zu bytes", (unsigned)type, d->body.len);
 }
 
 static int take_signatures(struct verification *q, struct cursor *outer, uint64_t version, struct dcap_quote *d)
@@ -87,16 +94,16 @@ int dcap_quote_read(struct verification *q, struct bytes data, bool is_tdx, json
     struct bytes header;
     TRY(REQUIRE(q, FORMAT, cursor_take(&c, HEADER_LEN, &header) == 0, "the quote is truncated"));
     uint64_t version = field_le(header, 0, 2);
-    TRY(REQUIRE(q, FORMAT,
-                version >= (is_tdx ? 4 : 3) && version <= 5 && field_le(header, 4, 4) == (is_tdx ? TEE_TDX : 0),
-                "the quote has an unsupported version or is from another kind of TEE"));
+    TRY(REQUIRE(q, FORMAT, field_le(header, 4, 4) == (is_tdx ? TEE_TDX : 0), "the quote is from another kind of TEE"));
+    TRY(REQUIRE(q, FORMAT, version >= (is_tdx ? 4 : 3) && version <= 5,
+                "the quote has the unsupported version %u; this release reads versions up to 5", (unsigned)version));
     field_table(q, to, header, header_fields);
     if (version == 3)
         field_table(q, to, header, v3_fields);
     TRY(REQUIRE(q, ALGORITHM, field_le(header, 2, 2) == KEY_ECDSA_P256, "its key is not ECDSA P-256"));
     TRY(REQUIRE(q, FORMAT, bytes_equal(field_at(header, 12, 16), BYTES_OF(intel)),
                 "the vendor of its quoting enclave is not Intel"));
-    TRY(REQUIRE(q, FORMAT, take_body(q, &c, version, &d) == 0, "the quote's body is truncated or has the wrong type"));
+    TRY(take_body(q, &c, version, &d));
     d.signed_bytes = field_at(data, 0, data.len - c.left.len);
     TRY(REQUIRE(q, FORMAT, take_signatures(q, &c, version, &d) == 0,
                 "the lengths in the quote's signature data do not add up"));

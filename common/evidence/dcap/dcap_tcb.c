@@ -184,7 +184,7 @@ int dcap_tcb_evaluate(struct verification *q, const struct dcap_quote *quote, co
     TRY(REQUIRE(q, REVOCATION, combine_statuses(launch, &status), "its TCB is revoked, or has an unknown status"));
     field_set(q, q->claims.fields, "tcb_launch_status", json_string(dcap_statuses[status]));
     /* TEE_TCB_SVN2 shows whether the module was updated while the VM was running. */
-    if (status >= OLD && quote->body.len == DCAP_TD_15_LEN &&
+    if (status >= OLD && quote->body.len >= DCAP_TD_15_LEN &&
         find_levels(tcb_info, pck, quote->body.p + DCAP_TD_LEN, current) && combine_statuses(current, &updated) &&
         updated < OLD)
         status = status == OLD && updated < CONFIGURE ? RELAUNCH : RELAUNCH_CONFIGURE;

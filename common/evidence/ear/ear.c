@@ -1,62 +1,16 @@
 /* ear: verifies an attestation result, which a remote verifier has signed as a JWT.
  *
  * Only configured keys are used, and the algorithm must match the key. The headers jwk, jku and x5c are ignored.
- * Sources: draft-ietf-rats-ear and draft-ietf-rats-ar4si. */
+ * Sources: draft-ietf-rats-ear, draft-ietf-rats-ar4si, and transform_claims in Trustee's EAR broker. */
 #include "common/evidence/format.h"
-#include "common/evidence/kit/jose.h"
+#include "common/evidence/kit/jws.h"
 #include <string.h>
-
-#define SECONDS_MAX 253402300799.0 /* the end of the year 9999 */
-
-struct jws {
-    json_t *header, *payload;
-    struct bytes signed_bytes, signature;
-};
 
 static bool is_one_of(const char *text, const char *const *texts)
 {
     while (*texts != NULL && strcmp(text, *texts) != 0)
         texts++;
     return *texts != NULL;
-}
-
-static int read_jws(struct verification *q, struct bytes text, struct jws *ret)
-{
-    while (text.len > 0 && (text.p[text.len - 1] == '\n' || text.p[text.len - 1] == '\r'))
-        text.len--;
-    const uint8_t *first = text.len > 0 ? memchr(text.p, '.', text.len) : NULL;
-    const uint8_t *last = text.len > 0 ? memrchr(text.p, '.', text.len) : NULL;
-    TRY(REQUIRE(q, FORMAT, first != NULL && last > first, "not a JWT with three parts"));
-    ret->signed_bytes = BYTES(text.p, (size_t)(last - text.p));
-    ret->header = jose_parse(q, jose_base64url(q, BYTES(text.p, (size_t)(first - text.p))));
-    ret->payload = jose_parse(q, jose_base64url(q, BYTES(first + 1, (size_t)(last - first) - 1)));
-    ret->signature = jose_base64url(q, BYTES(last + 1, text.len - ret->signed_bytes.len - 1));
-    return REQUIRE(q, FORMAT, json_is_object(ret->header) && json_is_object(ret->payload),
-                   "a part is not base64url of a JSON object with unique keys");
-}
-
-/* Leaves *ms unchanged if the claim is absent. */
-static int read_date(struct verification *q, const json_t *payload, const char *key, uint64_t *ms)
-{
-    const json_t *claim = json_object_get(payload, key);
-    double seconds = json_number_value(claim);
-    if (claim == NULL)
-        return 0;
-    TRY(REQUIRE(q, FORMAT, json_is_number(claim) && seconds >= 0 && seconds <= SECONDS_MAX, "%s is not a date", key));
-    *ms = (uint64_t)(seconds * 1000);
-    return 0;
-}
-
-static int check_dates(struct verification *q, const json_t *payload)
-{
-    uint64_t issued_ms = UINT64_MAX, from_ms = 0, until_ms = UINT64_MAX;
-    TRY(read_date(q, payload, "iat", &issued_ms));
-    TRY(read_date(q, payload, "nbf", &from_ms));
-    TRY(read_date(q, payload, "exp", &until_ms));
-    TRY(REQUIRE(q, FORMAT, issued_ms != UINT64_MAX, "it has no iat"));
-    field_age(q, issued_ms);
-    return REQUIRE(q, TIME, from_ms <= q->now_ms + q->skew_ms && q->now_ms < until_ms,
-                   "it is expired or not yet valid");
 }
 
 /* Both the status and every entry of the trustworthiness vector must agree. Entries from -32 to 31 are affirming or
@@ -89,13 +43,12 @@ static int check_result(struct verification *q, const json_t *payload)
     for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at))
         TRY(REQUIRE(q, STATUS, is_affirming(json_object_iter_value(at)), "submod %.64s is not affirming",
                     json_object_iter_key(at)));
-    return check_dates(q, payload);
+    return jws_check_dates(q, payload);
 }
 
 /* Verifiers write the nonce in either alphabet of base64, with or without padding. */
-static struct bytes read_nonce(struct verification *q, const json_t *payload)
+static struct bytes read_nonce(struct verification *q, const char *text)
 {
-    const char *text = jose_text(payload, "eat_nonce");
     size_t len = strcspn(text, "=");
     uint8_t *url = verification_alloc(q, len);
     if (url == NULL || text[len + strspn(text + len, "=")] != '\0')
@@ -103,6 +56,22 @@ static struct bytes read_nonce(struct verification *q, const json_t *payload)
     for (size_t i = 0; i < len; i++)
         url[i] = text[i] == '+' ? '-' : text[i] == '/' ? '_' : (uint8_t)text[i];
     return jose_base64url(q, BYTES(url, len));
+}
+
+/* Trustee writes no eat_nonce. It copies the runtime data into each submod whose hardware report it has checked against
+ * that data. All submods must agree, because one request can combine fresh evidence with old. The member is not called
+ * "nonce", because any key broker that the workload contacts chooses that one. */
+static const char *runtime_binding(json_t *submods)
+{
+    const char *binding = NULL;
+    for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at)) {
+        const json_t *evidence = json_object_get(json_object_iter_value(at), "ear.veraison.annotated-evidence");
+        const char *own = jose_text(json_object_get(evidence, "runtime_data_claims"), "enfilade");
+        if (binding != NULL && strcmp(binding, own) != 0)
+            return "";
+        binding = own;
+    }
+    return binding != NULL ? binding : "";
 }
 
 /* Copies the token's claims first, so that ours overwrite any with the same name. */
@@ -115,14 +84,15 @@ static void describe(struct verification *q, const struct jws *t)
     json_t *ids = field_set(q, to, "policy_ids", json_array());
     for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at))
         field_text(q, ids, NULL, bytes_str(jose_text(json_object_iter_value(at), "ear.appraisal-policy-id")));
-    verification_set_report_data(q, read_nonce(q, t->payload));
+    const char *nonce = jose_text(t->payload, "eat_nonce");
+    verification_set_report_data(q, read_nonce(q, nonce[0] != '\0' ? nonce : runtime_binding(submods)));
     q->claims.is_read = true;
 }
 
 static int verify(struct verification *q)
 {
     struct jws t;
-    TRY(read_jws(q, piece_part(q->piece, "token.jwt"), &t));
+    TRY(jws_read(q, piece_part(q->piece, "token.jwt"), &t));
     describe(q, &t);
     const char *alg = jose_text(t.header, "alg");
     TRY(REQUIRE(q, ALGORITHM, is_one_of(alg, LIST_OF("ES256", "ES384", "ES512", "EdDSA")),

@@ -37,6 +37,17 @@ void field_printf(struct verification *q, json_t *to, const char *key, const cha
     va_end(ap);
 }
 
+void field_unknown(struct verification *q, const char *format, ...)
+{
+    json_t *all = json_object_get(q->claims.fields, "unknown");
+    va_list ap;
+    if (all == NULL)
+        all = field_set(q, q->claims.fields, "unknown", json_array());
+    va_start(ap, format);
+    field_set(q, all, NULL, json_vsprintf(format, ap));
+    va_end(ap);
+}
+
 void field_number(struct verification *q, json_t *to, const char *key, uint64_t v)
 {
     if (v <= INT64_MAX)

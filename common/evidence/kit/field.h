@@ -16,6 +16,11 @@ void field_printf(struct verification *q, json_t *to, const char *key, const cha
 void field_number(struct verification *q, json_t *to, const char *key, uint64_t v); /* as a string from 2^63 on */
 void field_indexed(struct verification *q, json_t *to, unsigned index, struct bytes data);
 void field_age(struct verification *q, uint64_t made_ms); /* writes `age_s`, the absolute distance from now */
+/* Names something in the evidence that this release cannot interpret, such as "version-7". A format that calls it must
+ * have UNKNOWN_RULE, which refuses the evidence unless the policy lists that name. */
+void field_unknown(struct verification *q, const char *format, ...) __attribute__((format(printf, 2, 3)));
+#define UNKNOWN_RULE                                                                                                   \
+    RULE("accept_unknown", TEXT, "unknown", RULE_ALWAYS | RULE_IF_PRESENT | RULE_THIRD_LEVEL, .check = CHECK_FORMAT)
 
 struct field { /* a table ends with an entry whose name is NULL */
     const char *name;

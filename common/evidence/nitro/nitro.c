@@ -1,4 +1,7 @@
-/* nitro: verifies the attestation document of an AWS Nitro enclave.
+/* nitro: verifies the attestation documents that AWS Nitro signs for an enclave or for the TPM of an instance.
+ *
+ * Both kinds have the same root. An instance can extend its own PCRs to an enclave's values, so neither format accepts
+ * the other's documents. They differ in the key of their PCRs.
  *
  * Source: attestation_process.md in aws-nitro-enclaves-nsm-api. Real documents differ from that description: they have
  * no tag, use null for absent fields, and have up to 1024 bytes in a field. */
@@ -6,38 +9,64 @@
 #include "common/evidence/format.h"
 #include "common/evidence/kit/cose.h"
 #include "common/evidence/kit/x509.h"
+#include "proto/level.h"
 #include <string.h>
 
 #define FIELD_MAX 1024
 #define PCR_LAST 31
+#define TPM_PCR_LAST 23
 
 static const char *const pins[] = {"641a0321a3e244efe456463195d606317ed7cdcc3c1756e09893f3c68f79bb5b", NULL};
 
-static int read_pcrs(struct verification *q, const struct item *pcrs)
+/* Returns the instance's id if the module has this marker, and otherwise the whole id. An enclave's id is like
+ * "i-0123456789abcdef0-enc0123456789abcdef", whose second half changes at each start. A TPM's has "-tpm". */
+static struct bytes instance_of(struct bytes module_id, const char *marker)
+{
+    const uint8_t *end = memmem(module_id.p, module_id.len, marker, strlen(marker));
+    return end != NULL ? BYTES(module_id.p, (size_t)(end - module_id.p)) : module_id;
+}
+
+static int check_pcrs(struct verification *q, const struct item *pcrs, int last)
 {
     bool ok = item_get(pcrs, 0)->kind == ITEM_BYTES;
     for (size_t i = 0; ok && i < pcrs->count; i++) {
         const struct item *index = &pcrs->at[2 * i];
         size_t len = item_bytes(index + 1).len;
-        ok = index->kind == ITEM_NUMBER && index->number >= 0 && index->number <= PCR_LAST &&
+        ok = index->kind == ITEM_NUMBER && index->number >= 0 && index->number <= last &&
              (len == 32 || len == 48 || len == 64);
     }
-    TRY(REQUIRE(q, FORMAT, ok, "its PCRs are missing or malformed"));
+    return REQUIRE(q, FORMAT, ok, "its PCRs are missing or malformed");
+}
+
+static int read_enclave(struct verification *q, const struct item *d, struct bytes id)
+{
+    const struct item *pcrs = item_named(d, "pcrs");
+    TRY(REQUIRE(q, FORMAT, item_named(d, "nitrotpm_pcrs")->kind == ITEM_NONE && instance_of(id, "-tpm").len == id.len,
+                "it comes from an instance's TPM, not from an enclave: its format is nitrotpm"));
+    TRY(check_pcrs(q, pcrs, PCR_LAST));
     bool is_debug = bytes_is_zero(item_get(pcrs, 0)->bytes);
+    chip_describe_text(q, instance_of(id, "-enc"));
     item_describe(q, q->claims.fields, "pcrs", pcrs);
     field_set(q, q->claims.fields, "debug_mode_all_zero_pcr0", json_boolean(is_debug));
     verification_caveat(q, is_debug, &caveat_debug);
     return 0;
 }
 
-/* In "i-0123456789abcdef0-enc0123456789abcdef", the second half changes each time the enclave starts. */
-static struct bytes parent_instance(struct bytes module_id)
+/* The claims are named like those of tpm2, so that the checks of boot PCRs apply. */
+static int read_tpm(struct verification *q, const struct item *d, struct bytes id)
 {
-    const uint8_t *end = memmem(module_id.p, module_id.len, "-enc", strlen("-enc"));
-    return end != NULL ? BYTES(module_id.p, (size_t)(end - module_id.p)) : module_id;
+    const struct item *pcrs = item_named(d, "nitrotpm_pcrs");
+    TRY(REQUIRE(q, FORMAT, item_named(d, "pcrs")->kind == ITEM_NONE && instance_of(id, "-enc").len == id.len,
+                "it comes from an enclave, not from an instance's TPM: its format is nitro"));
+    TRY(check_pcrs(q, pcrs, TPM_PCR_LAST));
+    chip_describe_text(q, instance_of(id, "-tpm"));
+    item_describe(q, field_set(q, q->claims.fields, "pcrs", json_object()), "sha384", pcrs);
+    return 0;
 }
 
-static int read_document(struct verification *q, const struct item *d)
+typedef int (*module_reader)(struct verification *q, const struct item *d, struct bytes id);
+
+static int read_document(struct verification *q, const struct item *d, module_reader read_module)
 {
     json_t *to = q->claims.fields;
     const struct item *timestamp = item_named(d, "timestamp"), *id = item_named(d, "module_id");
@@ -45,11 +74,10 @@ static int read_document(struct verification *q, const struct item *d)
                 "it lacks module_id or timestamp"));
     TRY(REQUIRE(q, ALGORITHM, bytes_is(item_text(item_named(d, "digest")), "SHA384"), "its digest is not SHA384"));
     item_describe(q, to, "module_id", id);
-    chip_describe_text(q, parent_instance(item_text(id)));
     item_describe(q, to, "digest", item_named(d, "digest"));
     item_describe(q, to, "timestamp_ms", timestamp);
     field_age(q, (uint64_t)timestamp->number);
-    TRY(read_pcrs(q, item_named(d, "pcrs")));
+    TRY(read_module(q, d, item_text(id)));
     for (const char *const *key = LIST_OF("public_key", "user_data", "nonce"); *key != NULL; key++) {
         const struct item *i = item_named(d, *key);
         bool is_absent = i->kind == ITEM_NONE || i->kind == ITEM_NULL;
@@ -91,7 +119,7 @@ static int find_key(struct verification *q, const struct item *d, EVP_PKEY **ret
     return REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing documents");
 }
 
-static int verify(struct verification *q)
+static int verify(struct verification *q, module_reader read_module)
 {
     struct bytes data = piece_part(q->piece, "attestation.cbor");
     struct cose c;
@@ -99,7 +127,7 @@ static int verify(struct verification *q)
     EVP_PKEY *key;
     TRY(cose_parse(q, data, &c));
     TRY(item_parse_open(q, c.payload, &d));
-    TRY(read_document(q, &d));
+    TRY(read_document(q, &d, read_module));
     describe_envelope(q, data, &c);
     q->claims.is_read = true;
     TRY(REQUIRE(q, ALGORITHM, bytes_is(c.protected, "\xa1\x01\x38\x22") && !c.has_unprotected,
@@ -107,6 +135,16 @@ static int verify(struct verification *q)
     TRY(find_key(q, &d, &key));
     return REQUIRE(q, SIGNATURE, key_verify(key, c.alg, c.signed_bytes, c.signature),
                    "the document's signature does not verify");
+}
+
+static int verify_enclave(struct verification *q)
+{
+    return verify(q, read_enclave);
+}
+
+static int verify_tpm(struct verification *q)
+{
+    return verify(q, read_tpm);
 }
 
 static const struct claim_rule rules[] = {
@@ -122,7 +160,27 @@ const struct evidence_format nitro_format = {
     .title = "AWS Nitro attestation document",
     .subject = OF_TEE,
     .parts = LIST_OF("attestation.cbor"),
-    .verify = verify,
+    .verify = verify_enclave,
     .rules = rules,
+    .chips = LIST_OF("machine_id"),
+};
+
+static const struct claim_rule tpm_rules[] = {
+    /* Suggested: the boot binaries, Secure Boot, what GRUB loads, and what systemd-stub takes from outside the image.
+     */
+    RULE("pcrs", REGISTERS, "pcrs.sha384", RULE_IDENTIFIES | RULE_SUGGESTED, .len = 48, .number = TPM_PCR_LAST,
+         .text = "PCR", .words = LIST_OF("4", "7", "8", "9", "12", "13")),
+    RULE("max_age_s", MOST, "age_s", RULE_DEFAULT, .number = 300, .check = CHECK_TIME),
+    RULES_END,
+};
+
+const struct evidence_format nitrotpm_format = {
+    .name = "nitrotpm",
+    .title = "AWS NitroTPM attestation document",
+    .subject = OF_DEVICE,
+    .parts = LIST_OF("attestation.cbor"),
+    .verify = verify_tpm,
+    .level = LEVEL_NITROTPM,
+    .rules = tpm_rules,
     .chips = LIST_OF("machine_id"),
 };

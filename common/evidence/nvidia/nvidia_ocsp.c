@@ -1,13 +1,18 @@
 /* nvidia_ocsp: fetches and verifies OCSP responses (RFC 6960). */
+#include "common/evidence/kit/signature_cache.h"
 #include "common/evidence/nvidia/nvidia.h"
 #include <openssl/ocsp.h>
 #include <stdio.h>
 
-static const char *const pins[] = {"102bf659d5419614c9d8e6aecebc80454eb26b1df6a769ac720b9a690b167b48", NULL};
+static const char *const pins[][2] = {
+    [NVIDIA_DEVICE] = {"102bf659d5419614c9d8e6aecebc80454eb26b1df6a769ac720b9a690b167b48"}, /* Device Identity CA */
+    [NVIDIA_SIGNER] = {"12977b5115acb0381179279fffeb5a8c4d264971ebb32298023a465fa41df5d1"}, /* CoRIM signing Root CA */
+};
+static const char *const chain_parts[] = {[NVIDIA_DEVICE] = "chain.pem", [NVIDIA_SIGNER] = "signer.pem"};
 
-int nvidia_chain(struct verification *q, struct x509_chain *ret)
+int nvidia_chain(struct verification *q, enum nvidia_kind kind, struct bytes pem, struct x509_chain *ret)
 {
-    return x509_chain(q, &(struct x509_given){{piece_part(q->piece, "chain.pem")}, pins, false}, ret);
+    return x509_chain(q, &(struct x509_given){{pem}, pins[kind], false}, ret);
 }
 
 static bool names_responder(const X509 *x)
@@ -15,13 +20,26 @@ static bool names_responder(const X509 *x)
     return X509_get_ext_by_NID(x, NID_info_access, -1) >= 0;
 }
 
-static void name_item(struct verification *q, const X509 *x, name_text ret)
+/* NVIDIA's verifiers check every certificate below the root, except the leaf that a device issues to itself. They also
+ * check those that name no responder, such as an H100's own certificate. */
+static bool is_checked(enum nvidia_kind kind, const struct x509_chain *chain, size_t i)
+{
+    return kind == NVIDIA_SIGNER || i > 0 || names_responder(chain->at[i]);
+}
+
+/* A signer is identified by its certificate, because one key could have a revoked and a valid one. */
+void nvidia_id(struct verification *q, enum nvidia_kind kind, const X509 *x, char ret[NVIDIA_ID_LEN + 1])
 {
     uint8_t hash[HASH_LEN] = {0};
-    char hex[HASH_LEN + 1];
-    q->is_out_of_memory |= X509_pubkey_digest(x, EVP_sha256(), hash, NULL) != 1;
-    hex_encode(BYTES(hash, HASH_LEN / 2), hex);
-    (void)snprintf(ret, sizeof(name_text), "nvidia-%s", hex);
+    q->is_out_of_memory |= (kind == NVIDIA_SIGNER ? X509_digest : X509_pubkey_digest)(x, EVP_sha256(), hash, NULL) != 1;
+    hex_encode(BYTES(hash, NVIDIA_ID_LEN / 2), ret);
+}
+
+static void name_item(struct verification *q, enum nvidia_kind kind, const X509 *x, name_text ret)
+{
+    char id[NVIDIA_ID_LEN + 1];
+    nvidia_id(q, kind, x, id);
+    (void)snprintf(ret, sizeof(name_text), "%s%s", kind == NVIDIA_SIGNER ? NVIDIA_SIGNER_ITEM : "nvidia-", id);
 }
 
 static void release(void *response)
@@ -47,6 +65,22 @@ static bool is_signed(OCSP_BASICRESP *response, const struct x509_chain *chain)
     return ok;
 }
 
+/* Eight GPUs need dozens of responses in each visit, and most of them are the same. */
+static bool is_signed_cached(OCSP_BASICRESP *response, struct bytes der, const struct x509_chain *chain)
+{
+    uint8_t id[HASH_LEN];
+    struct th *t = th_begin("memo/ocsp");
+    th_add(t, der);
+    th_add(t, BYTES_OF(chain->root));
+    th_finish(t, id);
+    if (signature_cache_get(id, NULL))
+        return true;
+    if (!is_signed(response, chain))
+        return false;
+    signature_cache_put(id, NULL);
+    return true;
+}
+
 /* Verifies a response and returns the status that it gives chain->at[i]. */
 static int read_response(struct verification *q, struct bytes der, const struct x509_chain *chain, size_t i,
                          struct collateral_label *label, int *ret_status)
@@ -54,10 +88,11 @@ static int read_response(struct verification *q, struct bytes der, const struct 
     const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* only for the certificate's id */
     ASN1_GENERALIZEDTIME *from = NULL, *until = NULL;
     bool found = false;
-    OCSP_RESPONSE *whole = der.len > 0 ? d2i_OCSP_RESPONSE(NULL, &der.p, (long)der.len) : NULL;
+    const uint8_t *next = der.p;
+    OCSP_RESPONSE *whole = der.len > 0 ? d2i_OCSP_RESPONSE(NULL, &next, (long)der.len) : NULL;
     OCSP_BASICRESP *response = verification_own(q, whole != NULL ? OCSP_response_get1_basic(whole) : NULL, release);
     OCSP_RESPONSE_free(whole);
-    TRY(REQUIRE(q, COLLATERAL, response != NULL && is_signed(response, chain),
+    TRY(REQUIRE(q, COLLATERAL, response != NULL && is_signed_cached(response, der, chain),
                 "an OCSP response is malformed, or not signed by the issuer or its responder"));
     for (size_t h = 0; h < sizeof(hashes) / sizeof(hashes[0]) && !found; h++) {
         OCSP_CERTID *id = OCSP_cert_to_id(hashes[h], chain->at[i], chain->at[i + 1]);
@@ -69,31 +104,45 @@ static int read_response(struct verification *q, struct bytes der, const struct 
     return 0;
 }
 
-int nvidia_ocsp_verify(struct verification *q, const struct x509_chain *chain)
+/* Release 0.2 fetched nothing for a certificate without a responder. Its networks keep working until level 3. */
+static void report_missing(struct verification *q, const X509 *x, const char *name)
 {
-    for (size_t i = 0; i + 1 < chain->count; i++) {
+    const struct collateral *c = &q->collateral;
+    bool is_optional = c->is_before_level_3 && !names_responder(x);
+    verification_caveat(q, !is_optional, &caveat_no_revocation);
+    if (is_optional && c->note_missing != NULL)
+        c->note_missing(c->notes, name, q->piece);
+}
+
+int nvidia_ocsp_verify(struct verification *q, enum nvidia_kind kind, const struct x509_chain *chain,
+                       char ret_fault[NVIDIA_FAULT_MAX])
+{
+    ret_fault[0] = '\0';
+    for (size_t i = 0; i + 1 < chain->count && ret_fault[0] == '\0'; i++) {
         name_text name;
         int status;
-        if (!names_responder(chain->at[i]))
+        if (!is_checked(kind, chain, i))
             continue;
-        name_item(q, chain->at[i], name);
+        name_item(q, kind, chain->at[i], name);
         struct piece item = verification_collateral(q, name);
-        verification_caveat(q, item.count == 0, &caveat_no_revocation);
-        if (item.count == 0)
+        if (item.count == 0) {
+            report_missing(q, chain->at[i], name);
             continue;
+        }
         TRY(read_response(q, piece_part(&item, "ocsp.der"), chain, i, NULL, &status));
-        TRY(REQUIRE(q, REVOCATION, status == V_OCSP_CERTSTATUS_GOOD, "a certificate is %s (%s)",
-                    OCSP_cert_status_str(status), name));
+        if (status != V_OCSP_CERTSTATUS_GOOD)
+            (void)snprintf(ret_fault, NVIDIA_FAULT_MAX, "a certificate is %s (%s)", OCSP_cert_status_str(status), name);
     }
     return 0;
 }
 
 int nvidia_ocsp_endorse(struct verification *q, struct collateral_label *label)
 {
+    enum nvidia_kind kind = piece_part(q->piece, chain_parts[NVIDIA_SIGNER]).len > 0 ? NVIDIA_SIGNER : NVIDIA_DEVICE;
     struct x509_chain chain;
     int status;
-    TRY(nvidia_chain(q, &chain));
-    name_item(q, chain.at[0], label->name);
+    TRY(nvidia_chain(q, kind, piece_part(q->piece, chain_parts[kind]), &chain));
+    name_item(q, kind, chain.at[0], label->name);
     return read_response(q, piece_part(q->piece, "ocsp.der"), &chain, 0, label, &status);
 }
 
@@ -117,23 +166,23 @@ static struct bytes build_request(struct verification *q, const X509 *x, const X
     return verification_take_buf(q, &copy);
 }
 
-int nvidia_ocsp_fetch(struct verification *q, const struct fetcher *f)
+int nvidia_ocsp_fetch(struct verification *q, enum nvidia_kind kind, struct bytes pem, const struct fetcher *f)
 {
     struct fetch_request r = {.service = "nvidia",
                               .default_url = "https://ocsp.ndis.nvidia.com",
                               .path = "/",
                               .post_type = "application/ocsp-request"};
     struct x509_chain chain;
-    TRY(nvidia_chain(q, &chain));
+    TRY(nvidia_chain(q, kind, pem, &chain));
     for (size_t i = 0; i + 1 < chain.count; i++) {
         struct piece item = {.format = bytes_str("nvidia")};
         struct bytes response;
-        if (!names_responder(chain.at[i]))
+        if (!is_checked(kind, &chain, i))
             continue;
         r.post = build_request(q, chain.at[i], chain.at[i + 1]);
         TRY(f->ask(f->arg, q, &r, &response, NULL));
         piece_add(&item, "ocsp.der", response);
-        piece_add(&item, "chain.pem", x509_pem(q, &chain.at[i], chain.count - i));
+        piece_add(&item, chain_parts[kind], x509_pem(q, &chain.at[i], chain.count - i));
         TRY(f->keep(f->arg, q, &item));
     }
     return 0;

@@ -1,7 +1,7 @@
 /* nvidia_rim: verifies the signer's chain itself, and lets xmlsec check the signature with that key. */
 #include "common/evidence/nvidia/nvidia_rim.h"
 #include "common/evidence/kit/jose.h"
-#include "common/evidence/kit/x509.h"
+#include "common/evidence/nvidia/nvidia.h"
 #include <libxml/parser.h>
 #include <string.h>
 #include <strings.h>
@@ -10,9 +10,6 @@
 #include <xmlsec/xmldsig.h>
 /* This header needs the types from those above. */
 #include <xmlsec/errors.h>
-
-/* NVIDIA CoRIM signing Root CA */
-static const char *const pins[] = {"12977b5115acb0381179279fffeb5a8c4d264971ebb32298023a465fa41df5d1", NULL};
 
 bool nvidia_rim_init(void)
 {
@@ -62,7 +59,7 @@ static int find_signer(struct verification *q, xmlNode *signature, struct x509_c
     buf_init(&pem, 8 * PIECE_PART_MAX);
     for (; n != NULL; n = named(n->next, "X509Certificate"))
         buf_printf(&pem, "-----BEGIN CERTIFICATE-----%s-----END CERTIFICATE-----", own_text(q, xmlNodeGetContent(n)));
-    TRY(x509_chain(q, &(struct x509_given){{verification_take_buf(q, &pem)}, pins, false}, ret));
+    TRY(nvidia_chain(q, NVIDIA_SIGNER, verification_take_buf(q, &pem), ret));
     return x509_in_date(q, ret);
 }
 
@@ -109,7 +106,17 @@ static int read_resource(struct verification *q, xmlNode *n, json_t *to)
     return 0;
 }
 
-int nvidia_rim_read(struct verification *q, struct bytes xml, json_t *to)
+static void add_signer(struct verification *q, const X509 *signer, json_t *to)
+{
+    char id[NVIDIA_ID_LEN + 1];
+    nvidia_id(q, NVIDIA_SIGNER, signer, id);
+    for (size_t i = 0; i < json_array_size(to); i++)
+        if (strcmp(json_string_value(json_array_get(to, i)), id) == 0)
+            return;
+    field_set(q, to, NULL, json_string(id));
+}
+
+int nvidia_rim_read(struct verification *q, struct bytes xml, json_t *to, json_t *signers)
 {
     const int options = XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING;
     xmlDoc *document =
@@ -120,6 +127,7 @@ int nvidia_rim_read(struct verification *q, struct bytes xml, json_t *to)
     TRY(REQUIRE(q, FORMAT, signature != NULL, "no signed SoftwareIdentity"));
     TRY(find_signer(q, signature, &chain));
     TRY(REQUIRE(q, SIGNATURE, is_signed(q, signature, chain.at[0]), "its signature does not verify"));
+    add_signer(q, chain.at[0], signers);
     for (xmlNode *n = child(child(top, "Payload"), "Resource"); n != NULL; n = named(n->next, "Resource"))
         if (strcasecmp(attribute(q, n, "active"), "false") != 0)
             TRY(read_resource(q, n, to));

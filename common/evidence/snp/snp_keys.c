@@ -1,49 +1,50 @@
-/* snp_keys: verifies and fetches AMD's certificate chains, which are ARK, ASK, VCEK or ARK, ASVK, VLEK.
+/* snp_keys: verifies AMD's certificate chains, which are ARK, ASK, VCEK or ARK, ASVK, VLEK.
  *
  * There are two kinds of collateral item. One like "snp-genoa-vcek" holds the two upper certificates and the CRL.
- * "snp-CHIP-TCB" holds a VCEK with its chain, for hosts that do not supply it to their VMs. */
+ * "snp-CHIP-TCB" holds a VCEK with its chain, for hosts that do not supply it to their VMs.
+ *
+ * A new product's root is not built in. Its items are named after that root's fingerprint, so they cannot replace other
+ * items, and they are used only under a policy that lists the root. */
 #include "common/evidence/snp/snp.h"
 #include <stdio.h>
 #include <string.h>
 
 #define OID "1.3.6.1.4.1.3704.1."
+#define NAMED_LEN 16    /* bytes of a fingerprint or a chip's id in an item's name */
+#define NEW_ROOTS_MAX 3 /* so that their certificates fit into one struct x509_given */
 
 static const char *kind_of(bool is_vlek)
 {
     return is_vlek ? "vlek" : "vcek";
 }
 
-static void name_product(const struct snp_product *p, bool is_vlek, name_text ret)
+/* `root` is NULL for a product whose root is built in. */
+static void name_product(const struct snp_product *p, const uint8_t *root, bool is_vlek, name_text ret)
 {
-    (void)snprintf(ret, sizeof(name_text), "snp-%s-%s", p->lower_name, kind_of(is_vlek));
+    char hex[2 * NAMED_LEN + 1];
+    if (root != NULL)
+        hex_encode(BYTES(root, NAMED_LEN), hex);
+    (void)snprintf(ret, sizeof(name_text), "snp-%s-%s", root != NULL ? hex : p->lower_name, kind_of(is_vlek));
 }
 
-static void name_chip(struct bytes chip_id, const uint8_t tcb[SNP_COMPONENTS], name_text ret)
+static void name_chip(const uint8_t *root, struct bytes chip_id, const uint8_t tcb[SNP_COMPONENTS], name_text ret)
 {
-    uint8_t id[16] = {0};
-    char id_hex[2 * sizeof(id) + 1], tcb_hex[2 * SNP_COMPONENTS + 1];
+    uint8_t id[NAMED_LEN] = {0};
+    char root_hex[2 * NAMED_LEN + 1], id_hex[2 * NAMED_LEN + 1], tcb_hex[2 * SNP_COMPONENTS + 1];
     memcpy(id, chip_id.p, chip_id.len < sizeof(id) ? chip_id.len : sizeof(id));
     hex_encode(BYTES_OF(id), id_hex);
     hex_encode(BYTES(tcb, SNP_COMPONENTS), tcb_hex);
-    (void)snprintf(ret, sizeof(name_text), "snp-%s-%s", id_hex, tcb_hex);
-}
-
-/* A version 2 report is not accepted from Turin, because its TCB layout would be ambiguous. */
-static bool may_be(const struct snp_report *r, size_t product)
-{
-    return r->product != NULL ? r->product == &snp_products[product] : product != SNP_TURIN;
-}
-
-/* Returns the product that an ASK or ASVK names, or NULL if x is not such a certificate. */
-static const struct snp_product *signs_for(const X509 *x, bool is_vlek)
-{
-    for (size_t i = 0; i < SNP_PRODUCTS; i++) {
-        char name[32];
-        (void)snprintf(name, sizeof(name), "SEV-%s%s", is_vlek ? "VLEK-" : "", snp_products[i].name);
-        if (bytes_is(x509_name(x), name))
-            return &snp_products[i];
+    if (root == NULL) {
+        (void)snprintf(ret, sizeof(name_text), "snp-%s-%s", id_hex, tcb_hex);
+        return;
     }
-    return NULL;
+    hex_encode(BYTES(root, NAMED_LEN), root_hex);
+    (void)snprintf(ret, sizeof(name_text), "snp-%s-%.16s-%s", root_hex, id_hex, tcb_hex);
+}
+
+static const uint8_t *new_root(const struct snp_product *p, const struct x509_chain *chain)
+{
+    return p == &snp_new_product ? chain->root : NULL;
 }
 
 static int read_tcb(struct verification *q, const X509 *leaf, const struct snp_product *p, uint8_t ret[SNP_COMPONENTS])
@@ -78,40 +79,85 @@ static int check_leaf(struct verification *q, const struct snp_report *r, const 
                    "the VCEK is for another chip");
 }
 
+/* The roots in a policy's `ark` under which this report's collateral may be stored. */
+static size_t new_root_count(const struct verification *q, const struct snp_report *r)
+{
+    size_t count = snp_may_be(r, &snp_new_product) ? q->anchors->root_count : 0;
+    return count < NEW_ROOTS_MAX ? count : NEW_ROOTS_MAX;
+}
+
+static int find_vcek(struct verification *q, const struct snp_report *r, struct piece *ret)
+{
+    name_text name;
+    for (size_t i = 0; i < new_root_count(q, r); i++) {
+        name_chip(q->anchors->roots[i].p, r->chip_id, r->reported, name);
+        *ret = verification_collateral(q, name);
+        if (piece_part(ret, "leaf.der").len > 0)
+            return 0;
+    }
+    name_chip(NULL, r->chip_id, r->reported, name);
+    *ret = verification_collateral(q, name);
+    if (piece_part(ret, "leaf.der").len == 0)
+        return REFUSE(q, COLLATERAL, "no certificate came with the report: fetch and import %s", name);
+    return 0;
+}
+
+static void add_upper(const struct piece *from, struct x509_given *to, size_t *count)
+{
+    to->texts[(*count)++] = piece_part(from, "intermediate.pem");
+    to->texts[(*count)++] = piece_part(from, "root_ark.pem");
+}
+
 /* The report's product selects the root. The chain comes from the host, or otherwise from the collateral. */
 static int find_chain(struct verification *q, const struct snp_report *r, struct bytes leaf, struct x509_chain *ret)
 {
     const char *pins[SNP_PRODUCTS + 1] = {NULL};
     struct piece from = *q->piece;
     name_text name;
+    size_t count = 1;
     if (leaf.len == 0) {
-        name_chip(r->chip_id, r->reported, name);
-        from = verification_collateral(q, name);
+        TRY(find_vcek(q, r, &from));
         leaf = piece_part(&from, "leaf.der");
     }
-    if (leaf.len == 0)
-        return REFUSE(q, COLLATERAL, "no certificate came with the report: fetch and import %s", name);
-    struct x509_given given = {
-        {leaf, piece_part(&from, "intermediate.pem"), piece_part(&from, "root_ark.pem")}, pins, false};
+    struct x509_given given = {{leaf}, pins, false};
+    add_upper(&from, &given, &count);
+    bool is_complete = given.texts[1].len > 0 && given.texts[2].len > 0;
+    for (size_t i = 0; !is_complete && i < new_root_count(q, r); i++) {
+        name_product(&snp_new_product, q->anchors->roots[i].p, r->is_vlek, name);
+        from = verification_collateral(q, name);
+        add_upper(&from, &given, &count);
+    }
     for (size_t i = 0, n = 0; i < SNP_PRODUCTS; i++) {
-        if (!may_be(r, i))
+        if (!snp_may_be(r, &snp_products[i]))
             continue;
         pins[n++] = snp_products[i].root;
-        if (given.texts[1].len > 0 && given.texts[2].len > 0)
+        if (is_complete)
             continue;
-        name_product(&snp_products[i], r->is_vlek, name);
+        name_product(&snp_products[i], NULL, r->is_vlek, name);
         from = verification_collateral(q, name);
-        given.texts[2 * n + 1] = piece_part(&from, "intermediate.pem");
-        given.texts[2 * n + 2] = piece_part(&from, "root_ark.pem");
+        add_upper(&from, &given, &count);
     }
     return x509_chain(q, &given, ret);
+}
+
+/* All factors of a stage share their anchors. The claim `ark` makes sure that a root from one factor does not satisfy
+ * another. Roots that come with certificates are not from a policy, but from `evidence verify --trust-given`. */
+static void describe_root(struct verification *q, const struct snp_product *p, const struct x509_chain *chain)
+{
+    char hex[2 * HASH_LEN + 1];
+    bool is_from_policy = false;
+    for (size_t i = 0; q->anchors->certificates.len == 0 && i < q->anchors->root_count; i++)
+        is_from_policy |= bytes_equal(q->anchors->roots[i], BYTES_OF(chain->root));
+    hex_encode(BYTES_OF(chain->root), hex);
+    if (p == &snp_new_product || (is_from_policy && strcmp(hex, p->root) != 0))
+        field_hex(q, q->claims.fields, "ark", BYTES_OF(chain->root));
 }
 
 static int check_revocation(struct verification *q, const struct snp_report *r, const struct x509_chain *chain)
 {
     name_text name;
     struct validity valid;
-    name_product(r->product, r->is_vlek, name);
+    name_product(r->product, new_root(r->product, chain), r->is_vlek, name);
     struct piece item = verification_collateral(q, name);
     struct bytes crl = piece_part(&item, "crl.der");
     verification_caveat(q, crl.len == 0, &caveat_no_revocation);
@@ -125,14 +171,20 @@ static int check_revocation(struct verification *q, const struct snp_report *r, 
 int snp_keys_find(struct verification *q, struct snp_report *r, struct bytes leaf, EVP_PKEY **ret)
 {
     struct x509_chain chain;
-    TRY(find_chain(q, r, leaf, &chain));
+    struct snp_new_chain other;
+    int rc = find_chain(q, r, leaf, &chain);
+    if (rc != 0 && q->claims.failed == CHECK_TRUST && snp_read_new_chain(q, q->piece, &other))
+        return REFUSE(q, TRUST, "this release does not know the product %s; a policy can trust its root with ark: [%s]",
+                      other.name, other.root);
+    TRY(rc);
     TRY(x509_in_date(q, &chain));
     TRY(REQUIRE(q, KEY, bytes_is(x509_name(chain.at[0]), r->is_vlek ? "SEV-VLEK" : "SEV-VCEK"),
                 "the report and the certificate name different kinds of key"));
-    const struct snp_product *p = signs_for(chain.at[1], r->is_vlek);
-    TRY(REQUIRE(q, CHAIN, chain.count == 3 && p != NULL && may_be(r, (size_t)(p - snp_products)),
+    const struct snp_product *p = snp_signs_for(chain.at[1], chain.at[chain.count - 1], r->is_vlek);
+    TRY(REQUIRE(q, CHAIN, chain.count == 3 && p != NULL && snp_may_be(r, p),
                 "the certificates are for another product or kind of key"));
     r->product = p;
+    describe_root(q, p, &chain);
     TRY(check_leaf(q, r, chain.at[0]));
     *ret = X509_get0_pubkey(chain.at[0]);
     return check_revocation(q, r, &chain);
@@ -140,14 +192,14 @@ int snp_keys_find(struct verification *q, struct snp_report *r, struct bytes lea
 
 /* ---- collateral */
 
-static int endorse_chip(struct verification *q, const struct x509_chain *chain, struct collateral_label *label)
+static int endorse_chip(struct verification *q, const struct snp_product *p, const struct x509_chain *chain,
+                        struct collateral_label *label)
 {
     uint8_t tcb[SNP_COMPONENTS];
-    const struct snp_product *p = signs_for(chain->at[1], false);
     struct bytes chip_id = x509_extension(chain->at[0], OID "4");
     TRY(REQUIRE(q, COLLATERAL, p != NULL && chip_id.len > 0, "leaf.der is not a VCEK"));
     TRY(read_tcb(q, chain->at[0], p, tcb));
-    name_chip(chip_id, tcb, label->name);
+    name_chip(new_root(p, chain), chip_id, tcb, label->name);
     x509_collateral_dates(q, chain->valid, label);
     return 0;
 }
@@ -159,61 +211,23 @@ int snp_keys_endorse(struct verification *q, struct collateral_label *label)
     struct x509_given given = {{leaf.len > 0 ? leaf : ask, ask, piece_part(q->piece, "root_ark.pem")}, pins, false};
     struct x509_chain chain;
     struct validity valid;
+    struct snp_new_chain other;
+    bool is_new = snp_read_new_chain(q, q->piece, &other);
     for (size_t i = 0; i < SNP_PRODUCTS; i++)
-        pins[i] = snp_products[i].root;
+        pins[i] = is_new ? other.root : snp_products[i].root;
     TRY(x509_chain(q, &given, &chain));
+    const X509 *signer = chain.at[leaf.len > 0 ? 1 : 0], *ark = chain.at[chain.count - 1];
+    bool is_vlek = leaf.len == 0 && snp_signs_for(signer, ark, true) != NULL;
+    const struct snp_product *p = snp_signs_for(signer, ark, is_vlek);
+    TRY(REQUIRE(q, TRUST, !is_new || p == &snp_new_product, "a known product's certificate leads to an unknown root"));
     if (leaf.len > 0)
-        return endorse_chip(q, &chain, label);
-    bool is_vlek = signs_for(chain.at[0], true) != NULL;
-    const struct snp_product *p = signs_for(chain.at[0], is_vlek);
+        return endorse_chip(q, p, &chain, label);
     TRY(REQUIRE(q, COLLATERAL, p != NULL, "intermediate.pem is neither an ASK nor an ASVK"));
     /* Only the CRL's signature is checked here, because a CRL that revokes this ASK must also reach the nodes. */
     struct x509_chain root = {.at = {chain.at[1]}, .count = 1};
     TRY(x509_crl(q, piece_part(q->piece, "crl.der"), &root, 0, &valid));
-    name_product(p, is_vlek, label->name);
+    name_product(p, new_root(p, &chain), is_vlek, label->name);
     x509_collateral_dates(q, valid, label);
     x509_label_chain(&chain, label);
-    return 0;
-}
-
-static int fetch_item(struct verification *q, const struct fetcher *f, const char *base_path, const char *file,
-                      const char *part)
-{
-    struct fetch_request r = {.service = "amd", .default_url = "https://kdsintf.amd.com"};
-    struct piece item = {.format = bytes_str("snp")};
-    struct bytes body;
-    (void)snprintf(r.path, sizeof(r.path), "%s/cert_chain", base_path);
-    TRY(f->ask(f->arg, q, &r, &body, NULL));
-    piece_add(&item, "intermediate.pem", body); /* the ARK follows in it */
-    (void)snprintf(r.path, sizeof(r.path), "%s/%s", base_path, file);
-    TRY(f->ask(f->arg, q, &r, &body, NULL));
-    piece_add(&item, part, body);
-    return f->keep(f->arg, q, &item);
-}
-
-static int fetch_for(struct verification *q, const struct snp_report *r, const struct snp_product *p, bool has_leaf,
-                     const struct fetcher *f)
-{
-    char base_path[32], id[2 * 64 + 1], fmc[16] = "", file[256];
-    const uint8_t *tcb = r->reported;
-    (void)snprintf(base_path, sizeof(base_path), "/%s/v1/%s", kind_of(r->is_vlek), p->name);
-    TRY(fetch_item(q, f, base_path, "crl", "crl.der"));
-    if (has_leaf || r->is_vlek) /* only the cloud provider can fetch a VLEK */
-        return 0;
-    hex_encode(field_at(r->chip_id, 0, p->chip_id_len), id);
-    if (p->tcb_at[SNP_FMC] >= 0)
-        (void)snprintf(fmc, sizeof(fmc), "fmcSPL=%u&", tcb[SNP_FMC]);
-    (void)snprintf(file, sizeof(file), "%s?%sblSPL=%u&teeSPL=%u&snpSPL=%u&ucodeSPL=%u", id, fmc, tcb[SNP_BL],
-                   tcb[SNP_TEE], tcb[SNP_SNP], tcb[SNP_UCODE]);
-    return fetch_item(q, f, base_path, file, "leaf.der");
-}
-
-int snp_keys_fetch(struct verification *q, const struct snp_report *r, struct bytes leaf, const struct fetcher *f)
-{
-    if (r->product == NULL && leaf.len == 0)
-        return REFUSE(q, COLLATERAL, "a version 2 report does not name its product, so its host must supply the VCEK");
-    for (size_t i = 0; i < SNP_PRODUCTS; i++)
-        if (may_be(r, i))
-            TRY(fetch_for(q, r, &snp_products[i], leaf.len > 0, f));
     return 0;
 }

@@ -21,6 +21,8 @@ enum {
     AT_R = 0x2a0,
     AT_S = 0x2e8,
 };
+enum { VERSION_NEWEST = 6, VERSION_MAX = 32 /* a file with a higher one is not a report */ };
+enum { FAMILY_MILAN = 0x19, FAMILY_TURIN = 0x1a, POLICY_BITS = 26 };
 
 /* The floors are what Azure's hosts reported after the updates against EntrySign (AMD-SB-3019). */
 const struct snp_product snp_products[SNP_PRODUCTS] = {
@@ -43,6 +45,7 @@ const struct snp_product snp_products[SNP_PRODUCTS] = {
      {0, 1, 2, 3, 7},
      {[SNP_SNP] = 4, [SNP_UCODE] = 81}},
 };
+const struct snp_product snp_new_product = {"", "unknown", "", 8, {0, 1, 2, 3, 7}, {0}};
 static const char *const components[SNP_COMPONENTS] = {"fmc", "bl", "tee", "snp", "ucode"};
 
 static const struct field fields[] = {
@@ -95,11 +98,18 @@ static const struct field v5_fields[] = {
 
 static const struct snp_product *product_of(uint8_t family, uint8_t model)
 {
-    if (family == 0x19 && model <= 0x0f)
+    if (family == FAMILY_MILAN && model <= 0x0f)
         return &snp_products[SNP_MILAN];
-    if (family == 0x19 && (model <= 0x1f || (model >= 0xa0 && model <= 0xaf)))
+    if (family == FAMILY_MILAN && (model <= 0x1f || (model >= 0xa0 && model <= 0xaf)))
         return &snp_products[SNP_GENOA];
-    return family == 0x1a && model <= 0x11 ? &snp_products[SNP_TURIN] : NULL;
+    return family == FAMILY_TURIN && model <= 0x11 ? &snp_products[SNP_TURIN] : NULL;
+}
+
+/* Venice's TCB has neither a boot loader nor microcode. Source of the models: the library virtee/sev. */
+static bool is_venice(uint8_t family, uint8_t model)
+{
+    return family == FAMILY_TURIN &&
+           ((model >= 0x50 && model <= 0x57) || (model >= 0x90 && model <= 0xaf) || (model >= 0xc0 && model <= 0xc7));
 }
 
 static void read_tcbs(struct verification *q, struct bytes data, json_t *to, struct snp_report *r)
@@ -111,7 +121,7 @@ static void read_tcbs(struct verification *q, struct bytes data, json_t *to, str
         {"launch_tcb", AS_HEX, AT_LAUNCH_TCB, 8},
         {0},
     };
-    const int *at = (r->product != NULL ? r->product : &snp_products[SNP_MILAN])->tcb_at;
+    const int *at = snp_products[r->has_fmc ? SNP_TURIN : SNP_MILAN].tcb_at;
     size_t first = at[SNP_FMC] < 0 ? (size_t)SNP_BL : (size_t)SNP_FMC;
     for (size_t i = first; i < SNP_COMPONENTS; i++)
         r->least[i] = r->reported[i] = data.p[AT_REPORTED_TCB + at[i]];
@@ -145,7 +155,8 @@ static void describe(struct verification *q, struct bytes data, json_t *to, cons
     field_printf(q, to, "committed_fw", "%u.%u.%u", firmware[6], firmware[5], firmware[4]);
 }
 
-/* PLATFORM_INFO is not checked, because real reports set undocumented bits in it. */
+/* PLATFORM_INFO is not checked, because real reports set undocumented bits in it. From version 6 on, signed
+ * bytes that were reserved may have a meaning, so a policy can accept them. */
 static bool has_reserved(struct verification *q, struct bytes data, json_t *to, uint64_t version)
 {
     static const struct field ranges[] = {
@@ -161,18 +172,36 @@ static bool has_reserved(struct verification *q, struct bytes data, json_t *to, 
     for (const struct field *f = ranges; f->name != NULL; f++) {
         bool is_zero = bytes_is_zero(field_at(data, f->at, f->len));
         field_set(q, zeros, f->name, json_boolean(is_zero));
-        has |= !is_zero && !(f->at == AT_MITIGATIONS && version >= 5);
+        if (is_zero || (f->at == AT_MITIGATIONS && version >= 5))
+            continue;
+        if (version >= VERSION_NEWEST && f->at < AT_R)
+            field_unknown(q, "bytes-0x%x", f->at);
+        else
+            has = true;
     }
     return has;
+}
+
+static int check_cpu(struct verification *q, uint8_t family, uint8_t model)
+{
+    TRY(REQUIRE(q, FORMAT, family >= FAMILY_MILAN, "CPU family 0x%x has no SEV-SNP", family));
+    TRY(REQUIRE(q, FORMAT, !is_venice(family, model),
+                "the CPU is Venice (family 0x%x, model 0x%x), whose TCB layout this release cannot read", family,
+                model));
+    field_unknown(q, "cpu-%02x-%02x", family, model);
+    return 0;
 }
 
 static int check(struct verification *q, struct bytes data, json_t *to, const struct snp_report *r)
 {
     uint64_t flags = field_le(data, AT_FLAGS, 4);
     TRY(REQUIRE(q, FORMAT, !has_reserved(q, data, to, r->version), "reserved bytes are not zero"));
-    TRY(REQUIRE(q, FORMAT, (r->policy >> 17 & 1) == 1 && r->policy >> 26 == 0,
-                "reserved bits of the guest policy are wrong"));
-    TRY(REQUIRE(q, FORMAT, r->version == 2 || r->product != NULL, "the CPU is not Milan, Genoa or Turin"));
+    TRY(REQUIRE(q, FORMAT, (r->policy >> 17 & 1) == 1, "reserved bits of the guest policy are wrong"));
+    for (unsigned bit = POLICY_BITS; bit < 64; bit++)
+        if ((r->policy >> bit & 1) != 0)
+            field_unknown(q, "policy-bit-%u", bit);
+    if (r->version > 2 && r->product == NULL)
+        TRY(check_cpu(q, data.p[AT_CPUID], data.p[AT_CPUID + 1]));
     TRY(REQUIRE(q, ALGORITHM, field_le(data, AT_ALGORITHM, 4) == 1, "not ECDSA P-384 with SHA-384"));
     TRY(REQUIRE(q, KEY, (flags & 2) == 0 && flags >> 2 <= 1, "signed by neither a VCEK nor a VLEK"));
     if (!bytes_is_zero(field_at(data, AT_R + 48, 24)) || !bytes_is_zero(field_at(data, AT_S + 48, 24)))
@@ -195,7 +224,11 @@ int snp_report_read(struct verification *q, struct bytes data, json_t *to, struc
         .vmpl = field_le(data, AT_VMPL, 4),
         .is_vlek = (data.p[AT_FLAGS] >> 2 & 7) == 1,
     };
-    TRY(REQUIRE(q, FORMAT, r.version >= 2 && r.version <= 5, "the report's version is not 2 to 5"));
+    TRY(REQUIRE(q, FORMAT, r.version >= 2 && r.version <= VERSION_MAX, "the report has the unsupported version %u",
+                (unsigned)r.version));
+    if (r.version > VERSION_NEWEST)
+        field_unknown(q, "version-%u", (unsigned)r.version);
+    r.has_fmc = r.version >= 3 && data.p[AT_CPUID] >= FAMILY_TURIN;
     r.product = r.version >= 3 ? product_of(data.p[AT_CPUID], data.p[AT_CPUID + 1]) : NULL;
     for (size_t i = 0; i < 48; i++) {
         r.signature[i] = data.p[AT_R + 47 - i];

@@ -2,6 +2,7 @@
 #include "common/evidence/tdx/tdx.h"
 
 #define AT_ATTRIBUTES 120
+#define AT_VM_INDEX 648
 #define UNDER_DEBUG 0xffu /* any of these bits */
 enum { BIT_SEPT_VE_DISABLE = 28, BIT_MIGRATABLE = 29, BIT_PERFMON = 63 };
 
@@ -34,16 +35,34 @@ static const struct field fields[] = {
     {0},
 };
 static const struct field fields_15[] = {{"tee_tcb_svn2", AS_HEX, 584, 16}, {"mrservicetd", AS_HEX, 600, 48}, {0}};
+static const struct field fields_15_ex[] = {
+    {"vm_index", AS_NUMBER, AT_VM_INDEX, 1},
+    {"td_id", AS_HEX, 649, 32},
+    {"devinfo", AS_HEX, 681, 48},
+    {"init_servtd_hash", AS_HEX, 729, 48},
+    {"init_servtd_attributes", AS_HEX, 777, 8},
+    {"init_cpusvn", AS_HEX, 785, 16},
+    {"init_tee_tcb_svn", AS_HEX, 801, 16},
+    {"init_tee_fmspc", AS_HEX, 817, 12},
+    {"current_servtd_hash", AS_HEX, 829, 48},
+    {"current_servtd_attributes", AS_HEX, 877, 8},
+    {0},
+};
 
 int tdx_read(struct verification *q, struct bytes data, json_t *to, struct dcap_quote *ret)
 {
     json_t *body = field_set(q, to, "body", json_object());
     TRY(dcap_quote_read(q, data, true, to, ret));
     field_table(q, body, ret->body, fields);
-    if (ret->body.len == DCAP_TD_15_LEN)
+    if (ret->body.len >= DCAP_TD_15_LEN)
         field_table(q, body, ret->body, fields_15);
+    if (ret->body.len >= DCAP_TD_15_EX_LEN)
+        field_table(q, body, ret->body, fields_15_ex);
     uint64_t attributes = field_le(ret->body, AT_ATTRIBUTES, 8);
     verification_caveat(q, (attributes & UNDER_DEBUG) != 0, &caveat_debug);
+    /* A nonzero index means that a nested VM requested the report. The measurements are those of its L1 monitor. */
+    if (ret->body.len >= DCAP_TD_15_EX_LEN && ret->body.p[AT_VM_INDEX] != 0)
+        field_unknown(q, "vm-index-%u", ret->body.p[AT_VM_INDEX]);
     verification_caveat(q, (attributes >> BIT_MIGRATABLE & 1) != 0, &caveat_migration);
     verification_caveat(q, (attributes >> BIT_SEPT_VE_DISABLE & 1) == 0, &tdx_sept_ve);
     verification_caveat(q, (attributes >> BIT_PERFMON & 1) != 0, &tdx_perfmon);
@@ -77,6 +96,7 @@ static const struct claim_rule rules[] = {
     RULE("mrservicetd", HEX, "body.mrservicetd", 0, .len = 48),
     RULE("xfam", TEXT, "body.xfam", 0),
     DCAP_RULES(""),
+    UNKNOWN_RULE,
     RULES_END,
 };
 

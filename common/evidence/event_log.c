@@ -1,0 +1,184 @@
+/* event_log: parses the events of one bank, and extends registers with them. */
+#include "common/evidence/event_log.h"
+#include "common/evidence/kit/field.h"
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define EV_NO_ACTION 3u
+#define ALGORITHMS_MAX 8u
+#define RTMR_COUNT 4u
+#define PHASE_PCR 11u
+
+static const struct bank {
+    uint16_t id; /* TPM_ALG_ID */
+    size_t len;
+    const char *name;
+} banks[] = {{0x0b, 32, "SHA256"}, {0x0c, 48, "SHA384"}, {0x0d, 64, "SHA512"}};
+
+struct header {
+    uint64_t ids[ALGORITHMS_MAX], lens[ALGORITHMS_MAX];
+    uint64_t count;
+    uint64_t wanted; /* the id of the bank to read */
+};
+
+static const struct bank *bank_of(size_t len)
+{
+    for (size_t i = 0; i < sizeof(banks) / sizeof(banks[0]); i++)
+        if (banks[i].len == len)
+            return &banks[i];
+    return NULL;
+}
+
+/* The first event has the layout of TPM 1.2, and lists the hash algorithms of all later ones. */
+static int take_header(struct cursor *c, struct header *h)
+{
+    static const char signature[] = "Spec ID Event03";
+    struct bytes head, fixed;
+    struct cursor spec;
+    TRY(cursor_take(c, 28, &head));
+    TRY(field_take_sized(c, 4, &spec.left));
+    TRY(cursor_take(&spec, 24, &fixed));
+    TRY(field_take_le(&spec, 4, &h->count));
+    if (field_le(head, 4, 4) != EV_NO_ACTION || memcmp(fixed.p, signature, sizeof(signature)) != 0 ||
+        h->count > ALGORITHMS_MAX)
+        return ERR_FORMAT;
+    for (size_t i = 0; i < h->count; i++) {
+        TRY(field_take_le(&spec, 2, &h->ids[i]));
+        TRY(field_take_le(&spec, 2, &h->lens[i]));
+    }
+    return 0;
+}
+
+static uint64_t digest_len_of(const struct header *h, uint64_t id)
+{
+    for (size_t i = 0; i < h->count; i++)
+        if (h->ids[i] == id)
+            return h->lens[i];
+    return 0;
+}
+
+static int take_event(struct cursor *c, const struct header *h, struct log_event *ret)
+{
+    struct bytes head;
+    TRY(cursor_take(c, 12, &head));
+    struct log_event e = {.index = (unsigned)field_le(head, 0, 4), .type = (uint32_t)field_le(head, 4, 4)};
+    uint64_t count = field_le(head, 8, 4);
+    if (count > h->count)
+        return ERR_FORMAT;
+    for (uint64_t i = 0; i < count; i++) {
+        struct bytes digest;
+        uint64_t id;
+        TRY(field_take_le(c, 2, &id));
+        if (digest_len_of(h, id) == 0)
+            return ERR_FORMAT;
+        TRY(cursor_take(c, digest_len_of(h, id), &digest));
+        e.digest = id == h->wanted ? digest : e.digest;
+    }
+    TRY(field_take_sized(c, 4, &e.data));
+    *ret = e;
+    return 0;
+}
+
+/* The ACPI table of TDX has a fixed size. Its unused part is all ones or all zeros. */
+static size_t padding_len(struct bytes file)
+{
+    size_t len = 0;
+    uint8_t last = file.len > 0 ? file.p[file.len - 1] : 1;
+    while ((last == 0 || last == 0xff) && len < file.len && file.p[file.len - 1 - len] == last)
+        len++;
+    return len;
+}
+
+static int add_event(struct event_log *log, struct log_event e, struct err *err)
+{
+    static const char locality[] = "StartupLocality";
+    if (e.type == EV_NO_ACTION) {
+        if (!log->is_tdx && e.data.len == sizeof(locality) + 1 && memcmp(e.data.p, locality, sizeof(locality)) == 0)
+            log->locality = e.data.p[sizeof(locality)];
+        return 0;
+    }
+    if (log->is_tdx && e.index == 0) /* MRTD, which is not extended; the RTMRs are numbered from 1 */
+        return 0;
+    e.index -= log->is_tdx;
+    if (e.index >= (log->is_tdx ? RTMR_COUNT : EVENT_LOG_REGISTERS))
+        return err_set(err, ERR_FORMAT, "an event extends a register that %s does not have",
+                       log->is_tdx ? "TDX" : "a TPM");
+    if (e.digest.len == 0)
+        return err_set(err, ERR_FORMAT, "an event has no digest for this bank");
+    if (log->count == EVENT_LOG_EVENTS_MAX)
+        return err_set(err, ERR_TOO_LONG, "the event log has more than %u events", EVENT_LOG_EVENTS_MAX);
+    log->events[log->count++] = e;
+    return 0;
+}
+
+int event_log_read(struct bytes file, size_t digest_len, bool is_tdx, struct event_log *ret, struct err *err)
+{
+    const struct bank *bank = bank_of(digest_len);
+    struct event_log log = {.digest_len = digest_len, .is_tdx = is_tdx};
+    struct header h = {.wanted = bank != NULL ? bank->id : 0};
+    struct cursor c = {file};
+    if (take_header(&c, &h) != 0)
+        return err_set(err, ERR_FORMAT, "not a binary TCG event log of TPM 2.0 or TDX");
+    if (bank == NULL || digest_len_of(&h, bank->id) != digest_len)
+        return err_set(err, ERR_NOT_FOUND, "the event log has no SHA-%zu digests", 8 * digest_len);
+    log.events = calloc(EVENT_LOG_EVENTS_MAX, sizeof(*log.events));
+    int rc = log.events != NULL ? 0 : ERR_NOMEM;
+    for (size_t padding = padding_len(file); rc == 0 && c.left.len > padding;) {
+        struct log_event e;
+        size_t at = file.len - c.left.len;
+        rc = take_event(&c, &h, &e) == 0
+                 ? add_event(&log, e, err)
+                 : err_set(err, ERR_FORMAT, "the event at byte %zu of the log is truncated or malformed", at);
+    }
+    if (rc == 0)
+        *ret = log;
+    else
+        free(log.events);
+    return rc == ERR_NOMEM ? err_set(err, rc, "out of memory") : rc;
+}
+
+void event_log_done(struct event_log *log)
+{
+    free(log->events);
+    *log = (struct event_log){.count = 0};
+}
+
+static bool hash(size_t len, struct bytes data, uint8_t *ret)
+{
+    const struct bank *bank = bank_of(len);
+    return bank != NULL && EVP_Q_digest(NULL, bank->name, NULL, data.p, data.len, ret, NULL) == 1;
+}
+
+static bool extend(uint8_t *value, struct bytes digest)
+{
+    uint8_t both[2 * HASH512_LEN];
+    memcpy(both, value, digest.len);
+    memcpy(both + digest.len, digest.p, digest.len);
+    return hash(digest.len, BYTES(both, 2 * digest.len), value);
+}
+
+int event_log_replay(const struct event_log *log, unsigned index, uint8_t ret[HASH512_LEN])
+{
+    memset(ret, 0, HASH512_LEN);
+    if (index == 0 && log->digest_len > 0)
+        ret[log->digest_len - 1] = log->locality;
+    for (size_t i = 0; i < log->count; i++)
+        if (log->events[i].index == index && !extend(ret, log->events[i].digest))
+            return ERR_NOMEM;
+    return 0;
+}
+
+bool event_log_yields(const struct event_log *log, unsigned index, struct bytes value)
+{
+    /* systemd-pcrphase measures these after the firmware's log has ended. */
+    static const char *const phases[] = {"enter-initrd", "leave-initrd", "sysinit", "ready"};
+    uint8_t replayed[HASH512_LEN], digest[HASH512_LEN];
+    if (event_log_replay(log, index, replayed) != 0)
+        return false;
+    for (size_t i = 0; !bytes_equal(BYTES(replayed, log->digest_len), value); i++)
+        if (index != PHASE_PCR || i == sizeof(phases) / sizeof(phases[0]) ||
+            !hash(log->digest_len, bytes_str(phases[i]), digest) || !extend(replayed, BYTES(digest, log->digest_len)))
+            return false;
+    return true;
+}

@@ -1,0 +1,76 @@
+/* jws: splits a token at its dots, and maps the names of algorithms to the verifiers in key.h. */
+#include "common/evidence/kit/jws.h"
+#include <string.h>
+
+#define SECONDS_MAX 253402300799.0 /* the end of the year 9999 */
+
+int jws_read(struct verification *q, struct bytes text, struct jws *ret)
+{
+    while (text.len > 0 && memchr(" \t\r\n", text.p[text.len - 1], 4) != NULL)
+        text.len--;
+    const uint8_t *first = text.len > 0 ? memchr(text.p, '.', text.len) : NULL;
+    const uint8_t *last = text.len > 0 ? memrchr(text.p, '.', text.len) : NULL;
+    TRY(REQUIRE(q, FORMAT, first != NULL && last > first, "not a JWT with three parts"));
+    ret->signed_bytes = BYTES(text.p, (size_t)(last - text.p));
+    ret->header = jose_parse(q, jose_base64url(q, BYTES(text.p, (size_t)(first - text.p))));
+    ret->payload = jose_parse(q, jose_base64url(q, BYTES(first + 1, (size_t)(last - first) - 1)));
+    ret->signature = jose_base64url(q, BYTES(last + 1, text.len - ret->signed_bytes.len - 1));
+    return REQUIRE(q, FORMAT, json_is_object(ret->header) && json_is_object(ret->payload),
+                   "a part is not base64url of a JSON object with unique keys");
+}
+
+/* Leaves *ms unchanged if the claim is absent. */
+static int read_date(struct verification *q, const json_t *payload, const char *key, uint64_t *ms)
+{
+    const json_t *claim = json_object_get(payload, key);
+    double seconds = json_number_value(claim);
+    if (claim == NULL)
+        return 0;
+    TRY(REQUIRE(q, FORMAT, json_is_number(claim) && seconds >= 0 && seconds <= SECONDS_MAX, "%s is not a date", key));
+    *ms = (uint64_t)(seconds * 1000);
+    return 0;
+}
+
+int jws_check_dates(struct verification *q, const json_t *payload)
+{
+    uint64_t issued_ms = UINT64_MAX, from_ms = 0, until_ms = UINT64_MAX;
+    TRY(read_date(q, payload, "iat", &issued_ms));
+    TRY(read_date(q, payload, "nbf", &from_ms));
+    TRY(read_date(q, payload, "exp", &until_ms));
+    TRY(REQUIRE(q, FORMAT, issued_ms != UINT64_MAX, "it has no iat"));
+    field_age(q, issued_ms);
+    return REQUIRE(q, TIME, from_ms <= q->now_ms + q->skew_ms && q->now_ms < until_ms,
+                   "it is expired or not yet valid");
+}
+
+static const struct algorithm {
+    const char *name;
+    const EVP_MD *(*rsa_digest)(void); /* NULL for the algorithms of key_verify */
+    bool is_pss;
+} algorithms[] = {
+    {"RS256", EVP_sha256, false}, {"RS384", EVP_sha384, false}, {"RS512", EVP_sha512, false},
+    {"PS256", EVP_sha256, true},  {"PS384", EVP_sha384, true},  {"PS512", EVP_sha512, true},
+    {"ES256", NULL, false},       {"ES384", NULL, false},       {"ES512", NULL, false},
+    {"EdDSA", NULL, false},
+};
+
+static const struct algorithm *algorithm_of(const struct jws *t)
+{
+    for (size_t i = 0; i < sizeof(algorithms) / sizeof(algorithms[0]); i++)
+        if (strcmp(algorithms[i].name, jose_text(t->header, "alg")) == 0)
+            return &algorithms[i];
+    return NULL;
+}
+
+bool jws_has_known_algorithm(const struct jws *t)
+{
+    return algorithm_of(t) != NULL;
+}
+
+bool jws_is_signed_by(const struct jws *t, EVP_PKEY *key)
+{
+    const struct algorithm *a = algorithm_of(t);
+    if (a != NULL && a->rsa_digest != NULL)
+        return key_verify_rsa(key, a->rsa_digest(), a->is_pss, t->signed_bytes, t->signature);
+    return a != NULL && key_verify(key, a->name, t->signed_bytes, t->signature);
+}
