@@ -1,5 +1,6 @@
 /* collateral_expiry: compares the evidence factors of the current policies with the labels of a collateral set. */
 #include "common/collateral/collateral_expiry.h"
+#include "common/collateral/collateral_builds.h"
 #include "common/factors/evidence.h"
 #include <string.h>
 
@@ -33,10 +34,16 @@ static void note_any(void *arg, const struct factor *leaf)
     *(bool *)arg = true;
 }
 
+static void note_signers(void *arg, const struct reference *want)
+{
+    *(bool *)arg |= want->builds->signer_count > 0;
+}
+
 bool collateral_is_needed(const struct shelf *s)
 {
     bool any = false;
     each_leaf(s, note_any, &any);
+    collateral_builds_each(s, note_signers, &any);
     return any;
 }
 

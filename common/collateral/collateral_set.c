@@ -136,7 +136,7 @@ static bool find_piece(const void *arg, const char *name, struct piece *ret)
 
 struct collateral collateral_set_source(const struct collateral_set *s)
 {
-    return (struct collateral){find_piece, s};
+    return (struct collateral){.find = find_piece, .arg = s};
 }
 
 /* ---- changing */
@@ -239,4 +239,13 @@ int collateral_set_put(struct collateral_set *s, struct collateral_item *item, u
     }
     *ret_is_new = is_new;
     return 0;
+}
+
+void collateral_set_remove(struct collateral_set *s, size_t index)
+{
+    assert(s->refs == 1 && index < s->count);
+    toggle_digest(s, s->at[index]);
+    s->bytes -= s->at[index]->size;
+    collateral_item_unref(s->at[index]);
+    memmove(s->at + index, s->at + index + 1, (--s->count - index) * sizeof(struct collateral_item *));
 }

@@ -36,6 +36,8 @@ void collateral_set_unref(struct collateral_set *s);
  * items that have expired at now_ms, or ERR_NOMEM. */
 MUST_CHECK int collateral_set_put(struct collateral_set *s, struct collateral_item *item, uint64_t now_ms,
                                   bool *ret_is_new, struct err *err);
+/* Forgets an item of a set that is not shared yet. Only collateral_builds.c does so. */
+void collateral_set_remove(struct collateral_set *s, size_t index);
 /* Returns whether an item with this label would be new to the set. */
 bool collateral_set_lacks(const struct collateral_set *s, const struct collateral_label *label);
 

@@ -1,0 +1,126 @@
+/* collateral_builds: uses the order of names, in which the statements of a series are adjacent and ascend by version.
+ */
+#include "common/collateral/collateral_builds.h"
+#include "common/factors/evidence.h"
+#include <string.h>
+
+/* ---- the current policies */
+
+void collateral_builds_each(const struct shelf *s, void (*visit)(void *arg, const struct reference *want), void *arg)
+{
+    const struct document *status = shelf_last_status(s);
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(s, e->type, e->hash) : NULL;
+        for (size_t k = 0; d != NULL && status_entry_names(e, d) && k < d->policy.stage_count; k++)
+            evidence_each_with_builds(&d->policy.stages[k].factors, visit, arg);
+    }
+}
+
+struct signer_search { /* NULL matches everything */
+    const struct document *status;
+    const char *name, *item_name;
+    const uint8_t *key;
+    const struct note_key *found;
+};
+
+static bool is_in_series(const char *item_name, const char *series)
+{
+    return strncmp(item_name, series, BUILD_SERIES_LEN) == 0;
+}
+
+static void find_signer(void *arg, const struct reference *want)
+{
+    struct signer_search *s = arg;
+    const struct build_terms *t = want->builds;
+    for (size_t i = 0; i < t->signer_count && s->found == NULL; i++) {
+        const struct note_key *signer = &t->signers[i];
+        name_text series = "";
+        if (s->item_name != NULL)
+            build_statement_series(t->name, want->format, signer->public, series);
+        if ((s->name == NULL || strcmp(s->name, t->name) == 0) &&
+            (s->key == NULL || memcmp(s->key, signer->public, ED25519_PUBLIC_LEN) == 0) &&
+            (s->item_name == NULL || is_in_series(s->item_name, series)) &&
+            !status_revokes(s->status, REVOKED_APPROVER, BYTES_OF(signer->public)))
+            s->found = signer;
+    }
+}
+
+const struct note_key *collateral_builds_signer(const struct shelf *s, const char *name,
+                                                const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    struct signer_search search = {.status = shelf_last_status(s), .name = name, .key = key};
+    collateral_builds_each(s, find_signer, &search);
+    return search.found;
+}
+
+/* ---- adding */
+
+static bool is_statement(const char *item_name)
+{
+    return strncmp(item_name, BUILD_ITEM_PREFIX, strlen(BUILD_ITEM_PREFIX)) == 0;
+}
+
+/* Returns the index after the highest version up to max_version. `series` may be an item's name. */
+static size_t index_after(const struct collateral_set *set, const char *series, uint64_t max_version)
+{
+    name_text name;
+    build_statement_item_name(series, max_version, name);
+    return collateral_set_after(set, bytes_str(name));
+}
+
+int collateral_builds_check(const struct shelf *s, const struct collateral_set *set, const char *item_name,
+                            struct err *err)
+{
+    struct signer_search search = {.status = shelf_last_status(s), .item_name = item_name};
+    if (!is_statement(item_name))
+        return 0;
+    collateral_builds_each(s, find_signer, &search);
+    if (search.found == NULL)
+        return err_set(err, ERR_POLICY,
+                       "no current policy lists this key as a signer of this build and format, or the key is revoked");
+    if (index_after(set, item_name, INT64_MAX) >= collateral_set_after(set, bytes_str(item_name)) + BUILD_SERIES_MAX)
+        return err_set(err, ERR_STALE, "the node has %u higher versions of this build, and keeps no more",
+                       BUILD_SERIES_MAX);
+    return 0;
+}
+
+int collateral_builds_put(const struct shelf *s, struct collateral_set *set, struct collateral_item *item,
+                          uint64_t now_ms, bool *ret_is_new, struct err *err)
+{
+    const char *name = item->label.name;
+    TRY(collateral_builds_check(s, set, name, err));
+    TRY(collateral_set_put(set, item, now_ms, ret_is_new, err));
+    if (is_statement(name) && index_after(set, name, INT64_MAX) - index_after(set, name, 0) > BUILD_SERIES_MAX)
+        collateral_set_remove(set, index_after(set, name, 0));
+    return 0;
+}
+
+/* ---- finding */
+
+/* An expired statement may have only its label left. */
+static struct bytes find_statement(const void *set, const char *series, uint64_t max_version)
+{
+    for (size_t i = index_after(set, series, max_version); i > 0; i--) {
+        const struct collateral_item *item = collateral_set_at(set, i - 1);
+        if (!is_in_series(item->label.name, series))
+            break;
+        if (item->piece.parts.count > 0)
+            return item->parts[0].data;
+    }
+    return BYTES_NONE;
+}
+
+static bool is_revoked(const void *status, enum build_revocation what, const uint8_t hash[HASH_LEN])
+{
+    static const enum revoked_kind kinds[] = {[BUILD_REVOKED_SIGNER] = REVOKED_APPROVER,
+                                              [BUILD_REVOKED_VERSION] = REVOKED_BUILD,
+                                              [BUILD_REVOKED_PCR11] = REVOKED_PCR11};
+    return status_revokes(status, kinds[what], BYTES(hash, HASH_LEN));
+}
+
+struct build_facts collateral_builds_facts(const struct collateral_set *set, const struct document *status,
+                                           struct bytes pcr_signatures)
+{
+    return (struct build_facts){find_statement, set, is_revoked, status, pcr_signatures};
+}

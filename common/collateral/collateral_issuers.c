@@ -1,0 +1,78 @@
+/* collateral_issuers: searches the signers in the evidence factors of the current policies. */
+#include "common/collateral/collateral_issuers.h"
+#include "common/evidence/issuer_keys.h"
+#include "common/evidence/issuer_signers.h"
+#include "common/factors/evidence.h"
+#include <string.h>
+
+struct search { /* NULL matches everything */
+    const struct document *status;
+    const char *name, *item_name;
+    const uint8_t *key;
+
+    const struct note_key *found;
+};
+
+static bool is_wanted(const struct search *s, const struct issuer_signers *t, const struct note_key *signer)
+{
+    name_text item_name = "";
+    if (s->item_name != NULL)
+        issuer_keys_item_name(t->name, signer, item_name);
+    return (s->name == NULL || strcmp(s->name, t->name) == 0) &&
+           (s->key == NULL || memcmp(s->key, signer->public, ED25519_PUBLIC_LEN) == 0) &&
+           (s->item_name == NULL || strcmp(s->item_name, item_name) == 0) &&
+           !status_revokes(s->status, REVOKED_APPROVER, BYTES_OF(signer->public));
+}
+
+static void search_tree(struct search *s, const struct factor *f)
+{
+    const struct reference *want = f->terms;
+    const struct issuer_signers *t = evidence_of(f) != NULL ? want->issuer : NULL;
+    for (size_t i = 0; i < f->child_count; i++)
+        search_tree(s, &f->children[i]);
+    for (size_t i = 0; t != NULL && i < t->count && s->found == NULL; i++)
+        if (is_wanted(s, t, &t->signers[i]))
+            s->found = &t->signers[i];
+}
+
+static void search_policies(struct search *s, const struct shelf *shelf)
+{
+    s->status = shelf_last_status(shelf);
+    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
+        const struct status_entry *e = &s->status->status.documents[i];
+        const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(shelf, e->type, e->hash) : NULL;
+        for (size_t k = 0; d != NULL && status_entry_names(e, d) && k < d->policy.stage_count; k++)
+            search_tree(s, &d->policy.stages[k].factors);
+    }
+}
+
+const struct note_key *collateral_issuers_signer(const struct shelf *s, const char *name,
+                                                 const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    struct search search = {.name = name, .key = key};
+    search_policies(&search, s);
+    return search.found;
+}
+
+int collateral_issuers_check(const struct shelf *s, const char *item_name, struct err *err)
+{
+    struct search search = {.item_name = item_name};
+    if (strncmp(item_name, ISSUER_KEYS_PREFIX, strlen(ISSUER_KEYS_PREFIX)) != 0)
+        return 0;
+    search_policies(&search, s);
+    if (search.found == NULL)
+        return err_set(err, ERR_POLICY,
+                       "no current policy lists this key as a signer of these issuer keys, or the key is revoked");
+    return 0;
+}
+
+int collateral_issuers_check_network(const struct piece *item, const char *network, struct err *err)
+{
+    struct issuer_keys k;
+    if (!bytes_is(item->format, ISSUER_KEYS_FORMAT))
+        return 0;
+    TRY(issuer_keys_open(piece_part(item, ISSUER_KEYS_PART), &k, err));
+    if (strcmp(k.network, network) != 0)
+        return err_set(err, ERR_CONFIG, "these issuer keys are for the network %s", k.network);
+    return 0;
+}
