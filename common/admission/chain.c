@@ -230,6 +230,12 @@ static int check_input(const struct judged *j)
         return err_set(j->err, ERR_POLICY, "an envelope with a key needs a network of level %u", LEVEL_KEYS);
     if (asked != KEY_USE_NONE && asked != has)
         return err_set(j->err, ERR_CHAIN, "the envelope has no key to %s with", context_use_name(asked));
+    const enum key_type type = j->envelope->key.type;
+    if (type != KEY_TYPE_P256 && j->status->level < LEVEL_KEY_TYPES)
+        return err_set(j->err, ERR_POLICY, "a key of type %s needs a network of level %u", key_type_name(type),
+                       LEVEL_KEY_TYPES);
+    if (asked == KEY_USE_SIGN && !sign_scheme_fits(j->chain->input.scheme, type))
+        return err_set(j->err, ERR_CHAIN, "the chain's scheme does not fit a key of type %s", key_type_name(type));
     return 0;
 }
 

@@ -13,8 +13,10 @@ static void describe_input(const struct chain_input *input, approval_string ret)
     const char *head = signs ? "signs the digest " : "decrypts for the sender key ";
     if (input->use == KEY_USE_NONE)
         return;
+    if (input->scheme == SIGN_SCHEME_EDDSA)
+        head = "signs the message with the SHA-256 ";
     memcpy(ret, head, strlen(head) + 1);
-    hex_encode(signs ? BYTES_OF(input->digest) : BYTES_OF(input->point), ret + strlen(head));
+    hex_encode(signs ? BYTES(input->digest, input->digest_len) : BYTES_OF(input->point), ret + strlen(head));
 }
 
 int approval_context_init(const struct approval_session *s, struct approval_context *ret)

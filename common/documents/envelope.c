@@ -33,7 +33,7 @@ struct raw_stage {
 
 struct raw_key {
     enum key_use use;
-    char *public;
+    char *type, *public;
 };
 
 struct raw_template {
@@ -93,7 +93,8 @@ static const cyaml_schema_value_t template_value = {
 static const cyaml_strval_t use_words[] = {{"sign", KEY_USE_SIGN}, {"decrypt", KEY_USE_DECRYPT}};
 static const cyaml_schema_field_t key_fields[] = {
     CYAML_FIELD_ENUM("use", CYAML_FLAG_STRICT, struct raw_key, use, use_words, 2),
-    FIELD_TEXT("public", struct raw_key, public),
+    FIELD_TEXT_OPTIONAL("type", struct raw_key, type),
+    CYAML_FIELD_STRING_PTR("public", CYAML_FLAG_POINTER, struct raw_key, public, 1, BASE64_MAX(KEY_TYPE_PUBLIC_MAX)),
     CYAML_FIELD_END,
 };
 static const cyaml_schema_field_t envelope_fields[] = {
@@ -251,11 +252,28 @@ static int read_payload(struct reader *r, const struct raw_envelope *raw, struct
     return 0;
 }
 
+/* A P-256 key has no `type`, so that its envelope has one spelling, which level 2 can read. */
+static int read_public_key(struct reader *r, const struct raw_key *raw, struct envelope_key *key)
+{
+    if (raw->type == NULL)
+        return read_point(r, "public", raw->public, key->public);
+    if (key_type_parse(raw->type, &key->type) != 0 || key->type == KEY_TYPE_P256)
+        return read_fail(r, ERR_FORMAT, "type",
+                         "must be p384, ed25519, rsa2048, rsa3072 or rsa4096, or absent for P-256");
+    if (raw->use != KEY_USE_SIGN)
+        return read_fail(r, ERR_FORMAT, "type", "only a P-256 key can decrypt");
+    const size_t len = key_type_public_len(key->type);
+    TRY(read_base64_exact(r, "public", raw->public, key->public, len));
+    if (key_type_check(key->type, BYTES(key->public, len)) != 0)
+        return read_fail(r, ERR_FORMAT, "public", "is not a public key of type %s", raw->type);
+    return 0;
+}
+
 /* A pin would promise too much: the key's id has none, so its owner could seal another envelope for it. */
 static int read_key(struct reader *r, const struct raw_key *raw, struct envelope *e)
 {
     reader_at(r, "key");
-    TRY(read_point(r, "public", raw->public, e->key.public));
+    TRY(read_public_key(r, raw, &e->key));
     e->key.use = raw->use;
     for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++)
         if (s->stages[s->stage_count - 1].need != 1)
@@ -388,7 +406,9 @@ static void write_envelope(const struct document *d, struct buf *out)
         write_base64(out, "payload: ", e->payload);
     if (e->key.use != KEY_USE_NONE) {
         buf_printf(out, "key:\n  use: %s\n", context_use_name(e->key.use));
-        write_base64(out, "  public: ", BYTES_OF(e->key.public));
+        if (e->key.type != KEY_TYPE_P256)
+            buf_printf(out, "  type: %s\n", key_type_name(e->key.type));
+        write_base64(out, "  public: ", BYTES(e->key.public, key_type_public_len(e->key.type)));
     }
     for (size_t i = 0; i < e->sharing_count && e->sharings[i].template[0] != '\0'; i++) {
         buf_printf(out, "%s  - name: %s\n", i == 0 ? "templates:\n" : "", e->sharings[i].template);

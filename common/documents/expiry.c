@@ -76,7 +76,8 @@ static const struct wording wordings[] = {
     {EXPIRY_ENVELOPE_MORE, "", "enfilade renew --keys DIR", "", false},
     {"device", "certificate of device", "enfilade device renew", "", false},
     {"device-ca", "device CA", "", "list a new one in the next root document", false},
-    {"identity", "identity certificate of node", "", "replace the node with a new one", false},
+    {"identity", "identity certificate of node", "", "renew it on that node with `enfilade node rotate identity`",
+     false},
     {EXPIRY_COLLATERAL, "collateral", IMPORT, "", false},
     {EXPIRY_COLLATERAL_MORE, "", IMPORT, "", false},
     {EXPIRY_COLLATERAL_MISSING, "", IMPORT, "", false},
@@ -95,6 +96,10 @@ void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX])
 {
     const struct wording *m = wording_of(i);
     char version[24] = "";
+    if (m != NULL && m->command != NULL && strcmp(m->command, IMPORT) == 0 && strncmp(i->name, "jwt", 3) == 0) {
+        (void)snprintf(ret, EXPIRY_REMEDY_MAX, "enfilade issuer publish");
+        return;
+    }
     if (m == NULL || m->command != NULL) {
         (void)snprintf(ret, EXPIRY_REMEDY_MAX, "%s", m != NULL ? m->command : "");
         return;

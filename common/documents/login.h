@@ -19,6 +19,7 @@ enum login_right {                     /* bits */
                    LOGIN_STATUS = 16,  /* reservations for the status, and the lease */
                    LOGIN_ROLE = 32,    /* the key has one of the root's roles */
                    LOGIN_INVITED = 64, /* a pending item names the key as a reader */
+                   LOGIN_BUILDS = 128, /* sending build statements and issuer keys; for their signers */
 };
 
 /* Returns a view into `ret`. key_hash is the SHA-256 of the SPKI in the client's TLS certificate. */

@@ -13,7 +13,8 @@ struct raw_stage {
 };
 
 struct raw_chain {
-    char *enfilade, *network, *operation, *policy, *envelope, *not_after, *template, *class, *sign, *decrypt;
+    char *enfilade, *network, *operation, *policy, *envelope, *not_after, *template, *class, *sign, *decrypt, *message;
+    enum sign_scheme scheme;
     enum chain_lineup lineup;
     struct raw_stage *stages;
     unsigned stages_count;
@@ -35,6 +36,12 @@ static const cyaml_schema_field_t stage_fields[] = {
 static const cyaml_schema_value_t stage_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_stage, stage_fields)};
 static const cyaml_strval_t lineup_words[] = {{"judged", LINEUP_JUDGED}};
+/* SIGN_SCHEME_P256 has no word: it is the scheme of a chain without `scheme`. */
+static const cyaml_strval_t scheme_words[] = {{"ecdsa-p384", SIGN_SCHEME_P384},
+                                              {"ed25519", SIGN_SCHEME_EDDSA},
+                                              {"rsa-pkcs1", SIGN_SCHEME_PKCS1},
+                                              {"rsa-pss", SIGN_SCHEME_PSS}};
+#define SCHEME_COUNT (sizeof(scheme_words) / sizeof(scheme_words[0]))
 static const cyaml_schema_field_t chain_fields[] = {
     FIELD_TEXT("enfilade", struct raw_chain, enfilade),
     FIELD_TEXT("network", struct raw_chain, network),
@@ -46,6 +53,10 @@ static const cyaml_schema_field_t chain_fields[] = {
     FIELD_TEXT_OPTIONAL("class", struct raw_chain, class),
     CYAML_FIELD_ENUM("lineup", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_chain, lineup, lineup_words, 1),
     FIELD_TEXT_OPTIONAL("sign", struct raw_chain, sign),
+    CYAML_FIELD_ENUM("scheme", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_chain, scheme, scheme_words,
+                     SCHEME_COUNT),
+    CYAML_FIELD_STRING_PTR("message", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_chain, message, 1,
+                           BASE64_MAX(SIGN_MESSAGE_MAX)),
     FIELD_TEXT_OPTIONAL("decrypt", struct raw_chain, decrypt),
     CYAML_FIELD_SEQUENCE("stages", CYAML_FLAG_POINTER, struct raw_chain, stages, &stage_value, 1, STAGE_MAX),
     CYAML_FIELD_END,
@@ -68,13 +79,36 @@ static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, s
     return 0;
 }
 
+/* Approvers and auditors see only the digest, so a message must have that digest. */
+static int read_sign(struct reader *r, const struct raw_chain *raw, struct chain_input *input)
+{
+    uint8_t hash[HASH_LEN];
+    const bool has_one_len = raw->scheme == SIGN_SCHEME_P256 || raw->scheme == SIGN_SCHEME_EDDSA;
+    input->scheme = raw->scheme;
+    input->digest_len = has_one_len ? HASH_LEN : strlen(raw->sign) / 2;
+    if (!sign_scheme_takes(input->scheme, input->digest_len))
+        return read_fail(r, ERR_FORMAT, "sign", "must be a digest of 32, 48 or 64 bytes");
+    TRY(read_hex(r, "sign", raw->sign, input->digest, input->digest_len));
+    if (raw->message == NULL)
+        return 0;
+    TRY(read_base64(r, "message", raw->message, SIGN_MESSAGE_MAX, &input->message));
+    sha256(input->message, hash);
+    if (memcmp(hash, input->digest, HASH_LEN) != 0)
+        return read_fail(r, ERR_FORMAT, "message", "its SHA-256 is not the value of `sign`");
+    return 0;
+}
+
 static int read_input(struct reader *r, const struct raw_chain *raw, struct chain_input *input)
 {
     if (raw->sign != NULL && raw->decrypt != NULL)
         return read_fail(r, ERR_FORMAT, "decrypt", "cannot be combined with `sign`: a key has only one use");
     input->use = raw->sign != NULL ? KEY_USE_SIGN : raw->decrypt != NULL ? KEY_USE_DECRYPT : KEY_USE_NONE;
+    if (raw->sign == NULL && raw->scheme != SIGN_SCHEME_P256)
+        return read_fail(r, ERR_FORMAT, "scheme", "requires `sign`");
+    if ((raw->message != NULL) != (raw->scheme == SIGN_SCHEME_EDDSA))
+        return read_fail(r, ERR_FORMAT, "message", "must be given with the scheme ed25519, and with no other");
     if (raw->sign != NULL)
-        return read_hex(r, "sign", raw->sign, input->digest, HASH_LEN);
+        return read_sign(r, raw, input);
     return raw->decrypt != NULL ? read_point(r, "decrypt", raw->decrypt, input->point) : 0;
 }
 
@@ -117,7 +151,12 @@ static void write_chain(const struct document *d, struct buf *out)
     if (c->lineup == LINEUP_JUDGED)
         buf_str(out, "lineup: judged\n");
     if (c->input.use == KEY_USE_SIGN)
-        write_hex(out, "sign: ", BYTES_OF(c->input.digest));
+        write_hex(out, "sign: ", BYTES(c->input.digest, c->input.digest_len));
+    for (size_t i = 0; i < SCHEME_COUNT; i++)
+        if (scheme_words[i].val == c->input.scheme)
+            buf_printf(out, "scheme: %s\n", scheme_words[i].str);
+    if (c->input.message.len > 0)
+        write_base64(out, "message: ", c->input.message);
     if (c->input.use == KEY_USE_DECRYPT)
         write_base64(out, "decrypt: ", BYTES_OF(c->input.point));
     buf_str(out, "stages:\n");

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_DOCUMENTS_STAGES_H
 #define ENFILADE_DOCUMENTS_STAGES_H
 
+#include "common/crypto/sign_scheme.h"
 #include "common/factors/factor.h"
 #include "common/walk/committee.h"
 #include "proto/level.h"
@@ -129,7 +130,8 @@ struct envelope_sharing {
 };
 struct envelope_key { /* in the tokens of the last stage's members */
     enum key_use use; /* KEY_USE_NONE: the envelope has none */
-    uint8_t public[EC_POINT_LEN];
+    enum key_type type;
+    uint8_t public[KEY_TYPE_PUBLIC_MAX];
 };
 #define SECRET_NAME_MAX 128u
 struct envelope_repairs { /* the records in the note, valid or not (repair_record.h) */
@@ -192,11 +194,19 @@ enum chain_lineup {
     LINEUP_ANY,    /* any `need` of each stage's members satisfy the policy */
     LINEUP_JUDGED, /* not every choice is valid: each node checks the one that the links show */
 };
-struct chain_input {             /* for the envelope's key */
-    enum key_use use;            /* KEY_USE_NONE: the chain only opens the envelope */
-    uint8_t digest[HASH_LEN];    /* to sign */
+struct chain_input {  /* for the envelope's key */
+    enum key_use use; /* KEY_USE_NONE: the chain only opens the envelope */
+    enum sign_scheme scheme;
+    uint8_t digest[SIGN_DIGEST_MAX]; /* to sign; for EdDSA, the SHA-256 of the message */
+    size_t digest_len;
+    struct bytes message;        /* to sign with EdDSA; else empty */
     uint8_t point[EC_POINT_LEN]; /* to decrypt: the sender's public key */
 };
+/* Returns what the key signs. */
+static inline struct bytes chain_input_data(const struct chain_input *input)
+{
+    return input->scheme == SIGN_SCHEME_EDDSA ? input->message : BYTES(input->digest, input->digest_len);
+}
 struct chain {
     name_text operation;
     uint8_t policy_hash[HASH_LEN], envelope_hash[HASH_LEN];

@@ -41,12 +41,13 @@ static const cyaml_strval_t type_words[] = {{"root", DOCUMENT_ROOT},
                                             {"roster", DOCUMENT_ROSTER},
                                             {"inventory", DOCUMENT_INVENTORY},
                                             {"policy", DOCUMENT_POLICY}};
-static const cyaml_strval_t kind_words[] = {
-    {"node", REVOKED_NODE},
-    {"device", REVOKED_DEVICE},
-    {"chain", REVOKED_CHAIN},
-    {"approver", REVOKED_APPROVER},
-    {"standing-approval", REVOKED_STANDING}}; /* the last two: see revoked_line */
+static const cyaml_strval_t kind_words[] = {{"node", REVOKED_NODE},
+                                            {"device", REVOKED_DEVICE},
+                                            {"chain", REVOKED_CHAIN},
+                                            {"approver", REVOKED_APPROVER},
+                                            {"standing-approval", REVOKED_STANDING},
+                                            {"build", REVOKED_BUILD},
+                                            {"pcr11", REVOKED_PCR11}}; /* from approver on: see revoked_line */
 
 static const cyaml_schema_field_t entry_fields[] = {
     CYAML_FIELD_ENUM("type", CYAML_FLAG_STRICT, struct raw_entry, type, type_words, 4),
@@ -160,7 +161,7 @@ static bool revoked_line(struct cursor *c, enum revoked_kind *ret_kind, struct b
 {
     struct bytes line;
     while (cursor_line(c, &line) == 0)
-        for (enum revoked_kind kind = REVOKED_APPROVER; kind <= REVOKED_STANDING; kind++) {
+        for (enum revoked_kind kind = REVOKED_APPROVER; kind <= REVOKED_PCR11; kind++) {
             char head[40];
             size_t len = (size_t)snprintf(head, sizeof(head), REVOKED_LINE "%s: ", revoked_kind_name(kind));
             if (line.len < len || memcmp(line.p, head, len) != 0)

@@ -102,12 +102,20 @@ struct status_entry {
     uint64_t version;
     uint8_t hash[HASH_LEN];
 };
-enum revoked_kind { REVOKED_NODE, REVOKED_DEVICE, REVOKED_CHAIN, REVOKED_APPROVER, REVOKED_STANDING };
+enum revoked_kind {
+    REVOKED_NODE,
+    REVOKED_DEVICE,
+    REVOKED_CHAIN,
+    REVOKED_APPROVER, /* the key of an approver, or of a signer of vouchers or builds */
+    REVOKED_STANDING,
+    REVOKED_BUILD, /* by build_statement_id */
+    REVOKED_PCR11, /* a value, or its pcr_signature_digest */
+};
 struct revocation {
     enum revoked_kind kind;
     name_text id;
     uint8_t hash[HASH_LEN];
-}; /* id for node, device; hash for chain and standing approval, and an approver's public key */
+}; /* id for a node or device, and hash for all other kinds */
 struct halt {
     bool network;
     name_text node, policy;

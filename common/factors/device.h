@@ -3,6 +3,7 @@
 #define ENFILADE_FACTORS_DEVICE_H
 
 #include "common/factors/factor.h"
+#include "common/factors/spiffe.h"
 
 #define DEVICE_CAS_MAX 16 /* the same limit as in the root document */
 #define DEVICE_PATTERNS_MAX 64
@@ -18,11 +19,15 @@ struct device_pattern { /* "web-*-eu" has the head "web-" and the tail "-eu" */
 struct device_name_terms {
     struct device_pattern *patterns;
     size_t count;
+    char (*spiffe_patterns)[SPIFFE_ID_MAX + 1]; /* a factor has either these or the others */
+    size_t spiffe_count;
 };
 extern const struct factor_type device_factor, device_ca_factor, device_name_factor;
 
 bool device_ca_holds(const struct device_ca_terms *f, const uint8_t *hash); /* hash is NULL for a guest */
 bool device_pattern_matches(const struct device_pattern *p, const char *id);
 bool device_name_holds(const struct device_name_terms *f, const char *id);
+bool device_name_holds_spiffe(const struct device_name_terms *f, const char *spiffe_id); /* the id may be NULL */
+bool device_name_is_spiffe(const struct factor *f); /* it is a `device_name` that lists SPIFFE ids */
 
 #endif

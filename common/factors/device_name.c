@@ -1,9 +1,10 @@
-/* device_name: requires that the device is enrolled under an id that matches one of the patterns.
+/* device_name: requires that the device has an id that matches one of the patterns.
  *
- * The id comes from the signed inventory. The name in the certificate is ignored, because a CA can write any name
- * there. A pattern has at most one star, so that tools can compare two policies exactly. */
+ * An ordinary id comes from the signed inventory, and the name in the certificate is ignored, because a CA can write
+ * any name there. A SPIFFE id comes from the certificate, so it relies on the device CAs. A pattern has at most one
+ * star, so that tools can compare two policies exactly. */
 #include "common/factors/device.h"
-#include "common/factors/leaves.h"
+#include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -32,10 +33,29 @@ static bool pattern_parse(const char *text, struct device_pattern *ret)
     return name_ok(bytes_str(example));
 }
 
+static int read_spiffe_patterns(struct reader *r, const struct raw_names *given, struct device_name_terms *f)
+{
+    TRY(read_array(r, given->patterns_count, sizeof(*f->spiffe_patterns), &f->spiffe_patterns));
+    for (; f->spiffe_count < given->patterns_count; f->spiffe_count++) {
+        const char *text = given->patterns[f->spiffe_count];
+        char key[64];
+        (void)snprintf(key, sizeof(key), "device_name.patterns[%zu]", f->spiffe_count);
+        if (!spiffe_is_pattern(text))
+            return read_fail(r, ERR_FORMAT, key,
+                             "must be like spiffe://example.org/web, whose last segment may be *; list the ids of "
+                             "enrolled devices in a factor of their own");
+        memcpy(f->spiffe_patterns[f->spiffe_count], text, strlen(text) + 1);
+    }
+    return 0;
+}
+
 static int read_patterns(struct reader *r, const void *raw, void *ret_terms)
 {
     const struct raw_names *given = raw;
     struct device_name_terms *f = ret_terms;
+    for (size_t i = 0; i < given->patterns_count; i++)
+        if (strchr(given->patterns[i], ':') != NULL)
+            return read_spiffe_patterns(r, given, f);
     TRY(read_array(r, given->patterns_count, sizeof(*f->patterns), &f->patterns));
     for (; f->count < given->patterns_count; f->count++) {
         char key[64];
@@ -63,14 +83,38 @@ bool device_name_holds(const struct device_name_terms *f, const char *id)
     return false;
 }
 
+bool device_name_holds_spiffe(const struct device_name_terms *f, const char *spiffe_id)
+{
+    for (size_t i = 0; spiffe_id != NULL && i < f->spiffe_count; i++)
+        if (spiffe_matches(f->spiffe_patterns[i], spiffe_id))
+            return true;
+    return false;
+}
+
+static int evaluate_spiffe(const struct device_name_terms *f, const char *spiffe_id, struct explanation *ret)
+{
+    for (size_t i = 0; i < f->spiffe_count; i++)
+        explanation_expected(ret, "%s %s", i == 0 ? "a certificate for" : " or", f->spiffe_patterns[i]);
+    explanation_actual(ret, "%s", spiffe_id != NULL ? spiffe_id : "a certificate without a valid SPIFFE id");
+    return device_name_holds_spiffe(f, spiffe_id) ? 0 : ERR_DEVICE;
+}
+
 static int evaluate_name(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct device_name_terms *f = terms;
+    if (f->spiffe_count > 0)
+        return evaluate_spiffe(f, facts->spiffe_id, ret);
     for (const struct device_pattern *p = f->patterns; p < f->patterns + f->count; p++)
         explanation_expected(ret, "%s %s%s%s", p == f->patterns ? "a device enrolled as" : " or", p->head,
                              p->has_star ? "*" : "", p->tail);
     explanation_actual(ret, "%s", facts->device != NULL ? facts->device->id : "not enrolled");
     return facts->device != NULL && device_name_holds(f, facts->device->id) ? 0 : ERR_DEVICE;
+}
+
+static unsigned level_of(const void *terms)
+{
+    const struct device_name_terms *f = terms;
+    return f->spiffe_count > 0 ? LEVEL_TOKENS : LEVEL_SECOND;
 }
 
 const struct factor_type device_name_factor = {
@@ -79,5 +123,11 @@ const struct factor_type device_name_factor = {
     .read = read_patterns,
     .terms_len = sizeof(struct device_name_terms),
     .evaluate = evaluate_name,
-    .level = factors_second_level,
+    .level = level_of,
 };
+
+bool device_name_is_spiffe(const struct factor *f)
+{
+    const struct device_name_terms *t = f->terms;
+    return f->type == &device_name_factor && t->spiffe_count > 0;
+}

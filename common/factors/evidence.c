@@ -2,7 +2,9 @@
 #include "common/factors/evidence.h"
 #include "common/base/mutant.h"
 #include "common/evidence/chip.h"
+#include "common/evidence/issuer_signers.h"
 #include "common/evidence/match.h"
+#include "common/factors/evidence_builds.h"
 #include "common/factors/leaves.h"
 #include <inttypes.h>
 #include <string.h>
@@ -28,15 +30,16 @@ static bool is_enrolled_key(const struct claims *c, const struct device *d)
 
 /* A chip id can be trusted only if its evidence also meets the policy: Azure's id comes from the measured paravisor,
  * and Arm's is signed by a key that the policy must list. */
-static bool meets_a_leaf(const struct appraise_evidence *e, const struct factor *tree)
+static bool meets_a_leaf(const struct appraise_evidence *e, const struct appraise_facts *facts)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];
-    size_t count = tree != NULL ? factors_leaves(tree, leaves) : 0;
+    size_t count = facts->tree != NULL ? factors_leaves(facts->tree, leaves) : 0;
     for (size_t i = 0; i < count; i++) {
-        struct match_overrides none = {.enrolled = false};
+        struct match_overrides none = {.checks_builds = true};
         struct explanation ignored = {"", ""};
         if (evidence_of(leaves[i]) == e->format &&
-            match_claims(e->format, leaves[i]->terms, &e->claims, &none, &ignored) == CHECK_NONE)
+            match_claims(e->format, leaves[i]->terms, &e->claims, &none, &ignored) == CHECK_NONE &&
+            evidence_builds_check(leaves[i]->terms, e, facts, NULL, &ignored) == 0)
             return true;
     }
     return false;
@@ -46,7 +49,7 @@ static bool has_chip_attested(const struct appraise_facts *facts)
 {
     for (size_t i = 0; i < facts->evidence_count; i++) {
         const struct appraise_evidence *e = &facts->evidence[i];
-        if (e->code == 0 && chip_is_named(e->format, &e->claims, facts->device) && meets_a_leaf(e, facts->tree))
+        if (e->code == 0 && chip_is_named(e->format, &e->claims, facts->device) && meets_a_leaf(e, facts))
             return true;
     }
     return false;
@@ -77,11 +80,20 @@ static int refuse_chip(const struct appraise_evidence *e, const struct device *d
     return ERR_DEVICE;
 }
 
+static unsigned find_revoked_signers(const struct issuer_signers *s, const struct build_facts *node)
+{
+    unsigned revoked = 0;
+    for (size_t i = 0; s != NULL && node != NULL && i < s->count; i++)
+        revoked |= (unsigned)node->is_revoked(node->status, BUILD_REVOKED_SIGNER, s->signers[i].public) << i;
+    return revoked;
+}
+
 static int evaluate_piece(const struct reference *want, const struct appraise_evidence *e,
-                          const struct appraise_facts *facts, struct explanation *ret)
+                          const struct appraise_facts *facts, struct builds_used *used, struct explanation *ret)
 {
     const struct device *d = facts->device;
-    struct match_overrides overrides = {.enrolled = reference_needs_enrolment(want)};
+    struct match_overrides overrides = {.enrolled = reference_needs_enrolment(want), .checks_builds = true};
+    overrides.revoked_signers = find_revoked_signers(want->issuer, facts->builds);
     if (e->code != 0)
         return explain_failure(want, e->code, e->why, ret);
     if (overrides.enrolled && !is_enrolled_key(&e->claims, d)) {
@@ -91,7 +103,29 @@ static int evaluate_piece(const struct reference *want, const struct appraise_ev
     }
     if (is_of_another_chip(e, facts))
         return refuse_chip(e, d, ret);
-    return match_claims(e->format, want, &e->claims, &overrides, ret) == CHECK_NONE ? 0 : ERR_EVIDENCE;
+    if (match_claims(e->format, want, &e->claims, &overrides, ret) != CHECK_NONE)
+        return ERR_EVIDENCE;
+    return evidence_builds_check(want, e, facts, used, ret);
+}
+
+struct listing {
+    const struct appraise_facts *facts;
+    struct builds_used *used;
+};
+
+static void list_builds(void *arg, const struct reference *want)
+{
+    const struct listing *l = arg;
+    for (size_t i = 0; i < l->facts->evidence_count; i++) {
+        const struct appraise_evidence *e = &l->facts->evidence[i];
+        if (e->format == want->known && evaluate_piece(want, e, l->facts, l->used, &(struct explanation){"", ""}) == 0)
+            return;
+    }
+}
+
+void evidence_list_builds(const struct appraise_facts *facts, struct builds_used *to)
+{
+    evidence_each_with_builds(facts->tree, list_builds, &(struct listing){facts, to});
 }
 
 /* `met` has a bit for each piece before `last` that has already been counted. */
@@ -113,7 +147,7 @@ static int evaluate_evidence(const void *terms, const struct appraise_facts *fac
         struct explanation found = {"", ""};
         if (facts->evidence[i].format != want->known)
             continue;
-        int rc = evaluate_piece(want, &facts->evidence[i], facts, &found);
+        int rc = evaluate_piece(want, &facts->evidence[i], facts, NULL, &found);
         if (rc == 0 && is_new_device(facts->evidence, i, met)) {
             met |= UINT64_C(1) << i;
             count++;
@@ -163,6 +197,8 @@ bool evidence_allows_guests(const struct factor *leaf)
 bool evidence_needs_collateral(const struct factor *leaf)
 {
     const struct evidence_format *f = evidence_of(leaf);
+    if (f != NULL && f->subject == OF_CALLER)
+        return ((const struct reference *)leaf->terms)->issuer != NULL;
     return f != NULL && f->items != NULL && !reference_allows(leaf->terms, &caveat_no_collateral) &&
            !reference_allows(leaf->terms, &caveat_no_revocation);
 }
@@ -170,8 +206,21 @@ bool evidence_needs_collateral(const struct factor *leaf)
 bool evidence_uses_item(const struct factor *leaf, const char *item_name)
 {
     const struct evidence_format *f = evidence_of(leaf);
+    const struct reference *want = leaf->terms;
+    if (f != NULL && f->subject == OF_CALLER)
+        return want->issuer != NULL && issuer_signers_use_item(want->issuer, item_name);
     for (size_t i = 0; f != NULL && f->items != NULL && f->items[i] != NULL; i++)
         if (strncmp(item_name, f->items[i], strlen(f->items[i])) == 0)
             return true;
     return false;
+}
+
+void evidence_each_with_builds(const struct factor *tree, void (*visit)(void *arg, const struct reference *want),
+                               void *arg)
+{
+    const struct reference *want = tree->terms;
+    if (evidence_of(tree) != NULL && want->builds != NULL)
+        visit(arg, want);
+    for (size_t i = 0; i < tree->child_count; i++)
+        evidence_each_with_builds(&tree->children[i], visit, arg);
 }

@@ -14,9 +14,16 @@ const struct evidence_format *evidence_of(const struct factor *f);
 bool evidence_allows_guests(const struct factor *leaf);
 bool evidence_needs_collateral(const struct factor *leaf);
 bool evidence_uses_item(const struct factor *leaf, const char *item_name);
+/* Adds the statements and signatures by which the evidence meets the leaves of facts->tree. */
+struct builds_used;
+void evidence_list_builds(const struct appraise_facts *facts, struct builds_used *to);
 
 /* ---- evidence_tree.c: queries over all leaves of a tree */
 
+/* Calls `visit` for each leaf with the key `builds` or `pcr11_keys`. */
+void evidence_each_with_builds(const struct factor *tree, void (*visit)(void *arg, const struct reference *want),
+                               void *arg);
+bool evidence_asks_pcr_signature(const struct factor *tree);
 bool evidence_is_asked(const struct factor *tree, const struct evidence_format *f);
 MUST_CHECK int evidence_anchors(const struct factor *tree, const struct evidence_format *f,
                                 struct anchors *to); /* adds to `to`; returns ERR_FULL */

@@ -11,6 +11,18 @@ bool evidence_is_asked(const struct factor *tree, const struct evidence_format *
     return is;
 }
 
+static void note_pcr11_keys(void *has_any, const struct reference *want)
+{
+    *(bool *)has_any |= want->builds->pcr11_key_count > 0;
+}
+
+bool evidence_asks_pcr_signature(const struct factor *tree)
+{
+    bool asks = false;
+    evidence_each_with_builds(tree, note_pcr11_keys, &asks);
+    return asks;
+}
+
 int evidence_anchors(const struct factor *tree, const struct evidence_format *f, struct anchors *to)
 {
     for (size_t i = 0; i < tree->child_count; i++)

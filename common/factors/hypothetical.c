@@ -12,7 +12,7 @@ int hypothetical_add_evidence(struct hypothetical *s, const struct reference *wa
         if (s->evidence_count == EVIDENCE_SET_MAX)
             return ERR_FULL;
         struct appraise_evidence *e = &s->evidence[s->evidence_count++];
-        *e = (struct appraise_evidence){.format = want->known};
+        *e = (struct appraise_evidence){.format = want->known, .assumed_builds = want->builds};
         TRY(reference_example(want, others, other_count, &e->claims));
         e->claims.key_hash[0] = reference_needs_enrolment(want) ? ENROLLED_KEY : (uint8_t)s->evidence_count;
     }
@@ -25,6 +25,7 @@ struct appraise_facts hypothetical_facts(struct hypothetical *s, const struct fa
     struct appraise_facts facts = {.device = s->device.id[0] != '\0' ? &s->device : NULL,
                                    .device_key = s->device.key_hash,
                                    .device_ca = s->has_ca ? s->ca : NULL,
+                                   .spiffe_id = s->has_ca && s->spiffe_id[0] != '\0' ? s->spiffe_id : NULL,
                                    .vouchers = &s->vouchers,
                                    .now_ms = s->at_ms,
                                    .evidence = s->evidence,

@@ -4,6 +4,7 @@
 
 #include "common/factors/approvals.h"
 #include "common/factors/evidence_set.h"
+#include "common/factors/spiffe.h"
 #include "common/factors/vouched.h"
 
 #define HYPOTHETICAL_APPROVERS_MAX 64
@@ -14,6 +15,7 @@ struct hypothetical { /* a zeroed struct is a guest at ::, in 1970, without evid
     struct device device; /* its id is "" if it is not enrolled */
     bool has_ca;
     uint8_t ca[HASH_LEN];
+    char spiffe_id[SPIFFE_ID_MAX + 1]; /* "" if it has none */
     struct appraise_evidence evidence[EVIDENCE_SET_MAX];
     size_t evidence_count;
     const struct approver *approvers[HYPOTHETICAL_APPROVERS_MAX]; /* borrowed; the people who approved */

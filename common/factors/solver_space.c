@@ -157,6 +157,28 @@ static void add_cas(struct solver_space *a)
     }
 }
 
+/* ---- SPIFFE id: none, and each listed pattern */
+
+static void add_spiffe_id(struct solver_space *a, const char *id)
+{
+    struct choice c = {.spiffe_id = id};
+    for (size_t i = 0; i < leaf_total(a); i++)
+        if (device_name_is_spiffe(leaf_at(a, i)))
+            mark(a, i, device_name_holds_spiffe(leaf_at(a, i)->terms, id), &c);
+    add_choice(a, &c);
+}
+
+static void add_spiffe_ids(struct solver_space *a)
+{
+    begin_dimension(a, DIMENSION_SPIFFE);
+    add_spiffe_id(a, NULL);
+    for (size_t i = 0; i < leaf_total(a); i++) {
+        const struct device_name_terms *t = terms_at(a, i, &device_name_factor);
+        for (size_t j = 0; t != NULL && j < t->spiffe_count; j++)
+            add_spiffe_id(a, t->spiffe_patterns[j]);
+    }
+}
+
 /* ---- device: its id, and who approves for it */
 
 static bool counts(const struct approvals_terms *t, const struct approver *signer, const char *id)
@@ -200,7 +222,7 @@ static void add_device(struct solver_space *a, const char *id)
             const struct factor *f = leaf_at(a, i);
             if (f->type == &device_factor)
                 mark(a, i, is_enrolled, &c);
-            else if (f->type == &device_name_factor)
+            else if (f->type == &device_name_factor && !device_name_is_spiffe(f))
                 mark(a, i, is_enrolled && device_name_holds(f->terms, id), &c);
             else if (f->type == &approvals_factor)
                 mark(a, i, approves && is_approved(a, f->terms, id), &c);
@@ -425,6 +447,7 @@ void solver_space_build(struct solver_space *a)
     add_constants(a);
     add_devices(a);
     add_cas(a);
+    add_spiffe_ids(a);
     add_addresses(a);
     add_times(a);
     if (a->is_excluded) {

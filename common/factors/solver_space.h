@@ -16,6 +16,7 @@ enum dimension_kind {
     DIMENSION_ADDRESS,
     DIMENSION_DEVICE,
     DIMENSION_CA,
+    DIMENSION_SPIFFE,
     DIMENSION_VOUCHERS,
     DIMENSION_OTHER
 };
@@ -26,8 +27,9 @@ struct choice {
     union {
         uint64_t at_ms;
         uint8_t address[16];
-        const uint8_t *ca; /* NULL stands for a CA that is not listed */
-        uint32_t signers;  /* a bit for each of solver_space.signers who has vouched */
+        const uint8_t *ca;     /* NULL stands for a CA that is not listed */
+        const char *spiffe_id; /* NULL, or a pattern whose * is text that no pattern contains */
+        uint32_t signers;      /* a bit for each of solver_space.signers who has vouched */
         struct {
             name_text id;     /* "" if not enrolled; * is text that no pattern contains */
             bool is_approved; /* see solver_space_approvers */

@@ -109,6 +109,20 @@ static int approvers_check(const struct msg_entry *e, struct err *err)
     return 0;
 }
 
+static int builds_check(const struct msg_entry *e, struct err *err)
+{
+    if (e->type != ENTRY_GRANT && e->type != ENTRY_REISSUE && e->builds.count > 0)
+        return err_set(err, ERR_FORMAT, "entry of type %s: builds are not allowed", entry_type_name(e->type));
+    for (size_t i = 0; i < e->builds.count; i++) {
+        const struct msg_document_version *b = &e->builds.at[i];
+        bool is_statement = bytes_is(b->type, "build") && name_ok(b->name) && b->version > 0 && b->version <= INT64_MAX;
+        bool is_pcr = bytes_is(b->type, "pcr11") && b->name.len == 0 && b->version == 0;
+        if ((!is_statement && !is_pcr) || b->hash.len != HASH_LEN)
+            return err_set(err, ERR_FORMAT, "entry of type %s: builds[%zu] is malformed", entry_type_name(e->type), i);
+    }
+    return 0;
+}
+
 /* So that whoever says them, in JSON or in a language without u64, never loses an entry. */
 static int numbers_check(const struct msg_entry *e, struct err *err)
 {
@@ -131,6 +145,7 @@ static int entry_check(const struct msg_entry *e, struct err *err)
     if (e->type != ENTRY_START && e->release.len > 0)
         return err_set(err, ERR_FORMAT, "entry of type %s: release is not allowed", entry_type_name(e->type));
     TRY(approvers_check(e, err));
+    TRY(builds_check(e, err));
     TRY(numbers_check(e, err));
     if (e->type == ENTRY_PRUNE && e->minimum > e->size)
         return err_set(err, ERR_FORMAT, "entry of type prune: its minimum is greater than its size");

@@ -29,6 +29,34 @@ int certificate_name(struct bytes der, char ret[CERTIFICATE_NAME_MAX + 1])
     return rc;
 }
 
+void certificate_uri_of(const void *x509, char ret[CERTIFICATE_URI_MAX + 1])
+{
+    GENERAL_NAMES *names = X509_get_ext_d2i(x509, NID_subject_alt_name, NULL, NULL);
+    struct bytes uri = BYTES_NONE;
+    size_t count = 0;
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+        int type = 0;
+        const ASN1_STRING *value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
+        if (type == GEN_URI && count++ == 0)
+            uri = BYTES(ASN1_STRING_get0_data(value), (size_t)ASN1_STRING_length(value));
+    }
+    ret[0] = '\0';
+    if (count == 1 && uri.len > 0 && uri.len <= CERTIFICATE_URI_MAX && memchr(uri.p, '\0', uri.len) == NULL) {
+        memcpy(ret, uri.p, uri.len);
+        ret[uri.len] = '\0';
+    }
+    GENERAL_NAMES_free(names);
+}
+
+void certificate_uri(struct bytes der, char ret[CERTIFICATE_URI_MAX + 1])
+{
+    X509 *x = identity_cert(der);
+    ret[0] = '\0';
+    if (x != NULL)
+        certificate_uri_of(x, ret);
+    X509_free(x);
+}
+
 static int time_ms(const ASN1_TIME *time, uint64_t *ret)
 {
     struct tm tm = {0};

@@ -659,6 +659,7 @@ static bool read_chain(struct tls *t, struct tls_peer *p)
         return false;
     p->issuer_der = BYTES(t->issuer, (size_t)t->issuer_len);
     copy_subject(leaf, p->subject);
+    certificate_uri_of(leaf, p->uri);
     return true;
 }
 

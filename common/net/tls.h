@@ -13,6 +13,7 @@
 
 #include "common/base/bytes.h"
 #include "common/crypto/hash.h"
+#include "common/net/certificate.h"
 
 #define TLS_NONCE_LEN 32
 
@@ -72,8 +73,9 @@ struct tls_peer {
     struct bytes
         issuer_der; /* the anchor it chains to, borrowed from t: compare with roster identities or device CAs */
     uint64_t not_before_ms, not_after_ms;
-    bool is_guest;    /* nobody vouches for it: issuer_der is empty */
-    char subject[65]; /* CN of the leaf, for logs only; "" if not a name */
+    bool is_guest;                     /* nobody vouches for it: issuer_der is empty */
+    char subject[65];                  /* CN of the leaf, for logs only; "" if not a name */
+    char uri[CERTIFICATE_URI_MAX + 1]; /* see certificate_uri_of; "" for a guest */
 };
 MUST_CHECK int tls_peer(struct tls *t, struct tls_peer *ret,
                         struct err *err); /* ERR_TLS if there is no verified peer */
