@@ -326,6 +326,8 @@ int base64_decode(struct bytes text, uint8_t *ret_out, size_t out_max, size_t *r
             rc = 0;
         }
     }
+    OPENSSL_cleanse(raw, raw != NULL ? text.len / 4 * 3 : 0); /* the text may be a secret */
+    OPENSSL_cleanse(again, again != NULL ? text.len : 0);
     free(raw);
     free(again);
     return rc;

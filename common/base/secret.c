@@ -15,6 +15,10 @@
 #define HEAP_MIN 32u
 #define HEAP_SPARE (384u * 1024u) /* what a walk needs */
 #define APART_MIN 4096u
+#define SMALL_HEAP_ITEM_MAX 1000u
+#define KIB 1024u
+#define MIB (1024u * 1024u)
+#define OR_SWAP ", or accept that secrets may be swapped out (--allow-swap, or ENF_ALLOW_SWAP in a program)"
 
 struct secret {
     uint32_t len;
@@ -52,28 +56,75 @@ static bool lock_heap(void)
     return ok;
 }
 
+static bool can_lock(size_t bytes)
+{
+    void *p = mmap(NULL, bytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    bool ok = p != MAP_FAILED && mlock2(p, bytes, MLOCK_ONFAULT) == 0;
+    if (p != MAP_FAILED)
+        (void)munmap(p, bytes);
+    return ok;
+}
+
+/* The whole heap counts towards the limit, even its untouched pages. The other half is left for long secrets. */
+static size_t heap_that_fits(void)
+{
+    size_t bytes = SECRET_HEAP_BYTES;
+    if (swaps || can_lock(bytes))
+        return bytes;
+    while (bytes > SECRET_HEAP_BYTES_MIN && !can_lock(bytes))
+        bytes /= 2;
+    return bytes > SECRET_HEAP_BYTES_MIN ? bytes / 2 : bytes;
+}
+
+void secret_allow_swap(void)
+{
+    swaps = true;
+}
+
 int secret_heap(size_t bytes, bool may_swap, struct err *err)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     size_t none = 0;
-    (void)atomic_compare_exchange_strong(&heap_bytes, &none, bytes);
+    if (may_swap)
+        secret_allow_swap();
+    if (heap_bytes == 0)
+        (void)atomic_compare_exchange_strong(&heap_bytes, &none, bytes != 0 ? bytes : heap_that_fits());
     (void)pthread_once(&once, make_heap);
     if (locked_in != getpid() && lock_heap())
         locked_in = getpid();
-    swaps = may_swap;
-    if (locked_in == getpid() || (may_swap && CRYPTO_secure_malloc_initialized()))
+    if (locked_in == getpid() || (swaps && CRYPTO_secure_malloc_initialized()))
         return 0;
+    bool is_small = 2 * heap_bytes < MIB;
     return err_set(err, ERR_INTERNAL,
                    "cannot lock %zu bytes of memory for secrets: raise the limit of locked memory "
-                   "(LimitMEMLOCK= in systemd, ulimit -l) to at least %zu MiB",
-                   (size_t)heap_bytes, 2 * heap_bytes >> 20);
+                   "(LimitMEMLOCK= in systemd, ulimit -l) to at least %zu %s%s",
+                   (size_t)heap_bytes, 2 * heap_bytes / (is_small ? KIB : MIB), is_small ? "KiB" : "MiB",
+                   bytes == 0 ? OR_SWAP : "");
+}
+
+size_t secret_heap_size(void)
+{
+    return heap_bytes;
+}
+
+int secret_fault(size_t len, struct err *err)
+{
+    return err_set(err, ERR_NOMEM,
+                   "no locked memory is left for %zu bytes of a secret: raise the limit of locked memory "
+                   "(LimitMEMLOCK= in systemd, ulimit -l) to 8 MiB" OR_SWAP,
+                   len);
+}
+
+/* Gramine has no prctl. It has no ptrace and no core dumps either, and the host cannot read an enclave's memory. */
+static bool make_undumpable(void)
+{
+    return prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) == 0 || (errno == ENOSYS && access("/dev/attestation", F_OK) == 0);
 }
 
 int secret_forbid(bool may_trace, struct err *err)
 {
     struct rlimit none = {0, 0};
-    if (setrlimit(RLIMIT_CORE, &none) != 0 ||
-        (!may_trace && !mutant("UNDUMPABLE") && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0))
+    if (setrlimit(RLIMIT_CORE, &none) != 0 || (!may_trace && !mutant("UNDUMPABLE") && !make_undumpable()))
         return err_set(err, ERR_INTERNAL, "cannot disable core dumps: %s", strerror(errno));
     return 0;
 }
@@ -84,40 +135,57 @@ int secret_setup(struct err *err)
     return secret_heap(SECRET_HEAP_BYTES, false, err);
 }
 
-static struct secret *map(size_t bytes)
+int secret_setup_workload(struct err *err)
 {
-    void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (p == MAP_FAILED)
-        return NULL;
-    if (madvise(p, bytes, MADV_DONTDUMP) == 0 && (mlock2(p, bytes, 0) == 0 || swaps))
-        return p;
-    (void)munmap(p, bytes);
-    return NULL;
+    TRY(secret_forbid(false, err));
+    return secret_heap(0, false, err);
 }
 
-int secret_new_apart(size_t len, struct secret **ret_secret)
+static int new_in_own_pages(size_t len, struct secret **ret_secret)
 {
-    if (len <= APART_MIN || len > SECRET_MAX)
-        return secret_new(len, ret_secret);
-    struct secret *s = map(sizeof(*s) + len);
-    if (s == NULL) /* the heap rounds up to a power of two */
-        return CRYPTO_secure_used() + 2 * len + HEAP_SPARE <= heap_bytes ? secret_new(len, ret_secret) : ERR_NOMEM;
+    size_t bytes = sizeof(struct secret) + len;
+    struct secret *s = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (s == MAP_FAILED)
+        return ERR_NOMEM;
+    if (madvise(s, bytes, MADV_DONTDUMP) != 0 || (mlock2(s, bytes, 0) != 0 && !swaps)) {
+        (void)munmap(s, bytes);
+        return ERR_NOMEM;
+    }
     s->len = (uint32_t)len;
     s->is_mapped = true;
     *ret_secret = s;
     return 0;
 }
 
-int secret_new(size_t len, struct secret **ret_secret)
+static int new_in_heap(size_t len, struct secret **ret_secret)
 {
-    if (len > SECRET_MAX)
-        return ERR_TOO_LONG;
     struct secret *s = OPENSSL_secure_zalloc(sizeof(*s) + len);
     if (s == NULL)
         return ERR_NOMEM;
     s->len = (uint32_t)len;
     *ret_secret = s;
     return 0;
+}
+
+int secret_new_apart(size_t len, struct secret **ret_secret)
+{
+    if (len <= APART_MIN || len > SECRET_MAX)
+        return secret_new(len, ret_secret);
+    if (new_in_own_pages(len, ret_secret) == 0)
+        return 0;
+    /* the heap rounds up to a power of two */
+    return CRYPTO_secure_used() + 2 * len + HEAP_SPARE <= heap_bytes ? new_in_heap(len, ret_secret) : ERR_NOMEM;
+}
+
+/* A small heap is kept free for keys, which OpenSSL can put nowhere else. */
+int secret_new(size_t len, struct secret **ret_secret)
+{
+    bool is_heap_small = heap_bytes != 0 && heap_bytes < HEAP_SPARE;
+    if (len > SECRET_MAX)
+        return ERR_TOO_LONG;
+    if (is_heap_small && len > SMALL_HEAP_ITEM_MAX && new_in_own_pages(len, ret_secret) == 0)
+        return 0;
+    return new_in_heap(len, ret_secret);
 }
 
 int secret_copy(struct bytes from, struct secret **ret_secret)

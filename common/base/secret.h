@@ -9,15 +9,22 @@
 
 #define SECRET_MAX (256u * 1024u) /* bytes of one secret */
 #define SECRET_HEAP_BYTES (4u * 1024u * 1024u)
+#define SECRET_HEAP_BYTES_MIN (32u * 1024u) /* the keys of a handle's walks */
 
 struct secret; /* opaque: owns its bytes */
 
 /* Before any key exists in a process, by any thread and as often as one likes: secret_heap and secret_forbid, with the
  * usual size and nothing allowed. */
 MUST_CHECK int secret_setup(struct err *err);
-/* The first call makes the heap (bytes: a power of two). A forked child inherits it without its lock, and gets that by
+/* The same for a process that only opens secrets, which can do with a smaller heap. */
+MUST_CHECK int secret_setup_workload(struct err *err);
+/* From now on, the process continues if memory cannot be locked. Only its user may ask for that. */
+void secret_allow_swap(void);
+/* The first call makes the heap. `bytes` is a power of two, or 0 for the usual size if that can be locked, and
+ * otherwise half of the limit. A forked child inherits it without its lock, and gets that by
  * calling again. ERR_INTERNAL when the memory cannot be locked, unless may_swap: says which limit to raise. */
 MUST_CHECK int secret_heap(size_t bytes, bool may_swap, struct err *err);
+size_t secret_heap_size(void); /* 0 before the first secret_heap */
 /* Core dumps (RLIMIT_CORE 0), and unless may_trace also ptrace (PR_SET_DUMPABLE 0). ERR_INTERNAL. */
 MUST_CHECK int secret_forbid(bool may_trace, struct err *err);
 
@@ -28,6 +35,8 @@ MUST_CHECK int secret_new(size_t len, struct secret **ret_secret);         /* ze
 MUST_CHECK int secret_copy(struct bytes from, struct secret **ret_secret); /* the caller wipes `from` */
 MUST_CHECK int secret_random(size_t len, struct secret **ret_secret);      /* RAND_priv_bytes */
 void secret_free(struct secret *s);                                        /* wipes; NULL is fine */
+/* Reports that secret_new or secret_new_apart has failed for this length. Returns ERR_NOMEM. */
+int secret_fault(size_t len, struct err *err);
 size_t secret_len(const struct secret *s);
 struct bytes secret_borrow(const struct secret *s); /* a view; must not outlive s */
 uint8_t *secret_write(struct secret *s);            /* the same door, for filling it */

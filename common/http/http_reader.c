@@ -1,13 +1,16 @@
 /* http_reader: the only file that calls llhttp. */
 #include "common/http/http_reader.h"
+#include "common/base/secret.h"
 #include <llhttp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 struct http_reader {
     llhttp_t parser;
     size_t allowed_len; /* how many more bytes the message may have */
     struct buf target, body;
+    struct buf headers; /* a line with the name, then a line with the value */
     int error;
     bool is_in_body, is_complete;
     uint8_t last_byte;
@@ -17,7 +20,7 @@ struct http_reader {
 static int on_begin(llhttp_t *parser)
 {
     struct http_reader *r = parser->data;
-    r->body.len = 0; /* discards the body of a preceding 1xx response */
+    r->headers.len = r->body.len = 0; /* discards a preceding 1xx response */
     return HPE_OK;
 }
 
@@ -26,6 +29,19 @@ static int on_target(llhttp_t *parser, const char *piece, size_t len)
     struct http_reader *r = parser->data;
     buf_put(&r->target, BYTES(piece, len));
     return HPE_OK;
+}
+
+static int on_header_piece(llhttp_t *parser, const char *piece, size_t len)
+{
+    struct http_reader *r = parser->data;
+    if (!r->is_in_body) /* trailers are ignored */
+        buf_put(&r->headers, BYTES(piece, len));
+    return HPE_OK;
+}
+
+static int on_header_part_end(llhttp_t *parser)
+{
+    return on_header_piece(parser, "\n", 1);
 }
 
 static int on_headers(llhttp_t *parser)
@@ -51,15 +67,18 @@ static enum http_method method_of(const llhttp_t *parser)
         return HTTP_METHOD_HEAD;
     case HTTP_POST:
         return HTTP_METHOD_POST;
+    case HTTP_PUT:
+        return HTTP_METHOD_PUT;
     default:
         return HTTP_METHOD_OTHER;
     }
 }
 
-static struct bytes without_query(struct bytes target)
+static void split_target(struct bytes target, struct http_message *m)
 {
     const uint8_t *mark = target.len > 0 ? memchr(target.p, '?', target.len) : NULL;
-    return mark != NULL ? BYTES(target.p, (size_t)(mark - target.p)) : target;
+    m->path = mark != NULL ? BYTES(target.p, (size_t)(mark - target.p)) : target;
+    m->query = mark != NULL ? BYTES(mark + 1, target.len - m->path.len - 1) : BYTES_NONE;
 }
 
 /* HPE_PAUSED stops the parser, so that it does not begin a second message. */
@@ -73,8 +92,9 @@ static int on_complete(llhttp_t *parser)
         r->message.status = parser->status_code;
     } else {
         r->message.method = method_of(parser);
-        r->message.path = without_query(buf_view(&r->target));
+        split_target(buf_view(&r->target), &r->message);
     }
+    r->message.headers = buf_view(&r->headers);
     r->message.body = buf_view(&r->body);
     r->is_complete = true;
     return HPE_PAUSED;
@@ -84,6 +104,10 @@ int http_reader_new(enum http_message_kind kind, size_t max_len, struct http_rea
 {
     static const llhttp_settings_t settings = {.on_message_begin = on_begin,
                                                .on_url = on_target,
+                                               .on_header_field = on_header_piece,
+                                               .on_header_field_complete = on_header_part_end,
+                                               .on_header_value = on_header_piece,
+                                               .on_header_value_complete = on_header_part_end,
                                                .on_headers_complete = on_headers,
                                                .on_body = on_body,
                                                .on_message_complete = on_complete};
@@ -94,6 +118,7 @@ int http_reader_new(enum http_message_kind kind, size_t max_len, struct http_rea
     r->parser.data = r;
     r->allowed_len = max_len;
     buf_init(&r->target, max_len);
+    buf_init(&r->headers, max_len);
     buf_init(&r->body, max_len);
     *ret = r;
     return 0;
@@ -104,6 +129,9 @@ void http_reader_free(struct http_reader *r)
     if (r == NULL)
         return;
     buf_done(&r->target);
+    wipe(r->headers.p, r->headers.len);
+    wipe(r->body.p, r->body.len);
+    buf_done(&r->headers);
     buf_done(&r->body);
     free(r);
 }
@@ -139,7 +167,7 @@ int http_reader_feed(struct http_reader *r, struct bytes piece)
     size_t len = piece.len < r->allowed_len ? piece.len : r->allowed_len;
     r->allowed_len -= len;
     bool is_parsed = parse_lines(r, BYTES(piece.p, len));
-    if (!buf_ok(&r->target) || !buf_ok(&r->body))
+    if (!buf_ok(&r->target) || !buf_ok(&r->headers) || !buf_ok(&r->body))
         r->error = ERR_NOMEM;
     else if (!r->is_complete && !is_parsed)
         r->error = ERR_FORMAT;
@@ -157,4 +185,18 @@ void http_reader_end_of_input(struct http_reader *r)
 const struct http_message *http_reader_message(const struct http_reader *r)
 {
     return r->is_complete && r->error == 0 ? &r->message : NULL;
+}
+
+struct bytes http_reader_header(const struct http_message *m, const char *name)
+{
+    struct cursor c = {m->headers};
+    struct bytes field, value;
+    while (cursor_line(&c, &field) == 0 && cursor_line(&c, &value) == 0) {
+        if (field.len != strlen(name) || strncasecmp((const char *)field.p, name, field.len) != 0)
+            continue;
+        while (value.len > 0 && (value.p[value.len - 1] == ' ' || value.p[value.len - 1] == '\t'))
+            value.len--;
+        return value;
+    }
+    return BYTES_NONE;
 }

@@ -1,21 +1,28 @@
 /* http_reader: parses one HTTP/1.x request or response that arrives in pieces.
  *
- * It does no I/O, and it never reads more than the maximum that the caller sets. Headers are checked but not stored.
- * Chunked bodies are decoded. Bytes after the end of the message are ignored, and so are 1xx responses before it. */
+ * It does no I/O, and it never reads more than the maximum that the caller sets. Its copies of the input are
+ * wiped when it is freed. Chunked bodies are decoded. Bytes after the end of the message are ignored, and so are 1xx
+ * responses before it. */
 #ifndef ENFILADE_HTTP_READER_H
 #define ENFILADE_HTTP_READER_H
 
 #include "common/base/bytes.h"
 
 enum http_message_kind { HTTP_KIND_REQUEST, HTTP_KIND_RESPONSE };
-enum http_method { HTTP_METHOD_OTHER, HTTP_METHOD_GET, HTTP_METHOD_HEAD, HTTP_METHOD_POST };
+enum http_method { HTTP_METHOD_OTHER, HTTP_METHOD_GET, HTTP_METHOD_HEAD, HTTP_METHOD_POST, HTTP_METHOD_PUT };
 
 struct http_message {
     enum http_method method; /* requests only */
     struct bytes path;       /* requests only: without the query, and not decoded */
+    struct bytes query;      /* requests only: what follows the "?", not decoded */
     unsigned status;         /* responses only: 200 or more */
+    struct bytes headers;    /* for http_reader_header */
     struct bytes body;
 };
+
+/* Returns the value of the first header with this name, in any case, without surrounding blanks. It is empty if there
+ * is no such header. */
+struct bytes http_reader_header(const struct http_message *m, const char *name);
 
 struct http_reader;
 

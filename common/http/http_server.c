@@ -1,6 +1,6 @@
 /* http_server: accepts connections, passes their bytes to http_reader, and writes the responses. */
 #include "common/http/http_server.h"
-#include "common/http/http_reader.h"
+#include "common/base/secret.h"
 #include "common/net/address.h"
 #include "common/net/socket_path.h"
 #include <stdlib.h>
@@ -21,7 +21,7 @@ struct client {
     uint64_t id; /* counts up in the order of arrival; 0: this slot is free */
     union endpoint socket;
     struct http_reader *reader;
-    bool is_head;
+    bool is_head, is_postponed;
     struct buf response;
     uv_write_t write;
 };
@@ -59,8 +59,10 @@ static void on_client_closed(uv_handle_t *handle)
 {
     struct client *c = handle->data;
     http_reader_free(c->reader);
+    wipe(c->response.p, c->response.len);
     buf_done(&c->response);
     c->id = 0;
+    c->is_postponed = false;
     if (c->server->is_accept_pending)
         accept_into(c->server, c);
     remove_handle(c->server);
@@ -108,11 +110,15 @@ static void on_written(uv_write_t *write, int status)
 static void respond(struct client *c, enum http_code code, const char *content_type, struct bytes body)
 {
     const struct http_handlers *h = &c->server->handlers;
+    c->is_postponed = false;
+    buf_init(&c->response, RESPONSE_HEADERS_MAX + body.len);
     buf_printf(&c->response,
                "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nAllow: GET, HEAD%s\r\n"
                "Connection: close\r\n\r\n",
                (int)code, reason_phrase(code), content_type != NULL ? content_type : h->content_type, body.len,
-               h->post != NULL ? ", POST" : "");
+               h->any != NULL    ? ", POST, PUT"
+               : h->post != NULL ? ", POST"
+                                 : "");
     if (!c->is_head)
         buf_put(&c->response, body);
     uv_buf_t out = uv_buf_init((char *)c->response.p, (unsigned)c->response.len);
@@ -143,11 +149,34 @@ static void serve_get(struct client *c, struct bytes path)
     buf_done(&body);
 }
 
+static void serve_any(struct client *c)
+{
+    const struct http_handlers *h = &c->server->handlers;
+    uint32_t uid = HTTP_NO_UID;
+    struct ucred peer;
+    socklen_t len = sizeof(peer);
+    uv_os_fd_t fd = -1;
+    if (c->server->is_unix && uv_fileno(&c->socket.handle, &fd) == 0 &&
+        getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == 0)
+        uid = peer.uid;
+    c->is_postponed = true; /* until the response */
+    h->any(h->arg, c->id, http_reader_message(c->reader), uid);
+}
+
+void http_server_retry(struct http_server *s)
+{
+    for (struct client *c = s->clients; c < s->clients + HTTP_CLIENTS_MAX; c++)
+        if (c->id != 0 && c->is_postponed && !uv_is_closing(&c->socket.handle))
+            serve_any(c);
+}
+
 static void serve(struct client *c, const struct http_message *request)
 {
     const struct http_handlers *h = &c->server->handlers;
     c->is_head = request->method == HTTP_METHOD_HEAD;
-    if (request->method == HTTP_METHOD_GET || c->is_head)
+    if (h->any != NULL)
+        serve_any(c);
+    else if (request->method == HTTP_METHOD_GET || c->is_head)
         serve_get(c, request->path);
     else if (request->method == HTTP_METHOD_POST && h->post != NULL)
         h->post(h->arg, c->id, request->path, request->body);
@@ -171,6 +200,7 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
     }
     int rc = http_reader_feed(c->reader, BYTES(input->base, (size_t)len));
     const struct http_message *request = http_reader_message(c->reader);
+    wipe(input->base, (size_t)len);
     if (rc == 0 && request == NULL)
         return;
     (void)uv_read_stop(stream);
@@ -188,15 +218,19 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
 
 static void accept_into(struct http_server *s, struct client *c)
 {
-    size_t max_len = s->handlers.post != NULL ? HTTP_POST_MAX : HTTP_REQUEST_MAX;
+    size_t max_len = s->handlers.post != NULL || s->handlers.any != NULL ? HTTP_POST_MAX : HTTP_REQUEST_MAX;
     s->is_accept_pending = false;
     *c = (struct client){.server = s, .id = ++s->last_id};
-    buf_init(&c->response, RESPONSE_HEADERS_MAX + HTTP_BODY_MAX);
     add_handle(s, s->listener.handle.loop, &c->socket, c);
     if (uv_accept(&s->listener.stream, &c->socket.stream) != 0 ||
         http_reader_new(HTTP_KIND_REQUEST, max_len, &c->reader) != 0 ||
         uv_read_start(&c->socket.stream, on_alloc, on_read) != 0)
         close_client(c);
+}
+
+static bool is_replaced_before(const struct client *a, const struct client *b)
+{
+    return a->is_postponed != b->is_postponed ? b->is_postponed : a->id < b->id;
 }
 
 static void on_connection(uv_stream_t *listener, int status)
@@ -206,7 +240,7 @@ static void on_connection(uv_stream_t *listener, int status)
     if (status != 0)
         return;
     for (size_t i = 1; i < HTTP_CLIENTS_MAX; i++)
-        if (s->clients[i].id < oldest->id)
+        if (is_replaced_before(&s->clients[i], oldest))
             oldest = &s->clients[i];
     s->is_accept_pending = true;
     if (oldest->id == 0)

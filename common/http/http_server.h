@@ -1,17 +1,19 @@
 /* http_server: a small HTTP/1.1 server on a libuv loop, without TLS.
  *
- * It serves GET, HEAD and optionally POST, and closes each connection after one request. All functions and callbacks
- * run on the loop's thread. Connections have no timeout. Instead, a new connection replaces the oldest one when all
- * HTTP_CLIENTS_MAX slots are in use, so idle peers cannot lock others out. */
+ * It serves GET, HEAD and optionally other methods, and closes each connection after one request. All functions and
+ * callbacks run on the loop's thread. Connections have no timeout. Instead, a new connection replaces the oldest one
+ * when all HTTP_CLIENTS_MAX slots are in use, so idle peers cannot lock others out. Postponed requests are replaced
+ * last. */
 #ifndef ENFILADE_HTTP_SERVER_H
 #define ENFILADE_HTTP_SERVER_H
 
-#include "common/base/bytes.h"
+#include "common/http/http_reader.h"
 
 #define HTTP_CLIENTS_MAX 64u
 #define HTTP_REQUEST_MAX 8192u             /* bytes of a request, with its headers and body */
 #define HTTP_POST_MAX ((size_t)128 * 1024) /* the same limit on a server that accepts POST */
-#define HTTP_BODY_MAX ((size_t)128 * 1024) /* bytes of a response body */
+#define HTTP_BODY_MAX ((size_t)128 * 1024) /* bytes of a body that `get` appends */
+#define HTTP_NO_UID UINT32_MAX
 
 enum http_code {
     HTTP_OK = 200,
@@ -33,6 +35,10 @@ struct http_handlers {
     /* Handles POST by calling http_server_respond with `request_id`, during this call or later. `path` and `body` are
      * valid only during the call. If this is NULL, POST gets 405. */
     void (*post)(void *arg, uint64_t request_id, struct bytes path, struct bytes body);
+    /* If set, this handles requests of every method instead of `get` and `post`. It either calls http_server_respond,
+     * or postpones the request, and then gets it again at each http_server_retry. `uid` is the user at the other end of
+     * a unix socket, or HTTP_NO_UID. */
+    void (*any)(void *arg, uint64_t request_id, const struct http_message *request, uint32_t uid);
     const char *content_type;
     void *arg;
 };
@@ -44,10 +50,13 @@ struct http_server;
 MUST_CHECK int http_server_start(uv_loop_t *loop, const char *address, const struct http_handlers *handlers,
                                  struct http_server **ret, struct err *err);
 
-/* Sends the response to a POST. Call it once for each request, and not after http_server_stop. It does nothing if the
- * connection has been closed. A NULL content_type means that of the handlers. */
+/* Sends the response for `post` or `any`. Call it once for each request, and not after http_server_stop. It does
+ * nothing if the connection has been closed. A NULL content_type means that of the handlers. */
 void http_server_respond(struct http_server *s, uint64_t request_id, enum http_code code, const char *content_type,
                          struct bytes body);
+
+/* Passes every postponed request to `any` again. */
+void http_server_retry(struct http_server *s);
 
 /* Closes all connections. No handler is called after this, and the loop frees s. */
 void http_server_stop(struct http_server *s);
