@@ -66,6 +66,9 @@ static int canary_init(struct canary *c, const struct vault *v)
     memcpy(r->key_id, c->key->id, HASH_LEN);
     ec_key_point(c->after, r->input.point);
     sha256(BYTES_OF(r->input.point), r->input.digest);
+    r->input.digest_len = HASH_LEN;
+    r->input.scheme = sign_scheme_default(c->key->type);
+    r->input.message = bytes_str("canary");
     return 0;
 }
 
@@ -110,15 +113,17 @@ static int compare_tag(const struct canary *c, const struct vault *v, const stru
     return rc;
 }
 
-static int compare_result(const struct canary *c, const struct key_result_session *s, struct bytes wrapped,
+static int compare_result(const struct canary *c, const struct key_result_session *s, const struct msg_answer *a,
                           struct err *err)
 {
+    const struct chain_input *input = &c->release.input;
+    const enum key_type type = c->key->type;
     struct secret *got = NULL, *want = NULL;
-    int rc = key_result_open(s, c->key->use, wrapped, &got);
+    int rc = key_result_open(s, c->key->use, type, type == KEY_TYPE_P256 ? a->result : a->signature, &got);
     if (rc == 0 && c->key->use == KEY_USE_SIGN)
-        rc = ec_verify(c->key->public, c->release.input.digest, secret_borrow(got).p);
+        rc = sign_scheme_verify(input->scheme, type, c->key->public, chain_input_data(input), secret_borrow(got));
     else if (rc == 0)
-        rc = ec_ecdh(c->after, BYTES_OF(c->key->public), &want);
+        rc = ec_ecdh(c->after, BYTES(c->key->public, EC_POINT_LEN), &want);
     if (rc != 0 || (want != NULL && !secret_equal(got, want)))
         rc = err_set(err, ERR_KEYS, "canary: the key's output does not match its public key");
     secret_free(got);
@@ -142,8 +147,7 @@ static int compare(const struct canary *c, const struct vault *v, struct bytes a
     if (rc == 0)
         rc = compare_tag(c, v, kek, m->answer.tags.at[0].tag, err);
     if (rc == 0 && c->key != NULL)
-        rc = compare_result(c, &(struct key_result_session){c->e, v->keys.public[KEY_KEM], &f, kek}, m->answer.result,
-                            err);
+        rc = compare_result(c, &(struct key_result_session){c->e, v->keys.public[KEY_KEM], &f, kek}, &m->answer, err);
     wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);

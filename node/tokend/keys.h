@@ -1,4 +1,4 @@
-/* keys: the six keys of a node: their one table, creation, comparison with what the token holds, session copies.
+/* keys: the six keys of a node: their creation, comparison with what the token holds, session copies.
  *
  * Every usage attribute of a private key is written when it is made and read back at every start, but for those that
  * the configuration does without (waiver.h). In SoftHSM session copies serve, which are faster; their originals stay
@@ -7,27 +7,10 @@
 #define ENFILADE_NODE_TOKEND_KEYS_H
 
 #include "common/crypto/ec.h"
+#include "common/crypto/key_type.h"
 #include "common/walk/context.h"
+#include "node/tokend/key_table.h"
 #include "node/tokend/pkcs11.h"
-
-/* X(name, label, token, usage, mechanism, public key length) */
-#define KEY_TABLE(X)                                                                                                   \
-    X(IDENTITY, "identity", MAIN, SIGN, CKM_ECDSA, EC_POINT_LEN)                                                       \
-    X(KEM, "kem", MAIN, DERIVE, CKM_ECDH1_DERIVE, EC_POINT_LEN)                                                        \
-    X(SEAL, "seal", MAIN, DERIVE, CKM_ECDH1_DERIVE, EC_POINT_LEN)                                                      \
-    X(PEER, "peer", MAIN, DERIVE, CKM_ECDH1_DERIVE, EC_POINT_LEN)                                                      \
-    X(LOG, "log", LOG, SIGN, CKM_EDDSA, ED25519_PUBLIC_LEN)                                                            \
-    X(MIRROR, "mirror", LOG, SIGN, CKM_EDDSA, ED25519_PUBLIC_LEN)
-enum key {
-#define KEY_ENUM(name, label, token, usage, mechanism, len) KEY_##name,
-    KEY_TABLE(KEY_ENUM)
-#undef KEY_ENUM
-        KEY_COUNT,
-    KEY_NEXT_KEM = KEY_COUNT, /* these exist only during a rotation */
-    KEY_NEXT_SEAL,
-    KEY_NEXT_PEER,
-    KEY_PLACES
-};
 
 /* The keys kem, seal and peer form a set. Sets are numbered from 1, and from the second on the labels end in that
  * number: "seal-2". A token holds one complete set, or two consecutive ones during a rotation. An incomplete set is
@@ -90,21 +73,23 @@ bool keys_confirm(struct pkcs11 *p, const struct keys *k, enum key key);
 #define KEYS_RULES_MAX 2 /* of one key: one, or two while it is being changed */
 struct owner_key {
     enum key_use use;
+    enum key_type type;   /* part of the label, except P-256 */
     uint8_t id[HASH_LEN]; /* CKA_ID */
     CK_OBJECT_HANDLE private;
     bool is_copy;
-    uint8_t public[EC_POINT_LEN];
+    uint8_t public[KEY_TYPE_PUBLIC_MAX];
     uint8_t rules[KEYS_RULES_MAX][HASH_LEN]; /* context_key_weakest; a walk must meet all of them */
     size_t rule_count;
 };
-/* Use, id and rules of each that the token holds. ERR_KEYS: too many, or one with such a label is not what it says. */
+/* Use, type, id and rules of each that the token holds. ERR_KEYS: too many, or one with such a label is not what it
+ * says. */
 MUST_CHECK int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size_t *ret_count,
                                struct err *err);
-/* Of use and id; with the attributes of `identity` or `kem`, and errors as for those. */
+/* Of use, type and id; with the attributes of `identity` or `kem`, and errors as for those. */
 MUST_CHECK int keys_owner_create(struct pkcs11 *p, const struct owner_key *k, struct err *err);
-MUST_CHECK int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err);
-MUST_CHECK int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err); /* fills in the rest */
-/* Searches the token for a key of this use and id. */
+MUST_CHECK int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err); /* of any type */
+MUST_CHECK int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err);         /* fills in the rest */
+/* Searches the token for a key of this use, type and id. */
 MUST_CHECK int keys_owner_exists(struct pkcs11 *p, const struct owner_key *k, bool *ret, struct err *err);
 bool keys_owner_confirm(struct pkcs11 *p, const struct owner_key *k);
 

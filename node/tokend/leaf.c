@@ -21,18 +21,25 @@ struct leaf_key {
     EVP_PKEY *pkey;
 };
 
-void leaf_key_close(struct leaf_key *k)
+static void unload_libp11(struct leaf_key *k)
 {
-    if (k == NULL)
-        return;
-    EVP_PKEY_free(k->pkey);
-    pkcs11_unload(&k->vault.p);
     if (k->slots != NULL)
         PKCS11_release_all_slots(k->ctx, k->slots, k->slot_count);
     if (k->ctx != NULL) {
         PKCS11_CTX_unload(k->ctx);
         PKCS11_CTX_free(k->ctx);
     }
+    k->slots = NULL;
+    k->ctx = NULL;
+}
+
+void leaf_key_close(struct leaf_key *k)
+{
+    if (k == NULL)
+        return;
+    EVP_PKEY_free(k->pkey);
+    pkcs11_unload(&k->vault.p);
+    unload_libp11(k);
     free(k);
 }
 
@@ -83,12 +90,15 @@ static int login(PKCS11_SLOT *slot, const struct tokend_config *c, const struct 
     return rc;
 }
 
+/* Leaves k->pkey NULL if libp11 cannot list the keys, as it cannot when an owner has an Ed25519 key in this token. */
 static int find_key(struct leaf_key *k, PKCS11_SLOT *slot, struct err *err)
 {
     PKCS11_KEY *keys = NULL;
     unsigned count = 0;
-    if (PKCS11_enumerate_keys(slot->token, &keys, &count) != 0)
-        return err_set(err, ERR_TOKEN, "libp11 cannot list the keys of token %s", slot->token->label);
+    if (PKCS11_enumerate_keys(slot->token, &keys, &count) != 0) {
+        ERR_clear_error();
+        return 0;
+    }
     for (unsigned i = 0; i < count; i++)
         if (keys[i].label != NULL && strcmp(keys[i].label, IDENTITY_LABEL) == 0)
             k->pkey = PKCS11_get_private_key(&keys[i]);
@@ -116,8 +126,8 @@ static int open_key(const struct tokend_config *c, const struct secret *pin, str
     return find_key(k, slot, err);
 }
 
-/* libp11 needs a token of P-256 keys alone, found by its label, in a module without peculiarities. It reads every key
- * of the token, which is fast enough only in SoftHSM. */
+/* libp11 needs a token without the log's Ed25519 keys, found by its label, in a module without peculiarities. It reads
+ * every key of the token, which is fast enough only in SoftHSM. */
 static bool suits_libp11(const struct tokend_config *c)
 {
     return c->log_token[0] != '\0' && c->accept == 0 && c->module_parameters[0] == '\0' &&
@@ -145,7 +155,11 @@ int leaf_key_open(const struct tokend_config *c, const struct secret *pin, const
     struct leaf_key *k = calloc(1, sizeof(*k));
     if (k == NULL)
         return err_set(err, ERR_NOMEM, "libp11: out of memory");
-    int rc = suits_libp11(c) ? open_key(c, pin, k, err) : open_directly(c, pin, public, k, err);
+    int rc = suits_libp11(c) ? open_key(c, pin, k, err) : 0;
+    if (rc == 0 && k->pkey == NULL) {
+        unload_libp11(k);
+        rc = open_directly(c, pin, public, k, err);
+    }
     if (rc != 0)
         leaf_key_close(k);
     else

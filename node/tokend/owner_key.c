@@ -14,7 +14,7 @@ struct key_change {
     struct owner_key key;
     const char *weakest;    /* the template from --weakest, or NULL */
     uint8_t rule[HASH_LEN]; /* the rule that names that template */
-    bool removes, drops_rules;
+    bool names_type, removes, drops_rules;
     bool has_changed, have_rules_changed;
     struct vault vault;
 };
@@ -36,6 +36,10 @@ static int identify_key(const struct tokend_config *c, const struct owner_key_op
         return err_set(err, ERR_USAGE, "--id: must be the envelope's id, 32 hex digits in lower case");
     memcpy(f.owner, owner.public, sizeof(f.owner));
     ret->use = strcmp(o->use, "sign") == 0 ? KEY_USE_SIGN : KEY_USE_DECRYPT;
+    if (o->type != NULL && key_type_parse(o->type, &ret->type) != 0)
+        return err_set(err, ERR_USAGE, "--type: must be " KEY_TYPE_NAMES);
+    if (ret->use == KEY_USE_DECRYPT && ret->type != KEY_TYPE_P256)
+        return err_set(err, ERR_USAGE, "--type: only a p256 key can decrypt");
     context_key(&f, ret->use, ret->id);
     return 0;
 }
@@ -105,8 +109,10 @@ static int test_key(struct key_change *job, struct err *err)
 static int create(struct key_change *job, struct err *err)
 {
     struct err ignored = {0};
-    TRY(keys_owner_create(&job->vault.p, &job->key, err));
-    int rc = test_key(job, err);
+    int rc = keys_owner_create(&job->vault.p, &job->key, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "this token cannot generate a key of type %s", key_type_name(job->key.type));
+    rc = test_key(job, err);
     if (rc == 0)
         return 0;
     if (keys_owner_remove(&job->vault.p, &job->key, &ignored) == 0 && job->weakest != NULL)
@@ -118,10 +124,12 @@ static int create(struct key_change *job, struct err *err)
 static int change(struct key_change *job, struct err *err)
 {
     struct vault *v = &job->vault;
-    bool exists = false;
     TRY(keys_owner_list(&v->p, v->owner_keys, &v->owner_key_count, err));
-    for (size_t i = 0; i < v->owner_key_count; i++)
-        exists |= memcmp(v->owner_keys[i].id, job->key.id, HASH_LEN) == 0;
+    const struct owner_key *found = vault_owner_key(v, job->key.use, job->key.id);
+    const bool exists = found != NULL;
+    if (exists && job->names_type && found->type != job->key.type)
+        return err_set(err, ERR_USAGE, "--type: this key exists and has the type %s. For another key, use another --id",
+                       key_type_name(found->type));
     job->has_changed = exists == job->removes;
     if (job->removes) {
         TRY(keys_owner_remove(&v->p, &job->key, err));
@@ -161,7 +169,7 @@ static int verify_stored(const struct tokend_config *c, struct key_change *job, 
 {
     int rc = vault_open(c, &job->vault, err);
     const struct owner_key *key = rc == 0 ? vault_owner_key(&job->vault, job->key.use, job->key.id) : NULL;
-    if (rc == 0 && (key == NULL || memcmp(key->public, job->key.public, EC_POINT_LEN) != 0))
+    if (rc == 0 && (key == NULL || memcmp(key->public, job->key.public, key_type_public_len(key->type)) != 0))
         rc = err_set(err, ERR_KEYS, "the token has not stored the key that it generated");
     else if (rc == 0 && job->weakest != NULL && (key->rule_count != 1 || !is_wanted(job, key->rules[0])))
         rc = err_set(err, ERR_KEYS, "the token has not stored the key's weakest template: the key is not protected");
@@ -172,7 +180,7 @@ static int verify_stored(const struct tokend_config *c, struct key_change *job, 
 static int print_result(const struct tokend_config *c, const struct key_change *job, struct err *err)
 {
     static const char *const verbs[2][2] = {{"already has", "has made"}, {"does not have", "has removed"}};
-    uint8_t spki[EC_SPKI_LEN];
+    uint8_t spki[KEY_TYPE_SPKI_MAX];
     (void)fprintf(stderr, "tokend: node %s %s this key to %s with\n", c->node, verbs[job->removes][job->has_changed],
                   context_use_name(job->key.use));
     if (job->removes)
@@ -188,15 +196,15 @@ static int print_result(const struct tokend_config *c, const struct key_change *
         (void)fputs("tokend: if the policy has templates, the owner can use the key under any of them; use --weakest "
                     "to prevent that\n",
                     stderr);
-    ec_point_spki(job->key.public, spki);
-    if (PEM_write(stdout, PEM_STRING_PUBLIC, "", spki, sizeof(spki)) <= 0 || fflush(stdout) != 0)
+    size_t len = key_type_to_spki(job->key.type, job->key.public, spki);
+    if (PEM_write(stdout, PEM_STRING_PUBLIC, "", spki, (long)len) <= 0 || fflush(stdout) != 0)
         return err_set(err, ERR_IO, "the public key cannot be written; run the same command again");
     return 0;
 }
 
 int owner_key_run(const struct tokend_config *c, const struct owner_key_options *o, struct err *err)
 {
-    struct key_change job = {.removes = o->remove};
+    struct key_change job = {.names_type = o->type != NULL, .removes = o->remove};
     int lock = -1;
     TRY(identify_key(c, o, &job.key, err));
     TRY(identify_rule(o, &job, err));

@@ -9,7 +9,7 @@
 #include "node/tokend/config.h"
 
 struct owner_key_options { /* from the command line; NULL or false if not given */
-    const char *use, *owner, *policy, *id, *weakest;
+    const char *use, *type, *owner, *policy, *id, *weakest;
     bool remove, change, unprotect;
 };
 

@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/crypto/hybrid.h"
 #include "common/walk/key_result.h"
+#include "node/tokend/owner_sign.h"
 #include <string.h>
 
 const struct release_ops *release_ops_for(const struct vault *v)
@@ -100,15 +101,15 @@ struct session_keys {
 static int sign(struct vault *v, const struct release *r, const struct owner_key *key, const struct session_keys *s,
                 uint8_t ret[KEY_RESULT_WRAPPED_MAX], struct err *err)
 {
-    uint8_t ctx[HASH_LEN], cover[32], sig[EC_SIGNATURE_LEN];
+    uint8_t ctx[HASH_LEN], cover[32], sig[KEY_TYPE_SIGNATURE_MAX];
     struct key_handle made = {0};
     context_signature(s->ctx, ctx);
     int rc = derive_for_session(v, r, ctx, USE_ENCRYPT, &made, err);
     if (rc == 0)
         rc = release_ops_for(v)->lock(v, made, r->session.node, r->session.node, cover, err);
     if (rc == 0)
-        rc = vault_owner_sign(v, key, r->input.digest, sig, err);
-    if (rc == 0 && key_result_wrap_signature(cover, sig, ret) != 0)
+        rc = owner_sign(v, key, r->input.scheme, chain_input_data(&r->input), sig, err);
+    if (rc == 0 && key_result_wrap_signature(cover, BYTES(sig, key_type_signature_len(key->type)), ret) != 0)
         rc = err_set(err, ERR_NOMEM, "the signature cannot be wrapped");
     release_ops_for(v)->drop(v, &made);
     wipe(ctx, sizeof(ctx));
@@ -123,13 +124,14 @@ static int decrypt(struct vault *v, const struct release *r, const struct owner_
     struct key_handle z = {0};
     int rc = release_ops_for(v)->agree(v, key, r->input.point, &z, err);
     if (rc == 0)
-        rc = release_ops_for(v)->wrap(v, s->kek, z, ret, key_result_wrapped_len(KEY_USE_DECRYPT), err);
+        rc = release_ops_for(v)->wrap(v, s->kek, z, ret, key_result_wrapped_len(KEY_USE_DECRYPT, key->type), err);
     release_ops_for(v)->drop(v, &z);
     return rc;
 }
 
+/* Sets the answer's result, which points into `room`. */
 static int use_key(struct vault *v, const struct release *r, const struct session_keys *s,
-                   uint8_t ret[KEY_RESULT_WRAPPED_MAX], struct err *err)
+                   uint8_t room[KEY_RESULT_WRAPPED_MAX], struct msg_answer *answer, struct err *err)
 {
     const struct owner_key *key = vault_owner_key(v, r->input.use, r->key_id);
     if (key == NULL)
@@ -137,7 +139,9 @@ static int use_key(struct vault *v, const struct release *r, const struct sessio
                        "no key to %s with for this owner, policy and envelope: see `enfilade-tokend key`",
                        context_use_name(r->input.use));
     TRY(vault_owner_confirm(v, key, err)); /* other owners' keys fit the same mechanisms */
-    TRY(r->input.use == KEY_USE_SIGN ? sign(v, r, key, s, ret, err) : decrypt(v, r, key, s, ret, err));
+    TRY(r->input.use == KEY_USE_SIGN ? sign(v, r, key, s, room, err) : decrypt(v, r, key, s, room, err));
+    struct bytes *field = key->type == KEY_TYPE_P256 ? &answer->result : &answer->signature;
+    *field = BYTES(room, key_result_wrapped_len(key->use, key->type));
     return vault_owner_confirm(v, key, err);
 }
 
@@ -156,10 +160,8 @@ static int make_answer(struct vault *v, const struct release *r, const struct se
     }
     m.answer.tags.at = at;
     m.answer.tags.count = r->next_count;
-    if (r->input.use != KEY_USE_NONE) {
-        TRY(use_key(v, r, s, result, err));
-        m.answer.result = BYTES(result, key_result_wrapped_len(r->input.use));
-    }
+    if (r->input.use != KEY_USE_NONE)
+        TRY(use_key(v, r, s, result, &m.answer, err));
     TRY(vault_confirm(v, err));
     return message_pack(&m, ret_answer, err);
 }

@@ -239,9 +239,11 @@ int request_check(const struct msg_token_release *m, const struct request_self *
     memset(&r, 0, sizeof(r));
     TRY(chain_parse(m->chain, "chain", &chain, err));
     int rc = check(m, &chain, self, &r, err);
-    chain_parse_done(&chain);
     if (rc == 0)
         *ret = r;
+    if (rc == 0 && r.input.message.len > 0) /* the chain's memory is freed next */
+        ret->input.message.p = memcpy(ret->message, r.input.message.p, r.input.message.len);
+    chain_parse_done(&chain);
     return rc;
 }
 

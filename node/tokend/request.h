@@ -30,6 +30,7 @@ struct release {
     size_t previous_count, next_count;
     struct neighbour previous[SLOT_MAX], next[SLOT_MAX]; /* in slot order */
     struct chain_input input;                            /* the chain's, in its last stage; else none */
+    uint8_t message[SIGN_MESSAGE_MAX];                   /* a copy of input.message, which points here */
     uint8_t key_id[HASH_LEN];                            /* of the key for it */
     uint8_t met[TEMPLATES_MAX][HASH_LEN];                /* the rules of that key that this walk would meet */
     size_t met_count;

@@ -123,7 +123,7 @@ static bool meets(const struct release *r, const uint8_t rule[HASH_LEN])
 }
 
 /* The key may have been made on another host that shares the HSM. A request for a key that does not exist costs one
- * search, and never a login. */
+ * search for each type that fits, and never a login. */
 static int find_new_key(struct server *s, const struct release *r, struct err *err)
 {
     struct owner_key key = {.use = r->input.use};
@@ -131,7 +131,9 @@ static int find_new_key(struct server *s, const struct release *r, struct err *e
     if (has_private_copy(s) || vault_owner_key(&s->vault, r->input.use, r->key_id) != NULL)
         return 0;
     memcpy(key.id, r->key_id, HASH_LEN);
-    TRY(keys_owner_exists(&s->vault.p, &key, &exists, err));
+    for (; key.type < KEY_TYPE_COUNT && !exists; key.type++)
+        if (sign_scheme_fits(r->input.scheme, key.type))
+            TRY(keys_owner_exists(&s->vault.p, &key, &exists, err));
     return exists ? look_again(s, err) : 0;
 }
 

@@ -50,10 +50,14 @@ static const char usage[] = SYNOPSIS
     "      Generate an owner's key unless it exists, and print its public key as PEM.\n"
     "  enfilade-tokend consent --config FILE [OPTIONS]\n"
     "      Allow the token to pass shares to the successor of a node. Without options, list what is allowed.\n"
-    "  enfilade-tokend --version | --help\n"
+    "  enfilade-tokend --version | --help\n";
+
+static const char options_help[] =
     "\n"
     "Options of key:\n"
     "  --use USE           What the key is for: sign or decrypt.\n"
+    "  --type TYPE         p256 (the default), p384, ed25519, rsa2048, rsa3072 or rsa4096. Only p256 can decrypt,\n"
+    "                      and the others need a network at level 3.\n"
     "  --owner KEY         The envelope's owner, as listed in the policy.\n"
     "  --policy NAME       The name of the envelope's policy.\n"
     "  --id HEX            The envelope's id, as 32 hex digits.\n"
@@ -120,6 +124,7 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
     const struct cli_option key[] = {
         config,
         {"use", .value = &a->key.use},
+        {"type", .value = &a->key.type},
         {"owner", .value = &a->key.owner},
         {"policy", .value = &a->key.policy},
         {"id", .value = &a->key.id},
@@ -291,9 +296,9 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return puts("enfilade-tokend " ENFILADE_VERSION) < 0 ? EXIT_INTERNAL : EXIT_DONE;
     if (argc >= 2 && strcmp(argv[argc - 1], "--help") == 0) /* also behind a verb */
-        return fputs(usage, stdout) < 0 ? EXIT_INTERNAL : EXIT_DONE;
+        return printf("%s%s", usage, options_help) < 0 ? EXIT_INTERNAL : EXIT_DONE;
     if (argc < 2) {
-        (void)fputs(usage, stderr);
+        (void)fprintf(stderr, "%s%s", usage, options_help);
         return EXIT_USAGE;
     }
     if (take_arguments(argc - 1, argv + 1, &a, &err) != 0) {

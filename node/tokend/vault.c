@@ -199,12 +199,6 @@ int vault_sign(struct vault *v, enum key key, struct bytes data, uint8_t ret_sig
                    key == KEY_LOG ? "log" : "mirror");
 }
 
-int vault_owner_sign(struct vault *v, const struct owner_key *key, const uint8_t digest[HASH_LEN],
-                     uint8_t ret_sig[EC_SIGNATURE_LEN], struct err *err)
-{
-    return sign(&v->p.token[PKCS11_MAIN], CKM_ECDSA, key->private, BYTES(digest, HASH_LEN), ret_sig, err);
-}
-
 struct request_self vault_self(const struct vault *v, const struct tokend_config *c)
 {
     return (struct request_self){

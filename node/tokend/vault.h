@@ -68,8 +68,6 @@ MUST_CHECK int vault_ecdh(struct vault *v, enum key key, const uint8_t point[EC_
 /* The same with an owner's key, and no KDF. */
 MUST_CHECK int vault_owner_ecdh(struct vault *v, const struct owner_key *key, const uint8_t point[EC_POINT_LEN],
                                 struct template *t, CK_OBJECT_HANDLE *ret, struct err *err);
-MUST_CHECK int vault_owner_sign(struct vault *v, const struct owner_key *key, const uint8_t digest[HASH_LEN],
-                                uint8_t ret_sig[EC_SIGNATURE_LEN], struct err *err);
 
 /* Ed25519 with `log` or `mirror`. With `identity` ECDSA of a hash, as r ‖ s, which the caller must verify. ERR_TOKEN;
  * ERR_KEYS if the signature is not that of the key. */

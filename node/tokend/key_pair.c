@@ -1,0 +1,384 @@
+/* key_pair: has the attributes that every key must have, and writes and compares them.
+ *
+ * Session copies save a quarter of a release's time. Reading the attributes back detects what a holder of the PIN has
+ * changed in the modifiable originals. */
+#include "node/tokend/key_pair.h"
+#include "common/base/mutant.h"
+#include "common/crypto/ec.h"
+#include <stdio.h>
+#include <string.h>
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define ID_TRIAL 0xee /* the second byte of CKA_ID */
+#define ID_SET 0x40   /* added to the first byte of CKA_ID in later sets; the second byte is the set's number */
+
+const struct key_row key_rows[KEY_COUNT] = {
+#define KEY_ROW(name, label, token, usage, mechanism, len) {label, PKCS11_##token, USAGE_##usage, mechanism, len},
+    KEY_TABLE(KEY_ROW)
+#undef KEY_ROW
+};
+
+static const uint8_t oid_p256[] = {0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07}; /* secp256r1 */
+static const uint8_t oid_p384[] = {0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x22};                   /* secp384r1 */
+static const CK_MECHANISM_TYPE rsa_mechanisms[] = {CKM_RSA_PKCS, CKM_RSA_PKCS_PSS};
+
+/* Tokens spell Ed25519 in three ways, and some accept only one. */
+static const uint8_t oid_ed25519[] = {0x06, 0x03, 0x2b, 0x65, 0x70}; /* RFC 8410 */
+static const uint8_t name_ed25519[] = {0x13, 0x0c, 'e', 'd', 'w', 'a', 'r', 'd', 's', '2', '5', '5', '1', '9'};
+static const uint8_t gnu_oid_ed25519[] = {0x06, 0x09, 0x2b, 0x06, 0x01, 0x04, 0x01, 0xda, 0x47, 0x0f, 0x01}; /* Luna */
+static const struct bytes spellings[] = {
+    {oid_ed25519, sizeof(oid_ed25519)},
+    {name_ed25519, sizeof(name_ed25519)},
+    {gnu_oid_ed25519, sizeof(gnu_oid_ed25519)},
+};
+/* The mechanisms that generate such keys: the standard's, Luna's, and the one that Azure Cloud HSM uses. */
+static const CK_MECHANISM_TYPE generators[] = {CKM_EC_EDWARDS_KEY_PAIR_GEN, 0x80000c01, CKM_EC_KEY_PAIR_GEN};
+
+/* What a flag must be, and whether it may stand in a template for generation (the others the token sets by itself). */
+enum must { NO, YES, IF_SIGN, IF_DERIVE };
+struct flag {
+    CK_ATTRIBUTE_TYPE type;
+    const char *name;
+    enum must must;
+    bool written;
+};
+#define FLAG(name, must, written)                                                                                      \
+    {                                                                                                                  \
+        CKA_##name, #name, must, written                                                                               \
+    }
+static const struct flag private_flags[] = {
+    FLAG(PRIVATE, YES, true),
+    FLAG(SENSITIVE, YES, true),
+    FLAG(EXTRACTABLE, NO, true),
+    FLAG(DERIVE, IF_DERIVE, true),
+    FLAG(SIGN, IF_SIGN, true),
+    FLAG(SIGN_RECOVER, NO, true),
+    FLAG(DECRYPT, NO, true),
+    FLAG(UNWRAP, NO, true),
+    FLAG(ALWAYS_SENSITIVE, YES, false),
+    FLAG(NEVER_EXTRACTABLE, YES, false),
+    FLAG(ALWAYS_AUTHENTICATE, NO, false),
+    FLAG(WRAP_WITH_TRUSTED, NO, false),
+};
+static const struct flag in_use = FLAG(MODIFIABLE, NO, true); /* of the copy, where there is one */
+
+struct key_pair key_pair_of(const struct pkcs11 *p, size_t key, const char *prefix)
+{
+    struct key_pair k = {
+        .row = &key_rows[key], .token = &p->token[key_rows[key].token], .mechanism = key_rows[key].mechanism};
+    k.type = k.mechanism == CKM_EDDSA ? KEY_TYPE_ED25519 : KEY_TYPE_P256;
+    if (k.mechanism == CKM_ECDH1_DERIVE)
+        k.mechanism = p->dialect.ecdh;
+    else if (k.mechanism == CKM_EDDSA)
+        k.mechanism = p->dialect.eddsa;
+    (void)snprintf(k.label, sizeof(k.label), "%s%s", prefix, k.row->label);
+    return k;
+}
+
+bool key_pair_label_begins(const struct value *label, const char *prefix)
+{
+    return label->len >= strlen(prefix) && memcmp(label->at, prefix, strlen(prefix)) == 0;
+}
+
+static bool must_be(const struct flag *f, const struct key_row *row)
+{
+    return f->must == YES || f->must == (row->usage == USAGE_SIGN ? IF_SIGN : IF_DERIVE);
+}
+
+static struct bytes nist_curve(const struct key_pair *k)
+{
+    return k->type == KEY_TYPE_P384 ? BYTES_OF(oid_p384) : BYTES_OF(oid_p256);
+}
+
+static bool is_curve(const struct key_pair *k, const struct value *params)
+{
+    for (size_t i = 0; k->type == KEY_TYPE_ED25519 && i < COUNT(spellings); i++)
+        if (objects_value_is(params, spellings[i]))
+            return true;
+    return k->type != KEY_TYPE_ED25519 && objects_value_is(params, nist_curve(k));
+}
+
+static struct bytes mechanisms_of(const struct key_pair *k)
+{
+    return key_type_is_rsa(k->type) ? BYTES_OF(rsa_mechanisms) : BYTES(&k->mechanism, sizeof(k->mechanism));
+}
+
+/* A token may list the mechanisms in any order. */
+static bool are_mechanisms(const struct key_pair *k, const struct value *listed)
+{
+    const CK_MECHANISM_TYPE reversed[] = {rsa_mechanisms[1], rsa_mechanisms[0]};
+    return objects_value_is(listed, mechanisms_of(k)) ||
+           (key_type_is_rsa(k->type) && objects_value_is(listed, BYTES_OF(reversed)));
+}
+
+/* ---- finding */
+
+int key_pair_find_half(const struct key_pair *k, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE ret[2], CK_ULONG *ret_count,
+                       struct err *err)
+{
+    struct template t = {.count = 0};
+    template_number(&t, CKA_CLASS, class);
+    template_bytes(&t, CKA_LABEL, bytes_str(k->label));
+    if (k->id.len > 0)
+        template_bytes(&t, CKA_ID, k->id);
+    return objects_find(k->token, &t, ret, 2, ret_count, err);
+}
+
+int key_pair_find(const struct key_pair *k, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE *ret, struct err *err)
+{
+    CK_OBJECT_HANDLE at[2];
+    CK_ULONG count = 0;
+    TRY(key_pair_find_half(k, class, at, &count, err));
+    if (count != 1)
+        return err_set(err, ERR_KEYS, "key %s: the token holds %s %s key", k->label,
+                       count == 0 ? "no" : "more than one", class == CKO_PRIVATE_KEY ? "private" : "public");
+    *ret = at[0];
+    return 0;
+}
+
+/* ---- making and removing */
+
+static void private_template(struct template *t, const struct key_pair *k)
+{
+    if ((k->token->accept & WAIVER_BIT(ALLOWED_MECHANISMS)) == 0)
+        template_bytes(t, CKA_ALLOWED_MECHANISMS, mechanisms_of(k));
+    for (const struct flag *f = private_flags; f < private_flags + COUNT(private_flags); f++)
+        if (f->written && (must_be(f, k->row) || (k->token->accept & waiver_find(f->name)) == 0))
+            template_flag(t, f->type, must_be(f, k->row));
+}
+
+static void public_template(struct template *t, const struct key_pair *k, struct bytes curve)
+{
+    if (key_type_is_rsa(k->type)) {
+        template_number(t, CKA_MODULUS_BITS, 8 * key_type_public_len(k->type));
+        template_bytes(t, CKA_PUBLIC_EXPONENT, KEY_TYPE_RSA_EXPONENT);
+    } else {
+        template_bytes(t, CKA_EC_PARAMS, curve);
+    }
+    /* NSS tests each new key that may sign. */
+    bool may_sign = k->row->usage == USAGE_SIGN || (k->token->accept & WAIVER_BIT(SIGN)) != 0;
+    template_flag(t, CKA_VERIFY, may_sign);
+    template_flag(t, CKA_WRAP, false);
+    template_flag(t, CKA_ENCRYPT, false);
+    if (!k->token->is_softhsm)
+        return; /* the rest protects nothing, and not all take it; release 0.1 looks for it */
+    template_flag(t, CKA_PRIVATE, false);
+    template_flag(t, CKA_VERIFY_RECOVER, false);
+    template_flag(t, CKA_DERIVE, false);
+}
+
+static CK_RV generate(const struct key_pair *k, CK_MECHANISM_TYPE generator, struct bytes curve, bool is_stored,
+                      CK_OBJECT_HANDLE *ret)
+{
+    struct template half[2] = {{.count = 0}, {.count = 0}}; /* public, private */
+    const struct partition *token = k->token;
+    bool is_trial = strcmp(k->label, k->row->label) != 0;
+    uint8_t id[] = {(uint8_t)(k->row - key_rows + 1), is_trial ? ID_TRIAL : KEY_PAIR_ID_FIRST};
+    const uint8_t set_id[] = {(uint8_t)(id[0] + ID_SET), (uint8_t)k->set};
+    const struct bytes usual_id = k->set > 1 ? BYTES_OF(set_id) : BYTES(id, token->is_softhsm ? 1 : 2);
+    public_template(&half[0], k, curve);
+    private_template(&half[1], k);
+    for (size_t i = 0; i < 2; i++) {
+        template_bytes(&half[i], CKA_LABEL, bytes_str(k->label));
+        template_bytes(&half[i], CKA_ID, k->id.len > 0 ? k->id : usual_id);
+        template_flag(&half[i], CKA_TOKEN, is_stored);
+        if ((token->accept & WAIVER_BIT(MODIFIABLE)) == 0) /* last: SoftHSM refuses what follows FALSE */
+            template_flag(&half[i], CKA_MODIFIABLE, i == 1 && token->is_softhsm);
+    }
+    CK_MECHANISM m = {generator, NULL, 0};
+    CK_OBJECT_HANDLE public = CK_INVALID_HANDLE;
+    CK_RV rv = token->call->C_GenerateKeyPair(token->write_session, &m, half[0].at, half[0].count, half[1].at,
+                                              half[1].count, &public, ret);
+    pkcs11_call_done();
+    return rv;
+}
+
+/* Tries each spelling, and the next mechanism only if the token lacks this one. An error is that of the first attempt.
+ */
+static CK_RV generate_ed25519(const struct key_pair *k, bool is_stored, CK_OBJECT_HANDLE *ret)
+{
+    CK_RV first = CKR_OK, rv = CKR_MECHANISM_INVALID;
+    for (size_t i = 0; i < COUNT(generators) && rv == CKR_MECHANISM_INVALID; i++) {
+        if (i > 0 && !pkcs11_offers(k->token, generators[i], CKF_GENERATE_KEY_PAIR))
+            continue;
+        for (size_t j = 0; j < COUNT(spellings) && rv != CKR_OK; j++) {
+            rv = generate(k, generators[i], spellings[j], is_stored, ret);
+            first = first == CKR_OK ? rv : first;
+        }
+    }
+    return rv == CKR_OK ? CKR_OK : first;
+}
+
+/* Before version 0.24, OpenSC reports a new key as not sensitive until the module is loaded again. */
+static bool is_misreported(const struct partition *token, CK_OBJECT_HANDLE o)
+{
+    static const CK_BBOOL no = CK_FALSE;
+    return objects_has(token, o, CKA_SENSITIVE, BYTES(&no, 1)) && !objects_has(token, o, CKA_TOKEN, BYTES(&no, 1));
+}
+
+int key_pair_create(struct pkcs11 *p, const struct key_pair *k, bool is_stored, struct err *err)
+{
+    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
+    const CK_MECHANISM_TYPE generator = key_type_is_rsa(k->type) ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN;
+    CK_RV rv = k->type == KEY_TYPE_ED25519 ? generate_ed25519(k, is_stored, &made)
+                                           : generate(k, generator, nist_curve(k), is_stored, &made);
+    TRY(pkcs11_ok(rv, err, "key %s: C_GenerateKeyPair", k->label));
+    return is_misreported(k->token, made) ? pkcs11_reload(p, err) : 0;
+}
+
+int key_pair_destroy_half(const struct key_pair *k, CK_OBJECT_HANDLE o, struct err *err)
+{
+    CK_RV rv = k->token->call->C_DestroyObject(k->token->write_session, o);
+    return pkcs11_ok(rv, err, "key %s: C_DestroyObject", k->label);
+}
+
+int key_pair_remove_half(const struct key_pair *k, CK_OBJECT_CLASS class, struct err *err)
+{
+    CK_OBJECT_HANDLE at[2];
+    CK_ULONG count = 0;
+    TRY(key_pair_find_half(k, class, at, &count, err));
+    for (CK_ULONG i = 0; i < count; i++)
+        TRY(key_pair_destroy_half(k, at[i], err));
+    return 0;
+}
+
+int key_pair_remove(const struct key_pair *k, struct err *err)
+{
+    TRY(key_pair_remove_half(k, CKO_PRIVATE_KEY, err));
+    return key_pair_remove_half(k, CKO_PUBLIC_KEY, err);
+}
+
+/* ---- comparing */
+
+/* An error, unless the rule is one that `accept` names, or could: those are collected. */
+static int differs(const struct key_pair *k, const char *name, const char *how, struct unmet_rules *unmet,
+                   struct err *err)
+{
+    unsigned rule = waiver_find(name);
+    if (rule == 0)
+        return err_set(err, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
+    if (unmet->set == 0)
+        (void)err_set(&unmet->first, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
+    unmet->set |= rule & ~k->token->accept;
+    return 0;
+}
+
+static int compare_flag(const struct key_pair *k, const struct value *v, const struct flag *f,
+                        struct unmet_rules *unmet, struct err *err)
+{
+    bool want = must_be(f, k->row);
+    if (v->len == 0 && !f->written && !want)
+        return 0; /* an optional restriction that this token does not have */
+    if (v->len != sizeof(CK_BBOOL))
+        return differs(k, f->name, want ? "missing and must be TRUE" : "missing and must be FALSE", unmet, err);
+    if ((v->at[0] != CK_FALSE) == want || mutant("KEY_ATTRIBUTES"))
+        return 0;
+    return differs(k, f->name, want ? "FALSE and must be TRUE" : "TRUE and must be FALSE", unmet, err);
+}
+
+/* ret_modifiable is left to the caller, because it matters only for the object that will be used. */
+static int compare_private(const struct key_pair *k, CK_OBJECT_HANDLE o, struct unmet_rules *unmet,
+                           struct value *ret_modifiable, struct err *err)
+{
+    enum { MODIFIABLE = COUNT(private_flags), MECHANISMS, ALL };
+    CK_ATTRIBUTE_TYPE types[ALL] = {[MODIFIABLE] = CKA_MODIFIABLE, [MECHANISMS] = CKA_ALLOWED_MECHANISMS};
+    struct value v[ALL];
+    bool has_mechanisms = (k->token->accept & WAIVER_BIT(ALLOWED_MECHANISMS)) == 0;
+    for (size_t i = 0; i < COUNT(private_flags); i++)
+        types[i] = private_flags[i].type;
+    TRY(objects_read_all(k->token, o, types, has_mechanisms ? ALL : MECHANISMS, v, err));
+    if (has_mechanisms && !are_mechanisms(k, &v[MECHANISMS]))
+        TRY(differs(k, "ALLOWED_MECHANISMS", "not the expected value", unmet, err));
+    for (size_t i = 0; i < COUNT(private_flags); i++)
+        TRY(compare_flag(k, &v[i], &private_flags[i], unmet, err));
+    *ret_modifiable = v[MODIFIABLE];
+    return 0;
+}
+
+/* A token may put zeros before a number. */
+static struct bytes without_leading_zeros(struct bytes number)
+{
+    while (number.len > 0 && number.p[0] == 0)
+        number = BYTES(number.p + 1, number.len - 1);
+    return number;
+}
+
+static int read_modulus(const struct key_pair *k, CK_OBJECT_HANDLE o, uint8_t *ret, struct err *err)
+{
+    uint8_t room[KEY_TYPE_PUBLIC_MAX + 1];
+    struct value exponent;
+    CK_ATTRIBUTE a = {CKA_MODULUS, room, sizeof(room)};
+    TRY(objects_read(k->token, o, CKA_PUBLIC_EXPONENT, &exponent, err));
+    TRY(pkcs11_ok(k->token->call->C_GetAttributeValue(k->token->session, o, &a, 1), err, "C_GetAttributeValue"));
+    const struct bytes modulus = without_leading_zeros(BYTES(room, a.ulValueLen <= sizeof(room) ? a.ulValueLen : 0));
+    if (key_type_check(k->type, modulus) != 0 ||
+        !bytes_equal(without_leading_zeros(BYTES(exponent.at, exponent.len)), KEY_TYPE_RSA_EXPONENT))
+        return err_set(err, ERR_KEYS, "key %s: attribute MODULUS or PUBLIC_EXPONENT is not the expected one", k->label);
+    memcpy(ret, modulus.p, modulus.len);
+    return 0;
+}
+
+/* EC_POINT is the point, or a DER OCTET STRING of it. That it is the private key's, the canary shows. */
+static int read_public(const struct key_pair *k, uint8_t *ret, struct err *err)
+{
+    static const CK_ATTRIBUTE_TYPE types[] = {CKA_EC_PARAMS, CKA_EC_POINT};
+    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
+    struct value values[COUNT(types)];
+    const struct value *params = &values[0], *v = &values[1];
+    size_t len = key_type_public_len(k->type);
+    TRY(key_pair_find(k, CKO_PUBLIC_KEY, &o, err));
+    if (key_type_is_rsa(k->type))
+        return read_modulus(k, o, ret, err);
+    TRY(objects_read_all(k->token, o, types, COUNT(types), values, err));
+    if (!is_curve(k, params))
+        return err_set(err, ERR_KEYS, "key %s: attribute EC_PARAMS is not the expected curve, %s", k->label,
+                       k->type == KEY_TYPE_ED25519 ? "Ed25519"
+                       : k->type == KEY_TYPE_P384  ? "P-384"
+                                                   : "P-256");
+    size_t head = v->len == len + 2 && v->at[0] == 0x04 && v->at[1] == len ? 2 : 0;
+    if (v->len != head + len || key_type_check(k->type, BYTES(v->at + head, len)) != 0)
+        return err_set(err, ERR_KEYS, "key %s: attribute EC_POINT is not a public key", k->label);
+    memcpy(ret, v->at + head, len);
+    return 0;
+}
+
+/* {TOKEN=F, MODIFIABLE=F} and nothing else: that is all SoftHSM takes, in this order. */
+static bool copy_one(const struct partition *token, CK_OBJECT_HANDLE *o)
+{
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE copy = CK_INVALID_HANDLE;
+    template_flag(&t, CKA_TOKEN, false);
+    template_flag(&t, CKA_MODIFIABLE, false);
+    if (!token->is_softhsm || token->call->C_CopyObject(token->session, *o, t.at, t.count, &copy) != CKR_OK)
+        return false;
+    *o = copy;
+    return true;
+}
+
+int key_pair_load(const struct key_pair *k, CK_OBJECT_HANDLE *ret, bool *ret_is_copy, uint8_t *ret_public,
+                  struct unmet_rules *unmet, struct err *err)
+{
+    struct value modifiable;
+    TRY(key_pair_find(k, CKO_PRIVATE_KEY, ret, err));
+    TRY(compare_private(k, *ret, unmet, &modifiable, err));
+    TRY(read_public(k, ret_public, err));
+    *ret_is_copy = copy_one(k->token, ret);
+    if (*ret_is_copy)
+        TRY(compare_private(k, *ret, unmet, &modifiable, err));
+    return compare_flag(k, &modifiable, &in_use, unmet, err);
+}
+
+const char *key_pair_accept_field(enum pkcs11_token token)
+{
+    return token == PKCS11_MAIN ? "accept" : "log_accept";
+}
+
+int key_pair_refuse_unmet(const struct unmet_rules *unmet, enum pkcs11_token token, struct err *err)
+{
+    char names[WAIVER_NAMES_MAX];
+    if (unmet->set == 0)
+        return 0;
+    return err_set(err, ERR_KEYS,
+                   "%s; if the key was not modified and the HSM does not support this attribute, add %s: [%s]",
+                   unmet->first.text, key_pair_accept_field(token), waiver_names(unmet->set, names));
+}
