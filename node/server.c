@@ -424,6 +424,7 @@ static void clean_up(struct server *s)
     updater_free(s->updater);
     collateral_poll_free(s->collateral_poll);
     collateral_set_unref(s->node.stock);
+    collateral_missing_done(&s->node.missing);
     leaf_free(s->leaf);
     approval_state_free(s->visits.approvals);
     denials_free(s->visits.denials);

@@ -8,7 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/rng.h"
 #include "common/base/worker.h"
-#include "common/collateral/collateral_set.h"
+#include "common/collateral/collateral_missing.h"
 #include "common/documents/shelf.h"
 #include "node/base/config.h"
 #include "node/base/past_peers.h"
@@ -38,6 +38,7 @@ struct node {
     struct rng rng;
     struct shelf *shelf;
     struct collateral_set *stock; /* the collateral in force; replaced, never changed */
+    struct collateral_missing missing;
     struct store *store;
     size_t closed_count; /* published secrets that cannot be opened (node/documents/closed_secrets.h) */
     const struct envelope_summary *

@@ -3,6 +3,8 @@
  *   waiting ── verify the items ── build the next set ── store it ──────── make it current
  *              (worker)            (loop)                (store thread)    (loop) */
 #include "node/collateral/collateral_batch.h"
+#include "common/collateral/collateral_builds.h"
+#include "common/collateral/collateral_issuers.h"
 #include "common/evidence/evidence.h"
 #include "node/collateral/collateral_store.h"
 #include <assert.h>
@@ -75,10 +77,13 @@ static void save_done(struct worker_job *job, bool cancelled)
     finish(d, rc);
 }
 
-static int verify_item(struct collateral_item *item, uint64_t now_ms, struct err *err)
+static int verify_item(struct collateral_item *item, const char *network, uint64_t now_ms, struct err *err)
 {
     struct piece piece;
     TRY(piece_view(&item->piece, &piece, err));
+    if (bytes_is(piece.format, BUILD_ITEM_FORMAT))
+        return build_statement_endorse(&piece, network, now_ms, &item->label, err);
+    TRY(collateral_issuers_check_network(&piece, network, err));
     return evidence_endorse(&piece, now_ms, &item->label, err);
 }
 
@@ -87,7 +92,7 @@ static void verify_run(struct worker_job *job)
     struct collateral_batch *d = (struct collateral_batch *)job;
     for (struct batch_item *p = d->entries; p < d->entries + d->count; p++)
         if (p->err.code == 0)
-            p->err.code = verify_item(p->item, d->now_ms, &p->err);
+            p->err.code = verify_item(p->item, d->queue->node->config->network, d->now_ms, &p->err);
 }
 
 static void verify_done(struct worker_job *job, bool cancelled)
@@ -98,7 +103,9 @@ static void verify_done(struct worker_job *job, bool cancelled)
     int rc = cancelled ? ERR_CLOSED : collateral_set_copy(n->stock, &d->stock);
     for (struct batch_item *p = d->entries; rc == 0 && p < d->entries + d->count; p++) {
         if (p->err.code == 0)
-            p->err.code = collateral_set_put(d->stock, p->item, d->now_ms, &p->is_new, &p->err);
+            p->err.code = collateral_issuers_check(n->shelf, p->item->label.name, &p->err);
+        if (p->err.code == 0)
+            p->err.code = collateral_builds_put(n->shelf, d->stock, p->item, d->now_ms, &p->is_new, &p->err);
         any = any || p->is_new;
     }
     d->job = (struct worker_job){.run = save_run, .done = save_done};

@@ -4,7 +4,9 @@
  *            next page ◀─ next batch ◀──┘ */
 #include "node/collateral/collateral_poll.h"
 #include "common/base/log.h"
+#include "common/collateral/collateral_builds.h"
 #include "common/collateral/collateral_expiry.h"
+#include "common/collateral/collateral_issuers.h"
 #include "node/documents/log_once.h"
 #include "node/documents/updater_plan.h"
 #include <stdlib.h>
@@ -28,6 +30,7 @@ struct collateral_poll {
         struct message *page;
         size_t next_label, asked, taken;
         uint8_t digest[HASH_LEN]; /* of the first page */
+        bool lacks_policy;        /* it skipped a signed item that a later policy may name */
         struct err why;           /* the first thing that went wrong */
     } call;
 };
@@ -72,7 +75,7 @@ static void ask_page(struct collateral_poll *r, struct bytes after)
 }
 
 /* An expired item is skipped permanently, so this uses only a time that the status confirms. */
-static bool is_wanted(const struct node *n, const struct msg_collateral_label *m)
+static bool is_wanted(const struct node *n, const struct msg_collateral_label *m, bool *lacks_policy)
 {
     struct collateral_label label = {"", m->serial, m->issued_ms, m->expires_ms};
     uint64_t passed_ms = 0;
@@ -80,7 +83,13 @@ static bool is_wanted(const struct node *n, const struct msg_collateral_label *m
         return false;
     memcpy(label.name, m->name.p, m->name.len);
     (void)!node_stamp(n, &passed_ms, NULL);
-    return m->expires_ms > passed_ms && collateral_set_lacks(n->stock, &label);
+    if (m->expires_ms <= passed_ms || !collateral_set_lacks(n->stock, &label))
+        return false;
+    int rc = collateral_builds_check(n->shelf, n->stock, label.name, NULL);
+    if (rc == 0)
+        rc = collateral_issuers_check(n->shelf, label.name, NULL);
+    *lacks_policy |= rc == ERR_POLICY;
+    return rc == 0;
 }
 
 static void ask_next(struct collateral_poll *r)
@@ -92,7 +101,7 @@ static void ask_next(struct collateral_poll *r)
     c->asked = 0;
     while (c->next_label < page->labels.count && c->asked < COLLATERAL_BATCH_MAX && bytes < COLLATERAL_BATCH_BYTES) {
         const struct msg_collateral_label *label = &page->labels.at[c->next_label++];
-        if (!is_wanted(r->node, label))
+        if (!is_wanted(r->node, label, &c->lacks_policy))
             continue;
         names[c->asked++].name = label->name;
         bytes += label->size;
@@ -147,7 +156,7 @@ static void on_page(struct collateral_poll *r, struct message *m)
         ask_next(r);
         return;
     }
-    if (c->why.code == 0)
+    if (c->why.code == 0 && !c->lacks_policy)
         memcpy(r->known_digests[r->tried], c->digest, HASH_LEN);
     end_call(r);
 }

@@ -2,7 +2,7 @@
 #ifndef ENFILADE_NODE_COLLATERAL_COLLATERAL_REPLY_H
 #define ENFILADE_NODE_COLLATERAL_COLLATERAL_REPLY_H
 
-#include "common/collateral/collateral_set.h"
+#include "node/base/node.h"
 
 #define COLLATERAL_REPLY_LABELS_MAX 1024u /* labels in a message, as in proto/shape.c */
 
@@ -15,5 +15,9 @@ struct collateral_reply {
 /* Answers a CollateralListGet with the next page of labels. Answers a CollateralGet with the requested items that
  * this node has, up to one batch. */
 void collateral_reply(const struct collateral_set *s, const struct message *question, struct collateral_reply *ret);
+/* The same for an operator, who can also ask for the samples of collateral_missing.h. */
+void collateral_reply_with_missing(struct node *n, const struct message *question, struct collateral_reply *ret);
+/* Takes over the samples of a visit that has ended. */
+void collateral_reply_note(struct node *n, struct collateral_notes *notes, const uint8_t address[16], bool is_guest);
 
 #endif

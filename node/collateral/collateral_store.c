@@ -38,7 +38,23 @@ static int write_item(struct store_txn *t, const struct collateral_item *item, s
     return rc;
 }
 
-/* Both sets are sorted and no name is ever removed, so one pass over them finds the changes. */
+/* Only old build statements are ever removed. */
+static int delete_removed(struct store_txn *t, const struct collateral_set *before, const struct collateral_set *next)
+{
+    for (size_t i = 0; i < collateral_set_count(before); i++) {
+        const char *name = collateral_set_at(before, i)->label.name;
+        char key[PREFIX_LEN + sizeof(name_text)];
+        if (collateral_set_find(next, bytes_str(name)) != NULL)
+            continue;
+        (void)snprintf(key, sizeof(key), PREFIX "%s", name);
+        int rc = store_delete(t, STORE_DOCUMENTS, bytes_str(key));
+        if (rc != 0 && rc != ERR_NOT_FOUND)
+            return rc;
+    }
+    return 0;
+}
+
+/* Both sets are sorted, so one pass over them finds the changes. */
 static int write_changes(struct store_txn *t, const struct collateral_set *before, const struct collateral_set *next,
                          struct err *err)
 {
@@ -51,7 +67,7 @@ static int write_changes(struct store_txn *t, const struct collateral_set *befor
         TRY(write_item(t, item, err));
         old = collateral_set_after(before, bytes_str(item->label.name));
     }
-    return 0;
+    return delete_removed(t, before, next);
 }
 
 int collateral_store_write(struct store *store, const struct collateral_set *before, const struct collateral_set *next,

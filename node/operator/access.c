@@ -3,6 +3,8 @@
  * An expired document still gives rights, and the system clock is used without the checks of node_now. Otherwise
  * nobody could log in to find such a fault or to publish the document that repairs it. */
 #include "node/operator/access.h"
+#include "common/collateral/collateral_builds.h"
+#include "common/collateral/collateral_issuers.h"
 #include "common/documents/approval_check.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
@@ -56,7 +58,10 @@ static unsigned rights_in_policies(const struct shelf *shelf, const uint8_t *key
 static unsigned rights_in_documents(const struct shelf *shelf, const uint8_t *key)
 {
     const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
-    return root != NULL ? rights_in_root(&root->root, key) | rights_in_policies(shelf, key) : 0;
+    bool signs =
+        collateral_builds_signer(shelf, NULL, key) != NULL || collateral_issuers_signer(shelf, NULL, key) != NULL;
+    unsigned as_signer = signs ? LOGIN_READ | LOGIN_BUILDS : 0;
+    return root != NULL ? rights_in_root(&root->root, key) | rights_in_policies(shelf, key) | as_signer : 0;
 }
 
 /* Otherwise a stolen key could invite itself, and keep reading after its removal. */

@@ -1,6 +1,8 @@
 /* requests: checks a caller's rights, and calls the handler of its request. */
 #include "node/operator/requests.h"
 #include "common/base/log.h"
+#include "common/evidence/build_statement.h"
+#include "common/evidence/issuer_keys.h"
 #include "common/net/identity.h"
 #include "node/collateral/collateral_reply.h"
 #include "node/coordination/coordination.h"
@@ -247,7 +249,7 @@ static int on_history(const struct call *c)
 static int on_collateral_get(const struct call *c)
 {
     struct collateral_reply found;
-    collateral_reply(c->node->stock, c->m, &found);
+    collateral_reply_with_missing(c->node, c->m, &found);
     return answer(c, &found.message);
 }
 
@@ -263,8 +265,23 @@ static void on_imported(void *arg, const struct msg_collateral_taken *taken)
     free(c);
 }
 
+/* A node never forgets an item's name, and anybody can make items under a root of their own (snp_keys.c). So a signer
+ * may send only the kinds of items whose number is limited for each signer. */
+static bool may_import(const struct call *c)
+{
+    const struct msg_collateral *m = &c->m->collateral;
+    if ((c->who->rights & (LOGIN_PUBLISH | CALLER_LOCAL)) != 0)
+        return true;
+    for (size_t i = 0; i < m->items.count; i++)
+        if (!bytes_is(m->items.at[i].format, BUILD_ITEM_FORMAT) && !bytes_is(m->items.at[i].format, ISSUER_KEYS_FORMAT))
+            return false;
+    return true;
+}
+
 static int on_import(const struct call *c)
 {
+    if (!may_import(c))
+        return ERR_REFUSED;
     struct call *kept = malloc(sizeof(*kept));
     if (kept == NULL)
         return ERR_NOMEM;
@@ -319,7 +336,7 @@ static const struct row {
     {MESSAGE_DENIALS_GET, LOGIN_AUDIT, on_records, NULL},
     {MESSAGE_COLLATERAL_LIST_GET, LOGIN_READ | CALLER_MEMBER, on_collateral_get, NULL},
     {MESSAGE_COLLATERAL_GET, LOGIN_READ | CALLER_MEMBER, on_collateral_get, NULL},
-    {MESSAGE_COLLATERAL, LOGIN_PUBLISH | CALLER_LOCAL, on_import, NULL},
+    {MESSAGE_COLLATERAL, LOGIN_PUBLISH | LOGIN_BUILDS | CALLER_LOCAL, on_import, NULL},
 };
 
 static const struct row *find_row(enum message_type type)

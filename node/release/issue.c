@@ -262,6 +262,7 @@ static void fill_entry(struct visit *v, uint64_t type)
                                               .link_hash = h(v->link_hash),
                                               .response_hash = h(v->response_hash)}};
     visit_approvals_add_to_entry(v, &v->append.entry);
+    visit_evidence_add_to_entry(v, &v->append.entry);
 }
 
 static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,

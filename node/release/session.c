@@ -536,6 +536,8 @@ static void on_ready(struct conn *c, void *arg)
     memcpy(s->peer.leaf_hash, peer.leaf_hash, HASH_LEN);
     memcpy(s->peer.key_hash, peer.key_hash, HASH_LEN);
     sha256(peer.issuer_der, s->peer.issuer_hash);
+    _Static_assert(sizeof(s->peer.uri) == sizeof(peer.uri), "both hold the same URIs");
+    memcpy(s->peer.uri, peer.uri, sizeof(s->peer.uri));
     s->peer.not_after_ms = peer.not_after_ms;
     s->is_device = peer_has_device_ca(shelf_find(s->host->visits->node->shelf, DOCUMENT_ROOT, BYTES_NONE), &s->peer);
     if (s->host->expiry_monitor != NULL && !peer.is_guest)

@@ -2,6 +2,7 @@
 #include "node/release/visit.h"
 #include "common/admission/holders.h"
 #include "common/base/mutant.h"
+#include "node/collateral/collateral_reply.h"
 #include "node/release/denial.h"
 #include "node/release/visit_inside.h"
 #include <assert.h>
@@ -49,6 +50,8 @@ static void visit_free(struct visit *v)
     for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
         document_unref(held[i]);
     collateral_set_unref(v->stock);
+    collateral_reply_note(v->node, &v->missing, v->peer.address, v->peer.is_guest);
+    free(v->builds);
     message_free(v->begin);
     message_free(v->attest_frame);
     message_free(v->grant_owner);
@@ -149,6 +152,7 @@ static int hand_over(struct visit *v)
     TRY(judge_today(v));
     if (v->changed)
         TRY(judge_chain(v));
+    TRY(visit_evidence_recheck(v));
     TRY(visit_approvals_recheck(v));
     struct message m = {.type = MESSAGE_RELEASE,
                         .release = {.link = {v->grant.link_body, v->entry, v->receipt}, .answer = v->grant.answer}};
@@ -350,6 +354,8 @@ static int start_appraisal(struct visit *v, const struct msg_attest *attest)
     v->attest = attest;
     v->stock = collateral_set_ref(v->node->stock);
     v->collateral = collateral_set_source(v->stock);
+    v->collateral.note_missing = collateral_missing_note;
+    v->collateral.notes = &v->missing;
     TRY(judge_attest(v));
     return await_worker(v, APPRAISING, visit_evidence_verify);
 }

@@ -31,12 +31,14 @@
 #ifndef ENFILADE_NODE_VISIT_H
 #define ENFILADE_NODE_VISIT_H
 
+#include "common/factors/spiffe.h"
 #include "node/release/visits.h"
 
 struct visit_peer {                                  /* what TLS and TCP say about the other end */
     uint8_t leaf_hash[HASH_LEN], key_hash[HASH_LEN]; /* the device's certificate and its key */
     uint8_t issuer_hash[HASH_LEN];                   /* SHA-256 of the certificate it chains to */
     uint8_t own_key_hash[HASH_LEN];                  /* SPKI of the leaf we showed on this connection */
+    char uri[SPIFFE_ID_MAX + 1];                     /* in its certificate, or "" */
     uint64_t not_after_ms;
     bool is_guest;  /* its certificate is self-signed */
     bool is_hybrid; /* the connection's key exchange included ML-KEM */

@@ -1,9 +1,12 @@
 /* visit_evidence: verifies that an Attest's evidence is bound to this visit and satisfies the stage's factors. */
 #include "common/admission/measurement_pin.h"
 #include "common/base/mutant.h"
+#include "common/collateral/collateral_builds.h"
 #include "common/documents/voucher.h"
+#include "common/factors/evidence.h"
 #include "common/factors/evidence_set.h"
 #include "node/release/visit_inside.h"
+#include <stdlib.h>
 #include <string.h>
 
 static struct bind_fields own_fields(const struct visit *v)
@@ -55,18 +58,54 @@ static int expected_report_data(struct visit *v, uint8_t ret[BIND_LEN])
     return 0;
 }
 
+static int keep_builds(struct visit *v, struct appraise_facts facts)
+{
+    struct builds_used used = {.count = 0};
+    facts.tree = &v->stage->factors;
+    evidence_list_builds(&facts, &used);
+    free(v->builds);
+    v->builds = NULL;
+    if (used.count == 0)
+        return 0;
+    v->builds = malloc(sizeof(*v->builds));
+    if (v->builds == NULL)
+        return err_set(&v->err, ERR_NOMEM, "out of memory");
+    v->builds->used = used;
+    for (size_t i = 0; i < used.count; i++) {
+        const struct build_used *u = &v->builds->used.at[i];
+        v->builds->named[i] =
+            (struct msg_document_version){bytes_str(u->type), bytes_str(u->name), u->version, BYTES_OF(u->hash)};
+    }
+    return 0;
+}
+
+int visit_evidence_recheck(struct visit *v)
+{
+    const struct build_facts builds = collateral_builds_facts(v->stock, v->status, BYTES_NONE);
+    return v->builds != NULL ? evidence_builds_recheck(&v->builds->used, &builds, &v->err) : 0;
+}
+
+void visit_evidence_add_to_entry(const struct visit *v, struct msg_entry *entry)
+{
+    entry->builds.at = v->builds != NULL ? v->builds->named : NULL;
+    entry->builds.count = v->builds != NULL ? v->builds->used.count : 0;
+}
+
 static int evaluate_factors(struct visit *v, const struct appraise_evidence *evidence, size_t evidence_count)
 {
     const struct voucher_check check = {v->node->config->network, v->device, &v->stage->factors, v->status, v->now_ms};
+    const struct build_facts builds = collateral_builds_facts(v->stock, v->status, v->attest->pcr_signatures);
     struct vouchers vouchers;
     vouchers_verify(&check, v->attest->vouchers, &vouchers);
     struct appraise_facts f = {.device = v->device,
                                .device_key = v->peer.key_hash,
                                .device_ca = v->peer.is_guest ? NULL : v->peer.issuer_hash,
+                               .spiffe_id = spiffe_id_of(v->peer.uri),
                                .compares_any_chip = v->status->status.level >= LEVEL_DEVICES,
                                .vouchers = &vouchers,
                                .now_ms = v->now_ms,
                                .evidence = evidence,
+                               .builds = &builds,
                                .evidence_count = evidence_count};
     memcpy(f.address, v->peer.address, sizeof(f.address));
     bool needs_approvals = approvals_in(&v->stage->factors) != NULL;
@@ -80,6 +119,7 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
         return err_set(&v->err, ERR_POLICY, "the policy's factors cannot be evaluated");
     if (v->verdict->code != 0)
         return err_set(&v->err, v->verdict->code, "stage %s: %s", v->stage->name, err_advice_text(v->verdict->code));
+    TRY(keep_builds(v, f));
     return needs_approvals ? visit_approvals_verify(v, f.all_approve) : 0;
 }
 
@@ -92,6 +132,7 @@ int visit_evidence_verify(struct visit *v)
     if (v->changed)
         TRY(judge_walk(v));
     v->changed = false;
+    p.collateral.is_before_level_3 = v->status->status.level < LEVEL_DEVICES;
     TRY(expected_report_data(v, bind));
     if (a->evidence.count > APPRAISE_EVIDENCE_MAX)
         return err_set(&v->err, ERR_EVIDENCE, "more than %d pieces of evidence", APPRAISE_EVIDENCE_MAX);

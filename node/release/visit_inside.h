@@ -7,6 +7,7 @@
 
 #include "common/admission/appraise.h"
 #include "common/documents/approval.h"
+#include "common/factors/evidence_builds.h"
 #include "common/ledger/links.h"
 #include "node/release/grant.h"
 #include "node/release/quota.h"
@@ -62,6 +63,11 @@ struct visit {
     struct visit_approvals *approved; /* visit_approvals.c's; NULL: the stage asks nobody */
     struct collateral collateral;     /* as it was when the Attest came: a worker reads it */
     struct collateral_set *stock;     /* held for that */
+    struct collateral_notes missing;  /* what the worker did not find in it */
+    struct visit_builds {
+        struct builds_used used;
+        struct msg_document_version named[BUILDS_USED_MAX]; /* views of `used`, for the entry */
+    } * builds;                                             /* owned; NULL unless signers admitted the workload */
 
     struct queue_ticket ticket;
     struct worker_job job;
@@ -114,7 +120,9 @@ void visit_log_denial(const struct visit *v, struct bytes denial_id);
 
 /* ---- visit_evidence.c */
 
-MUST_CHECK int visit_evidence_verify(struct visit *v); /* worker */
+MUST_CHECK int visit_evidence_verify(struct visit *v);  /* worker */
+MUST_CHECK int visit_evidence_recheck(struct visit *v); /* its builds, against the current status */
+void visit_evidence_add_to_entry(const struct visit *v, struct msg_entry *entry);
 
 /* ---- visit_approvals.c; but for visit_approvals_verify they do nothing where the stage asks nobody */
 

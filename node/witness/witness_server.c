@@ -123,7 +123,8 @@ int witness_server_start(const struct node *n, uv_loop_t *loop, struct witness_s
         free(d);
         return err_set(err, ERR_NOMEM, "cannot start the witness: out of memory or threads");
     }
-    const struct http_handlers handlers = {on_get, on_post, "text/plain; charset=utf-8", d};
+    const struct http_handlers handlers = {
+        .get = on_get, .post = on_post, .content_type = "text/plain; charset=utf-8", .arg = d};
     d->node = n;
     *ret = d;
     TRY(cosigner_open(n->config, &d->cosigner, err));
