@@ -9,7 +9,8 @@
 #include <stdatomic.h>
 
 #define ATTEST_BIND_LEN 64
-#define ATTEST_PIECES_MAX 24 /* of one visit */
+#define ATTEST_PIECES_MAX 24            /* of one visit */
+#define ATTEST_BYTES_MAX (255u * 1024u) /* total size of the evidence; the message is limited to 256 KiB */
 
 struct attest_job {
     const char *format;
@@ -25,10 +26,11 @@ struct attester_kind { /* <name>_attester */
     const char *source;  /* for people: "the TPM" */
     const char *keys;    /* of its settings, beside kind and formats: "device, key" */
     const char *formats; /* that it may make, spelled alike; NULL: any, and `auto` leaves it out */
+    bool is_named_only;  /* `auto` leaves it out */
     /* The settings outlive *ret. ERR_UNAVAILABLE: its device is not there, but may come;
      * ERR_NOT_FOUND: this is another sort of machine; ERR_CONFIG. */
     MUST_CHECK int (*open)(const char *const *settings, void **ret, struct err *err);
-    /* Appends the data of one Evidence; nothing when it cannot make that format. */
+    /* Appends the data of one Evidence, or Pieces for several; nothing when it cannot make that format. */
     MUST_CHECK int (*make)(void *attester, const struct attest_job *job, struct buf *out, struct err *err);
     void (*close)(void *attester);
 };

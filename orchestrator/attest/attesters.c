@@ -1,9 +1,12 @@
 /* attesters: passes each wanted format to the attesters that can produce it. */
 #include "orchestrator/attest/attesters.h"
+#include "common/base/clock.h"
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LIST_MAX 512
+#define QUOTE_ASSUMED_MS 2000u /* until the first quote: that of a throttled SEV-SNP host */
 
 struct member {
     const struct attester_kind *kind;
@@ -16,17 +19,37 @@ struct attesters {
     size_t count;
     atomic_size_t latest;
     atomic_bool stop;
+    atomic_uint references;
+    _Atomic uint64_t quote_ms;
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    bool is_in_use; /* under the lock */
 };
 
 int attesters_new(struct attesters **ret, struct err *err)
 {
     *ret = calloc(1, sizeof(**ret));
-    return *ret != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (*ret == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    **ret = (struct attesters){.references = 1,
+                               .quote_ms = QUOTE_ASSUMED_MS,
+                               .lock = PTHREAD_MUTEX_INITIALIZER,
+                               .changed = PTHREAD_COND_INITIALIZER};
+    return 0;
+}
+
+struct attesters *attesters_ref(struct attesters *all)
+{
+    if (all != NULL)
+        all->references++;
+    return all;
 }
 
 void attesters_free(struct attesters *all)
 {
-    for (size_t i = 0; all != NULL && i < all->count; i++) {
+    if (all == NULL || --all->references > 0)
+        return;
+    for (size_t i = 0; i < all->count; i++) {
         if (all->at[i].attester != NULL)
             all->at[i].kind->close(all->at[i].attester);
         free(all->at[i].settings);
@@ -51,7 +74,9 @@ static bool is_auto(const char *const *settings)
 
 static bool is_meant(const struct attester_kind *kind, const char *const *settings)
 {
-    return is_auto(settings) ? kind->formats != NULL : kind == attester_find(settings_at(settings, "kind", 0));
+    if (is_auto(settings))
+        return kind->formats != NULL && !kind->is_named_only;
+    return kind == attester_find(settings_at(settings, "kind", 0));
 }
 
 static int check_kind(const char *const *settings, struct err *err)
@@ -145,6 +170,40 @@ static int keep(const char *format, struct buf *data, struct attest_result *out,
     return 0;
 }
 
+static int add_piece(const char *format, const struct msg_piece *m, struct buf *batch, struct attest_result *out,
+                     struct err *err)
+{
+    struct piece piece;
+    struct buf one;
+    TRY(piece_view(m, &piece, err));
+    buf_init(&one, EVIDENCE_MAX);
+    int rc = piece_pack(&piece, &one, err);
+    if (rc == 0 && batch->len + one.len > EVIDENCE_MAX) {
+        rc = keep(format, batch, out, err);
+        buf_done(batch);
+        buf_init(batch, EVIDENCE_MAX);
+    }
+    buf_put(batch, buf_view(&one));
+    buf_done(&one);
+    return rc == 0 && !buf_ok(batch) ? ERR_NOMEM : rc;
+}
+
+/* Eight GPUs do not fit into one Evidence, so their pieces are sent in several. */
+static int keep_split(const char *format, struct bytes data, struct attest_result *out, struct err *err)
+{
+    struct message *m = NULL;
+    struct buf batch;
+    int rc = message_unpack(MESSAGE_PIECES, data, &m, err);
+    buf_init(&batch, EVIDENCE_MAX);
+    for (size_t i = 0; rc == 0 && i < m->pieces.pieces.count; i++)
+        rc = add_piece(format, &m->pieces.pieces.at[i], &batch, out, err);
+    if (rc == 0)
+        rc = keep(format, &batch, out, err);
+    buf_done(&batch);
+    message_free(m);
+    return rc;
+}
+
 static int ask(struct member *m, const struct attest_job *job, struct attest_result *out, struct err *err)
 {
     struct buf data;
@@ -153,15 +212,16 @@ static int ask(struct member *m, const struct attest_job *job, struct attest_res
         return 0;
     if (rc != 0 || job->bind == NULL)
         return rc == ERR_NOT_FOUND ? ERR_CONFIG : rc;
-    buf_init(&data, EVIDENCE_MAX);
+    buf_init(&data, ATTEST_BYTES_MAX);
     rc = m->kind->make(m->attester, job, &data, err);
     if (rc == 0 && data.len > 0)
-        rc = keep(job->format, &data, out, err);
+        rc = data.len > EVIDENCE_MAX ? keep_split(job->format, buf_view(&data), out, err)
+                                     : keep(job->format, &data, out, err);
     buf_done(&data);
     return rc;
 }
 
-int attesters_make(struct attesters *all, const struct attest_order *order, struct attest_result *out, struct err *err)
+static int ask_all(struct attesters *all, const struct attest_order *order, struct attest_result *out, struct err *err)
 {
     for (size_t w = 0; w < order->count; w++) {
         struct attest_job job = {order->wants[w].format, order->bound ? order->bind : NULL, order->wants[w].registers,
@@ -180,6 +240,40 @@ int attesters_make(struct attesters *all, const struct attest_order *order, stru
     return 0;
 }
 
+/* attesters_stop ends the wait, so that one call that hangs does not make the other threads hang too. */
+static bool await_turn(struct attesters *all)
+{
+    pthread_mutex_lock(&all->lock);
+    while (all->is_in_use && !all->stop)
+        pthread_cond_wait(&all->changed, &all->lock);
+    bool has_turn = !all->stop;
+    all->is_in_use |= has_turn;
+    pthread_mutex_unlock(&all->lock);
+    return has_turn;
+}
+
+int attesters_make(struct attesters *all, const struct attest_order *order, struct attest_result *out, struct err *err)
+{
+    if (!await_turn(all))
+        return err_set(err, ERR_CANCELLED, "the attesters are being closed");
+    uint64_t began_ms = clock_system_monotonic_ms();
+    int rc = ask_all(all, order, out, err);
+    uint64_t spent_ms = clock_system_monotonic_ms() - began_ms + 1;
+    /* A throttled host answers the first request at once, so one fast quote only halves the estimate. */
+    if (rc == 0 && order->bound)
+        all->quote_ms = spent_ms > all->quote_ms ? spent_ms : (spent_ms + all->quote_ms) / 2;
+    pthread_mutex_lock(&all->lock);
+    all->is_in_use = false;
+    pthread_cond_signal(&all->changed);
+    pthread_mutex_unlock(&all->lock);
+    return rc;
+}
+
+uint64_t attesters_quote_ms(const struct attesters *all)
+{
+    return all->quote_ms;
+}
+
 void attest_result_done(struct attest_result *r)
 {
     for (; r->count > 0; r->count--)
@@ -188,7 +282,10 @@ void attest_result_done(struct attest_result *r)
 
 void attesters_stop(struct attesters *all)
 {
+    pthread_mutex_lock(&all->lock);
     all->stop = true;
+    pthread_cond_broadcast(&all->changed);
+    pthread_mutex_unlock(&all->lock);
 }
 
 struct attester_name attesters_latest(const struct attesters *all)

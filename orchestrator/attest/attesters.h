@@ -1,15 +1,15 @@
 /* attesters: asks all attesters of a workload for the evidence of one visit.
  *
- * An attester is opened when a format that it can produce is first needed. Use the set from one thread at a time. */
+ * An attester is opened when a format that it can produce is first needed. Threads may share a set. Their calls of
+ * attesters_make then take turns, because a TPM serves one caller at a time. */
 #ifndef ENFILADE_ATTEST_ATTESTERS_H
 #define ENFILADE_ATTEST_ATTESTERS_H
 
 #include "orchestrator/attest/attest.h"
 
-#define ATTESTERS_MAX 16 /* `auto` counts once for each kind that it tries */
+#define ATTESTERS_MAX 20 /* `auto` counts once for each kind that it tries */
 #define ATTEST_WANTS_MAX 16
-#define ATTEST_EVIDENCE_MAX 8           /* as in proto/shape.c */
-#define ATTEST_BYTES_MAX (255u * 1024u) /* total size of the evidence; the message is limited to 256 KiB */
+#define ATTEST_EVIDENCE_MAX 8 /* as in proto/shape.c */
 
 struct attest_order {
     struct attest_want {
@@ -33,7 +33,8 @@ void attest_result_done(struct attest_result *r);
 
 struct attesters;
 MUST_CHECK int attesters_new(struct attesters **ret, struct err *err);
-void attesters_free(struct attesters *all); /* closes them, which may block; NULL is fine */
+struct attesters *attesters_ref(struct attesters *all); /* another reference; NULL is fine */
+void attesters_free(struct attesters *all); /* the last reference closes them, which may block; NULL is fine */
 /* Both copy the settings and do not touch any device. Errors: ERR_CONFIG, ERR_NOMEM. */
 MUST_CHECK int attesters_add(struct attesters *all, const char *const *settings, struct err *err);
 MUST_CHECK int attesters_add_kind(struct attesters *all, const struct attester_kind *kind, const char *const *settings,
@@ -45,7 +46,8 @@ MUST_CHECK int attesters_make(struct attesters *all, const struct attest_order *
 
 /* These may be called from another thread. */
 bool attesters_may_make(const struct attesters *all, const struct attest_order *order);
-void attesters_stop(struct attesters *all); /* makes attesters return early where they can */
+void attesters_stop(struct attesters *all);               /* makes attesters return early where they can */
+uint64_t attesters_quote_ms(const struct attesters *all); /* an estimate of one call of attesters_make; never 0 */
 struct attester_name {
     const char *label, *source; /* its device, program or kind, and the kind's `source` */
 };

@@ -50,7 +50,7 @@ static int check_size(const char *folder, const char *format, struct err *err)
 {
     struct err why = {0};
     struct buf so_far;
-    buf_init(&so_far, EVIDENCE_MAX);
+    buf_init(&so_far, ATTEST_BYTES_MAX);
     int rc = evidence_dir_read(folder, format, &so_far, &why);
     buf_done(&so_far);
     return rc == ERR_TOO_LONG ? err_set(err, ERR_CONFIG, "its output: %s", why.text) : 0;

@@ -40,8 +40,9 @@ int evidence_dir_read_file(int folder, const char *name, struct buf *out)
 
 static int too_much(struct err *err)
 {
-    return err_set(err, ERR_TOO_LONG, "more than %u KiB, %d files of a piece, or %d pieces", EVIDENCE_MAX / 1024,
-                   PIECE_PARTS_MAX, ATTEST_PIECES_MAX);
+    return err_set(err, ERR_TOO_LONG,
+                   "more than %u KiB or %d files in a piece, or more than %u KiB or %d pieces in all",
+                   EVIDENCE_MAX / 1024, PIECE_PARTS_MAX, ATTEST_BYTES_MAX / 1024, ATTEST_PIECES_MAX);
 }
 
 static int by_name(const void *a, const void *b)
@@ -97,7 +98,9 @@ static int read_entries(struct reading *r, int folder, bool is_top, struct listi
         return 0;
     if (++r->piece_count > ATTEST_PIECES_MAX)
         return too_much(err);
-    return piece_pack(&l->piece, r->out, err);
+    size_t len_before = r->out->len;
+    int rc = piece_pack(&l->piece, r->out, err);
+    return rc == ERR_TOO_LONG || r->out->len - len_before > EVIDENCE_MAX ? too_much(err) : rc;
 }
 
 static int read_folder(struct reading *r, int parent, const char *name, struct err *err)

@@ -1,16 +1,28 @@
 /* tpm2: the attesters of format tpm2: any TPM, and Google's with the key that Google certifies. */
 #include "orchestrator/attest/attest.h"
 #include "orchestrator/attest/cert_bundle.h"
+#include "orchestrator/attest/google_chain.h"
 #include "orchestrator/attest/tpm.h"
 #include "orchestrator/attest/tpm_key.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define PCR_COUNT 24
+#define OPTIONAL_MS 2000 /* for a chain that the policy may not need */
+#define PAUSE_MS 60000   /* before such a chain is requested again */
+
+struct download { /* of Google's chain */
+    bool is_due;
+    bool is_optional;       /* with `auto`, the policy may ask only for the enrolled key */
+    struct metadata mirror; /* if its name is NULL, Google is asked */
+    uint64_t timeout_ms;
+    struct time_limit pause;
+};
 
 struct tpm2 {
     struct tpm *tpm;
     struct buf certificate, chain; /* of the attestation key: DER, PEM; may be empty */
+    struct download download;
 };
 
 /* Source of the NV indexes: google/go-tpm-tools, client/handles.go. */
@@ -96,14 +108,50 @@ static int tpm2_open(const char *const *settings, void **ret, struct err *err)
     return rc != 0 ? err_set(err, rc == ERR_NOT_FOUND ? ERR_CONFIG : rc, "%s", why.text) : 0;
 }
 
+static int plan_download(const char *const *settings, struct download *d, struct err *err)
+{
+    const char *service = settings_at(settings, "chain_service", 0);
+    d->is_due = settings_at(settings, "chain", 0) == NULL && (service == NULL || strcmp(service, "none") != 0);
+    d->is_optional = strcmp(settings_text(settings, "kind", ""), "auto") == 0;
+    d->timeout_ms = TIME_LIMIT_MS_DEFAULT;
+    TRY(settings_number(settings, "timeout_ms", 1, TIME_LIMIT_MS_MAX, &d->timeout_ms, err));
+    if (d->is_optional && d->timeout_ms > OPTIONAL_MS)
+        d->timeout_ms = OPTIONAL_MS;
+    if (d->is_due && service != NULL && metadata_init(&d->mirror, service, NULL) != 0)
+        return err_set(err, ERR_CONFIG, "chain_service: '%s' must be IPV4, IPV4:PORT or none", service);
+    return 0;
+}
+
+static int download_chain(struct tpm2 *a, const atomic_bool *stop, struct err *err)
+{
+    struct download *d = &a->download;
+    struct err why = {0};
+    if (!d->is_due || (d->pause.span_ms != 0 && time_limit_check(&d->pause, NULL) == 0))
+        return 0;
+    const struct time_limit limit = time_limit_start(d->timeout_ms, stop);
+    int rc = google_chain_fetch(buf_view(&a->certificate), d->mirror.name != NULL ? &d->mirror : NULL, &limit,
+                                &a->chain, &why);
+    d->is_due = rc != 0;
+    if (d->is_optional)
+        d->pause = time_limit_start(PAUSE_MS, NULL);
+    if (rc == 0 || d->is_optional)
+        return 0;
+    return err_set(err, rc, "cannot download Google's certificates: %s. Allow HTTP to Google, or set `chain`",
+                   why.text);
+}
+
 static int gcp_open(const char *const *settings, void **ret, struct err *err)
 {
+    struct download download = {.is_due = false};
+    TRY(plan_download(settings, &download, err));
     for (size_t i = 0; i < sizeof(google_keys) / sizeof(google_keys[0]); i++) {
         const struct google_key *k = &google_keys[i];
         struct err why = {0};
         if (strcmp(settings_text(settings, "key", k->type), k->type) != 0)
             continue;
         int rc = open_key(settings, k->template, k->certificate, ret, &why);
+        if (rc == 0)
+            ((struct tpm2 *)*ret)->download = download;
         if (rc != ERR_NOT_FOUND)
             return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
     }
@@ -150,8 +198,9 @@ static int pack(const struct tpm2 *a, const struct attest_job *job, const struct
 
 static int tpm2_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
 {
-    const struct tpm2 *a = attester;
+    struct tpm2 *a = attester;
     struct tpm_quote q;
+    TRY(download_chain(a, job->stop, err));
     int rc = tpm_quote(a->tpm, job->bind, job->registers, &q, err);
     if (rc == 0)
         rc = pack(a, job, &q, out, err);
@@ -172,7 +221,7 @@ const struct attester_kind tpm2_attester = {
 const struct attester_kind gcp_attester = {
     .name = "gcp",
     .source = "the TPM",
-    .keys = "device, key, chain",
+    .keys = "device, key, chain, chain_service, timeout_ms",
     .formats = "tpm2",
     .open = gcp_open,
     .make = tpm2_make,

@@ -2,9 +2,10 @@
  *
  * mkdir creates an entry. Each write to it increments `generation`, and reading `outblob` asks the firmware for a
  * report. We remove the entry after each report, so a workload that is killed later leaves none behind. Source:
- * Linux, drivers/virt/coco/tsm.c. */
+ * Linux, drivers/virt/coco/tsm.c. Kernels before 6.7 have no configfs-tsm, and there SEV-SNP uses sev_guest.h. */
 #include "common/base/rng.h"
 #include "orchestrator/attest/evidence_dir.h"
+#include "orchestrator/attest/sev_guest.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -42,6 +43,8 @@ struct tsm {
     const char *folder;
     const struct provider *provider;
     uint64_t privlevel;
+    const char *sev_guest; /* NULL, or the device that is used in place of the folder */
+    bool may_rise;         /* that device does not tell its lowest level, and the settings name none */
 };
 
 struct entry {
@@ -57,7 +60,7 @@ static int refuse_folder(const char *folder, int error, struct err *err)
     if (error == ENOENT || error == ENXIO)
         return err_set(err, ERR_UNAVAILABLE,
                        "%s provides no reports yet: is this a confidential VM, is configfs mounted, and is sev-guest, "
-                       "tdx-guest or arm-cca-guest loaded?",
+                       "tdx-guest or arm-cca-guest loaded? TDX needs Linux 6.7 or later",
                        folder);
     return err_set(err, ERR_CONFIG, "%s: %s: reports require root, and configfs must be mounted writable", folder,
                    strerror(error));
@@ -153,15 +156,37 @@ static int identify(const struct entry *e, struct tsm *t, struct err *err)
     return t->provider->is_snp ? choose_privlevel(e, t, err) : 0;
 }
 
+static int open_folder(struct tsm *t, struct err *err)
+{
+    struct entry e;
+    TRY(entry_open(t->folder, &e, err));
+    int rc = identify(&e, t, err);
+    entry_close(&e);
+    return rc;
+}
+
+/* Returns NULL if there is none. Who names only a folder has chosen configfs-tsm. `auto` skips a device that this user
+ * may not open, so that its other attesters go on working. */
+static const char *find_sev_guest(const char *const *settings)
+{
+    const char *path = settings_text(settings, "sev_guest", settings_at(settings, "tsm", 0) ? NULL : SEV_GUEST_DEFAULT);
+    bool is_auto = strcmp(settings_text(settings, "kind", ""), "auto") == 0;
+    return path != NULL && access(path, is_auto ? R_OK | W_OK : F_OK) == 0 ? path : NULL;
+}
+
 static int tsm_open(const char *const *settings, void **ret, struct err *err)
 {
-    struct tsm t = {settings_text(settings, "tsm", FOLDER_DEFAULT), NULL, PRIVLEVEL_FLOOR};
-    struct entry e;
+    struct tsm t = {.folder = settings_text(settings, "tsm", FOLDER_DEFAULT), .privlevel = PRIVLEVEL_FLOOR};
+    struct err why = {0};
     TRY(settings_number(settings, "privlevel", 0, PRIVLEVEL_MAX, &t.privlevel, err));
-    TRY(entry_open(t.folder, &e, err));
-    int rc = identify(&e, &t, err);
-    entry_close(&e);
-    TRY(rc);
+    int rc = open_folder(&t, &why);
+    if (rc == ERR_UNAVAILABLE && (t.sev_guest = find_sev_guest(settings)) != NULL) {
+        t.provider = &providers[0];
+        t.may_rise = t.privlevel == PRIVLEVEL_FLOOR;
+        t.privlevel = t.may_rise ? 0 : t.privlevel;
+    } else if (rc != 0) {
+        return err_set(err, rc, "%s", why.text);
+    }
     struct tsm *copy = malloc(sizeof(*copy));
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -192,9 +217,9 @@ static struct bytes find_certificate(struct bytes table, const char *guid)
     return BYTES_NONE;
 }
 
-static int pack(const struct provider *provider, const struct entry *e, struct buf *out, struct err *err)
+static int pack(const struct provider *provider, struct bytes report, struct bytes table, struct buf *out,
+                struct err *err)
 {
-    struct bytes report = buf_view(&e->outblob), table = buf_view(&e->auxblob);
     struct piece p = {.format = bytes_str(provider->format)};
     piece_add(&p, provider->part, report);
     if (provider->is_snp && report.len > SNP_FLAGS_AT) {
@@ -224,19 +249,39 @@ static int ask(const struct tsm *t, struct entry *e, const uint8_t *bind, struct
     return 0;
 }
 
+static int make_by_folder(const struct tsm *t, const uint8_t *bind, struct buf *out, struct err *err)
+{
+    struct entry e;
+    TRY(entry_open(t->folder, &e, err));
+    int rc = ask(t, &e, bind, err);
+    if (rc == 0)
+        rc = pack(t->provider, buf_view(&e.outblob), buf_view(&e.auxblob), out, err);
+    entry_close(&e);
+    return rc;
+}
+
+static int make_by_device(struct tsm *t, const uint8_t *bind, struct buf *out, struct err *err)
+{
+    struct buf report, table;
+    buf_init(&report, EVIDENCE_MAX);
+    buf_init(&table, EVIDENCE_MAX);
+    int rc = sev_guest_report(t->sev_guest, bind, t->may_rise, &t->privlevel, &report, &table, err);
+    if (rc == 0)
+        rc = pack(t->provider, buf_view(&report), buf_view(&table), out, err);
+    buf_done(&report);
+    buf_done(&table);
+    return rc;
+}
+
 static int tsm_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
 {
-    const struct tsm *t = attester;
+    struct tsm *t = attester;
     if (strcmp(job->format, t->provider->format) != 0)
         return 0;
     for (unsigned tries = 1;; tries++) {
         struct err why = {0};
-        struct entry e;
-        TRY(entry_open(t->folder, &e, err));
-        int rc = ask(t, &e, job->bind, &why);
-        if (rc == 0)
-            rc = pack(t->provider, &e, out, &why);
-        entry_close(&e);
+        int rc =
+            t->sev_guest != NULL ? make_by_device(t, job->bind, out, &why) : make_by_folder(t, job->bind, out, &why);
         if (rc == 0)
             return 0;
         if (rc != ERR_BUSY || tries == TRIES)
@@ -248,7 +293,7 @@ static int tsm_make(void *attester, const struct attest_job *job, struct buf *ou
 const struct attester_kind tsm_attester = {
     .name = "tsm",
     .source = "configfs-tsm",
-    .keys = "tsm, privlevel",
+    .keys = "tsm, sev_guest, privlevel",
     .formats = "snp, tdx, cca",
     .open = tsm_open,
     .make = tsm_make,

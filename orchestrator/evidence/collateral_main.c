@@ -1,150 +1,231 @@
 /* collateral_main: the program enfilade-collateral, the only one that contacts the hardware vendors. */
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/options.h"
+#include "common/collateral/collateral_file.h"
 #include "orchestrator/evidence/evidence_file.h"
-#include "orchestrator/evidence/vendor_http.h"
-#include <jansson.h>
+#include "orchestrator/evidence/fetch_run.h"
+#include <errno.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#define OUTPUT_MAX (256u * 1024u * 1024u)
+#define KEPT_MAX 4096u /* samples in the directory of --keep */
 
 static const char help[] =
-    "enfilade-collateral --out FILE [--url SERVICE=URL]... [--json] EVIDENCE...\n"
+    "enfilade-collateral --out FILE [options] EVIDENCE...\n"
     "\n"
     "Downloads from the hardware vendors the collateral that nodes need to verify evidence like EVIDENCE. It verifies\n"
     "the collateral and writes it to one file for `enfilade collateral import`. Each EVIDENCE is a file or a\n"
-    "directory, and may be of any age.\n"
+    "directory, and may be of any age. It may also be a manifest of NVIDIA (*.xml).\n"
     "\n"
     "  --out FILE         The output file. It is replaced unless nothing could be downloaded.\n"
-    "  --url SERVICE=URL  Use this mirror for the service amd, intel, intel-root or nvidia.\n"
+    "  --samples DIR      Use each entry of this directory as EVIDENCE, if the directory exists.\n"
+    "  --missing FILE     Also use the evidence from `enfilade collateral missing --out FILE`. Anybody can have sent\n"
+    "                     it, so a failure is only a warning, unless a service is down.\n"
+    "  --keep DIR         Save the evidence of --missing here if its collateral must be renewed, and use what\n"
+    "                     earlier runs saved.\n"
+    "  --manifests DIR    Download the manifests for the driver and the VBIOS of each GPU into this directory.\n"
+    "  --url SERVICE=URL  Use this mirror for the service amd, intel, intel-root, nvidia or nvidia-rim.\n"
     "  --json             Print the items and their expiry as JSON.\n"
     "\n"
     "The program honours https_proxy. It never follows a URL that appears in evidence.\n"
+    "It gives up on a service after three failures in a row, and on all after 40 minutes, and writes what it has.\n"
     "Exit codes: 0 done, 2 usage, 3 evidence or a response is refused, 4 a service does not answer.\n";
 
-struct answer { /* a cached response, because many machines need the same CRL */
-    struct answer *next;
-    uint8_t question[HASH_LEN];
-    struct bytes body, header;
-    struct err err;
+struct command {
+    const char *out, *samples, *missing, *keep, *manifests;
+    struct fetch_run run;
+    json_t *renewed; /* as keys, the items for which later runs have a sample */
+    size_t kept_count;
+    int exit_code; /* of the first failure */
 };
-
-struct run {
-    const char *out;
-    bool json;
-    json_t *urls, *items; /* URLs by service, and expiry times by item name */
-    struct answer *answers;
-    struct verification owner; /* of the answers */
-    struct buf file;
-};
-
-static int ask(void *arg, struct verification *q, const struct fetch_request *r, struct bytes *ret_body,
-               struct bytes *ret_header)
-{
-    struct run *run = arg;
-    struct answer *a = run->answers;
-    const char *url = json_string_value(json_object_get(run->urls, r->service));
-    uint8_t question[HASH_LEN];
-    struct th *t = th_begin("memo/fetch");
-    th_add_str(t, r->service);
-    th_add_str(t, r->path);
-    th_add(t, r->post);
-    th_finish(t, question);
-    while (a != NULL && memcmp(a->question, question, HASH_LEN) != 0)
-        a = a->next;
-    if (a == NULL) {
-        a = verification_alloc(&run->owner, sizeof(*a));
-        if (a == NULL)
-            return err_set(q->err, ERR_NOMEM, "out of memory");
-        memcpy(a->question, question, HASH_LEN);
-        a->next = run->answers;
-        run->answers = a;
-        run->owner.err = &a->err;
-        fprintf(stderr, "asking %s for %.72s\n", r->service, r->path);
-        a->err.code = vendor_http_request(&run->owner, url != NULL ? url : r->default_url, r, &a->body, &a->header);
-    }
-    *ret_body = a->body;
-    if (ret_header != NULL)
-        *ret_header = a->header;
-    *q->err = a->err;
-    return a->err.code;
-}
-
-static int keep(void *arg, struct verification *q, const struct piece *item)
-{
-    struct run *run = arg;
-    struct collateral_label label;
-    char until[CLOCK_TEXT_LEN + 1];
-    TRY(evidence_endorse(item, clock_system_now_ms(), &label, q->err));
-    if (json_object_get(run->items, label.name) != NULL)
-        return 0;
-    TRY(piece_pack(item, &run->file, q->err));
-    clock_text(label.expires_ms, until);
-    q->is_out_of_memory |= json_object_set_new(run->items, label.name, json_string(until)) != 0;
-    if (!run->json)
-        printf("%s until %s\n", label.name, until);
-    return 0;
-}
-
-static int fetch_for(struct run *run, const char *path, struct err *err)
-{
-    struct evidence_file x = {.format = NULL};
-    int rc = evidence_file_open(&x, path, NULL, err);
-    if (rc == 0 && x.format->fetch == NULL) {
-        fprintf(stderr, "%s: %s has no collateral\n", path, x.format->name);
-    } else if (rc == 0) {
-        struct verification q = evidence_file_inquiry(&x, clock_system_now_ms(), err);
-        verification_begin(&q);
-        rc = verification_end(&q, x.format->fetch(&q, &(struct fetcher){ask, keep, run}));
-        claims_done(&q.claims);
-    }
-    evidence_file_close(&x);
-    return rc != 0 ? err_wrap(err, rc, "%s", path) : 0;
-}
-
-static int report_error(int rc, const struct err *err)
-{
-    if (rc == 0)
-        return EXIT_DONE;
-    fprintf(stderr, "enfilade-collateral: %s\n", err->text);
-    return (int)err_exit(rc);
-}
 
 /* A failure for one machine does not stop the collateral of the others from being renewed. */
-static int fetch_all(struct run *run, const char *const *paths)
+static void report(struct command *c, int rc, const struct err *err)
 {
-    struct err err = {.code = 0};
-    int code = EXIT_DONE;
-    for (; *paths != NULL; paths++) {
-        err = (struct err){.code = 0};
-        int one = report_error(fetch_for(run, *paths, &err), &err);
-        code = code != EXIT_DONE ? code : one;
-    }
-    if (run->file.len > 0)
-        TRY(report_error(file_write(run->out, buf_view(&run->file), 0644, &err), &err));
-    if (run->json && (json_dumpf(run->items, stdout, 0) != 0 || putchar('\n') == EOF))
-        return EXIT_INTERNAL;
-    return code;
+    if (rc == 0)
+        return;
+    fprintf(stderr, "enfilade-collateral: %s\n", err->text);
+    if (c->exit_code == EXIT_DONE)
+        c->exit_code = (int)err_exit(rc);
 }
 
-static bool take_url(struct run *run, const char *option)
+/* ---- the operator's samples */
+
+static int fetch_for_manifest(struct command *c, struct bytes xml, struct err *err)
+{
+    struct piece piece = {.format = bytes_str("nvidia")};
+    piece_add(&piece, "manifest.xml", xml);
+    return fetch_run_piece(&c->run, &piece, err);
+}
+
+static int save_manifest(struct command *c, const char *id, struct err *err)
+{
+    char name[NAME_MAX], path[PATH_MAX];
+    struct bytes xml;
+    (void)snprintf(name, sizeof(name), "%s.xml", id);
+    TRY(fetch_run_manifest(&c->run, id, &xml, err));
+    TRY(file_make_folder(c->manifests, 0755, err));
+    TRY(file_join(c->manifests, name, path, sizeof(path), err));
+    TRY(file_write(path, xml, 0644, err));
+    return fetch_for_manifest(c, xml, err);
+}
+
+static int save_manifests(struct command *c, const struct evidence_file *x, struct err *err)
+{
+    struct verification q = evidence_file_inquiry(x, clock_system_now_ms(), err);
+    int rc = evidence_verify(x->format, &q);
+    const json_t *ids = claims_at(&q.claims, "manifests");
+    if (rc == 0 && json_array_size(ids) == 0)
+        fputs("enfilade-collateral: a device does not name its manifests, so download them by hand\n", stderr);
+    for (size_t i = 0; rc == 0 && i < json_array_size(ids); i++)
+        rc = save_manifest(c, json_string_value(json_array_get(ids, i)), err);
+    claims_done(&q.claims);
+    return rc;
+}
+
+static int fetch_for_file(struct command *c, struct evidence_file *x, const char *path, struct err *err)
+{
+    struct bytes xml;
+    if (fnmatch("*.@(xml|swidtag)", path, FNM_EXTMATCH | FNM_CASEFOLD) == 0) {
+        TRY(evidence_file_read(x, path, &xml, err));
+        return fetch_for_manifest(c, xml, err);
+    }
+    TRY(evidence_file_open(x, path, NULL, err));
+    if (x->format->fetch == NULL) {
+        fprintf(stderr, "%s: %s has no collateral\n", path, x->format->name);
+        return 0;
+    }
+    int rc = fetch_run_piece(&c->run, &x->piece, err);
+    (void)json_object_update(c->renewed, c->run.renewable);
+    return rc == 0 && c->manifests != NULL && x->format->manifests != NULL ? save_manifests(c, x, err) : rc;
+}
+
+static size_t fetch_for_paths(struct command *c, const char *const *paths)
+{
+    size_t count = 0;
+    for (; paths[count] != NULL; count++) {
+        struct evidence_file x = {.format = NULL};
+        struct err err = {.code = 0};
+        int rc = fetch_for_file(c, &x, paths[count], &err);
+        report(c, rc != 0 ? err_wrap(&err, rc, "%s", paths[count]) : 0, &err);
+        evidence_file_close(&x);
+    }
+    return count;
+}
+
+static size_t fetch_for_directory(struct command *c, const char *directory)
+{
+    struct evidence_file x = {.folder = directory};
+    struct err err = {.code = 0};
+    const char **paths = NULL;
+    if (directory == NULL || (access(directory, F_OK) != 0 && errno == ENOENT))
+        return 0;
+    int rc = evidence_file_list(&x, "[!.]*", &paths, &err);
+    size_t count = rc == 0 ? fetch_for_paths(c, paths) : 0;
+    report(c, rc, &err);
+    evidence_file_close(&x);
+    return count;
+}
+
+/* ---- the nodes' samples */
+
+/* Saves the sample under the name of an item that no other sample renews. */
+static int keep_sample(struct command *c, const struct piece *sample, struct err *err)
+{
+    char hidden[PATH_MAX + 8], path[PATH_MAX];
+    void *at = json_object_iter(c->run.renewable);
+    while (at != NULL && json_object_get(c->renewed, json_object_iter_key(at)) != NULL)
+        at = json_object_iter_next(c->run.renewable, at);
+    if (c->keep == NULL || at == NULL)
+        return 0;
+    (void)json_object_update(c->renewed, c->run.renewable);
+    TRY(file_join(c->keep, json_object_iter_key(at), path, sizeof(path), err));
+    if (access(path, F_OK) == 0)
+        return 0;
+    if (c->kept_count++ >= KEPT_MAX)
+        return err_set(err, ERR_FULL, "%s has %u samples: remove those of retired machines", c->keep, KEPT_MAX);
+    TRY(file_make_folder(c->keep, 0755, err));
+    (void)snprintf(hidden, sizeof(hidden), "%s/.XXXXXX", c->keep);
+    if (mkdtemp(hidden) == NULL)
+        return file_fault(c->keep, errno, "written", err);
+    TRY(evidence_file_write(sample, hidden, err));
+    return rename(hidden, path) == 0 ? 0 : file_fault(path, errno, "written", err);
+}
+
+static void fetch_for_sample(struct command *c, const struct msg_piece *m)
+{
+    struct err err = {.code = 0};
+    struct piece sample;
+    if (piece_view(m, &sample, &err) == 0 && fetch_run_piece(&c->run, &sample, &err) == 0)
+        report(c, keep_sample(c, &sample, &err), &err);
+    else
+        fprintf(stderr, "enfilade-collateral: warning: evidence in %s is skipped: %s\n", c->missing, err.text);
+}
+
+static int fetch_for_missing(struct command *c, struct err *err)
+{
+    struct buf file;
+    int rc = file_read(c->missing, 2 * COLLATERAL_SET_BYTES_MAX, &file, err);
+    for (struct cursor left = {buf_view(&file)}; rc == 0 && left.left.len > 0;) {
+        struct message *batch = NULL;
+        rc = collateral_file_next_batch(&left, &batch, NULL);
+        if (rc != 0)
+            rc = err_set(err, ERR_USAGE, "%s is not from `enfilade collateral missing --out`", c->missing);
+        for (size_t i = 0; rc == 0 && i < batch->pieces.pieces.count; i++)
+            fetch_for_sample(c, &batch->pieces.pieces.at[i]);
+        message_free(batch);
+    }
+    buf_done(&file);
+    return rc;
+}
+
+/* ---- the command line */
+
+static int fetch_all(struct command *c, const char *const *paths)
+{
+    struct err err = {.code = 0};
+    (void)fetch_for_paths(c, paths);
+    (void)fetch_for_directory(c, c->samples);
+    c->kept_count = fetch_for_directory(c, c->keep);
+    if (c->missing != NULL)
+        report(c, fetch_for_missing(c, &err), &err);
+    int rc = c->run.file.len > 0 ? file_write(c->out, buf_view(&c->run.file), 0644, &err) : 0;
+    report(c, rc, &err);
+    if (rc != 0)
+        return (int)err_exit(rc);
+    if (c->run.is_quiet && (json_dumpf(c->run.items, stdout, 0) != 0 || putchar('\n') == EOF))
+        return EXIT_INTERNAL;
+    return c->exit_code == EXIT_DONE && c->run.has_outage ? EXIT_UNAVAILABLE : c->exit_code;
+}
+
+static bool take_url(struct fetch_run *run, const char *option)
 {
     size_t len = strcspn(option, "=");
-    for (const char *const *s = LIST_OF("amd", "intel", "intel-root", "nvidia"); *s != NULL; s++)
+    for (const char *const *s = LIST_OF("amd", "intel", "intel-root", "nvidia", "nvidia-rim"); *s != NULL; s++)
         if (option[len] == '=' && bytes_is(BYTES(option, len), *s))
             return json_object_set_new(run->urls, *s, json_string(option + len + 1)) == 0;
     return false;
 }
 
 /* paths has space for all arguments and a final NULL. */
-static int parse_and_fetch(struct run *run, int argc, char **argv, const char **paths)
+static int parse_and_fetch(struct command *c, int argc, char **argv, const char **paths)
 {
     const char *url = NULL;
     bool wants_help = false, wants_version = false, ok = true;
     const struct cli_option table[] = {
-        {"out", .value = &run->out},         {"url", .value = &url},
-        {"json", .flag = &run->json},        {"help", .flag = &wants_help, .letter = 'h'},
+        {"out", .value = &c->out},
+        {"samples", .value = &c->samples},
+        {"missing", .value = &c->missing},
+        {"keep", .value = &c->keep},
+        {"manifests", .value = &c->manifests},
+        {"url", .value = &url},
+        {"json", .flag = &c->run.is_quiet},
+        {"help", .flag = &wants_help, .letter = 'h'},
         {"version", .flag = &wants_version},
     };
     struct options parser = {
@@ -160,25 +241,23 @@ static int parse_and_fetch(struct run *run, int argc, char **argv, const char **
         } else if (parser.option == NULL) {
             paths[path_count++] = parser.text;
         } else if (parser.option->value == &url) {
-            ok = ok && take_url(run, url);
+            ok = ok && take_url(&c->run, url);
         }
     }
-    if (ok && run->out != NULL && path_count > 0)
-        return fetch_all(run, paths);
+    if (ok && c->out != NULL && (path_count > 0 || c->samples != NULL || c->missing != NULL || c->keep != NULL))
+        return fetch_all(c, paths);
     fputs(help, stderr);
     return EXIT_USAGE;
 }
 
 int main(int argc, char **argv)
 {
-    struct run run = {.urls = json_object(), .items = json_object()};
-    buf_init(&run.file, OUTPUT_MAX);
+    struct command c = {.renewed = json_object()};
+    fetch_run_init(&c.run);
     const char **paths = calloc((size_t)argc + 1, sizeof(*paths));
-    int code = paths != NULL ? parse_and_fetch(&run, argc - 1, argv + 1, paths) : EXIT_INTERNAL;
+    int code = paths != NULL ? parse_and_fetch(&c, argc - 1, argv + 1, paths) : EXIT_INTERNAL;
     free(paths);
-    buf_done(&run.file);
-    verification_release(&run.owner);
-    json_decref(run.urls);
-    json_decref(run.items);
+    fetch_run_done(&c.run);
+    json_decref(c.renewed);
     return code;
 }

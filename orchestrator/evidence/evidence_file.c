@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
+#include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -162,8 +163,25 @@ static bool find_item(const void *arg, const char *name, struct piece *ret)
 
 struct verification evidence_file_inquiry(const struct evidence_file *x, uint64_t now_ms, struct err *err)
 {
-    return (struct verification){
-        .piece = &x->piece, .now_ms = now_ms, .collateral = {find_item, x}, .anchors = &x->anchors, .err = err};
+    return (struct verification){.piece = &x->piece,
+                                 .now_ms = now_ms,
+                                 .collateral = {.find = find_item, .arg = x},
+                                 .anchors = &x->anchors,
+                                 .err = err};
+}
+
+int evidence_file_write(const struct piece *p, const char *folder, struct err *err)
+{
+    const struct evidence_format *f = evidence_find(p->format);
+    char path[PATH_MAX];
+    TRY(file_make_folder(folder, 0755, err));
+    for (size_t i = 0; f != NULL && f->parts[i] != NULL; i++) {
+        struct bytes data = piece_part(p, f->parts[i]);
+        TRY(file_join(folder, f->parts[i], path, sizeof(path), err));
+        if (data.len > 0)
+            TRY(file_write(path, data, 0644, err));
+    }
+    return 0;
 }
 
 void evidence_file_close(struct evidence_file *x)

@@ -25,6 +25,8 @@ struct verification evidence_file_inquiry(const struct evidence_file *x, uint64_
 MUST_CHECK int evidence_file_list(struct evidence_file *x, const char *pattern, const char ***ret, struct err *err);
 /* Reads any file and keeps it until evidence_file_close. Text with a byte-order mark is converted to plain UTF-8. */
 MUST_CHECK int evidence_file_read(struct evidence_file *x, const char *path, struct bytes *ret, struct err *err);
+/* Creates the directory, and writes those parts of the piece that its format defines. Errors: those of file_write. */
+MUST_CHECK int evidence_file_write(const struct piece *p, const char *folder, struct err *err);
 void evidence_file_close(struct evidence_file *x); /* also after a failure */
 
 #endif

@@ -16,13 +16,14 @@ static const char help[] =
 static int read_manifests(struct verification *q, char **paths)
 {
     json_t *to = field_set(q, q->claims.fields, "measurements", json_object());
+    json_t *signers = field_set(q, q->claims.fields, "manifest_signers", json_array());
     if (!nvidia_rim_init())
         return err_set(q->err, ERR_INTERNAL, "xmlsec cannot be started");
     for (; *paths != NULL; paths++) {
         struct buf xml;
         int rc = file_read(*paths, MANIFEST_MAX, &xml, q->err);
         if (rc == 0)
-            rc = nvidia_rim_read(q, buf_view(&xml), to);
+            rc = nvidia_rim_read(q, buf_view(&xml), to, signers);
         buf_done(&xml);
         if (rc != 0)
             return err_wrap(q->err, rc, "%s", *paths);
@@ -35,6 +36,9 @@ static int print(const json_t *values)
     struct buf text;
     buf_init(&text, SUGGEST_MAX);
     suggest_write(evidence_find(bytes_str("nvidia")), values, &text);
+    buf_str(
+        &text,
+        "  # manifest_signers needs level 3, and the collateral that enfilade-collateral fetches for these files\n");
     bool ok = buf_ok(&text) && fwrite(text.p, text.len, 1, stdout) == 1 && fflush(stdout) == 0;
     buf_done(&text);
     return ok ? EXIT_DONE : EXIT_INTERNAL;

@@ -14,20 +14,14 @@ static size_t on_data(char *data, size_t size, size_t count, void *body)
     return buf_ok(body) ? size * count : 0;
 }
 
-static void release_curl(void *curl)
-{
-    curl_easy_cleanup(curl);
-}
-
 static void release_list(void *list)
 {
     curl_slist_free_all(list);
 }
 
-static CURL *prepare(struct verification *q, const char *url, const struct fetch_request *r)
+static void prepare(struct verification *q, CURL *curl, const char *url, const struct fetch_request *r)
 {
     char type[128];
-    CURL *curl = verification_own(q, curl_easy_init(), release_curl);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(curl, CURLOPT_TIMEOUT, TIMEOUT_S);
@@ -40,7 +34,6 @@ static CURL *prepare(struct verification *q, const char *url, const struct fetch
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)r->post.len);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, r->post.p);
     }
-    return curl;
 }
 
 static int perform(struct verification *q, CURL *curl, const char *url, struct bytes *ret_body)
@@ -60,29 +53,39 @@ static int perform(struct verification *q, CURL *curl, const char *url, struct b
         }
         buf_done(&body);
         if (code != CURLE_OK)
-            return err_set(q->err, ERR_UNAVAILABLE, "%s: %s", url,
+            return err_set(q->err, code == CURLE_WRITE_ERROR ? ERR_UNAVAILABLE : ERR_CLOSED, "%s: %s", url,
                            code == CURLE_WRITE_ERROR ? "the answer is too long" : curl_easy_strerror(code));
         if (status != 429 || tries == TRIES || pause_s > PAUSE_MAX_S)
-            return err_set(q->err, ERR_UNAVAILABLE, "%s: status %ld", url, status);
+            return err_set(q->err, status == 429 || status >= 500 ? ERR_CLOSED : ERR_UNAVAILABLE, "%s: status %ld", url,
+                           status);
         pause_s = pause_s > 0 ? pause_s : PAUSE_S;
         fprintf(stderr, "the service is rate-limiting us: waiting %d s\n", (int)pause_s);
         sleep((unsigned)pause_s);
     }
 }
 
+static int copy_header(struct verification *q, CURL *curl, const char *url, const char *name, struct bytes *ret)
+{
+    struct curl_header *header;
+    if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
+        return err_set(q->err, ERR_UNAVAILABLE, "%s: the answer lacks the header %s", url, name);
+    *ret = bytes_str(verification_own(q, curl_easy_unescape(curl, header->value, 0, NULL), curl_free));
+    return 0;
+}
+
 int vendor_http_request(struct verification *q, const char *base_url, const struct fetch_request *r,
                         struct bytes *ret_body, struct bytes *ret_header)
 {
     char url[1024];
-    struct curl_header *header;
     if (snprintf(url, sizeof(url), "%s%s", base_url, r->path) >= (int)sizeof(url))
         return err_set(q->err, ERR_USAGE, "the address of %s is too long", r->service);
-    CURL *curl = prepare(q, url, r);
-    TRY(perform(q, curl, url, ret_body));
-    if (r->header == NULL)
-        return 0;
-    if (curl_easy_header(curl, r->header, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
-        return err_set(q->err, ERR_UNAVAILABLE, "%s: the answer lacks the header %s", url, r->header);
-    *ret_header = bytes_str(verification_own(q, curl_easy_unescape(curl, header->value, 0, NULL), curl_free));
-    return 0;
+    CURL *curl = curl_easy_init();
+    if (curl == NULL)
+        return err_set(q->err, ERR_NOMEM, "out of memory");
+    prepare(q, curl, url, r);
+    int rc = perform(q, curl, url, ret_body);
+    if (rc == 0 && r->header != NULL)
+        rc = copy_header(q, curl, url, r->header, ret_header);
+    curl_easy_cleanup(curl); /* now, because it holds descriptors, and a run makes thousands of requests */
+    return rc;
 }

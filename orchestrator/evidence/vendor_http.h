@@ -5,7 +5,8 @@
 #include "common/evidence/format.h"
 
 /* base_url is an http or https URL without a trailing slash. After status 429 the request is retried up to four
- * times. q owns the results. Errors: ERR_UNAVAILABLE. */
+ * times. q owns the results. Errors: ERR_CLOSED if the service is down or overloaded, ERR_UNAVAILABLE for any other
+ * unusable answer. */
 MUST_CHECK int vendor_http_request(struct verification *q, const char *base_url, const struct fetch_request *r,
                                    struct bytes *ret_body, struct bytes *ret_header);
 

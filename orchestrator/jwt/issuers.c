@@ -1,0 +1,146 @@
+/* issuers: builds the requests of Kubernetes, Confidential Space and GitHub Actions, and reads their answers. */
+#include "orchestrator/jwt/issuers.h"
+#include "common/evidence/jwt/jwt.h"
+#include "common/evidence/kit/jws.h"
+#include "orchestrator/jwt/issuer_http.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TEXT_MAX ((size_t)32 * 1024)
+#define KUBERNETES_CREDENTIALS "/var/run/secrets/kubernetes.io/serviceaccount"
+#define KUBERNETES_LIFETIME_S 600 /* the shortest that the API server grants */
+#define LAUNCHER_SOCKET "/run/container_launcher/teeserver.sock"
+
+/* Returns "" if memory runs out, which q then reports. */
+__attribute__((format(printf, 2, 3))) static const char *text_of(struct verification *q, const char *format, ...)
+{
+    char *text = NULL;
+    va_list ap;
+    va_start(ap, format);
+    bool ok = vasprintf(&text, format, ap) >= 0 && verification_own(q, text, free) != NULL;
+    va_end(ap);
+    q->is_out_of_memory |= !ok;
+    return ok ? text : "";
+}
+
+/* Takes over the reference to `json`. */
+static const char *body_of(struct verification *q, json_t *json)
+{
+    const char *text = verification_own(q, json_dumps(json, JSON_COMPACT), free);
+    json_decref(json);
+    q->is_out_of_memory |= text == NULL;
+    return text != NULL ? text : "";
+}
+
+static int read_variable(struct verification *q, const char *name, const char *advice, const char **ret)
+{
+    *ret = getenv(name);
+    if (*ret == NULL || (*ret)[0] == '\0')
+        return err_set(q->err, ERR_CONFIG, "%s is not set: %s", name, advice);
+    return 0;
+}
+
+/* ---- Kubernetes: the TokenRequest API */
+
+static int find_api_server(struct verification *q, const char **ret)
+{
+    const char *host, *port;
+    TRY(read_variable(q, "KUBERNETES_SERVICE_HOST", "run this in a pod, or give --server", &host));
+    TRY(read_variable(q, "KUBERNETES_SERVICE_PORT", "run this in a pod, or give --server", &port));
+    *ret =
+        strchr(host, ':') != NULL ? text_of(q, "https://[%s]:%s", host, port) : text_of(q, "https://%s:%s", host, port);
+    return 0;
+}
+
+static int read_mounted_token(struct verification *q, const char *directory, const char **ret_text,
+                              const json_t **ret_identity)
+{
+    struct buf file;
+    struct jws mounted;
+    const char *path = text_of(q, "%s/token", directory);
+    int rc = file_read(path, TEXT_MAX, &file, q->err);
+    const char *text = rc == 0 ? buf_cstr(&file) : NULL;
+    *ret_text = text != NULL ? text_of(q, "%.*s", (int)strcspn(text, "\r\n"), text) : "";
+    buf_done(&file);
+    if (rc != 0)
+        return err_wrap(q->err, ERR_CONFIG, "the pod needs automountServiceAccountToken");
+    if (jws_read(q, bytes_str(*ret_text), &mounted) != 0)
+        return err_set(q->err, ERR_CONFIG, "%s is not a JWT", path);
+    *ret_identity = json_object_get(mounted.payload, "kubernetes.io");
+    return 0;
+}
+
+static bool is_object_name(const char *name)
+{
+    return name[0] != '\0' && name[0] != '.' && name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-")] == '\0';
+}
+
+/* The mounted token has a fixed audience, so it only serves to request another. The new one is bound to the same pod,
+ * so that it names the pod and its node. */
+static int ask_kubernetes(struct verification *q, const struct issuer_options *o, const char *binding,
+                          struct bytes *ret_token)
+{
+    const char *directory = o->credentials != NULL ? o->credentials : KUBERNETES_CREDENTIALS, *server = o->server;
+    struct issuer_request r = {.ca_file = o->ca != NULL ? o->ca : text_of(q, "%s/ca.crt", directory),
+                               .is_direct = true,
+                               .advice = "allow the service account to create its own serviceaccounts/token"};
+    const json_t *identity = NULL;
+    struct bytes body;
+    if (server == NULL)
+        TRY(find_api_server(q, &server));
+    TRY(read_mounted_token(q, directory, &r.bearer, &identity));
+    const char *space = jose_text(identity, "namespace");
+    const char *account = jose_text(json_object_get(identity, "serviceaccount"), "name");
+    const json_t *pod = json_object_get(identity, "pod");
+    if (!is_object_name(space) || !is_object_name(account))
+        return err_set(q->err, ERR_CONFIG, "%s/token is not a projected service account token", directory);
+    json_t *bound = pod == NULL ? NULL
+                                : json_pack("{ssssssss}", "apiVersion", "v1", "kind", "Pod", "name",
+                                            jose_text(pod, "name"), "uid", jose_text(pod, "uid"));
+    r.url = text_of(q, "%s/api/v1/namespaces/%s/serviceaccounts/%s/token", server, space, account);
+    r.post = body_of(q, json_pack("{s{s[s]siso*}}", "spec", "audiences", binding, "expirationSeconds",
+                                  KUBERNETES_LIFETIME_S, "boundObjectRef", bound));
+    TRY(issuer_http_request(q, &r, &body));
+    *ret_token = bytes_str(jose_text(json_object_get(jose_parse(q, body), "status"), "token"));
+    return 0;
+}
+
+/* ---- Google Confidential Space: the launcher's socket. A token of the type PKI has its certificates in x5c. */
+
+static int ask_confidential_space(struct verification *q, const struct issuer_options *o, const char *binding,
+                                  struct bytes *ret_token)
+{
+    const struct issuer_request r = {
+        .url = "http://localhost/v1/token",
+        .socket = o->socket != NULL ? o->socket : LAUNCHER_SOCKET,
+        .post = body_of(q, json_pack("{sss[s]ss}", "audience", JWT_AUDIENCE, "nonces", binding, "token_type", "PKI")),
+        .is_direct = true};
+    return issuer_http_request(q, &r, ret_token);
+}
+
+/* ---- GitHub Actions: the job's OpenID Connect endpoint */
+
+static int ask_github(struct verification *q, const struct issuer_options *o, const char *binding,
+                      struct bytes *ret_token)
+{
+    const char *advice = "give the job the permission `id-token: write`", *url;
+    struct issuer_request r = {.ca_file = o->ca, .advice = advice};
+    struct bytes body;
+    TRY(read_variable(q, "ACTIONS_ID_TOKEN_REQUEST_URL", advice, &url));
+    TRY(read_variable(q, "ACTIONS_ID_TOKEN_REQUEST_TOKEN", advice, &r.bearer));
+    r.url = text_of(q, "%s%caudience=%s", url, strchr(url, '?') != NULL ? '&' : '?', binding);
+    TRY(issuer_http_request(q, &r, &body));
+    *ret_token = bytes_str(jose_text(jose_parse(q, body), "value"));
+    return 0;
+}
+
+const struct issuer *issuer_find(const char *name)
+{
+    static const struct issuer all[] = {
+        {"kubernetes", ask_kubernetes}, {"confidential-space", ask_confidential_space}, {"github", ask_github}};
+    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+        if (strcmp(all[i].name, name) == 0)
+            return &all[i];
+    return NULL;
+}

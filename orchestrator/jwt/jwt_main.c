@@ -1,0 +1,100 @@
+/* jwt_main: the program enfilade-jwt, an attester that obtains signed tokens from the platform that it runs on. */
+#include "common/base/file.h"
+#include "common/base/io.h"
+#include "common/base/options.h"
+#include "common/evidence/jwt/jwt.h"
+#include "common/evidence/kit/jws.h"
+#include "orchestrator/jwt/issuers.h"
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static const char help[] =
+    "enfilade-jwt PLATFORM [options] FORMAT DIR\n"
+    "enfilade-jwt binding\n"
+    "\n"
+    "Obtains a signed token as evidence for one visit. A workload runs it as its attester:\n"
+    "\n"
+    "  attester: {kind: command, command: [enfilade-jwt, kubernetes]}\n"
+    "\n"
+    "It reads the visit's 64 bytes from stdin. If FORMAT is jwt, it writes DIR/token.jwt. PLATFORM is kubernetes,\n"
+    "confidential-space or github. With `binding`, it only prints the text that a token must carry, for your own\n"
+    "attester.\n"
+    "\n"
+    "  --server URL        The Kubernetes API server. Default: the one in the pod's environment.\n"
+    "  --credentials DIR   The directory with the pod's `token` and `ca.crt`. Default: where Kubernetes mounts them.\n"
+    "  --ca FILE           Trust only these CAs for the connection to Kubernetes or GitHub.\n"
+    "  --socket PATH       The socket of the Confidential Space launcher. Default: where the launcher mounts it.\n"
+    "\n"
+    "Exit codes: 0 done, 2 usage or configuration, 4 the platform gave no token.\n";
+
+static int read_binding(char ret[JWT_BINDING_MAX], struct err *err)
+{
+    struct buf bind;
+    buf_init(&bind, 2 * JWT_BIND_LEN);
+    bool ok = io_read_all(STDIN_FILENO, &bind) == 0 && bind.len == JWT_BIND_LEN;
+    if (ok)
+        jwt_binding(bind.p, ret);
+    buf_done(&bind);
+    return ok ? 0 : err_set(err, ERR_USAGE, "expected exactly %d bytes on stdin", JWT_BIND_LEN);
+}
+
+static int write_token(struct verification *q, const struct issuer *from, const struct issuer_options *o,
+                       const char *directory)
+{
+    char binding[JWT_BINDING_MAX], path[PATH_MAX];
+    struct bytes token;
+    struct jws parsed;
+    TRY(read_binding(binding, q->err));
+    TRY(file_join(directory, "token.jwt", path, sizeof(path), q->err));
+    TRY(from->ask(q, o, binding, &token));
+    if (jws_read(q, token, &parsed) != 0)
+        return err_set(q->err, ERR_UNAVAILABLE, "the answer contains no JWT");
+    return file_write(path, token, 0600, q->err);
+}
+
+static int run(const struct cli_list *words, const struct issuer_options *o, struct err *err)
+{
+    char binding[JWT_BINDING_MAX];
+    if (words->count == 1 && strcmp(words->at[0], "binding") == 0) {
+        TRY(read_binding(binding, err));
+        return puts(binding) != EOF && fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "cannot write to stdout");
+    }
+    const struct issuer *from = words->count == 3 ? issuer_find(words->at[0]) : NULL;
+    if (from == NULL)
+        return err_set(err, ERR_USAGE, "expected kubernetes, confidential-space or github, then FORMAT and DIR");
+    if (strcmp(words->at[1], "jwt") != 0)
+        return 0;
+    struct verification q = {.err = err};
+    verification_begin(&q);
+    int rc = verification_end(&q, write_token(&q, from, o, words->at[2]));
+    claims_done(&q.claims);
+    return rc;
+}
+
+int main(int argc, char **argv)
+{
+    struct issuer_options o = {.server = NULL};
+    struct cli_list words = {.count = 0};
+    struct err err = {.code = 0};
+    bool wants_help = false, wants_version = false;
+    const struct cli_option table[] = {
+        {"server", .value = &o.server},
+        {"credentials", .value = &o.credentials},
+        {"ca", .value = &o.ca},
+        {"socket", .value = &o.socket},
+        {"help", .flag = &wants_help, .letter = 'h'},
+        {"version", .flag = &wants_version},
+    };
+    struct options parser = {
+        .argc = argc - 1, .argv = argv + 1, .table = table, .count = sizeof(table) / sizeof(table[0])};
+    int rc = options_parse(&parser, &words, &err);
+    if (rc == 0 && (wants_help || wants_version))
+        return fputs(wants_help ? help : "enfilade-jwt " ENFILADE_VERSION "\n", stdout) == EOF;
+    if (rc == 0)
+        rc = run(&words, &o, &err);
+    if (rc != 0)
+        fprintf(stderr, "enfilade-jwt: %s\n", err.text);
+    return rc == 0 ? EXIT_DONE : (int)err_exit(rc);
+}
