@@ -28,7 +28,9 @@ int verb_renew(int argc, char **argv);
 int verb_audit(int argc, char **argv);
 int verb_evidence(int argc, char **argv);
 int verb_policy(int argc, char **argv);
+int verb_issuer(int argc, char **argv);
 int verb_collateral(int argc, char **argv);
+int verb_build(int argc, char **argv);
 int network_init(int argc, char **argv); /* subcommands of `network` */
 int network_status(int argc, char **argv);
 int network_found(int argc, char **argv);

@@ -29,8 +29,9 @@ const char audit_help[] =
     "    Print entries of a running node's log. With --author, print NODE's copy of the log of A.\n"
     "enfilade audit tail NODE [--count N]\n"
     "    Print the last N entries (default 10), and then each new entry until interrupted.\n"
-    "enfilade audit explain ID [--node NODE]\n"
-    "    Show why a request was denied. Only auditors and the operator of the node that denied it can see this.\n"
+    "enfilade audit explain ID [--node NODE] [--event-log LOG...]\n"
+    "    Show why a request was denied. Only auditors and that node's operator can see this.\n"
+    "    With two machines' event logs, name the component that changed a register.\n"
     "enfilade audit receipt FILE [--entry FILE] [--policy FILE...]\n"
     "    Verify the receipts in a walk's report, or a single receipt and its entry. Without --entry, the entry is\n"
     "    taken from the receipt's `extra` line. With --policy, verify offline against that C2SP tlog-policy.\n"
@@ -39,8 +40,8 @@ const char audit_help[] =
     "    time, which --roster selects. --out writes a file NODE-VERSION.policy for every known roster.\n"
     "    Receipts of a stage with `audit: majority` need --quorum majority.\n"
     "enfilade audit evidence [FILE...] [--policy FILE...] [--out DIR]\n"
-    "    Verify and explain proofs that a node has forked its log. Without FILE, fetch all proofs that the\n"
-    "    configured nodes have. --out saves each proof as a file.\n"
+    "    Verify and explain proofs that a node has forked its log. Without FILE, fetch the nodes' proofs.\n"
+    "    --out saves each proof as a file.\n"
     "enfilade audit report --out FILE [--since TIME] [--until TIME] [--device PATTERN] [--operation PATTERN]\n"
     "                      [--node PATTERN] [--outcome granted|refused|unfinished] [--use open|sign|decrypt]\n"
     "                      [--count N] [--without NODE...]\n"
@@ -50,13 +51,12 @@ const char audit_help[] =
     "    an approval or a key's input does not verify.\n"
     "enfilade audit lookup [FILE] [--digest HEX] [--since TIME] [--until TIME] [--device PATTERN]\n"
     "                      [--operation PATTERN] [--node PATTERN] [--count N] [--without NODE...]\n"
-    "    List the walks that asked a token key to sign this file or SHA-256 digest, or to decrypt this JWE.\n"
+    "    List the walks that asked a token key to sign this file or SHA-2 digest, or to decrypt this JWE.\n"
     "    The exit code is 0 if one of them was granted and 3 if none was. It is 4 if a log is missing, or if none\n"
     "    was found but the input of some walks is unknown on this host. It is 5 in the same cases as for a report.\n"
     "enfilade audit export NODE DIR [--until signed|confirmed|witnessed] [--policy FILE]\n"
     "    Export a log as C2SP tlog-tiles for a web server, with its policy (or FILE) and a web page that finds and\n"
-    "    verifies entries. --until stops at the newest checkpoint of that kind. By default, every signed entry is\n"
-    "    exported.\n"
+    "    verifies entries. --until stops at the newest checkpoint of that kind. Default: signed.\n"
     "\n"
     "  --config FILE    the client.yaml whose root verifies the rosters, and whose `nodes` list the control sockets.\n"
     "                   If it is connected, all nodes are asked.\n"
@@ -72,6 +72,7 @@ static int parse(int argc, char **argv, struct audit_given *g)
                                          {LOADER_OFFLINE_OPTION, .flag = &g->is_offline},
                                          {"policy", .list = &g->policies},
                                          {"without", .list = &g->without},
+                                         {"event-log", .list = &g->event_logs},
                                          {"pairs", .flag = &g->pairs},
                                          {"all", .flag = &g->all},
                                          {"json", .flag = &g->json}};
@@ -90,6 +91,7 @@ static int refuse_options(const struct audit_given *g, const struct audit_frame 
 #define ROW(option, bit) {#option, g->option != NULL, bit},
         AUDIT_VALUES(ROW){"policy", g->policies.count > 0, AUDIT_policies},
         {"without", g->without.count > 0, AUDIT_without},
+        {"event-log", g->event_logs.count > 0, AUDIT_event_logs},
         {"pairs", g->pairs, AUDIT_pairs},
         {"all", g->all, AUDIT_all},
 #undef ROW
@@ -241,6 +243,30 @@ int audit_read(const struct client_node *holder, const char *author, audit_visit
     return rc;
 }
 
+static void put_builds(struct json *j, const struct msg_entry *e)
+{
+    json_open(j, "builds", '[');
+    for (size_t i = 0; i < e->builds.count; i++) {
+        json_open(j, NULL, '{');
+        json_bytes(j, "type", e->builds.at[i].type);
+        json_bytes(j, "name", e->builds.at[i].name);
+        json_number(j, "version", e->builds.at[i].version);
+        json_hex(j, "hash", e->builds.at[i].hash);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+static void print_build(const struct msg_document_version *b)
+{
+    char hash[17];
+    hex_encode(BYTES(b->hash.p, 8), hash);
+    if (b->version > 0)
+        printf("  %.*s@%" PRIu64 " (%s)", (int)b->name.len, (const char *)b->name.p, b->version, hash);
+    else
+        printf("  pcr11 (%s)", hash);
+}
+
 void audit_put_entry(struct json *j, const struct msg_entry *e)
 {
     json_open(j, NULL, '{');
@@ -254,6 +280,8 @@ void audit_put_entry(struct json *j, const struct msg_entry *e)
     json_hex(j, "response_hash", e->response_hash);
     json_hex(j, "document_hash", e->document_hash);
     json_number(j, "count", e->count);
+    if (e->builds.count > 0)
+        put_builds(j, e);
     json_close(j, '}');
 }
 
@@ -265,6 +293,9 @@ void audit_print_entry(const struct msg_entry *e)
         hex_encode(e->walk_id, walk);
     else if (e->type == ENTRY_REPAIR)
         (void)snprintf(walk, sizeof(walk), "batch of %" PRIu64, e->count);
-    printf("%8" PRIu64 "  %s  %-8s  %-12s  %s\n", e->index, time, entry_type_name(e->type),
+    printf("%8" PRIu64 "  %s  %-8s  %-12s  %s", e->index, time, entry_type_name(e->type),
            e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "-", walk);
+    for (size_t i = 0; i < e->builds.count; i++)
+        print_build(&e->builds.at[i]);
+    printf("\n");
 }

@@ -35,13 +35,14 @@ enum audit_option {
         AUDIT_policies = 0x40,
     AUDIT_pairs = 0x100,
     AUDIT_all = 0x8000,
-    AUDIT_without = 0x40000
+    AUDIT_without = 0x40000,
+    AUDIT_event_logs = 0x1000000
 };
 
 struct audit_given {
     const char *config, *key, *from, *count, *node, *author, *entry, *out, *roster;
     const char *since, *until, *device, *operation, *outcome, *state, *use, *digest, *quorum;
-    struct cli_list policies, without;
+    struct cli_list policies, without, event_logs;
     bool json, pairs, all, is_offline;
     struct cli_list words;
 };

@@ -10,26 +10,44 @@
 #include <string.h>
 
 #define JWE_FILE_MAX ((size_t)512 * 1024)
+#define HASH_COUNT 3
 
 struct input {
-    uint8_t digest[HASH_LEN], point[EC_POINT_LEN];
+    uint8_t digests[HASH_COUNT][SIGN_DIGEST_MAX], point[EC_POINT_LEN]; /* SHA-256, SHA-384 and SHA-512 */
+    unsigned digest_lens[HASH_COUNT];
     bool is_jwe;
 };
 
 /* `text` fails once the file is too long to be a JWE, and hashing continues. */
-static bool hash_stream(FILE *file, uint8_t ret_digest[HASH_LEN], struct buf *text)
+static bool hash_stream(FILE *file, struct input *ret, struct buf *text)
 {
     uint8_t piece[16384];
-    EVP_MD_CTX *hash = EVP_MD_CTX_new();
-    bool is_ok = hash != NULL && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1;
+    const EVP_MD *const kinds[HASH_COUNT] = {EVP_sha256(), EVP_sha384(), EVP_sha512()};
+    EVP_MD_CTX *hashes[HASH_COUNT] = {EVP_MD_CTX_new(), EVP_MD_CTX_new(), EVP_MD_CTX_new()};
+    bool is_ok = true;
+    for (size_t i = 0; i < HASH_COUNT; i++)
+        is_ok = is_ok && hashes[i] != NULL && EVP_DigestInit_ex(hashes[i], kinds[i], NULL) == 1;
     while (is_ok && !feof(file)) {
         size_t len = fread(piece, 1, sizeof(piece), file);
         buf_put(text, BYTES(piece, len));
-        is_ok = !ferror(file) && EVP_DigestUpdate(hash, piece, len) == 1;
+        is_ok = !ferror(file);
+        for (size_t i = 0; i < HASH_COUNT; i++)
+            is_ok = is_ok && EVP_DigestUpdate(hashes[i], piece, len) == 1;
     }
-    is_ok = is_ok && EVP_DigestFinal_ex(hash, ret_digest, NULL) == 1;
-    EVP_MD_CTX_free(hash);
+    for (size_t i = 0; i < HASH_COUNT; i++) {
+        is_ok = is_ok && EVP_DigestFinal_ex(hashes[i], ret->digests[i], &ret->digest_lens[i]) == 1;
+        EVP_MD_CTX_free(hashes[i]);
+    }
     return is_ok;
+}
+
+static int read_digest(const char *hex, struct input *ret, struct err *err)
+{
+    const size_t len = strlen(hex) / 2;
+    ret->digest_lens[0] = ret->digest_lens[1] = sign_scheme_takes(SIGN_SCHEME_PKCS1, len) ? (unsigned)len : HASH_LEN;
+    TRY(cli_value(text_hex(hex, "--digest", ret->digests[0], ret->digest_lens[0], err), err));
+    memcpy(ret->digests[1], ret->digests[0], SIGN_DIGEST_MAX);
+    return 0;
 }
 
 static int read_file(const char *path, struct input *ret, struct err *err)
@@ -41,7 +59,7 @@ static int read_file(const char *path, struct input *ret, struct err *err)
     if (file == NULL)
         return err_set(err, ERR_NOT_FOUND, "%s: %s; to look up a digest, use --digest", path, strerror(errno));
     buf_init(&text, JWE_FILE_MAX);
-    int rc = hash_stream(file, ret->digest, &text) ? 0 : err_set(err, ERR_USAGE, "%s: %s", path, strerror(errno));
+    int rc = hash_stream(file, ret, &text) ? 0 : err_set(err, ERR_USAGE, "%s: %s", path, strerror(errno));
     if (file != stdin)
         (void)fclose(file);
     ret->is_jwe = rc == 0 && buf_ok(&text) && jwe_read(buf_view(&text), &jwe, &ignored) == 0;
@@ -105,11 +123,13 @@ static int lookup_work(const struct audit_given *g, struct loader *shelf, struct
     if ((g->digest != NULL) == (g->words.count > 0))
         return err_set(err, ERR_USAGE, "audit lookup: name one file, or give --digest HEX");
     if (g->digest != NULL)
-        TRY(cli_value(text_hex(g->digest, "--digest", input.digest, HASH_LEN, err), err));
+        TRY(read_digest(g->digest, &input, err));
     else
         TRY(read_file(g->words.at[0], &input, err));
-    struct walk_history c = {
-        .filter = {.digest = BYTES_OF(input.digest), .point = input.is_jwe ? BYTES_OF(input.point) : BYTES_NONE}};
+    struct walk_history c = {.filter = {.digest = BYTES(input.digests[0], input.digest_lens[0]),
+                                        .point = input.is_jwe ? BYTES_OF(input.point) : BYTES_NONE,
+                                        .longer = {BYTES(input.digests[1], input.digest_lens[1]),
+                                                   BYTES(input.digests[2], input.digest_lens[2])}}};
     int rc = report_gather(g, shelf, &c, j, ret_exit, err);
     for (size_t i = 0; rc == 0 && j == NULL && i < c.walk_record_count; i++)
         print_walk(&c, &c.walk_records[i]);

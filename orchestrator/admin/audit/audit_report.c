@@ -39,8 +39,11 @@ static int read_moment(const char *text, const char *option, bool is_end, uint64
 
 static int read_filter(const struct audit_given *g, struct walk_history_filter *ret, struct err *err)
 {
-    *ret = (struct walk_history_filter){0,      UINT64_MAX,  g->device, g->operation, g->node, OUTCOME_COUNT,
-                                        g->use, ret->digest, ret->point};
+    *ret = (struct walk_history_filter){0,          UINT64_MAX,
+                                        g->device,  g->operation,
+                                        g->node,    OUTCOME_COUNT,
+                                        g->use,     ret->digest,
+                                        ret->point, {ret->longer[0], ret->longer[1]}};
     if (g->use != NULL && strcmp(g->use, "open") != 0 && strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0)
         return err_set(err, ERR_USAGE, "--use: '%s' is not open, sign or decrypt", g->use);
     TRY(read_moment(g->since, "--since", false, &ret->since_ms, err));
@@ -81,6 +84,18 @@ static void put_passage(struct json *j, const struct walk_history *c, const stru
     put_known(j, "text", p->message);
     put_known(j, "address", p->address);
     put_known(j, "reason", p->reason);
+    if (p->builds != NULL)
+        json_open(j, "builds", '[');
+    for (const struct walk_build *b = p->builds; b != NULL; b = b->next) {
+        json_open(j, NULL, '{');
+        json_text(j, "type", b->version > 0 ? "build" : "pcr11");
+        json_text(j, "name", b->name);
+        json_number(j, "version", b->version);
+        json_hex(j, "hash", BYTES_OF(b->hash));
+        json_close(j, '}');
+    }
+    if (p->builds != NULL)
+        json_close(j, ']');
     json_open(j, "approvers", '[');
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
         json_open(j, NULL, '{');

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit.h"
 #include "orchestrator/admin/audit/node_access.h"
+#include "orchestrator/admin/boot_log.h"
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>
@@ -154,7 +155,42 @@ static void put_message(struct json *j, const char *key, struct bytes message)
     buf_done(&text);
 }
 
-static void print_explain(const char *node, const struct msg_explain *x)
+/* Returns one line for each component that the event logs hold responsible for the factor's failure. */
+static int find_components(const struct audit_given *g, const struct msg_factor_result *f, const char *indent,
+                           struct buf *ret, struct err *err)
+{
+    buf_init(ret, EVENT_LOG_MAX);
+    return boot_log_explain(g->event_logs.at, f->met != 0 ? 0 : g->event_logs.count, f->expected, f->actual, indent,
+                            ret, err);
+}
+
+static int print_components(const struct audit_given *g, const struct msg_factor_result *f, struct err *err)
+{
+    struct buf lines;
+    int rc = find_components(g, f, "    ", &lines, err);
+    if (lines.len > 0)
+        printf("%.*s", AUDIT_STR(buf_view(&lines)));
+    buf_done(&lines);
+    return rc;
+}
+
+static int put_components(struct json *j, const struct audit_given *g, const struct msg_factor_result *f,
+                          struct err *err)
+{
+    struct buf lines;
+    struct bytes line;
+    int rc = find_components(g, f, "", &lines, err);
+    if (lines.len > 0) {
+        json_open(j, "components", '[');
+        for (struct cursor c = {buf_view(&lines)}; cursor_line(&c, &line) == 0;)
+            json_bytes(j, NULL, line);
+        json_close(j, ']');
+    }
+    buf_done(&lines);
+    return rc;
+}
+
+static int print_explain(const struct audit_given *g, const char *node, const struct msg_explain *x, struct err *err)
 {
     char time[CLOCK_TEXT_LEN + 1];
     clock_text(x->time_ms, time);
@@ -169,11 +205,15 @@ static void print_explain(const char *node, const struct msg_explain *x)
                AUDIT_STR(f->expected));
         print_message(f->actual);
         printf("\n");
+        TRY(print_components(g, f, err));
     }
+    return 0;
 }
 
-static void put_explain(struct json *j, const char *node, const struct msg_explain *x)
+static int put_explain(struct json *j, const struct audit_given *g, const char *node, const struct msg_explain *x,
+                       struct err *err)
 {
+    int rc = 0;
     json_open(j, NULL, '{');
     json_text(j, "node", node);
     json_hex(j, "denial_id", x->denial_id);
@@ -192,10 +232,12 @@ static void put_explain(struct json *j, const char *node, const struct msg_expla
         json_flag(j, "met", x->factors.at[i].met != 0);
         json_bytes(j, "expected", x->factors.at[i].expected);
         put_message(j, "actual", x->factors.at[i].actual);
+        rc = rc != 0 ? rc : put_components(j, g, &x->factors.at[i], err);
         json_close(j, '}');
     }
     json_close(j, ']');
     json_close(j, '}');
+    return rc;
 }
 
 static int explain_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
@@ -217,11 +259,10 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
         if (rc != 0)
             continue;
         found = true;
-        if (j != NULL)
-            put_explain(j, n->node, &answer->explain);
-        else
-            print_explain(n->node, &answer->explain);
+        rc = j != NULL ? put_explain(j, g, n->node, &answer->explain, err)
+                       : print_explain(g, n->node, &answer->explain, err);
         message_free(answer);
+        TRY(rc);
     }
     if (found)
         return 0;
@@ -236,8 +277,8 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
 
 static int audit_explain(int argc, char **argv)
 {
-    static const struct audit_frame frame = {1,     1,           "audit explain: give one denial id", AUDIT_node, false,
-                                             false, explain_work};
+    static const struct audit_frame frame = {
+        1, 1, "audit explain: give one denial id", AUDIT_node | AUDIT_event_logs, false, false, explain_work};
     return audit_run(argc, argv, &frame);
 }
 

@@ -157,6 +157,17 @@ static void put_approvers(const struct walk_record *p, struct buf *out)
     buf_str(out, "</p>");
 }
 
+static void put_build(const struct walk_build *b, struct buf *out)
+{
+    buf_str(out, b->version > 0 ? "<p>Admitted as build <b>" : "<p>Admitted by a signed <b>PCR 11");
+    html_text(out, b->name);
+    if (b->version > 0)
+        buf_printf(out, "@%" PRIu64, b->version);
+    buf_str(out, "</b> <code>");
+    buf_hex(out, BYTES(b->hash, 8));
+    buf_str(out, "</code></p>");
+}
+
 static void put_input(const struct walk_record *p, struct buf *out)
 {
     const bool is_granted = p->outcome == OUTCOME_GRANTED;
@@ -222,6 +233,8 @@ static void put_row(const struct listing *l, const struct walk_record *p)
         put_denial(l->walks, p, out);
     if (p->outcome == OUTCOME_UNFINISHED)
         buf_str(out, "<p>No node refused, but the workload got too few shares to open the secret.</p>");
+    for (const struct walk_build *b = p->builds; b != NULL; b = b->next)
+        put_build(b, out);
     if (p->approvers != NULL)
         put_approvers(p, out);
     put_entries(l->walks, p, out);

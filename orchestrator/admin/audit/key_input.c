@@ -43,8 +43,10 @@ int key_input_open(struct bytes record, const uint8_t link_hash[HASH_LEN], const
         rc = document_parse(m->key_input.chain, "chain", &chain, err);
     if (rc == 0 && chain->type != DOCUMENT_CHAIN)
         rc = err_set(err, ERR_FORMAT, "the stored input is not a chain");
-    if (rc == 0)
+    if (rc == 0) {
         *ret = chain->chain.input;
+        ret->message = BYTES_NONE; /* it is freed with the chain */
+    }
     document_unref(chain);
     message_free(m);
     return rc;
@@ -54,5 +56,5 @@ struct bytes key_input_bytes(const struct chain_input *input)
 {
     if (input->use == KEY_USE_NONE)
         return BYTES_NONE;
-    return input->use == KEY_USE_SIGN ? BYTES_OF(input->digest) : BYTES_OF(input->point);
+    return input->use == KEY_USE_SIGN ? BYTES(input->digest, input->digest_len) : BYTES_OF(input->point);
 }

@@ -59,7 +59,7 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
         memcpy(v.link_hash, e->link_hash.p, HASH_LEN);
     if (v.time_ms >= c->filter.since_ms && v.time_ms < c->filter.until_ms)
         widen(&r->span, v.time_ms, v.time_ms);
-    if (e->approvers.count > 0) {
+    if (e->approvers.count > 0 || e->builds.count > 0) {
         v.entry_at = c->entries.len;
         v.entry_len = entry.len;
         TRY(temp_file_append(&c->entries, entry, err));

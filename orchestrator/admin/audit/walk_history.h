@@ -34,7 +34,7 @@ struct log_event { /* one log entry, of any type except FRONTIER */
     uint8_t walk_id[WALK_ID_LEN], subject[HASH_LEN], secret[HASH_LEN], link_hash[HASH_LEN];
     bool has_walk;
     const struct document *policy;   /* the policy that the node applied, if it is on the shelf */
-    uint64_t entry_at, entry_len;    /* its position in the file `entries`; only if it names approvers */
+    uint64_t entry_at, entry_len;    /* its position in the file `entries`; only if it names approvers or builds */
     struct walk_record *walk_record; /* while it is in a batch */
 };
 
@@ -46,6 +46,13 @@ struct walk_approver {
     struct walk_approver *next;
 };
 
+struct walk_build { /* a statement, or a signed PCR 11, by which a node admitted the walk */
+    name_text name; /* "" for a PCR */
+    uint64_t version;
+    uint8_t hash[HASH_LEN];
+    struct walk_build *next;
+};
+
 struct walk_record {           /* a walk, or a denial that belongs to no walk */
     struct log_event **events; /* by time */
     size_t event_count;
@@ -55,6 +62,7 @@ struct walk_record {           /* a walk, or a denial that belongs to no walk */
     const char *reason;                                 /* the reason that the workload gave to the approvers */
     const struct document *envelope;                    /* of its secret, if that is on the shelf */
     struct walk_approver *approvers;
+    struct walk_build *builds;
     struct chain_input input; /* the input to the envelope's token key, checked against an entry */
     bool has_input, has_false_input;
     bool is_deferred; /* to the next batch */
@@ -118,6 +126,7 @@ struct walk_history_filter {
     enum outcome outcome;                  /* OUTCOME_COUNT: any */
     const char *use;                       /* as walk_history_use_name gives it, or NULL */
     struct bytes digest, point;            /* the key's input must be one of these, unless digest is empty */
+    struct bytes longer[2];                /* or the start of one of these: the same file's SHA-384 and SHA-512 */
 };
 
 struct walk_history {

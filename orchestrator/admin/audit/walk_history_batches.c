@@ -114,6 +114,13 @@ static int copy_record(struct walk_history *c, const struct walk_record *p, stru
     }
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
         *texts[i] = copy_text(c, *texts[i]);
+    for (struct walk_build **at = &ret->builds; *at != NULL; at = &(*at)->next) {
+        struct walk_build *copy = arena_alloc(&c->memory, 1, sizeof(*copy));
+        if (copy == NULL)
+            return ERR_NOMEM;
+        *copy = **at;
+        *at = copy;
+    }
     for (struct walk_approver **at = &ret->approvers; *at != NULL; at = &(*at)->next) {
         struct walk_approver *copy = arena_alloc(&c->memory, 1, sizeof(*copy));
         if (copy == NULL)

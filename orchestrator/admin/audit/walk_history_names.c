@@ -54,6 +54,19 @@ static bool is_approver(const struct policy *policy, const struct msg_approver *
     return false;
 }
 
+static void add_build(struct walk_history *c, struct walk_record *p, const struct msg_document_version *b)
+{
+    struct walk_build **at = &p->builds;
+    while (*at != NULL && !bytes_equal(b->hash, BYTES_OF((*at)->hash)))
+        at = &(*at)->next;
+    if (*at != NULL || (*at = arena_alloc(&c->batch_memory, 1, sizeof(**at))) == NULL)
+        return;
+    **at = (struct walk_build){.version = b->version};
+    memcpy((*at)->hash, b->hash.p, HASH_LEN);
+    if (b->name.len > 0)
+        memcpy((*at)->name, b->name.p, b->name.len);
+}
+
 /* `notes` holds what the approvers signed, and may be empty. */
 static int name_approvers(struct walk_history *c, const struct log_event *e, struct bytes notes, struct err *err)
 {
@@ -63,6 +76,8 @@ static int name_approvers(struct walk_history *c, const struct log_event *e, str
         return 0;
     TRY(temp_file_read(&c->entries, e->entry_at, entry, e->entry_len, err));
     TRY(entry_parse(BYTES(entry, e->entry_len), &m, err));
+    for (size_t i = 0; i < m->entry.builds.count; i++)
+        add_build(c, e->walk_record, &m->entry.builds.at[i]);
     for (size_t i = 0; i < m->entry.approvers.count; i++) {
         struct walk_approver *who = approver_of(c, e, m->entry.approvers.at[i].name);
         struct approval a;

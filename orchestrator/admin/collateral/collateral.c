@@ -1,16 +1,19 @@
 /* collateral: `enfilade collateral`, which runs a subverb at each node of this host. */
 #include "orchestrator/admin/collateral/collateral.h"
 #include "orchestrator/admin/admin.h"
+#include <string.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
 
 static const char help[] =
     "enfilade collateral import FILE    Load a file from `enfilade-collateral` into running nodes.\n"
     "enfilade collateral list           List the collateral that the nodes have, and when it expires.\n"
+    "enfilade collateral missing        List the items that workloads needed and the nodes did not have.\n"
     "\n"
     "  --config FILE       The client.yaml whose `nodes` list names the control sockets of this host. With a\n"
     "                      connected configuration that has a key, every node of the network is used.\n"
     "  --control SOCKET    Use only this node's socket (STATE/control), without a client.yaml.\n"
+    "  --out FILE          With `missing`, write those workloads' evidence for `enfilade-collateral --missing`.\n"
     "  --json              Print JSON.\n"
     "\n"
     "Each node verifies each item against its vendor's root certificate and keeps the newest version. Items that\n"
@@ -37,7 +40,9 @@ static int at_node(collateral_action action, const struct collateral_job *job)
         json_text(job->json, "error", err_name(rc));
         json_text(job->json, "text", err.text);
     } else if (rc != 0) {
-        fprintf(stderr, "enfilade: %s: %s\n", job->node, err.text);
+        size_t len = strlen(job->node);
+        bool is_named = strncmp(err.text, job->node, len) == 0 && err.text[len] == ':';
+        fprintf(stderr, "enfilade: %s%s%s\n", is_named ? "" : job->node, is_named ? "" : ": ", err.text);
     }
     if (job->json != NULL)
         json_close(job->json, '}');
@@ -69,10 +74,12 @@ static int at_nodes(collateral_action action, struct collateral_job job, const s
     return cli_print(&out) == EXIT_DONE ? exit_code : EXIT_INTERNAL;
 }
 
-static int load_nodes(const char *path, struct client_config **ret, struct remote **ret_remote, struct err *err)
+/* On a node's host, the control socket provides a login that can read at all nodes. */
+static int load_nodes(const char *path, bool needs_no_key, struct client_config **ret, struct remote **ret_remote,
+                      struct err *err)
 {
     TRY(config_load(path, ret, err));
-    if ((*ret)->is_connected && (*ret)->key != NULL) {
+    if ((*ret)->is_connected && ((*ret)->key != NULL || needs_no_key)) {
         TRY(remote_open(&(struct remote_source){.config = path}, ret_remote, err));
         (void)!remote_sync(*ret_remote, NULL); /* only for the roster; each node's failure is reported below */
         return 0;
@@ -84,25 +91,31 @@ static int load_nodes(const char *path, struct client_config **ret, struct remot
 
 static int run(int argc, char **argv, collateral_action action, size_t file_count)
 {
-    const char *config = NULL, *control = NULL;
+    const char *config = NULL, *control = NULL, *out = NULL;
     bool json = false;
     struct cli_list words = {.count = 0};
     const struct cli_option options[] = {
-        {"config", .value = &config}, {"control", .value = &control}, {"json", .flag = &json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+        {"config", .value = &config}, {"control", .value = &control}, {"json", .flag = &json}, {"out", .value = &out}};
+    size_t option_count = sizeof(options) / sizeof(options[0]) - (action != missing_list); /* only it has --out */
+    int exit_code = cli_parse(argc, argv, options, option_count, help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != file_count)
-        return cli_usage("collateral: import takes one file, and list takes no argument");
+        return cli_usage("collateral: import takes one file, and list and missing take no argument");
     struct err err = {0};
     struct client_config *c = NULL;
     struct remote *remote = NULL;
-    struct buf file = {0};
+    struct buf file = {0}, samples;
+    buf_init(&samples, OUTPUT_MAX);
     int rc = file_count > 0 ? import_read(words.at[0], &file, &err) : 0;
     if (rc == 0 && control == NULL)
-        rc = load_nodes(cli_config(config), &c, &remote, &err);
-    struct collateral_job job = {.node = control, .socket = control, .remote = remote, .file = buf_view(&file)};
+        rc = load_nodes(cli_config(config), action == missing_list, &c, &remote, &err);
+    struct collateral_job job = {
+        .node = control, .socket = control, .remote = remote, .file = buf_view(&file), .samples = &samples};
     exit_code = rc == 0 ? at_nodes(action, job, c, json) : cli_fail(&err, json);
+    if (rc == 0 && out != NULL && file_write(out, buf_view(&samples), 0644, &err) != 0)
+        exit_code = cli_fail(&err, false);
+    buf_done(&samples);
     remote_close(remote);
     config_free(c);
     buf_done(&file);
@@ -119,8 +132,13 @@ static int run_list(int argc, char **argv)
     return run(argc, argv, list_collateral, 0);
 }
 
+static int run_missing(int argc, char **argv)
+{
+    return run(argc, argv, missing_list, 0);
+}
+
 int verb_collateral(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {{"import", run_import}, {"list", run_list}};
+    static const struct cli_sub subs[] = {{"import", run_import}, {"list", run_list}, {"missing", run_missing}};
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }

@@ -10,6 +10,7 @@ struct collateral_job {
     const char *node, *socket;
     struct remote *remote; /* in place of the socket */
     struct bytes file;     /* to import */
+    struct buf *samples;   /* `missing` appends to it */
     struct json *json;     /* inside this node's object; NULL means text on stdout */
 };
 
@@ -27,5 +28,6 @@ MUST_CHECK int import_read(const char *path, struct buf *ret, struct err *err);
 /* Returns an error of control_ask, or the error of the first item that the node refused. */
 MUST_CHECK int import_into(const struct collateral_job *job, struct err *err);
 MUST_CHECK int list_collateral(const struct collateral_job *job, struct err *err);
+MUST_CHECK int missing_list(const struct collateral_job *job, struct err *err);
 
 #endif

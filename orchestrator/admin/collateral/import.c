@@ -1,5 +1,6 @@
 /* import: sends a file of collateral to one node in batches. */
 #include "common/collateral/collateral_file.h"
+#include "orchestrator/admin/builds/build_file.h"
 #include "orchestrator/admin/collateral/collateral.h"
 #include <stdio.h>
 
@@ -14,6 +15,7 @@ int import_read(const char *path, struct buf *ret, struct err *err)
 {
     struct err why = {0};
     TRY(file_read(path, COLLATERAL_SET_BYTES_MAX, ret, err));
+    TRY(build_file_wrap(path, ret, err));
     struct cursor file = {buf_view(ret)};
     int rc = ret->len > 0 ? 0 : err_set(&why, ERR_FORMAT, "it is empty");
     while (rc == 0 && file.left.len > 0) {

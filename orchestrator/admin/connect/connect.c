@@ -150,7 +150,7 @@ static int try_login(struct connecting *c, struct err *err)
     struct err why = {0};
     TRY(remote_open(&(struct remote_source){.config = c->config, .opened_key = &c->key}, &r, err));
     int rc = remote_sync(r, &why);
-    for (unsigned bit = 1; bit <= LOGIN_INVITED; bit <<= 1) {
+    for (unsigned bit = 1; bit <= LOGIN_BUILDS; bit <<= 1) {
         size_t granting = 0, asked = 0;
         for (size_t i = 0; i < r->count; i++) {
             asked += r->nodes[i]->view != NULL;
@@ -187,8 +187,9 @@ static int run(struct connecting *c, const char *invitation, struct err *err)
 static const struct {
     enum login_right right;
     const char *name;
-} right_names[] = {{LOGIN_READ, "read"},     {LOGIN_AUDIT, "audit"}, {LOGIN_PUBLISH, "publish"}, {LOGIN_OWNER, "owner"},
-                   {LOGIN_STATUS, "status"}, {LOGIN_ROLE, "role"},   {LOGIN_INVITED, "invited"}};
+} right_names[] = {{LOGIN_READ, "read"},       {LOGIN_AUDIT, "audit"},   {LOGIN_PUBLISH, "publish"},
+                   {LOGIN_OWNER, "owner"},     {LOGIN_STATUS, "status"}, {LOGIN_ROLE, "role"},
+                   {LOGIN_INVITED, "invited"}, {LOGIN_BUILDS, "builds"}};
 
 static void put_json(const struct connecting *c, struct buf *out)
 {

@@ -2,6 +2,9 @@
 #include "orchestrator/admin/device/device_evidence.h"
 #include "common/base/file.h"
 #include "common/base/rng.h"
+#include "orchestrator/admin/boot_log.h"
+#include "orchestrator/admin/path.h"
+#include "orchestrator/admin/platform.h"
 #include "orchestrator/attest/attesters.h"
 #include "orchestrator/attest/evidence_dir.h"
 #include "orchestrator/cli/cli.h"
@@ -19,9 +22,10 @@ static const char help[] =
     "\n"
     "The first piece of each format goes into DIR/FORMAT, further pieces into DIR/FORMAT-2 and so on. The command\n"
     "prints these directories. Pass them to `enfilade evidence` or `enfilade policy reference`.\n"
+    "It adds the firmware's event log and the name of the cloud from /sys, or from $ENFILADE_SYSFS. Run it as root.\n"
     "\n"
     "  --config FILE      Use the attesters of this client.yaml.\n"
-    "  --attester KIND    Or use one of auto (default), tsm, nitro, azure, gcp, tpm2 and command.\n"
+    "  --attester KIND    Or use one of auto (default), tsm, nitro, nitrotpm, gramine, azure, gcp, tpm2 and command.\n"
     "  --set KEY=VALUE    A setting of that attester. Can be repeated, also once for each item of a list.\n"
     "  --format FORMAT    Require evidence of this format. Can be repeated. Default: any format.\n"
     "  --pcrs BANK:LIST   The PCRs that a TPM quotes. Can be repeated. Default: sha256:0-9,11-15\n"
@@ -156,6 +160,43 @@ static int gather(const struct given *g, const struct attest_order *order, struc
     return rc != 0 ? rc : check_formats(g, out, err);
 }
 
+/* ---- what the kernel knows about the boot; this is never sent to nodes */
+
+static bool read_sysfs(const char *name, size_t max, struct buf *ret)
+{
+    const char *given = getenv("ENFILADE_SYSFS");
+    struct path path = path_in(given != NULL ? given : "/sys", name);
+    struct err why = {0};
+    bool is_read = file_read(path.text, max, ret, &why) == 0;
+    if (!is_read && path_is_file(path.text))
+        (void)fprintf(stderr, "enfilade: left out: %s\n", why.text);
+    return is_read && ret->len > 0;
+}
+
+static int add_event_log(const char *format, const char *folder, struct err *err)
+{
+    bool is_tdx = strcmp(format, "tdx") == 0;
+    struct buf log;
+    if (!is_tdx && strcmp(format, "tpm2") != 0 && strcmp(format, "azure") != 0 && strcmp(format, "nitrotpm") != 0)
+        return 0;
+    const char *name = is_tdx ? "firmware/acpi/tables/data/CCEL" : "kernel/security/tpm0/binary_bios_measurements";
+    int rc = read_sysfs(name, EVENT_LOG_MAX, &log)
+                 ? file_write(path_in(folder, BOOT_LOG_FILE).text, buf_view(&log), 0644, err)
+                 : 0;
+    buf_done(&log);
+    return rc;
+}
+
+static int add_platform(const char *format, const char *folder, struct err *err)
+{
+    struct buf vendor;
+    if (strcmp(format, "snp") != 0 && strcmp(format, "tdx") != 0)
+        return 0;
+    int rc = read_sysfs("class/dmi/id/sys_vendor", 4096, &vendor) ? platform_record(buf_view(&vendor), folder, err) : 0;
+    buf_done(&vendor);
+    return rc;
+}
+
 /* ---- the output */
 
 struct writing {
@@ -173,6 +214,8 @@ static int write_piece(struct writing *w, const struct msg_piece *piece, struct 
     if (snprintf(folder, sizeof(folder), "%s/%s%s", w->g->out, w->format, number) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
     TRY(evidence_dir_write(piece, folder, err));
+    TRY(add_event_log(w->format, folder, err));
+    TRY(add_platform(w->format, folder, err));
     if (!w->g->json) {
         buf_printf(w->json.out, "%s\n", folder);
         return 0;

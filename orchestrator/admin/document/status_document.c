@@ -1,6 +1,7 @@
 /* status_document: enfilade document status: the next status document, signed. */
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/admin.h"
+#include "orchestrator/admin/builds/build_revoke.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/document/device_table.h"
 #include "orchestrator/admin/document/document_files.h"
@@ -39,8 +40,8 @@ static const char help[] =
     "  --expires SPAN           default 3d. Renew it twice a day, which leaves days to fix a failing renewal\n"
     "  --revoke-node NAME, --revoke-device ID, --halt-node NAME, --halt-policy NAME   each is repeatable\n"
     "  --revoke-devices TABLE   revoke any number of devices: one id per line, or rows of `enfilade device list`\n"
-    "  --revoke-approver NAME, --revoke-standing HASH   repeatable; `enfilade approve show` prints the hash\n"
-    "  --halt-network           stop all releases\n"
+    "  --revoke-approver NAME, --revoke-standing HASH   repeatable; `enfilade approve show` prints the "
+    "hash\n" BUILD_REVOKE_HELP "  --halt-network           stop all releases\n"
     "  --withdraw-older         permanently withdraw the earlier generations of each envelope that is stored here.\n"
     "                           The command lists them, and warns if there are none\n"
     "  --lift-halts, --lift-revocations    remove all halts or revocations. The root threshold must also sign: give\n"
@@ -67,6 +68,7 @@ static const char help[] =
 struct given {
     const char *network, *config, *key, *name, *out, *expires, *level, *table, *issued;
     struct cli_list root_keys, root_names, approvers, standings;
+    struct build_revoke builds;
     struct renew_changes changes;
     bool is_offline;
 };
@@ -86,8 +88,9 @@ struct search { /* for one approver */
     bool found, is_full;
 };
 
-static bool revoke_hash(struct renew_changes *c, enum revoked_kind kind, const uint8_t hash[HASH_LEN])
+static bool revoke_hash(void *changes, enum revoked_kind kind, const uint8_t hash[HASH_LEN])
 {
+    struct renew_changes *c = changes;
     struct revocation r = {.kind = kind};
     memcpy(r.hash, hash, HASH_LEN);
     for (size_t i = 0; i < c->revoke_hash_count; i++)
@@ -119,6 +122,7 @@ static void revoke_in_policy(void *arg, struct document *d)
 static int find_hashes(struct given *g, const struct shelf *shelf, struct err *err)
 {
     struct search s = {.changes = &g->changes};
+    TRY(build_revoke_add(&g->builds, shelf, err));
     for (size_t i = 0; i < g->approvers.count; i++) {
         s.name = g->approvers.at[i];
         s.found = false;
@@ -367,7 +371,7 @@ static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)
 
 int document_status(int argc, char **argv)
 {
-    struct given g = {.expires = "3d"};
+    struct given g = {.expires = "3d", .builds = {.add = revoke_hash, .arg = &g.changes}};
     struct renew_changes *c = &g.changes;
     struct cli_list words = {.count = 0}, nodes = words, devices = words, halt_nodes = words, halt_policies = words;
     const struct cli_option options[] = {{"network", .value = &g.network},
@@ -386,6 +390,10 @@ int document_status(int argc, char **argv)
                                          {"issued", .value = &g.issued},
                                          {"revoke-approver", .list = &g.approvers},
                                          {"revoke-standing", .list = &g.standings},
+                                         {"revoke-build", .list = &g.builds.builds},
+                                         {"revoke-build-signer", .list = &g.builds.signers},
+                                         {"revoke-issuer-signer", .list = &g.builds.signers},
+                                         {"revoke-pcr11", .list = &g.builds.pcrs},
                                          {"halt-node", .list = &halt_nodes},
                                          {"halt-policy", .list = &halt_policies},
                                          {"halt-network", .flag = &c->halt_network},

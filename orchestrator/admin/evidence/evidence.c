@@ -1,5 +1,6 @@
 /* evidence: `enfilade evidence` and its subverb `show`. */
 #include "orchestrator/admin/admin.h"
+#include "orchestrator/admin/evidence/show_log.h"
 #include "orchestrator/admin/evidence/verify.h"
 #include "orchestrator/evidence/evidence_file.h"
 #include <jansson.h>
@@ -11,12 +12,16 @@ static const char help[] = "enfilade evidence show | verify\n"
                            "  verify   Check that a piece of evidence is genuine and acceptable.\n";
 
 static const char show_help[] =
-    "enfilade evidence show [--json] FILE\n"
+    "enfilade evidence show [--event-log LOG] [--compare OTHER] [--json] FILE\n"
     "\n"
     "Detects the format of a report, quote or token, and prints its claims. FILE may also be a directory with all\n"
     "parts of the evidence. The claims are not verified. Use `evidence verify` for that.\n"
     "\n"
-    "  --json   Print the format, caveats and claims as JSON.\n";
+    "For a TPM or TDX, it also replays the event log and lists the components in each register.\n"
+    "\n"
+    "  --event-log LOG   The firmware's binary log. Default: eventlog.bin in the directory, if it exists.\n"
+    "  --compare OTHER   List only the components that differ from this earlier log or directory of evidence.\n"
+    "  --json            Print the format, caveats, claims and events as JSON.\n";
 
 static void show_value(const char *name, json_t *value, int depth, struct buf *out)
 {
@@ -37,15 +42,16 @@ static void show_value(const char *name, json_t *value, int depth, struct buf *o
         show_value("-", json_array_get(value, i), depth + 1, out);
 }
 
-static int show_text(const struct evidence_format *f, const struct claims *c)
+static int show_text(const struct evidence_format *f, const struct claims *c, const json_t *log)
 {
     char title[128];
     struct buf out;
-    buf_init(&out, 16 * PIECE_PART_MAX);
+    buf_init(&out, 32 * PIECE_PART_MAX);
     (void)snprintf(title, sizeof(title), "%s (format %s), not verified", f->title, f->name);
     show_value(title, c->fields, 0, &out);
     for (size_t i = 0; i < c->caveat_count; i++)
         buf_printf(&out, "caveat %s: %s\n", c->caveats[i]->name, c->caveats[i]->words);
+    show_log_text(log, &out);
     return cli_print(&out);
 }
 
@@ -53,7 +59,10 @@ static int show(int argc, char **argv)
 {
     bool json = false;
     struct cli_list words = {.count = 0};
-    int code = cli_parse(argc, argv, &(struct cli_option){"json", .flag = &json}, 1, show_help, &words);
+    struct show_log_paths logs = {NULL, NULL};
+    const struct cli_option options[] = {
+        {"json", .flag = &json}, {"event-log", .value = &logs.log}, {"compare", .value = &logs.before}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), show_help, &words);
     if (code != CLI_GO)
         return code;
     if (words.count != 1)
@@ -61,12 +70,15 @@ static int show(int argc, char **argv)
     struct err err = {.code = 0};
     struct evidence_file x = {.format = NULL};
     struct verification q = evidence_file_inquiry(&x, cli_now_s_ms(), &err);
-    if (evidence_file_open(&x, words.at[0], NULL, &err) != 0 || evidence_verify(x.format, &q) == ERR_NOMEM)
+    json_t *log = NULL;
+    if (evidence_file_open(&x, words.at[0], NULL, &err) != 0 || evidence_verify(x.format, &q) == ERR_NOMEM ||
+        show_log_read(&x, &q.claims, logs, &log, &err) != 0)
         code = cli_fail(&err, json);
     else if (json)
-        code = verify_print(json_object(), x.format, &q.claims) ? EXIT_DONE : EXIT_INTERNAL;
+        code = verify_print(json_pack("{sO*}", "event_log", log), x.format, &q.claims) ? EXIT_DONE : EXIT_INTERNAL;
     else
-        code = show_text(x.format, &q.claims);
+        code = show_text(x.format, &q.claims, log);
+    json_decref(log);
     claims_done(&q.claims);
     evidence_file_close(&x);
     return code;

@@ -21,15 +21,39 @@ static const cyaml_schema_field_t one_fields[] = {
 };
 static const cyaml_schema_value_t one_value = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_one, one_fields)};
 
+struct raw_all {
+    struct raw_one *all;
+    unsigned all_count;
+};
+static const cyaml_schema_value_t item_value = {CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_one, one_fields)};
+static const cyaml_schema_field_t all_fields[] = {
+    CYAML_FIELD_SEQUENCE("all", CYAML_FLAG_POINTER, struct raw_all, all, &item_value, 1, EXPECTATION_FACTORS_MAX),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t all_value = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_all, all_fields)};
+
+static bool has_all(struct bytes factor)
+{
+    return factor.len > 4 && (memcmp(factor.p, "all:", 4) == 0 || memmem(factor.p, factor.len, "\nall:", 5) != NULL);
+}
+
 int expectation_parse(struct expectation *w, struct bytes factor, const char *source, struct err *err)
 {
     struct reader r = {.text = factor, .source = source, .err = err, .memory = &w->memory};
+    const cyaml_schema_value_t *schema = has_all(factor) ? &all_value : &one_value;
     void *raw;
+    int rc = 0;
     factors_fields_init();
-    TRY(yaml_load(factor, source, &one_value, &raw, err));
-    int rc = reference_read(&r, raw, &w->reference);
-    yaml_free(&one_value, raw);
-    w->all = (struct factor){.kind = FACTOR_LEAF, .type = &evidence_factor, .terms = &w->reference};
+    TRY(yaml_load(factor, source, schema, &raw, err));
+    const struct raw_all list = schema == &all_value ? *(struct raw_all *)raw : (struct raw_all){raw, 1};
+    for (size_t i = 0; rc == 0 && i < list.all_count; i++) {
+        if (schema == &all_value)
+            (void)snprintf(r.at, sizeof(r.at), "all[%zu]", i);
+        rc = reference_read(&r, &list.all[i].evidence, &w->references[i]);
+        w->children[i] = (struct factor){.kind = FACTOR_LEAF, .type = &evidence_factor, .terms = &w->references[i]};
+    }
+    yaml_free(schema, raw);
+    w->all = (struct factor){.kind = FACTOR_ALL, .children = w->children, .child_count = list.all_count};
     return rc != 0 ? rc : evidence_check_usable(&w->all, err);
 }
 

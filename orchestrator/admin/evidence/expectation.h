@@ -6,16 +6,18 @@
 #include "common/evidence/match.h"
 #include "common/factors/evidence.h"
 
+#define EXPECTATION_FACTORS_MAX 4
+
 struct expectation {   /* zero it before the first use */
     struct factor all; /* all stages of the policy, or the single factor */
     struct factor children[STAGES_ALL_MAX];
     struct document *policy;
-    struct reference reference;
+    struct reference references[EXPECTATION_FACTORS_MAX];
     struct arena memory;
 };
 
-/* Reads a signed or unsigned policy, or a text that begins with "evidence:". Errors: ERR_CONFIG and those of the
- * parsers. */
+/* Reads a signed or unsigned policy, or a text that begins with "evidence:", or with "all:" and a list of those.
+ * Errors: ERR_CONFIG and those of the parsers. */
 MUST_CHECK int expectation_read(struct expectation *w, const char *path, struct err *err);
 MUST_CHECK int expectation_parse(struct expectation *w, struct bytes factor, const char *source, struct err *err);
 void expectation_done(struct expectation *w);

@@ -10,8 +10,10 @@
 static const char help[] =
     "enfilade evidence verify --format F --at UNIX [options] DIR\n\nVerifies the evidence in DIR, which has one file "
     "for each part, against the built-in vendor roots. Without a\npolicy, debugging must be off, the VMPL 0, the TCB "
-    "UpToDate and Intel's collateral complete.\n\n  --format F          One of tpm2, snp, tdx, sgx, nitro, cca, psa, "
-    "ear, azure and nvidia.\n  --at UNIX           The time of the verification, in seconds since 1970.\n  --nonce HEX "
+    "UpToDate and Intel's collateral complete.\n\n  --format F          One of tpm2, snp, tdx, sgx, nitro, nitrotpm, "
+    "cca, psa, "
+    "ear, jwt, azure and nvidia.\n  --at UNIX           The time of the verification, in seconds since 1970.\n  "
+    "--nonce HEX "
     "        The value that the evidence must be bound to.\n  --policy FILE       A policy, or one factor as `policy "
     "reference` prints it.\n  --collateral FILE   Use this output of enfilade-collateral instead of the collateral in "
     "DIR.\n  --trust-given       Also trust root*.pem, ak_pub.pem, iak_pub.pem, verifier_pub.pem and\n                 "
@@ -70,7 +72,7 @@ static int read_items(struct verify_command *t)
         if (!is_genuine(t, i, &(struct piece){.count = 0}, &(struct collateral_label){.name = ""}, &why))
             (void)fprintf(stderr, "enfilade: %s: item %zu is not used: %s\n", t->collateral, i + 1, why.text);
     }
-    t->q.collateral = (struct collateral){find_item, t};
+    t->q.collateral = (struct collateral){.find = find_item, .arg = t};
     return rc != 0 ? err_wrap(&t->err, rc, "%s", t->collateral) : 0;
 }
 
@@ -113,7 +115,7 @@ static int prepare(struct verify_command *t, const char *folder)
     if (t->collateral != NULL)
         TRY(read_items(t));
     if (t->overrides.no_collateral)
-        t->q.collateral = (struct collateral){NULL, NULL};
+        t->q.collateral = (struct collateral){.find = NULL};
     return t->trust_given ? evidence_file_trust(&t->x, &t->err) : 0;
 }
 
@@ -166,7 +168,7 @@ static int check_manifest(struct verify_command *t, const char *path)
     if (rc == 0)
         rc = expectation_parse(&w, buf_view(&text), path, &t->err);
     if (rc == 0)
-        rc = note(t, CHECK_MEASUREMENT, match_values(&w.reference, &t->q.claims, &found), &found);
+        rc = note(t, CHECK_MEASUREMENT, match_values(&w.references[0], &t->q.claims, &found), &found);
     expectation_done(&w);
     buf_done(&text);
     return rc;

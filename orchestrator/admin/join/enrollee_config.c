@@ -102,7 +102,7 @@ int enrollee_check_enrolled(struct enrollee *e, const struct remote *r, struct e
     TRY(save_root(e, root, &root_file, err));
     if (loop_new(&loop) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = depot_open_workload(&c, loop, &d, err);
+    int rc = depot_open_workload(&c, loop, NULL, &d, err);
     if (rc == 0)
         rc = ask_nodes(e, r, d, loop, err);
     depot_close(d);

@@ -20,7 +20,7 @@ struct raw_piece {
     struct raw_reference evidence;
 };
 struct raw_case { /* `usual` has the facts only */
-    char *device, *ca, *address, *time;
+    char *device, *ca, *spiffe_id, *address, *time;
     struct raw_piece *shows;
     char **approvers, **vouched_by;
     unsigned shows_count, approvers_count, vouched_by_count;
@@ -50,6 +50,7 @@ static const cyaml_schema_field_t case_fields[] = {
     FIELD_TEXT_OPTIONAL("reason", struct raw_case, reason),
     CYAML_FIELD_STRING_PTR("device", OPTIONAL, struct raw_case, device, 0, SCALAR_MAX),
     CYAML_FIELD_STRING_PTR("ca", OPTIONAL, struct raw_case, ca, 0, SCALAR_MAX),
+    CYAML_FIELD_STRING_PTR("spiffe_id", OPTIONAL, struct raw_case, spiffe_id, 0, SPIFFE_ID_MAX),
     FIELD_TEXT_OPTIONAL("address", struct raw_case, address),
     FIELD_TEXT_OPTIONAL("time", struct raw_case, time),
     CYAML_FIELD_SEQUENCE("shows", OPTIONAL, struct raw_case, shows, &piece_value, 0, EVIDENCE_SET_MAX),
@@ -191,6 +192,10 @@ static int read_case_device(struct reading *g, struct hypothetical *to)
     const char *id = source_of(g, g->own->device != NULL)->device;
     if (id != NULL && id[0] != '\0')
         TRY(read_name(&g->r, "device", id, to->device.id));
+    const char *spiffe_id = source_of(g, g->own->spiffe_id != NULL)->spiffe_id;
+    if (spiffe_id != NULL && spiffe_id[0] != '\0' && spiffe_id_of(spiffe_id) == NULL)
+        return read_fail(&g->r, ERR_FORMAT, "spiffe_id", "must be like spiffe://example.org/web");
+    (void)snprintf(to->spiffe_id, sizeof(to->spiffe_id), "%s", spiffe_id != NULL ? spiffe_id : "");
     const char *ca = source_of(g, g->own->ca != NULL)->ca;
     to->has_ca = ca == NULL || ca[0] != '\0';
     if (!to->has_ca && to->device.id[0] != '\0')

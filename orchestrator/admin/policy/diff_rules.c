@@ -6,6 +6,7 @@
 #include "common/admission/rules.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
+#include "orchestrator/admin/policy/build_findings.h"
 #include "orchestrator/admin/policy/diff_inside.h"
 #include "orchestrator/admin/policy/recovery_findings.h"
 #include "orchestrator/admin/precheck.h"
@@ -337,5 +338,6 @@ void diff_rules(const struct document *was, const struct document *now, struct d
                          was->version);
     compare_policies(&forward, was, now);
     compare_policies(&back, now, was);
+    build_findings_diff(&was->policy, &now->policy, r);
     recovery_findings_diff(&was->policy, &now->policy, r);
 }

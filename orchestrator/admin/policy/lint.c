@@ -1,4 +1,5 @@
 /* lint: `enfilade policy lint`, which explains what a policy allows and warns about weaknesses. */
+#include "orchestrator/admin/policy/build_findings.h"
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/policy/recovery_findings.h"
 #include "orchestrator/admin/policy/verbs.h"
@@ -55,6 +56,7 @@ static int report(const struct policy_context *s, const char *path, bool is_stri
         diagnostics_warn(&r, TOPIC_SIGNING, "dangling", "", "%s", why.text);
     if (is_sound) {
         lint_factors(s, &r);
+        build_findings_lint(&s->policy->policy, s->status, &r);
         lint_nodes(s, &r);
         recovery_findings_lint(&s->policy->policy, &r);
         recovery_findings_envelopes(s, &r);

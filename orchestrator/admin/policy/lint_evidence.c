@@ -1,4 +1,5 @@
 /* lint_evidence: warns about evidence factors that prove less than they seem to. */
+#include "common/admission/guest.h"
 #include "common/documents/devices.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/chip.h"
@@ -20,6 +21,28 @@ void lint_evidence(const struct reference *want, struct diagnostics *r)
             diagnostics_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
                              (*c)->words);
     boot_pcrs_check(want, warn, r);
+}
+
+/* Other factors than evidence count as met, because none of them shows which software a guest runs. */
+static bool is_met_by_other_software(const struct factor *leaf, const void *arg)
+{
+    const struct evidence_format *f = evidence_of(leaf);
+    (void)arg;
+    return f == NULL || f->subject == OF_ACCESSORY || boot_pcrs_firmware_only(leaf->terms) != NULL;
+}
+
+void lint_guests(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
+{
+    if (guest_check_policy(s->policy, NULL) != 0 || !lint_template_is_passable(t, is_met_by_other_software, NULL))
+        return;
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    size_t count = factors_leaves(&t->stages[0].factors, leaves);
+    for (size_t i = 0; i < count; i++) {
+        const char *why = evidence_of(leaves[i]) != NULL ? boot_pcrs_firmware_only(leaves[i]->terms) : NULL;
+        if (why != NULL)
+            diagnostics_warn(r, TOPIC_WEAKEST, "firmware-only", evidence_asked(leaves[i]),
+                             "a stranger may pass as a guest: %s", why);
+    }
 }
 
 struct chips {

@@ -30,6 +30,8 @@ static unsigned effort_of(const struct factor *leaf)
             return rows[i].effort;
     if (leaf->type == &approvals_factor)
         return 8 * approvals_in(leaf)->count;
+    if (evidence_of(leaf) != NULL && evidence_of(leaf)->subject == OF_CALLER)
+        return 6;
     return evidence_of(leaf) != NULL && evidence_of(leaf)->subject == OF_TEE ? 12 : 10;
 }
 
@@ -101,7 +103,8 @@ static bool is_met_by_anyone(const struct factor *leaf, const void *arg)
 
 static bool is_met_by_unenrolled(const struct factor *leaf, const void *arg)
 {
-    return is_met_by_anyone(leaf, arg) || leaf->type == &device_ca_factor || evidence_allows_guests(leaf) ||
+    return is_met_by_anyone(leaf, arg) || leaf->type == &device_ca_factor || device_name_is_spiffe(leaf) ||
+           evidence_allows_guests(leaf) ||
            (leaf->type == &approvals_factor &&
             !approver_is_requester(approvals_in(leaf)->set, approvals_in(leaf)->set->people, ""));
 }
@@ -235,7 +238,7 @@ static void report_tree(const struct policy_context *s, const struct factor *f, 
         lint_evidence(f->terms, r);
     if (f->type == &network_factor)
         report_networks(f->terms, r);
-    if (f->type == &device_name_factor && s->inventory != NULL)
+    if (f->type == &device_name_factor && !device_name_is_spiffe(f) && s->inventory != NULL)
         report_patterns(s->inventory, f->terms, r);
 }
 
@@ -265,8 +268,10 @@ void lint_factors(const struct policy_context *s, struct diagnostics *r)
                 own.nodes < before.nodes ? "needs fewer nodes" : "seems to ask for less", t[-1].name);
         before = own;
         report_gaps(s, t, r);
+        lint_guests(s, t, r);
         report_approvers(p, t, r);
         lint_roles(s, t, r);
+        lint_tokens(t, s->status, r);
         report_conflicts(t, time_zones_span(s->policy), r);
         for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
             report_tree(s, &r->stage->factors, r);

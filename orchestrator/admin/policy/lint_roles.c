@@ -55,6 +55,8 @@ static bool can_meet(const struct factor *leaf, const void *holder)
         return can_show(h, leaf->terms);
     if (leaf->type == &vouched_factor)
         return can_vouch(h, leaf->terms);
+    if (device_name_is_spiffe(leaf))
+        return h->has_ca;
     if (leaf->type == &device_factor || leaf->type == &device_name_factor)
         return h->has_inventory;
     if (leaf->type == &device_ca_factor)

@@ -2,6 +2,7 @@
  *
  * An answer is checked by parsing the policy that would result, with sample values for the questions that are still
  * open. This file therefore contains no policy rules. */
+#include "common/admission/guest.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/policy/verbs.h"
@@ -31,6 +32,7 @@ static const char help[] =
     "  --needs LIST        How many nodes must agree in each stage. Default: 1,2\n"
     "  --devices LIST      Device ids, or patterns like web-*. With none, every enrolled device is allowed.\n"
     "  --evidence FILE     The output of `policy reference`.\n"
+    "  --guests            Admit workloads that nobody enrolled, on their evidence alone. Requires --evidence.\n"
     "  --networks LIST     The allowed source networks, like 10.1.0.0/16.\n"
     "  --hours WINDOW      The allowed hours, like 08:00-18:00.\n"
     "  --days LIST         With --hours, the allowed days, like mon,tue. Default: Monday to Friday.\n"
@@ -102,6 +104,7 @@ static const struct question {
 struct answers {
     char at[QUESTION_COUNT][ANSWER_MAX];
     struct buf evidence; /* the file's text */
+    bool admits_guests;
 };
 
 static bool has(const struct answers *a, int question)
@@ -151,7 +154,7 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
     buf_str(out, "    audit: confirmed\n    factors:\n      all:\n");
     if (has(a, DEVICES))
         write_list("        - device_name: {patterns: ", a->at[DEVICES], "}", out);
-    else
+    else if (!a->admits_guests || a->evidence.len == 0)
         buf_str(out, "        - device: enrolled\n");
     if (has(a, VOUCHERS)) {
         buf_printf(out, "        - vouched: {count: %s, ", a->at[VOUCHES]);
@@ -271,6 +274,8 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     int rc = precheck_read(buf_view(&draft), SOURCE, &text, said, &d, &why);
     if (rc == 0)
         rc = precheck_document(d, SOURCE, &why);
+    if (rc == 0 && a->admits_guests && a->evidence.len > 0 && guest_check_policy(d, NULL) != 0)
+        rc = err_set(&why, ERR_USAGE, "only an enrolled device can meet this, so it cannot be combined with --guests");
     document_unref(d);
     buf_done(&draft);
     buf_done(&text);
@@ -346,18 +351,22 @@ int policy_new(int argc, char **argv)
 {
     const char *given[QUESTION_COUNT] = {NULL}, *out = NULL;
     bool takes_defaults = false;
-    struct cli_option options[QUESTION_COUNT + 2] = {{"out", .value = &out}, {"defaults", .flag = &takes_defaults}};
-    struct cli_list words = {.count = 0};
     struct answers a = {.evidence.p = NULL};
+    struct cli_option options[QUESTION_COUNT + 3] = {
+        {"out", .value = &out}, {"defaults", .flag = &takes_defaults}, {"guests", .flag = &a.admits_guests}};
+    struct cli_list words = {.count = 0};
     struct err err = {.code = 0};
     struct stat st;
     for (size_t i = 0; i < QUESTION_COUNT; i++)
-        options[2 + i] = (struct cli_option){questions[i].option, .value = &given[i]};
+        options[3 + i] = (struct cli_option){questions[i].option, .value = &given[i]};
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (code != CLI_GO)
         return code;
     if (words.count > 0)
         return cli_usage("policy new takes only options; --out names the file");
+    if (a.admits_guests && (given[EVIDENCE] == NULL || strcmp(given[EVIDENCE], "none") == 0 || given[DEVICES] != NULL))
+        return cli_usage("--guests needs --evidence FILE, and cannot be combined with --devices");
+    given[DEVICES] = a.admits_guests ? "none" : given[DEVICES];
     if (out != NULL && stat(out, &st) == 0 && S_ISREG(st.st_mode))
         return cli_usage("--out: %s exists; name another file", out);
     code = interview(&a, given, takes_defaults, &err) == 0 ? deliver(&a, out) : cli_fail(&err, false);

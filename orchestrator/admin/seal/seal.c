@@ -86,8 +86,7 @@ static int read_public_half(void *arg, struct secret *room, size_t *ret_len, str
 {
     const struct work *w = arg;
     (void)err;
-    ec_point_spki(w->key.public, secret_write(room));
-    *ret_len = EC_SPKI_LEN;
+    *ret_len = key_type_to_spki(w->key.type, w->key.public, secret_write(room));
     return 0;
 }
 
@@ -165,7 +164,13 @@ static int offer_policy(const char *path, struct loader *shelf, const uint8_t *o
 static int take_key(const struct given *g, struct seal_order *o, struct work *w, struct err *err)
 {
     w->key.use = strcmp(g->use, "sign") == 0 ? KEY_USE_SIGN : KEY_USE_DECRYPT;
-    int rc = key_file_public(g->public_key, w->key.public, err);
+    int rc = key_file_public(g->public_key, &w->key.type, w->key.public, err);
+    if (rc == 0 && w->key.type != KEY_TYPE_P256 && w->key.use == KEY_USE_DECRYPT)
+        return err_set(err, ERR_USAGE, "--public-key: this key has the type %s, and only a p256 key can decrypt",
+                       key_type_name(w->key.type));
+    if (rc == 0 && w->key.type != KEY_TYPE_P256 && o->status != NULL && o->status->status.level < LEVEL_KEY_TYPES)
+        return err_set(err, ERR_POLICY, "a key of type %s needs a network of level %u", key_type_name(w->key.type),
+                       LEVEL_KEY_TYPES);
     o->key = w->key;
     o->read = read_public_half;
     return rc != 0 ? err_wrap(err, rc, "--public-key") : 0;

@@ -34,7 +34,7 @@ static const char history_help[] =
 
 struct row {
     char name[SECRET_NAME_MAX + 1];
-    name_text policy;
+    name_text policy, operation, weakest; /* weakest is empty if the policy has no templates */
     const char *sealing;
     enum recovery_state recovery;
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
@@ -73,7 +73,11 @@ static int add_row(void *arg, struct document *d, struct err *err)
     words_copy(row->name, sizeof(row->name), name);
     words_copy(row->policy, sizeof(row->policy), e->policy_name);
     row->sealing = post_quantum_sealing(e);
-    row->recovery = recovery_state_on(e, shelf_policy_in_force(l->remote->shelf, bytes_str(e->policy_name)));
+    const struct document *policy = shelf_policy_in_force(l->remote->shelf, bytes_str(e->policy_name));
+    row->recovery = recovery_state_on(e, policy);
+    words_copy(row->operation, sizeof(row->operation), e->operation);
+    if (policy == NULL || policy->policy.templates[0].name[0] != '\0')
+        words_copy(row->weakest, sizeof(row->weakest), e->sharings[0].template);
     memcpy(row->owner, e->owner, sizeof(row->owner));
     memcpy(row->id, e->id, sizeof(row->id));
     return 0;
@@ -179,6 +183,8 @@ static void write_json(const struct listing *l, struct buf *out)
         json_text(&j, "state", state_of(l, row));
         json_number(&j, "size", row->size);
         json_text(&j, "policy", row->policy);
+        json_text(&j, "operation", row->operation);
+        json_text(&j, "weakest", row->weakest);
         json_text(&j, "sealing", row->sealing);
         json_text(&j, "recovery", recovery_state_name(row->recovery));
         json_text(&j, "issued", issued);

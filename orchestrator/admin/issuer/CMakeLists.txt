@@ -1,0 +1,2 @@
+# enfilade issuer.
+target_sources(enfilade PRIVATE issuer.c jwks.c)
