@@ -1,5 +1,6 @@
 /* key_list: asks the library for public keys and signatures. */
 #include "orchestrator/pkcs11/key_list.h"
+#include "common/base/yaml.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,30 +23,55 @@ static struct enf *open_handle(void)
 }
 
 /* Performs r and frees it. `made` is the result of creating r. A failure with expected_code is not printed. */
-static int fetch(const char *name, int made, struct enf_request *r, int expected_code, uint8_t *ret, size_t len)
+static int fetch(const char *name, int made, struct enf_request *r, int expected_code, struct enf_secret **ret)
 {
     int rc = made == 0 ? enf_perform(r) : made;
-    struct enf_secret *s = rc == 0 ? enf_take_secret(r) : NULL;
+    *ret = rc == 0 ? enf_take_secret(r) : NULL;
     if (rc != 0 && rc != expected_code)
         print_error(name, rc, made == 0 ? enf_result_of(r)->text : enf_error(NULL));
-    if (rc == 0 && enf_secret_len(s) != len)
-        rc = ENF_ERR_INTERNAL;
-    if (rc == 0)
-        memcpy(ret, enf_secret_data(s), len);
-    enf_secret_free(s);
     enf_request_free(r);
     return rc;
 }
 
+/* A key whose certificate cannot be used is still listed, because it is needed to request a new certificate. */
+static void read_certificates(struct listed_key *key, struct bytes spki, const char *path)
+{
+    struct buf file;
+    struct err err = {0};
+    int rc = file_read(path, CERTIFICATES_FILE_MAX, &file, &err);
+    if (rc == 0 && (rc = certificates_parse(buf_view(&file), spki, &key->certificates, &err)) != 0)
+        rc = err_wrap(&err, rc, "%s", path);
+    buf_done(&file);
+    if (rc != 0)
+        (void)fprintf(stderr, "enfilade-pkcs11: %s: listed without its certificate: %s\n", key->name, err.text);
+}
+
 /* ENF_ERR_USAGE means that the name is a secret or a decryption key. After any other failure, the lookup is retried
  * later. */
-static void look_up(struct enf *e, struct listed_key *key)
+static void look_up(struct enf *e, struct listed_key *key, const char *certificate_path)
 {
     struct enf_request *r = NULL;
+    struct enf_secret *result = NULL;
+    struct bytes public;
     int made = enf_request_public_key(e, key->name, ENF_KEY_SIGN, &r);
-    int rc = fetch(key->name, made, r, ENF_ERR_USAGE, key->spki, sizeof(key->spki));
-    key->can_sign = rc == 0;
+    int rc = fetch(key->name, made, r, ENF_ERR_USAGE, &result);
+    const struct bytes spki = rc == 0 ? BYTES(enf_secret_data(result), enf_secret_len(result)) : BYTES_NONE;
     key->is_asked = rc == 0 || rc == ENF_ERR_USAGE;
+    key->can_sign = rc == 0 && key_type_from_spki(spki, &key->type, &public) == 0;
+    if (key->can_sign)
+        memcpy(key->public, public.p, public.len);
+    if (key->can_sign && certificate_path != NULL)
+        read_certificates(key, spki, certificate_path);
+    enf_secret_free(result);
+}
+
+/* client.yaml is read again for each lookup, so the name may have moved. */
+static const char *certificate_path_of(const struct enf *e, const char *name)
+{
+    for (size_t i = 0; enf_name(e, i) != NULL; i++)
+        if (strcmp(enf_name(e, i), name) == 0)
+            return enf_certificate_path(e, i);
+    return NULL;
 }
 
 static bool is_due(const struct listed_key *key, const void *name, size_t len)
@@ -67,28 +93,54 @@ bool key_list_load(struct key_list *list, const void *name, size_t name_len)
         (void)snprintf(list->keys[list->count].name, sizeof(list->keys->name), "%s", enf_name(e, list->count));
     for (size_t i = 0; i < list->count; i++)
         if (is_due(&list->keys[i], name, name_len))
-            look_up(e, &list->keys[i]);
+            look_up(e, &list->keys[i], certificate_path_of(e, list->keys[i].name));
     enf_close(e);
     return true;
 }
 
+/* Tells the user why the program waits. */
+static void on_notice(void *arg, const struct enf_notice *notice)
+{
+    (void)arg;
+    if (strcmp(notice->what, "approvals") == 0)
+        key_list_print(notice->what, notice->text);
+}
+
 struct enf *key_list_handle(struct key_list *list)
 {
-    if (list->e == NULL)
-        list->e = open_handle();
+    if (list->e == NULL && (list->e = open_handle()) != NULL)
+        enf_observe_notices(list->e, on_notice, NULL);
     return list->e;
 }
 
 void key_list_close(struct key_list *list)
 {
     enf_close(list->e);
+    for (size_t i = 0; i < list->count; i++)
+        certificates_done(&list->keys[i].certificates);
     memset(list, 0, sizeof(*list));
 }
 
-int key_list_sign(struct enf *e, const char *name, const uint8_t digest[KEY_LIST_DIGEST_LEN],
-                  uint8_t ret[KEY_LIST_SIGNATURE_LEN])
+int key_list_sign(struct enf *e, const struct listed_key *key, struct bytes input, bool uses_pss, uint8_t *ret)
 {
     struct enf_request *r = NULL;
-    int made = enf_request_sign(e, name, digest, KEY_LIST_DIGEST_LEN, &r);
-    return fetch(name, made, r, 0, ret, KEY_LIST_SIGNATURE_LEN);
+    struct enf_secret *result = NULL;
+    const char *reason = secure_getenv("ENFILADE_REASON");
+    int made = (uses_pss ? enf_request_sign_pss : enf_request_sign)(e, key->name, input.p, input.len, &r);
+    if (made == 0 && reason != NULL && reason[0] != '\0')
+        (void)enf_set_reason(r, reason); /* if this fails, the request fails too */
+    int rc = fetch(key->name, made, r, 0, &result);
+    if (rc == 0 && enf_secret_len(result) != key_type_signature_len(key->type)) {
+        key_list_print(key->name, "this name now has a key of another type; restart the program");
+        rc = ENF_ERR_USAGE;
+    }
+    if (rc == 0)
+        memcpy(ret, enf_secret_data(result), enf_secret_len(result));
+    enf_secret_free(result);
+    return rc;
+}
+
+void key_list_print(const char *name, const char *text)
+{
+    (void)fprintf(stderr, "enfilade-pkcs11: %s: %s\n", name, text);
 }

@@ -1,4 +1,4 @@
-/* object: the private and the public half of a key, as PKCS#11 2.40 §4.8, §4.9 describe them. */
+/* object: a key's private half, public half and certificates, as PKCS#11 2.40 §4.6, §4.8 and §4.9 describe them. */
 #ifndef ENFILADE_PKCS11_OBJECT_H
 #define ENFILADE_PKCS11_OBJECT_H
 
@@ -7,10 +7,12 @@
 
 struct object {
     const struct listed_key *key; /* NULL if no object has that handle */
-    bool is_private;
+    CK_OBJECT_CLASS class;
+    size_t certificate; /* the index among the key's certificates */
 };
 
-#define OBJECT_LAST (2 * KEY_LIST_MAX) /* handles count from 1 */
+#define OBJECTS_PER_KEY (2 + CERTIFICATES_MAX)
+#define OBJECT_LAST ((CK_OBJECT_HANDLE)OBJECTS_PER_KEY * KEY_LIST_MAX) /* handles count from 1 */
 
 struct object object_find(const struct key_list *list, CK_OBJECT_HANDLE handle);
 CK_RV object_read(struct object o, CK_ATTRIBUTE *all, CK_ULONG count); /* as C_GetAttributeValue */

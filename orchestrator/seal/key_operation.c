@@ -5,16 +5,42 @@
 #include "orchestrator/seal/jwe.h"
 #include <string.h>
 
-static int read_input(const struct key_operation *u, struct chain_input *ret, uint64_t *ret_len, struct err *err)
+static int read_message(const struct key_operation *u, struct chain_input *ret, struct err *err)
+{
+    ret->message = u->is_digest ? u->message : u->input;
+    if (!sign_scheme_takes(ret->scheme, ret->message.len))
+        return err_set(err, ERR_USAGE,
+                       "an Ed25519 key signs the data itself, which must have 1 to %d bytes; for a longer file, sign a "
+                       "list of checksums",
+                       SIGN_MESSAGE_MAX);
+    sha256(ret->message, ret->digest);
+    ret->digest_len = HASH_LEN;
+    return 0;
+}
+
+static int read_to_sign(const struct key_operation *u, enum key_type type, struct chain_input *ret, struct err *err)
+{
+    ret->scheme = u->uses_pss ? SIGN_SCHEME_PSS : sign_scheme_default(type);
+    if (!sign_scheme_fits(ret->scheme, type))
+        return err_set(err, ERR_USAGE, "PSS needs an RSA key, and this key has the type %s", key_type_name(type));
+    if (ret->scheme == SIGN_SCHEME_EDDSA)
+        return read_message(u, ret, err);
+    if (!sign_scheme_takes(ret->scheme, u->input.len))
+        return err_set(err, ERR_USAGE, "a digest to sign must have %s bytes, not %zu",
+                       type == KEY_TYPE_P256 ? "32" : "32, 48 or 64", u->input.len);
+    memcpy(ret->digest, u->input.p, u->input.len);
+    ret->digest_len = u->input.len;
+    return 0;
+}
+
+static int read_input(const struct key_operation *u, enum key_type type, struct chain_input *ret, uint64_t *ret_len,
+                      struct err *err)
 {
     struct jwe jwe;
     *ret = (struct chain_input){.use = u->use};
     if (u->use == KEY_USE_SIGN) {
-        if (u->input.len != HASH_LEN)
-            return err_set(err, ERR_USAGE, "a digest to sign must have %d bytes, not %zu", HASH_LEN, u->input.len);
-        memcpy(ret->digest, u->input.p, HASH_LEN);
-        *ret_len = EC_SIGNATURE_LEN;
-        return 0;
+        *ret_len = key_type_signature_len(type);
+        return read_to_sign(u, type, ret, err);
     }
     TRY(jwe_read(u->input, &jwe, err));
     memcpy(ret->point, jwe.sender, EC_POINT_LEN);
@@ -28,16 +54,18 @@ int key_operation_check(const struct key_operation *u, const struct document *en
 {
     const struct envelope *e = &envelope->envelope;
     struct chain_input input;
+    uint8_t spki[KEY_TYPE_SPKI_MAX];
     if (e->key.use == KEY_USE_NONE)
         return err_set(err, ERR_USAGE, "envelope %s of '%s' holds a secret to open, not a key to %s with",
                        envelope->name, e->operation, context_use_name(u->use));
     if (e->key.use != u->use)
         return err_set(err, ERR_USAGE, "the key of '%s' may only %s", e->operation, context_use_name(e->key.use));
-    *ret_len = EC_SPKI_LEN;
-    return u->is_public_only ? 0 : read_input(u, &input, ret_len, err);
+    *ret_len = key_type_to_spki(e->key.type, e->key.public, spki);
+    return u->is_public_only ? 0 : read_input(u, e->key.type, &input, ret_len, err);
 }
 
-int key_operation_chain(const struct key_operation *u, struct document *chain, struct document **ret, struct err *err)
+int key_operation_chain(const struct key_operation *u, const struct document *envelope, struct document *chain,
+                        struct document **ret, struct err *err)
 {
     struct document filled = *chain;
     struct buf text;
@@ -46,7 +74,7 @@ int key_operation_chain(const struct key_operation *u, struct document *chain, s
         *ret = document_ref(chain);
         return 0;
     }
-    TRY(read_input(u, &filled.chain.input, &len, err));
+    TRY(read_input(u, envelope->envelope.key.type, &filled.chain.input, &len, err));
     TRY(document_write(&filled, &text, err));
     int rc = document_parse(buf_view(&text), "chain", ret, err);
     buf_done(&text);
@@ -70,10 +98,14 @@ static int deliver_plain(struct bytes text, const struct secret *z, int (*sink)(
 int key_operation_deliver(const struct key_operation *u, const struct document *envelope, const struct secret *result,
                           int (*sink)(void *arg, struct bytes piece), void *arg, struct err *err)
 {
-    uint8_t spki[EC_SPKI_LEN];
-    if (u->is_public_only) {
-        ec_point_spki(envelope->envelope.key.public, spki);
-        return sink(arg, BYTES_OF(spki));
-    }
-    return u->use == KEY_USE_SIGN ? sink(arg, secret_borrow(result)) : deliver_plain(u->input, result, sink, arg, err);
+    const struct envelope_key *key = &envelope->envelope.key;
+    uint8_t spki[KEY_TYPE_SPKI_MAX], der[SIGN_DER_MAX];
+    if (u->is_public_only)
+        return sink(arg, BYTES(spki, key_type_to_spki(key->type, key->public, spki)));
+    if (u->use == KEY_USE_DECRYPT)
+        return deliver_plain(u->input, result, sink, arg, err);
+    if (!u->wants_der || (key->type != KEY_TYPE_P256 && key->type != KEY_TYPE_P384))
+        return sink(arg, secret_borrow(result));
+    size_t len = sign_scheme_ecdsa_der(secret_borrow(result), der);
+    return len > 0 ? sink(arg, BYTES(der, len)) : err_set(err, ERR_NOMEM, "out of memory");
 }

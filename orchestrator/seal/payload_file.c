@@ -115,8 +115,8 @@ int payload_unlock(const struct document *envelope, struct payload_source *s, co
     uint8_t aad[HASH_LEN];
     context_payload(v->owner, v->id, v->generation, aad);
     int rc = payload_new(key, BYTES_OF(aad), false, &s->cipher);
-    if (rc == 0)
-        rc = secret_new(at_most(s, SEALED_CHUNK), &s->room);
+    if (rc == 0 && secret_new(at_most(s, SEALED_CHUNK), &s->room) != 0)
+        return secret_fault(at_most(s, SEALED_CHUNK), err);
     return rc != 0 ? err_set(err, rc, "%s", err_advice_text(rc)) : 0;
 }
 
@@ -141,7 +141,7 @@ int payload_deliver(const struct document *envelope, struct payload_source *s, c
     TRY(payload_unlock(envelope, s, key, err));
     int rc = secret_new(at_most(s, PAYLOAD_CHUNK), &plain);
     if (rc != 0)
-        return err_set(err, rc, "%s", err_advice_text(rc));
+        return secret_fault(at_most(s, PAYLOAD_CHUNK), err);
     do {
         size_t len = 0;
         rc = payload_read(s, plain, &len, err);
