@@ -1,0 +1,221 @@
+/* key_command: stores a new key by running `enfilade secret`, and never reads an existing one. */
+#include "orchestrator/bridge/key_command.h"
+#include "common/base/clock.h"
+#include "common/base/io.h"
+#include "common/base/options.h"
+#include "orchestrator/bridge/wrapping_key.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <libgen.h>
+#include <limits.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define OUTPUT_MAX ((size_t)16 * 1024 * 1024)
+#define WORDS_MAX 20
+
+struct command {
+    const char *name, *config, *owner_key, *policy, *operation, *weakest, *expires;
+    bool json, is_rotation;
+    json_t *listing;
+    struct wrapping_key_id id;
+    struct secret *value;
+};
+
+struct words {
+    const char *at[WORDS_MAX];
+    size_t count;
+};
+
+/* ---- running `enfilade` */
+
+static void add_option(struct words *w, const char *option, const char *value)
+{
+    if (value == NULL || value[0] == '\0')
+        return;
+    w->at[w->count++] = option;
+    w->at[w->count++] = value;
+}
+
+/* Prefers the program that was installed with this one. */
+static const char *find_enfilade(char room[PATH_MAX])
+{
+    char self[PATH_MAX] = "";
+    if (readlink("/proc/self/exe", self, sizeof(self) - 1) > 0 &&
+        snprintf(room, PATH_MAX, "%s/enfilade", dirname(self)) < PATH_MAX && access(room, X_OK) == 0)
+        return room;
+    return "enfilade";
+}
+
+/* Returns 0 or an errno. */
+static int spawn(const struct words *w, int input, int output, pid_t *ret_pid)
+{
+    char room[PATH_MAX];
+    posix_spawn_file_actions_t actions;
+    TRY(posix_spawn_file_actions_init(&actions));
+    int error = posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
+    if (error == 0)
+        error = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+    if (error == 0)
+        error = posix_spawnp(ret_pid, find_enfilade(room), &actions, NULL, (char *const *)w->at, environ);
+    (void)posix_spawn_file_actions_destroy(&actions);
+    return error;
+}
+
+/* The input is short enough to wait in its pipe. */
+static int start(const struct words *w, struct bytes input, pid_t *ret_pid, int *ret_output, struct err *err)
+{
+    int in[2] = {-1, -1}, out[2] = {-1, -1};
+    bool has_pipes = pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 && io_write_all(in[1], input) == 0;
+    int error = has_pipes ? spawn(w, in[0], out[1], ret_pid) : errno;
+    const int unused[] = {in[0], in[1], out[1], error != 0 ? out[0] : -1};
+    for (size_t i = 0; i < sizeof(unused) / sizeof(unused[0]); i++)
+        if (unused[i] >= 0)
+            (void)close(unused[i]);
+    if (error != 0)
+        return err_set(err, ERR_CONFIG, "cannot run `enfilade`, which must be installed too: %s", strerror(error));
+    *ret_output = out[0];
+    return 0;
+}
+
+/* Returns as key_command does. */
+static int run(const struct command *c, struct words *w, struct bytes input, struct buf *output, struct err *err)
+{
+    pid_t pid = 0;
+    int fd = -1, status = 0;
+    add_option(w, "--config", c->config);
+    add_option(w, "--key", c->owner_key);
+    TRY(start(w, input, &pid, &fd, err));
+    int rc = io_read_all(fd, output);
+    (void)close(fd);
+    if (waitpid(pid, &status, 0) != pid || !WIFEXITED(status) || rc != 0)
+        return err_set(err, ERR_IO, "`enfilade secret %s` did not finish", w->at[2]);
+    return WEXITSTATUS(status);
+}
+
+/* ---- the previous key */
+
+static const char *text_of(const json_t *row, const char *member)
+{
+    const char *text = json_string_value(json_object_get(row, member));
+    return text != NULL ? text : "";
+}
+
+static int list(struct command *c, struct err *err)
+{
+    struct words w = {{"enfilade", "secret", "list", c->name, "--json"}, 5};
+    struct buf output;
+    buf_init(&output, OUTPUT_MAX);
+    int rc = run(c, &w, BYTES_NONE, &output, err);
+    if (rc == 0 && output.len > 0)
+        c->listing = json_loadb((const char *)output.p, output.len, 0, NULL);
+    buf_done(&output);
+    if (rc == 0 && !json_is_array(json_object_get(c->listing, "secrets")))
+        return err_set(err, ERR_CONFIG, "`enfilade secret list` printed no list: install the same release of both");
+    return rc;
+}
+
+/* NAME/ID is a new secret and so inherits nothing, but it must not be easier to open than NAME. */
+static int inherit(struct command *c, const json_t *previous, struct err *err)
+{
+    if (json_object_get(previous, "weakest") == NULL)
+        return err_set(err, ERR_CONFIG, "`enfilade` is older than enfilade-bridge: install the same release of both");
+    if (c->policy != NULL && strcmp(c->policy, text_of(previous, "policy")) != 0)
+        return 0;
+    c->policy = text_of(previous, "policy");
+    if (c->operation == NULL)
+        c->operation = text_of(previous, "operation");
+    if (c->weakest == NULL)
+        c->weakest = text_of(previous, "weakest");
+    return 0;
+}
+
+/* An owner usually cannot open the secret, so a key is recognised by its length and by a secret NAME/ID. */
+static int examine(struct command *c, struct err *err)
+{
+    const json_t *rows = json_object_get(c->listing, "secrets"), *previous = NULL;
+    struct wrapping_key_id id;
+    bool has_copy = false;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *name = text_of(json_array_get(rows, i), "name");
+        if (strcmp(name, c->name) == 0)
+            previous = json_array_get(rows, i);
+        has_copy = has_copy || wrapping_key_parse_full_name(bytes_str(name), c->name, &id) == 0;
+    }
+    c->is_rotation = previous != NULL;
+    if (previous == NULL)
+        return 0;
+    if (!has_copy ||
+        json_integer_value(json_object_get(previous, "size")) != (json_int_t)wrapping_key_value_len(c->name))
+        return err_set(err, ERR_USAGE,
+                       "the secret '%s' exists and is not a key, so nothing was stored. Choose another name, or remove "
+                       "it with `enfilade secret rm`",
+                       c->name);
+    return inherit(c, previous, err);
+}
+
+/* ---- the new key */
+
+static int put(const struct command *c, const char *name, struct err *err)
+{
+    struct words w = {{"enfilade", "secret", "put", name}, 4};
+    struct buf output;
+    add_option(&w, "--policy", c->policy);
+    add_option(&w, "--operation", c->operation);
+    add_option(&w, "--weakest", c->weakest);
+    add_option(&w, "--expires", c->expires);
+    if (c->json)
+        w.at[w.count++] = "--json";
+    buf_init(&output, OUTPUT_MAX);
+    int rc = run(c, &w, secret_borrow(c->value), &output, err);
+    if (rc == 0 && !c->json && output.len > 0)
+        (void)fwrite(output.p, 1, output.len, stdout);
+    buf_done(&output);
+    return rc;
+}
+
+static int store(struct command *c, struct err *err)
+{
+    char full_name[SECRET_NAME_MAX + 1];
+    TRY(list(c, err));
+    TRY(examine(c, err));
+    TRY(secret_setup(err));
+    int rc = wrapping_key_generate(c->name, clock_system_now_ms(), &c->id, &c->value);
+    if (rc != 0)
+        return err_set(err, rc, "no key could be generated");
+    wrapping_key_full_name(c->name, &c->id, full_name);
+    TRY(put(c, full_name, err)); /* first, so that nothing is ever encrypted with a key that cannot be found again */
+    TRY(put(c, c->name, err));
+    if (c->json) /* names need no escaping */
+        (void)printf("{\"name\":\"%s\",\"id\":\"%s\",\"secret\":\"%s\",\"rotated\":%s}\n", c->name, c->id.text,
+                     full_name, c->is_rotation ? "true" : "false");
+    else
+        (void)printf("%s the key %s. Keep the secret %s as long as any data is encrypted with it.\n",
+                     c->is_rotation ? "Rotated" : "Created", c->name, full_name);
+    return fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "the key is stored, but stdout cannot be written");
+}
+
+int key_command(int argc, char **argv, struct err *err)
+{
+    struct command c = {.name = NULL};
+    const struct cli_option table[] = {{"config", .value = &c.config},   {"key", .value = &c.owner_key},
+                                       {"policy", .value = &c.policy},   {"operation", .value = &c.operation},
+                                       {"weakest", .value = &c.weakest}, {"expires", .value = &c.expires},
+                                       {"json", .flag = &c.json}};
+    struct options parser = {
+        .argc = argc, .argv = argv, .table = table, .count = sizeof(table) / sizeof(table[0]), .refuses_repeats = true};
+    struct cli_list operands = {.count = 0};
+    TRY(options_parse(&parser, &operands, err));
+    if (operands.count != 1)
+        return err_set(err, ERR_USAGE, "give the name of one key, such as shop/vault");
+    c.name = operands.at[0];
+    TRY(wrapping_key_check_name(c.name, err));
+    int rc = store(&c, err);
+    secret_free(c.value);
+    json_decref(c.listing);
+    return rc;
+}

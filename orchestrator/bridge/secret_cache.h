@@ -1,0 +1,35 @@
+/* secret_cache: opens secrets with libenfilade when they are first needed, and keeps each result for a bounded time.
+ *
+ * Everything runs on the thread of a libuv loop. However many callers want a secret, one walk runs for it. */
+#ifndef ENFILADE_BRIDGE_SECRET_CACHE_H
+#define ENFILADE_BRIDGE_SECRET_CACHE_H
+
+#include "orchestrator/bridge/secret_source.h"
+#include "orchestrator/enfilade.h"
+
+#define SECRET_CACHE_MAX 256u /* names; then the result that would expire first makes room, failures before values */
+
+typedef struct uv_loop_s uv_loop_t;
+
+struct secret_cache_options {
+    uint64_t hold_ms;        /* how long a value is kept after its walk; using it does not extend that */
+    uint64_t retry_after_ms; /* how long a failure is kept */
+    uint64_t wait_ms;        /* how long walks are repeated while the nodes are unavailable */
+    const char *reason;      /* for approvers; may be NULL */
+    /* During this call the source has the walk's result, even if the times above are 0. */
+    void (*on_walk_ended)(void *arg, const char *name);
+    void *arg;
+};
+
+struct secret_cache;
+
+/* e is borrowed. ERR_NOMEM. */
+MUST_CHECK int secret_cache_start(uv_loop_t *loop, struct enf *e, const struct secret_cache_options *options,
+                                  struct secret_cache **ret);
+struct secret_source secret_cache_source(struct secret_cache *c);
+/* Wipes all values and forgets all failures. Running walks continue. */
+void secret_cache_clear(struct secret_cache *c);
+/* Also cancels the walks. The loop frees c, and must do so before e is closed. */
+void secret_cache_stop(struct secret_cache *c);
+
+#endif

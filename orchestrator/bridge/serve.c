@@ -1,0 +1,146 @@
+/* serve: connects a server, its protocol and the cache on one event loop. */
+#include "orchestrator/bridge/serve.h"
+#include "common/base/log.h"
+#include "common/base/notify.h"
+#include "orchestrator/bridge/grpc_server.h"
+#include "orchestrator/bridge/kms_api.h"
+#include "orchestrator/bridge/serve_options.h"
+#include "orchestrator/bridge/wiped_heap.h"
+#include <jansson.h>
+#include <stdlib.h>
+#include <uv.h>
+
+#define WATCHDOG_MS 1000
+#define SIGNAL_COUNT 3
+
+struct bridge {
+    struct serve_options options;
+    struct enf *e;
+    uv_loop_t loop;
+    uv_signal_t signals[SIGNAL_COUNT];
+    uv_timer_t watchdog;
+    struct secret_cache *cache;
+    struct vault_api vault;
+    struct http_server *http;
+    struct kms_api kms;
+    struct grpc_server *grpc;
+};
+
+static void on_request(void *arg, uint64_t request_id, const struct http_message *request, uint32_t uid)
+{
+    struct bridge *b = arg;
+    struct vault_answer answer;
+    struct err err = {0};
+    if (callers_check(&b->options.callers, uid, vault_api_token(request), &err) != 0)
+        answer = vault_api_error(&err);
+    else if (vault_api_answer(&b->vault, request, &answer) == SECRET_PENDING)
+        return;
+    http_server_respond(b->http, request_id, answer.code, NULL, bytes_str(answer.json));
+    wiped_heap_free(answer.json);
+}
+
+static void on_walk_ended(void *arg, const char *name)
+{
+    struct bridge *b = arg;
+    if (b->options.is_kms) {
+        kms_api_on_walk_ended(&b->kms, name);
+        grpc_server_retry(b->grpc);
+    } else {
+        http_server_retry(b->http);
+    }
+}
+
+static void on_notice(void *arg, const struct enf_notice *notice)
+{
+    (void)arg;
+    log_line(notice->severity == ENF_NOTE ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "%s", notice->text);
+}
+
+static void on_signal(uv_signal_t *handle, int number)
+{
+    struct bridge *b = handle->data;
+    if (number != SIGHUP) {
+        uv_stop(&b->loop);
+        return;
+    }
+    secret_cache_clear(b->cache);
+    log_info("dropped all keys, secrets and failures from memory");
+}
+
+static void on_watchdog(uv_timer_t *timer)
+{
+    (void)timer;
+    notify_alive();
+}
+
+static int start_server(struct bridge *b, struct err *err)
+{
+    struct serve_options *o = &b->options;
+    const struct http_handlers handlers = {.any = on_request, .content_type = "application/json", .arg = b};
+    const struct grpc_service service = {.call = kms_api_call, .arg = &b->kms};
+    o->cache.on_walk_ended = on_walk_ended;
+    o->cache.arg = b;
+    if (secret_cache_start(&b->loop, b->e, &o->cache, &b->cache) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (o->is_kms) {
+        b->kms = (struct kms_api){.key = o->keys.at[0].name, .source = secret_cache_source(b->cache)};
+        return grpc_server_start(&b->loop, o->address, &o->callers, &service, &b->grpc, err);
+    }
+    b->vault = (struct vault_api){.keys = o->keys, .secrets = o->secrets, .source = secret_cache_source(b->cache)};
+    return http_server_start(&b->loop, o->address, &handlers, &b->http, err);
+}
+
+static void close_loop(struct bridge *b)
+{
+    if (b->http != NULL)
+        http_server_stop(b->http);
+    if (b->grpc != NULL)
+        grpc_server_stop(b->grpc);
+    if (b->cache != NULL)
+        secret_cache_stop(b->cache);
+    for (size_t i = 0; i < SIGNAL_COUNT; i++)
+        uv_close((uv_handle_t *)&b->signals[i], NULL);
+    uv_close((uv_handle_t *)&b->watchdog, NULL);
+    (void)uv_run(&b->loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&b->loop);
+}
+
+static int run_loop(struct bridge *b, struct err *err)
+{
+    static const int numbers[SIGNAL_COUNT] = {SIGTERM, SIGINT, SIGHUP};
+    if (uv_loop_init(&b->loop) != 0)
+        return err_set(err, ERR_IO, "the event loop cannot be created; raise `ulimit -n`");
+    for (size_t i = 0; i < SIGNAL_COUNT; i++) {
+        (void)uv_signal_init(&b->loop, &b->signals[i]);
+        b->signals[i].data = b;
+        (void)uv_signal_start(&b->signals[i], on_signal, numbers[i]);
+    }
+    (void)uv_timer_init(&b->loop, &b->watchdog);
+    (void)uv_timer_start(&b->watchdog, on_watchdog, WATCHDOG_MS, WATCHDOG_MS);
+    int rc = start_server(b, err);
+    if (rc == 0) {
+        log_info("ready on %s", b->options.address);
+        notify_ready("serving");
+        (void)uv_run(&b->loop, UV_RUN_DEFAULT);
+        notify_stopping();
+    }
+    close_loop(b);
+    return rc;
+}
+
+int serve(bool is_kms, int argc, char **argv, struct err *err)
+{
+    struct bridge b = {.options.is_kms = is_kms};
+    TRY(serve_options_read(argc, argv, &b.options, err));
+    log_setup("enfilade-bridge", b.options.json, LOG_LEVEL_INFO);
+    json_set_alloc_funcs(malloc, wiped_heap_free);
+    int rc = b.options.allows_swap ? enf_setup(ENF_ALLOW_SWAP, 0) : 0;
+    if (rc == 0)
+        rc = enf_open(b.options.config, &b.e);
+    if (rc != 0)
+        return err_set(err, rc, "%s", enf_error(NULL));
+    enf_observe_notices(b.e, on_notice, NULL);
+    rc = run_loop(&b, err);
+    enf_close(b.e);
+    return rc;
+}

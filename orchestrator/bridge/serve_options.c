@@ -1,0 +1,178 @@
+/* serve_options: refuses every combination that would leave the bridge open to more callers than it seems. */
+#include "orchestrator/bridge/serve_options.h"
+#include "common/base/file.h"
+#include "common/base/yaml.h"
+#include "common/net/address.h"
+#include "common/net/socket_path.h"
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define DURATION_MAX_S 86400u
+
+struct raw {
+    const char *socket, *listen, *token_file, *hold, *retry_after, *wait;
+    struct cli_list keys, secrets, users;
+};
+
+static int read_duration(const char *text, const char *option, uint64_t *ret_ms, struct err *err)
+{
+    static const char units[] = "smhd";
+    static const uint64_t seconds[] = {1, 60, 3600, 86400};
+    char digits[16];
+    uint64_t count = 0;
+    if (strcmp(text, "0") == 0)
+        text = "0s";
+    size_t len = strlen(text);
+    const char *unit = len > 1 && len <= sizeof(digits) ? strchr(units, text[len - 1]) : NULL;
+    if (unit != NULL) {
+        (void)snprintf(digits, sizeof(digits), "%.*s", (int)len - 1, text);
+        if (text_u64(digits, option, 0, DURATION_MAX_S / seconds[unit - units], &count, NULL) == 0) {
+            *ret_ms = count * seconds[unit - units] * 1000;
+            return 0;
+        }
+    }
+    return err_set(err, ERR_USAGE, "--%s: '%s' is not a duration from 0s to 24h, such as 30s or 15m", option, text);
+}
+
+/* ---- keys and secrets */
+
+/* Reads NAME or PATH=NAME. Clients would percent-encode other characters of a path. */
+static int read_path(const char *text, struct vault_path *ret, struct err *err)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/";
+    size_t len = strcspn(text, "=");
+    *ret = (struct vault_path){.path = BYTES(text, len), .name = text[len] == '=' ? text + len + 1 : text};
+    if (!secret_name_is_valid(ret->name) && !name_ok(bytes_str(ret->name)))
+        return err_set(err, ERR_USAGE, "'%s' is not the name of a secret: " SECRET_NAME_RULE, ret->name);
+    if (len == 0 || strspn(text, allowed) != len || text[0] == '/')
+        return err_set(err, ERR_USAGE, "'%s': the path before = may have letters, digits, '.', '_', '-' and inner '/'",
+                       text);
+    return 0;
+}
+
+static int read_keys(const struct cli_list *given, struct vault_paths *keys, struct err *err)
+{
+    for (size_t i = 0; i < given->count; i++) {
+        TRY(read_path(given->at[i], &keys->at[i], err));
+        TRY(wrapping_key_check_name(keys->at[i].name, err));
+        for (size_t j = 0; j < i; j++)
+            if (bytes_equal(keys->at[j].path, keys->at[i].path))
+                return err_set(err, ERR_USAGE, "--key %s: an earlier --key has the same path", given->at[i]);
+    }
+    keys->count = given->count;
+    return 0;
+}
+
+/* vault_api refuses every key by its value. This reports the obvious cases at the start. */
+static int read_secrets(const struct cli_list *given, struct serve_options *o, struct err *err)
+{
+    struct wrapping_key_id id;
+    for (size_t i = 0; i < given->count; i++) {
+        TRY(read_path(given->at[i], &o->secrets.at[i], err));
+        const char *name = o->secrets.at[i].name;
+        for (size_t j = 0; j < o->keys.count; j++)
+            if (strcmp(name, o->keys.at[j].name) == 0 ||
+                wrapping_key_parse_full_name(bytes_str(name), o->keys.at[j].name, &id) == 0)
+                return err_set(err, ERR_USAGE, "--secret: '%s' is a key, and keys are never revealed", name);
+    }
+    o->secrets.count = given->count;
+    return 0;
+}
+
+/* ---- where it listens, and for whom */
+
+static bool is_loopback(const char *text)
+{
+    struct sockaddr_storage a;
+    if (address_parse(text, &a) != 0)
+        return false;
+    if (a.ss_family == AF_INET6)
+        return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)&a)->sin6_addr);
+    return ntohl(((const struct sockaddr_in *)&a)->sin_addr.s_addr) >> 24 == 127;
+}
+
+static int read_listen(const struct raw *raw, struct serve_options *o, struct err *err)
+{
+    if (!is_loopback(raw->listen))
+        return err_set(err, ERR_USAGE,
+                       "--listen: '%s' is not a loopback address such as 127.0.0.1:8200 or [::1]:8200. Only this host "
+                       "is attested, so run a bridge beside each client",
+                       raw->listen);
+    if (raw->token_file == NULL)
+        return err_set(err, ERR_USAGE, "--listen needs --token-file, because every local user can connect to a port");
+    if (raw->users.count > 0)
+        return err_set(err, ERR_USAGE, "--user needs --socket, because TCP does not identify the caller");
+    (void)snprintf(o->address, sizeof(o->address), "%s", raw->listen);
+    return 0;
+}
+
+static int read_socket(const struct raw *raw, struct serve_options *o, struct err *err)
+{
+    char directory[PATH_MAX];
+    if (raw->socket[0] == '/')
+        (void)snprintf(o->address, sizeof(o->address), "%s", raw->socket);
+    else if (getcwd(directory, sizeof(directory)) != NULL)
+        TRY(file_join(directory, raw->socket, o->address, sizeof(o->address), err));
+    else
+        return err_set(err, ERR_USAGE, "--socket: give an absolute path");
+    if (strlen(o->address) > SOCKET_PATH_MAX)
+        return err_set(err, ERR_USAGE, "--socket: the path is too long; it may have %u bytes", SOCKET_PATH_MAX);
+    return callers_set_users(&o->callers, &raw->users, err);
+}
+
+static int check_command(const struct raw *raw, bool is_kms, struct err *err)
+{
+    if (is_kms && (raw->socket == NULL || raw->keys.count != 1 || strchr(raw->keys.at[0], '=') != NULL))
+        return err_set(err, ERR_USAGE, "give --socket PATH and one --key NAME");
+    if ((raw->socket == NULL) == (raw->listen == NULL))
+        return err_set(err, ERR_USAGE, "give either --socket PATH or --listen ADDRESS");
+    if (raw->keys.count + raw->secrets.count == 0)
+        return err_set(err, ERR_USAGE, "give at least one --key NAME or --secret NAME");
+    return 0;
+}
+
+static int parse(int argc, char **argv, struct raw *raw, struct serve_options *o, struct err *err)
+{
+    enum { VAULT_ONLY_COUNT = 3 };
+    const struct cli_option table[] = {{"socket", .value = &raw->socket},
+                                       {"key", .list = &raw->keys},
+                                       {"user", .list = &raw->users},
+                                       {"config", .value = &o->config},
+                                       {"hold", .value = &raw->hold},
+                                       {"retry-after", .value = &raw->retry_after},
+                                       {"wait", .value = &raw->wait},
+                                       {"reason", .value = &o->cache.reason},
+                                       {"json", .flag = &o->json},
+                                       {"allow-swap", .flag = &o->allows_swap},
+                                       {"listen", .value = &raw->listen},
+                                       {"secret", .list = &raw->secrets},
+                                       {"token-file", .value = &raw->token_file}};
+    struct options parser = {.argc = argc, .argv = argv, .table = table, .refuses_repeats = true};
+    struct cli_list operands = {.count = 0};
+    parser.count = sizeof(table) / sizeof(table[0]) - (o->is_kms ? VAULT_ONLY_COUNT : 0);
+    TRY(options_parse(&parser, &operands, err));
+    if (operands.count > 0)
+        return err_set(err, ERR_USAGE, "unexpected argument '%s'; repeat the option for each value", operands.at[0]);
+    return 0;
+}
+
+int serve_options_read(int argc, char **argv, struct serve_options *o, struct err *err)
+{
+    struct raw raw = {.socket = NULL};
+    TRY(parse(argc, argv, &raw, o, err));
+    TRY(check_command(&raw, o->is_kms, err));
+    TRY(read_keys(&raw.keys, &o->keys, err));
+    TRY(read_secrets(&raw.secrets, o, err));
+    TRY(read_duration(raw.hold != NULL ? raw.hold : "15m", "hold", &o->cache.hold_ms, err));
+    TRY(read_duration(raw.retry_after != NULL ? raw.retry_after : "10s", "retry-after", &o->cache.retry_after_ms, err));
+    TRY(read_duration(raw.wait != NULL ? raw.wait : "45s", "wait", &o->cache.wait_ms, err));
+    TRY(raw.socket != NULL ? read_socket(&raw, o, err) : read_listen(&raw, o, err));
+    if (o->config == NULL)
+        o->config = getenv("ENFILADE_CONFIG");
+    if (o->config == NULL || o->config[0] == '\0')
+        o->config = "/etc/enfilade/client.yaml";
+    return raw.token_file != NULL ? callers_set_token(&o->callers, raw.token_file, err) : 0;
+}
