@@ -2,6 +2,7 @@
 #include "common/base/file.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/cli/cli.h"
+#include <stdlib.h>
 #include <string.h>
 
 static const struct {
@@ -11,7 +12,7 @@ static const struct {
     const char *group;   /* the heading of the group that begins with this verb */
 } verbs[] = {
     {"open", verb_open, "Open a secret and write it to stdout", "For workloads"},
-    {"run", verb_run, "Run a command with the secret on its descriptor 3", NULL},
+    {"run", verb_run, "Run a command with secrets in files, in variables or on a descriptor", NULL},
     {"sign", verb_sign, "Sign with a key that stays in an HSM", NULL},
     {"decrypt", verb_decrypt, "Decrypt with a key that stays in an HSM", NULL},
     {"list", verb_list, "Show which secrets this workload can open, and what the others lack", NULL},
@@ -28,9 +29,10 @@ static const struct {
     {"reseal", verb_reseal, "Open envelopes and seal them again for the current roster", NULL},
     {"recover", verb_recover,
      "key | export | request | show | contribute | open: open secrets with recovery keys, without any node", NULL},
-    {"policy", verb_policy, "new | lint | test | diff | reference: write and check policies", NULL},
+    {"policy", verb_policy, "new | lint | test | diff | reference | object: write and check policies", NULL},
     {"chain", verb_chain, "show | check | generate: work with the lists of nodes that a workload visits", NULL},
     {"evidence", verb_evidence, "show | verify: inspect attestation evidence", NULL},
+    {"build", verb_build, "sign | list: admit new builds without a new policy", NULL},
 
     {"approve", verb_approve, "List pending requests, and approve or refuse them", "For approvers"},
 
@@ -40,19 +42,23 @@ static const struct {
     {"change", verb_change, "list | show | sign | send | cancel | apply: review and sign changes", NULL},
     {"signer", verb_signer, "Run the service that signs the status and applies changes", NULL},
     {"node", verb_node,
-     "join | attest | admit | start | stop | wait | remove | rotate | backup | move | restore: manage nodes", NULL},
+     "join | attest | admit | start | stop | wait | remove | rotate | backup | move | restore | consent | "
+     "retire-keys | destroy-keys | post-quantum: manage nodes",
+     NULL},
     {"repair", verb_repair, "Give the shares of lost, leaving or rotated nodes to their successors", NULL},
     {"attestation", verb_attestation, "verify | list: check that keys were generated in an HSM", NULL},
-    {"device", verb_device, "enroll | certify | renew | describe | vouch | evidence: manage the devices of workloads",
+    {"device", verb_device, "enroll | certify | renew | describe | vouch | evidence | list | compact: manage devices",
      NULL},
     {"document", verb_document, "show | sign | key | vkey | verify | status | renew: manage signed documents", NULL},
     {"renew", verb_renew, "Renew expiring documents with the local keys", NULL},
-    {"collateral", verb_collateral, "import | list: manage the vendor data that nodes need to verify evidence", NULL},
+    {"collateral", verb_collateral,
+     "import | list | missing: manage the vendor data that nodes need to verify evidence", NULL},
+    {"issuer", verb_issuer, "publish: sign the keys of an issuer of tokens, and send them to the nodes", NULL},
 
     {"dev", verb_dev, "start | stop: run a network for development on this machine", "For developers"},
 
     {"audit", verb_audit,
-     "status | verify | show | tail | explain | receipt | policy | evidence | report | export: read the logs",
+     "status | verify | show | tail | explain | receipt | policy | evidence | report | lookup | export: read the logs",
      "For auditors"},
 };
 
@@ -87,6 +93,9 @@ static int run(int argc, char **argv)
         puts("enfilade " ENFILADE_VERSION);
         return EXIT_DONE;
     }
+    const char *swap = getenv("ENFILADE_ALLOW_SWAP"); /* for all verbs, and for scripts that call them */
+    if (swap != NULL && strcmp(swap, "1") == 0)
+        secret_allow_swap();
     for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
         if (strcmp(verbs[i].name, argv[1]) == 0)
             return verbs[i].run(argc - 2, argv + 2);

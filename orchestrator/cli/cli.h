@@ -24,6 +24,9 @@ struct cli_sub {
 /* Finds argv[0] among the subverbs and runs it; --help or none prints help. */
 int cli_dispatch(int argc, char **argv, const struct cli_sub *subs, size_t count, const char *help);
 
+#define CLI_ALLOW_SWAP_HELP                                                                                            \
+    "  --allow-swap     Continue if memory cannot be locked. Secrets may then be written to swap.\n"
+
 #define CLI_GO (-1)
 #define CLI_OPTIONS_MAX 48 /* in the table of one command */
 /* Options anywhere before "--"; the rest goes to words in order, also "-". Returns CLI_GO, or the exit code to leave

@@ -92,6 +92,8 @@ void description_add_situation(struct description *p, struct hypothetical *s, co
         description_add(p, ", ", "%s", id[0] == '\0' ? "a device that is not enrolled" : "an enrolled device");
     else
         description_add(p, ", ", "%s %s", strchr(id, '*') != NULL ? "a device like" : "device", id);
+    if (s->spiffe_id[0] != '\0')
+        description_add(p, ", ", "with a certificate for %s", s->spiffe_id);
     hex_encode(BYTES_OF(s->ca), text);
     if (has_type(tree, &device_ca_factor) || has_type(other, &device_ca_factor))
         description_add(p, ", ", "of %s%s", bytes_is_zero(BYTES_OF(s->ca)) ? "another CA" : "the CA ",

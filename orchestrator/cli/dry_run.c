@@ -9,6 +9,7 @@
 #include "common/factors/leaves.h"
 #include "common/factors/network.h"
 #include "common/factors/quota.h"
+#include "common/factors/spiffe.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/description.h"
@@ -21,6 +22,7 @@ struct self {
     struct evidence_set shown;
     struct err attester_error; /* why an attester failed */
     struct device device;
+    char uri[CERTIFICATE_URI_MAX + 1];
     struct vouchers vouchers;
 };
 
@@ -38,6 +40,10 @@ static void find_device(struct enf *e, struct self *s)
         struct bytes ca = BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len);
         sha256(ca, s->ca);
         s->facts.device_ca = identity_issued(ca, buf_view(&der)) == 0 ? s->ca : NULL;
+    }
+    if (s->facts.device_ca != NULL) {
+        certificate_uri(buf_view(&der), s->uri);
+        s->facts.spiffe_id = spiffe_id_of(s->uri);
     }
     buf_done(&der);
 }
@@ -93,12 +99,14 @@ static void find_vouchers(struct enf *e, const struct factor *tree, struct self 
     buf_done(&notes);
 }
 
-/* Only nodes have the vendors' collateral. Without it, we can check only that the evidence has the expected
+/* Only nodes have collateral and build statements. Without them, we can check only that the evidence has the expected
  * measurements. */
 static bool may_meet_unverified(const struct self *s, const struct factor *leaf)
 {
     const struct evidence_format *format = evidence_of(leaf);
-    for (size_t i = 0; format != NULL && format->items != NULL && i < s->shown.count; i++) {
+    const struct reference *want = leaf->terms;
+    bool needs_node = format != NULL && (format->items != NULL || want->builds != NULL);
+    for (size_t i = 0; needs_node && i < s->shown.count; i++) {
         const struct appraise_evidence *e = &s->shown.at[i];
         enum check failed =
             e->format == format ? match_values(leaf->terms, &e->claims, &(struct explanation){"", ""}) : CHECK_FORMAT;

@@ -16,12 +16,15 @@
 static const char sign_help[] =
     "enfilade sign OPERATION: sign with a key that stays in the HSM of the operation's last stage\n"
     "\n"
-    "Writes an ECDSA signature with SHA-256 to stdout, in the DER format that `openssl dgst -sha256 -verify` reads.\n"
+    "Writes a signature to stdout, in the format that `openssl dgst -sha256 -verify` reads. An Ed25519 key signs the\n"
+    "data itself, up to 4096 bytes, and `openssl pkeyutl -verify -rawin` reads its signature.\n"
     "\n"
-    "  --in FILE|-      The data to sign (default: stdin). Only its digest leaves this host.\n"
-    "  --digest HEX     Or the digest itself, 32 bytes.\n"
-    "  --raw            Write r and s as 32 bytes each, as JWS and COSE require.\n" PUBLIC_HELP WALK_CALL_HELP
-    "\n" EXIT_CODES;
+    "  --in FILE|-      The data to sign (default: stdin). Only its digest leaves this host, except with Ed25519.\n"
+    "  --hash NAME      sha256 (the default), or for P-384 and RSA keys also sha384 or sha512.\n"
+    "  --digest HEX     The digest itself, in place of the data.\n"
+    "  --pss            With an RSA key: use PSS with a salt as long as the digest, in place of PKCS#1 v1.5.\n"
+    "  --raw            With ECDSA: write r and s in place of DER, as JWS and COSE require.\n" PUBLIC_HELP
+        WALK_CALL_HELP "\n" EXIT_CODES;
 
 static const char decrypt_help[] =
     "enfilade decrypt OPERATION: decrypt with a key that stays in the HSM of the operation's last stage\n"
@@ -33,14 +36,14 @@ static const char decrypt_help[] =
         WALK_CALL_HELP "\n" EXIT_CODES;
 
 #define PIECE_LEN 65536
-#define COORDINATE_LEN 32
 #define PEM_LINE_LEN 48 /* bytes */
 
 struct work {
     struct walk_call call;
-    const char *in, *digest;
+    const char *in, *digest, *hash;
     bool is_raw, as_pem, as_jwk;
     struct buf input;
+    struct buf message; /* the data to sign; it fails once that is too long for Ed25519 */
 };
 
 /* ---- the input */
@@ -54,9 +57,8 @@ static int consume_input(struct work *w, int fd, EVP_MD_CTX *hash, struct err *e
             continue;
         if (n < 0)
             return err_set(err, errno == EISDIR ? ERR_USAGE : ERR_IO, "--in: %s", strerror(errno));
-        if (hash == NULL)
-            buf_put(&w->input, BYTES(piece, (size_t)n));
-        else if (EVP_DigestUpdate(hash, piece, (size_t)n) != 1)
+        buf_put(hash == NULL ? &w->input : &w->message, BYTES(piece, (size_t)n));
+        if (hash != NULL && EVP_DigestUpdate(hash, piece, (size_t)n) != 1)
             return err_set(err, ERR_INTERNAL, "--in: it cannot be hashed");
         if (!buf_ok(&w->input))
             return err_set(err, ERR_USAGE, "--in: too long for a JWE of at most %u KiB", SECRET_MAX / 1024);
@@ -78,10 +80,10 @@ static int read_in(struct work *w, EVP_MD_CTX *hash, struct err *err)
     return rc;
 }
 
-static int hash_in(struct work *w, uint8_t ret[HASH_LEN], struct err *err)
+static int hash_in(struct work *w, const EVP_MD *md, uint8_t ret[SIGN_DIGEST_MAX], struct err *err)
 {
     EVP_MD_CTX *hash = EVP_MD_CTX_new();
-    bool is_ready = hash != NULL && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1;
+    bool is_ready = hash != NULL && EVP_DigestInit_ex(hash, md, NULL) == 1;
     int rc = is_ready ? read_in(w, hash, err) : err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0 && EVP_DigestFinal_ex(hash, ret, NULL) != 1)
         rc = err_set(err, ERR_INTERNAL, "--in: it cannot be hashed");
@@ -89,14 +91,29 @@ static int hash_in(struct work *w, uint8_t ret[HASH_LEN], struct err *err)
     return rc;
 }
 
+static const EVP_MD *hash_named(const char *name)
+{
+    if (name == NULL || strcmp(name, "sha256") == 0)
+        return EVP_sha256();
+    if (strcmp(name, "sha384") == 0)
+        return EVP_sha384();
+    return strcmp(name, "sha512") == 0 ? EVP_sha512() : NULL;
+}
+
 static int take_input(struct work *w, struct err *err)
 {
-    uint8_t digest[HASH_LEN];
+    uint8_t digest[SIGN_DIGEST_MAX];
     if (w->call.key_operation.use == KEY_USE_DECRYPT)
         return read_in(w, NULL, err);
-    TRY(w->digest != NULL ? cli_value(text_hex(w->digest, "--digest", digest, HASH_LEN, err), err)
-                          : hash_in(w, digest, err));
-    buf_put(&w->input, BYTES_OF(digest));
+    const EVP_MD *md = hash_named(w->hash);
+    if (md == NULL)
+        return err_set(err, ERR_USAGE, "--hash: must be sha256, sha384 or sha512");
+    size_t len = (size_t)EVP_MD_get_size(md);
+    if (w->digest != NULL && w->hash == NULL && sign_scheme_takes(SIGN_SCHEME_PKCS1, strlen(w->digest) / 2))
+        len = strlen(w->digest) / 2;
+    TRY(w->digest != NULL ? cli_value(text_hex(w->digest, "--digest", digest, len, err), err)
+                          : hash_in(w, md, digest, err));
+    buf_put(&w->input, BYTES(digest, len));
     return buf_ok(&w->input) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
@@ -112,57 +129,73 @@ static int write_out(struct work *w, struct bytes data)
 static void put_pem(struct bytes spki, struct buf *out)
 {
     buf_str(out, "-----BEGIN PUBLIC KEY-----\n");
-    buf_base64(out, BYTES(spki.p, PEM_LINE_LEN));
-    buf_str(out, "\n");
-    buf_base64(out, BYTES(spki.p + PEM_LINE_LEN, spki.len - PEM_LINE_LEN));
-    buf_str(out, "\n-----END PUBLIC KEY-----\n");
+    for (size_t at = 0; at < spki.len; at += PEM_LINE_LEN) {
+        buf_base64(out, BYTES(spki.p + at, spki.len - at < PEM_LINE_LEN ? spki.len - at : PEM_LINE_LEN));
+        buf_str(out, "\n");
+    }
+    buf_str(out, "-----END PUBLIC KEY-----\n");
 }
 
-static void put_coordinate(const char *name, const uint8_t *value, struct buf *out)
+/* Writes a member whose value is in base64url without padding. */
+static void put_member(const char *name, struct bytes value, struct buf *out)
 {
     buf_printf(out, ",\"%s\":\"", name);
     size_t from = out->len;
-    buf_base64(out, BYTES(value, COORDINATE_LEN));
+    buf_base64(out, value);
     if (!buf_ok(out))
         return;
-    /* The one padding character becomes the closing quote. */
+    while (out->p[out->len - 1] == '=')
+        out->len--;
     for (uint8_t *c = out->p + from; c < out->p + out->len; c++)
-        *c = *c == '+' ? '-' : *c == '/' ? '_' : *c == '=' ? '"' : *c;
+        *c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
+    buf_str(out, "\"");
 }
 
-static void put_jwk(struct bytes spki, enum key_use use, struct buf *out)
+/* An RSA key has no `alg`, because it signs with several. */
+static int put_jwk(struct bytes spki, enum key_use use, struct buf *out)
 {
-    const uint8_t *y = spki.p + spki.len - COORDINATE_LEN;
-    buf_printf(out, "{\"kty\":\"EC\",\"crv\":\"P-256\",\"alg\":\"%s\"", use == KEY_USE_SIGN ? "ES256" : "ECDH-ES");
-    put_coordinate("x", y - COORDINATE_LEN, out);
-    put_coordinate("y", y, out);
+    enum key_type type;
+    struct bytes public;
+    TRY(key_type_from_spki(spki, &type, &public));
+    if (key_type_is_rsa(type)) {
+        buf_str(out, "{\"kty\":\"RSA\"");
+        put_member("n", public, out);
+        put_member("e", KEY_TYPE_RSA_EXPONENT, out);
+    } else if (type == KEY_TYPE_ED25519) {
+        buf_str(out, "{\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"alg\":\"EdDSA\"");
+        put_member("x", public, out);
+    } else {
+        const size_t len = public.len / 2;
+        const char *alg = type == KEY_TYPE_P256 ? "ES256" : "ES384";
+        buf_printf(out, "{\"kty\":\"EC\",\"crv\":\"P-%zu\",\"alg\":\"%s\"", 8 * len,
+                   use == KEY_USE_SIGN ? alg : "ECDH-ES");
+        put_member("x", BYTES(public.p + 1, len), out);
+        put_member("y", BYTES(public.p + 1 + len, len), out);
+    }
     buf_str(out, "}\n");
+    return 0;
 }
 
 static int write_public(struct work *w, struct bytes spki)
 {
     struct buf text;
+    int rc = 0;
     buf_init(&text, 1024);
     if (w->as_jwk)
-        put_jwk(spki, w->call.key_operation.use, &text);
+        rc = put_jwk(spki, w->call.key_operation.use, &text);
     else
         put_pem(spki, &text);
-    int rc = buf_ok(&text) ? write_out(w, buf_view(&text)) : ERR_NOMEM;
+    if (rc == 0)
+        rc = buf_ok(&text) ? write_out(w, buf_view(&text)) : ERR_NOMEM;
     buf_done(&text);
     return rc;
 }
 
-/* A public key or a signature always arrives in one piece. */
+/* A public key always arrives in one piece. */
 static int on_result(void *arg, struct bytes piece)
 {
     struct work *w = arg;
-    uint8_t der[EC_SIGNATURE_DER_MAX];
-    if (w->call.key_operation.is_public_only)
-        return write_public(w, piece);
-    if (w->call.key_operation.use == KEY_USE_DECRYPT || w->is_raw)
-        return write_out(w, piece);
-    size_t len = ec_signature_der(piece.p, der);
-    return len > 0 ? write_out(w, BYTES(der, len)) : ERR_NOMEM;
+    return w->call.key_operation.is_public_only ? write_public(w, piece) : write_out(w, piece);
 }
 
 /* ---- the verbs */
@@ -171,11 +204,16 @@ static int run(struct work *w, const char *name)
 {
     struct err err = {0};
     buf_init(&w->input, KEY_OPERATION_INPUT_MAX);
+    buf_init(&w->message, SIGN_MESSAGE_MAX);
     int rc = w->call.key_operation.is_public_only ? 0 : take_input(w, &err);
     w->call.key_operation.input = buf_view(&w->input);
+    w->call.key_operation.is_digest = true;
+    w->call.key_operation.message = buf_ok(&w->message) ? buf_view(&w->message) : BYTES_NONE;
+    w->call.key_operation.wants_der = !w->is_raw;
     w->call.needs_report = true;
     int code = rc == 0 ? walk_call_run(&w->call, name, NULL, on_result, w) : cli_fail(&err, w->call.json);
     buf_done(&w->input);
+    buf_done(&w->message);
     return code;
 }
 
@@ -188,12 +226,14 @@ static int use_key(enum key_use use, int argc, char **argv)
         WALK_CALL_OPTIONS(w.call),
         {"in", .value = &w.in},
         {"public", .flag = &w.as_pem},
-        /* Only sign has the last two. */
         {"jwk", .flag = &w.as_jwk},
+        /* Only sign has the last four. */
+        {"hash", .value = &w.hash},
+        {"pss", .flag = &w.call.key_operation.uses_pss},
         {"digest", .value = &w.digest},
         {"raw", .flag = &w.is_raw},
     };
-    size_t count = sizeof(options) / sizeof(options[0]) - (use == KEY_USE_SIGN ? 0 : 2);
+    size_t count = sizeof(options) / sizeof(options[0]) - (use == KEY_USE_SIGN ? 0 : 4);
     int code = cli_parse(argc, argv, options, count, use == KEY_USE_SIGN ? sign_help : decrypt_help, &words);
     if (code != CLI_GO)
         return code;

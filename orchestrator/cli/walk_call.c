@@ -28,11 +28,10 @@ static int set_options(const struct walk_call *c, struct open_order *o, struct e
     return 0;
 }
 
-/* Checks the options before any file is read. */
-static int check(const struct walk_call *c, uint64_t *ret_wait_ms, struct err *err)
+int walk_call_check(const struct walk_call *c, struct open_order *ret_order, uint64_t *ret_wait_ms, struct err *err)
 {
-    struct open_order scratch = {0};
-    TRY(set_options(c, &scratch, err));
+    *ret_order = (struct open_order){0};
+    TRY(set_options(c, ret_order, err));
     TRY(walk_report_check(c->report, err));
     *ret_wait_ms = c->wait != NULL ? RETRY_FOREVER : 0;
     return c->wait == NULL || strcmp(c->wait, "forever") == 0 ? 0 : cli_span(c->wait, "wait", ret_wait_ms, err);
@@ -97,15 +96,17 @@ int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_
     struct err err = {0};
     struct enf *e = NULL;
     uint64_t wait_ms = 0;
-    if (check(c, &wait_ms, &err) != 0)
+    struct open_order order;
+    if (walk_call_check(c, &order, &wait_ms, &err) != 0) /* before any file is read */
         return cli_usage("%s", err.text);
+    if (c->allows_swap)
+        secret_allow_swap();
     signal(SIGPIPE, SIG_IGN); /* a node may close a connection at any time */
     bool quiet = getenv("TSS2_LOG") == NULL && setenv("TSS2_LOG", "all+NONE", 0) == 0; /* our errors include its text */
     report.progress = !c->json;
     buf_init(&report.explanation, EXPLANATION_MAX);
     int rc = open_new(cli_workload_config(c->config), &e, &err);
     if (rc == 0) {
-        struct open_order order;
         walk_report_watch(&report, e);
         rc = open_order_init(e, name, &order, &err);
         order.explanation = c->explain ? &report.explanation : NULL;

@@ -8,7 +8,7 @@ struct walk_call {
     const char *config, *chain, *report, *wait, *reason, *approval_wait, *version;
     struct cli_list needs;
     struct key_operation key_operation; /* of `sign` and `decrypt` */
-    bool explain, table, json;
+    bool explain, table, json, allows_swap;
     bool needs_report;  /* failing to write the report fails the command */
     struct err refused; /* the sink stores here why it failed */
 };
@@ -19,7 +19,7 @@ struct walk_call {
     {"explain", .flag = &(c).explain}, {"wait", .value = &(c).wait, .implied = "forever"}, \
     {"report", .value = &(c).report}, {"version", .value = &(c).version}, \
     {"reason", .value = &(c).reason}, {"wait-for-approval", .value = &(c).approval_wait}, \
-    {"table", .flag = &(c).table}, {"json", .flag = &(c).json}
+    {"table", .flag = &(c).table}, {"json", .flag = &(c).json}, {"allow-swap", .flag = &(c).allows_swap}
 
 #define WALK_CALL_HELP \
     "  --config FILE    The client.yaml to use (default: $ENFILADE_CONFIG, else /etc/enfilade/client.yaml).\n" \
@@ -36,9 +36,13 @@ struct walk_call {
     "                   With 0, no approver is asked.\n" \
     "  --report FILE    Write a JSON report with the session, each visit's link, log entry and receipt, and failures.\n" \
     "  --table          Print the visits as a table on stderr.\n" \
+    CLI_ALLOW_SWAP_HELP \
     "  --json           Print errors as JSON on stderr.\n"
 /* clang-format on */
 
+/* Converts the options that apply to every walk. *ret_wait_ms is that of --wait. ERR_USAGE, ERR_FORMAT. */
+MUST_CHECK int walk_call_check(const struct walk_call *c, struct open_order *ret_order, uint64_t *ret_wait_ms,
+                               struct err *err);
 /* Opens the named secret and passes it to the sink (see walk/open.h). Prints progress and errors, and closes all
  * connections. Returns the exit code. */
 int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_sink sink, void *arg);

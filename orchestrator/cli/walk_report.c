@@ -28,12 +28,17 @@ static void on_visit(void *arg, const struct enf_visit *v)
                 v->result == 0 ? "done" : "no longer waited for", v->milliseconds);
 }
 
-static void on_notice(void *arg, const struct enf_notice *n)
+void walk_report_print_notice(const struct enf_notice *n)
 {
     static const char *const severities[] = {[ENF_NOTE] = "note", [ENF_WARNING] = "warning", [ENF_URGENT] = "urgent"};
+    fprintf(stderr, "enfilade: %s: %s\n", severities[n->severity], n->text);
+}
+
+static void on_notice(void *arg, const struct enf_notice *n)
+{
     const struct walk_report *r = arg;
     if (r->progress)
-        fprintf(stderr, "enfilade: %s: %s\n", severities[n->severity], n->text);
+        walk_report_print_notice(n);
 }
 
 int walk_report_check(const char *path, struct err *err)

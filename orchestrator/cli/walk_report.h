@@ -30,5 +30,6 @@ void walk_report_table(const struct walk_report *r); /* on stderr */
 /* Writes the JSON object described in deploy/manual/auditing.md ("Receipts"). */
 MUST_CHECK int walk_report_write(const struct walk_report *r, const struct enf *e, const char *operation,
                                  const struct err *result, const char *path, struct err *err);
+void walk_report_print_notice(const struct enf_notice *n); /* on stderr */
 
 #endif

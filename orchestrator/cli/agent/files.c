@@ -32,6 +32,7 @@ static const struct {
              {"tpm2", TPM_MODULES, true},
              {"azure", TPM_MODULES, true},
              {"gcp", TPM_MODULES, true},
+             {"nitrotpm", TPM_MODULES, true},
              {"tsm", TSM_MODULES, false},
              {"nitro", NITRO_MODULES, false}};
 

@@ -1,7 +1,7 @@
 /* get: `enfilade agent get`, which asks the agent for a secret and writes it to stdout only once it is complete. */
 #include "common/base/file.h"
 #include "common/base/io.h"
-#include "common/documents/secret_name.h"
+#include "orchestrator/cli/agent/agent_protocol.h"
 #include "orchestrator/cli/agent/program_socket.h"
 #include "orchestrator/cli/agent/verbs.h"
 #include "orchestrator/cli/cli.h"
@@ -14,8 +14,7 @@
 static const char help[] = "enfilade agent get NAME: ask the agent for a secret and write it to stdout\n"
                            "\n"
                            "  --sockets DIR    The agent's socket directory (default: " ACCESS_SOCKETS ").\n"
-                           "  --json           Print errors as JSON on stderr.\n"
-                           "\n"
+                           "  --json           Print errors as JSON on stderr.\n" CLI_ALLOW_SWAP_HELP "\n"
                            "Exit codes: 0 done, 1 internal, 2 usage, 3 denied, 4 unavailable, 5 integrity.\n";
 
 #define SLOW_MS 1000
@@ -25,7 +24,7 @@ static int call(int fd, const char *sockets, const char *name, struct err *err)
     struct sockaddr_un to;
     struct ucred peer;
     socklen_t len = sizeof(peer);
-    char line[SECRET_NAME_MAX + 2];
+    char line[AGENT_PROTOCOL_REQUEST_MAX];
     if (!secret_name_is_valid(name))
         TRY(cli_value(text_name(name, "agent get", err), err));
     TRY(agent_io_address(sockets, PROGRAM_SOCKET_NAME, &to, err));
@@ -47,38 +46,18 @@ static int receive(int fd, void *ret_data, size_t len, struct err *err)
     return 0;
 }
 
-/* Reads byte by byte, because the secret that follows must go into locked memory. */
-static int receive_line(int fd, char line[PROGRAM_SOCKET_LINE_MAX], struct err *err)
-{
-    for (size_t len = 0; len < PROGRAM_SOCKET_LINE_MAX; len++) {
-        TRY(receive(fd, line + len, 1, err));
-        if (line[len] == '\n') {
-            line[len] = '\0';
-            return 0;
-        }
-        if (line[len] < ' ' || line[len] > '~')
-            break;
-    }
-    return err_set(err, ERR_FORMAT, "the agent's answer is malformed");
-}
-
+/* Reads the first line byte by byte, because the secret that follows must go into locked memory. */
 static int receive_secret(int fd, struct secret **ret, struct err *err)
 {
-    char line[PROGRAM_SOCKET_LINE_MAX];
-    uint64_t number;
-    TRY(receive_line(fd, line, err));
-    char *text = strncmp(line, "error ", 6) == 0 ? strchr(line + 6, ' ') : NULL;
-    if (text != NULL) {
-        *text++ = '\0';
-        TRY(text_u64(line + 6, "the agent's error", 1, UINT16_MAX, &number, err));
-        return err_set(err, err_from_wire((unsigned)number), "%s", text);
-    }
-    if (strncmp(line, "ok ", 3) != 0)
-        return err_set(err, ERR_FORMAT, "the agent's answer is malformed");
-    TRY(text_u64(line + 3, "the agent's length", 1, (uint64_t)SECRET_MAX, &number, err));
-    if (secret_new((size_t)number, ret) != 0)
-        return err_set(err, ERR_NOMEM, "out of locked memory");
-    return receive(fd, secret_write(*ret), (size_t)number, err);
+    char line[AGENT_PROTOCOL_LINE_MAX];
+    size_t len = 0, secret_size = 0;
+    do
+        TRY(receive(fd, &line[len++], 1, err));
+    while (line[len - 1] >= ' ' && line[len - 1] <= '~' && len < sizeof(line));
+    TRY(agent_protocol_answer(BYTES(line, len), &secret_size, err));
+    if (secret_new(secret_size, ret) != 0)
+        return secret_fault(secret_size, err);
+    return receive(fd, secret_write(*ret), secret_size, err);
 }
 
 static int print(struct bytes secret, struct err *err)
@@ -91,9 +70,10 @@ static int print(struct bytes secret, struct err *err)
 int agent_get(int argc, char **argv)
 {
     const char *sockets = NULL;
-    bool json = false;
+    bool json = false, allows_swap = false;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"sockets", .value = &sockets}, {"json", .flag = &json}};
+    const struct cli_option options[] = {
+        {"sockets", .value = &sockets}, {"json", .flag = &json}, {"allow-swap", .flag = &allows_swap}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
@@ -103,7 +83,9 @@ int agent_get(int argc, char **argv)
     struct secret *secret = NULL;
     (void)signal(SIGPIPE, SIG_IGN);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    int rc = secret_setup(&err);
+    if (allows_swap)
+        secret_allow_swap();
+    int rc = secret_setup_workload(&err);
     if (rc == 0)
         rc = call(fd, sockets != NULL ? sockets : ACCESS_SOCKETS, words.at[0], &err);
     if (rc == 0 && !json && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, SLOW_MS) == 0)

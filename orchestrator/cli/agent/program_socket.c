@@ -2,8 +2,7 @@
 #include "orchestrator/cli/agent/program_socket.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "common/base/yaml.h"
-#include "common/documents/secret_name.h"
+#include "orchestrator/cli/agent/agent_protocol.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +20,7 @@ struct caller {
     int fd; /* -1 if the slot is free */
     struct ucred peer;
     uint64_t until_ms;
-    char line[SECRET_NAME_MAX + 2];
+    char line[AGENT_PROTOCOL_REQUEST_MAX];
     size_t len;
     const struct access_secret *secret; /* set once access is allowed */
     struct enf_request *request;
@@ -76,10 +75,7 @@ static void refuse(struct caller *c, int code, const char *why)
     struct buf line;
     if (should_log(c))
         log_warn("user %u, process %d gets no secret: %s", c->peer.uid, c->peer.pid, why);
-    buf_init(&line, PROGRAM_SOCKET_LINE_MAX);
-    buf_printf(&line, "error %u ", err_wire(code));
-    buf_printable(&line, bytes_str(why));
-    buf_u8(&line, '\n');
+    agent_protocol_refusal(code, why, &line);
     (void)agent_io_send(c->fd, buf_view(&line));
     buf_done(&line);
     hang_up(c);
@@ -107,17 +103,13 @@ static int read_request(struct caller *c, struct err *err)
     if (n < 0 && errno == EAGAIN)
         return ENF_PENDING;
     c->len += n > 0 ? (size_t)n : 0;
-    char *end = memchr(c->line, '\n', c->len);
-    if (end == NULL && n > 0 && c->len < sizeof(c->line))
-        return ENF_PENDING;
-    if (end != NULL)
-        *end = '\0';
-    if (end == NULL || end != c->line + strlen(c->line) ||
-        !(secret_name_is_valid(c->line) || name_ok(bytes_str(c->line))))
-        return err_set(err, ERR_USAGE, "send the name of a secret, and a newline");
-    const struct access_secret *s = access_find(c->all->access, c->line);
+    char name[SECRET_NAME_MAX + 1];
+    int rc = agent_protocol_request(BYTES(c->line, c->len), n <= 0, name, err);
+    if (rc != 0)
+        return rc;
+    const struct access_secret *s = access_find(c->all->access, name);
     if (s == NULL || !may_have(c, s)) /* one message for both, to hide which secrets exist */
-        return err_set(err, ERR_POLICY, "agent.yaml does not give user %u access to secret '%s'", c->peer.uid, c->line);
+        return err_set(err, ERR_POLICY, "agent.yaml does not give user %u access to secret '%s'", c->peer.uid, name);
     c->secret = s;
     return 0;
 }

@@ -1,8 +1,7 @@
 /* program_socket: the socket for local programs, which are identified by the user and group ids that the kernel
  * reports.
  *
- * Each connection carries one request:   NAME "\n"
- * and one answer:                        "ok " LENGTH "\n" SECRET   or   "error " CODE " " TEXT "\n"
+ * Each connection carries one request and one answer (agent_protocol.h).
  *
  *     reading ──a full line, and access allowed──► walking ──► answered
  *        └── access denied, or too slow ──► refused
@@ -14,7 +13,6 @@
 #include "orchestrator/cli/agent/agent_io.h"
 
 #define PROGRAM_SOCKET_NAME "socket"
-#define PROGRAM_SOCKET_LINE_MAX (4 * ERR_TEXT_MAX + 64) /* of an answer's first line */
 
 struct program_socket;
 

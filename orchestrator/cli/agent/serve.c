@@ -22,8 +22,7 @@
 static const char help[] =
     "enfilade agent: serve secrets to systemd units, encrypted disks and local programs\n\n  --config FILE    The "
     "agent.yaml that says who may have which secret (default: " ACCESS_CONFIG ").\n"
-    "  --json           Print log messages and errors as JSON.\n"
-    "\n"
+    "  --json           Print log messages and errors as JSON.\n" CLI_ALLOW_SWAP_HELP "\n"
     "The agent keeps documents current and connections to the nodes open. It does not cache secrets: it walks the\n"
     "chain for each reader, and waits if the network, clock, TPM or nodes are not ready. A unit reads a secret with\n"
     "LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME, and does not start without the whole secret.\n"
@@ -228,14 +227,17 @@ static int serve(struct agent *a, struct err *err)
 int agent_serve(int argc, char **argv)
 {
     const char *config = NULL;
-    bool json = false;
+    bool json = false, allows_swap = false;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", .value = &config}, {"json", .flag = &json}};
+    const struct cli_option options[] = {
+        {"config", .value = &config}, {"json", .flag = &json}, {"allow-swap", .flag = &allows_swap}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count > 0)
         return cli_usage("agent: unknown subverb '%s'", words.at[0]);
+    if (allows_swap)
+        secret_allow_swap();
     log_setup("enfilade", json, LOG_LEVEL_INFO);
     struct agent a = {.folder = -1, .signals = -1};
     struct err err = {0};

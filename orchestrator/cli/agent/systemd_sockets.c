@@ -3,6 +3,7 @@
 #include "orchestrator/cli/agent/systemd_sockets.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
+#include "orchestrator/cli/agent/agent_protocol.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,7 +34,7 @@ struct systemd_sockets {
     size_t count;
 };
 
-struct reader {
+struct reader_name {
     char name[sizeof(struct sockaddr_un)];
 };
 
@@ -41,22 +42,18 @@ struct reader {
 
 /* Returns the unit or volume name from the reader's address, or "" if the reader is not systemd. Only root and the
  * agent's own user are trusted. */
-static struct reader identify(int fd, const struct kind *kind)
+static struct reader_name identify(int fd, const struct kind *kind)
 {
-    struct reader r = {""};
+    struct reader_name r = {""};
     struct ucred peer;
     struct sockaddr_un from = {0};
     socklen_t peer_len = sizeof(peer), from_len = sizeof(from) - 1; /* keeps the name NUL-terminated */
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_len) != 0 || (peer.uid != 0 && peer.uid != geteuid()) ||
         getpeername(fd, (struct sockaddr *)&from, &from_len) != 0 || from.sun_path[0] != '\0')
         return r;
-    const char *mark = strchr(from.sun_path + 1, '/');
-    if (mark == NULL || strncmp(mark, kind->mark, strlen(kind->mark)) != 0)
-        return r;
-    const char *name = mark + strlen(kind->mark);
-    size_t len = strcspn(name, "/");
-    if (kind == &disk || name[len] == '/')
-        memcpy(r.name, name, len);
+    struct bytes name = agent_protocol_reader(from.sun_path + 1, kind->mark, kind == &credential);
+    if (name.len > 0)
+        memcpy(r.name, name.p, name.len);
     return r;
 }
 
@@ -82,7 +79,7 @@ static void overflow_credential(int fd)
             break;
 }
 
-static void refuse_accepted(const struct systemd_socket *d, int fd, const struct reader *r, const char *why)
+static void refuse_accepted(const struct systemd_socket *d, int fd, const struct reader_name *r, const char *why)
 {
     char text[LOG_LINE_MAX];
     bool is_known = r->name[0] != '\0';
@@ -128,7 +125,7 @@ static void deliver(const struct systemd_socket *d, const struct enf_secret *sec
         log_warn("secret '%s': the reader disconnected before the secret was ready", d->secret->name);
         return;
     }
-    struct reader r = identify(fd, d->kind);
+    struct reader_name r = identify(fd, d->kind);
     if (r.name[0] == '\0' || !access_is_named(d->readers, r.name)) {
         (void)snprintf(why, sizeof(why), "it is not among the secret's `%s` in agent.yaml", d->kind->key);
         refuse_accepted(d, fd, &r, why);

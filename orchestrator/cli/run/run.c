@@ -1,6 +1,7 @@
-/* run: enfilade run: a command that gets the secret on descriptor 3, and nowhere else. */
+/* run: enfilade run: parses the options of both forms, and implements the one that passes a secret through a pipe. */
 #include "common/base/io.h"
-#include "orchestrator/cli/walk_call.h"
+#include "orchestrator/cli/run/program.h"
+#include "orchestrator/cli/run/supervisor.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -10,21 +11,32 @@
 #include <unistd.h>
 
 #define SECRET_FD 3
-#define EXIT_CANNOT_RUN 126
-#define EXIT_NO_COMMAND 127
-#define EXIT_SIGNAL 128
 
 static const char help[] =
-    "enfilade run NAME [options] -- COMMAND [ARGUMENT...]: run a command with the secret on its descriptor 3\n"
+    "enfilade run [NAME] [options] -- COMMAND [ARGUMENT...]: run a command with secrets in files or variables\n"
     "\n"
-    "The secret is passed through a pipe, so it never appears in arguments, in the environment or on disk. It may\n"
-    "have up to 256 KiB. Use `enfilade open` for longer secrets. SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and\n"
-    "SIGUSR2 are forwarded to the command.\n"
+    "All secrets are opened first. If one fails, the command is not started, and the exit code is that of `enfilade\n"
+    "open`. Otherwise it is the command's, or 128 + n if signal n killed it. SIGTERM, SIGINT, SIGHUP, SIGQUIT, "
+    "SIGUSR1\n"
+    "and SIGUSR2 are forwarded. A secret may have up to 256 KiB. SECRET is a name, or NAME#FIELD for one field of a\n"
+    "JSON or dotenv secret. The first three options can be repeated.\n"
     "\n"
-    "The exit code is the command's, or 128 + n if signal n killed it. If the secret cannot be opened, the command\n"
-    "is not started, and the exit code is that of `enfilade open`.\n"
+    "  --file VAR=SECRET  Put the secret into a file in memory that only the command's user can read, and the file's\n"
+    "                   path into the variable. The file is deleted when the command ends.\n"
+    "  --template VAR=FILE  The same for a copy of FILE, in which each {{ SECRET }} is replaced.\n"
+    "  --env VAR=SECRET  Put the secret itself into the variable. The command's children inherit it, and other\n"
+    "                   processes of its user can read it in /proc.\n"
+    "  --on-change ACTION  When a secret gets a new value, replace the files and send this signal, such as HUP. With\n"
+    "                   `restart`, stop the command and start it again.\n"
+    "  --check-every SPAN  How often to ask for new versions (default: 60s).\n"
+    "  --user USER[:GROUP]  Run the command as this user.\n"
+    "  --file-owner USER  Give the files to this user, for a command that changes its user by itself.\n"
+    "  --dir DIR        Keep the files in this directory on tmpfs, as DIR/VAR (default: a new directory).\n"
+    "  --exec           Replace this process with the command. Not with files or --on-change.\n"
     "\n"
-    "  --exec           Replace this process with the command, as systemd's Type=notify requires.\n"
+    "With NAME in place of these options, the command reads that one secret from a pipe on its descriptor 3. --fd,\n"
+    "--version, --chain, --explain, --report and --table apply only to this form.\n"
+    "\n"
     "  --fd N           Use descriptor N, for example because socket activation uses 3.\n" WALK_CALL_HELP;
 
 struct handover {
@@ -32,6 +44,7 @@ struct handover {
     size_t used;
     int fd; /* on which the command finds it */
     char **command;
+    struct err *refused;
 };
 
 static int on_begin(void *arg, uint64_t plain_len)
@@ -40,7 +53,9 @@ static int on_begin(void *arg, uint64_t plain_len)
     secret_free(h->secret); /* of a walk that was made in vain */
     h->secret = NULL;
     h->used = 0;
-    return plain_len <= SECRET_MAX ? secret_new_apart((size_t)plain_len, &h->secret) : ERR_TOO_LONG;
+    if (plain_len > SECRET_MAX)
+        return ERR_TOO_LONG;
+    return secret_new_apart((size_t)plain_len, &h->secret) == 0 ? 0 : secret_fault((size_t)plain_len, h->refused);
 }
 
 static int on_piece(void *arg, struct bytes piece)
@@ -61,9 +76,7 @@ static int become(int reading, const struct handover *h)
         signal(SIGPIPE, SIG_DFL);
         execvp(h->command[0], h->command);
     }
-    int code = errno == ENOENT ? EXIT_NO_COMMAND : EXIT_CANNOT_RUN;
-    dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", h->command[0], strerror(errno));
-    return code;
+    return program_fail(h->command[0]);
 }
 
 static volatile pid_t running; /* the command */
@@ -107,7 +120,7 @@ static int await(pid_t child)
             return EXIT_INTERNAL;
     }
     running = 0;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SIGNAL + WTERMSIG(status);
+    return program_exit_code(status);
 }
 
 /* The secret is wiped as soon as the pipe has it. */
@@ -175,28 +188,53 @@ static int split(int argc, char **argv)
     return argc;
 }
 
+static int run_with_variables(const struct supervisor_options *o, const struct walk_call *c, bool has_pipe,
+                              char **command)
+{
+    if (has_pipe)
+        return cli_usage("run: give either a name for the pipe, or --file, --template and --env");
+    if (c->version != NULL || c->chain != NULL || c->explain || c->report != NULL || c->table)
+        return cli_usage("run: --version, --chain, --explain, --report and --table apply only to a secret in a pipe");
+    return supervisor_run(o, c, command);
+}
+
 int verb_run(int argc, char **argv)
 {
     const char *fd = NULL;
-    bool exec = false;
+    struct supervisor_options o = {.exec = false};
     struct walk_call call = {0};
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {WALK_CALL_OPTIONS(call), {"exec", .flag = &exec}, {"fd", .value = &fd}};
+    const struct cli_option options[] = {WALK_CALL_OPTIONS(call),
+                                         {"exec", .flag = &o.exec},
+                                         {"fd", .value = &fd},
+                                         {"env", .list = &o.env},
+                                         {"file", .list = &o.file},
+                                         {"template", .list = &o.template},
+                                         {"on-change", .value = &o.on_change},
+                                         {"check-every", .value = &o.check_every},
+                                         {"user", .value = &o.user},
+                                         {"file-owner", .value = &o.file_owner},
+                                         {"dir", .value = &o.directory}};
     int ours = split(argc, argv);
     int exit_code = cli_parse(ours, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (words.count != 1 || ours + 1 >= argc)
-        return cli_usage("run: give one operation, then -- and the command");
+    bool has_variables = o.env.count + o.file.count + o.template.count > 0;
+    if ((!has_variables && words.count != 1) || ours + 1 >= argc)
+        return cli_usage("run: give --file, --template, --env or one secret's name, then -- and the command");
+    if (has_variables)
+        return run_with_variables(&o, &call, words.count > 0 || fd != NULL, argv + ours + 1);
+    if (o.on_change != NULL || o.check_every != NULL || o.user != NULL || o.file_owner != NULL || o.directory != NULL)
+        return cli_usage("run: --on-change, --user, --file-owner and --dir need --file, --template or --env");
     struct err err = {0};
     uint64_t number = SECRET_FD;
     if (fd != NULL && text_u64(fd, "--fd", 0, 1023, &number, &err) != 0)
         return cli_usage("%s", err.text);
     reserve_descriptors();
-    struct handover h = {.fd = (int)number, .command = argv + ours + 1};
+    struct handover h = {.fd = (int)number, .command = argv + ours + 1, .refused = &call.refused};
     exit_code = walk_call_run(&call, words.at[0], on_begin, on_piece, &h);
     if (exit_code == EXIT_DONE)
-        exit_code = run_command(&h, exec);
+        exit_code = run_command(&h, o.exec);
     secret_free(h.secret);
     return exit_code;
 }
