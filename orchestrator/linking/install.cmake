@@ -22,6 +22,12 @@ set(package ${CMAKE_INSTALL_LIBDIR}/cmake/enfilade)
 install(FILES ${made}/enfiladeConfig.cmake ${made}/enfiladeConfigVersion.cmake ${made}/enfiladeInterfaceVersion.cmake DESTINATION ${package})
 install(EXPORT enfilade NAMESPACE enfilade:: FILE enfiladeTargets.cmake DESTINATION ${package})
 
-# As sources, for pip and go.
-install(DIRECTORY go python DESTINATION ${CMAKE_INSTALL_DATADIR}/enfilade/bindings
+# As sources, for pip and go. The files in go/ are links to those in golang/.
+set(bindings ${CMAKE_INSTALL_DATADIR}/enfilade/bindings)
+install(DIRECTORY python DESTINATION ${bindings}
         REGEX "/(python/build|__pycache__|[^/]*[.]egg-info|[.]gitignore|[.]mypy_cache|README[.]md)$" EXCLUDE)
+install(DIRECTORY golang/ go/example DESTINATION ${bindings}/go PATTERN README.md EXCLUDE)
+install(FILES go/go.mod DESTINATION ${bindings}/go)
+
+install(CODE "set(libdir \"${CMAKE_INSTALL_LIBDIR}\")")
+install(SCRIPT ${here}/ldconfig.cmake)

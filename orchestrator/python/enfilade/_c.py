@@ -1,11 +1,12 @@
 """The declarations of enfilade.h, for ctypes."""
 import ctypes
 import os
+import sys
 from ctypes import POINTER, c_char_p, c_double, c_int, c_int64, c_size_t, c_uint, c_uint64, c_void_p
 from typing import Any
 
 SONAME = "libenfilade.so.0"
-LEAST_VERSION = 200
+LEAST_VERSION = 300
 
 PENDING = 1
 FOREVER = 2**64 - 1
@@ -39,12 +40,14 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "enf_open": (c_int, c_char_p, POINTER(c_void_p)),
     "enf_close": (None, c_void_p),
     "enf_name": (c_char_p, c_void_p, c_size_t),
+    "enf_certificate_path": (c_char_p, c_void_p, c_size_t),
     "enf_secret_data": (c_void_p, c_void_p),
     "enf_secret_len": (c_size_t, c_void_p),
     "enf_secret_free": (None, c_void_p),
     "enf_request_unseal": (c_int, c_void_p, c_char_p, POINTER(c_void_p)),
     "enf_request_watch": (c_int, c_void_p, c_char_p, POINTER(c_void_p)),
     "enf_request_sign": (c_int, c_void_p, c_char_p, c_char_p, c_size_t, POINTER(c_void_p)),
+    "enf_request_sign_pss": (c_int, c_void_p, c_char_p, c_char_p, c_size_t, POINTER(c_void_p)),
     "enf_request_decrypt": (c_int, c_void_p, c_char_p, c_char_p, c_size_t, POINTER(c_void_p)),
     "enf_request_public_key": (c_int, c_void_p, c_char_p, c_int, POINTER(c_void_p)),
     "enf_request_free": (None, c_void_p),
@@ -70,13 +73,25 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
 }
 
 
+def find() -> ctypes.CDLL:
+    """The linker's cache lacks a library that was installed without ldconfig, so the usual directories are tried too."""
+    directories = [os.path.join(prefix, lib) for prefix in (sys.prefix, "/usr/local") for lib in ("lib", "lib64")]
+    for path in [SONAME, *filter(os.path.exists, (os.path.join(directory, SONAME) for directory in directories))]:
+        try:
+            return ctypes.CDLL(path)
+        except OSError as error:
+            if path != SONAME or not str(error).startswith(f"{SONAME}: "):
+                raise ImportError(f"{SONAME} is installed, but cannot be loaded: {error}. Install the libraries that it needs, "
+                                  "or build it on this system.") from None
+    raise ImportError(f"the package enfilade needs the C library {SONAME}, which pip does not install. It is neither on the dynamic "
+                      f"linker's path nor in {', '.join(directories)}. Install the Debian package libenfilade0, or build Enfilade and run "
+                      "`cmake --install`. If the library is in another directory, add that to LD_LIBRARY_PATH.", name="enfilade")
+
+
 def load() -> ctypes.CDLL:
-    try:
-        library = ctypes.CDLL(SONAME)
-    except OSError as error:
-        raise ImportError(f"{error}: install the package libenfilade0, or add the library's directory to LD_LIBRARY_PATH") from None
+    library = find()
     if not hasattr(library, "enf_version") or library.enf_version() < LEAST_VERSION:
-        raise ImportError(f"{SONAME} is from release 0.1: install 0.2 or later")
+        raise ImportError(f"{SONAME} is from an older release than this package: install 0.3 or later")
     for name, (returned, *arguments) in FUNCTIONS.items():
         function = getattr(library, name)
         function.restype, function.argtypes = returned, arguments

@@ -104,10 +104,10 @@ class Client(Handle):
             self._start(request, lib.enf_request_watch, name)
             return request.finish().changed
 
-    def sign(self, name: str, digest: bytes, options: Options | None = None) -> bytes:
-        """Signs a 32-byte digest with a P-256 key in the last stage's HSM. Returns r and s of ECDSA, 32 bytes each."""
+    def sign(self, name: str, digest: bytes, options: Options | None = None, *, pss: bool = False) -> bytes:
+        """Signs a digest, or with Ed25519 a message, in the last stage's HSM. ECDSA returns r and s. RSA uses PKCS#1 v1.5 or PSS."""
         with Request(options) as request:
-            self._start(request, lib.enf_request_sign, name, *sized(digest))
+            self._start(request, lib.enf_request_sign_pss if pss else lib.enf_request_sign, name, *sized(digest))
             return request.public(request.finish())
 
     def decrypt(self, name: str, jwe: str | bytes, options: Options | None = None) -> Secret:
@@ -151,9 +151,9 @@ class AsyncClient(Handle):
             self._start(request, lib.enf_request_watch, name)
             return (await request.finish_async()).changed
 
-    async def sign(self, name: str, digest: bytes, options: Options | None = None) -> bytes:
+    async def sign(self, name: str, digest: bytes, options: Options | None = None, *, pss: bool = False) -> bytes:
         with Request(options) as request:
-            self._start(request, lib.enf_request_sign, name, *sized(digest))
+            self._start(request, lib.enf_request_sign_pss if pss else lib.enf_request_sign, name, *sized(digest))
             return request.public(await request.finish_async())
 
     async def decrypt(self, name: str, jwe: str | bytes, options: Options | None = None) -> Secret:
