@@ -34,7 +34,7 @@ static int open_handle(const char *config_path, struct enf **ret, struct err *er
     TRY(open_load(config_path, &e, err));
     int rc = process_commit(e->config, err);
     if (rc == 0)
-        rc = queue_new(e, err);
+        rc = queue_new(e, process_walks_max(), err);
     if (rc != 0) {
         open_free(e);
         return rc;
@@ -73,6 +73,11 @@ void enf_close(struct enf *e)
 const char *enf_name(const struct enf *e, size_t index)
 {
     return e != NULL && index < e->config->operation_count ? config_secret_name(&e->config->operations[index]) : NULL;
+}
+
+const char *enf_certificate_path(const struct enf *e, size_t index)
+{
+    return e != NULL && index < e->config->operation_count ? e->config->operations[index].certificate : NULL;
 }
 
 void enf_observe(struct enf *e, enf_observer observer, void *arg)
@@ -185,6 +190,12 @@ static int request_usage(struct enf *e, const char *name, struct key_operation k
 int enf_request_sign(struct enf *e, const char *name, const void *digest, size_t len, struct enf_request **ret)
 {
     return request_usage(e, name, (struct key_operation){.use = KEY_USE_SIGN, .input = BYTES(digest, len)}, ret);
+}
+
+int enf_request_sign_pss(struct enf *e, const char *name, const void *digest, size_t len, struct enf_request **ret)
+{
+    const struct key_operation key_operation = {.use = KEY_USE_SIGN, .input = BYTES(digest, len), .uses_pss = true};
+    return request_usage(e, name, key_operation, ret);
 }
 
 int enf_request_decrypt(struct enf *e, const char *name, const void *jwe, size_t len, struct enf_request **ret)

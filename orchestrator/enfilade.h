@@ -17,20 +17,22 @@
  * has its own. This holds even if a node, a configuration server, the TPM or a file system hangs, and the error says
  * which one did. enf_close also takes at most about half a second. enf_open reads files and uses no network.
  *
- * Your threads. Any number of threads may share a `struct enf`. It runs one walk at a time, in the order of the
- * requests, and time spent in the queue counts towards the deadline. To run walks in parallel, open several handles.
- * Only one thread at a time may use a request, except for enf_cancel.
+ * Your threads. Any number of threads may share a `struct enf`. It runs up to 8 walks at once, and up to half of them
+ * for one secret. With an attester it starts with 2, and then runs as many as get their evidence within 5 s. Walks
+ * that wait for approvers do not count. Further requests wait in their order, and that time counts towards their
+ * deadlines. Requests with the same output descriptor run one after the other, and so do the observers of blocking
+ * calls. Only one thread at a time may use a request, except for enf_cancel.
  *
- * The library's threads. From its first request until enf_close, a `struct enf` has one thread for walks. It starts
- * a second one when a policy requires evidence, and a short-lived third one to resolve a host name. These threads
- * block all signals, so a closed connection raises no SIGPIPE, and they never call your code. A thread that hangs in
- * a driver is abandoned.
+ * The library's threads. A `struct enf` starts one thread for each walk that runs at the same time as others, up to
+ * 64, and keeps them until enf_close. Each starts a second one when a policy requires evidence, and a short-lived
+ * third one to resolve a host name. These threads block all signals, so a closed connection raises no SIGPIPE, and
+ * they never call your code. A thread that hangs in a driver is abandoned.
  *
- * The process. It must be allowed to lock 8 MiB (ulimit -l, LimitMEMLOCK=). A successful enf_open permanently
- * disables core dumps and ptrace. enf_setup changes both of these. If descriptor 0, 1 or 2 is closed, it is opened
- * on /dev/null so that no connection gets its number. Reading from 0 and writing to 1 and 2 then still fail. If an
- * attester is configured and TSS2_LOG is unset, it is set to "all+NONE", because tpm2-tss would otherwise write to
- * stderr.
+ * The process. It should be allowed to lock 8 MiB (ulimit -l, LimitMEMLOCK=). 64 KiB is enough for short secrets. A
+ * successful enf_open permanently disables core dumps and ptrace. enf_setup changes both of these. If descriptor 0, 1
+ * or 2 is closed, it is opened on /dev/null so that no connection gets its number. Reading from 0 and writing to 1 and
+ * 2 then still fail. If an attester is configured and TSS2_LOG is unset, it is set to "all+NONE", because tpm2-tss
+ * would otherwise write to stderr.
  *
  * fork. Handles and requests belong to the parent. In a child, calls on them return ENF_ERR_USAGE, and closing or
  * freeing them does nothing. The child must call enf_open itself, which fails only if a walk was running during the
@@ -57,7 +59,7 @@ extern "C" {
  * stays libenfilade.so.ENF_ABI in every release. It would change only if that rule were broken, and then both
  * libraries could be installed side by side. */
 #define ENF_VERSION_MAJOR 0
-#define ENF_VERSION_MINOR 2
+#define ENF_VERSION_MINOR 3
 #define ENF_VERSION_PATCH 0
 #define ENF_VERSION (ENF_VERSION_MAJOR * 10000 + ENF_VERSION_MINOR * 100 + ENF_VERSION_PATCH)
 #define ENF_ABI 0
@@ -75,7 +77,8 @@ ENF_API int enf_version(void);
  *
  *   allow         ENF_ALLOW_* or 0
  *   locked_bytes  the size of the locked heap for keys and short secrets: a power of two from 512 KiB to 1 GiB, or 0
- *                 for 4 MiB. A secret over 4 KiB gets its own locked pages, as far as the process's limit allows */
+ *                 for 4 MiB, or half of a lower limit. A handle runs one walk at a time for each 512 KiB of
+ *                 it. A secret over 4 KiB gets its own locked pages, as far as the process's limit allows */
 ENF_API int enf_setup(unsigned allow, size_t locked_bytes);
 
 /* ---- Handles */
@@ -90,6 +93,8 @@ ENF_API void enf_close(struct enf *e);
 /* The name of the secret at this index of `operations` in client.yaml, from 0. NULL after the last one. Secrets that
  * are found through `owners` are not listed. Since 0.2. */
 ENF_API const char *enf_name(const struct enf *e, size_t index);
+/* The path in that entry's `certificate`, or NULL if it has none. Since 0.3. */
+ENF_API const char *enf_certificate_path(const struct enf *e, size_t index);
 
 /* ---- Secrets: in locked memory that is not dumped. In a forked child they are readable, but not locked */
 
@@ -182,16 +187,23 @@ ENF_API int enf_request_unseal(struct enf *e, const char *name, struct enf_reque
  * checks the files every second and asks the configuration servers every minute. It walks no chain and does not
  * delay other requests. It has no deadline unless you set one. */
 ENF_API int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret);
-/* These are for a name whose envelope refers to a P-256 key that stays in an HSM. For other names they end with
+/* These are for a name whose envelope refers to a key that stays in an HSM. For other names they end with
  * ENF_ERR_USAGE. Each use of the key is one walk. The input is copied and may have up to 512 KiB. Take the result
  * with enf_take_secret.
  *
- *   sign         digest: 32 bytes. Gives r and s of ECDSA, 32 bytes each, already verified
+ *   sign         gives a signature that is already verified. Its input and its form depend on the type of the key:
+ *                  P-256     a digest of 32 bytes; r and s of ECDSA, 32 bytes each
+ *                  P-384     a digest of SHA-256, SHA-384 or SHA-512; r and s of ECDSA, 48 bytes each
+ *                  RSA       such a digest; RSASSA-PKCS1-v1_5
+ *                  Ed25519   the message itself, 1 to 4096 bytes; 64 bytes
+ *   sign_pss     for RSA: RSASSA-PSS, with the digest's hash in MGF1 and a salt as long as the digest. Since 0.3
  *   decrypt      jwe: compact, with alg ECDH-ES or ECDH-ES+A256KW and enc A256GCM or A128GCM. Gives the plaintext
  *   public_key   gives the SubjectPublicKeyInfo (DER) of a key for that use, from the envelope, without a walk */
 #define ENF_KEY_SIGN 1
 #define ENF_KEY_DECRYPT 2
 ENF_API int enf_request_sign(struct enf *e, const char *name, const void *digest, size_t len, struct enf_request **ret);
+ENF_API int enf_request_sign_pss(struct enf *e, const char *name, const void *digest, size_t len,
+                                 struct enf_request **ret);
 ENF_API int enf_request_decrypt(struct enf *e, const char *name, const void *jwe, size_t len, struct enf_request **ret);
 ENF_API int enf_request_public_key(struct enf *e, const char *name, int use, struct enf_request **ret);
 /* Frees the request. If it is running, this cancels it without waiting. NULL is fine. */
@@ -215,7 +227,7 @@ ENF_API int enf_set_wait(struct enf_request *r, uint64_t ms);
 ENF_API int enf_set_output(struct enf_request *r, int fd);
 /* For policies that require approvals. The reason is shown to the approvers. The wait is how long each stage waits
  * for them, and does not count towards the deadline. With 0 no approver is asked, and ENF_FOREVER waits as long as
- * the policy allows. The handle's other requests wait meanwhile. */
+ * the policy allows. The handle's other requests continue meanwhile. */
 ENF_API int enf_set_reason(struct enf_request *r, const char *text);
 ENF_API int enf_set_approval_wait(struct enf_request *r, uint64_t ms);
 /* Makes a watch keep connections to the chain's members open, so that the next walk needs no TLS handshakes. */
@@ -301,7 +313,6 @@ enum enf_code {
     ENF_ERR_STAGE = -27,
     ENF_ERR_SESSION_KEY = -28,
     ENF_ERR_LINK = -29,
-    ENF_ERR_QUORUM = -31,
     ENF_ERR_NONCE = -32,
     ENF_ERR_BIND = -33,
     ENF_ERR_EVIDENCE = -34,
@@ -322,6 +333,7 @@ enum enf_code {
     ENF_ERR_UNAVAILABLE = -11,
     ENF_ERR_BUSY = -12,
     ENF_ERR_FULL = -13,
+    ENF_ERR_QUORUM = -31,
     ENF_ERR_TOKEN = -42,
     ENF_ERR_STORAGE = -43,
     ENF_ERR_CANCELLED = -53,

@@ -8,23 +8,34 @@
 #include <stdlib.h>
 #include <sys/timerfd.h>
 
+#define OBSERVER_PAUSE_MS 1
+
 /* ---- under the lock */
+
+/* Returns an engine that is executing a request, or NULL. */
+static const struct engine *busy_engine(const struct queue *q)
+{
+    for (size_t i = 0; i < q->engine_count; i++)
+        if (q->engines[i].current != NULL)
+            return &q->engines[i];
+    return NULL;
+}
 
 static void end_late(struct enf_request *r)
 {
-    const struct queue *q = r->queue;
-    const char *doing = q->current != NULL ? q->e->doing : "";
+    const struct engine *g = r->engine != NULL ? r->engine : busy_engine(r->queue);
+    const char *doing = g != NULL ? g->e->doing : "";
     double seconds = (double)(request_now_ms() - r->began_ms) / 1000;
     struct err why = {0};
     if (r->is_stopping)
         err_set(&why, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     else if (r->kind == REQUEST_WATCH)
         err_set(&why, ERR_DEADLINE, "no change in %.1f s", seconds);
-    else if (q->current == r)
+    else if (r->engine != NULL)
         err_set(&why, ERR_DEADLINE, "not finished after %.1f s: stuck in %s", seconds, doing);
-    else if (q->current != NULL)
+    else if (g != NULL)
         err_set(&why, ERR_DEADLINE, "not started within %.1f s: the handle is busy with '%s', in %s", seconds,
-                q->current->name, doing);
+                g->current->name, doing);
     else
         err_set(&why, ERR_DEADLINE, "not started within %.1f s", seconds);
     /* The error of its last attempt says more. */
@@ -75,7 +86,7 @@ int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf
     }
     r->queue = e->queue;
     r->kind = kind;
-    r->output = -1;
+    r->output = r->given_output = -1;
     r->limit_ms = REQUEST_NEVER;
     r->result = (struct enf_result){
         .code = ENF_PENDING, .text = "", .stage = "", .node = "", .denial_id = "", .explanation = ""};
@@ -105,17 +116,22 @@ int call_fail_before_start(struct enf_request *r, const struct err *why)
     return why->code;
 }
 
-static uint64_t total_ms(const struct enf_request *r)
+void call_set_fetch_period(struct enf_request *r, uint64_t ms)
 {
-    if (r->wait_ms > 0)
-        return r->wait_ms;
-    return r->kind == REQUEST_WATCH && !r->has_deadline ? REQUEST_NEVER : r->order.deadline_ms;
+    r->fetch_period_ms = ms;
+}
+
+void call_wait_in_queue(struct enf_request *r)
+{
+    r->waits_in_queue = true;
 }
 
 static void enqueue(struct enf_request *r)
 {
-    r->began_ms = r->due_ms = request_now_ms();
-    r->end_ms = r->limit_ms = total_ms(r) < INT64_MAX ? r->began_ms + total_ms(r) : REQUEST_NEVER;
+    r->due_ms = request_now_ms();
+    request_begin(r, r->due_ms);
+    if (r->waits_in_queue)
+        r->end_ms = r->limit_ms = REQUEST_NEVER;
     r->state = REQUEST_QUEUED;
     if (r->is_cancelled)
         queue_stop(r);
@@ -173,6 +189,20 @@ static void observe(struct enf_request *r, const struct event_list_item *item)
     left = NULL;
 }
 
+/* Programs rely on it that the observers of blocking calls on one handle do not run at the same time. An observer that
+ * never returns holds a call back only until its deadline. */
+static bool is_other_observed(const struct enf_request *r)
+{
+    const struct queue *q = r->queue;
+    if (!r->is_blocking || r->events.undelivered == NULL || r->is_cancelled || request_now_ms() >= r->end_ms ||
+        (r->order.observer == NULL && q->notice_observer == NULL))
+        return false;
+    for (const struct enf_request *other = q->first; other != NULL; other = other->next)
+        if (other->is_blocking && other->is_observed)
+            return true;
+    return false;
+}
+
 int call_step(struct enf_request *r)
 {
     if (r->result.code != ENF_PENDING)
@@ -184,9 +214,11 @@ int call_step(struct enf_request *r)
         return ERR_USAGE;
     }
     end_if_due(r);
-    for (const struct event_list_item *item; (item = event_list_take(&r->events)) != NULL; end_if_due(r))
+    for (const struct event_list_item *item; !is_other_observed(r) && (item = event_list_take(&r->events)) != NULL;
+         end_if_due(r))
         observe(r, item);
-    if (r->state == REQUEST_ENDED)
+    r->awaits_observer = r->events.undelivered != NULL;
+    if (r->state == REQUEST_ENDED && !r->awaits_observer)
         rc = publish(r);
     else
         request_arm(r);
@@ -206,7 +238,10 @@ int call_perform(struct enf_request *r)
     int rc = call_start(r);
     struct enf_request *left __attribute__((cleanup(on_unwound))) = r;
     while (rc == ENF_PENDING) {
-        (void)poll(&(struct pollfd){.fd = r->fd, .events = POLLIN}, 1, -1);
+        if (r->awaits_observer) /* its descriptor stays readable */
+            (void)poll(NULL, 0, OBSERVER_PAUSE_MS);
+        else
+            (void)poll(&(struct pollfd){.fd = r->fd, .events = POLLIN}, 1, -1);
         rc = call_step(r);
     }
     left = NULL;

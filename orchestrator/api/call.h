@@ -10,6 +10,10 @@ void call_free(struct enf_request *r);
 int call_fail_before_start(struct enf_request *r,
                            /* Makes a request fail when it is started. The first reason counts. */
                            const struct err *why);
+/* Sets how often a watch asks the servers. Call it before the start. */
+void call_set_fetch_period(struct enf_request *r, uint64_t ms);
+/* Makes the time in the queue not count towards the deadline. Call it before the start. */
+void call_wait_in_queue(struct enf_request *r);
 int call_start(struct enf_request *r);
 int call_step(struct enf_request *r);
 int call_perform(struct enf_request *r);

@@ -1,28 +1,17 @@
-/* engine: picks the next request and executes it. If the thread hangs when the handle is closed, it is abandoned. */
+/* engine: executes the requests that the schedule gives it. A thread that hangs when the handle is closed is abandoned.
+ */
 #include "orchestrator/api/engine.h"
 #include "orchestrator/api/execute.h"
 #include "orchestrator/api/process.h"
+#include "orchestrator/api/schedule.h"
 #include "orchestrator/base/loop.h"
 #include <signal.h>
+#include <string.h>
 
 #define CLOSE_MS (OPEN_CLOSE_MS + 150)
+#define RELOAD_MS 5000 /* until an engine that could not load its files tries again */
 
-/* Picks the request that has been due longest, with watches last. Returns NULL if none is due before *ret_due_ms. A
- * request that is past its deadline is skipped here, and its next step ends it. */
-static struct enf_request *choose(const struct queue *q, uint64_t now, uint64_t *ret_due_ms)
-{
-    struct enf_request *best = NULL;
-    *ret_due_ms = REQUEST_NEVER;
-    for (struct enf_request *r = q->first; r != NULL; r = r->next) {
-        if (r->state != REQUEST_QUEUED || r->end_ms <= now || r->is_cancelled)
-            continue;
-        if (r->due_ms > now)
-            *ret_due_ms = r->due_ms < *ret_due_ms ? r->due_ms : *ret_due_ms;
-        else if (best == NULL || (r->kind != best->kind ? best->kind == REQUEST_WATCH : r->due_ms < best->due_ms))
-            best = r;
-    }
-    return best;
-}
+static void add_engine_if_needed(struct queue *q);
 
 /* Takes over the outcome, and ends the request or queues it again. */
 static void store_outcome(struct enf_request *r, struct outcome *o, uint64_t due_ms)
@@ -46,68 +35,115 @@ static void store_outcome(struct enf_request *r, struct outcome *o, uint64_t due
     request_arm(r);
 }
 
-static void run_attempt(struct queue *q, struct enf_request *r, uint64_t now)
+/* Every engine but the first reads the handle's files when it gets its first request. If they have become unreadable,
+ * it sends a notice, and the request waits for another engine. */
+static void run_attempt(struct engine *g, struct enf_request *r, uint64_t now)
 {
+    struct queue *q = g->queue;
     struct outcome outcome = {0};
+    if (r->waits_in_queue)
+        request_begin(r, now);
+    r->waits_in_queue = false;
     uint64_t ms = r->end_ms - now < r->order.deadline_ms ? r->end_ms - now : r->order.deadline_ms;
-    q->current = r;
+    g->current = r;
+    r->engine = g;
     r->state = REQUEST_RUNNING;
     r->limit_ms = r->kind == REQUEST_WATCH ? r->end_ms : now + ms + REQUEST_GRACE_MS;
     request_arm(r);
-    loop_resume(q->e->loop);
+    loop_resume(g->e->loop);
+    add_engine_if_needed(q);
     queue_unlock(q);
     process_work_begin();
-    uint64_t due_ms = execute_request(r, ms, &outcome);
+    bool is_loaded = open_load_sibling(g->e, &(struct err){0}) == 0;
+    uint64_t due_ms = is_loaded ? execute_request(r, ms, &outcome) : r->due_ms;
     process_work_end();
     queue_lock(q);
-    q->current = NULL;
+    g->current = NULL;
+    g->waits_for_approvers = false;
+    g->reload_ms = is_loaded ? 0 : request_now_ms() + RELOAD_MS;
+    r->engine = NULL;
     store_outcome(r, &outcome, due_ms);
     if (r->is_freed)
         queue_drop(r);
+    queue_wake(q);
 }
 
 static void *thread_main(void *arg)
 {
-    struct queue *q = arg;
+    struct engine *g = arg;
+    struct queue *q = g->queue;
     (void)pthread_setname_np(pthread_self(), "enfilade");
     queue_lock(q);
     while (!q->is_closing) {
         uint64_t now = request_now_ms(), due_ms;
-        struct enf_request *r = choose(q, now, &due_ms);
+        struct enf_request *r = schedule_choose(g, now, &due_ms);
         if (r != NULL)
-            run_attempt(q, r, now);
+            run_attempt(g, r, now);
         else
             (void)queue_await(q, due_ms);
     }
     queue_unlock(q);
-    open_free(q->e);
+    open_free(g->e);
     queue_lock(q);
-    q->has_thread = false;
+    g->has_exited = true;
+    q->thread_count--;
     queue_wake(q);
     queue_leave(q);
     return NULL;
 }
 
-/* Signals belong to the program's own threads. */
-static bool start_thread(struct queue *q)
+/* Every engine notices the same expiry, so the handle's list decides what is new. */
+static void on_notice(void *arg, const struct enf_notice *notice)
 {
+    struct engine *g = arg;
+    struct queue *q = g->queue;
+    queue_lock(q);
+    bool is_new = notices_add(&q->past_notices, notice);
+    if (strcmp(notice->what, NOTICES_APPROVALS) == 0) {
+        g->waits_for_approvers = true;
+        add_engine_if_needed(q);
+    }
+    queue_unlock(q);
+    if (is_new)
+        queue_report_notice(g, notice);
+}
+
+/* Signals belong to the program's own threads. */
+static bool start_engine(struct queue *q, struct enf *e)
+{
+    struct engine *g = &q->engines[q->engine_count];
     sigset_t all, before;
+    *g = (struct engine){.queue = q, .e = e};
+    notices_observe(&e->notices, on_notice, g); /* it has none yet, so the observer is not called under the lock */
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    q->has_thread = pthread_create(&q->thread, NULL, thread_main, q) == 0;
+    bool is_started = pthread_create(&g->thread, NULL, thread_main, g) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return q->has_thread;
+    q->engine_count += is_started;
+    q->thread_count += is_started;
+    return is_started;
+}
+
+/* If that fails, the requests wait for the engines that exist. */
+static void add_engine_if_needed(struct queue *q)
+{
+    struct enf *e = NULL;
+    if (!q->is_closing && schedule_needs_engine(q, request_now_ms()) && open_sibling(q->e, &e) == 0 &&
+        !start_engine(q, e))
+        open_free(e);
+    queue_wake(q);
 }
 
 int engine_offer(struct queue *q, const struct enf_request *r, struct err *err)
 {
     if (q->is_closing)
         return err_set(err, ERR_CANCELLED, "its handle has been closed");
-    if (!q->has_thread && !start_thread(q))
+    if (q->engine_count == 0 && !start_engine(q, q->e))
         return err_set(err, ERR_NOMEM, "cannot start a thread: raise the limit of tasks (TasksMax=, ulimit -u)");
-    if (q->current != NULL && q->current->kind == REQUEST_WATCH && r->kind != REQUEST_WATCH)
-        queue_interrupt(q); /* the watch will be queued again */
-    queue_wake(q);
+    struct engine *g = schedule_free_engine(q, request_now_ms());
+    if (g != NULL && g->current != NULL && r->kind != REQUEST_WATCH)
+        queue_interrupt(g); /* its watch will be queued again */
+    add_engine_if_needed(q);
     return 0;
 }
 
@@ -125,19 +161,20 @@ static void stop_all(struct queue *q)
 void engine_close(struct queue *q)
 {
     queue_lock(q);
-    bool had_thread = q->has_thread;
     uint64_t until_ms = request_now_ms() + CLOSE_MS;
     q->is_closing = true;
     stop_all(q);
     queue_wake(q);
-    while (q->has_thread && queue_await(q, until_ms))
+    while (q->thread_count > 0 && queue_await(q, until_ms))
         continue;
-    if (!had_thread)
+    if (q->engine_count == 0)
         open_free(q->e); /* it has no connection to wait for */
-    else if (q->has_thread)
-        (void)pthread_detach(q->thread);
-    else
-        (void)pthread_join(q->thread, NULL); /* it will not take the lock again */
+    for (size_t i = 0; i < q->engine_count; i++) {
+        if (q->engines[i].has_exited)
+            (void)pthread_join(q->engines[i].thread, NULL); /* it will not take the lock again */
+        else
+            (void)pthread_detach(q->engines[i].thread);
+    }
     q->is_closed = true;
     queue_leave(q);
 }

@@ -14,6 +14,7 @@
 
 struct execution {
     struct enf_request *r;
+    struct engine *engine;
     struct enf *e;
     struct outcome *outcome;
     struct member_failure failures[FAILURES_MAX]; /* one for each error code */
@@ -35,6 +36,7 @@ static struct secret_hashes current_hashes(const struct execution *t, const stru
     depot_device_hash(t->e->depot, m.device);
     if (envelope == NULL)
         return m;
+    m.generation = envelope->envelope.generation;
     memcpy(m.envelope, envelope->hash, HASH_LEN);
     const struct document *policy =
         shelf_policy_in_force(depot_shelf(t->e->depot), bytes_str(envelope->envelope.policy_name));
@@ -52,6 +54,7 @@ static unsigned changes_between(const struct secret_hashes *then, const struct s
            (memcmp(then->device, now->device, HASH_LEN) != 0 ? ENF_CHANGED_DEVICE : 0);
 }
 
+/* Call it under the lock. */
 static struct secret_hashes *last_seen_hashes(const struct execution *t)
 {
     struct queue *q = t->r->queue;
@@ -63,6 +66,28 @@ static struct secret_hashes *last_seen_hashes(const struct execution *t)
     *oldest = (struct seen_secret){.hashes.is_known = false};
     words_copy(oldest->name, sizeof(oldest->name), t->r->name);
     return &oldest->hashes;
+}
+
+static struct secret_hashes last_seen(const struct execution *t)
+{
+    queue_lock(t->r->queue);
+    struct secret_hashes seen = *last_seen_hashes(t);
+    queue_unlock(t->r->queue);
+    return seen;
+}
+
+/* Returns what has changed for the handle. A walk that another has overtaken brings an older secret, which is no news.
+ */
+static unsigned remember(const struct execution *t, const struct secret_hashes *now)
+{
+    queue_lock(t->r->queue);
+    struct secret_hashes *seen = last_seen_hashes(t);
+    bool is_overtaken = now->generation != 0 && now->generation < seen->generation;
+    unsigned changed = is_overtaken ? 0 : changes_between(seen, now);
+    if (!is_overtaken)
+        *seen = *now;
+    queue_unlock(t->r->queue);
+    return changed;
 }
 
 static void describe(struct outcome *o, const struct document *envelope)
@@ -83,8 +108,7 @@ static void notify_waiting(const struct execution *t, const struct err *why)
     snprintf(text, sizeof(text), "%s; trying again", why->text);
     if (why->code != 0)
         queue_report_notice(
-            t->r->queue,
-            &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = t->r->name, .text = text});
+            t->engine, &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = t->r->name, .text = text});
 }
 
 /* Returns false if another request interrupted it. */
@@ -96,6 +120,8 @@ static bool fetch_documents(const struct execution *t, const struct open_order *
         return false;
     notify_waiting(t, &why);
     uint64_t now = request_now_ms(), usual_ms = t->r->is_warm ? KEEPALIVE_ROUND_MS : EXECUTE_FETCH_PERIOD_MS;
+    if (t->r->fetch_period_ms > 0)
+        usual_ms = t->r->fetch_period_ms;
     t->r->fetch_ms = now + (why.code == 0 ? usual_ms : retry_pause_ms(now - t->r->began_ms, 0, now));
     return true;
 }
@@ -104,9 +130,10 @@ static uint64_t watch(const struct execution *t, struct open_order *order)
 {
     struct enf_request *r = t->r;
     if (!r->hashes.is_known)
-        r->hashes = *last_seen_hashes(t);
+        r->hashes = last_seen(t);
     if (order->deadline_ms > t->e->config->deadline_ms)
         order->deadline_ms = t->e->config->deadline_ms;
+    order->needs_answer = order->wanted.is_derived; /* such a secret is in no file that could change */
     open_refresh(t->e);
     if (request_now_ms() >= r->fetch_ms && !fetch_documents(t, order) && !r->hashes.is_known)
         return request_now_ms();
@@ -115,7 +142,7 @@ static uint64_t watch(const struct execution *t, struct open_order *order)
     r->hashes = now;
     if (t->outcome->changed == 0)
         return request_now_ms() + EXECUTE_STAT_PERIOD_MS;
-    *last_seen_hashes(t) = now;
+    (void)remember(t, &now);
     describe(t->outcome, held_envelope(t));
     return REQUEST_NEVER;
 }
@@ -151,7 +178,7 @@ static void on_visit(void *arg, const struct enf_visit *v)
     struct execution *t = arg;
     if (v->result != 0)
         record_failure(t, v);
-    queue_report_visit(t->r->queue, v);
+    queue_report_visit(t->engine, v);
 }
 
 /* ---- where the secret goes */
@@ -170,7 +197,8 @@ static int on_begin(void *arg, uint64_t plain_len)
     if (secret_new_apart((size_t)plain_len, &o->secret->secret) != 0)
         return err_set(&t->refused, ERR_NOMEM,
                        "no locked memory is left for a secret of %llu bytes: free other secrets, or raise the limit "
-                       "(LimitMEMLOCK= in systemd, ulimit -l, or enf_setup for short secrets)",
+                       "(LimitMEMLOCK= in systemd, ulimit -l, or enf_setup for short secrets), or accept that secrets "
+                       "may be swapped out (--allow-swap, or ENF_ALLOW_SWAP in a program)",
                        (unsigned long long)plain_len);
     return 0;
 }
@@ -191,7 +219,7 @@ static int write_piece(void *arg, struct bytes piece)
 {
     struct execution *t = arg;
     t->outcome->len += piece.len;
-    return output_write(t->r->output, piece, t->e->loop, queue_until_ms(t->r->queue), &t->refused);
+    return output_write(t->r->output, piece, t->e->loop, queue_until_ms(t->engine), &t->refused);
 }
 
 /* ---- unsealing */
@@ -201,8 +229,7 @@ static void succeed(const struct execution *t)
     struct outcome *o = t->outcome;
     struct secret_hashes now = current_hashes(t, t->e->envelope);
     o->err = (struct err){0};
-    o->changed = changes_between(last_seen_hashes(t), &now);
-    *last_seen_hashes(t) = now;
+    o->changed = remember(t, &now);
     if (o->secret != NULL) {
         o->secret->generation = o->generation;
         o->secret->expires_s = o->expires_s;
@@ -252,10 +279,11 @@ static uint64_t unseal(struct execution *t, struct open_order *order)
 
 uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret)
 {
-    struct execution t = {.r = r, .e = r->queue->e, .outcome = ret};
+    struct execution t = {.r = r, .engine = r->engine, .e = r->engine->e, .outcome = ret};
     struct open_order order = r->order;
     order.deadline_ms = ms;
     order.chain_path = r->chain_path;
     order.reason = r->reason;
+    depot_catch_up(t.e->depot, &order.wanted);
     return r->kind == REQUEST_WATCH ? watch(&t, &order) : unseal(&t, &order);
 }

@@ -9,10 +9,11 @@
 
 #define LOCKED_MIN (512u * 1024u) /* two chunks of payload, and the keys of a walk */
 #define LOCKED_MAX (1024u * 1024u * 1024u)
+#define WALKS_MAX 8u /* more would queue for the TPM */
 #define ALLOW_ALL (ENF_ALLOW_DEBUGGERS | ENF_ALLOW_CORE_DUMPS | ENF_ALLOW_SWAP)
 
 static atomic_uint allowed, at_work;
-static _Atomic size_t locked = SECRET_HEAP_BYTES;
+static _Atomic size_t locked; /* 0: as much as fits */
 static atomic_bool has_begun, is_forked_at_work;
 
 int process_setup(unsigned allow, size_t locked_bytes, struct err *err)
@@ -26,7 +27,7 @@ int process_setup(unsigned allow, size_t locked_bytes, struct err *err)
     if (has_begun)
         return err_set(err, ERR_USAGE, "enf_setup: too late: call it before the first enf_open");
     allowed = allow;
-    locked = bytes;
+    locked = locked_bytes;
     return 0;
 }
 
@@ -51,6 +52,12 @@ int process_prepare(struct err *err)
                        "request is running, or exec");
     has_begun = true;
     return secret_heap(locked, (allowed & ENF_ALLOW_SWAP) != 0, err);
+}
+
+size_t process_walks_max(void)
+{
+    size_t count = secret_heap_size() / LOCKED_MIN;
+    return count == 0 ? 1 : count < WALKS_MAX ? count : WALKS_MAX;
 }
 
 /* This variable is the only way to silence tpm2-tss. setenv may free the environment while another thread reads it,

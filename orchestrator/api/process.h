@@ -11,6 +11,9 @@ MUST_CHECK int process_prepare(struct err *err);
 /* Makes the irreversible changes, such as disabling core dumps. Call it only after the configuration has loaded. */
 MUST_CHECK int process_commit(const struct client_config *config, struct err *err);
 
+/* How many walks of one handle the locked heap has room for. */
+size_t process_walks_max(void);
+
 /* Call these around work on our threads. A child that is forked in between may inherit OpenSSL's locks in a locked
  * state. */
 void process_work_begin(void);

@@ -24,7 +24,7 @@ void queue_unlock(struct queue *q)
 
 void queue_leave(struct queue *q)
 {
-    bool is_last = q->is_closed && !q->has_thread && q->first == NULL;
+    bool is_last = q->is_closed && q->thread_count == 0 && q->first == NULL;
     queue_unlock(q);
     if (!is_last)
         return;
@@ -53,10 +53,10 @@ void queue_wake(struct queue *q)
     pthread_cond_broadcast(&q->changed);
 }
 
-void queue_interrupt(struct queue *q)
+void queue_interrupt(struct engine *g)
 {
-    loop_cancel(q->e->loop);
-    queue_wake(q);
+    loop_cancel(g->e->loop);
+    queue_wake(g->queue);
 }
 
 /* ---- requests */
@@ -84,8 +84,8 @@ void queue_end(struct enf_request *r, const struct err *why)
         r->outcome.err = *why;
         r->outcome.pause_ms = retry_is_transient(why->code) ? RETRY_PAUSE_MIN_MS : 0;
     }
-    if (r->queue->current == r)
-        queue_interrupt(r->queue);
+    if (r->engine != NULL)
+        queue_interrupt(r->engine);
     else
         request_close_output(r);
     r->state = REQUEST_ENDED;
@@ -100,7 +100,7 @@ void queue_stop(struct enf_request *r)
     r->is_stopping = true;
     if (r->state == REQUEST_RUNNING) { /* wait for the attempt, so that it writes no output after the end */
         r->limit_ms = request_now_ms() + REQUEST_GRACE_MS;
-        queue_interrupt(r->queue);
+        queue_interrupt(r->engine);
         request_arm(r);
         return;
     }
@@ -112,7 +112,7 @@ void queue_drop(struct enf_request *r)
 {
     r->is_freed = true;
     r->is_observed = false;
-    if (r->queue->current == r) {
+    if (r->engine != NULL) {
         queue_stop(r);
         return;
     }
@@ -127,15 +127,16 @@ static void await_observer(struct queue *q, struct enf_request *r)
     request_arm(r);
     uint64_t until_ms =
         r->limit_ms == REQUEST_NEVER ? request_now_ms() + REQUEST_GRACE_MS : r->limit_ms - REQUEST_GRACE_MS;
-    while (r->is_blocking && (r->events.undelivered != NULL || r->is_observed) && !loop_is_cancelled(q->e->loop) &&
-           queue_await(q, until_ms))
+    while (r->is_blocking && (r->events.undelivered != NULL || r->is_observed) &&
+           !loop_is_cancelled(r->engine->e->loop) && queue_await(q, until_ms))
         continue;
 }
 
-void queue_report_visit(struct queue *q, const struct enf_visit *visit)
+void queue_report_visit(struct engine *g, const struct enf_visit *visit)
 {
+    struct queue *q = g->queue;
     queue_lock(q);
-    struct enf_request *r = q->current;
+    struct enf_request *r = g->current;
     if (r->state == REQUEST_RUNNING) {
         event_list_add_visit(&r->events, visit);
         if (r->order.observer != NULL)
@@ -146,10 +147,11 @@ void queue_report_visit(struct queue *q, const struct enf_visit *visit)
     queue_unlock(q);
 }
 
-void queue_report_notice(struct queue *q, const struct enf_notice *notice)
+void queue_report_notice(struct engine *g, const struct enf_notice *notice)
 {
+    struct queue *q = g->queue;
     queue_lock(q);
-    struct enf_request *r = q->current;
+    struct enf_request *r = g->current;
     if (r->state == REQUEST_RUNNING) {
         event_list_add_notice(&r->events, notice);
         if (strcmp(notice->what, NOTICES_APPROVALS) == 0 && !r->is_stopping)
@@ -159,19 +161,11 @@ void queue_report_notice(struct queue *q, const struct enf_notice *notice)
     queue_unlock(q);
 }
 
-static void on_notice(void *arg, const struct enf_notice *notice)
+uint64_t queue_until_ms(struct engine *g)
 {
-    struct queue *q = arg;
+    struct queue *q = g->queue;
     queue_lock(q);
-    notices_add(&q->past_notices, notice);
-    queue_unlock(q);
-    queue_report_notice(q, notice);
-}
-
-uint64_t queue_until_ms(struct queue *q)
-{
-    queue_lock(q);
-    struct enf_request *r = q->current;
+    struct enf_request *r = g->current;
     if (r->limit_ms == REQUEST_NEVER) {
         r->limit_ms = request_now_ms() + r->order.deadline_ms + REQUEST_GRACE_MS;
         request_arm(r);
@@ -218,8 +212,9 @@ void queue_observe_notices(struct queue *q, enf_notice_observer observer, void *
 
 /* ---- creation */
 
-int queue_new(struct enf *e, struct err *err)
+int queue_new(struct enf *e, size_t walks_max, struct err *err)
 {
+    TRY(open_share(e, err));
     struct queue *q = malloc(sizeof(*q));
     size_t seen_max = e->config->operation_count + (e->config->owner_count > 0 ? QUEUE_NAMES_MAX : 1);
     struct seen_secret *seen = calloc(seen_max, sizeof(*seen));
@@ -229,13 +224,14 @@ int queue_new(struct enf *e, struct err *err)
         return err_set(err, ERR_NOMEM, "out of memory");
     }
     *q = (struct queue){.owner = getpid(),
+                        .walks_max = walks_max,
+                        .attesters = e->config->attester_count > 0 ? e->attesters : NULL,
                         .seen = seen,
                         .seen_max = seen_max,
                         .lock = PTHREAD_MUTEX_INITIALIZER,
                         .changed = PTHREAD_COND_INITIALIZER,
                         .e = e};
     e->queue = q;
-    notices_observe(&e->notices, on_notice, q);
     return 0;
 }
 

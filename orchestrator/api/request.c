@@ -78,3 +78,16 @@ void request_destroy(struct enf_request *r)
     free(r->input);
     free(r);
 }
+
+static uint64_t total_ms(const struct enf_request *r)
+{
+    if (r->wait_ms > 0)
+        return r->wait_ms;
+    return r->kind == REQUEST_WATCH && !r->has_deadline ? REQUEST_NEVER : r->order.deadline_ms;
+}
+
+void request_begin(struct enf_request *r, uint64_t now)
+{
+    r->began_ms = now;
+    r->end_ms = r->limit_ms = total_ms(r) < INT64_MAX ? now + total_ms(r) : REQUEST_NEVER;
+}

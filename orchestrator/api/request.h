@@ -50,6 +50,7 @@ void outcome_free_secret(struct enf_secret *s); /* NULL is fine */
 
 struct secret_hashes { /* the inputs of a secret whose changes a watch reports */
     bool is_known;
+    uint64_t generation;
     uint8_t envelope[HASH_LEN], policy[HASH_LEN], device[HASH_LEN];
 };
 
@@ -62,6 +63,8 @@ struct enf_request {
     char *chain_path, *reason;
     void *input; /* the input of order.key_operation */
     bool has_deadline, is_blocking, is_warm;
+    int given_output;                   /* the caller's number of `output`, or -1 */
+    uint64_t fetch_period_ms;           /* how often a watch asks the servers; 0: as usual */
     uint64_t wait_ms, began_ms, end_ms; /* across all attempts; times are from request_now_ms */
     int fd;
 
@@ -73,23 +76,29 @@ struct enf_request {
 
     /* under the queue's lock */
     struct enf_request *next;
+    struct engine *engine; /* while an attempt runs, even if the request has ended */
     enum request_state state;
     uint64_t due_ms, limit_ms;
     struct event_list events;
     struct outcome outcome;
     bool is_stopping, is_freed;
+    bool waits_in_queue;                   /* without a limit, until its first attempt */
     bool is_observed;                      /* an observer runs, ... */
     pthread_t thread;                      /* ... on this thread */
     bool is_simple_call, is_kept, is_read; /* used by simple_call.c */
 
     atomic_bool is_cancelled;
-    struct enf_result result; /* owned by the caller's thread */
+
+    /* owned by the caller's thread */
+    struct enf_result result;
+    bool awaits_observer; /* its last step left events undelivered, because another thread is in an observer */
 };
 
 uint64_t request_now_ms(void);              /* monotonic, never 0 */
 void request_cancel(struct enf_request *r); /* async-signal-safe */
 /* Call these under the queue's lock. */
 void request_arm(struct enf_request *r); /* sets the timer; call it when events, state or limit_ms change */
+void request_begin(struct enf_request *r, uint64_t now); /* its deadline and its wait count from now */
 void request_close_output(struct enf_request *r);
 void request_destroy(struct enf_request *r);
 

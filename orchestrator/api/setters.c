@@ -66,6 +66,7 @@ int enf_set_output(struct enf_request *r, int fd)
     if (r->output >= 0)
         (void)close(r->output);
     r->output = copy;
+    r->given_output = fd;
     return 0;
 }
 

@@ -20,7 +20,7 @@ struct raw_needs {
     NEEDS_KEYS(NEEDS_MEMBER)
 };
 struct raw_operation {
-    char *name, *operation, *envelope, *owner;
+    char *name, *operation, *envelope, *owner, *certificate;
     struct raw_needs *needs;
 };
 struct raw_owner {
@@ -39,6 +39,9 @@ struct raw_device {
 #define ATTESTER_KEYS(X)                                                                                               \
     X(device, false)                                                                                                   \
     X(key, false)                                                                                                      \
+    X(attestation, true)                                                                                               \
+    X(chain_service, false)                                                                                            \
+    X(sev_guest, true)                                                                                                 \
     X(certificate, true)                                                                                               \
     X(chain, true) X(tsm, true) X(privlevel, false) X(nsm, true) X(service, false) X(timeout_ms, false)
 #define ATTESTER_LIST_MAX 32
@@ -50,7 +53,7 @@ struct raw_attester {
 };
 struct raw {
     char *enfilade, *network, *root, *root_hash, *documents, *state, *payload, *source, *deadline_s, *hedge_ms,
-        *approval_wait_s, *spread, *connected, *key, *proxy;
+        *approval_wait_s, *spread, *connected, *key, *proxy, *pcr_signature;
     struct raw_owner *owners;
     unsigned owners_count;
     struct raw_operation *operations;
@@ -88,6 +91,7 @@ static const cyaml_schema_field_t operation_fields[] = {
     OPTIONAL(operation, raw_operation),
     NEEDED(envelope, raw_operation),
     NEEDED(owner, raw_operation),
+    OPTIONAL(certificate, raw_operation),
     CYAML_FIELD_MAPPING_PTR("needs", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_operation, needs,
                             needs_fields),
     CYAML_FIELD_END};
@@ -128,6 +132,7 @@ static const cyaml_schema_field_t fields[] = {
     OPTIONAL(payload, raw),
     OPTIONAL(source, raw),
     OPTIONAL(proxy, raw),
+    OPTIONAL(pcr_signature, raw),
     OPTIONAL(deadline_s, raw),
     OPTIONAL(hedge_ms, raw),
     OPTIONAL(spread, raw),
@@ -190,7 +195,7 @@ static int convert_needs(const struct raw_needs *raw, struct needs *n, struct er
     return convert_regions("avoid_regions", raw->avoid_regions, raw->avoid_regions_count, n, err);
 }
 
-static int convert_operations(const struct raw *raw, struct client_config *c, struct err *err)
+static int convert_operations(const char *path, const struct raw *raw, struct client_config *c, struct err *err)
 {
     TRY(convert_needs(raw->needs, &c->needs, err));
     if (raw->operations_count == 0)
@@ -216,6 +221,7 @@ static int convert_operations(const struct raw *raw, struct client_config *c, st
         int rc = note_key_parse(from->owner, &to->owner, err);
         if (rc != 0)
             return err_wrap(err, rc, "operations: owner of '%s'", from->name);
+        TRY(path_beside(path, from->certificate, &to->certificate));
         c->operation_count++;
     }
     return 0;
@@ -395,8 +401,9 @@ static int convert(const char *path, const struct raw *raw, struct client_config
         TRY(path_beside(path, raw->device->key, &c->device_key));
         TRY(path_beside(path, raw->device->vouchers, &c->device_vouchers));
     }
+    TRY(path_beside(path, raw->pcr_signature, &c->pcr_signature));
     TRY(convert_attesters(path, raw, c, err));
-    TRY(convert_operations(raw, c, err));
+    TRY(convert_operations(path, raw, c, err));
     TRY(convert_owners(raw, c, err));
     TRY(convert_connected(path, raw, c, err));
     TRY(convert_servers(raw, c, err));
@@ -440,6 +447,8 @@ void config_free(struct client_config *c)
         free(c->nodes[i].control);
         free(c->nodes[i].config);
     }
+    for (size_t i = 0; i < c->operation_count; i++)
+        free(c->operations[i].certificate);
     free(c->operations);
     free(c->owners);
     free(c->key);
@@ -453,6 +462,7 @@ void config_free(struct client_config *c)
     free(c->device_certificate);
     free(c->device_key);
     free(c->device_vouchers);
+    free(c->pcr_signature);
     for (size_t i = 0; i < c->attester_count; i++) {
         for (char **s = c->attesters[i]; *s != NULL; s++)
             free(*s);

@@ -25,6 +25,7 @@ struct client_operation {            /* a secret: the envelope that we expect fo
     struct needs needs;              /* the file's, and over them its own */
     uint8_t envelope[ENVELOPE_ID_LEN];
     struct note_key owner;
+    char *certificate;   /* the file of a signing key's certificate; NULL when not given */
     bool is_derived;     /* it has no entry in `operations`: owner and id follow from the name */
     uint64_t generation; /* the only one that the caller accepts; 0: the newest */
 };
@@ -53,6 +54,7 @@ struct client_config {
     char *documents, *state, *payload;      /* folders; NULL when not given */
     char *device_certificate, *device_key;  /* PEM files; NULL when not given: a guest */
     char *device_vouchers;                  /* a file; NULL when not given */
+    char *pcr_signature;                    /* likewise */
     char **attesters[CONFIG_ATTESTERS_MAX]; /* each as orchestrator/attest/settings.h wants it */
     size_t attester_count;
     char source[64];          /* numeric source address, "" for any */

@@ -34,17 +34,18 @@ static bool is_repeat(const struct notice *one, const struct enf_notice *notice)
     return one->view.severity >= notice->severity && one->view.when_s == notice->when_s;
 }
 
-void notices_add(struct notices *n, const struct enf_notice *notice)
+bool notices_add(struct notices *n, const struct enf_notice *notice)
 {
     struct notice *one = find_or_add(n, notice);
     if (one == NULL || is_repeat(one, notice))
-        return;
+        return false;
     words_copy(one->name, sizeof(one->name), notice->name);
     words_copy(one->text, sizeof(one->text), notice->text);
     one->view = *notice;
     one->view.name = one->name;
     one->view.text = one->text;
     deliver(n, one);
+    return true;
 }
 
 void notices_observe(struct notices *n, enf_notice_observer observer, void *arg)

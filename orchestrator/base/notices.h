@@ -4,6 +4,7 @@
 
 #include "common/base/err.h"
 #include "orchestrator/enfilade.h"
+#include <stdbool.h>
 
 #define NOTICES_MAX 64 /* beyond that, the oldest is dropped */
 /* Notices of these two kinds are delivered whenever their text changes. */
@@ -23,8 +24,8 @@ struct notices {
 };
 
 /* Copies and delivers a notice. It is suppressed if one about the same subject and expiry time was already delivered
- * with at least this severity. `what` must be a string literal. */
-void notices_add(struct notices *n, const struct enf_notice *notice);
+ * with at least this severity. It then returns false. `what` must be a string literal. */
+bool notices_add(struct notices *n, const struct enf_notice *notice);
 void notices_observe(struct notices *n, enf_notice_observer observer, void *arg); /* also replays the stored ones */
 void notices_done(struct notices *n);
 

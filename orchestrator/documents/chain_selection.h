@@ -17,6 +17,7 @@ struct gather_request { /* borrowed */
     struct node_hints *health;             /* what is known about nodes, or NULL; required for a latency budget */
     uint64_t spread;                       /* random, for chain_wish; 0: equal members stay in order */
     struct buf *explanation;               /* if not NULL, it gets lines that explain the choice */
+    bool needs_answer; /* if no configuration server answers, a node is asked even if no document is missing */
 };
 struct gather_result { /* references are the caller's */
     struct document *chain, *policy, *envelope;

@@ -65,8 +65,18 @@ static void recall_nothing(void *arg, enum document_type type, struct bytes name
     (void)arg, (void)type, (void)name, (void)hash;
 }
 
+/* Returns false if another depot has a newer version. */
+static bool share(const struct depot *d, const struct document *doc)
+{
+    if (d->shared.notes == NULL || doc->type == DOCUMENT_CHAIN ||
+        (doc->type != DOCUMENT_ROOT && !state_is_newest(d->shelf, doc)))
+        return true;
+    return shared_notes_put(&d->shared, d->shelf, doc);
+}
+
 /* A document counts, whether it can be saved or not. */
-static int offer(struct depot *d, struct bytes note, const char *source, uint64_t at_ms, bool save, struct err *err)
+static int accept_note(struct depot *d, struct bytes note, const char *source, uint64_t at_ms, bool save,
+                       struct err *err)
 {
     enum shelf_outcome outcome;
     const struct document *doc = NULL;
@@ -81,11 +91,27 @@ static int offer(struct depot *d, struct bytes note, const char *source, uint64_
     see_time(d, doc);
     d->accepted_count += outcome == SHELF_ACCEPTED;
     struct err why = {0};
+    if (outcome == SHELF_ACCEPTED)
+        save = share(d, doc) && save;
     save = save && !(d->saves_no_envelopes && doc->type == DOCUMENT_ENVELOPE) && !is_fetched_on_demand(d, doc);
     if (outcome == SHELF_ACCEPTED && save && d->keeps && state_save(d->config->state, d->shelf, doc, &why) != 0 &&
         d->unsaved.code == 0)
         d->unsaved = why;
     return 0;
+}
+
+static void take_shared(void *arg, enum document_type type, const uint8_t *hash, struct bytes note);
+
+static int offer(struct depot *d, struct bytes note, const char *source, uint64_t at_ms, bool save, struct err *err)
+{
+    if (d->shared.notes == NULL)
+        return accept_note(d, note, source, at_ms, save, err);
+    shared_notes_lock(&d->shared);
+    if (d->shared.lock_count == 1)
+        shared_notes_read(&d->shared, NULL, NULL, take_shared, d);
+    int rc = accept_note(d, note, source, at_ms, save, err);
+    shared_notes_unlock(&d->shared);
+    return rc;
 }
 
 int depot_offer(struct depot *d, struct bytes note, const char *source, struct err *err)
@@ -369,7 +395,7 @@ static int load_all(struct depot *d, bool device, struct err *err)
 }
 
 static int open_depot(const struct client_config *config, uv_loop_t *loop, bool device, bool postpones,
-                      folder_skip skip, struct depot **ret, struct err *err)
+                      folder_skip skip, struct shared_notes *notes, struct depot **ret, struct err *err)
 {
     struct depot *d = calloc(1, sizeof(*d));
     if (d == NULL)
@@ -377,6 +403,7 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
     d->config = config;
     d->loop = loop;
     d->skips_envelope = skip;
+    d->shared.notes = notes;
     buf_init(&d->leaf, CONFIG_FILE_MAX);
     buf_init(&d->chain, CHAIN_MAX);
     buf_init(&d->envelope, NOTE_MAX);
@@ -404,17 +431,18 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
 
 int depot_open(const struct client_config *config, uv_loop_t *loop, bool device, struct depot **ret, struct err *err)
 {
-    return open_depot(config, loop, device, false, NULL, ret, err);
+    return open_depot(config, loop, device, false, NULL, NULL, ret, err);
 }
 
 int depot_open_offline(const struct client_config *config, folder_skip skip, struct depot **ret, struct err *err)
 {
-    return open_depot(config, NULL, false, false, skip, ret, err);
+    return open_depot(config, NULL, false, false, skip, NULL, ret, err);
 }
 
-int depot_open_workload(const struct client_config *config, uv_loop_t *loop, struct depot **ret, struct err *err)
+int depot_open_workload(const struct client_config *config, uv_loop_t *loop, struct shared_notes *notes,
+                        struct depot **ret, struct err *err)
 {
-    return open_depot(config, loop, true, true, NULL, ret, err);
+    return open_depot(config, loop, true, true, NULL, notes, ret, err);
 }
 
 void depot_close(struct depot *d)
@@ -532,9 +560,40 @@ int depot_refresh(struct depot *d, struct err *err)
     return rc;
 }
 
+static void take_shared(void *arg, enum document_type type, const uint8_t *hash, struct bytes note)
+{
+    struct depot *d = arg;
+    const struct document *held = shelf_find_hash(d->shelf, type, hash);
+    if (held == NULL || !bytes_equal(held->note, note))
+        (void)offer_timeless(d, note, "another thread of this handle", false, NULL);
+}
+
+static void share_held(void *arg, struct document *doc)
+{
+    (void)share(arg, doc);
+}
+
+void depot_share(struct depot *d, struct shared_notes *notes)
+{
+    d->shared.notes = notes;
+    shared_notes_lock(&d->shared);
+    shelf_each(d->shelf, share_held, d);
+    shared_notes_unlock(&d->shared);
+}
+
+void depot_catch_up(struct depot *d, const struct client_operation *secret)
+{
+    if (d->shared.notes == NULL)
+        return;
+    shared_notes_lock(&d->shared);
+    shared_notes_read(&d->shared, secret->owner.public, secret->envelope, take_shared, d);
+    shared_notes_unlock(&d->shared);
+}
+
+/* Each depot of a guest has a certificate of its own, which never changes. */
 void depot_device_hash(const struct depot *d, uint8_t ret[HASH_LEN])
 {
-    sha256(buf_view(&d->leaf), ret);
+    sha256(depot_is_guest(d) ? BYTES_NONE : buf_view(&d->leaf), ret);
 }
 
 void depot_save_no_envelopes(struct depot *d)

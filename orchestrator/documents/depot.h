@@ -13,6 +13,7 @@
 #include "common/documents/shelf.h"
 #include "common/net/certificate.h"
 #include "orchestrator/base/config.h"
+#include "orchestrator/documents/shared_notes.h"
 
 struct depot;
 
@@ -26,9 +27,10 @@ MUST_CHECK int depot_open(const struct client_config *config, uv_loop_t *loop, b
  * is not an error. */
 MUST_CHECK int depot_open_offline(const struct client_config *config, folder_skip skip, struct depot **ret,
                                   struct err *err);
-/* The same for a workload, which leaves a long inventory alone, in folders and at servers, until it needs one. */
-MUST_CHECK int depot_open_workload(const struct client_config *config, uv_loop_t *loop, struct depot **ret,
-                                   struct err *err);
+/* The same for a workload, which leaves a long inventory alone, in folders and at servers, until it needs one.
+ * `notes` is NULL, or as for depot_share. */
+MUST_CHECK int depot_open_workload(const struct client_config *config, uv_loop_t *loop, struct shared_notes *notes,
+                                   struct depot **ret, struct err *err);
 /* From now on the inventory is read, fetched and judged whatever its length. True: until now it was not. */
 bool depot_need_inventory(struct depot *d);
 void depot_read_inventory(struct depot *d); /* from the folders, this once, if it is missing */
@@ -44,6 +46,10 @@ void depot_close(struct depot *d);
 /* Reads the documents folder and the device's files again, if they or the clock have changed; not while a fetch runs.
  * An error is told once for each change, and what could not be replaced stays in use. */
 MUST_CHECK int depot_refresh(struct depot *d, struct err *err);
+/* From now on, what this depot has accepted is stored in `notes`, which is borrowed. */
+void depot_share(struct depot *d, struct shared_notes *notes);
+/* Takes what the other depots of `notes` have accepted; of their envelopes, only that of this secret. */
+void depot_catch_up(struct depot *d, const struct client_operation *secret);
 void depot_device_hash(const struct depot *d, uint8_t ret[HASH_LEN]); /* of its certificate */
 /* Offers every document in a folder to a shelf, in the right order, expired ones too (as they were when they were
  * valid), chains not. Envelopes whose owner has left are passed over. For operators' tools that make the next version.

@@ -48,6 +48,7 @@ struct depot {
     struct client_operation expected;       /* the secret that is being opened */
     uint64_t fetched_generation;            /* of `envelope`, if the expected owner has signed it; else 0 */
     struct depot_parts parts;
+    struct shared_notes_reader shared; /* its `notes` is NULL unless the depot belongs to a handle */
     struct served_chains served_chains;
     uint64_t accepted_count;              /* of documents that were new to the shelf */
     struct depot_request request, beside; /* of depot_fetch and depot_fetch_beside */

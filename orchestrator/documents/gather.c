@@ -222,7 +222,7 @@ static struct answers ask_round(const struct gather_request *s, const struct cli
     unsigned nodes = 0;
     for (size_t i = 0; roster != NULL && i < roster->roster.count && nodes < NODES_ASKED_MAX; i++) {
         struct client_server node = {.address = ""};
-        if (has_enough(s, op))
+        if (has_enough(s, op) && (!s->needs_answer || a.asked > a.failed))
             break;
         if ((roster->roster.nodes[i].roles & NODE_HSM) == 0)
             continue;

@@ -5,8 +5,7 @@
 #include <limits.h>
 #include <stdio.h>
 
-/* The shelf also accepts older generations and policy versions. They must not overwrite the newest. */
-static bool is_newest(const struct shelf *s, const struct document *doc)
+bool state_is_newest(const struct shelf *s, const struct document *doc)
 {
     const struct envelope *e = &doc->envelope;
     return doc == (doc->type == DOCUMENT_ENVELOPE ? shelf_find_envelope(s, e->owner, e->id)
@@ -40,7 +39,7 @@ static bool is_saved(const char *path, struct bytes note)
 int state_save(const char *directory, const struct shelf *shelf, const struct document *doc, struct err *err)
 {
     char path[PATH_MAX];
-    if (doc->type == DOCUMENT_CHAIN || !is_newest(shelf, doc))
+    if (doc->type == DOCUMENT_CHAIN || !state_is_newest(shelf, doc))
         return 0;
     TRY(path_of(directory, doc, path, err));
     if (is_saved(path, doc->note))

@@ -3,8 +3,10 @@
 #include "common/admission/appraise.h"
 #include "common/documents/shelf.h"
 #include "common/documents/voucher.h"
+#include "common/factors/evidence.h"
 #include "orchestrator/walk/approval_wait.h"
 #include "orchestrator/walk/needed_evidence.h"
+#include "orchestrator/walk/pcr_signature_file.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -130,15 +132,19 @@ static void send_evidence(struct client *c, struct message *m, struct msg_attest
                 (struct msg_evidence){bytes_str(result->at[i].format), buf_view(&result->at[i].data)};
     approval_wait_fill_attest(c->order.approval_wait, attest);
     needed_evidence_missing(c->order.factors, result, c->unmet);
-    struct buf vouchers;
+    struct buf vouchers, pcr_signatures = {.p = NULL};
     struct err err = {0};
     int rc = vouchers_load(vouched_is_asked(c->order.factors) ? c->order.vouchers : NULL, &vouchers, &err);
+    if (rc == 0 && evidence_asks_pcr_signature(c->order.factors))
+        rc = pcr_signature_file_load(c->order.pcr_signature, &pcr_signatures, &err);
     attest->vouchers = buf_view(&vouchers);
+    attest->pcr_signatures = buf_view(&pcr_signatures);
     if (rc != 0)
         fail(c, &err);
     else if (send_or_fail(c, m, "waiting for Release") && c->events->on_attested != NULL)
         c->events->on_attested(c->arg);
     buf_done(&vouchers);
+    buf_done(&pcr_signatures);
 }
 
 static void send_attest(struct client *c, const struct attest_result *result)

@@ -33,6 +33,7 @@ struct client_order {
     const struct roster_node *node;
     const char *source;
     const char *vouchers;                /* the device's file, read for each visit that needs it; NULL: none */
+    const char *pcr_signature;           /* likewise; NULL: systemd's */
     struct dial_pool *pool;              /* connections kept warm between visits; NULL: none */
     const struct message *begin;         /* MESSAGE_BEGIN, complete */
     const struct factor *factors;        /* of the policy's stage */

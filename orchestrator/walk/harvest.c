@@ -107,17 +107,23 @@ static int open_tags(const struct harvest_order *o, const struct secret *kek, co
     return 0;
 }
 
-static int open_result(const struct harvest_order *o, const struct key_result_session *s, struct bytes wrapped,
+static int open_result(const struct harvest_order *o, const struct key_result_session *s, const struct msg_answer *a,
                        struct harvested *g, struct err *err)
 {
     const struct chain *c = &o->chain->chain;
-    if (o->stage < c->stage_count || c->input.use == KEY_USE_NONE)
-        return wrapped.len == 0 ? 0 : err_set(err, ERR_FORMAT, "its answer has a result that was not requested");
-    int rc = key_result_open(s, c->input.use, wrapped, &g->result);
+    const struct envelope_key *key = &o->envelope->envelope.key;
+    const bool is_requested = o->stage == c->stage_count && c->input.use != KEY_USE_NONE;
+    const struct bytes wrapped = key->type == KEY_TYPE_P256 ? a->result : a->signature;
+    if (a->result.len + a->signature.len > (is_requested ? wrapped.len : 0))
+        return err_set(err, ERR_FORMAT, "its answer has a result that was not requested");
+    if (!is_requested)
+        return 0;
+    int rc = key_result_open(s, c->input.use, key->type, wrapped, &g->result);
     if (rc != 0)
         return err_set(err, rc, "the result of its key does not open under this session's key");
     if (c->input.use == KEY_USE_SIGN)
-        rc = ec_verify(o->envelope->envelope.key.public, c->input.digest, secret_borrow(g->result).p);
+        rc = sign_scheme_verify(c->input.scheme, key->type, key->public, chain_input_data(&c->input),
+                                secret_borrow(g->result));
     return rc != 0 ? err_set(err, rc, "its signature is not by the key that the envelope names") : 0;
 }
 
@@ -135,7 +141,7 @@ static int open_answer(const struct harvest_order *o, struct bytes answer, struc
     if (rc == 0)
         rc = open_tags(o, kek, &m->answer, g, err);
     if (rc == 0)
-        rc = open_result(o, &(struct key_result_session){o->e, o->node->kem, &f, kek}, m->answer.result, g, err);
+        rc = open_result(o, &(struct key_result_session){o->e, o->node->kem, &f, kek}, &m->answer, g, err);
     wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);

@@ -23,8 +23,36 @@
 
 int open_new(const char *config_path, struct enf **ret, struct err *err)
 {
-    TRY(secret_setup(err));
+    TRY(secret_setup_workload(err));
     return open_load(config_path, ret, err);
+}
+
+struct open_shared {
+    atomic_uint references;
+    struct shared_notes *notes;
+};
+
+static int load_attesters(struct enf *e, struct err *err)
+{
+    struct attesters *all = NULL;
+    if (e->attesters != NULL)
+        return 0;
+    int rc = attesters_new(&all, err);
+    for (size_t i = 0; rc == 0 && i < e->config->attester_count; i++)
+        rc = attesters_add(all, (const char *const *)e->config->attesters[i], err);
+    if (rc == 0)
+        e->attesters = all;
+    else
+        attesters_free(all);
+    return rc;
+}
+
+static int make_loop_and_pool(struct enf *e, struct err *err)
+{
+    e->doing = "the start of the call";
+    if (loop_new(&e->loop) != 0)
+        return err_set(err, ERR_NOMEM, "cannot create an event loop");
+    return dial_pool_new(e->config->proxy, &e->pool) != 0 ? err_set(err, ERR_NOMEM, "out of memory") : 0;
 }
 
 int open_load(const char *config_path, struct enf **ret, struct err *err)
@@ -32,20 +60,77 @@ int open_load(const char *config_path, struct enf **ret, struct err *err)
     struct enf *e = calloc(1, sizeof(*e));
     if (e == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    e->doing = "the start of the call";
     int rc = config_load(config_path, &e->config, err);
-    if (rc == 0 && loop_new(&e->loop) != 0)
-        rc = err_set(err, ERR_NOMEM, "cannot create an event loop");
-    if (rc == 0 && dial_pool_new(e->config->proxy, &e->pool) != 0)
-        rc = err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
-        rc = depot_open_workload(e->config, e->loop, &e->depot, err);
+        rc = make_loop_and_pool(e, err);
+    if (rc == 0)
+        rc = depot_open_workload(e->config, e->loop, NULL, &e->depot, err);
     if (rc != 0) {
         open_free(e);
         return rc;
     }
     *ret = e;
     return 0;
+}
+
+/* A mistake in the attesters' settings is reported by each walk. */
+int open_share(struct enf *e, struct err *err)
+{
+    struct open_shared *shared = calloc(1, sizeof(*shared));
+    if (shared == NULL || load_attesters(e, &(struct err){0}) == ERR_NOMEM || shared_notes_new(&shared->notes) != 0) {
+        free(shared);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
+    shared->references = 1;
+    e->shared = shared;
+    depot_share(e->depot, shared->notes);
+    return 0;
+}
+
+int open_sibling(const struct enf *e, struct enf **ret)
+{
+    struct enf *sibling = calloc(1, sizeof(*sibling));
+    if (sibling == NULL)
+        return ERR_NOMEM;
+    sibling->config = e->config;
+    sibling->shared = e->shared;
+    e->shared->references++;
+    if (make_loop_and_pool(sibling, &(struct err){0}) != 0) {
+        open_free(sibling);
+        return ERR_NOMEM;
+    }
+    sibling->attesters = attesters_ref(e->attesters);
+    *ret = sibling;
+    return 0;
+}
+
+static void tell_files(struct enf *e, const struct err *why)
+{
+    char text[ERR_TEXT_MAX + 64];
+    snprintf(text, sizeof(text), "%s; the files that were read earlier stay in use", why->text);
+    notices_add(&e->notices,
+                &(struct enf_notice){.severity = ENF_WARNING, .what = NOTICES_FILES, .name = "", .text = text});
+}
+
+int open_load_sibling(struct enf *e, struct err *err)
+{
+    if (e->depot != NULL)
+        return 0;
+    e->doing = "reading the documents and the device's files";
+    int rc = depot_open_workload(e->config, e->loop, e->shared->notes, &e->depot, err);
+    if (rc != 0)
+        tell_files(e, err);
+    return rc;
+}
+
+static void release_shared(struct enf *e)
+{
+    if (e->shared != NULL && --e->shared->references > 0)
+        return;
+    if (e->shared != NULL)
+        shared_notes_free(e->shared->notes);
+    free(e->shared);
+    config_free(e->config);
 }
 
 void open_free(struct enf *e)
@@ -57,12 +142,13 @@ void open_free(struct enf *e)
     document_unref(e->envelope);
     depot_close(e->depot);
     dial_pool_free(e->pool);
+    attesters_free(e->attesters); /* first, so that the quoter's thread closes them */
     quoter_stop(e->quoter);
     loop_wakeup_free(e->quoted);
     loop_free(e->loop, OPEN_CLOSE_MS / 2);
     quoter_free(e->quoter, OPEN_CLOSE_MS / 2);
     notices_done(&e->notices);
-    config_free(e->config);
+    release_shared(e);
     free(e);
 }
 
@@ -79,14 +165,6 @@ static void tell_state(struct enf *e)
              unsaved->text);
     notices_add(&e->notices,
                 &(struct enf_notice){.severity = ENF_WARNING, .what = "state", .name = e->config->state, .text = text});
-}
-
-static void tell_files(struct enf *e, const struct err *why)
-{
-    char text[ERR_TEXT_MAX + 64];
-    snprintf(text, sizeof(text), "%s; the files that were read earlier stay in use", why->text);
-    notices_add(&e->notices,
-                &(struct enf_notice){.severity = ENF_WARNING, .what = NOTICES_FILES, .name = "", .text = text});
 }
 
 static void notify_expiring(struct enf *e, const struct gather_result *p)
@@ -131,19 +209,14 @@ static void on_quoted(void *arg)
 /* No thread is started for attesters that the policy has no use for. */
 static int need_quoter(struct enf *e, const struct attest_order *order, struct err *err)
 {
-    struct attesters *all = NULL;
     if (e->quoter != NULL)
         return 0;
-    int rc = attesters_new(&all, err);
-    for (size_t i = 0; rc == 0 && i < e->config->attester_count; i++)
-        rc = attesters_add(all, (const char *const *)e->config->attesters[i], err);
-    if (rc == 0 && attesters_may_make(all, order)) {
-        if (e->quoted != NULL || loop_wakeup_new(e->loop, on_quoted, e, &e->quoted) == 0)
-            return quoter_new(all, loop_wakeup_send, e->quoted, &e->quoter, err);
-        rc = err_set(err, ERR_NOMEM, "out of memory");
-    }
-    attesters_free(all);
-    return rc;
+    TRY(load_attesters(e, err));
+    if (!attesters_may_make(e->attesters, order))
+        return 0;
+    if (e->quoted == NULL && loop_wakeup_new(e->loop, on_quoted, e, &e->quoted) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return quoter_new(attesters_ref(e->attesters), loop_wakeup_send, e->quoted, &e->quoter, err);
 }
 
 static int open_once(struct enf *e, const struct attest_order *order, struct err *err)
@@ -231,7 +304,7 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct g
 {
     document_unref(e->chain);
     e->chain = NULL;
-    TRY(key_operation_chain(&o->key_operation, p->chain, &e->chain, err));
+    TRY(key_operation_chain(&o->key_operation, p->envelope, p->chain, &e->chain, err));
     if (loop_is_cancelled(e->loop))
         return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     e->doing = "the attester";
@@ -248,6 +321,7 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct g
         .network = e->config->network,
         .source = e->config->source,
         .vouchers = e->config->device_vouchers,
+        .pcr_signature = e->config->pcr_signature,
         .chain = e->chain,
         .policy = p->policy,
         .envelope = p->envelope,
@@ -321,7 +395,8 @@ static struct gather_request search_for(struct enf *e, const struct open_order *
                                    .needs = &o->needs,
                                    .health = &e->health,
                                    .spread = draw_spread(e),
-                                   .explanation = o->explanation};
+                                   .explanation = o->explanation,
+                                   .needs_answer = o->needs_answer};
 }
 
 static void on_rechecked(void *arg)

@@ -10,6 +10,7 @@
 #include "orchestrator/seal/key_operation.h"
 #include "orchestrator/walk/walk.h"
 
+struct open_shared;
 struct queue;
 struct recheck;
 
@@ -17,8 +18,10 @@ struct enf {
     struct client_config *config;
     uv_loop_t *loop;
     struct depot *depot;
-    struct dial_pool *pool; /* warm connections, from one walk to the next */
-    struct quoter *quoter;  /* once a policy asked for evidence */
+    struct dial_pool *pool;      /* warm connections, from one walk to the next */
+    struct open_shared *shared;  /* owns the configuration; NULL before open_share */
+    struct attesters *attesters; /* a reference; NULL until they are needed */
+    struct quoter *quoter;       /* once a policy asked for evidence */
     struct loop_wakeup *quoted;
     struct walk *walk;         /* the last one: its visits are still on show */
     struct document *chain;    /* its chain */
@@ -43,6 +46,7 @@ typedef int (*open_begin)(void *arg, uint64_t plain_len);
 
 struct open_order { /* borrowed */
     struct client_operation wanted;
+    bool needs_answer;      /* see gather_request; no walk follows in which a node would name a newer version */
     bool keeps_generation;  /* a newer one that a member names is not opened instead */
     const char *chain_path; /* NULL: the configuration server's, else a generated one */
     struct needs needs;
@@ -64,6 +68,13 @@ struct open_order { /* borrowed */
 MUST_CHECK int open_new(const char *config_path, struct enf **ret, struct err *err);
 /* The same for who has seen to secret_heap, and decides on core dumps itself. */
 MUST_CHECK int open_load(const char *config_path, struct enf **ret, struct err *err);
+/* Walks in parallel need one `struct enf` each. Siblings share the configuration, the attesters and the newest
+ * documents, and may be freed in any order. Call open_share before the first walk. ERR_NOMEM. */
+MUST_CHECK int open_share(struct enf *e, struct err *err);
+/* Reads no file, and may be called while another thread uses e. ERR_NOMEM. */
+MUST_CHECK int open_sibling(const struct enf *e, struct enf **ret);
+/* Reads a sibling's files, unless that was done before. Errors as for open_load. */
+MUST_CHECK int open_load_sibling(struct enf *e, struct err *err);
 void open_free(struct enf *e); /* within OPEN_CLOSE_MS, whatever hangs */
 /* For the secret of that name (config_resolve); the sink is left to set. ERR_NOT_FOUND. */
 MUST_CHECK int open_order_init(const struct enf *e, const char *name, struct open_order *ret, struct err *err);

@@ -145,6 +145,7 @@ static int start_client(struct attempt *a, struct err *err)
         .node = node,
         .source = w->in.source,
         .vouchers = w->in.vouchers,
+        .pcr_signature = w->in.pcr_signature,
         .pool = w->in.pool,
         .begin = &a->begin,
         .needs_hybrid_tls = post_quantum_applies(&w->in.policy->policy, &w->in.envelope->envelope),

@@ -23,6 +23,7 @@ struct walk_inputs { /* borrowed until walk_free */
     struct dial_pool *pool; /* NULL: no connection is kept */
     const char *network, *source;
     const char *vouchers;                       /* the device's file; NULL: none */
+    const char *pcr_signature;                  /* a file; NULL: systemd's */
     struct document *chain, *policy, *envelope; /* chain_check has passed; references are taken */
     uint64_t until_ms, deadline_ms; /* when it must be over (loop.h); how long that was at first, for words */
     uint64_t hedge_ms;              /* 0: PLAN_HEDGE_MS */
