@@ -58,7 +58,7 @@ $by_hand" $failed
 packages_need_for_tests() {
     local server new=()
     for server in /usr/bin/prometheus:prometheus /usr/sbin/nginx:nginx /usr/sbin/haproxy:haproxy \
-        /usr/libexec/tangd:tangd.socket; do # program:unit
+        /usr/libexec/tangd:tangd.socket /usr/sbin/mariadbd:mariadb; do # program:unit
         [ -e "${server%:*}" ] || new+=("$server")
     done
     packages_need "$@"

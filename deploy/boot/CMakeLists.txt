@@ -6,6 +6,12 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME boot)
 
 install(FILES ../systemd/enfilade-agent.service DESTINATION lib/systemd/system)
 install(PROGRAMS clevis/clevis-encrypt-enfilade clevis/clevis-decrypt-enfilade DESTINATION ${CMAKE_INSTALL_BINDIR})
+# It has the name of a program of clevis, so it is left out where sbin and bin are one directory.
+install(CODE "
+  get_filename_component(sbin \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/sbin\" REALPATH)
+  if(sbin MATCHES \"/sbin$\")
+    file(INSTALL \"${CMAKE_CURRENT_SOURCE_DIR}/clevis/clevis-luks-list\" DESTINATION \"\${CMAKE_INSTALL_PREFIX}/sbin\" TYPE PROGRAM)
+  endif()")
 install(PROGRAMS decrypt_enfilade DESTINATION lib/cryptsetup/scripts)
 install(FILES initramfs-tools/conf DESTINATION ${tools}/conf-hooks.d RENAME enfilade)
 install(PROGRAMS initramfs-tools/hook DESTINATION ${tools}/hooks RENAME enfilade)
