@@ -25,6 +25,8 @@ static void read_settings(char *text)
     if (http_proxy_parse(text, &p, NULL) == 0 &&
         (strpbrk(p.address, "@ \r\n") != NULL || strpbrk(p.credentials, "\r\n") != NULL))
         abort();
+    if ((p.vsock_cid == 0) != (p.vsock_port == 0) || p.vsock_cid == UINT32_MAX || p.vsock_port == UINT32_MAX)
+        abort();
     (void)http_proxy_covers(&p, "n1.example.:7600");
     (void)http_proxy_covers(&p, "[fd00::1]:7600");
     if (http_proxy_covers(&p, "127.0.0.1:7600"))

@@ -23,7 +23,7 @@ static bool is_same(const struct http_message *a, const struct http_message *b)
     if (a == NULL || b == NULL)
         return a == b;
     return a->method == b->method && a->status == b->status && bytes_equal(a->path, b->path) &&
-           bytes_equal(a->body, b->body);
+           bytes_equal(a->query, b->query) && bytes_equal(a->headers, b->headers) && bytes_equal(a->body, b->body);
 }
 
 static void check_message(enum http_message_kind kind, size_t limit, struct bytes input)
@@ -43,6 +43,7 @@ static void check_message(enum http_message_kind kind, size_t limit, struct byte
     if (m != NULL) {
         require(whole_rc == 0 && m->path.len + m->body.len < used);
         require(kind == HTTP_KIND_REQUEST ? m->status == 0 : m->status >= 200);
+        require(http_reader_header(m, "Host").len < used);
         require(m->path.len == 0 || memchr(m->path.p, '?', m->path.len) == NULL);
     }
     http_reader_free(whole);
