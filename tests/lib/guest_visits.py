@@ -32,7 +32,7 @@ def network(name):
     w.init(testnet.gate_and_final(f"{{{evidence}}}", '{network: {cidrs: ["127.0.0.0/8"]}}', "confirmed"))
     text = re.sub(r"(?m)^attester:.*\n(  .*\n)*", "", w.config().read_text())
     w.config("python").write_text(text + "attester: {device: none}\n")
-    text += f"attester: {{kind: command, command: [{ATTESTER}, make, {ca(w)}]}}\n"
+    text += f"attester: {{kind: command, command: [{ATTESTER}, make, --seconds, '0', {ca(w)}]}}\n"
     w.config().write_text(text)
     image = w.net / "client/image"
     image.mkdir()

@@ -34,7 +34,7 @@ def add_secret(w, name):
     """Adds the name to client.yaml, and to the TEEs' snp0.yaml and snp1.yaml. Returns its id."""
     id_ = w.add_secret(name, "serve")
     for i, image in enumerate(IMAGES):
-        tee = f"attester: {{kind: command, command: ['{ATTESTER}', make, --measurement, {image}, '{w.dir}/ca']}}\n"
+        tee = f"attester: {{kind: command, command: ['{ATTESTER}', make, --seconds, '0', --measurement, {image}, '{w.dir}/ca']}}\n"
         w.config(f"snp{i}").write_text(re.sub(r"(?m)^attester:.*\n(  .*\n)*", tee, w.config().read_text()))
     return id_
 

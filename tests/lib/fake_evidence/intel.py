@@ -23,7 +23,7 @@ def quote(ca, version, body, header=None, qe=None, certificate_type=5, point=Non
     """header, qe: {offset: bytes} that differ."""
     signed = record(48, {0: le(version, 2), 2: le(2, 2), 4: le(0x81 * (len(body) > 384), 4), 12: bytes.fromhex("939a7233f79c4ca9940a0db3957f0607"),
                          **(header or {})})
-    signed += le({384: 1, 584: 2, 648: 3}[len(body)], 2) + sized(4, body) if version == 5 else body
+    signed += le({384: 1, 584: 2, 648: 3, 885: 4, 900: 5}[len(body)], 2) + sized(4, body) if version == 5 else body
     point, auth = point or b"".join(ca.xy(KEY)), bytes(range(32))
     report = record(384, {48: le(0x15, 8), 128: QE_SIGNER, 256: le(2, 2), 258: le(SVN, 2), 320: hashlib.sha256(point + auth).digest(), **(qe or {})})
     chain = pem(ca.certificate(pck, PCK_CA, [pck_extension()]), *ca.above(PCK_CA, ROOT)) + b"\0"
@@ -31,9 +31,9 @@ def quote(ca, version, body, header=None, qe=None, certificate_type=5, point=Non
     return {"quote.bin": signed + sized(4, ca.sign(KEY, signed) + point + (le(6, 2) + sized(4, certified) if version > 3 else certified))}
 
 
-def tdx(ca, bind, measurement, version=4, fields=None, **more):
+def tdx(ca, bind, measurement, version=4, fields=None, size=648, **more):
     svns = bytes([SVN, 1] + [SVN] * 14)
-    body = record(648, {0: svns, 120: le(1 << 28, 8), 136: measurement, 520: bind, 584: svns, **(fields or {})})
+    body = record(size, {0: svns, 120: le(1 << 28, 8), 136: measurement, 520: bind, 584: svns, **(fields or {})})
     return quote(ca, version, body if version == 5 else body[:584], **more)
 
 

@@ -11,6 +11,11 @@ DAY = 86400
 ALWAYS = (1577836800, 2493072000)  # 2020 to 2049
 HASHES = {20: hashes.SHA1(), 32: hashes.SHA256(), 48: hashes.SHA384(), 64: hashes.SHA512()}
 DER = serialization.Encoding.DER
+# The sizes of genuine certificates in bytes, by the start of their key's name. Ours are filled up with an extension that nobody reads.
+REAL_SIZES = {"rsa ARK-": 1639, "rsa SEV-": 1677, "p384 SEV-VCEK": 1360, "p384 SEV-VLEK": 1319,
+              "p256 Intel SGX PCK Certificate": 1269, "p256 Intel SGX PCK Platform CA": 666, "p256 Intel SGX Root CA": 659,
+              "p384 enclave": 639, "p384 instance": 708, "p384 zone": 792, "p384 region": 707, "p384 aws.nitro-enclaves": 533}
+FILLER = "2.999.1"  # under the arc for examples
 
 
 def der(tag, *parts):
@@ -134,11 +139,16 @@ class Ca:
 
     def certificate(self, key, issuer, extensions=(), is_ca=False, valid=ALWAYS):
         """extensions: [(OID, value)]"""
-        def make():
+        def make(*more):
             usual = [("2.5.29.19", seq(der(1, b"\xff"))), ("2.5.29.15", der(3, b"\1\6"))] if is_ca else [("2.5.29.19", seq())]
-            listed = der(0xa3, seq(*(seq(oid(name), der(4, value)) for name, value in [*usual, *extensions])))
+            listed = der(0xa3, seq(*(seq(oid(name), der(4, value)) for name, value in [*usual, *extensions, *more])))
             return self.signed(issuer, der(0xa0, integer(2)) + self.serial(key), seq(*map(date, valid)) + self.name(key) + self.spki(key) + listed)
-        return self.once((key, issuer, tuple(extensions), is_ca, valid), make)
+
+        def make_full_size():
+            plain = make()
+            missing = next((size for start, size in REAL_SIZES.items() if key.startswith(start)), 0) - len(plain)
+            return make((FILLER, bytes(max(missing - 8, 1)))) if missing > 0 else plain
+        return self.once((key, issuer, tuple(extensions), is_ca, valid), make_full_size)
 
     def above(self, *keys):
         """The certificates of CAs, each issued by the next; the last is a root."""

@@ -29,6 +29,13 @@ def nitro(ca, bind, measurement, now, claims=None, valid=ALWAYS, tag=None, **mor
     return {"attestation.cbor": sign1(ca, "p384 enclave", merged(usual, claims), tag, **more)}
 
 
+def nitrotpm(ca, bind, measurement, now, claims=None, **more):
+    """The measurement is that of a unified kernel image, in PCR 4."""
+    pcrs = {i: hashlib.sha384(bytes([i])).digest() if i < 8 or i == 9 else (b"\xff" if 17 <= i <= 22 else b"\0") * 48 for i in range(24)}
+    usual = {"module_id": "i-test-tpm0000000000000000", "pcrs": ..., "nitrotpm_pcrs": pcrs | {4: measurement}}
+    return nitro(ca, bind, measurement, now, usual | (claims or {}), **more)
+
+
 def device(profile, nonce, measurement):
     return {265: profile, 10: nonce, 256: b"\1" * 33, 2396: b"\2" * 32, 2395: 0x3000, 2399: [{2: measurement, 5: b"\5" * 32}]}
 

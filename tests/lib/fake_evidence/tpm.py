@@ -19,9 +19,9 @@ def two_b(data):
     return sized(2, data, "big")
 
 
-def attest(bind, measurement, banks=((32, 1 << 7),), hash_len=32, head=b"\xffTCG\x80\x18"):
+def attest(bind, measurement, banks=((32, 1 << 7),), hash_len=32, head=b"\xffTCG\x80\x18", values=None):
     """banks: [(bytes of a value, mask)] -> TPMS_ATTEST, the values"""
-    values = b"".join((measurement * 2)[:size] * bin(mask).count("1") for size, mask in banks)
+    values = values or b"".join((measurement * 2)[:size] * bin(mask).count("1") for size, mask in banks)
     selection = struct.pack(">I", len(banks)) + b"".join(struct.pack(">HB", HASH_IDS[size], 3) + le(mask, 3) for size, mask in banks)
     clock = struct.pack(">QIIBQ", 1, 2, 3, 1, 4)
     return head + two_b(bytes(34)) + two_b(digest(32, bind)) + clock + selection + two_b(digest(hash_len, values)), values
@@ -41,7 +41,7 @@ def tpm2(ca, bind, measurement, key="p256 ak", hash_len=32, salt=None, attribute
             "ak_cert.der": ca.certificate(key, ROOT, [*marks, *extensions]), "intermediate.pem": ca.above(ROOT)[0]}
 
 
-def azure(ca, bind, measurement, is_tdx=False, kid="HCLAkPub", vm=None, padding=bytes(32), modulus=None, **more):
+def azure(ca, bind, measurement, is_tdx=False, kid="HCLAkPub", vm=None, padding=bytes(32), modulus=None, quoted=None, **more):
     claims = json.dumps({"keys": [{"kid": kid, "kty": "RSA", "e": "AQAB", "n": b64url(modulus or ca.modulus("rsa ak"))}],
                          "vm-configuration": {"secure-boot": True, "vmUniqueId": "VM-1", **(vm or {})}}).encode()
     data = digest(32, claims) + padding
@@ -52,5 +52,5 @@ def azure(ca, bind, measurement, is_tdx=False, kid="HCLAkPub", vm=None, padding=
         hardware, parts["vcek.der"] = parts.pop("report.bin"), parts.pop("leaf.der")
     report = record(2600, {0: b"HCLA" + struct.pack("<III", 2, 0x4d4 + len(claims), 2), 32: hardware,
                            0x4c0: struct.pack("<IIII", 20 + len(claims), 1, 4 if is_tdx else 2, 1) + sized(4, claims)})
-    quote, values = attest(bind, measurement)
+    quote, values = attest(bind, measurement, **(quoted or {}))
     return {"hcl_report.bin": report, "tpm_quote.msg": quote, "tpm_quote.sig": ca.sign("rsa ak", quote, 32), "pcrs.bin": values, **parts}

@@ -1,4 +1,15 @@
 # Libraries that tests load into the real programs, with LD_PRELOAD or as a PKCS#11 module.
+
+# These two exist in every build. They have no sanitizer, because they are also loaded into programs that were built without one.
+foreach(name fake_kernel_calls fake_vsock)
+  add_library(${name} MODULE ${name}.c)
+  target_compile_options(${name} PRIVATE -fno-sanitize=all)
+  target_link_options(${name} PRIVATE -fno-sanitize=all)
+endforeach()
+if(SANITIZE) # a sanitizer's runtime must be the first library that is loaded
+  return()
+endif()
+
 foreach(name ahead classical_tls count_calls count_handshakes failio interrupt nosync pkcs11_meter pkcs11_pin_states pkcs11_quirks pkcs11_slow shift stop_clock
              unplug)
   add_library(${name} MODULE ${name}.c)

@@ -352,6 +352,14 @@ static CK_RV sign_init(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE ke
     return inner->C_SignInit(s, m, meant(key));
 }
 
+static CK_RV sign(CK_SESSION_HANDLE s, CK_BYTE *data, CK_ULONG len, CK_BYTE *ret, CK_ULONG *ret_len)
+{
+    CHECK(inner->C_Sign(s, data, len, ret, ret_len));
+    if (ret != NULL && has("faulty-signatures"))
+        ret[*ret_len - 1] ^= 1;
+    return CKR_OK;
+}
+
 CK_RV C_GetFunctionList(CK_FUNCTION_LIST **function_list)
 {
     CK_C_GetFunctionList get;
@@ -375,6 +383,7 @@ CK_RV C_GetFunctionList(CK_FUNCTION_LIST **function_list)
     mine.C_WrapKey = wrap;
     mine.C_UnwrapKey = unwrap;
     mine.C_SignInit = sign_init;
+    mine.C_Sign = sign;
     *function_list = &mine;
     return CKR_OK;
 }

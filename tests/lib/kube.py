@@ -1,0 +1,129 @@
+"""kube: runs a real etcd and kube-apiserver on loopback.
+
+    cluster = kube.Cluster(directory)      # skips the test if the programs are not installed
+    cluster.start("--another-flag")        # again after stop_api(), on the same etcd
+    cluster.must("GET", "/openid/v1/jwks")
+    cluster.close()
+"""
+import http.client
+import json
+import pathlib
+import secrets
+import socket
+import ssl
+import subprocess
+import time
+
+import installed
+
+ISSUER = "https://kubernetes.default.svc.cluster.local"
+START_S = 240
+
+
+def free_port(host):
+    with socket.socket() as s:
+        s.bind((host, 0))
+        return s.getsockname()[1]
+
+
+class Cluster:
+    def __init__(self, directory):
+        self.programs = {name: installed.require(name) for name in ("etcd", "kube-apiserver")}
+        self.dir = pathlib.Path(directory)
+        self.dir.mkdir(parents=True, exist_ok=True)
+        # With an address of its own, the ports cannot be taken by a test that runs at the same time.
+        self.host = f"127.{200 + secrets.randbelow(50)}.{secrets.randbelow(256)}.{1 + secrets.randbelow(254)}"
+        self.port = free_port(self.host)
+        self.url, self.etcd_url = f"https://{self.host}:{self.port}", None
+        self.ca, self.admin_token = self.dir / "tls.crt", secrets.token_hex(16)
+        self.etcd = self.api = None
+        self.openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=kube", "-days", "2",
+                     "-addext", f"subjectAltName=IP:{self.host}", "-keyout", "tls.key", "-out", "tls.crt")
+        (self.dir / "tokens.csv").write_text(f"{self.admin_token},admin,admin,system:masters\n")
+        self.new_signing_key()
+
+    def openssl(self, *words):
+        subprocess.run(["openssl", *words], cwd=self.dir, check=True, capture_output=True)
+
+    def new_signing_key(self):
+        """Replaces the key that signs service account tokens, from the next start on."""
+        self.openssl("genrsa", "-out", "sa.key", "2048")
+
+    def spawn(self, name, *flags):
+        with open(self.dir / f"{name}.log", "ab") as log:
+            return subprocess.Popen([self.programs[name], *flags], cwd=self.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def start_etcd(self):
+        ports = {self.port}
+        while len(ports) < 3:
+            ports.add(free_port(self.host))
+        self.etcd_url, peer = (f"http://{self.host}:{port}" for port in ports - {self.port})
+        self.etcd = self.spawn("etcd", "--data-dir=etcd", "--unsafe-no-fsync", f"--listen-client-urls={self.etcd_url}",
+                               f"--advertise-client-urls={self.etcd_url}", f"--listen-peer-urls={peer}",
+                               f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}")
+
+    def start(self, *flags, wait=True):
+        if self.etcd is None:
+            self.start_etcd()
+        self.api = self.spawn("kube-apiserver", f"--etcd-servers={self.etcd_url}", f"--bind-address={self.host}", f"--secure-port={self.port}",
+                              f"--advertise-address={self.host}", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24",
+                              "--tls-cert-file=tls.crt", "--tls-private-key-file=tls.key", "--token-auth-file=tokens.csv",
+                              "--authorization-mode=RBAC", f"--service-account-issuer={ISSUER}", "--service-account-key-file=sa.key",
+                              "--service-account-signing-key-file=sa.key", "--enable-priority-and-fairness=false", "--profiling=false", *flags)
+        if wait:
+            self.wait_until_ready()
+
+    def is_ready(self):
+        try:
+            return self.request("GET", "/readyz")[0] == 200
+        except (OSError, http.client.HTTPException):
+            return False
+
+    def wait_until_ready(self):
+        deadline = time.monotonic() + START_S
+        while not self.is_ready():
+            if self.api.poll() is not None or time.monotonic() > deadline:
+                raise AssertionError("kube-apiserver is not ready:\n" + self.log()[-3000:])
+            time.sleep(0.2)
+
+    def log(self):
+        return (self.dir / "kube-apiserver.log").read_text(errors="replace")
+
+    def request(self, method, path, body=None, token=None):
+        """Returns the status and the body. Without a token, it asks as the administrator."""
+        connection = http.client.HTTPSConnection(self.host, self.port, timeout=90, context=ssl.create_default_context(cafile=self.ca))
+        try:
+            connection.request(method, path, None if body is None else json.dumps(body),
+                               {"Authorization": f"Bearer {token or self.admin_token}", "Content-Type": "application/json"})
+            response = connection.getresponse()
+            return response.status, response.read()
+        finally:
+            connection.close()
+
+    def must(self, method, path, body=None):
+        status, answer = self.request(method, path, body)
+        assert status in (200, 201), f"{method} {path}: {status} {answer!r}"
+        return json.loads(answer)
+
+    def kubeconfig(self):
+        """Writes the administrator's configuration for kubectl, and returns its path."""
+        path = self.dir / "kubeconfig"
+        path.write_text(json.dumps({
+            "apiVersion": "v1", "kind": "Config", "current-context": "test",
+            "clusters": [{"name": "test", "cluster": {"server": self.url, "certificate-authority": str(self.ca)}}],
+            "users": [{"name": "admin", "user": {"token": self.admin_token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}]}))
+        return path
+
+    def stop_api(self):
+        if self.api is not None:
+            self.api.kill()
+            self.api.wait()
+        self.api = None
+
+    def close(self):
+        self.stop_api()
+        if self.etcd is not None:
+            self.etcd.kill()
+            self.etcd.wait()
+        self.etcd = None

@@ -1,0 +1,187 @@
+# platform_page: runs the commands of a page in deploy/manual/platforms against a development network and stand-ins for its VMs.
+"""A page has ```sh host blocks, in which a line `# on NAME, NAME` says where the commands below it run. Every command must exit with 0, or
+with 3 if it ends with `# refused`. tests/integration/platforms/README.md lists what the runner replaces."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import socketserver
+import subprocess
+import sys
+import tempfile
+import threading
+import traceback
+import unittest
+
+from fake_evidence import every, pki
+import pace
+import world
+
+TEST_BIN = world.BIN.parent / "test-bin"
+MANUAL = world.TOP / "deploy/manual"
+VALUE = "open sesame"
+COMMAND = r"(?m)^(?:.*<<'END'.*\n(?:.*\n)*?END|(?:.*\\\n)*.+)$"
+PUBLISHES = r"enfilade (plan|change sign|secret put|network publish|document \w+|build \w+) "
+# The stand-ins run in the test's process, because loading their libraries for each piece of evidence would take most of the test's time.
+ATTESTER = """import _socket, os, sys
+line = _socket.socket(_socket.AF_UNIX)
+line.connect(sys.argv[1])
+line.sendall(os.read(0, 64) + "\\n".join(sys.argv[2:]).encode())
+line.shutdown(1)
+sys.exit(line.recv(2) != b"ok")
+"""
+PROGRAMS = {
+    "scp": 'for word; do shift; case $word in *:*) word=$MACHINES/${word%%:*}/${word#*:} ;; esac; set -- "$@" "$word"; done; exec cp "$@"',
+    "enfilade-collateral": '[ "$1" = --out ] && out=$2 && shift 2 && ls "$@" >/dev/null && exec cp "$MACHINES/../collateral" "$out"',
+}
+
+
+def blocks(path, language):
+    return re.findall(rf"(?ms)^```{language}\n(.*?)^```$", path.read_text())
+
+
+def commands(path):
+    """Yields (machine, command)."""
+    names = []
+    for block in blocks(path, "sh host"):
+        for command in re.findall(COMMAND, block):
+            if command.startswith("# on "):
+                names = command.removeprefix("# on ").split(", ")
+            else:
+                assert names, f"{path}: the first command needs a line `# on NAME`"
+                yield from ((name, command) for name in names)
+
+
+class Attesting(socketserver.StreamRequestHandler):
+    def handle(self):
+        bind, (machine, name, folder) = self.rfile.read(64), self.rfile.read().decode().split("\n")
+        try:
+            made = self.server.stand_ins[machine][name](bind)
+            pace.wait(name)
+            for number, parts in enumerate(made if isinstance(made, list) else [made]):
+                every.write(pathlib.Path(folder) / str(number), parts)
+            self.wfile.write(b"ok")
+        except Exception:  # the attester then fails, and so does the command
+            traceback.print_exc()
+
+
+class PageTest(unittest.TestCase):
+    """All tests of a class share one network, so each page uses policy and secret names of its own."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.top = pathlib.Path(tempfile.mkdtemp(prefix="enf-page-"))
+        cls.addClassCleanup(shutil.rmtree, cls.top)
+        cls.ca = pki.Ca(every.ORGANISATION)
+        cls.dev = cls.top / "dev"
+        cls.addClassCleanup(subprocess.run, [TEST_BIN / "enfilade", "dev", "stop", cls.dev], capture_output=True, check=False)
+        started = subprocess.run([TEST_BIN / "enfilade", "dev", "start", cls.dev], capture_output=True, text=True, check=False)
+        assert started.returncode == 0, started.stderr
+        cls.owner_config = (cls.dev / "client.yaml").read_text()
+        cls.network, cls.root, cls.root_hash, cls.owner = (re.search(rf'(?m)\b{key}: "?([^"\n]+)', cls.owner_config)[1]
+                                                           for key in ("network", "root", "root_hash", "owner"))
+        cls.server = socketserver.UnixStreamServer(str(cls.top / "attester"), Attesting)
+        threading.Thread(target=cls.server.serve_forever, args=(0.05,), daemon=True).start()
+        cls.addClassCleanup(cls.server.server_close)
+        cls.addClassCleanup(cls.server.shutdown)
+        (cls.top / "attest").write_text(ATTESTER)
+        (cls.top / "collateral").write_bytes(pki.pack(*cls.collateral()))
+
+    @classmethod
+    def collateral(cls):
+        """What `enfilade-collateral` fetches on a page: [(format, parts)]."""
+        return [("snp", every.amd.collateral(cls.ca)), ("tdx", every.intel.collateral(cls.ca))]
+
+    def setUp(self):
+        self.machines = pathlib.Path(tempfile.mkdtemp(dir=self.top))
+        self.environments, self.server.stand_ins = {}, {}
+        self.words = {"example.net": self.network, "OWNER": self.owner}  # a test may add placeholders of its page
+        self.opened, self.said = [], []  # the machines that got the secret; (machine, command, Result)
+        for name, text in PROGRAMS.items():
+            self.program(name, text)
+        self.person("frank", self.dev / "net/keys/owner-owner.pem")
+        self.person("grace", self.dev / "net/keys/policy.pem")
+        self.on("frank", "enfilade plan --export network.yaml")
+        self.address = next(node["address"] for node in self.nodes() if node["node"] == "c1")
+
+    def program(self, name, text):
+        """Puts a shell script in place of a program that the page calls, such as a cloud's client."""
+        every.write(self.machines / ".bin", {name: f"#!/bin/sh\n{text}\n".encode()})
+        (self.machines / ".bin" / name).chmod(0o755)
+
+    def machine(self, name, config="", environment=None):
+        """Adds a machine whose home directory is returned. Its /etc/enfilade is `etc` in there."""
+        home = self.machines / name
+        every.write(home / "etc", {"client.yaml": config.encode(), "root.note": (self.dev / self.root).read_bytes()})
+        kept = {key: value for key, value in os.environ.items() if not key.startswith(("ENFILADE_", "XDG_"))}
+        self.environments[name] = {**kept, "HOME": str(home), "MACHINES": str(self.machines), "ENFILADE_CONFIG": str(home / "etc/client.yaml"),
+                                   "ENFILADE_SYSFS": str(home / "sys"), "PATH": f"{self.machines}/.bin:{TEST_BIN}:{os.environ['PATH']}",
+                                   **(environment or {})}
+        return home
+
+    def person(self, name, key):
+        home = self.machine(name, f'enfilade: client/v1\nnetwork: {self.network}\nroot: root.note\nroot_hash: "{self.root_hash}"\n'
+                                  "connected: yes\ndocuments: cache\nkey: key.pem\n")
+        shutil.copy(key, home / "etc/key.pem")
+        shutil.copytree(self.dev / "cache", home / "etc/cache")
+        return home
+
+    def vm(self, name, attester, sysfs=None, config="", environment=None):
+        """Adds a guest with the client.yaml of platforms.md, followed by `config`. `sysfs` is {path below /sys: bytes}.
+
+        `attester` is either the value of that key, which must not name a real device or service, or {format: function}. The function gets the
+        64 bytes to bind, and returns the parts of one piece of evidence, or a list of pieces."""
+        if not isinstance(attester, str):
+            self.server.stand_ins[name] = attester
+            command = [sys.executable, "-IS", str(self.top / "attest"), self.server.server_address, name]
+            attester = json.dumps({"kind": "command", "formats": list(attester), "command": command})
+        text = blocks(MANUAL / "platforms.md", "yaml")[0]
+        for word, value in (("example.net", self.network), ("ROOT_HASH", self.root_hash), ("OWNER", self.owner), ("10.0.0.10:7600", self.address),
+                            ("{kind: auto}", attester)):
+            assert word in text, f"the client.yaml of platforms.md has no {word}"
+            text = text.replace(word, value)
+        home = self.machine(name, text + config, environment)
+        for path, data in (sysfs or {}).items():
+            every.write((home / "sys" / path).parent, {pathlib.Path(path).name: data})
+        return home
+
+    def on(self, name, command, code=0):
+        """Runs one command on a machine, and returns its Result."""
+        home = self.machines / name
+        line = command.replace("/etc/enfilade", str(home / "etc"))
+        for word, value in self.words.items():
+            line = re.sub(rf"(?<![\w-]){re.escape(word)}(?![\w-])", lambda _, value=value: value, line)
+        done = subprocess.run(["bash", "-euo", "pipefail", "-c", line], cwd=home, env=self.environments[name], input=VALUE * (" put " in line),
+                              capture_output=True, text=True, timeout=300, check=False)
+        result = world.Result(done.returncode, done.stdout, done.stderr, 0)
+        self.assertIn(code, (None, result.code), f"{name}: {line}\n{result.out}{result.err}")
+        for word, found in (("CHANGE", re.findall(r"enfilade change sign ([0-9a-f]{8,})", result.out)), ("DENIAL", world.denial_ids(result.err))):
+            self.words |= {word: found[0]} if found else {}
+        return result
+
+    def nodes(self):
+        return json.loads(self.on("frank", "enfilade network status --json", code=None).out)["nodes"]
+
+    def settle(self):
+        def agree():
+            held = [[d["hash"] for d in node.get("documents", []) if d["type"] in ("status", "policy")] for node in self.nodes()]
+            return all(hashes and sorted(hashes) == sorted(held[0]) for hashes in held)
+        world.until(agree, 20, "all nodes have the same status and policies")
+
+    def follow(self, page):
+        """Runs all commands of the page, such as "aws-snp.md"."""
+        for name, command in commands(MANUAL / "platforms" / page):
+            result = self.on(name, command, code=3 if command.endswith("# refused") else 0)
+            self.said.append((name, command, result))
+            if re.search(PUBLISHES, command):
+                self.settle()
+            if " secret get " in command and result.code == 0:
+                self.assertEqual(result.out, VALUE)
+                self.opened.append(name)
+
+    def refusal(self, name, secret):
+        """Checks that the nodes refuse this machine, and returns their explanation."""
+        self.words.pop("DENIAL", None)
+        self.assertEqual(self.on(name, f"enfilade secret get {secret}", code=3).out, "")
+        return self.on("frank", "enfilade audit explain DENIAL").out
