@@ -28,7 +28,7 @@ function(enf_test name)
   set_tests_properties(${name} PROPERTIES LABELS "${test_LABELS}" ENVIRONMENT "${test_ENV}" ${test_PROPERTIES})
 endfunction()
 
-# Values for ENV. Builds with a sanitizer have no shims.
+# Values for ENV. Builds with a sanitizer do not have these shims.
 set(SHIFT ENFILADE_SHIFT=$<TARGET_FILE:shift>)
 set(FAILIO ENFILADE_FAILIO_LIBRARY=$<TARGET_FILE:failio>)
 set(LIBRARY ENFILADE_LIBRARY=$<TARGET_FILE:libenfilade>)
@@ -88,7 +88,7 @@ set_tests_properties(units PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 # Linters and the static analyser check the files that were added since release 0.1.
 if(NOT SANITIZE)
   add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ${CMAKE_BINARY_DIR})
-  set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 3600 COST 1500)
+  set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 4500 COST 2500)
 endif()
 
 # These tests use the other builds that tests/run creates. Without -DBUILDS they are not defined.
@@ -96,14 +96,14 @@ if(BUILDS)
   function(enf_asan label excluded cost) # runs its tests one after another, so it has a high cost and starts early
     add_test(NAME asan.${label} COMMAND ${CMAKE_CTEST_COMMAND} --test-dir ${BUILDS}/asan -L "^${label}$" -E "${excluded}"
                                         --output-on-failure)
-    set_tests_properties(asan.${label} PROPERTIES LABELS builds TIMEOUT 2700 COST ${cost})
+    set_tests_properties(asan.${label} PROPERTIES LABELS builds TIMEOUT 4500 COST ${cost})
     if(NOT LONG) # Shorter allocation traces in reports save a third of the time. The same faults are detected.
       set_tests_properties(asan.${label} PROPERTIES ENVIRONMENT ASAN_OPTIONS=malloc_context_size=2)
     endif()
   endfunction()
   # The excluded tests check sources, object files or other implementations, where a sanitizer adds nothing.
   enf_asan(unit "^(structure|format|units|ledger[.]sizes|vectors[.]python)" 600)
-  enf_asan(integration "^interop" 900)
+  enf_asan(integration "^interop" 2200)
   enf_asan(sim "^sim[.]same" 500)
   add_test(NAME debian13 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
   set_tests_properties(debian13 PROPERTIES LABELS machine TIMEOUT 2700 COST 2000) # begins first: it downloads

@@ -22,7 +22,7 @@ class Bench:
         self.w, self.begin = w, guest_visits.begin(w)
         folder = w.tmp / "evidence"
         folder.mkdir()
-        world.execute([guest_visits.ATTESTER, "make", guest_visits.ca(w), "snp", folder], w.env, stdin=bytes(64))
+        world.execute([guest_visits.ATTESTER, "make", "--seconds", "0", guest_visits.ca(w), "snp", folder], w.env, stdin=bytes(64))
         parts = [{"name": file.name, "data": file.read_bytes()} for file in folder.iterdir()]
         data = proto.pack("Pieces", {"pieces": [{"format": "snp", "parts": parts}]})
         self.attest = {"evidence": [{"format": "snp", "data": data}]}

@@ -3,11 +3,11 @@
 #
 # Builds with a sanitizer omit the tests that preload a library, read the memory of processes, load libenfilade into Python or
 # compile something.
-foreach(feature attesters audit changes commands documents evidence interop joining key_attestation ledger lifecycle names policy recovery remote repair rotation signer status sync token walk)
+foreach(feature attesters audit bridge changes commands documents evidence interop joining jwt key_attestation ledger lifecycle names policy recovery remote repair rotation signed_builds signer status sync token walk)
   add_subdirectory(${feature})
 endforeach()
 if(NOT SANITIZE)
-  foreach(feature approvals boot builds chains devices hsm keys library load monitoring packages post_quantum setup)
+  foreach(feature approvals boot builds chains devices hsm keys library load monitoring packages platforms post_quantum run setup)
     add_subdirectory(${feature})
   endforeach()
 endif()

@@ -458,6 +458,34 @@ static void a_halt_that_was_lifted_meanwhile(void **s)
     free(second);
 }
 
+/* Two depots of one handle. The second has not seen the halt being lifted, and a server that lags gives it the step. */
+static void threads_never_go_back(void **s)
+{
+    (void)s;
+    char *lifted = network_replace(net.status_text, "  - node: n8\n", ""), *expired = next_version(lifted);
+    char *second = lasting(expired), *third = network_replace(second, "\nversion: 2\n", "\nversion: 3\n");
+    char *step = network_sign(&net, second, KEYS_ROOT | KEY_BIT(KEY_STATUS));
+    char *newest = network_sign(&net, third, KEY_BIT(KEY_STATUS));
+    struct shared_notes *notes = NULL;
+    struct depot *other = NULL;
+    put_signed(state, "status.note", net.status_text, KEY_BIT(KEY_STATUS));
+    starts();
+    assert_int_equal(depot_open(&config, NULL, false, &other, &err) | shared_notes_new(&notes), 0);
+    depot_share(depot, notes);
+    depot_share(other, notes);
+    assert_int_equal(depot_offer(depot, bytes_str(step), "a server", &err), 0);
+    assert_int_equal(depot_offer(depot, bytes_str(newest), "a server", &err), 0);
+    depot_catch_up(other, &(struct client_operation){.is_derived = false});
+    assert_int_equal(shelf_find(depot_shelf(other), DOCUMENT_STATUS, BYTES_NONE)->version, 3);
+    assert_int_equal(depot_offer(other, bytes_str(step), "a server that lags", &err), 0);
+    depot_close(other);
+    starts();
+    assert_int_equal(held(DOCUMENT_STATUS, "")->version, 3);
+    shared_notes_free(notes);
+    for (char **text = (char *[]){newest, step, third, second, expired, NULL}; *text != NULL; text++)
+        free(*text);
+}
+
 #define STORY(f) cmocka_unit_test_setup_teardown(f, begin, end)
 
 int main(void)
@@ -473,6 +501,7 @@ int main(void)
         STORY(each_owner_has_its_envelope),
         STORY(each_operation_has_its_chain),
         STORY(a_halt_that_was_lifted_meanwhile),
+        STORY(threads_never_go_back),
         STORY(a_full_disk_prevents_nothing),
         STORY(a_state_folder_that_cannot_be_made_prevents_nothing),
         STORY(a_clock_that_is_behind_is_told_by_what_was_signed),

@@ -60,7 +60,8 @@ static void test_words(void **state)
          "the certificate of device web-1 has expired at 1970-01-01T01:00:00Z: renew it with `enfilade device renew`"},
         {{"identity", "n1", 0, DAY},
          "",
-         "the identity certificate of node n1 expires at 1970-01-02T00:00:00Z: replace the node with a new one"},
+         "the identity certificate of node n1 expires at 1970-01-02T00:00:00Z: renew it on that node with `enfilade "
+         "node rotate identity`"},
         {{"of-a-newer-node", "x", 0, DAY}, "", "the of-a-newer-node x expires at 1970-01-02T00:00:00Z"},
     };
     (void)state;

@@ -23,7 +23,9 @@ static void urls_are_parsed(void **state)
                                           {"10.0.0.1:8080", "10.0.0.1:8080", ""},
                                           {"http://[fd00::1]", "[fd00::1]:80", ""},
                                           {"http://a%5cb:p%40s@s%@[fd00::1]:81/", "[fd00::1]:81", "a\\b:p@s@s%"},
-                                          {"http://token@proxy.test:1", "proxy.test:1", "token:"}};
+                                          {"http://token@proxy.test:1", "proxy.test:1", "token:"},
+                                          {"vsock://3:3128", "vsock://3:3128", ""},
+                                          {"VSOCK://u:p@16:4294967294/", "vsock://16:4294967294", "u:p"}};
     (void)state;
     for (size_t i = 0; i < COUNT(rows); i++) {
         struct http_proxy p = {.is_required = false};
@@ -35,9 +37,24 @@ static void urls_are_parsed(void **state)
 
 static void a_wrong_url_is_not_quoted(void **state)
 {
-    static const char *const urls[] = {
-        "https://u:secret@p:1",     "http://u:secret",     "http://u:secret@",      "http://u:secret%0d@p:1",
-        "http://u:secret@p:1/path", "http://u:secret@p:0", "http://u:secret@p q:1", "secret"};
+    static const char *const urls[] = {"https://u:secret@p:1",
+                                       "http://u:secret",
+                                       "http://u:secret@",
+                                       "http://u:secret%0d@p:1",
+                                       "http://u:secret@p:1/path",
+                                       "http://u:secret@p:0",
+                                       "http://u:secret@p q:1",
+                                       "secret",
+                                       "vsock://u:secret@3",
+                                       "vsock://u:secret@3:",
+                                       "vsock://u:secret@:1",
+                                       "vsock://u:secret@p:1",
+                                       "vsock://u:secret@3:0",
+                                       "vsock://u:secret@3:4294967295",
+                                       "vsock://u:secret@4294967299:1",
+                                       "vsock://u:secret@3:1x",
+                                       "vsock://u:secret@3:1/x",
+                                       "vsock://u:secret@3/1"};
     (void)state;
     for (size_t i = 0; i < COUNT(urls); i++) {
         struct http_proxy *p = NULL;

@@ -48,7 +48,8 @@ static void messages_are_parsed_whole_and_byte_by_byte(void **state)
         {"POST /a HTTP/1.1\r\nContent-Length: 3\r\n\r\nabcdef", "/a", "abc", HTTP_METHOD_POST, 0},
         {"POST /a HTTP/1.1\nContent-Length: 3\n\n\na\n", "/a", "\na\n", HTTP_METHOD_POST, 0},
         {"POST /a HTTP/1.1\r\n" CHUNKED, "/a", "abc", HTTP_METHOD_POST, 0},
-        {"PUT /a HTTP/1.1\r\n\r\n", "/a", "", HTTP_METHOD_OTHER, 0},
+        {"PUT /a HTTP/1.1\r\n\r\n", "/a", "", HTTP_METHOD_PUT, 0},
+        {"DELETE /a HTTP/1.1\r\n\r\n", "/a", "", HTTP_METHOD_OTHER, 0},
         {"HTTP/1.1 409 Conflict\r\nContent-Length: 2\r\n\r\n7\n", "", "7\n", HTTP_METHOD_OTHER, 409},
         {"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n" CHUNKED, "", "abc", HTTP_METHOD_OTHER, 200},
         {"HTTP/1.0 200 OK\r\n\r\nuntil the end", "", "until the end", HTTP_METHOD_OTHER, 200},
@@ -173,7 +174,8 @@ static void on_post(void *arg, uint64_t request_id, struct bytes path, struct by
 
 static int start_server(void **state)
 {
-    const struct http_handlers handlers = {on_get, *state != NULL ? on_post : NULL, "text/plain", NULL};
+    const struct http_handlers handlers = {
+        .get = on_get, .post = *state != NULL ? on_post : NULL, .content_type = "text/plain"};
     struct err err = {.code = 0};
     world.post_id = 0;
     (void)snprintf(world.directory, sizeof(world.directory), "/tmp/enfilade-http-XXXXXX");
@@ -293,7 +295,7 @@ static void a_new_connection_replaces_the_oldest(void **state)
 
 static void an_unusable_address_is_a_configuration_error(void **state)
 {
-    const struct http_handlers handlers = {on_get, NULL, "text/plain", NULL};
+    const struct http_handlers handlers = {.get = on_get, .content_type = "text/plain"};
     char missing[100];
     (void)state;
     (void)snprintf(missing, sizeof(missing), "%s/none/http", world.directory);

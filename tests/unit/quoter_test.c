@@ -50,7 +50,8 @@ static void fake_close(void *a)
     closed++;
 }
 
-static const struct attester_kind fake = {"fake", "a fake", "device", NULL, fake_open, fake_evidence, fake_close};
+static const struct attester_kind fake = {"fake", "a fake",  "device",      NULL,
+                                          false,  fake_open, fake_evidence, fake_close};
 
 static struct attesters *fakes(void)
 {

@@ -1,6 +1,7 @@
 # user_cases: workloads and approvers use `enfilade open` and `enfilade approve` together.
 import hashlib
 import json
+import os
 import re
 import signal
 
@@ -257,6 +258,46 @@ def the_library_waits_beyond_its_deadline(fx):
     finally:
         r.free()
         h.close()
+
+
+@case()
+def the_agent_and_run_serve_others_while_one_secret_waits(fx):
+    w = fx.w
+    (w.tmp / "agent.yaml").write_text(f"enfilade: agent/v1\nclient: {w.config()}\nsockets: sockets\n"
+                                      f"secrets: [{{name: single, users: [{os.geteuid()}]}}, {{name: pair, users: [{os.geteuid()}]}}]\n")
+
+    def start(*arguments):
+        fx.started.append(Running([BIN / "enfilade", *arguments], w.env))
+        return fx.started[-1]
+
+    def waiting_ids(program, count):
+        ids = []
+        while len(ids) < count:
+            ids += {program.says(r"request ([0-9a-f]{16}) waits")[1]} - set(ids)
+        return ids
+
+    def approve(id_):
+        until(lambda: id_ in fx.listed(), 5, "it is shown")
+        for who in ("alice", "bob"):
+            fx.approve(who, "yes", id_)
+
+    agent = start("agent", "--config", w.tmp / "agent.yaml")
+    agent.says("ready in")
+    first = start("agent", "get", "single", "--sockets", w.tmp / "sockets")
+    first_id, = waiting_ids(agent, 1)
+    second = start("agent", "get", "pair", "--sockets", w.tmp / "sockets")
+    while (second_id := waiting_ids(agent, 1)[0]) == first_id:
+        pass
+    approve(second_id)
+    second.opens()
+    assert first.process.poll() is None
+    approve(first_id)
+    first.opens()
+
+    run = start("run", "--config", w.config(), "--env", "A=single", "--env", "B=pair", "--", "sh", "-c", 'test "$A" = "$B" && printf %s "$A"')
+    for id_ in waiting_ids(run, 2):  # both wait before either is approved
+        approve(id_)
+    run.opens()
 
 
 @case()

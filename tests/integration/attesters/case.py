@@ -9,6 +9,8 @@ import tempfile
 import threading
 import unittest
 
+from fake_kernel import Guest
+
 TOP = pathlib.Path(__file__).resolve().parents[3]
 BIN = pathlib.Path(os.environ["ENFILADE_BIN"])
 BIND = bytes(range(100, 164))
@@ -38,6 +40,13 @@ class Case(unittest.TestCase):
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
 
+    def fake_guest(self):
+        """Later commands see a confidential VM whose host does not throttle reports."""
+        guest = Guest(self, self.dir / "guest")
+        guest.intervals.clear()
+        self.env |= guest.env
+        return guest
+
     def call(self, *words, code=0, says="", **more):
         done = subprocess.run([str(word) for word in words], capture_output=True, text=True,
                               env=self.env, cwd=self.dir, timeout=120, check=False, **more)
@@ -59,5 +68,5 @@ class Case(unittest.TestCase):
     def auto(self, **places):
         """An attester that looks at nothing of the machine that runs the test."""
         none = self.dir / "none"
-        return {"kind": "auto", "device": f"swtpm:path={none}", "tsm": none, "nsm": none,
-                "service": "none"} | places
+        return {"kind": "auto", "device": f"swtpm:path={none}", "tsm": none, "nsm": none, "sev_guest": none,
+                "attestation": none, "chain_service": "none", "service": "none"} | places

@@ -44,7 +44,39 @@ class Service(http.server.BaseHTTPRequestHandler):
     do_POST = do_GET
 
 
+class Issuers(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.asked.append(self.headers["Host"] + self.path)
+        self.wfile.write(sized(self.server.files[self.server.asked[-1]]))
+
+
 class Google(Case):
+    def test_the_chain_is_downloaded(self):
+        root_place, ca_place = "pki.goog/cloud_integrity/root.crt", "privateca-content-65d7-0000.storage.googleapis.com/141284c1/ca.crt"
+        chip, root = Chip(self), Authority("root", url=f"https://{root_place}")
+        ca, key = Authority("intermediate", root, url=f"http://{ca_place}"), chip.make_ak("ecc256:ecdsa-sha256:null")
+        chip.store(0x01c10002, der(ca.issue(key, "sign")))
+        chip.store(0x01c10003, bytes.fromhex("0023 000b 00050072 0000 0010 0018 000b 0003 0010 0000 0000"))
+        google = http.server.HTTPServer(("127.0.0.1", 0), Issuers)
+        google.asked, google.files = [], {ca_place: der(ca.certificate), root_place: pem(root.certificate)}
+        self.serve(google)
+        places = {"device": chip.tcti, "chain_service": f"127.0.0.1:{google.server_port}"}
+        gcp, chain = {"kind": "gcp"} | places, pem(ca.certificate) + pem(root.certificate)
+        self.assertEqual(files(self.evidence(gcp)[0])["intermediate.pem"], chain)
+        self.assertEqual(google.asked, [ca_place, root_place])
+        self.assertNotIn("intermediate.pem", files(self.evidence(gcp | {"chain_service": "none"})[0]))
+        self.evidence(gcp | {"chain": self.file(chain)})
+        self.assertEqual(len(google.asked), 2)
+        for google.files[ca_place], says in ((b"<html>", "holds no certificate"), (der(Authority("intermediate").certificate), "is not the issuer")):
+            self.evidence(gcp, code=4, says=says)
+        self.assertEqual(len(self.evidence(self.auto(**places))), 2)  # the enrolled key needs no chain
+        google.asked.clear()
+        for ca.url in ("http://other.test/ca.crt", "http://pki.goog.other.test/ca.crt", "http://pki.goog@other.test/", "http://pki.goog/a b"):
+            chip.erase(0x01c10002)
+            chip.store(0x01c10002, der(ca.issue(key, "sign")))
+            self.evidence(gcp, code=4, says="not at one of Google's URLs")
+        self.assertEqual(google.asked, [])
+
     def test_the_key_that_google_certifies(self):
         chip, root = Chip(self), Authority("root")
         ca = Authority("intermediate", root)

@@ -61,6 +61,7 @@ class Command(Case):
                 ("kill $$", 4, "signal 15"),
                 ("true", 4, "no evidence was produced"),
                 ("head -c 70000 /dev/zero >a; sleep 60", 2, "more than 64 KiB"),
+                ("mkdir $(seq 5); for n in *; do head -c 60000 /dev/zero >$n/a; done", 2, "255 KiB"),
                 ("head -c 40000 /dev/zero | tee a >b", 2, "its output"),
                 ("echo | tee $(seq 17)", 2, "16 files"),
                 ("mkdir $(seq 25); for n in *; do echo >$n/a; done", 2, "24 pieces"),
@@ -78,7 +79,7 @@ class Command(Case):
                                (shell("", device="x"), "device: not a key of kind command"),
                                (shell("", timeout_ms=60000), "timeout_ms"),
                                (shell("", formats=["sev"]), "no format 'sev'"),
-                               (self.auto(formats=["sgx"]), "kind auto cannot produce sgx"),
+                               (self.auto(formats=["nitrotpm"]), "kind auto cannot produce nitrotpm"),
                                ([self.auto()] * 4, "too many")):
             with self.subTest(says):
                 self.evidence(attester, code=2, says=says)

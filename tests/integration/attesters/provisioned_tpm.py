@@ -22,7 +22,9 @@ def pem(item):
 
 
 class Authority:
-    def __init__(self, name, issuer=None):
+    def __init__(self, name, issuer=None, url=None):
+        """Its certificates say that its own is at `url`."""
+        self.url = url
         self.key = ec.generate_private_key(ec.SECP256R1())
         self.name = x509.Name.from_rfc4514_string(f"CN={name}")
         self.certificate = (issuer or self).issue(self.key.public_key(), "certify", name=self.name)
@@ -37,6 +39,9 @@ class Authority:
         made = made.add_extension(x509.KeyUsage(*(usage == one for one in USAGES)), True)
         if not name:
             made = made.add_extension(x509.SubjectAlternativeName([maker]), True)
+        if self.url and name != self.name:
+            where = x509.AccessDescription(x509.AuthorityInformationAccessOID.CA_ISSUERS, x509.UniformResourceIdentifier(self.url))
+            made = made.add_extension(x509.AuthorityInformationAccess([where]), False)
         if purpose:
             purposes = x509.ExtendedKeyUsage([x509.ObjectIdentifier(purpose)])
             made = made.add_extension(purposes, False)

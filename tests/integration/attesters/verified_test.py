@@ -8,7 +8,8 @@ from cryptography import x509
 from case import BIND, NONCE, Case
 from provisioned_tpm import Authority, Chip, der, pem
 from cloud_test import REPORT_INDEX, Service, base64url, sized
-from fake_kernel import Guest, table
+from fake_kernel import table
+from fake_nitrotpm import NitroTpm
 
 from evidence_cases import CA, NOW, made, verify
 from fake_evidence import every
@@ -22,7 +23,7 @@ class Verified(Case):
         self.assertEqual(said["reason"], "ok", said)
 
     def test_by_the_kernel(self):
-        guest, snp = Guest(self), made("snp")
+        guest, snp = self.fake_guest(), made("snp")
         auto = self.auto(tsm=guest.tsm, nsm=guest.nsm)
         ask, ark = (der(x509.load_pem_x509_certificate(snp[part]))
                     for part in ("intermediate.pem", "root_ark.pem"))
@@ -36,6 +37,14 @@ class Verified(Case):
         guest.nsm.touch()
         guest.module = lambda nonce: made("nitro", nonce)["attestation.cbor"]
         self.accepted(auto, "nitro", BIND, every.anchors(CA, "nitro"))
+        tpm = NitroTpm(self, guest, lambda nonce: made("nitrotpm", nonce)["attestation.cbor"])
+        self.accepted({"kind": "nitrotpm", "device": tpm.path}, "nitrotpm", BIND, every.anchors(CA, "nitrotpm"))
+        guest.provider, guest.firmware = None, lambda entry: made("snp", entry.inblob)["report.bin"]
+        guest.sev_guest.touch()
+        self.accepted(auto | {"sev_guest": guest.sev_guest}, "snp", BIND, {})
+        guest.attestation.mkdir()
+        guest.firmware = lambda entry: made("sgx", entry.inblob)["quote.bin"]
+        self.accepted(auto | {"attestation": guest.attestation}, "sgx", BIND, every.intel.collateral(CA, is_tdx=False) | every.anchors(CA, "sgx"))
 
     def test_by_azure(self):
         chip, service = Chip(self), http.server.HTTPServer(("127.0.0.1", 0), Service)

@@ -71,6 +71,13 @@ class Disks(unittest.TestCase):
         self.do("cryptsetup", "open", "--test-passphrase", "--key-slot=1", "--key-file=-", image, stdin=passphrase)
         for secret in (passphrase, SECRETS["disk"], base64.urlsafe_b64encode(SECRETS["disk"])[:40]):
             self.assertNotIn(secret, image.read_bytes())
+        self.do("clevis", "luks", "regen", "-q", "-d", image, "-s", "1")
+        renewed = self.do("clevis", "luks", "pass", "-d", image, "-s", "1").out.encode()
+        self.assertNotEqual(renewed, passphrase)
+        self.do("cryptsetup", "open", "--test-passphrase", "--key-slot=1", "--key-file=-", image, stdin=renewed)
+        shared = '{"t":2,"pins":{"enfilade":[{"secret":"disk"},{"secret":"disk"}]}}'
+        self.do("clevis", "luks", "bind", "-y", "-k", key, "-d", image, "sss", shared)
+        self.assertEqual(self.do("clevis", "luks", "list", "-d", image).out, f"1: enfilade '{PIN.replace(' ', '')}'\n2: sss '{shared}'\n")
         self.env["ENFILADE_CONFIG"] = str(self.variant(r"\Z", 'source: "192.0.2.1"\ndeadline_s: 1\n'))  # an address that we lack
         self.addCleanup(self.env.update, ENFILADE_CONFIG=str(self.client))
         self.do("clevis", "luks", "pass", "-d", image, "-s", "1", code=1)

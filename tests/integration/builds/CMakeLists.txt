@@ -10,6 +10,7 @@ set(env ${SHIFT} ENFILADE_TYPE=${CMAKE_BUILD_TYPE} ENFILADE_LONG=${LONG} ENFILAD
 enf_test(builds.linking PYTHON linking_test.py LABELS embedding TIMEOUT 400 ENV ${env})
 enf_test(builds.python PYTHON python_test.py LABELS embedding TIMEOUT 400 ENV ${env})
 enf_test(builds.go PYTHON go_test.py LABELS embedding TIMEOUT 900 ENV ${env})
+enf_test(builds.install PYTHON install_test.py LABELS embedding TIMEOUT 600 PROPERTIES SKIP_RETURN_CODE 77)
 if(LONG)
   enf_test(builds.rebuild PYTHON rebuild_test.py LABELS embedding TIMEOUT 3600 ENV ${env})
 endif()

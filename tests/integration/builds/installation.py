@@ -22,6 +22,7 @@ EXAMPLE = TOP / "deploy/examples/workload.c"
 GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]
 # What the node and the helpers need beyond a workload.
 NOT_FOR_CLIENTS = ("lmdb", "libp11", "p11-kit-1", "libcurl", "xmlsec1-openssl", "cmocka")
+OTHER_KEY_TYPES = ("p384", "ed25519", "rsa2048")
 
 
 def must(*command, env=None, cwd=None, seconds=60):
@@ -104,18 +105,21 @@ class Installed(unittest.TestCase):
 
     @classmethod
     def keys(cls):
-        """-> (a client.yaml that knows the keys "sign" and "decrypt" in n3's token, {name: its public half})"""
+        """Creates the P-256 keys "sign" and "decrypt" and one key of each of OTHER_KEY_TYPES in n3's token.
+
+        Returns a client.yaml that knows them, and the public key for each name."""
         net, text, publics = cls.w.net, cls.w.config().read_text(), {}
         owner = re.search(r"owner: (\S+)", text)[1]
-        cls.w.run("document", "status", "--network", net, "--level", 2)
-        for use in ("sign", "decrypt"):
-            id_, public = os.urandom(16).hex(), cls.tmp / f"{use}.pem"
-            made = cls.w.token_key("n3", id_, use)
+        cls.w.run("document", "status", "--network", net, "--level", 3)
+        for name in ("sign", "decrypt", *OTHER_KEY_TYPES):
+            use, kind = ("sign", name) if name in OTHER_KEY_TYPES else (name, "p256")
+            id_, public = os.urandom(16).hex(), cls.tmp / f"{name}.pem"
+            made = cls.w.token_key("n3", id_, use, "--type", kind)
             assert made.code == 0, made.err
             public.write_text(made.out)
             cls.w.seal("--use", use, "--public-key", public, id_=id_, out=net / f"client/documents/envelope-{id_}.note")
-            text = re.sub(r"(?m)^operations:.*\n", rf"\g<0>  - {{name: {use}, operation: unlock, envelope: '{id_}', owner: {owner}}}\n", text)
-            publics[use] = serialization.load_pem_public_key(public.read_bytes())
+            text = re.sub(r"(?m)^operations:.*\n", rf"\g<0>  - {{name: {name}, operation: unlock, envelope: '{id_}', owner: {owner}}}\n", text)
+            publics[name] = serialization.load_pem_public_key(public.read_bytes())
         cls.w.config("keys").write_text(text)
         return cls.w.config("keys"), publics
 

@@ -22,7 +22,7 @@ import weakref
 from concurrent.futures import ThreadPoolExecutor
 
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, utils
+from cryptography.hazmat.primitives.asymmetric import ec, padding, utils
 
 import installation
 from installation import must, world
@@ -150,6 +150,9 @@ class Python(installation.Installed):
             blocking = client.sign("sign", digest), client.decrypt("decrypt", jwe), client.public_key("sign", enfilade.Key.SIGN)
             self.assertRaises(enfilade.UsageError, client.sign, "sign", b"short")
             self.assertRaises(TypeError, client.sign, "sign", 32)
+            publics["ed25519"].verify(client.sign("ed25519", b"a release"), b"a release")
+            for pss, scheme in ((False, padding.PKCS1v15()), (True, padding.PSS(padding.MGF1(hashes.SHA256()), len(digest)))):
+                publics["rsa2048"].verify(client.sign("rsa2048", digest, pss=pss), b"a release", scheme, hashes.SHA256())
         for signature, plain, public in (blocking, asyncio.run(awaited())):
             der = utils.encode_dss_signature(int.from_bytes(signature[:32]), int.from_bytes(signature[32:]))
             publics["sign"].verify(der, b"a release", ec.ECDSA(hashes.SHA256()))

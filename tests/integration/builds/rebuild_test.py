@@ -22,7 +22,7 @@ class Whole(installation.Installed):
         must("cmake", "--build", build, seconds=BUILD_S)
         must("cmake", "--install", build, "--prefix", prefix, "--strip")
         program, library = prefix / "bin/enfilade", next(prefix.rglob("libenfilade.so"))
-        self.assertEqual([file.name for file in prefix.glob("*bin/enfilade*")], ["enfilade"])
+        self.assertEqual(sorted(file.name for file in prefix.glob("*bin/enfilade*")), ["enfilade", "enfilade-gpu-evidence"])
         self.assertEqual(must(program, "open", "unlock", "--config", self.w.config()), "open sesame")
         workload = self.tmp / "workload"
         flags = must("pkg-config", "--static", "--cflags", "--libs", library.parent / "pkgconfig/enfilade.pc").split()

@@ -69,7 +69,7 @@ def schema(folder, word):
         files = [*TOP.glob("common/factors/*.c"), *TOP.glob("common/evidence/**/*.c")]
         text += "".join(file.read_text() for file in files)
     tables = re.findall(r"(?s)cyaml_schema_field_t \w+\[[^]]*\] = \{(.*?)\};", text)
-    keys = {key for table in tables for key in re.findall(r"[A-Z]\(\s*\"?([a-z_]+)\"?\s*[,)]", table)}
+    keys = {key for table in tables for key in re.findall(r"[A-Z]\(\s*\"?([a-z_][a-z0-9_]*)\"?\s*[,)]", table)}
     keys |= set(re.findall(r"(?m)^const struct factor_type (\w+)_factor =", text))
     enums = re.findall(r"(?s)cyaml_strval_t \w+\[\] = \{(.*?)\};", text)
     return keys, {word for enum in enums for word in re.findall(r"\{\"(\w+)\"", enum)}

@@ -88,7 +88,7 @@ class Commands(unittest.TestCase):
             place = folder(made("tpm2", banks=((32, sum(1 << pcr for pcr in pcrs)),)))
             return run("policy", "reference", "--trust-given", "--from", place).stdout
         self.assertIn("# warning: no boot PCR", factor(14))
-        self.assertIn("# warning: PCR 16 proves nothing", factor(4, 7, 16))
+        self.assertIn("# PCR 16 is left out: software can reset it", factor(4, 7, 16))
         self.assertRegex(factor(4, 7, 11), r"index: 11.*\n$")
 
     def test_the_manual_has_every_key_caveat_and_reason(self):
@@ -102,8 +102,10 @@ class Commands(unittest.TestCase):
 class Vendors(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.asked.append(self.path)
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        request = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         body = self.server.answers.get(self.path)
+        if request:
+            body = next(response for serial, response in body.items() if serial in request)
         self.send_response(self.server.statuses.pop() if self.server.statuses else 200 if body else 404)
         for header in (("TCB-Info-Issuer-Chain", urllib.parse.quote(self.server.chain)), ("Retry-After", 1), ("Location", "/elsewhere")):
             self.send_header(*header)
@@ -130,7 +132,9 @@ class Fetching(unittest.TestCase):
             f"/vcek/v1/Turin/{amd.CHIP[:8].hex()}?fmcSPL=1&blSPL=2&teeSPL=3&snpSPL=4&ucodeSPL=81": snp["leaf.der"],
             "/IntelSGXRootCA.der": tdx["root_ca_crl.der"], "/sgx/certification/v4/pckcrl?ca=platform&encoding=der": tdx["pck_crl.der"],
             "/tdx/certification/v4/qe/identity": tdx["qe_identity.json"],
-            f"/tdx/certification/v4/tcb?fmspc={intel.FMSPC.hex()}": tdx["tcb_info.json"], "/": gpu.collateral(self.ca)["ocsp.der"]}
+            f"/tdx/certification/v4/tcb?fmspc={intel.FMSPC.hex()}": tdx["tcb_info.json"],
+            "/": {self.ca.serial(key): gpu.response(self.ca, gpu.device_chain(self.ca)[i:])
+                  for i, key in enumerate(("p384 GH100 A01 GSP BROM#0", gpu.PROVISIONER, gpu.IDENTITY))}}
         threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True).start()
         self.addCleanup(self.server.server_close)
         self.addCleanup(self.server.shutdown)
@@ -142,8 +146,8 @@ class Fetching(unittest.TestCase):
 
     def test_what_is_fetched_completes_the_evidence(self):
         done = self.fetch(*self.evidence, "snp")
-        self.assertEqual((done.returncode, len(json.loads(done.stdout))), (0, 4), done.stderr)
-        self.assertEqual(sorted(self.server.asked), sorted(self.server.answers))
+        self.assertEqual((done.returncode, len(json.loads(done.stdout))), (0, 6), done.stderr)
+        self.assertEqual(sorted(self.server.asked), sorted([*self.server.answers, "/", "/"]))
         for name, place in self.evidence.items():
             said = verify(name, place, "--collateral", self.out, program=TEST_BIN / "enfilade")
             self.assertEqual((said["text"], said["caveats"]), ("", []))
@@ -163,8 +167,8 @@ class Fetching(unittest.TestCase):
     def test_it_waits_when_asked_and_follows_no_redirect(self):
         self.server.statuses += [429, 302]
         done = self.fetch("tdx", "nvidia")
-        self.assertEqual((done.returncode, len(json.loads(done.stdout))), (4, 1), done.stderr)
-        self.assertEqual(self.server.asked, ["/IntelSGXRootCA.der", "/", "/"])
+        self.assertEqual((done.returncode, len(json.loads(done.stdout))), (4, 3), done.stderr)
+        self.assertEqual(self.server.asked, ["/IntelSGXRootCA.der", "/", "/", "/", "/"])
 
 
 unittest.main()

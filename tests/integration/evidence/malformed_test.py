@@ -45,8 +45,8 @@ def evidence():
     yield "psa", made("psa", protected=cbor2.dumps({1: -7, 2: [99]})), "critical headers"
     yield "psa", made("psa", claims={2399: [{5: bytes(32)}]}), "has no measurement"
 
-    yield "snp", made("snp", version=1), "version is not 2 to 5"
-    yield "snp", made("snp", version=6), "version is not 2 to 5"
+    yield "snp", made("snp", version=1), "unsupported version 1"
+    yield "snp", made("snp", version=33), "unsupported version 33"
     yield "snp", made("snp", vlek=True, extensions=lambda listed: listed[:-1]), "names no provider"
 
     with unittest.mock.patch.object(intel, "pck_extension", lambda: (intel.OID, pki.seq())):

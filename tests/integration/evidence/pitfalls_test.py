@@ -524,7 +524,7 @@ class Nvidia(Case):
         ca, policy = pki.Ca(every.ORGANISATION), file(f"evidence: {{format: nvidia, {self.named}}}")
         for reason, changes in (("ok", {}), ("revocation", {"revoked": True}), ("collateral", {"valid": PAST}),
                                 ("collateral", {"usage": "1.3.6.1.5.5.7.3.1"})):
-            items = file(pki.pack(("nvidia", gpu.collateral(ca, **changes))))
+            items = file(pki.pack(("nvidia", gpu.collateral(ca, **changes)), *gpu.items(ca, devices=[0])[1:]))
             said = verify("nvidia", folder(made("nvidia", ca=ca)), "--policy", policy, "--collateral", items, program=TEST_BIN / "enfilade")
             self.assertEqual(said["reason"], reason, said["text"])
 

@@ -1,9 +1,10 @@
 # samples_test: published evidence from real hardware gets the expected verdict and claims.
 import json
+import statistics
 import sys
 import unittest
 
-from evidence_cases import VECTORS, file, folder, parts_of, run, samples, verify
+from evidence_cases import VECTORS, file, folder, made, parts_of, run, samples, verify
 
 # verdict: the reason without these options; with them it is accepted
 CONDITIONS = {"reject-if-vmpl0-required": ("vmpl", "--allow-vmpl", "1"), "accept-signature-only": ("collateral", "--no-collateral"),
@@ -108,6 +109,12 @@ class Samples(unittest.TestCase):
         for altered in (xml.replace(b'active="True"', b'active="False"', 1), b"<!DOCTYPE a>" + xml, xml[:-9], xml.replace(b'URI=""', b'URI="#a"')):
             self.assertEqual(verify("nvidia", folder({**parts, "rim_0.xml": altered}), at=at)["reason"], "manifest")
         self.assertEqual(verify("nvidia", place, at=4000000000)["reason"], "manifest")
+
+    def test_generated_evidence_is_as_large_as_the_real_thing(self):
+        for name, part in (("snp", "report.bin"), ("snp", "leaf.der"), ("tdx", "quote.bin"), ("sgx", "quote.bin"), ("nitro", "attestation.cbor"),
+                           ("azure", "hcl_report.bin"), ("nvidia", "report.bin"), ("nvidia", "chain.pem")):
+            real = statistics.median_low((place / part).stat().st_size for kind, place, _ in samples() if kind == name and (place / part).exists())
+            self.assertGreater(len(made(name)[part]), 0.95 * real, (name, part))
 
 
 if not samples():

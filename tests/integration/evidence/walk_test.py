@@ -87,6 +87,9 @@ class Walk(unittest.TestCase):
                   self.w.net / "keys/owner-dba.pem", "--in", self.w.dir / "weights", "--out", self.w.dir / "envelope.note", config="gpus")
         self.must("network", "publish", self.w.net, self.w.dir / "envelope.note")
         self.assertEqual(self.must("open", "gpus", config="gpus"), "weights")
+        has(0, 1, 8)  # below level 3, the collateral that release 0.2 fetched is enough
+        self.assertEqual(self.must("open", "gpus", config="gpus"), "weights")
+        world.until(lambda: "nvidia-" in self.must("collateral", "missing", config="client"), 60, "the GPU's missing response is noted")
         has(0, 1, 1)
         self.assertIn("2 of 3 devices", self.explained("gpus", "gpus"))
         has(0, 1, 2, formats="nvidia")

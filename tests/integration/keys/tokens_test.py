@@ -91,6 +91,27 @@ class Ceremony(unittest.TestCase):
                 self.node(kind, profile)
                 self.assertNotEqual(self.makes("sign"), self.makes("decrypt"))
 
+    def test_other_types_where_the_token_has_them(self):
+        for kind, profile, types in (("softhsm", 1, ("ed25519",)), ("nss", 2, ("p384", "rsa2048")), ("like-luna", 2, ("ed25519",))):
+            self.node(kind, profile)
+            for key_type in types:
+                with self.subTest(kind=kind, type=key_type):
+                    done = self.key("sign", "--type", key_type)
+                    self.assertIn("has made", done.err)
+                    self.assertEqual(self.key("sign").out, done.out)
+                    self.assertIn("has removed", self.key("sign", "--remove").err)
+                    self.assertIn("does not have", self.key("sign", "--remove").err)
+
+    def test_a_missing_type_is_named_and_a_faulty_signature_is_discarded(self):
+        self.node("like-nshield", 1)
+        self.token.begin("faulty-signatures")
+        for key_type in ("rsa2048", "ed25519"):
+            self.assertIn("was discarded", self.key("sign", "--type", key_type).err)
+        self.token.begin("no-ed25519")
+        done = self.key("sign", "--type", "ed25519")
+        self.assertEqual((done.code, done.out, self.kept()), (2, "", {}), done.err)
+        self.assertIn("cannot generate a key of type ed25519", done.err)
+
     def test_a_token_without_plain_ecdh_signs_and_cannot_decrypt(self):
         self.node("like-luna", 2)
         self.makes("sign")

@@ -1,10 +1,13 @@
 #!/usr/bin/python3
 # embedded_test: tests libenfilade and the commands built on it when something hangs, comes late, changes or is cancelled.
 """README.md lists the negative controls."""
+import concurrent.futures
+import contextlib
 import ctypes
 import json
 import os
 import resource
+import shutil
 import signal
 import socket
 import subprocess
@@ -27,7 +30,7 @@ def setUpModule():
     w = world.World("embedded", mirrors=False)
     secrets = ExtraSecrets(w)
     unittest.addModuleCleanup(w.close)
-    for name, secret in (("small", SMALL), ("large", LARGE), ("huge", HUGE), ("changing", b"first")):
+    for name, secret in (("small", SMALL), ("large", LARGE), ("huge", HUGE), ("changing", b"first"), ("passing", b"first")):
         secrets.seal(name, secret)
     secrets.seal("eastern", SMALL, more=", needs: {avoid_regions: [west]}")
 
@@ -123,11 +126,37 @@ class Requests(Case):
         self.freeze_nodes()
         result = self.timed(0.7, lambda: self.done(h, "deadline", deadline=700).result)
         self.assertTrue(result.retry)
-        first = self.request(h, "large")
-        self.assertEqual(self.timed(0, first.start), "pending")
-        self.assertIn(b"busy with 'large'", self.timed(0.3, lambda: self.done(h, "deadline", deadline=300).result.text))
+        stuck = [self.request(h, "large") for _ in range(4)]  # as many as one secret may have
+        self.assertEqual([self.timed(0, r.start) for r in stuck], ["pending"] * 4)
+        self.assertIn(b"busy with 'large'", self.timed(0.3, lambda: self.done(h, "deadline", "large", deadline=300).result.text))
         self.timed(0, h.close)
-        self.assertEqual(self.timed(0, first.finish), "cancelled")
+        self.assertEqual([self.timed(0, r.finish) for r in stuck], ["cancelled"] * 4)
+
+    def stuck_request(self, h, name):
+        """Starts a request that hangs in reading its chain. Returns the function that ends it."""
+        pipe = w.tmp / f"{name}.chain"
+        os.mkfifo(pipe)
+        r = self.request(h, chain=pipe, deadline=600_000)
+        r.start()
+
+        def has_reader():
+            with contextlib.suppress(OSError):
+                return open(os.open(pipe, os.O_WRONLY | os.O_NONBLOCK), "wb")
+        writer = world.until(has_reader, 10, "the request reads its chain")
+        self.addCleanup(writer.close)
+        return lambda: (writer.close(), r.finish())
+
+    def test_a_request_passes_one_that_hangs_and_both_threads_know_what_it_saw(self):
+        own = w.tmp / "stateless"
+        subprocess.run(["cp", "-r", secrets.documents, own], check=True)
+        h = self.open(variant(w, "stateless", "", "documents: documents\nstate: state\n", f"documents: {own}\n"))
+        end = self.stuck_request(h, "first")
+        secrets.seal("passing", b"second", 2)
+        newer = shutil.copy(secrets.documents / f"envelope-{secrets.ids['passing']}.note", own / "newer.note")
+        self.done(h, name="large")  # reads the new file, but shows it to no node
+        os.unlink(newer)  # so the first thread can learn of it only from the second
+        end()
+        self.assertEqual(self.done(h, name="passing").take()[:2], (b"second", 2))
 
     def test_another_thread_cancels(self):
         h = self.open()
@@ -160,6 +189,28 @@ class Requests(Case):
         r.set("observer", observer, None)
         self.assertEqual((r.perform(), r.granted(), r.take()), ("cancelled", ["n1"], None))
         self.assertEqual(counted("releases"), before + 1)
+
+    def test_the_observers_of_blocking_calls_take_turns(self):
+        h, inside, counts = self.open(), [], []
+
+        @libenfilade.OBSERVER
+        def observer(*_):
+            inside.append(None)
+            time.sleep(0.2)  # in which the other walk makes a visit
+            counts.append(len(inside))
+            inside.pop()
+        requests = [self.request(h, name, observer=(observer, None), deadline=1000 * world.LONG_S) for name in ("small", "large")]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            self.assertEqual(list(pool.map(libenfilade.Request.perform, requests)), ["ok", "ok"])
+        self.assertEqual(set(counts), {1})
+
+    def test_requests_for_one_descriptor_write_in_their_order(self):
+        h, (reading, writing) = self.open(), os.pipe()
+        requests = [self.request(h, name, output=ctypes.c_int(writing), deadline=1000 * world.LONG_S) for name in ("huge", "large", "small")]
+        os.close(writing)
+        self.assertEqual([r.start() for r in requests], ["pending"] * 3)
+        with open(reading, "rb") as stream:
+            self.assertTrue(stream.read() == HUGE + LARGE + SMALL)
 
     def test_long_secrets_are_streamed(self):
         h = self.open()
@@ -300,7 +351,8 @@ class Hosts(Case):
                          [untouched, "opened: dumpable 1, core 0", "ok, 512 kB locked", "again: usage"])
         self.assertEqual(self.host("process", "large", locked=65536, ALLOW="6", LOCKED="0")[1:3],
                          [f"opened: dumpable 1, core {core}", "ok, 0 kB locked"])
-        self.assertIn("LimitMEMLOCK", self.host("process", locked=65536)[-1])
+        self.assertEqual(self.host("process", locked=65536)[-1], "ok, 32 kB locked")
+        self.assertIn("LimitMEMLOCK", self.host("process", locked=16384)[-1])
         self.assertIn("power of two", self.host("process", ALLOW="0", LOCKED="1000000")[0])
 
     def test_many_long_secrets(self):

@@ -97,10 +97,11 @@ class Net:
         return line
 
     def held(self, kind, node="n1"):
-        """Returns the node's newest document of this type."""
+        """Returns the node's newest document of this type, or "" while a new root has retired that document's signer."""
         with self.line(node) as line:
             want = {"type": kind, "name": self.w.policy_name if kind == "policy" else ""}
-            return line.get("GetDocuments", {"wants": [want]}, "Documents")["notes"][-1]["text"].decode()
+            notes = line.get("GetDocuments", {"wants": [want]}, "Documents")["notes"]
+            return notes[-1]["text"].decode() if notes else ""
 
     def everywhere(self, kind, condition, seconds=10):
         until(lambda: all(condition(self.held(kind, node)) for node in self.w.entries), seconds, f"all nodes have the {kind}")

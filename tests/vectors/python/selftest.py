@@ -125,7 +125,7 @@ class Proto(Case):
         values = {"type": 4, "index": 1 << 40, "time_ms": 5, "walk_id": b"w" * 16, "code": 34, "policy_hash": b"",
                   "evidence": b"", "subject": b"", "secret": b"", "link_hash": b"", "response_hash": b"", "count": 2,
                   "document_hash": b"d" * 32, "root": b"", "items": [], "minimum": 0, "size": 0, "release": "",
-                  "approvers": []}
+                  "approvers": [], "builds": []}
         self.assertEqual(proto.entry_read(proto.pack("Entry", values)), values)
         items = [{"node": name, "size": 7, "root": b"r" * 32, "note": b""} for name in ("n1", "n10", "n2")]
         values.update(type=7, code=0, count=0, document_hash=b"", root=b"t" * 32, items=items)

@@ -151,19 +151,22 @@ func TestIntoAPipe(t *testing.T) {
 
 func TestKeysThatStayInTheHSM(t *testing.T) {
 	client := open(t, "KEYS")
-	signer, err := client.Signer(background, "sign", patiently)
-	if err != nil {
-		t.Fatal(err)
+	for algorithm, name := range map[x509.SignatureAlgorithm]string{x509.ECDSAWithSHA256: "sign", x509.ECDSAWithSHA384: "p384",
+		x509.PureEd25519: "ed25519", x509.SHA512WithRSA: "rsa2048", x509.SHA256WithRSAPSS: "rsa2048"} {
+		signer, err := client.Signer(background, name, patiently)
+		if err != nil {
+			t.Fatal(algorithm, err)
+		}
+		draft := &x509.Certificate{SerialNumber: big.NewInt(1), IsCA: true, BasicConstraintsValid: true, SignatureAlgorithm: algorithm}
+		der, err := x509.CreateCertificate(rand.Reader, draft, draft, signer.Public(), signer)
+		if err != nil {
+			t.Fatal(algorithm, err)
+		}
+		if certificate, err := x509.ParseCertificate(der); err != nil || certificate.CheckSignatureFrom(certificate) != nil {
+			t.Fatal("the certificate does not hold", algorithm, err)
+		}
 	}
-	draft := &x509.Certificate{SerialNumber: big.NewInt(1), IsCA: true, BasicConstraintsValid: true}
-	der, err := x509.CreateCertificate(rand.Reader, draft, draft, signer.Public(), signer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if certificate, err := x509.ParseCertificate(der); err != nil || certificate.CheckSignatureFrom(certificate) != nil {
-		t.Fatal("the certificate does not hold", err)
-	}
-	_, err = client.Sign(background, "sign", nil)
+	_, err := client.Sign(background, "sign", nil)
 	is(t, err, enfilade.ErrUsage)
 	secret, err := client.Decrypt(background, "decrypt", []byte(os.Getenv("JWE")), patiently)
 	if err != nil {

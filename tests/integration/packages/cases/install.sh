@@ -32,7 +32,13 @@ for file in {node,tokend,client,spec}.yaml; do
     ls /usr/share/man/man5/enfilade-$file.5.gz /usr/share/doc/enfilade/examples/$file
 done
 ls /usr/share/enfilade/monitoring/{alerts.yml,prometheus.yml,dashboard.json}
-apt-get purge enfilade-node enfilade-disks enfilade
+apt-get install ./libenfilade0_*.deb ./enfilade-bridge_*.deb
+echo 'ARGUMENTS=kms --socket /run/enfilade-bridge/kms/socket --key shop/kubernetes' >/etc/enfilade/bridge/kms.conf
+systemctl start enfilade-bridge@kms || : # its confinement lets it come as far as its configuration
+eventually sh -c 'journalctl -u enfilade-bridge@kms | grep /etc/enfilade/client.yaml'
+systemctl reset-failed enfilade-bridge@kms
+rm -d /etc/enfilade/bridge/kms.conf /var/lib/enfilade-agent
+apt-get purge enfilade-bridge libenfilade0 enfilade-node enfilade-disks enfilade
 test -z "$(find /etc /usr /var/lib -name '*enfilade*')"
 S
 

@@ -101,6 +101,27 @@ for name in c1 n1 n2 n3 n4; do
     is_settled $name
 done
 
+# The bridge and the collateral timer do their work in their confinement.
+on people <<<'apt-get install ./libenfilade0_*.deb ./enfilade-bridge_*.deb'
+run frank 'enfilade-bridge key shop/sops'
+on web-1 <<'S'
+apt-get install ./libenfilade0_*.deb ./enfilade-bridge_*.deb
+(umask 077; echo 0123456789abcdef >/etc/enfilade/bridge/token)
+echo 'ARGUMENTS=vault --listen 127.0.0.1:8210 --token-file /etc/enfilade/bridge/token --key shop/sops' >/etc/enfilade/bridge/sops.conf
+systemctl enable --now enfilade-bridge@sops
+exec 4<>/dev/tcp/127.0.0.1/8210
+printf 'PUT /v1/transit/encrypt/shop/sops HTTP/1.1\r\nX-Vault-Token: 0123456789abcdef\r\nContent-Length: 20\r\n\r\n{"plaintext":"aGk="}' >&4
+grep '"ciphertext":"vault:v' <&4
+systemctl reload enfilade-bridge@sops
+eventually sh -c 'journalctl -u enfilade-bridge@sops | grep "dropped all keys"'
+test "$(systemctl show -P NRestarts enfilade-bridge@sops)" = 0
+S
+on c1 <<'S'
+echo "OPTIONS=$(printf -- '--url=%s=http://127.0.0.1:9 ' amd intel intel-root nvidia nvidia-rim)" >/etc/enfilade/collateral.env
+systemctl start enfilade-collateral
+test -z "$(journalctl -u enfilade-collateral -o cat | grep -E '^enfilade(-collateral)?: ' || :)"
+S
+
 run n1 'enfilade node rotate identity'
 admit_again n1
 

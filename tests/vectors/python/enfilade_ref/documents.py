@@ -130,6 +130,14 @@ def window_check(window, path):
     need(window["from"] != window["to"], "format", f"{path}: empty window")
 
 
+SPIFFE_PATTERN = matching(r"(?=.{0,255}$)spiffe://[a-z0-9._-]+(?=/)(/(?!\.\.?(/|$))[A-Za-z0-9._-]+)*(/\*)?")
+
+
+def device_patterns(value, path):
+    has_spiffe = any(":" in pattern for pattern in sequence(text, 1, 64)(value, path))
+    return sequence(SPIFFE_PATTERN if has_spiffe else device_pattern, 1, 64)(value, path)
+
+
 def device_pattern(value, path):
     name(text(value, path).replace("*", "x", 1), path)
     return value
@@ -148,7 +156,7 @@ APPROVALS = mapping({"count": COUNT, "of": name, "text": strict.words(200), "wit
                     {"standing": mapping({"uses": number(1, 1000000), "lifetime_s": number(1, 90 * 86400)})})
 VOUCHED = mapping({"count": COUNT, "by": sequence(vkey, 1, 16, unique=lambda key: key.public)}, check=vouched_check)
 LEAVES = {"evidence": reference_values.evidence, "device": one_of("enrolled"), "network": NETWORK, "time": TIME, "quota": QUOTA,
-          "approvals": APPROVALS, "device_name": mapping({"patterns": sequence(device_pattern, 1, 64)}),
+          "approvals": APPROVALS, "device_name": mapping({"patterns": device_patterns}),
           "device_ca": mapping({"sha256": sequence(HASH, 1, 16)}), "vouched": VOUCHED}
 
 
@@ -542,7 +550,7 @@ def check_status_follows(status, previous, root):
     frozen = lambda items: {tuple(sorted((k, v) for k, v in item.items() if v is not None)) for item in items}
     dropped = (frozen(previous["revocations"]) - frozen(status["revocations"])) | (
         frozen(previous["halts"]) - frozen(status["halts"]))
-    for kind in ("approver", "standing-approval"):
+    for kind in ("approver", "standing-approval", "build", "pcr11"):
         dropped |= previous.revoked(kind) - status.revoked(kind)
     named = {(item["type"], item.get("name")): item["version"] for item in status["documents"]}
 

@@ -1,0 +1,12 @@
+# enfilade-bridge, alone and with the real programs that use it.
+if(NOT TARGET enfilade-bridge)
+  return()
+endif()
+enf_test(bridge.api PYTHON api_test.py TIMEOUT 600)
+if(NOT SANITIZE)
+  enf_test(bridge.approvals PYTHON approvals_test.py TIMEOUT 600)
+  enf_test(bridge.keys PYTHON keys_test.py TIMEOUT 600)
+  foreach(name vault mariadb kubernetes)
+    enf_test(bridge.${name} PYTHON ${name}_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
+  endforeach()
+endif()

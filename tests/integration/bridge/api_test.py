@@ -1,0 +1,249 @@
+#!/usr/bin/python3
+# api_test: the bridge's two APIs, its checks of callers, and how long it keeps keys and denials.
+import base64
+import contextlib
+import json
+import os
+import re
+import tempfile
+import unittest
+
+import bridges
+import world
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+KEY, OTHER = "shop/k", "shop/other"
+ENCRYPT, DECRYPT = f"/v1/transit/encrypt/{KEY}", f"/v1/transit/decrypt/{KEY}"
+HELLO = {"plaintext": "aGVsbG8="}
+TOKEN = "0123456789abcdef0123"
+NOBODY = 65534
+
+
+class Api(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.site = site = bridges.Site("bridge-api")
+        cls.addClassCleanup(site.close)
+        cls.id, cls.other_id = site.new_key(KEY), site.new_key(OTHER)
+        cls.value = world.execute([world.BIN / "enfilade", "open", KEY], site.env).out
+        cls.key = bytes.fromhex(cls.value.split("\n")[2])
+
+    def start(self, *options, command="vault"):
+        bridge = self.site.start(command, *([] if "--listen" in options or "--socket" in options else ["--socket", "s"]), "--key", KEY, *options)
+        self.addCleanup(bridge.stop)
+        return bridge
+
+    def refused(self, answer, status, text):
+        self.assertEqual(answer[0], status, answer)
+        self.assertRegex(answer[1]["errors"][0], text)
+        return answer[1]["errors"][0]
+
+    def token_file(self, text=TOKEN + "\n", mode=0o640):
+        path = self.site.home / "token"
+        path.write_text(text, encoding="utf-8")
+        path.chmod(mode)
+        return path
+
+    def test_ciphertexts_have_the_documented_format(self):
+        bridge = self.start()
+        for plain in (b"", b"x", os.urandom(65536)):
+            prefix, version, text = bridge.encrypt(KEY, plain).split(":")
+            data = base64.b64decode(text)
+            self.assertEqual((prefix, version, AESGCM(self.key).decrypt(data[:12], data[12:], KEY.encode())), ("vault", f"v{self.id}", plain))
+            self.assertEqual(bridge.decrypt(KEY, f"vault:{version}:{text}"), plain)
+        self.assertNotEqual(bridge.encrypt(KEY, b"x"), bridge.encrypt(KEY, b"x"))
+
+    def test_bad_requests(self):
+        self.site.put("shop/password", b"hunter2")
+        bridge = self.start("--key", OTHER, "--key", "shop/password")
+        good = bridge.encrypt(KEY, b"hello")
+        head, _, text = good.rpartition(":")
+        data = base64.b64decode(text)
+        for at in range(len(data)):
+            altered = base64.b64encode(data[:at] + bytes([data[at] ^ 1]) + data[at + 1:]).decode()
+            self.refused(bridge.ask("PUT", DECRYPT, {"ciphertext": f"{head}:{altered}"}), 400, "altered")
+        for path, body, status, why in (
+                (DECRYPT, {"ciphertext": bridge.encrypt(OTHER, b"x")}, 404, f"{KEY}/{self.other_id}"),
+                (DECRYPT, {"ciphertext": f"{head}:AAAA"}, 400, "too short"),
+                (DECRYPT, {"ciphertext": f"vault:v1:{text}"}, 400, "not made by"),
+                (DECRYPT, {"ciphertext": f"vault:v../other/1234567890:{text}"}, 400, "not made by"),
+                (ENCRYPT, {"plaintext": "not base64"}, 400, "base64"),
+                (ENCRYPT, {"plaintext": base64.b64encode(bytes(65537)).decode()}, 400, "up to 65536"),
+                (ENCRYPT, HELLO | {"associated_data": "AAAA"}, 400, "associated_data"),
+                (ENCRYPT, {"batch_input": [HELLO]}, 400, "batch_input"),
+                (ENCRYPT, b"[1]", 400, "JSON object"), (ENCRYPT, b"", 400, "JSON object"), (ENCRYPT, b"[" * 100000, 400, "JSON object"),
+                ("/v1/transit/encrypt/shop/unlisted", HELLO, 403, "--key shop/unlisted"),
+                ("/v1/transit/encrypt/shop/password", HELLO, 500, "is not a key"),
+                (f"/v1/transit/export/encryption-key/{KEY}", HELLO, 400, "does not serve")):
+            with self.subTest(why):
+                self.refused(bridge.ask("PUT", path, body), status, why)
+        self.assertEqual(bridge.ask("PUT", ENCRYPT, HELLO | {"context": None, "key_version": 0})[0], 200)
+        self.assertEqual(bridge.decrypt(KEY, good), b"hello")
+
+    def test_secrets(self):
+        large = "\u00e9\n" * 80000
+        for name, value in (("object", b'\xef\xbb\xbf{"user": "u", "port": 5}\r\n'), ("text", large.encode()), ("binary", b"\xff")):
+            self.site.put(f"shop/{name}", value)
+        bridge = self.start(*(word for name in ("shop/object", "1=shop/text", "1=shop/object", "shop/binary", "shop/absent", OTHER,
+                                                f"copy={OTHER}/{self.other_id}") for word in ("--secret", name)))
+
+        def read(path):
+            status, answer = bridge.ask("GET", f"/v1/secret/data/{path}")
+            return (answer["data"]["data"], answer["data"]["metadata"]["version"]) if status == 200 else (status, answer)
+        fields = {"user": "u", "port": 5}
+        self.assertEqual([read("shop/object"), read("1"), read("1?version=2")], [(fields, 1), (fields, 2), (fields, 2)])
+        self.assertTrue(read("1?x=y&version=1") == ({"data": large}, 1))
+        for path, status, why in (("1?version=3", 404, "no version 3"), ("1?version=-1", 400, "number"), ("shop/binary", 500, "UTF-8"),
+                                  ("shop/absent", 404, "shop/absent"), ("shop/text", 404, "--secret shop/text"), (KEY, 404, "--secret"),
+                                  (OTHER, 403, "never reveals"), ("copy", 403, "never reveals")):
+            with self.subTest(path):
+                self.refused(read(path), status, why)
+
+    def test_callers_share_a_walk_and_a_denial(self):
+        bridge = self.start("--hold", "1h", "--retry-after", "1h")
+        answers = [bridge.send("PUT", ENCRYPT, HELLO) for _ in range(20)]
+        ciphertexts = [answer()[1]["data"]["ciphertext"] for answer in answers]
+        self.addCleanup(self.site.restore_machine)
+        self.site.change_machine()
+        self.assertEqual(({bridge.decrypt(KEY, one) for one in ciphertexts}, bridge.log().count("opened")), ({b"hello"}, 1))
+        bridge.forget()
+        denial = self.refused(bridge.ask("PUT", ENCRYPT, HELLO), 403, "denial [0-9a-f]{32}")
+        self.site.restore_machine()
+        self.assertEqual(self.refused(bridge.ask("PUT", ENCRYPT, HELLO), 403, "denial"), denial)
+        bridge.forget()
+        self.assertEqual(bridge.decrypt(KEY, ciphertexts[0]), b"hello")
+
+    def test_keys_and_denials_expire(self):
+        bridge = self.start("--hold", "1s", "--retry-after", "1s")
+        bridge.encrypt(KEY, b"x")
+        self.addCleanup(self.site.restore_machine)
+        self.site.change_machine()
+        world.until(lambda: bridge.ask("PUT", ENCRYPT, HELLO)[0] == 403, 15, "the changed machine is refused, although it keeps asking")
+        self.site.restore_machine()
+        world.until(lambda: bridge.ask("PUT", ENCRYPT, HELLO)[0] == 200, 15, "the denial is forgotten")
+
+    def test_without_holding_each_request_walks(self):
+        bridge = self.start("--hold", "0")
+        for _ in range(3):
+            bridge.encrypt(KEY, b"x")
+        self.assertEqual(bridge.walks(KEY), 3)
+
+    @unittest.skipIf(os.geteuid() != 0 or "asan" in str(world.BIN), "needs root, and a build whose memory can be searched")
+    def test_an_unused_key_leaves_the_memory(self):
+        needles = {"key": self.value.encode()}
+        held, brief = self.start("--hold", "1h"), self.start("--socket", "brief", "--hold", "1s")
+        for bridge in (held, brief):
+            bridge.encrypt(KEY, b"x")
+        self.assertTrue(world.memory_find(held.process.pid, needles))
+        world.until(lambda: not world.memory_find(brief.process.pid, needles), 15, "the key is wiped")
+
+    def test_a_request_waits_for_the_nodes(self):
+        self.site.config.with_name("hasty.yaml").write_text(re.sub(r"deadline_s: \d+", "deadline_s: 2", self.site.config.read_text()))
+        bridge = self.start("--wait", "10m", "--config", "hasty.yaml")
+        hasty = self.start("--socket", "hasty", "--wait", "0", "--config", "hasty.yaml")
+        self.site.w.localnet("stop", "n1")
+        try:
+            answer = bridge.send("PUT", ENCRYPT, HELLO)
+            self.refused(hasty.ask("PUT", ENCRYPT, HELLO), 503, ".")
+            world.until(lambda: "not available yet" in bridge.log(), 15, "the first walk has failed")
+            with contextlib.ExitStack() as idle:  # more idle connections than slots must not displace the waiting request
+                for _ in range(100):
+                    idle.enter_context(bridge.connect())
+                self.assertEqual(bridge.ask("GET", "/v1/sys/mounts/secret/tune")[1]["options"], {"version": "2"})
+        finally:
+            self.site.w.localnet("start", "n1")
+            self.site.net.wait_until_caught_up()
+        self.assertEqual(answer()[0], 200)
+
+    def test_tcp_needs_the_token(self):
+        bridge = self.start("--listen", f"{self.site.w.subnet}.200:8200", "--token-file", self.token_file(f"\ufeff{TOKEN} \r\n"))
+        for headers in ({}, {"X-Vault-Token": TOKEN[:-1]}, {"X-Vault-Token": TOKEN + "0"}, {"Authorization": TOKEN}, {"X-Other": TOKEN}):
+            self.refused(bridge.ask("PUT", ENCRYPT, HELLO, headers), 403, "the token is")
+        self.assertEqual(bridge.walks(KEY), 0)
+        for headers in ({"x-vault-token": TOKEN}, {"X-Empty": "", "Authorization": f"Bearer {TOKEN}"}):
+            self.assertEqual(bridge.ask("PUT", ENCRYPT, HELLO, headers)[0], 200)
+        self.assertNotIn(TOKEN[:-1], bridge.log())
+
+    @unittest.skipIf(os.geteuid() != 0, "needs root")
+    def test_sockets_admit_the_named_users(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        os.chmod(directory, 0o755)
+        vault, kms = (self.start("--socket", f"{directory}/{command}", "--user", "nobody", command=command) for command in ("vault", "kms"))
+
+        def status_for(uid):
+            with contextlib.ExitStack() as undo:
+                os.seteuid(uid)
+                undo.callback(os.seteuid, 0)
+                answer = vault.ask("PUT", ENCRYPT, HELLO)[0]
+                with contextlib.suppress(ConnectionError), contextlib.closing(bridges.Grpc(kms)) as grpc:
+                    return answer, grpc.call("Status")[2]
+                return answer, None
+        self.assertEqual([status_for(uid) for uid in (NOBODY - 1, NOBODY, 0)], [(403, None), (200, b"ok"), (200, b"ok")])
+        self.assertIn(f"--user {NOBODY - 1}", kms.log())
+
+    def test_wrong_options(self):
+        socket, listen = ["vault", "--socket", "s"], ["vault", "--key", KEY, "--listen", f"{self.site.w.subnet}.200:8200"]
+        for arguments, why in (
+                (socket, "at least one"), (["vault", "--key", KEY], "either"), (["kms", "--socket", "s"], "one --key"),
+                (["kms", "--socket", "s", "--key", KEY, "--secret", "a"], "--secret"), (listen, "needs --token-file"),
+                (["vault", "--key", KEY, "--listen", "0.0.0.0:8200"], "not a loopback"),
+                ([*listen, "--token-file", "token", "--user", "0"], "--user needs --socket"),
+                ([*socket, "--key", KEY, "--secret", f"a={KEY}"], "never revealed"),
+                ([*socket, "--key", KEY, "--secret", f"{KEY}/{self.id}"], "never revealed"),
+                ([*socket, "--key", f"{KEY}/{self.id}"], "ends with the id"), ([*socket, "--key", "a=shop/a", "--key", "a=shop/b"], "same path"),
+                ([*socket, "--key", KEY, "--hold", "25h"], "24h"), ([*socket, "--key", KEY, "--user", "no such"], "no user"),
+                (["vault", "--key", KEY, "--socket", "s" * 110], "too long"), (["kms", "--key", KEY, "--socket", "absent/s"], "directory")):
+            done = world.execute([bridges.PROGRAM, *arguments, "--json"], self.site.env, cwd=self.site.home)
+            self.assertEqual((done.code, why in json.loads(done.err)["text"]), (2, True), (arguments, done.err))
+        for text, mode, why in ((TOKEN, 0o644, "chmod"), ("short\n", 0o600, "one word"), (f"{TOKEN}\n{TOKEN}\n", 0o600, "one word")):
+            done = world.execute([bridges.PROGRAM, *listen, "--token-file", self.token_file(text, mode)], self.site.env)
+            self.assertEqual((done.code, why in done.err), (2, True), done.err)
+
+    # ---- KMS
+
+    def curl(self, bridge, method, body):
+        """Returns the headers and trailers of a call, as a second implementation of the client decodes them."""
+        done = world.execute(["curl", "-sS", "--http2-prior-knowledge", "--unix-socket", bridge.address, "-D", "-", "-o", os.devnull,
+                              "-H", "content-type: application/grpc", "--data-binary", "@-", f"http://localhost/{method}"], stdin=body)
+        return done.out
+
+    def test_kms_calls(self):
+        bridge = self.start(command="kms")
+        grpc = self.enterContext(contextlib.closing(bridges.Grpc(bridge)))
+        key_id = f"{KEY}/{self.id}".encode()
+        for _ in range(3 * 64):  # cancelled calls must give their slots back
+            grpc.cancel(grpc.send("Encrypt", b"x"))
+        self.assertEqual(grpc.call("Status"), {1: b"v2", 2: b"ok", 3: key_id})
+        wrapped = grpc.call("Encrypt", b"p" * 996, b"uid", b"an unknown field")
+        self.assertEqual((wrapped[2], AESGCM(self.key).decrypt(wrapped[1][:12], wrapped[1][12:], KEY.encode())), (key_id, b"p" * 996))
+        self.assertEqual((grpc.call("Decrypt", wrapped[1], b"uid", key_id), bridge.walks(KEY)), ({1: b"p" * 996}, 1))
+        for method, body, expected in (
+                ("Status", bridges.message(), "grpc-status: 0"), ("Encrypt", bridges.message(b"p" * 997), "grpc-status: 3.*996"),
+                ("Decrypt", bridges.message(wrapped[1][:-1], b"", key_id), "grpc-status: 3.*altered"),
+                ("Decrypt", bridges.message(wrapped[1] + b"x", b"", key_id), "grpc-status: 3.*1024"),
+                ("Decrypt", bridges.message(wrapped[1], b"", f"{OTHER}/{self.other_id}".encode()), "grpc-status: 3.*--key"),
+                ("Decrypt", b"\0\0\0\0\1\xff", "grpc-status: 3.*valid"), ("Encrypt", b"\1" + bridges.message(b"x")[1:], "compression"),
+                ("Encrypt", bridges.message(bytes(70000)), "grpc-status: 3.*65536"), ("Version", bridges.message(), "grpc-status: 12")):
+            self.assertRegex(self.curl(bridge, f"v2.KeyManagementService/{method}", body), f"(?s){expected}")
+
+    def test_kms_status_reports_rotation_and_refusal(self):
+        first = self.site.new_key("shop/rotating")
+        bridge = self.site.start("kms", "--socket", "s", "--key", "shop/rotating", "--hold", "1h", "--retry-after", "0")
+        self.addCleanup(bridge.stop)
+        grpc = self.enterContext(contextlib.closing(bridges.Grpc(bridge)))
+        self.assertEqual(grpc.call("Status")[3].decode(), f"shop/rotating/{first}")
+        second = self.site.new_key("shop/rotating")
+        bridge.forget()
+        self.assertEqual(grpc.call("Status")[3].decode(), f"shop/rotating/{first}", "it does not wait for the walk")
+        world.until(lambda: grpc.call("Status")[3].decode() == f"shop/rotating/{second}", 15, "the new key is reported")
+        self.addCleanup(self.site.restore_machine)
+        self.site.change_machine()
+        bridge.forget()
+        self.assertEqual(grpc.call("Status")[2], b"ok")
+        world.until(lambda: "could not open" in bridge.log(), 15, "the walk is refused")
+        self.assertRegex(grpc.call("Status")[2], b"denial [0-9a-f]{32}", "although the first denial is forgotten")
+        self.assertRegex(self.curl(bridge, "v2.KeyManagementService/Encrypt", bridges.message(b"x")), "(?s)grpc-status: 7.*denial")
+
+
+if __name__ == "__main__":
+    unittest.main()

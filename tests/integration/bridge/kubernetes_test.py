@@ -1,0 +1,85 @@
+#!/usr/bin/python3
+# kubernetes_test: the real kube-apiserver encrypts its secrets through the bridge, set up as the manual says.
+import base64
+import unittest
+
+import bridges
+import installed
+import kube
+import world
+import yaml
+
+ETCDCTL, KUBECTL = installed.require("etcdctl"), installed.require("kubectl")
+installed.require("kube-apiserver")
+MANIFESTS = world.TOP / "deploy/kubernetes"
+SECRETS = "/api/v1/namespaces/default/secrets"
+VALUE = b"a value that must not be in etcd"
+
+
+class Kubernetes(unittest.TestCase):
+    def setUp(self):
+        self.site = site = bridges.Site("bridge-kube")
+        self.addCleanup(site.close)
+        self.recipe = bridges.Recipe(site, "Kubernetes")
+        self.cluster = kube.Cluster(site.home / "cluster")
+        self.addCleanup(self.cluster.close)
+        (site.home / "encryption.yaml").write_text(self.recipe.block("EncryptionConfiguration"))
+        self.flags = [f"--encryption-provider-config={site.home}/encryption.yaml", "--allow-privileged=true"]
+        self.env = {"HOME": str(site.home), "PATH": f"{installed.CONDA}/bin:{site.env['PATH']}", "KUBECONFIG": str(self.cluster.kubeconfig())}
+
+    def stored(self):
+        return world.execute([ETCDCTL, "--endpoints", self.cluster.etcd_url, "get", "/registry/secrets/default/db"], {"ETCDCTL_API": "3"}).out
+
+    def validate_manifests(self):
+        for namespace in ("default", "kube-system"):  # a controller would create these
+            world.until(lambda at=f"/api/v1/namespaces/{namespace}/serviceaccounts":
+                        self.cluster.request("POST", at, {"metadata": {"name": "default"}})[0] in (201, 409), 30, f"{namespace} exists")
+        command = [KUBECTL, "create", "--dry-run=server", "--validate=strict", "--warnings-as-errors", "-f"]
+        done = world.execute([*command, MANIFESTS], self.env)
+        self.assertEqual((done.code, done.out.count("created")), (0, 3), done.err)
+        misspelt = (MANIFESTS / "kms.yaml").read_text().replace("hostNetwork", "hostNetworks")
+        self.assertIn("unknown field", world.execute([*command, "-"], self.env, stdin=misspelt.encode()).err)
+
+    def bridge_arguments(self, file):
+        document = list(yaml.safe_load_all(self.recipe.moved((MANIFESTS / file).read_text())))[-1]
+        pod = document["spec"].get("template", document)["spec"]
+        return pod.get("initContainers", pod["containers"])[0]["args"]
+
+    def test_restart_rotation_and_refusal(self):
+        self.recipe.run("enfilade-bridge key", self.site.owner.env)
+        first = self.site.secrets("shop/kubernetes/")[0]["name"]
+        bridge = self.recipe.start_bridge()
+        self.cluster.start(*self.flags)
+        self.validate_manifests()
+        self.cluster.must("POST", SECRETS, {"metadata": {"name": "db"}, "data": {"password": base64.b64encode(VALUE).decode()}})
+        self.assertRegex(self.stored(), f"(?s)k8s:enc:kms:v2:enfilade:.*{first}")
+        self.assertNotIn(VALUE.decode(), self.stored())
+        self.assertEqual(bridge.log().count("opened"), 1)
+
+        self.cluster.stop_api()
+        bridge.stop()
+        second = self.site.new_key("shop/kubernetes")
+        self.site.start(*self.bridge_arguments("vault.yaml")).stop()
+        bridge = self.site.start(*self.bridge_arguments("kms.yaml"))
+        self.cluster.start(*self.flags)
+        self.assertEqual(base64.b64decode(self.cluster.must("GET", SECRETS + "/db")["data"]["password"]), VALUE)
+        self.recipe.run("kubectl replace", self.env)
+        self.assertIn(f"shop/kubernetes/{second}", self.stored())
+
+        self.cluster.stop_api()
+        bridge.stop()
+        self.site.revoke_machine()
+        self.recipe.start_bridge()
+        self.cluster.start(*self.flags, wait=False)
+        world.until(self.reports_refusal, 40, "the API server reports the refusal")
+        self.assertEqual((self.cluster.request("GET", SECRETS + "/db")[0], self.cluster.is_ready()), (500, False))
+
+    def reports_refusal(self):
+        try:
+            return b"revoked" in self.cluster.request("GET", "/healthz/kms-providers")[1]
+        except OSError:
+            return False
+
+
+if __name__ == "__main__":
+    unittest.main()

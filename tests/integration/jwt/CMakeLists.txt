@@ -1,0 +1,6 @@
+foreach(name verify attester policy)
+  enf_test(jwt.${name} PYTHON ${name}_test.py LABELS evidence quick)
+endforeach()
+foreach(name issuer_keys spiffe)
+  enf_test(jwt.${name} PYTHON ${name}_test.py LABELS evidence integration TIMEOUT 900)
+endforeach()

@@ -1,0 +1,140 @@
+# issuer_keys_test: tests `enfilade issuer publish`, and how nodes use and refuse issuer keys.
+import base64
+import json
+import os
+import signal
+import time
+import unittest
+
+from fake_evidence import jwt, pki
+from testnet import signer
+from token_page import TokenPageTest
+import world
+
+OLD, NEW = jwt.KEY, "p256 Next"
+
+
+class IssuerKeys(TokenPageTest):
+    """Frank, Grace and Henry are the signers, and two are needed. Henry has no other role."""
+
+    def publish(self, who, *keys, options="", code=0, issuer=jwt.ISSUER, name="ci"):
+        (self.machines / who / "jwks.json").write_text(jwt.jwks(self.issuer, *keys))
+        return self.on(who, f"enfilade issuer publish --name {name} --issuer {issuer} --jwks jwks.json {options}", code=code)
+
+    def imported(self, note):
+        """Gives Frank's nodes a note that the command would not have signed."""
+        (self.machines / "frank/item").write_bytes(pki.pack(("jwt", {"issuer-keys.note": note.encode()})))
+        done = self.on("frank", "enfilade collateral import item", code=None)
+        self.assertNotEqual(done.code, 0)
+        return done.err
+
+    def note(self, who, signed_by=None, **changes):
+        now = time.time()
+        lines = {"enfilade": "issuer-keys/v1", "network": self.network, "name": "ci", "issuer": jwt.ISSUER, "signer": self.vkeys[who],
+                 "issued_ms": int(now * 1000), "expires": time.strftime("%FT%TZ", time.gmtime(now + 3600)),
+                 "key": base64.b64encode(self.issuer.spki("p256 Thief")).decode(), **changes}
+        return signer(self.machines / (signed_by or who) / "etc/key.pem", who)("".join(f"{key}: {value}\n" for key, value in lines.items()))
+
+    def opens(self, name):
+        self.assertEqual(self.on(name, "enfilade secret get shop/ci").out, "open sesame")
+
+    def set_up_policy(self):
+        for name in ("henry", "mallory"):
+            self.on("frank", f"openssl genpkey -algorithm ed25519 -out {name}.pem")
+            self.person(name, self.machines / f"frank/{name}.pem")
+        self.vkeys = {name: self.on(name, f"enfilade document vkey --key etc/key.pem --name {name}").out.strip()
+                      for name in ("frank", "grace", "henry", "mallory")}
+        keys = {"name": "ci", "threshold": 2, "signers": [self.vkeys[name] for name in ("frank", "grace", "henry")]}
+        (self.machines / "frank/factor.yaml").write_text(
+            f'evidence:\n  format: jwt\n  issuer: ["{jwt.ISSUER}"]\n  subject: ["{jwt.SUBJECT}"]\n  issuer_keys: {json.dumps(keys)}\n')
+        self.on("frank", "enfilade policy new --defaults --guests --evidence factor.yaml --network example.net --owners OWNER --name ci "
+                         "--operations ci >policies/ci.yaml && enfilade plan network.yaml --sign")
+        self.on("grace", "enfilade change sign CHANGE")
+        self.settle()
+        self.on("frank", "enfilade secret put shop/ci --policy ci")
+        self.settle()
+        for name, key in (("old", OLD), ("new", NEW), ("thief", "p256 Thief")):
+            self.vm(name, {"jwt": lambda bind, key=key: jwt.token(self.issuer, bind, key=key)})
+
+    def two_signers_are_needed(self):
+        self.assertIn("has not published the issuer keys ci", self.refusal("old", "shop/ci"))
+        self.assertRegex(self.on("frank", "enfilade network status --json", code=None).out, "(?s)collateral-missing.*enfilade issuer publish")
+        self.publish("henry", OLD, "p256 Thief", options="--out first")
+        self.assertIn("published as ci by only henry", self.refusal("old", "shop/ci"))
+        self.publish("grace", OLD, issuer="https://other.example")
+        self.assertIn("by only henry", self.refusal("old", "shop/ci"))
+        self.assertEqual(json.loads(self.publish("grace", OLD, options="--json").out)["keys"][0]["id"], jwt.key_id(OLD))
+        self.opens("old")
+        self.assertIn("by only henry", self.refusal("thief", "shop/ci"))
+        self.assertIn("shop/ci", self.on("old", "enfilade list shop/ci").out)
+
+    def a_rotation_needs_no_policy_and_cannot_be_undone(self):
+        self.assertIn("if the issuer has a new key", self.refusal("new", "shop/ci"))
+        self.publish("henry", NEW)
+        self.publish("frank", NEW)
+        self.opens("new")
+        self.assertIn("1 older", self.on("henry", "enfilade collateral import first").out)
+        self.assertIn("by only grace", self.refusal("old", "shop/ci"))
+
+    def nodes_refuse_foreign_notes(self):
+        self.assertIn("no policy in force lists your key", self.publish("henry", NEW, name="other", code=3).err)
+        far = time.strftime("%FT%TZ", time.gmtime(time.time() + 400 * pki.DAY))
+        for note, expected in ((self.note("mallory"), "no current policy lists this key"), (self.note("grace", name="other"), "no current policy"),
+                               (self.note("grace", signed_by="mallory"), "grace has not signed"),
+                               (self.note("grace", network="other.example"), "for the network other.example"),
+                               (self.note("grace", issued_ms=int(time.time() + 1800) * 1000), "not valid yet"),
+                               (self.note("grace", expires=far), "within 366 days"), (self.note("grace", key="!"), "base64"),
+                               (self.note("grace", key="AAAA" + "\nkey: AAAA" * 32), "more than 32 keys"),
+                               (self.note("grace", issuer="x" * 50000), "more than 49152 bytes")):
+            self.assertIn(expected, self.imported(note))
+        self.refusal("thief", "shop/ci")
+
+    def a_set_expires(self):
+        self.publish("frank", NEW, options="--out a --valid 1h")
+        self.publish("henry", NEW, options="--out ../frank/b --valid 2h")
+        for later_s, code, expected in ((1, 0, "accept"), (3700, 3, "by only henry"), (7300, 3, "have expired")):
+            parts = jwt.token(self.issuer, bytes(64), key=NEW, now=int(time.time()) + later_s)
+            (self.machines / "frank/token.jwt").write_bytes(parts["token.jwt"])
+            self.assertIn(expected, self.on("frank", "cat a b >both && enfilade evidence verify --format jwt --policy factor.yaml --collateral both "
+                                                     f"--at {int(time.time()) + later_s} token.jwt", code=code).out)
+
+    def a_node_that_missed_a_set_fetches_it(self):
+        def issued(node):
+            listed = json.loads(self.on("frank", "enfilade collateral list --json").out)
+            return next(str(one["items"]) for one in listed if one["node"] == node)
+        pid = int((self.dev / "run/n1.pid").read_text())
+        os.kill(pid, signal.SIGTERM)
+        world.until(lambda: not world.is_alive(pid), 30, "n1 has stopped")
+        self.assertIn("some nodes lack the issuer keys", self.publish("henry", NEW, options="--valid 3h", code=4).err)
+        self.on("frank", f"enfilade dev start {self.dev}")
+        world.until(lambda: issued("n1") == issued("c1"), 150, "n1 has the newest sets")
+
+    def a_revoked_signer_does_not_count(self):
+        self.opens("new")
+        self.person("status", self.dev / "net/keys/status.pem")
+        self.on("status", "enfilade document status --revoke-issuer-signer henry")
+        self.settle()
+        self.assertRegex(self.refusal("new", "shop/ci"), r"(?s)henry \(revoked\).*by only frank")
+        self.assertIn("henry is revoked", self.on("frank", "enfilade policy lint policies/ci.yaml", code=None).out)
+        self.assertIn("or the key is revoked", self.imported(self.note("henry")))
+
+    def test_nodes_follow_the_signers(self):
+        self.set_up_policy()
+        self.two_signers_are_needed()
+        self.a_rotation_needs_no_policy_and_cannot_be_undone()
+        self.nodes_refuse_foreign_notes()
+        self.a_set_expires()
+        self.a_node_that_missed_a_set_fetches_it()
+        self.a_revoked_signer_does_not_count()
+
+    def test_unusable_key_sets_are_named(self):
+        good = json.loads(jwt.jwks(self.issuer, OLD))["keys"][0]
+        for text, expected in (("<html>", "line 1.*not valid JSON"), ('{"jwks_uri": "x"}', "download its jwks_uri"), ("[]", "no list `keys`"),
+                               ([], "no signing key"), ([good | {"use": "enc"}], "no signing key"), ([good, good | {"d": "AA"}], "key 2.*private"),
+                               ([good | {"n": good["n"][:172]}], "2048 to 4096"), ([good | {"kid": "a\nkey: AAAA"}], "its kid"),
+                               ([good] * 33, "at most 32")):
+            (self.machines / "frank/jwks.json").write_text(text if isinstance(text, str) else json.dumps({"keys": text}))
+            self.assertRegex(self.on("frank", "enfilade issuer publish --name ci --issuer x --jwks jwks.json", code=2).err, expected)
+
+
+unittest.main()

@@ -1,0 +1,102 @@
+# policy_test: tests how the policy tools treat signed tokens and SPIFFE ids.
+import base64
+import hashlib
+import json
+import time
+import unittest
+
+from evidence_cases import file, run
+
+
+def vkey(name):
+    key = b"\x01" + bytes.fromhex({"ann": "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a",
+                                   "bob": "3d4017c3e843895a92b70aa74d1b7ebc9c982ccf2ec4968cc0cd55f12af4660c",
+                                   "cy": "fc51cd8e6218a1a38da47ed00230f0580816ed13ba3303ac5deb911548908025"}[name])  # from RFC 8032
+    return f"{name}+{hashlib.sha256(name.encode() + bytes([10]) + key).hexdigest()[:8]}+{base64.b64encode(key).decode()}"
+
+
+def token(subject="repo:shop/web:*", threshold=2, signers="ann bob", issuer="https://issuer.example", **more):
+    keys = {"name": "ci", "threshold": threshold, "signers": [vkey(name) for name in signers.split()]}
+    given = {"format": "jwt", "issuer": [issuer], "subject": [subject], "issuer_keys": keys, **more}
+    return {"evidence": {key: value for key, value in given.items() if value is not None}}
+
+
+def names(*patterns):
+    return {"device_name": {"patterns": patterns}}
+
+
+def policy(factors, version=1):
+    issued, expires = (time.strftime("%FT%TZ", time.gmtime(time.time() + days * 86400)) for days in (0, 30))
+    stages = "".join(f"  - {{name: {name}, need: 1, audit: local, factors: {json.dumps(factors)}}}\n" for name in ("gate", "final"))
+    return file(f"enfilade: policy/v1\nnetwork: example.net\nname: p\nversion: {version}\nissued: {issued}\nexpires: {expires}\n"
+                f'operations: [p]\nowners: ["{vkey("ann")}"]\nchain_lifetime_s: 600\nstages:\n{stages}')
+
+
+def remarks(*words):
+    done = run("policy", *words, "--json")
+    assert done.stdout, done.stderr
+    return json.loads(done.stdout)["remarks"]
+
+
+def lint(factors):
+    return {remark["code"]: remark["text"] for remark in remarks("lint", policy(factors))}
+
+
+class Policies(unittest.TestCase):
+    def test_incomplete_factors_are_refused(self):
+        for factors, expected in ((token(issuer_keys=None), "exactly one of the keys issuer_keys, keys, roots"),
+                                  (token(roots=["00" * 32]), "exactly one"), (token(threshold=3), "threshold"), (token("*"), r"begin with \*"),
+                                  (token(signers="ann ann"), "signers"), (token("a*b*"), r"at most one \*"),
+                                  ({"evidence": {"format": "jwt", "issuer": ["i"], "roots": ["00" * 32]}}, "subject: missing"),
+                                  ({"evidence": {"format": "jwt", "subject": ["s"], "roots": ["00" * 32]}}, "issuer: missing"),
+                                  ({"evidence": {"format": "snp", "measurement": ["00" * 48], "subject": ["s"]}}, "no such key"),
+                                  *((names(*bad), "must be like spiffe://") for bad in (
+                                      ["spiffe://example.org/web", "web-1"], ["spiffe://*"], ["spiffe://example.org"], ["spiffe://example.org/a*"],
+                                      ["spiffe://example.org/a/../b"], ["spiffe://Example.org/a"], ["spiffe://example.org/*/a"]))):
+            done = run("policy", "lint", policy(factors))
+            self.assertNotEqual(done.returncode, 0, factors)
+            self.assertRegex(done.stdout + done.stderr, expected)
+
+    def test_lint_says_what_a_token_does_not_prove_and_who_can_forge_one(self):
+        said = lint(token())
+        self.assertIn("proves no TEE", said["token-only"])
+        self.assertRegex(said["issuer-signers"], "^2 of .*forge any token: ann, bob")
+        self.assertFalse({"token-subject", "token-claims"} & set(said))
+        self.assertNotIn("token-only", lint({"all": [token(), {"evidence": {"format": "nitro", "pcrs": [{"index": 0, "values": ["11" * 48]}]}}]}))
+        for subject in ("repo:shop*", "repo:*", "system:serviceaccount:*:web"):
+            self.assertIn("token-subject", lint(token(subject)), subject)
+        for issuer in ("https://confidentialcomputing.googleapis.com", "https://token.actions.githubusercontent.com"):
+            self.assertIn("token-claims", lint(token(issuer=issuer)))
+
+    def test_a_token_does_not_stand_in_for_the_tee_of_a_gpu(self):
+        gpu = {"evidence": {"format": "nvidia", "measurements": [{"index": 2, "values": ["11" * 48]}]}}
+        self.assertIn("require a TEE's evidence", run("policy", "lint", policy({"all": [token(), gpu]})).stderr)
+
+    def test_lint_asks_for_the_ca_of_a_spiffe_id(self):
+        said = lint(names("spiffe://example.org/web"))
+        self.assertLessEqual({"spiffe-ca", "not-enrolled"}, set(said))
+        self.assertNotIn("spiffe-ca", lint({"all": [names("spiffe://example.org/web"), {"device_ca": {"sha256": ["11" * 32]}}]}))
+
+    def test_diff_finds_the_weaker_policy(self):
+        def topics(was, now):
+            return {remark["topic"] for remark in remarks("diff", policy(was), policy(now, 2)) if remark["code"] == "factors"}
+        rule = [{"path": ["a", "b"], "values": ["c"]}]
+        for strict, loose in ((token(), token(threshold=1)), (token(), token(signers="ann bob cy")), (token("repo:shop/web:main"), token()),
+                              (token(), token("repo:shop/*")), (token(claims=rule), token()), (token(), token(max_age_s=900)),
+                              (names("spiffe://example.org/a/b"), names("spiffe://example.org/a/*"))):
+            self.assertEqual((topics(strict, loose), topics(loose, strict)), ({"weaker"}, {"stricter"}), loose)
+        self.assertEqual(topics(token(), token(signers="bob ann")), set())
+        for was, now in ((token(), token(subject_claim=["actor"])), (token(), token(issuer_keys=None, roots=["11" * 32])),
+                         (names("web-1"), names("spiffe://example.org/web-1"))):
+            self.assertEqual(topics(was, now), {"weaker", "stricter"}, now)
+
+    def test_cases_can_show_a_token_and_a_spiffe_id(self):
+        cases = [("released", "repo:shop/web:main", "a/b"), ("refused", "repo:shop/other:main", "a/b"), ("refused", "repo:shop/web:main", "ab")]
+        rows = [{"name": f"case {i}", "expect": expect, "shows": [token(subject)], "spiffe_id": f"spiffe://example.org/{path}"}
+                for i, (expect, subject, path) in enumerate(cases)]
+        done = run("policy", "test", policy({"all": [token(), names("spiffe://example.org/a/*")]}),
+                   file(f"enfilade: cases/v1\ncases: {json.dumps(rows)}\n"))
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+
+unittest.main()

@@ -1,0 +1,5 @@
+file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
+foreach(file ${files})
+  string(REPLACE _test.py "" name ${file})
+  enf_test(platforms.${name} PYTHON ${file} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
+endforeach()

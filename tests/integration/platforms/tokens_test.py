@@ -1,0 +1,53 @@
+# tokens_test: the pages for GitHub Actions, Confidential Space and Azure Attestation, against stand-ins.
+import os
+import unittest
+
+from fake_evidence import jwt, pki
+from platform_page import MANUAL, blocks
+from token_page import TokenPageTest
+import token_services
+import world
+
+
+class Tokens(TokenPageTest):
+    def test_github_actions(self):
+        jobs = {"job": {}, "branch": {"ref": "refs/heads/mine"}, "same-name": {"repository_id": "666"}}
+        server = token_services.serve(self, token_services.github(self.issuer, jobs), tls_dir=self.machines)
+        for name in jobs:
+            self.workload(name, "github-actions.md", "--ca", server.ca, environment=token_services.github_environment(server, name))
+        self.download("https://token.actions.githubusercontent.com/.well-known/jwks", jwt.jwks(self.issuer, "p256 Next", jwt.KEY).encode())
+        self.follow("github-actions.md")
+        self.assertEqual(self.opened, ["job"])
+        self.assertIn("sub = repo:example/shop:ref:refs/heads/mine", self.refusal("branch", "shop/deploy"))
+        self.assertIn("repository_id = 666", self.refusal("same-name", "shop/deploy"))
+
+    def test_confidential_space(self):
+        first, second = "sha256:" + "1" * 64, "sha256:" + "2" * 64
+        self.words |= {"DIGEST_1": first, "DIGEST_2": second}
+        vms = {"vm-1": (first, {}), "vm-2": (second, {}), "stranger": (first, {"project": "shop-prod-2"}), "debug": (first, {"dbgstat": "enabled"})}
+        for name, (digest, vm) in vms.items():
+            token_services.serve(self, token_services.launcher(self.issuer, digest, **vm), socket=self.machines / f"{name}.sock")
+            self.workload(name, "confidential-space.md", "--socket", self.machines / f"{name}.sock")
+        self.download("https://confidentialcomputing.googleapis.com/.well-known/confidential_space_root.crt", pki.pem(*self.issuer.above(jwt.ROOT)))
+        self.follow("confidential-space.md")
+        self.assertEqual(self.opened, ["vm-1", "vm-2"])
+        self.assertIn("projects/shop-prod-2/", self.refusal("stranger", "shop/space"))
+        self.assertIn("dbgstat = enabled", self.refusal("debug", "shop/space"))
+
+    def test_azure_attestation(self):
+        self.words |= {"HASH_1": "1" * 64, "HASH_2": "2" * 64}
+        script = blocks(MANUAL / "platforms/azure-attestation.md", "sh script")[0]
+        self.assertIn("http://localhost:8080/", script)
+        for name, host_data in (("group-1", "1" * 64), ("group-2", "2" * 64), ("stranger", "e" * 64)):
+            server = token_services.serve(self, token_services.azure_sidecar(self.issuer, host_data))
+            environment = {"PATH": f"{world.BIN}:{os.environ['PATH']}", "no_proxy": "127.0.0.1"}  # with the real curl
+            path = self.workload(name, "azure-attestation.md", environment=environment) / "etc/azure-token"
+            path.write_text(script.replace("http://localhost:8080", server.url))
+            path.chmod(0o755)
+        self.download("https://shop.weu.attest.azure.net/certs", jwt.jwks(self.issuer, jwt.KEY).encode())
+        self.follow("azure-attestation.md")
+        self.assertEqual(self.opened, ["group-1", "group-2"])
+        self.assertIn("x-ms-sevsnpvm-hostdata = eeee", self.refusal("stranger", "shop/group"))
+
+
+unittest.main()

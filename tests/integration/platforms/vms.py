@@ -1,0 +1,30 @@
+# vms: what the tests of the pages for confidential VMs share.
+import json
+
+from fake_evidence import amd, boot
+from platform_page import PageTest
+
+
+class VmPageTest(PageTest):
+    @classmethod
+    def collateral(cls):
+        return [*super().collateral(), *(("snp", amd.collateral(cls.ca, product="Milan", vlek=vlek)) for vlek in (False, True))]
+
+    def check(self, platform, page, secret, third=None):
+        """vm-3 is not among the samples. `third` says how else it differs. The stranger has the same firmware and another image."""
+        for name, image, more in (("vm-1", "shop 1", {}), ("vm-2", "shop 1", {}), ("vm-3", "shop 1", third or {}), ("vm-new", "shop 2", {}),
+                                  ("stranger", "another image", {})):
+            self.vm(name, *boot.Vm(self.ca, name, image, **more).on(platform))
+        self.follow(page)
+        self.assertEqual(self.opened, ["vm-3", "vm-new"])
+        self.assertRegex(self.refusal("stranger", secret), r"NOT MET; expected (PCR 4|rtmr1|measurement) = ")
+        explained = next(result.out for _, command, result in self.said if "audit explain" in command)
+        if not platform.startswith("own"):
+            self.assertIn(f"\n    changed: EFI application {boot.LOADER}\n", explained)
+        if platform == "google-tdx":
+            self.assertRegex(explained, r"got PCR 4 = \w+\n    no event log leads to that value.*\n    not used: .*no SHA-256 digests")
+            [said] = json.loads(self.on("frank", "enfilade audit explain DENIAL --json --event-log ../stranger/sys/" + boot.TPM_LOG).out)
+            self.assertEqual(said["factors"][1]["components"], ["measured: separator", f"measured: EFI application {boot.LOADER}"])
+        if platform.startswith("google"):
+            self.vm("copy", *boot.Vm(self.ca, "copy", "shop 1", project="strangers").on(platform))
+            self.assertIn("got gce_project = strangers", self.refusal("copy", secret))

@@ -1,0 +1,80 @@
+#!/usr/bin/python3
+# recipes_test: runs the ```sh recipe blocks of the manual's recipes with the real programs, and checks the result after each section.
+import glob
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+import installed
+from world import BIN, TOP
+
+SECONDS = 500  # a quiet machine needs 10
+NAMESPACES = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
+SETUP = r"""
+set -euo pipefail
+ip link set lo up
+mount -t tmpfs -o mode=755 run /run
+mount -t tmpfs nginx /var/lib/nginx
+install -d -o postgres /run/postgresql
+refused() { if "$@"; then echo "this should have failed: $*"; exit 1; fi; }
+set -x
+"""
+CHECKS = {
+    "PostgreSQL": r"""
+server=$!
+test "$(stat -c '%U %a' /run/db-secrets/TLS)" = 'postgres 400'
+refused setpriv --reuid=www-data --regid=www-data --clear-groups cat /run/db-secrets/TLS
+refused psql --no-password 'host=localhost user=postgres' -c 'select 1'
+test "$(enfilade run --env PGPASSWORD=shop/db-password -- psql -wAt -h localhost -U postgres \
+    -c 'select ssl from pg_stat_ssl where pid = pg_backend_pid()')" = t
+kill $server
+wait $server
+test ! -e /run/db-secrets
+""",
+    "nginx": r"""
+server=$!
+test "$(curl -sk -o /dev/null -w '%{http_code}' -u admin:wrong https://127.0.0.1:8443/)" = 401
+test "$(curl -fsk -u 'admin:correct horse' https://127.0.0.1:8443/)" = welcome
+kill $server
+wait $server
+test ! -e /run/web-secrets
+""",
+    "SOPS and age": r"""
+refused grep example settings.yaml
+test "$(SOPS_AGE_KEY_CMD='enfilade open shop/age' sops decrypt settings.yaml)" = 'token: example'
+test "$(enfilade run --file SOPS_AGE_KEY_FILE=shop/age -- sops decrypt settings.yaml)" = 'token: example'
+test "$(enfilade open shop/age | age -d -i - backup.age)" = 'a backup'
+enfilade secret rm shop/age --yes
+SOPS_AGE_KEY_CMD='enfilade open shop/age' refused sops decrypt settings.yaml
+""",
+}
+
+
+def script():
+    text, checks = SETUP, dict(CHECKS)
+    for section in (TOP / "deploy/manual/recipes.md").read_text().split("\n## "):
+        text += "".join(re.findall(r"(?ms)^```sh recipe\n(.*?)^```$", section)) + checks.pop(section.partition("\n")[0], "")
+    assert not checks, f"the page has no section {list(checks)}"
+    return text
+
+
+def main():
+    programs = [installed.require(name) for name in ("nginx", "psql", "age", "curl", "sops")]
+    if not glob.glob("/usr/lib/postgresql/*/bin/postgres"):
+        installed.missing("the PostgreSQL server")
+    if os.geteuid() != 0 or subprocess.run([*NAMESPACES, "true"], check=False).returncode != 0:
+        print("skipped: needs root and namespaces")
+        return 77
+    with tempfile.TemporaryDirectory(prefix="enf-recipes-") as work:
+        os.chmod(work, 0o755)
+        path = ":".join([str(BIN), "/usr/sbin:/usr/bin:/sbin:/bin", *map(os.path.dirname, programs)])
+        env = {"PATH": path, "HOME": work, "LC_ALL": "C.UTF-8", "SOPS_DISABLE_VERSION_CHECK": "1"}
+        return subprocess.run([shutil.which(NAMESPACES[0]), *NAMESPACES[1:], "bash", "-c", script()], stdin=subprocess.DEVNULL, env=env, cwd=work,
+                              timeout=SECONDS, check=False, umask=0o022).returncode
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,223 @@
+#!/usr/bin/python3
+# run_test: tests `enfilade run` with files, variables and templates, on a network whose first stage requires a TPM quote.
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import tempfile
+import unittest
+
+import testnet
+import world
+from world import BIN, LONG_S, read_line, until
+
+NOBODY = 65534
+SECRETS = {
+    "password": b"p@ss \"word\"",
+    "binary": bytes(range(256)) * 32,
+    "long": os.urandom(100_000),
+    "json": b'\xef\xbb\xbf{"user": "shop", "port": 5432, "ratio": 1.10, "none": null, "db": {"a/b": ["x", "line\\n2"]}}\r\n',
+    "dotenv": b'# settings\r\nexport PLAIN = a#b$c # comment\r\nSINGLE=\'a\\n "b"\'\r\nDOUBLE="a\\n\\"b\\"\r\nc" # d\r\nEMPTY=\r\nTWICE=1\nTWICE=2',
+    "rotating": b"KEY=one",
+    "restarting": b"one",
+}
+w = memory = None
+as_root = unittest.skipUnless(os.geteuid() == 0, "needs root")
+
+
+def setUpModule():
+    global w, memory
+    w = testnet.Network("run", nodes=2, mirrors=False, tpm=True, rules=testnet.gate_and_final(testnet.pcr(14, "00" * 32)),
+                        sealed_to=("gate:1:n1", "final:1:n2"), limits={"begins_per_minute": 100000})
+    unittest.addModuleCleanup(w.close)
+    memory = pathlib.Path(unittest.enterModuleContext(tempfile.TemporaryDirectory(dir="/dev/shm")))
+    memory.chmod(0o755)
+    w.env["XDG_RUNTIME_DIR"] = str(memory)
+    for name, value in SECRETS.items():
+        w.add_secret(name, "unlock")
+        store(name, value)
+    w.add_secret("never-sealed", "unlock")
+    w.config().write_text(w.config().read_text() + testnet.PATIENT)
+    w.localnet("start")
+
+
+def store(name, value, generation=1):
+    """Into the workload's documents, in one step."""
+    w.seal(name=name, secret=value, generation=generation, out=w.tmp / "envelope")
+    (w.tmp / "envelope").rename(w.client_envelope(name))
+
+
+def releases():
+    return w.status()["n2"]["counters"]["releases"]
+
+
+def command(options, script):
+    return [BIN / "enfilade", "run", "--config", w.config(), *options, "--", "sh", "-c", script]
+
+
+class Case(unittest.TestCase):
+    def output(self, *options, script, before=()):
+        done = world.execute([*before, *command(options, script)], w.env, stdin=b"")
+        self.assertEqual(done.code, 0, done.err)
+        return done.out
+
+    def refusal(self, *options, code=2, before=()):
+        done = world.execute([*before, *command(options, "echo started")], w.env)
+        self.assertEqual((done.code, done.out), (code, ""), done.err)
+        return done.err
+
+    def start(self, *options, script):
+        """The script should end when its input does."""
+        process = subprocess.Popen(command(options, script), env=w.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.addCleanup(process.communicate)
+        self.addCleanup(process.kill)
+        return process
+
+    def wait_for_error(self, process, words):
+        while words not in (line := read_line(process, 20, errors=True)):
+            self.assertNotEqual(line, "", f"it never said {words!r}")
+
+    def file(self, name, text):
+        (w.tmp / name).write_text(text)
+        return w.tmp / name
+
+    def tearDown(self):
+        self.doCleanups()
+        until(lambda: not list(memory.iterdir()), 10, "no directory is left")
+
+
+class Values(Case):
+    def test_files_variables_fields_and_templates_with_one_walk_for_each_secret(self):
+        expected = {"password": 'p@ss "word"', "json#user": "shop", "json#port": "5432", "json#/db/a~1b/1": "line\n2",
+                    "json#db": '{"a/b":["x","line\\n2"]}', "dotenv#PLAIN": "a#b$c", "dotenv#SINGLE": 'a\\n "b"', "dotenv#DOUBLE": 'a\n"b"\nc',
+                    "dotenv#EMPTY": ""}
+        template = self.file("template", '{"p": "{{password|json}}", "u": "{{ json#user }}:{{ password | url }}", "t": "{{{{ x }}"}')
+        before = releases()
+        out = self.output(*(f"--env=V{i}={name}" for i, name in enumerate(expected)), "--file", "B=binary", "--file", "L=long",
+                          "--template", f"T={template}",
+                          script=f'cat "$B" "$B" "$L" >{w.tmp}/files; cat "$T"; printf "\\0"; stat --printf "%F %a,\\0" "$B" "${{B%/*}}"; env -0')
+        rendered, file, directory, *variables = out.split("\0")[:-1]
+        variables = dict(entry.split("=", 1) for entry in variables)
+        self.assertEqual({name: variables[f"V{i}"] for i, name in enumerate(expected)}, expected)
+        self.assertEqual(json.loads(rendered), {"p": 'p@ss "word"', "u": "shop:p%40ss%20%22word%22", "t": "{{ x }}"})
+        self.assertTrue((w.tmp / "files").read_bytes() == SECRETS["binary"] * 2 + SECRETS["long"])
+        self.assertEqual((file, directory), ("regular file 400,", "directory 700,"))
+        self.assertNotIn("TSS2_LOG", variables)
+        self.assertLess(releases() - before, 10)  # 15 references to 5 secrets
+
+    def test_nothing_starts_if_one_value_is_missing(self):
+        self.assertIn("secret 'never-sealed'", self.refusal("--file", "A=password", "--env", "B=never-sealed", code=3))
+        for reference, words in (("json#host", "no field 'host'"), ("json#none", "is null"), ("json#ratio", "store it as a string"),
+                                 ("dotenv#TWICE", "line 8 sets 'TWICE' for the second time"), ("password#KEY", "line 1 is not KEY=VALUE"),
+                                 ("dotenv#PLAI", "none of its lines sets"), ("binary", "zero byte")):
+            with self.subTest(reference):
+                said = self.refusal("--env", f"A={reference}")
+                self.assertIn(words, said)
+                self.assertNotRegex(said, "p@ss|shop")
+
+    def test_a_refusal_by_a_node_starts_nothing(self):
+        w.config("no-tpm").write_text(re.sub(r"(?m)^attester:.*\n(?:[ #].*\n)*", "", w.config().read_text()))
+        said = json.loads(self.refusal("--config", w.config("no-tpm"), "--json", "--file", "A=password", code=3))
+        self.assertEqual(said["error"], "evidence")
+
+    def test_mistakes_cost_no_walk(self):
+        before, good = releases(), ("--file", "A=password")
+        for options, words in ((("--env", "password"), "VARIABLE=SECRET"), (("--env", "A=Not Valid"), "not the name"),
+                               ((*good, "--env", "A=json"), "given twice"), ((*good, "--env", "B=unknown"), "'unknown'"),
+                               (("--env", "A=password", "--on-change", "HUP"), "cannot get a new value"), ((*good, "--on-change", "KILL"), "restart"),
+                               ((*good, "--exec"), "only with --env"), ((*good, "password"), "either"), ((*good, "--version", "1"), "pipe"),
+                               (("password", "--user", "0"), "need --file"), ((*good, "--user", "no-such-user"), "no user"),
+                               ((*good, "--dir", "/dev/shm"), "writable by others"), ((*good, "--dir", world.TOP / "deploy"), "--dir"),
+                               (("--template", f"A={self.file('open', chr(10) + '{{ password')}"), "line 2"),
+                               (("--template", f"A={self.file('plain', 'text')}"), "names no secret"), (("--template", "A=/nowhere"), "/nowhere")):
+            with self.subTest(options):
+                self.assertIn(words, self.refusal(*options))
+        self.assertEqual(releases(), before)
+
+    @as_root
+    def test_only_the_programs_user_reads_the_files(self):
+        def become(uid):
+            return f"setpriv --reuid={uid} --regid={uid} --clear-groups"
+        self.assertEqual(self.output("--user", f"{NOBODY}:{NOBODY}", "--file", "A=json#user", script='id -u; id -G; cat "$A"; rm -f "$A" || :'),
+                         f"{NOBODY}\n{NOBODY}\nshop")
+        script = f'{become(NOBODY)} cat "$A"; {become(1)} cat "$A" || echo " refused"; {become(NOBODY)} touch "$A.x" || echo "read-only"'
+        self.assertEqual(self.output("--file-owner", str(NOBODY), "--dir", memory / "named", "--file", "A=json#user", script=script),
+                         "shop refused\nread-only\n")
+
+    def test_little_locked_memory(self):
+        def limit(size):
+            return ["prlimit", f"--memlock={size}", *(["setpriv", "--bounding-set=-ipc_lock"] if os.geteuid() == 0 else [])]
+        short = [f"--env=V{i}={name}" for i, name in enumerate(("unlock", "password", "json", "dotenv", "rotating", "restarting"))]
+        self.assertEqual(self.output(*short, script='echo "$V0"', before=limit(65536)), testnet.SECRET + "\n")
+        self.assertEqual(self.output("--file", "A=binary", script='wc -c <"$A"', before=limit(65536)), "8192\n")
+        self.assertEqual(self.output("binary", script="wc -c <&3", before=limit(65536)), "8192\n")
+        for options, size in ((["long"], 65536), (["--file", "A=long"], 65536), (["password"], 0)):
+            self.assertIn("--allow-swap", self.refusal(*options, code=1, before=limit(size)))
+        self.assertEqual(self.output("--allow-swap", "--file", "A=long", script='wc -c <"$A"', before=limit(0)), "100000\n")
+        self.assertEqual(self.output("long", script="wc -c <&3", before=[*limit(0), "env", "ENFILADE_ALLOW_SWAP=1"]), "100000\n")
+
+
+class Process(Case):
+    def test_exit_codes_and_exec(self):
+        self.assertEqual(world.execute(command(["--env", "A=password"], "exit 42"), w.env).code, 42)
+        self.assertEqual(world.execute([*command(["--file", "A=password"], "")[:-3], "no-such-program"], w.env).code, 127)
+        process = self.start("--exec", "--env", "A=json#user", script='echo "$$ $A"')
+        self.assertEqual(read_line(process), f"{process.pid} shop")
+
+    def test_signals_are_forwarded_and_no_descriptor_is(self):
+        process = self.start("--file", "A=password", "--on-change", "USR2", script="trap 'echo got' USR1; echo $$; while :; do sleep 0.1; done")
+        self.assertEqual(sorted(os.listdir(f"/proc/{read_line(process)}/fd")), ["0", "1", "2"])
+        process.send_signal(signal.SIGUSR1)
+        self.assertEqual(read_line(process), "got")
+        process.terminate()
+        self.assertEqual(process.wait(LONG_S), 128 + signal.SIGTERM)
+        self.assertEqual(list(memory.iterdir()), [])
+
+    def test_the_files_do_not_outlive_a_run_that_is_killed(self):
+        for kills_cleaner in (False, True):
+            process = self.start("--file", "A=password", script='echo "$$ $A"; read x')
+            program, path = read_line(process).split()
+            if kills_cleaner:
+                cleaner, = set(world.children(process.pid)) - {int(program)}
+                os.kill(cleaner, signal.SIGKILL)
+                until(lambda: not world.is_alive(cleaner), 10, "the cleaner is gone")
+                self.output("--file", "B=password", script=f"test -e {path}")  # a run that is alive keeps its files
+            process.kill()
+            process.wait()
+            if kills_cleaner:
+                self.output("--file", "B=password", script=f"test ! -e {path}")
+            until(lambda: not os.path.exists(path), 10, "the file is deleted")
+
+
+class Changes(Case):
+    def test_a_new_value_replaces_the_file_and_a_bad_one_does_not(self):
+        process = self.start("--file", "A=rotating#KEY", "--on-change", "SIGHUP",
+                             script="""trap 'cat "$A"; echo' HUP; echo "$A"; while [ -e "$A" ]; do sleep 0.1; done""")
+        path = pathlib.Path(read_line(process))
+        store("rotating", b"OTHER=two", 2)
+        self.wait_for_error(process, "keeps the values")
+        self.assertEqual(path.read_text(), "one")
+        before = releases()
+        store("rotating", b"KEY=one # the same value", 3)
+        until(lambda: releases() > before, 10, "version 3 is opened")
+        w.localnet("stop", "n1")
+        store("rotating", b"KEY=four", 4)
+        self.wait_for_error(process, "keeps the values")
+        w.localnet("start", "n1")
+        self.assertEqual(read_line(process, 30), "four")
+
+    def test_restart_with_a_version_that_only_the_server_has(self):
+        process = self.start("--env", "A=restarting", "--on-change", "restart", "--check-every", "1s", script='echo "$A"; read x; exit 7')
+        self.assertEqual(read_line(process), "one")
+        w.seal(name="restarting", secret="two", generation=2)
+        w.signal_all([w.pid("c1")], signal.SIGHUP)
+        self.assertEqual(read_line(process, 20), "two")
+        process.stdin.write(b"\n")
+        process.stdin.flush()
+        self.assertEqual(process.wait(LONG_S), 7)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

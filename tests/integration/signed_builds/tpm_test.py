@@ -1,0 +1,259 @@
+# tpm_test: which statements and signatures over PCR 11 a node accepts, with quotes from swtpm and the real systemd-measure.
+import hashlib
+import json
+import os
+import re
+import subprocess
+import time
+import unittest
+
+from enfilade_ref import builds, note
+from fake_evidence import pki
+import testnet
+from world import TOP, denial_ids, until
+
+NETWORK = "builds.example"
+MEASURE = "/usr/lib/systemd/systemd-measure"
+KEYS = {name: note.seed_key(hashlib.sha256(name.encode()).digest(), name) for name in ("alice", "bob", "carol", "mallory")}
+SECURE_BOOT = hashlib.sha256(b"our own keys").digest()
+START = int(time.time())
+PHASES = ("enter-initrd", "leave-initrd", "sysinit", "ready")
+
+
+def extended(digest):
+    return hashlib.sha256(bytes(32) + digest).hexdigest()
+
+
+def image(label):
+    return hashlib.sha256(label.encode()).digest()
+
+
+def stamp(ahead_s):
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(START + ahead_s))
+
+
+def statement(who, version, label, *, signer=None, edit=str, name="web", network=NETWORK, issued_s=-60, expires=None):
+    text = builds.text(network, name, version, "tpm2", note.vkey_text(KEYS[signer or who][1]), stamp(issued_s),
+                       [("pcrs.14", extended(image(label)))], expires)
+    return note.sign(edit(text).encode(), KEYS[who])
+
+
+def text_of(signed):
+    return signed.partition(b"\n\n")[0] + b"\n"
+
+
+class Tpm(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.w = w = testnet.Network("signed-builds", 1, domain=NETWORK, mirrors=False, tpm=True, policy=None, owners=["owner"], sealed_to=())
+        cls.addClassCleanup(w.close)
+        pcr_key = cls.build_image("old")
+        signers = ", ".join(note.vkey_text(KEYS[name][1]) for name in ("alice", "bob", "carol"))
+        head = f'format: tpm2, pcrs: [{{index: 7, values: ["{extended(SECURE_BOOT)}"]}}]'
+        factors = {"web": f"builds: {{name: web, signers: [{signers}], threshold: 2, least_version: 5, measures: [pcrs.14]}}",
+                   "uki": f'pcr11_keys: ["{pcr_key}"]'}
+        notes = {name: w.sign_policy(testnet.stages(testnet.stage("gate", f"{{evidence: {{{head}, {keys}}}}}")), name, [name])
+                 for name, keys in factors.items()}
+        w.publish(*notes.values())
+        w.localnet("start")
+        cls.too_early = w.new_status("--level", 2, code=3).err
+        w.new_status("--level", 3)
+        w.secrets.clear()
+        for name, policy in notes.items():
+            w.add_secret(name)
+            w.seal(name=name, to=["gate:1:n1"], policy=policy, out=w.dir / f"{name}.note")
+        w.publish(*(w.dir / f"{name}.note" for name in notes))
+        w.config().write_text(w.config().read_text() + f"pcr_signature: {w.dir / 'booted.json'}\n")
+        cls.settle()
+        until(lambda: all("evidence" in w.enfilade("open", name).err for name in notes), 90, "the node has the envelopes")
+
+    @classmethod
+    def settle(cls):
+        def is_current():
+            rows = cls.w.status().values()
+            return len(rows) == 2 and all(map(cls.w.has_status, rows))
+        until(is_current, 90, "both nodes have the status")
+
+    @classmethod
+    def build_image(cls, label, key_of=None):
+        """Runs the manual's commands in a directory of the image's own, and returns the key for the policy."""
+        folder = cls.w.dir / label
+        folder.mkdir()
+        for name in ("vmlinuz", "initrd.img", "cmdline"):
+            (folder / name).write_text(f"{name} of {label}")
+        script = re.search(r"(?ms)^```sh image\n(.*?)^```$", (TOP / "deploy/manual/builds.md").read_text())[1]
+        if key_of:
+            script = f"cp ../{key_of}/pcr.key .\n" + script.partition("\n")[2]
+        # Release 252 computes the digests in a TPM.
+        script = script.replace(MEASURE, f"{MEASURE} --tpm2-device={cls.w.tcti}" if os.path.exists(MEASURE) else "true")
+        return subprocess.run(["bash", "-euo", "pipefail", "-c", script], cwd=folder, capture_output=True, text=True, check=True).stdout
+
+    def extend(self, index, *digests):
+        subprocess.run(["tpm2_pcrextend", "-T", self.w.tcti, *(f"{index}:sha256={digest.hex()}" for digest in digests)], check=True)
+
+    def boot(self, label, secure_boot=SECURE_BOOT):
+        self.w.reset_tpm()
+        self.extend(7, secure_boot)
+        self.extend(14, image(label))
+
+    def opens(self, name="web"):
+        done = self.w.enfilade("open", name)
+        self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
+
+    def refused(self, words, name="web"):
+        done = self.w.enfilade("open", name)
+        self.assertEqual((done.code, done.out), (3, ""), done.err)
+        self.assertIn(words, self.w.enfilade("audit", "explain", denial_ids(done.err)[0]).out)
+
+    def logged(self):
+        """What the newest grant names."""
+        entries = self.w.enfilade("audit", "show", "n1", "--count", "1000", "--json").out
+        grants = [entry for entry in json.loads(entries) if entry["type"] == "grant"]
+        return [(b["type"], b["name"], b["version"], b["hash"]) for b in grants[-1]["builds"]]
+
+    def collateral(self, *words, node="n1", code=0):
+        return self.w.run("collateral", *words, "--control", self.w.state(node) / "control", code=code)
+
+    def publish(self, *notes, **how):
+        (self.w.dir / "items").write_bytes(pki.pack(*(("build", {"statement": each}) for each in notes)))
+        return self.collateral("import", self.w.dir / "items", **how)
+
+    def held(self):
+        return [item["name"] for item in json.loads(self.collateral("list", "--json").out)[0]["items"]]
+
+    def revoke(self, *options):
+        self.w.new_status(*options)
+        self.settle()
+
+    def test_1_the_keys_wait_for_level_3(self):
+        self.assertIn("needs level 3", self.too_early)
+
+    def test_2_two_signers_must_agree_on_version_and_measurements(self):
+        self.boot("five")
+        self.refused("this node has no statement of that build")
+        alice, bob = statement("alice", 5, "five"), statement("bob", 5, "five", issued_s=-30)
+        self.publish(statement("alice", 5, "five", issued_s=-90), alice, statement("bob", 5, "other"), statement("carol", 6, "five"))
+        self.refused("too few signers")
+        self.publish(bob)
+        self.opens()
+        self.assertEqual(self.logged(), [("build", "web", 5, hashlib.sha256(text_of(each)).hexdigest()) for each in (alice, bob)])
+        self.assertEqual(self.w.enfilade("list", "web").code, 0)
+        self.assertIn("1 older", self.publish(statement("bob", 5, "other")).out)
+        self.boot("unsigned")
+        self.refused("no statement lists pcrs.14 = " + extended(image("unsigned")))
+        self.boot("five", secure_boot=bytes(32))
+        self.refused("PCR 7 = ")
+
+    def test_3_old_expired_and_revoked_builds(self):
+        self.publish(*(statement(who, version, str(version)) for who in ("alice", "carol") for version in (4, 7)))
+        self.boot("4")
+        self.refused("below least_version")
+        self.boot("7")
+        self.opens()
+        self.revoke("--revoke-build", "web@7")
+        self.assertIn(f"# revoked-build: {builds.build_id('web', 7).hex()}\n", (self.w.served / "status.note").read_text())
+        self.publish(statement("bob", 7, "7"))
+        self.refused("that version is revoked")
+
+        self.boot("8")
+        self.publish(statement("alice", 8, "8"))
+        for lifetime_s in (2, 8, 32, 128):  # a slow machine may need longer to publish it
+            ends_s = int(time.time()) - START + lifetime_s
+            if self.publish(statement("bob", 8, "8", expires=stamp(ends_s)), code=None).code == 0:
+                break
+        until(lambda: time.time() > START + ends_s + 1, 200, "the statement has expired")
+        self.refused("bob's statement has expired")
+
+    def test_4_forged_and_malformed_statements_are_refused_by_name(self):
+        def edited(old, new):
+            return statement("alice", 9, "evil", edit=lambda text: text.replace(old, new))
+
+        good, before, value = statement("alice", 9, "evil"), self.held(), extended(image("evil"))
+        cases = [(statement("mallory", 9, "evil"), "no current policy lists this key"),
+                 (statement("alice", 9, "evil", name="db"), "no current policy"),
+                 (statement("mallory", 9, "evil", signer="alice"), "not signed by alice"), (good.replace(b"version: 9", b"version: 8"), "signature"),
+                 (note.sign(text_of(good), KEYS["alice"], KEYS["bob"]), "exactly one signature"),
+                 (statement("alice", 9, "evil", network="test.example"), "belongs to network test.example"),
+                 (statement("alice", 9, "evil", expires=stamp(-30)), "has expired"), (statement("alice", 9, "evil", issued_s=86400), "in the future"),
+                 (edited("version: 9", "version: 09"), "version"), (edited("format: tpm2", "format: sev"), "not a format"),
+                 (edited("pcrs.14", "ak_roots"), "not a measurement"), (edited(value, value[2:]), "64 lower-case hex digits"),
+                 (edited(f"pcrs.14: {value}\n", ""), "no measurement"), (edited("pcrs.14", f"pcrs.14: {value}\npcrs.14"), "repeated"),
+                 (good + bytes(16384), "may have 16384 bytes"), (good[:60], "build statement"), (b"\xff" * 40, "not a build statement")]
+        refusals = self.publish(*(each for each, _ in cases), code=3).err.splitlines()
+        for number, (_, words) in enumerate(cases):
+            self.assertRegex(refusals[number], f"item {number + 1}: .*{words}")
+        self.assertEqual(self.held(), before)
+
+    def test_5_signing_offline_and_a_node_that_missed_it(self):
+        self.boot("ten")
+        for who in ("alice", "bob"):
+            home = self.w.dir / who
+            home.mkdir()
+            (home / "key.pem").write_bytes(KEYS[who][0].private_bytes(note.Encoding.PEM, note.PrivateFormat.PKCS8, note.NoEncryption()))
+            (home / "key.pem").chmod(0o600)
+            self.w.run("build", "sign", "web", 10, "--format", "tpm2", "--value", "pcrs.14=" + extended(image("ten")), "--key", home / "key.pem",
+                       "--network", NETWORK, "--out", home / "web.build")
+            (home / "mailed").write_bytes(b"\xef\xbb\xbf" + (home / "web.build").read_bytes().rstrip().replace(b"\n", b"\r\n"))
+            self.collateral("import", home / "mailed", node="c1")
+        self.restart()
+        wanted = {builds.item_name("web", "tpm2", KEYS[who][1].public, 10) for who in ("alice", "bob")}
+        until(lambda: wanted <= set(self.held()), 150, "n1 has fetched the statements from the configuration server")
+        self.opens()
+
+    def restart(self):
+        self.w.localnet("stop", "n1")
+        self.w.localnet("start", "n1")
+        self.settle()
+
+    def test_6_a_signer_displaces_only_own_statements(self):
+        series = builds.item_name("web", "tpm2", KEYS["carol"][1].public, 1)[:-19]
+        others = [name for name in self.held() if not name.startswith(series)]
+        self.publish(*(statement("carol", version, "flood") for version in range(100, 360)))
+        self.restart()
+        self.assertIn("1 older", self.publish(statement("carol", 103, "flood")).out)
+        self.assertEqual(self.held(), sorted(others + [f"{series}{version:019}" for version in range(104, 360)]))
+
+    def boot_uki(self, label, phases=1, signatures=None, **how):
+        """Measures the sections as systemd-stub does, and then the phases as systemd-pcrphase does."""
+        self.boot(label, **how)
+        folder = self.w.dir / label
+        events = [event for section, name in ((b".linux\0", "vmlinuz"), (b".cmdline\0", "cmdline"), (b".initrd\0", "initrd.img"))
+                  for event in (section, (folder / name).read_bytes())]
+        self.extend(11, *(hashlib.sha256(event).digest() for event in events + [phase.encode() for phase in PHASES[:phases]]))
+        (self.w.dir / "booted.json").write_bytes(self.signatures(signatures or label))
+
+    def signatures(self, label):
+        return (self.w.dir / label / "tpm2-pcr-signature.json").read_bytes()
+
+    @unittest.skipUnless(os.path.exists(MEASURE), "systemd-measure is not installed")
+    def test_7_a_signed_pcr_11(self):
+        self.build_image("new", key_of="old")
+        self.build_image("foreign")
+        self.boot_uki("old")
+        self.opens("uki")
+        self.assertEqual(self.logged(), [("pcr11", "", 0, json.loads(self.signatures("old"))["sha256"][0]["pol"])])
+        self.boot_uki("new", phases=4)
+        self.opens("uki")
+        self.boot_uki("new", secure_boot=bytes(32))
+        self.refused("PCR 7 = ", "uki")
+        self.boot_uki("foreign", signatures="new")
+        self.refused("for another image", "uki")
+        foreign, new = (json.loads(self.signatures(label))["sha256"][0] for label in ("foreign", "new"))
+        for content, words in ((self.signatures("foreign"), "not in pcr11_keys"), (b"{", "not valid JSON"), (b"", "missing or empty"),
+                               (json.dumps({"sha256": [new | {"pol": foreign["pol"]}]}).encode(), "signature is wrong"),
+                               (json.dumps({"sha256": [foreign] * 65}).encode(), "more than 64 entries")):
+            (self.w.dir / "booted.json").write_bytes(content)
+            self.refused(words, "uki")
+
+        self.boot_uki("new")
+        value = subprocess.run(["tpm2_pcrread", "-T", self.w.tcti, "sha256:11"], capture_output=True, text=True, check=True).stdout.split()[-1]
+        self.assertEqual(builds.pcr11_digest(bytes.fromhex(value[2:])).hex(), new["pol"])
+        self.revoke("--revoke-pcr11", self.w.dir / "old/tpm2-pcr-signature.json", "--revoke-pcr11", value)
+        self.refused("which is revoked", "uki")
+        self.boot_uki("old", phases=4)
+        self.refused("which is revoked", "uki")
+        self.boot_uki("new", phases=4)
+        self.opens("uki")
+
+
+unittest.main()
