@@ -38,6 +38,7 @@ static const char help[] =
 #define RETRY_MS_MAX 30000u /* after a lasting failure */
 #define REPEAT_LOG_MS 600000u  /* a failure is logged again after this time */
 #define REWORDED_LOG_MS 60000u /* or after this, if its text has changed */
+#define WAITING_LOG_MS 5000u   /* or after this, if a task now waits for something else */
 #define STATUS_SPAN_MS_MIN 6000u
 #define RENEWALS_PER_SPAN 6u
 #define FAILURES_BEFORE_RELEASE 3u
@@ -138,7 +139,8 @@ static void log_news(struct logged *last, enum log_level level, int code, const 
 {
     uint64_t now_ms = clock_system_monotonic_ms();
     bool is_same = strcmp(last->text, text) == 0;
-    bool is_early = now_ms < last->at_ms + (is_same ? REPEAT_LOG_MS : REWORDED_LOG_MS);
+    uint64_t changed_ms = code == ERR_BUSY ? WAITING_LOG_MS : REWORDED_LOG_MS;
+    bool is_early = now_ms < last->at_ms + (is_same ? REPEAT_LOG_MS : changed_ms);
     if (code == last->code && (code == 0 ? is_same : is_early))
         return;
     *last = (struct logged){.code = code, .at_ms = now_ms};

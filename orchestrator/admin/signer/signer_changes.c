@@ -73,17 +73,21 @@ static int apply_step(struct signer_changes *c, struct remote *r, const struct p
     const uint64_t began_ms = clock_system_monotonic_ms();
     const bool reads_envelopes = step >= change_repair_step(p->change);
     if (reads_envelopes && began_ms < c->next_repair_check_ms)
-        return err_set(err, ERR_BUSY, "change %s waits for the repair", p->change->id);
+        return err_set(err, ERR_BUSY, "%s", c->last_repair_check.text);
     int rc = change_apply(r, &p->signatures, c->status_span_ms, false, err);
-    if (reads_envelopes && rc == ERR_BUSY)
-        c->next_repair_check_ms = began_ms + REPAIR_CHECK_FACTOR * (clock_system_monotonic_ms() - began_ms);
+    const uint64_t spent_ms = clock_system_monotonic_ms() - began_ms;
     if (rc == 0) {
         log_step(p, step);
         return 0;
     }
     if (rc != ERR_STALE && rc != ERR_UNAVAILABLE && rc != ERR_CANCELLED)
         report(c, r, p, err->text);
-    return err_wrap(err, rc, "change %s", p->change->id);
+    (void)err_wrap(err, rc, "change %s", p->change->id);
+    if (reads_envelopes && rc == ERR_BUSY) {
+        c->next_repair_check_ms = began_ms + REPAIR_CHECK_FACTOR * spent_ms;
+        c->last_repair_check = *err;
+    }
+    return rc;
 }
 
 /* Tries a claimed change alone, and otherwise those that are half applied before those that are ready. A change that

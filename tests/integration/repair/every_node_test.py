@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import signal
 import unittest
 
 import founded
@@ -35,6 +36,16 @@ class EveryNode(unittest.TestCase):
     def state(self):
         return [row["state"] for row in json.loads(self.w.on("dave", "change", "list", "--json").out)["changes"]]
 
+    def await_signer(self, reason):
+        world.until(lambda: reason in self.w.log("c1", "signer"), 5, f"the signer logs {reason!r}")
+
+    def sign_while_stopped(self, new):
+        """The new node starts late, so the signer waits for it first, and must then log that it waits for the repair."""
+        self.w.waiting[new].send_signal(signal.SIGSTOP)
+        self.w.sign("dave")
+        self.await_signer(f"waiting for the new node {new} to start")
+        self.w.waiting[new].send_signal(signal.SIGCONT)
+
     def replace(self, old, new, how):
         w = self.w
         if how == "dead":
@@ -46,7 +57,10 @@ class EveryNode(unittest.TestCase):
         self.assertIn(f"gives to the new nodes: {len(SECRETS)}.", planned["repair"][0])
         self.assertEqual("waits until the repair is done" in planned["repair"][1], how != "dead")
         shown = w.on("dave", "change", "show", w.planned).out
-        w.sign("dave")
+        if how == "living":
+            self.sign_while_stopped(new)
+        else:
+            w.sign("dave")
         w.finish(new)
         if how == "hurried":
             w.on("c1", "change", "apply", "--skip-repair")
@@ -54,7 +68,7 @@ class EveryNode(unittest.TestCase):
         asked = repairs.report(w.on("dave", "repair", "--json", code=3))
         self.assertEqual((asked["repaired"], asked["needs_consent"]), (0, len(SECRETS)))
         if how == "living":
-            world.until(lambda: f"to move the shares of {old}" in w.log("c1", "signer"), 10, "the signer holds the removal back")
+            self.await_signer(f"to move the shares of {old}")
             self.assertEqual(self.state(), ["applying"])
         consents = re.findall(r"on the host of (\w+): (.*)", shown)
         if how == "hurried":
