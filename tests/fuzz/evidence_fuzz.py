@@ -2,6 +2,7 @@
 """evidence_fuzz.py PROGRAM [FORMAT...] tries 1,000 inputs for each format, or runs for FUZZ_SECONDS.
 FUZZ_SHARD=K/N selects every N-th format, starting with the K-th."""
 import os
+import re
 import sys
 import tempfile
 
@@ -23,11 +24,14 @@ def fuzz(program, name):
                f"-artifact_prefix={tempfile.gettempdir()}/{name}-", corpus, program=program, errors="replace",
                env={"ASAN_OPTIONS": "malloc_context_size=2", **os.environ, "FUZZ_CASES": str(top),
                     "FUZZ_TIMES": " ".join(str(at) for _, at in cases)})
-    print(name, *done.stderr.splitlines()[-60 if done.returncode else -1:], sep="\n" if done.returncode else ": ", flush=True)
+    summary = re.findall(r"^(?:#\d+\s+(?:INITED|DONE)|Done ).*", done.stderr, re.M)
+    print(name, *(done.stderr.splitlines()[-60:] if done.returncode else summary), sep="\n", flush=True)
     return done.returncode != 0
 
 
 shard, shards = map(int, os.environ.get("FUZZ_SHARD", "1/1").split("/"))
 formats = list(sys.argv[2:] or every.FORMATS)[shard - 1::shards]
 assert formats, "this shard has no format"
-sys.exit(any([fuzz(sys.argv[1], name) for name in formats]))
+failures = [fuzz(sys.argv[1], name) for name in formats]
+print(f"CPU time, user and system: {os.times().children_user:.0f}s {os.times().children_system:.0f}s")
+sys.exit(any(failures))
