@@ -2,11 +2,15 @@
 # upgrade_test: upgrades a network of each earlier release node by node, downgrades it, and finally raises its level.
 """The old programs are built from their commit. Clients walk throughout. Every refusal must be a temporary one, and every answer must have its entry
 in a quorum of copies. After each node's upgrade, its log must reach all mirrors, and the commands of both releases must open the secret."""
+import concurrent.futures
+import contextlib
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
+import threading
 import unittest
 
 import books
@@ -24,6 +28,23 @@ BUILD = """set -eo pipefail
 git -c safe.directory="$1" -C "$1" archive "$2" | tar -x
 cmake -G Ninja -S . -B build -DTESTS=OFF -DCMAKE_BUILD_TYPE=None >/dev/null
 ninja --quiet -C build enfilade enfilade-node enfilade-tokend"""
+
+
+class Workload:
+    """Opens the secret again and again with one release's command. Only the nodes can give it newer documents."""
+
+    def __init__(self, w, programs):
+        home = pathlib.Path(tempfile.mkdtemp(prefix="workload-", dir=w.net))
+        shutil.copytree(w.config().parent, home, dirs_exist_ok=True)
+        self.command = [programs / "enfilade", "open", load.OPERATION, "--config", home / w.config(load.OPERATION).name]
+        self.w, self.count = w, 0
+
+    def run(self, stop):
+        secret = (self.w.tmp / f"{load.OPERATION}.secret").read_text()
+        while not stop.wait(0.05):
+            done = world.patiently(lambda: world.execute(self.command, self.w.env), lambda done: done.code == 4 or "cosignatures" in done.err)
+            assert (done.code, done.out) == (0, secret), f"{self.command[0]}, after {self.count} walks: exit {done.code}: {done.err}"
+            self.count += 1
 
 
 class Upgrade(unittest.TestCase):
@@ -62,6 +83,26 @@ class Upgrade(unittest.TestCase):
     def raise_level(self, level=2):
         return self.w.enfilade("document", "status", "--network", self.w.net, "--level", level, config=None)
 
+    @contextlib.contextmanager
+    def workloads_of_both_releases(self):
+        """Each opens the secret before, during and after the block."""
+        workloads, stop = [Workload(self.w, programs) for programs in (self.old, self.new)], threading.Event()
+
+        def wait_for_walks():
+            for workload, job in zip(workloads, jobs):
+                wanted = workload.count + 2  # the first may have begun earlier
+                world.until(lambda: job.done() or workload.count >= wanted, 30, f"{workload.command[0]} opens the secret")
+        with concurrent.futures.ThreadPoolExecutor(len(workloads)) as threads:
+            jobs = [threads.submit(workload.run, stop) for workload in workloads]
+            try:
+                wait_for_walks()
+                yield
+                wait_for_walks()
+            finally:
+                stop.set()
+        for job in jobs:
+            job.result()
+
     def there_and_back(self):
         with load.Load(self.w, 2, "upgrade", rest_s=1) as running:
             for programs in (self.new, self.old):
@@ -78,9 +119,10 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(verified.code, 0, verified.out + verified.err)
 
     def old_workloads_open_at_level_3(self):
-        done = self.raise_level(3)
-        self.assertEqual(done.code, 0, done.err)
-        world.until(lambda: {row["network_level"] for row in self.w.status().values()} == {3}, 20, "all nodes are at level 3")
+        with self.workloads_of_both_releases():
+            done = self.raise_level(3)
+            self.assertEqual(done.code, 0, done.err)
+            world.until(lambda: {row["network_level"] for row in self.w.status().values()} == {3}, 20, "all nodes are at level 3")
         for world.BIN in (self.old, self.new):
             done, _ = self.w.walk()
             self.assertEqual(done.code, 0, f"{world.BIN}: {done.err}")
@@ -154,6 +196,13 @@ class FromRelease01(Upgrade, mixed_releases.Cases):
         self.the_level_waits_for_all()
         self.the_level_stays_and_old_workloads_go_on()
 
+    def test_from_level_1_directly_to_level_3_as_the_manual_says(self):
+        self.make_network()
+        with self.workloads_of_both_releases():
+            for node in ("c1", *world.HSM):
+                self.replace(node, self.new)
+        self.old_workloads_open_at_level_3()
+
 
 class FromRelease02(Upgrade, mixed_releases.Cases):
     RELEASE = "96fef51"
@@ -162,8 +211,9 @@ class FromRelease02(Upgrade, mixed_releases.Cases):
         self.make_network()
         self.assertEqual(self.raise_level(2).code, 0)
         self.there_and_back()
-        for node in ("c1", *world.HSM[:-1]):
-            self.replace(node, self.new)
+        with self.workloads_of_both_releases():
+            for node in ("c1", *world.HSM[:-1]):
+                self.replace(node, self.new)
         done = self.raise_level(3)
         self.assertEqual(done.code, 3)
         self.assertIn("an older release runs on n7", done.err)
