@@ -121,15 +121,12 @@ static bool has_match(const struct token_rule *rule, const json_t *at, size_t de
     return text != NULL && accepts(rule, text);
 }
 
-static void explain(const struct token_rule *rule, char *seen, struct explanation *ret)
+static void explain(const struct token_rule *rule, const char *seen, struct explanation *ret)
 {
     for (size_t i = 0; i < rule->path.count; i++) {
         explanation_expected(ret, "%s%s", i > 0 ? "/" : "", rule->path.at[i]);
         explanation_actual(ret, "%s%s", i > 0 ? "/" : "", rule->path.at[i]);
     }
-    for (char *c = seen; *c != '\0'; c++) /* it is the issuer's text */
-        if (*c < ' ' || *c > '~')
-            *c = '?';
     explanation_expected(ret, " = %s%s", rule->patterns.at[0],
                          rule->patterns.count > 1 ? " or another listed value" : "");
     explanation_actual(ret, " = %s", seen[0] != '\0' ? seen : "not in the token");

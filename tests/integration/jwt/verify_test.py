@@ -63,6 +63,7 @@ class Tokens(unittest.TestCase):
                     (token({"filler": "x" * 25000}), "format.*longer than 32768"), (token({"ear.verifier-id": {}}), "format.*format ear"),
                     (token({"exp": NOW}), "time.*expired"), (token({"nbf": NOW + 600}), "time"), (token({"iat": NOW - 301}), "time.*max_age_s"),
                     (token({"iss": jwt.ISSUER + "/"}), "trust.*issuer"), (token({"sub": None}), "policy.*sub = not in the token"),
+                    (token({"iss": "a\x1b[2J\u202e\nforged"}), r"trust.*issuer = a\?\[2J\?+forged"),
                     (token({"sub": jwt.SUBJECT + "\x1b[2J"}), r"policy.*web\?\[2J")])
 
     def test_where_the_binding_counts(self):
