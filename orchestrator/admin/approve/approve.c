@@ -26,7 +26,8 @@ static const char help[] =
     "enfilade approve key --name NAME         Print your public key in the form that a policy's `approvers` needs.\n"
     "\n"
     "  --key FILE               Your Ed25519 key, in PEM or OpenSSH format, with or without a passphrase. If\n"
-    "                           FILE is a .pub file, your ssh-agent signs. Default: $ENFILADE_APPROVER_KEY\n"
+    "                           FILE is a .pub file, your ssh-agent signs. Default: $ENFILADE_APPROVER_KEY,\n"
+    "                           or else the key of `enfilade connect`.\n"
     "  --module FILE            Use a PKCS#11 token through this library instead. If there are several tokens\n"
     "                           or keys, add --token LABEL and --key-label LABEL. The command asks for the\n"
     "                           PIN, or reads it from --pin-file FILE.\n"
@@ -35,7 +36,8 @@ static const char help[] =
     "  --json                   Print JSON. With --watch, print one object per line.\n"
     "Only for standing approvals:\n"
     "  --device ID              Limit the approval to this device. Can be repeated.\n"
-    "  --secret ID, --stage NAME   Select the secret or the stage, if the operation has several.\n"
+    "  --secret NAME            Select the secret by its name or id, if the operation has several.\n"
+    "  --stage NAME             Select the stage, if several allow standing approvals.\n"
     "  --node NAME              A member that counts the uses. Can be repeated.\n"
     "\n"
     "On a terminal, the command shows what you sign and asks you to confirm it, and a prefix of an ID is enough.\n"
@@ -352,6 +354,8 @@ static int run(struct approve_run *d, action act, struct err *err)
     TRY(secret_setup(err));
     if (act != do_key)
         TRY(config_load(cli_config(d->config_path), &d->config, err));
+    if (act != do_key && d->key_source.key == NULL && d->key_source.module == NULL)
+        d->key_source.key = d->config->key;
     TRY(user_key_open_source(&d->key_source, &d->user_key, err));
     if (act == do_key)
         return act(d, err);
@@ -361,6 +365,7 @@ static int run(struct approve_run *d, action act, struct err *err)
         return err_set(err, ERR_NOMEM, "no event loop");
     TRY(depot_open(d->config, r->loop, true, &r->depot, err));
     depot_save_no_envelopes(r->depot);
+    d->inbox.is_for_draft = act == do_standing;
     TRY(refresh(d, false, err));
     return act(d, err);
 }

@@ -145,6 +145,10 @@ void display_print(const struct inbox_item *m)
     (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
     label("");
     (void)printf("secret %s in %s\n", secret, a->network);
+    if (m->secret_name[0] != '\0') {
+        label("name");
+        (void)puts(m->secret_name);
+    }
     (inbox_item_is_standing(m) ? print_standing : print_request)(m);
     print_until(m->until_ms);
     label("approved");
@@ -217,6 +221,8 @@ void display_json(const struct inbox_item *m, struct json *j)
     json_decoded(j, "text", a->text);
     json_text(j, "operation", a->operation);
     json_hex(j, "secret", BYTES_OF(a->secret));
+    if (m->secret_name[0] != '\0')
+        json_text(j, "secret_name", m->secret_name);
     json_text(j, "policy", a->policy);
     json_text(j, "stage", a->stage);
     json_text(j, "until", until);

@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/base/loop.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -103,15 +104,20 @@ static int open_under(const struct document *policy, struct bytes note, struct a
     return ERR_SIGNATURE;
 }
 
-/* Returns NULL unless an approver of an active policy has signed the note. */
+/* Returns false unless an approver of an active policy has signed the note, and it has not expired. */
+static bool open_note(const struct shelf *shelf, struct bytes note, struct approval *ret)
+{
+    const struct document *status = shelf_last_status(shelf);
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+        if (open_under(shelf_policy_in_force(shelf, bytes_str(status->status.documents[i].name)), note, ret) == 0)
+            return ret->expires_ms > now_ms();
+    return false;
+}
+
 static const struct approval *add_note(struct inbox *d, const struct shelf *shelf, struct bytes note)
 {
-    const struct status *status = &shelf_last_status(shelf)->status;
     struct approval a;
-    int rc = ERR_SIGNATURE;
-    for (size_t i = 0; rc != 0 && i < status->document_count; i++)
-        rc = open_under(shelf_policy_in_force(shelf, bytes_str(status->documents[i].name)), note, &a);
-    if (rc != 0 || a.expires_ms <= now_ms())
+    if (!open_note(shelf, note, &a))
         return NULL;
     for (size_t i = 0; i < d->note_count; i++)
         if (memcmp(d->notes[i]->signature, a.signature, sizeof(a.signature)) == 0)
@@ -120,6 +126,44 @@ static const struct approval *add_note(struct inbox *d, const struct shelf *shel
         return NULL;
     *d->notes[d->note_count] = a;
     return d->notes[d->note_count++];
+}
+
+/* ---- names of secrets */
+
+void inbox_item_set_secret_name(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope)
+{
+    const struct root *root = &shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
+    if (envelope == NULL || envelope->envelope.secret_name[0] == '\0')
+        return;
+    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, envelope->envelope.secret_name);
+    if (owner != NULL && memcmp(owner->key.public, envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
+        (void)snprintf(m->secret_name, sizeof(m->secret_name), "%s", envelope->envelope.secret_name);
+}
+
+/* Returns NULL if it has not been fetched. */
+static const struct document *envelope_of(const struct shelf *shelf, const struct approval *standing)
+{
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(standing->secret), id);
+    return shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(id));
+}
+
+/* A standing approval has only the id of its secret. */
+static void fetch_envelopes_of_standing(struct board_node *s)
+{
+    struct msg_document_want wants[FETCH_WANTS_MAX];
+    char ids[FETCH_WANTS_MAX][2 * ENVELOPE_ID_LEN + 1];
+    size_t count = 0;
+    for (size_t i = 0; s->board != NULL && i < s->board->board.notes.count && count < FETCH_WANTS_MAX; i++) {
+        struct approval a;
+        if (!open_note(shelf_of(s->client), s->board->board.notes.at[i].text, &a) || a.kind != APPROVAL_STANDING ||
+            envelope_of(shelf_of(s->client), &a) != NULL)
+            continue;
+        hex_encode(BYTES_OF(a.secret), ids[count]);
+        wants[count] = (struct msg_document_want){.type = bytes_str("envelope"), .name = bytes_str(ids[count])};
+        count++;
+    }
+    board_client_fetch(s, wants, count);
 }
 
 /* ---- items */
@@ -193,6 +237,7 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
     else {
         const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
         ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+        inbox_item_set_secret_name(ret, shelf, shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash));
         ret->until_ms = request->until_ms < chain->expires_ms ? request->until_ms : chain->expires_ms;
         for (; ret->member_count < stage->count; ret->member_count++)
             memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
@@ -225,6 +270,7 @@ static void add_standing(struct inbox *d, const struct board_node *s, const stru
 {
     struct inbox_item new = {.c.asked = *a, .until_ms = a->expires_ms, .is_awaited = true};
     new.policy = shelf_policy_in_force(shelf_of(s->client), bytes_str(a->policy));
+    inbox_item_set_secret_name(&new, shelf_of(s->client), envelope_of(shelf_of(s->client), a));
     for (size_t i = 0; i < new.policy->policy.stage_count &&new.c.terms == NULL; i++) {
         const struct policy_stage *stage = &new.policy->policy.stages[i];
         const struct approvals_terms *terms = approvals_in(&stage->factors);
@@ -309,6 +355,8 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->board != NULL)
             fetch(r->nodes[i], (is_due && asked++ < SOURCES) || shelf_fresh(shelf_of(r), now_ms(), NULL) != 0);
+    for (size_t i = 0; i < r->count && !d->is_for_draft; i++)
+        fetch_envelopes_of_standing(r->nodes[i]);
     TRY(shelf_fresh(shelf_of(r), now_ms(), err));
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->board != NULL)

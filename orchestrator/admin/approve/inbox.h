@@ -22,8 +22,9 @@ struct inbox_member { /* a member of the stage, or a node that counts the uses o
 
 struct inbox_item { /* a request, or a standing approval */
     char id[APPROVAL_SHORT_ID_LEN + 1];
-    struct approval_context c; /* c.asked is what an approval signs, or the standing approval itself */
-    struct document *policy;   /* holds a reference */
+    struct approval_context c;             /* c.asked is what an approval signs, or the standing approval itself */
+    struct document *policy;               /* holds a reference */
+    char secret_name[SECRET_NAME_MAX + 1]; /* "" if it has none */
     struct inbox_member members[SLOT_MAX];
     size_t member_count;
     uint64_t until_ms;
@@ -39,6 +40,7 @@ struct inbox { /* zero it before the first use */
     size_t count, note_count;
     struct err skipped;  /* why the last rejected request was skipped; code 0 if none was */
     uint64_t fetched_ms; /* loop time of the last request for the network's documents */
+    bool is_for_draft;   /* standing_draft must not take the secret of another standing approval as its default */
 };
 
 /* Rebuilds the inbox from the Boards that board_client_update received, and fetches the documents that this needs.
@@ -47,6 +49,9 @@ MUST_CHECK int inbox_fill(struct inbox *d, struct board_client *r, struct err *e
 void inbox_done(struct inbox *d);
 /* Finds the item whose id has this prefix. Errors: ERR_NOT_FOUND, and ERR_USAGE if several match. */
 MUST_CHECK int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, struct err *err);
+/* Copies the envelope's name only if the root gives that name to its owner, because any owner can seal under any name.
+ * The envelope may be NULL. */
+void inbox_item_set_secret_name(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope);
 bool inbox_item_is_standing(const struct inbox_item *m);
 size_t inbox_item_reporter_count(const struct inbox_item *m);
 

@@ -3,6 +3,7 @@
 #include "orchestrator/admin/approve/standing.h"
 #include "common/base/clock.h"
 #include "common/documents/devices.h"
+#include "common/documents/secret_name.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -24,6 +25,20 @@ static void match_envelope(void *arg, struct document *d)
         s->found = d;
 }
 
+static int read_secret(const char *text, const struct shelf *shelf, uint8_t ret_id[ENVELOPE_ID_LEN], struct err *err)
+{
+    const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
+    if (text_hex(text, "--secret", ret_id, ENVELOPE_ID_LEN, NULL) == 0)
+        return 0;
+    const struct root_owner *owner =
+        secret_name_is_valid(text) ? secret_name_owner(root->root.owners, root->root.owner_count, text) : NULL;
+    if (owner == NULL)
+        return err_set(err, ERR_USAGE,
+                       "--secret: give an id of 32 hex digits, or a name that has an owner in the root");
+    secret_name_id(root->network, owner->key.public, text, ret_id);
+    return 0;
+}
+
 static int find_envelope(const struct standing_options *w, struct board_client *r, const struct document **ret,
                          struct err *err)
 {
@@ -31,7 +46,7 @@ static int find_envelope(const struct standing_options *w, struct board_client *
     struct search s = {.operation = w->operation};
     uint8_t id[ENVELOPE_ID_LEN];
     if (w->secret != NULL)
-        TRY(cli_value(text_hex(w->secret, "--secret", id, sizeof(id), err), err));
+        TRY(read_secret(w->secret, depot_shelf(r->depot), id, err));
     if (w->secret != NULL || known != NULL)
         hex_encode(BYTES(w->secret != NULL ? id : known->envelope, ENVELOPE_ID_LEN), s.id);
     struct msg_document_want want = {.type = bytes_str("envelope"), .name = bytes_str(s.id)};
@@ -43,8 +58,8 @@ static int find_envelope(const struct standing_options *w, struct board_client *
     } while (s.found == NULL && ++next < r->count);
     if (s.found == NULL || s.are_several)
         return err_set(err, ERR_NOT_FOUND,
-                       "%s secret of operation %.64s is known here: select one with --secret ID, using the id that a "
-                       "request shows",
+                       "%s secret of operation %.64s is known here: select one with --secret, using its name or "
+                       "the id that a request shows",
                        s.found == NULL ? "no such" : "more than one", w->operation);
     *ret = s.found;
     return 0;
@@ -154,6 +169,7 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
     *ret = (struct inbox_item){
         .policy = shelf_policy_in_force(depot_shelf(r->depot), bytes_str(envelope->envelope.policy_name)),
         .c.asked.kind = APPROVAL_STANDING};
+    inbox_item_set_secret_name(ret, depot_shelf(r->depot), envelope);
     TRY(find_stage(w, envelope, ret, &stage, err));
     TRY(read_limits(w, ret->c.terms, a, err));
     for (size_t i = 0; w->devices.count > 0 && i < r->count; i++)
