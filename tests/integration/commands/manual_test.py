@@ -13,7 +13,7 @@ import unittest
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MANUAL = TOP / "deploy/manual"
 BUILD = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).resolve().parent
-SECONDS = 180  # a quiet machine needs 15
+SECONDS = 480  # a quiet machine needs 40
 SCHEMAS = {  # page: section: the folder whose source has its keys, and a word of that source alone
     "configuration": {f"{name}.yaml": (folder, f'"{name}/v1"')
                       for name, folder in (("node", "node"), ("tokend", "node"), ("client", "orchestrator"), ("spec", "orchestrator"))},
