@@ -27,6 +27,7 @@
  *       the evidence format `jwt`, and SPIFFE ids in `device_name`;
  *       a policy's `builds` and `pcr11_keys`, Attest.pcr_signatures, Entry.builds, collateral of the format `build`,
  *       a status's lines `# revoked-build` and `# revoked-pcr11`
+ *   4   release 0.4
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -34,7 +35,7 @@
 
 #define LEVEL_FIRST 1u /* assumed for a peer that does not negotiate */
 #define LEVEL_SECOND 2u
-#define LEVEL_NEWEST 3u
+#define LEVEL_NEWEST 4u
 
 /* A START entry names its release. */
 /* The first level that has each feature. LEVEL_COLLATERAL and LEVEL_ONE_FLIGHT are a connection's level, and
@@ -62,5 +63,11 @@
 #define LEVEL_ROTATION 3u     /* a node may have a next set of keys */
 #define LEVEL_STALE_LINKS 3u  /* a link whose quorum a newer roster has raised is denied as stale */
 #define LEVEL_QUOTES 3u       /* policies may allow one quote for the whole walk */
+
+#define LEVEL_OWNER_RECORDS 4u /* owners remove, restore and roll back their secrets with signed records */
+#define LEVEL_RESTORE 4u       /* a network can be restored from backups after the loss of a majority */
+#define LEVEL_ROOT_PAGES 4u    /* nodes serve the chain of roots in pages */
+#define LEVEL_SUCCESSORS 4u    /* the roster names the successor of a replaced node */
+#define LEVEL_CLOSES 4u        /* a change lists the secrets that it may close */
 
 #endif
