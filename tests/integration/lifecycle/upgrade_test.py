@@ -8,7 +8,6 @@ import os
 import pathlib
 import re
 import shutil
-import subprocess
 import tempfile
 import threading
 import unittest
@@ -18,16 +17,13 @@ import copies
 import load
 import many_devices
 import mixed_releases
+import releases
 import testnet
 import tiers
 import world
 from enfilade_ref import proto
 
 NEW = world.BIN.resolve()
-BUILD = """set -eo pipefail
-git -c safe.directory="$1" -C "$1" archive "$2" | tar -x
-cmake -G Ninja -S . -B build -DTESTS=OFF -DCMAKE_BUILD_TYPE=None >/dev/null
-ninja --quiet -C build enfilade enfilade-node enfilade-tokend"""
 
 
 class Workload:
@@ -52,9 +48,7 @@ class Upgrade(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        folder = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="enf-release-"))
-        subprocess.run(["bash", "-c", BUILD, "bash", world.TOP, cls.RELEASE], cwd=folder, check=True)
-        cls.old, cls.new = pathlib.Path(folder) / "build/bin", NEW
+        cls.old, cls.new = releases.programs(cls.RELEASE), NEW
 
     def make_network(self):
         world.BIN = self.old

@@ -1,0 +1,33 @@
+# releases: builds the programs of an earlier release from its commit, once for each machine.
+"""    old = releases.programs("33929de")          # the directory with enfilade, enfilade-node and the others of release 0.3"""
+import fcntl
+import hashlib
+import shutil
+import subprocess
+
+import cache
+
+BUILD = """set -eo pipefail
+git -c safe.directory="$1" -C "$1" archive "$2" | tar -x
+cmake -G Ninja -S . -B build -DTESTS=OFF -DCMAKE_BUILD_TYPE=None -DCMAKE_BUILD_RPATH_USE_ORIGIN=ON >/dev/null
+ninja --quiet -C build
+find build -name '*.[oa]' -delete"""
+
+
+def loads(programs):
+    """Returns whether the system still has the libraries that the programs were linked with."""
+    return all("not found" not in subprocess.check_output(["ldd", program], text=True) for program in programs.iterdir())
+
+
+def programs(commit):
+    """Tests that run at the same time wait for one build."""
+    recipe = hashlib.sha256(BUILD.encode() + subprocess.check_output(["cc", "--version"])).hexdigest()[:16]
+    folder = cache.directory("releases") / f"{commit}-{recipe}"
+    with open(folder.with_suffix(".lock"), "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not ((folder / "complete").exists() and loads(folder / "build/bin")):
+            shutil.rmtree(folder, ignore_errors=True)
+            folder.mkdir()
+            subprocess.run(["bash", "-c", BUILD, "bash", cache.TOP, commit], cwd=folder, check=True)
+            (folder / "complete").touch()
+    return folder / "build/bin"
