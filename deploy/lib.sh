@@ -96,16 +96,24 @@ is_moved() {
         [ "$(cached CMAKE_GENERATOR)" = Ninja ]; }
 }
 
-# launcher CMAKE-ARGUMENTS…: where there is ccache, quickstart and the tests compile the product once for both. Only builds in which
-# warnings are errors write to the cache, so that it hides none.
+# cache_directory NAME: creates and prints a directory that the invoking user's clones share. tests/lib/cache.py has the same rule.
+cache_directory() {
+    local caches=${XDG_CACHE_HOME:-$(getent passwd "$(invoking_user)" | cut -d: -f6)/.cache}
+    local dir=${ENFILADE_CACHE:-$caches/enfilade}/$1
+    as_user mkdir -p "$dir" 2>/dev/null || { dir=$top/build/cache/$1; as_user mkdir -p "$dir"; }
+    printf '%s' "$dir"
+}
+
+# launcher CMAKE-ARGUMENTS…: where there is ccache, all builds and clones share their compilations. Only builds in which warnings are
+# errors write to the cache, so that it hides none.
 launcher() {
     local writes=CCACHE_READONLY=1
     command -v ccache >/dev/null || return 0
     case "$* ${CFLAGS:-}" in
-    *-DSANITIZE=* | *-DMUTANTS=*) return 0 ;;
     *-DWERROR=ON* | *-Werror*) writes=CCACHE_DEPEND=1 ;;
     esac
-    printf '%s;' env "CCACHE_DIR=$top/build/ccache" "CCACHE_BASEDIR=$top" CCACHE_MAXSIZE=200M CCACHE_IGNOREOPTIONS=-Werror $writes
+    printf '%s;' env "CCACHE_DIR=$(cache_directory ccache)" "CCACHE_BASEDIR=$top" CCACHE_NOHASHDIR=1 CCACHE_MAXSIZE=1G \
+        CCACHE_IGNOREOPTIONS=-Werror $writes
     printf ccache
 }
 
