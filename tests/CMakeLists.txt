@@ -87,24 +87,32 @@ set_tests_properties(units PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 
 # Linters and the static analyser check the files that were added since release 0.1.
 if(NOT SANITIZE)
-  add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ${CMAKE_BINARY_DIR})
-  set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 4500 COST 2500)
+  enf_test(lint.scripts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ARGS --part scripts LABELS lint)
+  foreach(part RANGE 1 4)
+    enf_test(lint.c.${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ARGS --part ${part}/4 --jobs 1 ${CMAKE_BINARY_DIR}
+             LABELS lint TIMEOUT 3000 PROPERTIES COST 600)
+  endforeach()
+  enf_test(lint.cache PYTHON lint_test.py LABELS lint)
 endif()
 
 # These tests use the other builds that tests/run creates. Without -DBUILDS they are not defined.
 if(BUILDS)
-  function(enf_asan label excluded cost) # runs its tests one after another, so it has a high cost and starts early
-    add_test(NAME asan.${label} COMMAND ${CMAKE_CTEST_COMMAND} --test-dir ${BUILDS}/asan -L "^${label}$" -E "${excluded}"
-                                        --output-on-failure)
-    set_tests_properties(asan.${label} PROPERTIES LABELS builds TIMEOUT 4500 COST ${cost})
-    if(NOT LONG) # Shorter allocation traces in reports save a third of the time. The same faults are detected.
-      set_tests_properties(asan.${label} PROPERTIES ENVIRONMENT ASAN_OPTIONS=malloc_context_size=2)
-    endif()
+  # Each part runs its share of the tests one after another, so it has a high cost and starts early.
+  function(enf_asan label excluded part_count)
+    foreach(part RANGE 1 ${part_count})
+      set(name asan.${label}.${part})
+      add_test(NAME ${name} COMMAND ${CMAKE_CTEST_COMMAND} --test-dir ${BUILDS}/asan -L "^${label}$" -E "${excluded}"
+                                    -I ${part},,${part_count} --no-tests=error --output-on-failure)
+      set_tests_properties(${name} PROPERTIES LABELS builds TIMEOUT 4500 COST 800)
+      if(NOT LONG) # Shorter allocation traces in reports save a third of the time. The same faults are detected.
+        set_tests_properties(${name} PROPERTIES ENVIRONMENT ASAN_OPTIONS=malloc_context_size=2)
+      endif()
+    endforeach()
   endfunction()
   # The excluded tests check sources, object files or other implementations, where a sanitizer adds nothing.
-  enf_asan(unit "^(structure|format|units|ledger[.]sizes|vectors[.]python)" 600)
-  enf_asan(integration "^interop" 2200)
-  enf_asan(sim "^sim[.]same" 500)
+  enf_asan(unit "^(structure|format|units|ledger[.]sizes|vectors[.]python)" 1)
+  enf_asan(integration "^interop" 4)
+  enf_asan(sim "^sim[.]same" 1)
   add_test(NAME debian13 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
   set_tests_properties(debian13 PROPERTIES LABELS machine TIMEOUT 2700 COST 2000) # begins first: it downloads
   # The data of earlier releases must still open. The test is defined only where that data is available.
