@@ -1,0 +1,39 @@
+/* secret_kind: compares an envelope's name and length with those of a key. */
+#include "common/documents/secret_kind.h"
+#include "common/crypto/payload.h"
+#include <string.h>
+
+const char *secret_kind_id_in(const char *name)
+{
+    const char *slash = strrchr(name, '/');
+    if (slash == NULL)
+        return NULL;
+    const char *id = slash + 1;
+    return strlen(id) == SECRET_KIND_ID_LEN && strspn(id, "0123456789") == SECRET_KIND_ID_LEN ? id : NULL;
+}
+
+size_t secret_kind_value_len(size_t name_len)
+{
+    return strlen(SECRET_KIND_FORMAT_LINE "\n/\n\n") + name_len + SECRET_KIND_ID_LEN + 2 * SECRET_KIND_KEY_LEN;
+}
+
+enum secret_kind secret_kind_of(const struct envelope *e)
+{
+    const char *id = secret_kind_id_in(e->secret_name);
+    size_t name_len = id != NULL ? (size_t)(id - e->secret_name) - 1 : strlen(e->secret_name);
+    if (name_len == 0 || e->key.use != KEY_USE_NONE || e->payload_len != secret_kind_value_len(name_len) + PAYLOAD_TAG)
+        return SECRET_KIND_ORDINARY;
+    if (id != NULL)
+        return SECRET_KIND_DECRYPTING;
+    return SECRET_KIND_MAYBE_ENCRYPTING;
+}
+
+bool secret_kind_is_kept(const struct envelope *e)
+{
+    return secret_kind_of(e) != SECRET_KIND_ORDINARY;
+}
+
+uint64_t secret_kind_expiry_ms(const struct envelope *e, uint64_t stated_ms)
+{
+    return secret_kind_of(e) == SECRET_KIND_DECRYPTING ? SECRET_KIND_NEVER_MS : stated_ms;
+}
