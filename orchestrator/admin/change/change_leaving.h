@@ -1,0 +1,13 @@
+/* change_leaving: finds the nodes that a signed change is about to remove, so that new secrets can avoid them. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LEAVING_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LEAVING_H
+
+#include "orchestrator/admin/remote/remote.h"
+
+/* Sets ret_is_leaving[i] for each node of `roster` that a pending change with all its signatures removes. Call
+ * remote_sync before it. A change that still lacks signatures does not count, because any owner can propose one.
+ * Errors: those of change_pending_read. */
+MUST_CHECK int change_leaving_find(struct remote *r, const struct document *roster, bool *ret_is_leaving,
+                                   struct err *err);
+
+#endif
