@@ -2,7 +2,7 @@
  *
  * Control sockets would not do, because they reach only this host's nodes and their peers. */
 #include "orchestrator/admin/document/level_check.h"
-#include "orchestrator/admin/document/node_probe.h"
+#include "orchestrator/admin/remote/node_probe.h"
 #include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,9 +5,9 @@
 #include "common/documents/audit_levels.h"
 #include "common/documents/revoked.h"
 #include "common/documents/succession.h"
-#include "orchestrator/admin/document/node_probe.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/remote/node_probe.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "orchestrator/admin/network/survey_nodes.h"
 #include "common/base/clock.h"
 #include "common/documents/audit_levels.h"
-#include "orchestrator/admin/document/node_probe.h"
+#include "orchestrator/admin/remote/node_probe.h"
 #include "orchestrator/base/words.h"
 #include <inttypes.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* node_probe: connects without a client certificate and disconnects after the handshake. */
-#include "orchestrator/admin/document/node_probe.h"
+#include "orchestrator/admin/remote/node_probe.h"
 #include "common/dial/dial.h"
 #include "orchestrator/base/loop.h"
 #include <signal.h>

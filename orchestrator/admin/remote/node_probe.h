@@ -1,6 +1,6 @@
 /* node_probe: finds out which nodes answer on the port for workloads, and at which level. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_NODE_PROBE_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_NODE_PROBE_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_NODE_PROBE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_NODE_PROBE_H
 
 #include "orchestrator/base/config.h"
 
