@@ -1,5 +1,6 @@
 /* reservation: compares a requested number with the stored reservations and documents. */
 #include "node/coordination/reservation.h"
+#include "common/documents/restore_floor.h"
 #include "common/documents/revoked.h"
 #include "node/documents/envelope_store.h"
 #include <string.h>
@@ -42,6 +43,8 @@ static int prepare_secret(const struct shelf *s, const struct caller *who, const
     r->held = least > 0 ? least - 1 : 0;
     if (newest != NULL && newest->version > r->held)
         r->held = newest->version;
+    if (restore_floor(s) > r->held)
+        r->held = restore_floor(s);
     return 0;
 }
 

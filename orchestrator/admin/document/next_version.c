@@ -1,6 +1,7 @@
 /* next_version: edits a document's text line by line, so that its signers see only three changed lines. */
 #include "orchestrator/admin/document/next_version.h"
 #include "common/base/clock.h"
+#include "common/documents/restore_floor.h"
 #include "orchestrator/admin/time_zones.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -138,6 +139,8 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
         return err_set(err, ERR_USAGE, "chains are not signed: `enfilade chain generate` creates a new one");
     TRY(check_newest(s, d, err));
     struct document next = {.version = d->version + (d->type != DOCUMENT_ENVELOPE), .issued_ms = now_ms / 1000 * 1000};
+    if (d->type == DOCUMENT_POLICY)
+        next.version = restore_floor_next(s, d->version);
     if (d->type == DOCUMENT_ENVELOPE && next.issued_ms <= d->issued_ms) /* within a generation, the later date wins */
         next.issued_ms = d->issued_ms + 1000;
     next.expires_ms = next.issued_ms + (span_ms != 0 ? span_ms : d->expires_ms - d->issued_ms) / 1000 * 1000;

@@ -2,6 +2,7 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
+#include "common/documents/restore_floor.h"
 #include "orchestrator/admin/plan/plan_inside.h"
 #include "orchestrator/admin/policy/policy_body.h"
 #include "orchestrator/admin/precheck.h"
@@ -83,7 +84,7 @@ static int parse_next(const struct planning *p, const struct draft *body, const 
     const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(name));
     if (other != NULL)
         return err_set(err, ERR_CONFIG, "%s and %s both describe policy %s", other->path.text, path, name);
-    add_version(p, body, newest != NULL ? newest->version + 1 : 1, &next);
+    add_version(p, body, restore_floor_next(p->live->shelf, newest != NULL ? newest->version : 0), &next);
     int rc = buf_ok(&next.text) && buf_ok(&next.places) ? time_zones_write(&next.text, path, NULL, err)
                                                         : err_set(err, ERR_CONFIG, "%s is too long", path);
     if (rc == 0)
