@@ -169,6 +169,11 @@ int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret)
     return make_request(e, REQUEST_WATCH, name, ret);
 }
 
+int enf_request_version(struct enf *e, const char *name, struct enf_request **ret)
+{
+    return make_request(e, REQUEST_VERSION, name, ret);
+}
+
 static int request_usage(struct enf *e, const char *name, struct key_operation key_operation, struct enf_request **ret)
 {
     if ((key_operation.input.p == NULL && key_operation.input.len > 0) ||

@@ -187,6 +187,10 @@ ENF_API int enf_request_unseal(struct enf *e, const char *name, struct enf_reque
  * checks the files every second and asks the configuration servers every minute. It walks no chain and does not
  * delay other requests. It has no deadline unless you set one. */
 ENF_API int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret);
+/* Asks the configuration servers and some nodes which version of the secret is current. The result has `generation`
+ * and `expires_s`. It walks no chain, so it needs no evidence, quota or approval. ENF_ERR_NOT_FOUND: there is no such
+ * secret, or it was removed. Since 0.4. */
+ENF_API int enf_request_version(struct enf *e, const char *name, struct enf_request **ret);
 /* These are for a name whose envelope refers to a key that stays in an HSM. For other names they end with
  * ENF_ERR_USAGE. Each use of the key is one walk. The input is copied and may have up to 512 KiB. Take the result
  * with enf_take_secret.

@@ -277,6 +277,18 @@ static uint64_t unseal(struct execution *t, struct open_order *order)
     return REQUEST_NEVER;
 }
 
+/* ---- the current version */
+
+static uint64_t find_version(struct execution *t, const struct open_order *order)
+{
+    struct document *envelope = NULL;
+    t->outcome->err = (struct err){0};
+    int rc = open_version(t->e, order, &envelope, &t->outcome->err);
+    t->outcome->generation = depot_fetched_generation(t->e->depot); /* even if that version cannot be used */
+    describe(t->outcome, envelope);
+    return rc == 0 ? REQUEST_NEVER : fail(t, rc);
+}
+
 uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret)
 {
     struct execution t = {.r = r, .engine = r->engine, .e = r->engine->e, .outcome = ret};
@@ -285,5 +297,7 @@ uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret
     order.chain_path = r->chain_path;
     order.reason = r->reason;
     depot_catch_up(t.e->depot, &order.wanted);
+    if (r->kind == REQUEST_VERSION)
+        return find_version(&t, &order);
     return r->kind == REQUEST_WATCH ? watch(&t, &order) : unseal(&t, &order);
 }

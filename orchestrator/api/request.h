@@ -19,7 +19,7 @@
 #define REQUEST_DEADLINE_MAX_MS UINT32_MAX /* so that no sum of times overflows */
 #define REQUEST_NEVER UINT64_MAX
 
-enum request_kind { REQUEST_UNSEAL, REQUEST_WATCH };
+enum request_kind { REQUEST_UNSEAL, REQUEST_WATCH, REQUEST_VERSION };
 enum request_state { REQUEST_NEW, REQUEST_QUEUED, REQUEST_RUNNING, REQUEST_ENDED };
 
 struct enf_secret {

@@ -380,6 +380,39 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
     return 0;
 }
 
+/* ---- only the version */
+
+/* A server that is cut off from the other nodes still answers, so some nodes are asked as well, others each time. */
+static void ask_some_nodes(const struct gather_request *s, const char *envelope_hex, struct answers *a)
+{
+    struct document *roster = shelf_find(depot_shelf(s->depot), DOCUMENT_ROSTER, BYTES_NONE);
+    if (roster == NULL)
+        return;
+    const struct roster *r = &document_ref(roster)->roster;
+    for (size_t i = 0; i < r->count && i < NODES_ASKED_MAX; i++) {
+        struct client_server node = {.address = ""};
+        memcpy(node.node, r->nodes[(s->spread % r->count + i) % r->count].name, sizeof(node.node));
+        ask(s, s->wanted, envelope_hex, &node, a);
+    }
+    document_unref(roster);
+}
+
+int gather_version(const struct gather_request *s, struct document **ret, struct err *err)
+{
+    const struct client_operation *op = s->wanted;
+    name_text hex;
+    secret_name_want(op->envelope, op->generation, hex);
+    depot_expect(s->depot, op);
+    depot_refusal_forget(s->depot);
+    struct answers answers = ask_round(s, op, hex);
+    if (shelf_level(depot_shelf(s->depot)) >= LEVEL_ONLINE)
+        ask_some_nodes(s, hex, &answers);
+    if (answers.failed > 0 && answers.failed == answers.asked)
+        return err_set(err, ERR_UNAVAILABLE, "%s", answers.fetch_error.text);
+    TRY(shelf_fresh(depot_shelf(s->depot), now_ms(), err));
+    return find_envelope(s, op, hex, ret, err);
+}
+
 /* ---- without waiting for a server */
 
 /* Below level 3, members may not know the newest documents. Approvers must not be asked, and a large payload not be

@@ -13,8 +13,11 @@
  * server answered. */
 MUST_CHECK int gather_documents(const struct gather_request *s, const char *operation, const char *chain_path,
                                 struct gather_result *ret, struct err *err);
-/* Does the same for s->wanted without asking a server. Returns false unless the stored documents are enough, and a walk
- * may start from them while recheck.h asks for newer ones. */
+/* Asks servers and nodes for the current envelope of s->wanted, which is borrowed from the shelf. ERR_NOT_FOUND: those
+ * that answered know none, or it was removed. ERR_UNAVAILABLE: none gave a usable answer. */
+MUST_CHECK int gather_version(const struct gather_request *s, struct document **ret, struct err *err);
+/* Does what gather_documents does for s->wanted, without asking a server. Returns false unless the stored documents are
+ * enough, and a walk may start from them while recheck.h asks for newer ones. */
 bool gather_stored(const struct gather_request *s, const char *chain_path, struct gather_result *ret);
 /* Lists the documents that s->wanted needs from a server, and returns their number. */
 size_t gather_wants(const struct gather_request *s, struct fetch_want ret[GATHER_WANTS_MAX]);

@@ -497,6 +497,17 @@ int open_prefetch(struct enf *e, const struct open_order *order, bool warm, stru
     return rc;
 }
 
+int open_version(struct enf *e, const struct open_order *order, struct document **ret, struct err *err)
+{
+    e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
+    open_refresh(e);
+    const struct gather_request s = search_for(e, order);
+    e->doing = "the search for the current version";
+    int rc = gather_version(&s, ret, err);
+    tell_state(e);
+    return rc;
+}
+
 static void remember(struct enf *e, const struct gather_result *p)
 {
     document_unref(e->envelope);

@@ -87,6 +87,9 @@ void open_refresh(struct enf *e);
  * left in the pool. Errors as before a walk. */
 MUST_CHECK int open_prefetch(struct enf *e, const struct open_order *order, bool warm, struct err *err);
 
+/* Finds the current envelope as gather_version does, and walks nothing. */
+MUST_CHECK int open_version(struct enf *e, const struct open_order *order, struct document **ret, struct err *err);
+
 /* What a walk would start from. */
 MUST_CHECK int open_papers(struct enf *e, const char *name, const char *chain_path, struct gather_result *ret,
                            struct err *err);

@@ -29,9 +29,9 @@ class Linking(installation.Installed):
         self.assertEqual(defined(self.lib / "libenfilade.a", "-g"), DECLARED)
         shown = defined(self.lib / "libenfilade.so", "-D")
         self.assertEqual({name.partition("@")[0] for name in shown}, DECLARED)
-        first, second = (set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", must(*installation.GIT, "show", f"{release}:orchestrator/enfilade.h")))
-                         for release in (RELEASE, "96fef51"))
-        self.assertEqual(shown, {f"{name}@@ENFILADE_0.{1 if name in first else 2 if name in second else 3}" for name in DECLARED})
+        earlier = [set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", must(*installation.GIT, "show", f"{release}:orchestrator/enfilade.h")))
+                   for release in (RELEASE, "96fef51", "33929de")]
+        self.assertEqual(shown, {f"{name}@@ENFILADE_0.{1 + sum(name not in names for names in earlier)}" for name in DECLARED})
 
     def test_programs_and_library_are_hardened(self):
         for file in [self.lib / "libenfilade.so", *world.BIN.iterdir()]:
