@@ -1,6 +1,7 @@
 /* secret_kind: compares an envelope's name and length with those of a key. */
 #include "common/documents/secret_kind.h"
 #include "common/crypto/payload.h"
+#include "common/documents/secret_name.h"
 #include <string.h>
 
 const char *secret_kind_id_in(const char *name)
@@ -15,6 +16,18 @@ const char *secret_kind_id_in(const char *name)
 size_t secret_kind_value_len(size_t name_len)
 {
     return strlen(SECRET_KIND_FORMAT_LINE "\n/\n\n") + name_len + SECRET_KIND_ID_LEN + 2 * SECRET_KIND_KEY_LEN;
+}
+
+bool secret_kind_read_value(struct bytes value, char ret_name[SECRET_NAME_MAX + 1])
+{
+    struct cursor c = {value};
+    struct bytes format, name;
+    if (cursor_line(&c, &format) != 0 || !bytes_is(format, SECRET_KIND_FORMAT_LINE) || cursor_line(&c, &name) != 0 ||
+        name.len > SECRET_NAME_MAX || c.left.len != 2 * SECRET_KIND_KEY_LEN + 1)
+        return false;
+    memcpy(ret_name, name.p, name.len);
+    ret_name[name.len] = '\0';
+    return strlen(ret_name) == name.len && secret_name_is_valid(ret_name) && secret_kind_id_in(ret_name) != NULL;
 }
 
 enum secret_kind secret_kind_of(const struct envelope *e)

@@ -38,5 +38,7 @@ uint64_t secret_kind_expiry_ms(const struct envelope *e, uint64_t stated_ms);
 const char *secret_kind_id_in(const char *name);
 /* The length of the value of a key whose NAME has name_len characters. */
 size_t secret_kind_value_len(size_t name_len);
+/* If the value has the form of a key, returns true and the NAME/ID that it states. */
+bool secret_kind_read_value(struct bytes value, char ret_name[SECRET_NAME_MAX + 1]);
 
 #endif

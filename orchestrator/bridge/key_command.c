@@ -150,7 +150,7 @@ static int examine(struct command *c, struct err *err)
     if (previous == NULL)
         return 0;
     if (!has_copy ||
-        json_integer_value(json_object_get(previous, "size")) != (json_int_t)wrapping_key_value_len(c->name))
+        json_integer_value(json_object_get(previous, "size")) != (json_int_t)secret_kind_value_len(strlen(c->name)))
         return err_set(err, ERR_USAGE,
                        "the secret '%s' exists and is not a key, so nothing was stored. Choose another name, or remove "
                        "it with `enfilade secret rm`",

@@ -1,6 +1,8 @@
 /* secret_cache: one entry for each name.
  *
- *     free ──get──► walking ──value, or final failure──► ended ──its time is over──► free
+ *                       ┌──key that encrypts──► confirming ──┐
+ *                       │                                    ▼
+ *     free ──get──► walking ──other value, or final failure──► ended ──its time is over, or its key is outdated──► free
  *                    ▲   │ temporary failure
  *                    │   ▼
  *                   pausing
@@ -9,7 +11,8 @@
 #include "orchestrator/bridge/secret_cache.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "common/documents/secret_name.h"
+#include "common/documents/secret_kind.h"
+#include "orchestrator/bridge/key_watch.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,19 +21,15 @@
 
 #define TICK_MS 1000u
 
-enum entry_state { ENTRY_FREE, ENTRY_WALKING, ENTRY_PAUSING, ENTRY_ENDED };
-
-struct walk {
-    uv_poll_t poll;
-    struct enf_request *request;
-};
+enum entry_state { ENTRY_FREE, ENTRY_WALKING, ENTRY_PAUSING, ENTRY_CONFIRMING, ENTRY_ENDED };
 
 struct entry {
     struct secret_cache *cache;
     enum entry_state state;
     char name[SECRET_NAME_MAX + 1];
     uint64_t began_ms, until_ms; /* until_ms ends the states pausing and ended */
-    struct walk *walk;
+    struct polled_request *walk;
+    struct key_watch watch; /* zeroed unless the value is a key */
     struct enf_secret *value;
     struct err failure;
 };
@@ -44,25 +43,17 @@ struct secret_cache {
 
 /* ---- walks */
 
-static void on_walk_closed(uv_handle_t *handle)
-{
-    struct walk *w = (struct walk *)handle;
-    enf_request_free(w->request);
-    free(w);
-}
-
-static void close_walk(struct entry *n)
-{
-    if (n->walk != NULL)
-        uv_close((uv_handle_t *)&n->walk->poll, on_walk_closed);
-    n->walk = NULL;
-}
-
 static void entry_clear(struct entry *n)
 {
-    close_walk(n);
+    polled_request_close(n->walk);
+    key_watch_stop(&n->watch);
     enf_secret_free(n->value);
     *n = (struct entry){.cache = n->cache};
+}
+
+static struct bytes value_of(const struct entry *n)
+{
+    return n != NULL && n->value != NULL ? BYTES(enf_secret_data(n->value), enf_secret_len(n->value)) : BYTES_NONE;
 }
 
 static uint64_t hold_ms(const struct entry *n)
@@ -104,61 +95,71 @@ static bool should_pause(struct entry *n, const struct enf_result *result)
     return true;
 }
 
-static void on_walk_event(uv_poll_t *poll, int status, int events)
+static void on_watched(void *arg)
 {
-    struct entry *n = poll->data;
-    (void)status;
-    (void)events;
-    int rc = enf_step(n->walk->request);
-    if (rc == ENF_PENDING)
-        return;
-    const struct enf_result *result = enf_result_of(n->walk->request);
-    n->value = enf_take_secret(n->walk->request);
+    struct entry *n = arg;
+    const struct secret_cache_options *o = &n->cache->options;
+    char name[SECRET_NAME_MAX + 1];
+    if (n->state == ENTRY_CONFIRMING) {
+        finish(n);
+    } else if (n->watch.is_outdated) {
+        memcpy(name, n->name, sizeof(name));
+        entry_clear(n);
+        o->on_walk_ended(o->arg, name);
+    }
+}
+
+/* Returns true if the value is a key that must be confirmed before its first use. */
+static bool watch_if_key(struct entry *n)
+{
+    char full_name[SECRET_NAME_MAX + 1];
+    if (!secret_kind_read_value(value_of(n), full_name))
+        return false;
+    n->watch = (struct key_watch){.loop = n->cache->timer.loop,
+                                  .e = n->cache->e,
+                                  .name = n->name,
+                                  .version = enf_secret_generation(n->value),
+                                  .on_round_ended = on_watched,
+                                  .arg = n};
+    if (strcmp(full_name, n->name) != 0)
+        memcpy(n->watch.decrypting_name, full_name, sizeof(full_name));
+    return key_watch_start(&n->watch);
+}
+
+static void on_walked(void *arg, struct enf_request *request)
+{
+    struct entry *n = arg;
+    const struct enf_result *result = enf_result_of(request);
+    const int rc = result->code;
+    n->value = enf_take_secret(request);
     if (rc != 0)
         (void)err_set(&n->failure, rc, "%s", result->text);
     if (rc != 0 && result->denial_id[0] != '\0')
         (void)err_wrap(&n->failure, rc, "denial %s at %s", result->denial_id, result->node);
     bool is_pausing = rc != 0 && should_pause(n, result);
-    close_walk(n);
+    polled_request_close(n->walk);
+    n->walk = NULL;
     if (is_pausing) {
         log_info("'%s' is not available yet: %s", n->name, n->failure.text);
         n->state = ENTRY_PAUSING;
+    } else if (watch_if_key(n)) {
+        n->state = ENTRY_CONFIRMING;
     } else {
         finish(n);
     }
 }
 
-static int begin_request(struct entry *n, struct walk *w)
-{
-    const char *reason = n->cache->options.reason;
-    int rc = enf_request_unseal(n->cache->e, n->name, &w->request);
-    if (rc != 0)
-        return err_set(&n->failure, rc, "%s", enf_error(NULL));
-    if (reason != NULL)
-        (void)enf_set_reason(w->request, reason);
-    rc = enf_start(w->request);
-    if (rc != ENF_PENDING)
-        return err_set(&n->failure, rc != 0 ? rc : ERR_INTERNAL, "%s", enf_result_of(w->request)->text);
-    if (uv_poll_init(n->cache->timer.loop, &w->poll, enf_fd(w->request)) != 0)
-        return err_set(&n->failure, ERR_IO, "the event loop cannot watch another descriptor");
-    return 0;
-}
-
 /* After an error, the entry has it as its failure. */
 static int start_walk(struct entry *n)
 {
-    struct walk *w = calloc(1, sizeof(*w));
-    if (w == NULL)
-        return err_set(&n->failure, ERR_NOMEM, "out of memory");
-    int rc = begin_request(n, w);
-    if (rc != 0) {
-        enf_request_free(w->request);
-        free(w);
-        return rc;
-    }
-    w->poll.data = n;
-    (void)uv_poll_start(&w->poll, UV_READABLE, on_walk_event);
-    n->walk = w;
+    const char *reason = n->cache->options.reason;
+    struct enf_request *request = NULL;
+    int rc = enf_request_unseal(n->cache->e, n->name, &request);
+    if (rc != 0)
+        return err_set(&n->failure, rc, "%s", enf_error(NULL));
+    if (reason != NULL)
+        (void)enf_set_reason(request, reason);
+    TRY(polled_request_start(n->cache->timer.loop, request, on_walked, n, &n->walk, &n->failure));
     n->state = ENTRY_WALKING;
     return 0;
 }
@@ -170,6 +171,8 @@ static void on_tick(uv_timer_t *timer)
     for (struct entry *n = c->entries; n < c->entries + SECRET_CACHE_MAX; n++)
         if (n->state == ENTRY_ENDED && now_ms >= n->until_ms)
             entry_clear(n);
+        else if (n->state == ENTRY_ENDED)
+            key_watch_tick(&n->watch);
         else if (n->state == ENTRY_PAUSING && now_ms >= n->until_ms && start_walk(n) != 0)
             finish(n);
 }
@@ -208,11 +211,6 @@ static struct entry *make_room(struct secret_cache *c)
     return first;
 }
 
-static struct bytes value_of(const struct entry *n)
-{
-    return n != NULL && n->value != NULL ? BYTES(enf_secret_data(n->value), enf_secret_len(n->value)) : BYTES_NONE;
-}
-
 static int get(void *arg, const char *name, struct bytes *ret_value, struct err *err)
 {
     struct entry *n = find(arg, name);
@@ -229,6 +227,8 @@ static int get(void *arg, const char *name, struct bytes *ret_value, struct err 
         return SECRET_PENDING;
     if (n->value == NULL)
         return err_set(err, n->failure.code, "%s", n->failure.text);
+    if (n->watch.refusal.code != 0)
+        return err_set(err, n->watch.refusal.code, "%s", n->watch.refusal.text);
     *ret_value = value_of(n);
     return 0;
 }

@@ -1,22 +1,22 @@
 /* secret_cache: opens secrets with libenfilade when they are first needed, and keeps each result for a bounded time.
  *
- * Everything runs on the thread of a libuv loop. However many callers want a secret, one walk runs for it. */
+ * Everything runs on the thread of a libuv loop. However many callers want a secret, one walk runs for it. A
+ * key is dropped early if key_watch finds it outdated, and `get` refuses it while its copy that decrypts is missing. */
 #ifndef ENFILADE_BRIDGE_SECRET_CACHE_H
 #define ENFILADE_BRIDGE_SECRET_CACHE_H
 
+#include "orchestrator/bridge/polled_request.h"
 #include "orchestrator/bridge/secret_source.h"
-#include "orchestrator/enfilade.h"
 
 #define SECRET_CACHE_MAX 256u /* names; then the result that would expire first makes room, failures before values */
-
-typedef struct uv_loop_s uv_loop_t;
 
 struct secret_cache_options {
     uint64_t hold_ms;        /* how long a value is kept after its walk; using it does not extend that */
     uint64_t retry_after_ms; /* how long a failure is kept */
     uint64_t wait_ms;        /* how long walks are repeated while the nodes are unavailable */
     const char *reason;      /* for approvers; may be NULL */
-    /* During this call the source has the walk's result, even if the times above are 0. */
+    /* During this call the source has the walk's result, even if the times above are 0. It is also called when
+     * an outdated key has been dropped. */
     void (*on_walk_ended)(void *arg, const char *name);
     void *arg;
 };

@@ -8,9 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FORMAT_PREFIX "enfilade-bridge-key/"
-#define FORMAT_LINE FORMAT_PREFIX "v1"
-#define KEY_LEN ((size_t)32)
+#define KEY_LEN SECRET_KIND_KEY_LEN
 #define GCM_NONCE_LEN 12
 #define GCM_TAG_LEN 16
 #define RANDOM_IDS UINT64_C(100000000000)
@@ -24,13 +22,11 @@ struct key {
 
 int wrapping_key_check_name(const char *name, struct err *err)
 {
-    struct wrapping_key_id id;
-    const char *slash = strrchr(name, '/');
     if (!secret_name_is_valid(name))
         return err_set(err, ERR_USAGE, "'%s' is not the name of a secret: " SECRET_NAME_RULE, name);
     if (strlen(name) > WRAPPING_KEY_NAME_MAX)
         return err_set(err, ERR_USAGE, "the name of a key may have up to %d characters", WRAPPING_KEY_NAME_MAX);
-    if (slash != NULL && wrapping_key_parse_id(bytes_str(slash + 1), &id) == 0)
+    if (secret_kind_id_in(name) != NULL)
         return err_set(err, ERR_USAGE, "'%s' ends with the id of a key: leave that out", name);
     return 0;
 }
@@ -64,17 +60,12 @@ void wrapping_key_full_name(const char *name, const struct wrapping_key_id *id, 
 
 /* ---- the value */
 
-size_t wrapping_key_value_len(const char *name)
-{
-    return strlen(FORMAT_LINE "\n/\n\n") + strlen(name) + WRAPPING_KEY_ID_LEN + 2 * KEY_LEN;
-}
-
 int wrapping_key_generate(const char *name, uint64_t now_ms, struct wrapping_key_id *ret_id, struct secret **ret_value)
 {
     char date[CLOCK_TEXT_LEN + 1];
     uint8_t key[KEY_LEN];
     uint64_t random = 0;
-    size_t len = wrapping_key_value_len(name);
+    size_t len = secret_kind_value_len(strlen(name));
     if (RAND_bytes((uint8_t *)&random, sizeof(random)) != 1 || RAND_priv_bytes(key, sizeof(key)) != 1)
         return ERR_INTERNAL;
     clock_text(now_ms, date);
@@ -83,7 +74,7 @@ int wrapping_key_generate(const char *name, uint64_t now_ms, struct wrapping_key
     int rc = secret_new(len, ret_value);
     if (rc == 0) {
         char *text = (char *)secret_write(*ret_value);
-        (void)snprintf(text, len, FORMAT_LINE "\n%s/%s\n", name, ret_id->text);
+        (void)snprintf(text, len, SECRET_KIND_FORMAT_LINE "\n%s/%s\n", name, ret_id->text);
         hex_encode(BYTES_OF(key), text + len - 2 * KEY_LEN - 1);
         text[len - 1] = '\n';
     }
@@ -93,7 +84,8 @@ int wrapping_key_generate(const char *name, uint64_t now_ms, struct wrapping_key
 
 bool wrapping_key_is_key(struct bytes value)
 {
-    return value.len >= strlen(FORMAT_PREFIX) && memcmp(value.p, FORMAT_PREFIX, strlen(FORMAT_PREFIX)) == 0;
+    const size_t len = strlen(SECRET_KIND_FORMAT_PREFIX);
+    return value.len >= len && memcmp(value.p, SECRET_KIND_FORMAT_PREFIX, len) == 0;
 }
 
 static int parse(struct bytes value, const char *name, struct key *ret)
@@ -103,7 +95,7 @@ static int parse(struct bytes value, const char *name, struct key *ret)
     TRY(cursor_line(&c, &format));
     TRY(cursor_line(&c, &full_name));
     TRY(cursor_line(&c, &hex));
-    if (!bytes_is(format, FORMAT_LINE) || c.left.len > 0)
+    if (!bytes_is(format, SECRET_KIND_FORMAT_LINE) || c.left.len > 0)
         return ERR_FORMAT;
     TRY(wrapping_key_parse_full_name(full_name, name, &ret->id));
     return hex_decode(hex, ret->bytes, KEY_LEN);
@@ -135,8 +127,9 @@ static int get_by_id(const struct secret_source *source, const char *name, const
     TRY(source->get(source->arg, full_name, &value, err));
     if (!parse_with_id(value, name, id, ret))
         return err_set(err, ERR_CONFIG,
-                       "the key '%s' was overwritten: get an earlier version of that secret and put it again",
-                       full_name);
+                       "the key '%s' was overwritten: its owner can make the first version current again with "
+                       "`enfilade secret rollback %s 1`",
+                       full_name, full_name);
     return 0;
 }
 

@@ -1,11 +1,6 @@
 /* wrapping_key: the keys that `enfilade-bridge key` makes, and encryption with them.
  *
- * Each key has an id and is stored as two secrets with the same value. NAME/ID never changes and decrypts. NAME is
- * replaced at each rotation and encrypts. The value is this text:
- *
- *     enfilade-bridge-key/v1
- *     NAME/ID
- *     32 bytes in hex
+ * Each key has an id and is stored as two secrets, which common/documents/secret_kind.h describes.
  *
  * A ciphertext is nonce (12 random bytes) ‖ AES-256-GCM ‖ tag (16 bytes), with NAME as associated data. The protocols
  * keep the id beside it. */
@@ -13,10 +8,11 @@
 #define ENFILADE_BRIDGE_WRAPPING_KEY_H
 
 #include "common/base/secret.h"
+#include "common/documents/secret_kind.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/bridge/secret_source.h"
 
-#define WRAPPING_KEY_ID_LEN 19 /* digits: the date and 11 random ones. As a number it fits an int64, like Vault's. */
+#define WRAPPING_KEY_ID_LEN SECRET_KIND_ID_LEN
 #define WRAPPING_KEY_NAME_MAX (SECRET_NAME_MAX - 1 - WRAPPING_KEY_ID_LEN)
 #define WRAPPING_KEY_OVERHEAD 28u /* by how much a ciphertext is longer than its plaintext */
 
@@ -35,7 +31,6 @@ void wrapping_key_full_name(const char *name, const struct wrapping_key_id *id, 
 /* Makes the value of a new key. secret_setup must have been called. ERR_NOMEM, ERR_INTERNAL. */
 MUST_CHECK int wrapping_key_generate(const char *name, uint64_t now_ms, struct wrapping_key_id *ret_id,
                                      struct secret **ret_value);
-size_t wrapping_key_value_len(const char *name);
 /* Does the value claim to be a key, of whatever name or format version? */
 bool wrapping_key_is_key(struct bytes value);
 
