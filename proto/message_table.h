@@ -774,6 +774,7 @@ struct msg_secrets_get {
     struct bytes owner;
     struct bytes id;
     struct bytes after;
+    uint64_t all_versions; /* also older, removed and withdrawn ones */
 };
 struct msg_secret_version {
     struct bytes owner;
@@ -781,6 +782,7 @@ struct msg_secret_version {
     uint64_t generation;
     struct bytes hash;
     struct bytes repairs; /* the digest of its repair records; empty if it has none */
+    uint64_t origin;      /* 0 if it is the generation */
 };
 struct msg_secrets {
     struct {
@@ -788,6 +790,15 @@ struct msg_secrets {
         size_t count;
     } versions;
     struct bytes next;
+    struct {
+        struct msg_secret_version *at;
+        size_t count;
+    } records; /* `generation` is a record's number */
+};
+enum reserve_fence { /* which lower numbers of the secret a node stops acknowledging in a Publish */
+    RESERVE_FENCE_NONE,
+    RESERVE_FENCE_RECORDS,
+    RESERVE_FENCE_VALUES, /* records and new values, but no resealed envelopes */
 };
 struct msg_reserve {
     struct bytes owner;
@@ -796,6 +807,7 @@ struct msg_reserve {
     struct bytes attempt;
     uint64_t root_version;
     uint64_t roster_version;
+    uint64_t fence; /* enum reserve_fence */
 };
 struct msg_reserved {
     uint64_t code;
@@ -844,6 +856,7 @@ struct msg_item_delete {
 struct msg_feed_get {
     struct bytes cursor;
     uint64_t wait_ms;
+    struct bytes reservations_after; /* owner and id; if it is set, the answer has only reservations */
 };
 struct msg_feed {
     struct {
@@ -856,6 +869,14 @@ struct msg_feed {
     } envelopes;
     struct bytes cursor;
     uint64_t has_more;
+    struct {
+        struct msg_secret_version *at;
+        size_t count;
+    } records; /* `generation` is a record's number */
+    struct {
+        struct msg_secret_version *at;
+        size_t count;
+    } reservations; /* `generation` is the highest reserved number */
 };
 struct msg_payload_put {
     struct bytes hash;

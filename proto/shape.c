@@ -270,12 +270,16 @@ DEFINE(view, L(view, documents, document_version, 512), U(view, is_catching_up),
        B(view, items_digest, HASH_MAX), S(view, signer, WORD_MAX))
 DEFINE(publish, L(publish, notes, note, 2048))
 DEFINE(published, L(published, outcomes, posted, 2048))
-DEFINE(secrets_get, B(secrets_get, owner, KEY_MAX), B(secrets_get, id, ID_MAX), B(secrets_get, after, CURSOR_MAX))
+DEFINE(secrets_get, B(secrets_get, owner, KEY_MAX), B(secrets_get, id, ID_MAX), B(secrets_get, after, CURSOR_MAX),
+       SINCE(LEVEL_OWNER_RECORDS, secrets_get, all_versions, U64, 0, NULL))
 DEFINE(secret_version, B(secret_version, owner, KEY_MAX), B(secret_version, id, ID_MAX), U(secret_version, generation),
-       B(secret_version, hash, HASH_MAX), B(secret_version, repairs, HASH_MAX))
-DEFINE(secrets, L(secrets, versions, secret_version, 1024), B(secrets, next, CURSOR_MAX))
+       B(secret_version, hash, HASH_MAX), B(secret_version, repairs, HASH_MAX),
+       SINCE(LEVEL_OWNER_RECORDS, secret_version, origin, U64, 0, NULL))
+DEFINE(secrets, L(secrets, versions, secret_version, 1024), B(secrets, next, CURSOR_MAX),
+       SINCE(LEVEL_OWNER_RECORDS, secrets, records, LIST, 1024, &shape_secret_version))
 DEFINE(reserve, B(reserve, owner, KEY_MAX), B(reserve, id, ID_MAX), U(reserve, version),
-       B(reserve, attempt, NONCE_MAX), U(reserve, root_version), U(reserve, roster_version))
+       B(reserve, attempt, NONCE_MAX), U(reserve, root_version), U(reserve, roster_version),
+       SINCE(LEVEL_OWNER_RECORDS, reserve, fence, U64, 0, NULL))
 DEFINE(reserved, U(reserved, code), U(reserved, highest))
 DEFINE(lease, B(lease, holder, NONCE_MAX), S(lease, name, WORD_MAX), U(lease, duration_ms))
 DEFINE(leased, U(leased, code), S(leased, name, WORD_MAX), U(leased, left_ms))
@@ -285,9 +289,12 @@ DEFINE(item_put, M(item_put, item, item))
 DEFINE(items_get, S(items_get, prefix, TOPIC_MAX), B(items_get, after, CURSOR_MAX), U(items_get, with_bodies))
 DEFINE(items, L(items, items, item, 256), B(items, next, CURSOR_MAX))
 DEFINE(item_delete, S(item_delete, topic, TOPIC_MAX), B(item_delete, hash, HASH_MAX))
-DEFINE(feed_get, B(feed_get, cursor, CURSOR_MAX), U(feed_get, wait_ms))
+DEFINE(feed_get, B(feed_get, cursor, CURSOR_MAX), U(feed_get, wait_ms),
+       SINCE(LEVEL_OWNER_RECORDS, feed_get, reservations_after, BYTES, CURSOR_MAX, NULL))
 DEFINE(feed, L(feed, current, document_version, 512), L(feed, envelopes, secret_version, 1024),
-       B(feed, cursor, CURSOR_MAX), U(feed, has_more))
+       B(feed, cursor, CURSOR_MAX), U(feed, has_more),
+       SINCE(LEVEL_OWNER_RECORDS, feed, records, LIST, 1024, &shape_secret_version),
+       SINCE(LEVEL_OWNER_RECORDS, feed, reservations, LIST, 1024, &shape_secret_version))
 DEFINE(payload_put, B(payload_put, hash, HASH_MAX), U(payload_put, length), U(payload_put, offset),
        B(payload_put, data, CHUNK_MAX))
 DEFINE(payload_get, B(payload_get, envelope_hash, HASH_MAX), U(payload_get, offset), U(payload_get, length))

@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/objection.h"
+#include "common/documents/owner_record.h"
 #include "common/documents/parts.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/schema.h"
@@ -20,7 +21,7 @@ const struct schema *schema_find(enum document_type type)
         [DOCUMENT_ROOT] = &root_schema,           [DOCUMENT_ROSTER] = &roster_schema,
         [DOCUMENT_INVENTORY] = &inventory_schema, [DOCUMENT_POLICY] = &policy_schema,
         [DOCUMENT_ENVELOPE] = &envelope_schema,   [DOCUMENT_STATUS] = &status_schema,
-        [DOCUMENT_CHAIN] = &chain_schema,
+        [DOCUMENT_CHAIN] = &chain_schema,         [DOCUMENT_RECORD] = &record_schema,
     };
     factors_fields_init(); /* part of policy_schema */
     return (size_t)type < DOCUMENT_TYPE_COUNT ? schemas[type] : NULL;
@@ -231,6 +232,11 @@ static int check_envelope(struct document *d, struct document_trust trust, struc
     return rc;
 }
 
+static int check_record(struct document *d, struct document_trust trust, struct err *err)
+{
+    return owner_record_verify(d, trust.root, err);
+}
+
 /* Who must have signed a document before its text is parsed, and what is checked with the parsed one. */
 static const struct rule {
     bool needs_root, needs_policy;
@@ -243,6 +249,7 @@ static const struct rule {
     [DOCUMENT_POLICY] = {.role = ROLE_POLICY, .needs_root = true, .after = check_policy},
     [DOCUMENT_ENVELOPE] = {.role = ROLE_COUNT, .needs_policy = true, .after = check_envelope},
     [DOCUMENT_STATUS] = {.role = ROLE_STATUS, .needs_root = true},
+    [DOCUMENT_RECORD] = {.role = ROLE_COUNT, .after = check_record},
 };
 
 static int check_before(struct bytes note, enum document_type type, struct document_trust trust, struct err *err)
@@ -342,6 +349,19 @@ int document_open_skipping_certificates(struct bytes note, struct document_trust
 
 /* ---- what a text claims to be */
 
+static const struct {
+    const char *name, *version;
+} claim_keys[DOCUMENT_TYPE_COUNT] = {
+    [DOCUMENT_ROOT] = {NULL, "version"},
+    [DOCUMENT_ROSTER] = {NULL, "version"},
+    [DOCUMENT_INVENTORY] = {NULL, "version"},
+    [DOCUMENT_POLICY] = {"name", "version"},
+    [DOCUMENT_ENVELOPE] = {"id", "generation"},
+    [DOCUMENT_STATUS] = {NULL, "version"},
+    [DOCUMENT_CHAIN] = {"operation", NULL},
+    [DOCUMENT_RECORD] = {"id", "number"},
+};
+
 static int claim_number(const char *text, uint64_t *ret, struct err *err)
 {
     return text_u64(text, "version", 1, UINT64_MAX, ret, err);
@@ -358,11 +378,7 @@ int document_peek(struct bytes note, struct document_claim *ret, struct err *err
     if (c.type != DOCUMENT_CHAIN)
         TRY(note_text(note, &text, err));
     TRY(schema_check_text(text, c.type, err));
-    const char *name_key = c.type == DOCUMENT_POLICY     ? "name"
-                           : c.type == DOCUMENT_ENVELOPE ? "id"
-                           : c.type == DOCUMENT_CHAIN    ? "operation"
-                                                         : NULL;
-    const char *version_key = c.type == DOCUMENT_CHAIN ? NULL : c.type == DOCUMENT_ENVELOPE ? "generation" : "version";
+    const char *name_key = claim_keys[c.type].name, *version_key = claim_keys[c.type].version;
     struct yaml_claim claims[4] = {{"network", c.network, sizeof(c.network)}};
     size_t n = 1;
     version[0] = id[0] = '\0';

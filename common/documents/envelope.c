@@ -8,8 +8,10 @@
 #include "common/crypto/mlkem.h"
 #include "common/documents/recovery.h"
 #include "common/documents/schema.h"
+#include "common/documents/secret_kind.h"
 #include "common/documents/secret_name.h"
 #include "common/walk/derive.h"
+#include <stdio.h>
 #include <string.h>
 
 #define PAYLOAD_LENGTH_MAX (1ull << 48)
@@ -296,30 +298,58 @@ static bool has_line(struct bytes text, const char *wanted)
     return false;
 }
 
-/* The id follows from the name, so an envelope cannot claim the name of another secret. */
-static int read_secret_name(struct reader *r, struct document *d)
+/* Copies the rest of the comment line that begins with "# KEY: ", and sets *ret_is_there. */
+static int read_comment(struct reader *r, const char *key, char ret[SCALAR_MAX + 1], bool *ret_is_there)
 {
-    const size_t head_len = strlen(SECRET_NAME_LINE);
-    struct envelope *e = &d->envelope;
+    char head[32];
+    const size_t head_len = (size_t)snprintf(head, sizeof(head), "# %s: ", key);
     struct cursor c = {r->text};
     struct bytes line;
-    uint8_t id[ENVELOPE_ID_LEN];
+    *ret_is_there = false;
     while (cursor_line(&c, &line) == 0) {
-        if (line.len < head_len || memcmp(line.p, SECRET_NAME_LINE, head_len) != 0)
+        if (line.len < head_len || memcmp(line.p, head, head_len) != 0)
             continue;
-        if (e->secret_name[0] != '\0')
-            return read_fail(r, ERR_FORMAT, "secret-name", "an envelope has only one name");
-        size_t len = line.len - head_len;
-        if (len <= SECRET_NAME_MAX)
-            memcpy(e->secret_name, line.p + head_len, len);
-        if (strlen(e->secret_name) != len || !secret_name_is_valid(e->secret_name))
-            return read_fail(r, ERR_FORMAT, "secret-name", SECRET_NAME_RULE);
-        secret_name_id(d->network, e->owner, e->secret_name, id);
-        if (memcmp(id, e->id, sizeof(id)) != 0)
-            return read_fail(r, ERR_FORMAT, "secret-name", "the envelope's id does not belong to the name %s",
-                             e->secret_name);
+        if (*ret_is_there)
+            return read_fail(r, ERR_FORMAT, key, "an envelope has only one such line");
+        (void)snprintf(ret, SCALAR_MAX + 1, "%.*s", (int)(line.len - head_len), (const char *)line.p + head_len);
+        *ret_is_there = true;
     }
     return 0;
+}
+
+/* The id follows from the name, so an envelope cannot claim the name of another secret. */
+static int read_secret_name(struct reader *r, const char *name, struct document *d)
+{
+    struct envelope *e = &d->envelope;
+    uint8_t id[ENVELOPE_ID_LEN];
+    if (!secret_name_is_valid(name))
+        return read_fail(r, ERR_FORMAT, "secret-name", SECRET_NAME_RULE);
+    secret_name_id(d->network, e->owner, name, id);
+    if (memcmp(id, e->id, sizeof(id)) != 0)
+        return read_fail(r, ERR_FORMAT, "secret-name", "the envelope's id does not belong to the name %s", name);
+    memcpy(e->secret_name, name, strlen(name) + 1);
+    return 0;
+}
+
+/* These values are comments, because older workloads refuse unknown keys. */
+static int read_comments(struct reader *r, struct document *d)
+{
+    struct envelope *e = &d->envelope;
+    char value[SCALAR_MAX + 1];
+    bool is_there = false;
+    TRY(read_comment(r, "secret-name", value, &is_there));
+    if (is_there)
+        TRY(read_secret_name(r, value, d));
+    e->origin = e->generation;
+    TRY(read_comment(r, "value-of", value, &is_there));
+    if (is_there)
+        TRY(read_u64(r, "value-of", value, 1, e->generation, &e->origin));
+    TRY(read_comment(r, "bridge-key", value, &is_there));
+    if (!is_there)
+        return 0;
+    if (strlen(value) != BRIDGE_KEY_ID_LEN)
+        return read_fail(r, ERR_FORMAT, "bridge-key", "must have %d digits", BRIDGE_KEY_ID_LEN);
+    return read_word(r, "bridge-key", value, "0123456789", e->bridge_key, sizeof(e->bridge_key));
 }
 
 /* The envelope of a key holds only the public key: the rule in the token protects that key. */
@@ -346,11 +376,14 @@ static int read_envelope(struct reader *r, const void *raw_, struct document *d)
     e->has_shared_salts = has_line(r->text, SHARED_SALTS_LINE);
     e->is_hybrid = raw->stages[0].members[0].mlkem != NULL;
     e->was_classical = e->is_hybrid && has_line(r->text, WAS_CLASSICAL_LINE);
-    TRY(read_secret_name(r, d));
+    TRY(read_comments(r, d));
     TRY(recovery_read_lines(r, e));
     TRY(read_payload(r, raw, e));
     TRY(read_sharings(r, raw, e));
-    return raw->key != NULL ? read_key(r, raw->key, e) : 0;
+    if (raw->key != NULL)
+        TRY(read_key(r, raw->key, e));
+    d->expires_ms = secret_kind_expiry_ms(e, d->expires_ms);
+    return 0;
 }
 
 static void write_member(const struct envelope_member *m, struct buf *out)
@@ -396,6 +429,10 @@ static void write_envelope(const struct document *d, struct buf *out)
         buf_str(out, WAS_CLASSICAL_LINE "\n");
     if (e->secret_name[0] != '\0')
         buf_printf(out, SECRET_NAME_LINE "%s\n", e->secret_name);
+    if (e->origin != 0 && e->origin != e->generation)
+        buf_printf(out, "# value-of: %llu\n", (unsigned long long)e->origin);
+    if (e->bridge_key[0] != '\0')
+        buf_printf(out, "# bridge-key: %s\n", e->bridge_key);
     recovery_write_lines(e, out);
     write_time(out, "issued: ", d->issued_ms);
     write_time(out, "expires: ", d->expires_ms);

@@ -14,6 +14,7 @@
 #define APART_MAX 32
 #define CLASSES_MAX 16
 #define REPAIR_WAIT_MAX_S (14u * 86400u)
+#define RECOVERY_WINDOW_MAX_S (UINT64_C(3650) * 86400u)
 #define CHAIN_LIFETIME_MAX_S (31u * 86400u)
 
 struct raw_stage {
@@ -46,7 +47,7 @@ struct raw_class {
 
 struct raw_policy {
     struct head head;
-    char *name, *chain_lifetime_s;
+    char *name, *chain_lifetime_s, *recovery_window_s;
     enum shares_place shares;
     enum quote_scope quotes;
     enum post_quantum post_quantum;
@@ -126,6 +127,7 @@ static const cyaml_schema_field_t policy_fields[] = {
     FIELD_TEXTS("operations", CYAML_FLAG_DEFAULT, struct raw_policy, operations, 1, OPERATIONS_MAX),
     FIELD_TEXTS("owners", CYAML_FLAG_DEFAULT, struct raw_policy, owners, 1, OWNERS_MAX),
     FIELD_TEXT("chain_lifetime_s", struct raw_policy, chain_lifetime_s),
+    FIELD_TEXT_OPTIONAL("recovery_window_s", struct raw_policy, recovery_window_s),
     CYAML_FIELD_ENUM("shares", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_policy, shares, shares_words, 1),
     CYAML_FIELD_ENUM("quotes", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_policy, quotes, quotes_words, 2),
     CYAML_FIELD_ENUM("hsm_keys", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_policy, hsm_keys, hsm_keys_words,
@@ -343,6 +345,19 @@ static int read_repair(struct reader *r, const struct raw_policy *raw, struct po
     return 0;
 }
 
+static int read_recovery_window(struct reader *r, const struct raw_policy *raw, struct policy *p)
+{
+    uint64_t window_s = 0;
+    p->recovery_window_ms = RECOVERY_WINDOW_DEFAULT_MS;
+    if (raw->recovery_window_s == NULL)
+        return 0;
+    reader_at(r, "%s", "");
+    TRY(read_u64(r, "recovery_window_s", raw->recovery_window_s, 1, RECOVERY_WINDOW_MAX_S, &window_s));
+    p->recovery_window_ms = window_s * 1000;
+    p->level = LEVEL_OWNER_RECORDS;
+    return 0;
+}
+
 static int read_policy(struct reader *r, const void *raw_, struct document *d)
 {
     const struct raw_policy *raw = raw_;
@@ -374,7 +389,8 @@ static int read_policy(struct reader *r, const void *raw_, struct document *d)
     TRY(approvers_read(r, raw->approvers, raw->approvers_count, p));
     TRY(read_repair(r, raw, p));
     TRY(recovery_read_policy(r, raw->recovery, p));
-    return read_hsm_keys(r, raw, p);
+    TRY(read_hsm_keys(r, raw, p));
+    return read_recovery_window(r, raw, p);
 }
 
 const struct schema policy_schema = {&policy_value, read_policy, NULL};

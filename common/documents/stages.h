@@ -13,6 +13,8 @@
 #define POLICY_HSM_ROOTS_MAX 8
 #define RECOVERY_KEYS_MAX 16
 #define RECOVERY_SEALED_LEN 40
+#define RECOVERY_WINDOW_DEFAULT_MS (UINT64_C(30) * 86400000u)
+#define BRIDGE_KEY_ID_LEN 19
 
 /* ---- policy: what must hold at which stage */
 enum shares_place { SHARES_ANYWHERE, SHARES_IN_TOKEN };
@@ -81,6 +83,7 @@ struct policy {
     bool *owner_objects; /* for each owner: has objected to repairs under this version (objection.h) */
     struct policy_repair repair;
     struct policy_recovery recovery;
+    uint64_t recovery_window_ms; /* how long nodes keep a version after its owner has removed it */
     uint64_t chain_lifetime_ms;  /* how far in the future a chain's not_after may be */
     struct policy_stage *stages; /* of all templates, one after the other */
     size_t stage_count;
@@ -155,6 +158,7 @@ struct envelope_recovery { /* Shamir shares of the data key (recovery.h) */
 struct envelope {
     uint8_t id[ENVELOPE_ID_LEN];
     uint64_t generation;
+    uint64_t origin; /* the generation in which its value was stored; lower after a reseal (secret_state.h) */
     name_text operation, policy_name;
     uint8_t policy_hash[HASH_LEN];
     uint8_t owner[ED25519_PUBLIC_LEN]; /* the one key whose signature was verified */
@@ -174,6 +178,7 @@ struct envelope {
     bool is_hybrid;                        /* every member has an ML-KEM ciphertext; otherwise none has */
     bool was_classical;                    /* hybrid, but an earlier classical envelope has the same value */
     char secret_name[SECRET_NAME_MAX + 1]; /* from which the id is derived (secret_name.h), or "" */
+    char bridge_key[BRIDGE_KEY_ID_LEN + 1]; /* the id of the bridge's key in the value (secret_kind.h), or "" */
 };
 /* This line is a YAML comment, so that older workloads, which refuse unknown keys, can still open the envelope. It is
  * signed like the rest, and the shares do not open without it. */

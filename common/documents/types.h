@@ -12,7 +12,7 @@
     X(ROOT, root)                                                                                                      \
     X(ROSTER, roster)                                                                                                  \
     X(INVENTORY, inventory)                                                                                            \
-    X(POLICY, policy) X(ENVELOPE, envelope) X(STATUS, status) X(APPROVAL, approval) X(CHAIN, chain)
+    X(POLICY, policy) X(ENVELOPE, envelope) X(STATUS, status) X(APPROVAL, approval) X(CHAIN, chain) X(RECORD, record)
 enum document_type {
     DOCUMENT_NONE,
 #define DOCUMENT_ENUM(upper, lower) DOCUMENT_##upper,
@@ -137,10 +137,26 @@ struct status {     /* only what the text itself lists; revoked.h also searches 
     size_t withdrawal_count;
 };
 
+/* ---- record: what an owner has removed or rolled back of one secret (owner_record.h, secret_state.h) */
+struct secret_bounds {
+    uint64_t withdrawn_below; /* closes the versions with a lower generation */
+    uint64_t removed_below;   /* closes the versions with a lower origin */
+};
+struct owner_record { /* its number is the document's version */
+    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
+    char secret_name[SECRET_NAME_MAX + 1]; /* or "" */
+    struct secret_bounds bounds;
+    struct secret_bounds undo; /* what a restore goes back to; only a hint for commands */
+    uint64_t locked_below;     /* the lower generations are closed, and only the policy role can lower this */
+    uint64_t current, as_of;   /* the origin that a rollback made current, and that rollback's number; or both 0 */
+    bool destroys;             /* nodes delete the closed versions at once; later records do not repeat this */
+    bool is_approved;          /* not in the text: the policy role has signed too */
+};
+
 struct document {
     enum document_type type;
     name_text network;
-    char name[NAME_MAX_LEN + 1];    /* policy: its name; envelope: id in hex; chain: operation; else "" */
+    char name[NAME_MAX_LEN + 1];    /* policy: its name; envelope, record: id in hex; chain: operation; else "" */
     uint64_t version;               /* envelope: generation; chain: 0 */
     uint8_t hash[HASH_LEN];         /* SHA-256 of the text */
     uint64_t issued_ms, expires_ms; /* chain: issued_ms is 0, expires_ms is not_after */
@@ -154,6 +170,7 @@ struct document {
         struct envelope envelope;
         struct status status;
         struct chain chain;
+        struct owner_record record;
     };
     struct parts *parts;       /* inventory, status: the rest of their lists (parts.h), or NULL; a counted reference */
     struct document *original; /* of an effective envelope (repair.h), else NULL; a counted reference */

@@ -412,6 +412,7 @@ static int fill(struct sealing *s, struct err *err)
     memcpy(e->id, o->id, sizeof(e->id));
     memcpy(e->owner, s->owner->public, sizeof(e->owner));
     e->generation = o->generation;
+    e->origin = o->origin;
     e->key = o->key;
     e->is_bound = seal_binds(o->status);
     e->has_shared_salts = true;
@@ -421,6 +422,7 @@ static int fill(struct sealing *s, struct err *err)
         return err_set(err, ERR_FORMAT, "operation: name too long");
     snprintf(e->operation, sizeof(e->operation), "%s", o->operation);
     snprintf(e->secret_name, sizeof(e->secret_name), "%s", o->secret_name != NULL ? o->secret_name : "");
+    snprintf(e->bridge_key, sizeof(e->bridge_key), "%s", o->bridge_key != NULL ? o->bridge_key : "");
     memcpy(e->policy_name, o->policy->policy.name, sizeof(e->policy_name));
     memcpy(e->policy_hash, o->policy->hash, HASH_LEN);
     s->stages = calloc(o->stage_count, sizeof(*s->stages));

@@ -32,7 +32,9 @@ struct seal_order {
     const struct document *status; /* NULL: revocations and halts are not looked at */
     uint8_t id[ENVELOPE_ID_LEN];
     const char *secret_name; /* from which the id is derived; NULL or "": none */
+    const char *bridge_key;  /* the id of the bridge's key in the value; NULL or "": none */
     uint64_t generation;
+    uint64_t origin;                 /* for a reseal at level 4: the origin of the opened version; otherwise 0 */
     uint64_t issued_ms, expires_ms;  /* whole seconds */
     const struct seal_stage *stages; /* those of a template together; templates in the policy's order */
     size_t stage_count;
