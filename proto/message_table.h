@@ -406,6 +406,11 @@ struct msg_token_repair {
     struct bytes commitment;
     uint64_t commitment_slot;
 };
+#define REPAIR_CONSENTS_MAX 128u
+struct msg_repair_consent {
+    struct bytes replaced, successor;
+    uint64_t given_ms;
+};
 struct msg_token_repaired {
     uint64_t id;
     struct {
@@ -416,6 +421,10 @@ struct msg_token_repaired {
     uint64_t is_verified;
     struct bytes commitment;
     uint64_t consent_ms;
+    struct {
+        struct msg_repair_consent *at;
+        size_t count;
+    } consents;
 };
 struct msg_gossip_hello {
     struct bytes network, node, to;
@@ -783,6 +792,7 @@ struct msg_secret_version {
     struct bytes hash;
     struct bytes repairs; /* the digest of its repair records; empty if it has none */
     uint64_t origin;      /* 0 if it is the generation */
+    uint64_t delete_ms;   /* when this node will delete a removed version; 0 if it keeps it */
 };
 struct msg_secrets {
     struct {
@@ -796,9 +806,9 @@ struct msg_secrets {
     } records; /* `generation` is a record's number */
 };
 enum reserve_fence { /* which lower numbers of the secret a node stops acknowledging in a Publish */
-    RESERVE_FENCE_NONE,
-    RESERVE_FENCE_RECORDS,
-    RESERVE_FENCE_VALUES, /* records and new values, but no resealed envelopes */
+                     RESERVE_FENCE_NONE,
+                     RESERVE_FENCE_RECORDS,
+                     RESERVE_FENCE_VALUES, /* records and new values, but no resealed envelopes */
 };
 struct msg_reserve {
     struct bytes owner;
@@ -900,6 +910,7 @@ enum repair_step { /* RepairAsk.step */
                    REPAIR_STEP_SPLIT,
                    REPAIR_STEP_SUM,
                    REPAIR_STEP_ACCEPT,
+                   REPAIR_STEP_CONSENTS,
 };
 #define REPAIR_SLOTS_MAX 64u /* in one RepairAsk */
 struct msg_repair_slot {
@@ -944,6 +955,16 @@ struct msg_repair_answer {
         size_t count;
     } results;
     struct msg_repair_proof proof;
+    struct {
+        struct msg_repair_consent *at;
+        size_t count;
+    } consents;
+};
+struct msg_payloads_get {
+    char unused;
+};
+struct msg_payloads {
+    struct bytes held, lacking;
 };
 
 /* X(enum name, frame type, struct and field name, largest encoding in bytes). Frame types are never reused; those from
@@ -1049,6 +1070,8 @@ struct msg_repair_answer {
     X(PAYLOAD, 0x76, payload, 1025 * 1024)                                                                             \
     X(REPAIR_ASK, 0x77, repair_ask, 2 * 1024 * 1024)                                                                   \
     X(REPAIR_ANSWER, 0x78, repair_answer, 2 * 1024 * 1024)                                                             \
+    X(PAYLOADS_GET, 0x7e, payloads_get, 16)                                                                            \
+    X(PAYLOADS, 0x7f, payloads, 4 * 1024 * 1024)                                                                       \
     X(ANSWER, 0x80, answer, 4 * 1024)                                                                                  \
     X(LINK_BODY, 0x81, link_body, 2048)                                                                                \
     X(ENTRY, 0x82, entry, 8192)                                                                                        \

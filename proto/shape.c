@@ -178,9 +178,11 @@ DEFINE(token_repair, U(token_repair, id), U(token_repair, step), U(token_repair,
        L(token_repair, helpers, token_party, 16), B(token_repair, point, POINT_MAX), B(token_repair, sealed, SEALED_MAX),
        B(token_repair, encapsulated, 1088), L(token_repair, parcels, token_parcel, 16), B(token_repair, commitment, HASH_MAX),
        U(token_repair, commitment_slot))
+DEFINE(repair_consent, S(repair_consent, replaced, WORD_MAX), S(repair_consent, successor, WORD_MAX), U(repair_consent, given_ms))
 DEFINE(token_repaired, U(token_repaired, id), L(token_repaired, parcels, token_parcel, 16), B(token_repaired, point, POINT_MAX),
        B(token_repaired, sealed, SEALED_MAX), B(token_repaired, encapsulated, 1088), U(token_repaired, is_verified),
-       B(token_repaired, commitment, HASH_MAX), U(token_repaired, consent_ms))
+       B(token_repaired, commitment, HASH_MAX), U(token_repaired, consent_ms),
+       SINCE(LEVEL_SUCCESSORS, token_repaired, consents, LIST, REPAIR_CONSENTS_MAX, &shape_repair_consent))
 DEFINE(gossip_hello, S(gossip_hello, network, WORD_MAX), S(gossip_hello, node, WORD_MAX), S(gossip_hello, to, WORD_MAX))
 DEFINE(gossip_nonce, B(gossip_nonce, nonce, NONCE_MAX))
 DEFINE(gossip_proof, B(gossip_proof, nonce, NONCE_MAX), B(gossip_proof, leaf, CERTIFICATE_MAX),
@@ -274,7 +276,8 @@ DEFINE(secrets_get, B(secrets_get, owner, KEY_MAX), B(secrets_get, id, ID_MAX), 
        SINCE(LEVEL_OWNER_RECORDS, secrets_get, all_versions, U64, 0, NULL))
 DEFINE(secret_version, B(secret_version, owner, KEY_MAX), B(secret_version, id, ID_MAX), U(secret_version, generation),
        B(secret_version, hash, HASH_MAX), B(secret_version, repairs, HASH_MAX),
-       SINCE(LEVEL_OWNER_RECORDS, secret_version, origin, U64, 0, NULL))
+       SINCE(LEVEL_OWNER_RECORDS, secret_version, origin, U64, 0, NULL),
+       SINCE(LEVEL_OWNER_RECORDS, secret_version, delete_ms, U64, 0, NULL))
 DEFINE(secrets, L(secrets, versions, secret_version, 1024), B(secrets, next, CURSOR_MAX),
        SINCE(LEVEL_OWNER_RECORDS, secrets, records, LIST, 1024, &shape_secret_version))
 DEFINE(reserve, B(reserve, owner, KEY_MAX), B(reserve, id, ID_MAX), U(reserve, version),
@@ -307,7 +310,10 @@ DEFINE(repair_ask, U(repair_ask, step), S(repair_ask, replaced, WORD_MAX), S(rep
 DEFINE(repair_result, U(repair_result, code), T(repair_result, text), L(repair_result, parcels, token_parcel, 16),
        B(repair_result, point, POINT_MAX), B(repair_result, sealed, SEALED_MAX), B(repair_result, encapsulated, 1088),
        B(repair_result, commitment, HASH_MAX))
-DEFINE(repair_answer, L(repair_answer, results, repair_result, REPAIR_SLOTS_MAX), M(repair_answer, proof, repair_proof))
+DEFINE(repair_answer, L(repair_answer, results, repair_result, REPAIR_SLOTS_MAX), M(repair_answer, proof, repair_proof),
+       SINCE(LEVEL_SUCCESSORS, repair_answer, consents, LIST, REPAIR_CONSENTS_MAX, &shape_repair_consent))
+static const struct shape shape_payloads_get = {&enfilade__payloads_get__descriptor, sizeof(struct msg_payloads_get), NULL, 0};
+DEFINE(payloads, B(payloads, held, ITEM_MAX), B(payloads, lacking, ITEM_MAX))
 /* clang-format on */
 
 static const struct {

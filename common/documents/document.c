@@ -352,14 +352,10 @@ int document_open_skipping_certificates(struct bytes note, struct document_trust
 static const struct {
     const char *name, *version;
 } claim_keys[DOCUMENT_TYPE_COUNT] = {
-    [DOCUMENT_ROOT] = {NULL, "version"},
-    [DOCUMENT_ROSTER] = {NULL, "version"},
-    [DOCUMENT_INVENTORY] = {NULL, "version"},
-    [DOCUMENT_POLICY] = {"name", "version"},
-    [DOCUMENT_ENVELOPE] = {"id", "generation"},
-    [DOCUMENT_STATUS] = {NULL, "version"},
-    [DOCUMENT_CHAIN] = {"operation", NULL},
-    [DOCUMENT_RECORD] = {"id", "number"},
+    [DOCUMENT_ROOT] = {NULL, "version"},        [DOCUMENT_ROSTER] = {NULL, "version"},
+    [DOCUMENT_INVENTORY] = {NULL, "version"},   [DOCUMENT_POLICY] = {"name", "version"},
+    [DOCUMENT_ENVELOPE] = {"id", "generation"}, [DOCUMENT_STATUS] = {NULL, "version"},
+    [DOCUMENT_CHAIN] = {"operation", NULL},     [DOCUMENT_RECORD] = {"id", "number"},
 };
 
 static int claim_number(const char *text, uint64_t *ret, struct err *err)

@@ -173,11 +173,11 @@ struct envelope {
     struct envelope_key key;
     struct envelope_recovery recovery;
     struct envelope_repairs repairs;
-    bool is_bound;                         /* its shares open only under their own operation and template */
-    bool has_shared_salts;                 /* each stage shares its salts like its secret */
-    bool is_hybrid;                        /* every member has an ML-KEM ciphertext; otherwise none has */
-    bool was_classical;                    /* hybrid, but an earlier classical envelope has the same value */
-    char secret_name[SECRET_NAME_MAX + 1]; /* from which the id is derived (secret_name.h), or "" */
+    bool is_bound;                          /* its shares open only under their own operation and template */
+    bool has_shared_salts;                  /* each stage shares its salts like its secret */
+    bool is_hybrid;                         /* every member has an ML-KEM ciphertext; otherwise none has */
+    bool was_classical;                     /* hybrid, but an earlier classical envelope has the same value */
+    char secret_name[SECRET_NAME_MAX + 1];  /* from which the id is derived (secret_name.h), or "" */
     char bridge_key[BRIDGE_KEY_ID_LEN + 1]; /* the id of the bridge's key in the value (secret_kind.h), or "" */
 };
 /* This line is a YAML comment, so that older workloads, which refuse unknown keys, can still open the envelope. It is

@@ -81,13 +81,18 @@ struct former_node { /* an HSM node that has left the roster; see former_nodes.h
     name_text name;
     uint8_t log_key[ED25519_PUBLIC_LEN];
 };
+struct successor_pair { /* see roster_successors.h */
+    name_text replaced, successor;
+};
 struct roster {
     struct former_node *former;
     size_t former_count;
     struct roster_node *nodes;
     size_t count;
     uint64_t retention_days; /* entries older than this may be pruned; 0: never */
-};                           /* at most 1000, names and every key distinct */
+    struct successor_pair *successors;
+    size_t successor_count;
+}; /* at most 1000, names and every key distinct */
 
 /* ---- inventory: which devices exist */
 struct inventory { /* only the devices in the text itself; devices.h also searches the parts */

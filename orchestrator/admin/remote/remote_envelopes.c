@@ -1,10 +1,11 @@
-/* remote_envelopes: merges the nodes' lists of envelopes, and spreads the fetching over the nodes that hold them. */
+/* remote_envelopes: spreads the fetching of envelopes over the nodes that hold them. */
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "common/base/file.h"
+#include "common/documents/owner_record.h"
 #include "common/documents/repair.h"
 #include "orchestrator/admin/path.h"
 #include "orchestrator/admin/remote/remote_connection.h"
-#include "orchestrator/admin/remote/remote_pages.h"
+#include "orchestrator/admin/remote/remote_listing.h"
 #include "orchestrator/base/loop.h"
 #include <dirent.h>
 #include <errno.h>
@@ -14,135 +15,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define BATCH_MAX 16u  /* a node reads no more envelopes from its store for one request */
-#define STRIKES_MAX 2u /* fruitless requests for what only that node has listed */
+#define BATCH_MAX 16u            /* a node reads no more envelopes from its store for one request */
+#define NOTES_PER_ANSWER_MAX 64u /* several owners may have records with one id */
+#define STRIKES_MAX 2u           /* fruitless requests for what only that node has listed */
 #define PROGRESS_MS 2000u
 #define FILE_SUFFIX ".note"
-
-/* In a roster of more than 64 nodes, several share a bit, and are asked in turn. */
-static uint64_t bit_of(size_t node)
-{
-    return UINT64_C(1) << (node % 64);
-}
-
-/* ---- listing */
-
-struct listing {
-    const struct msg_secrets_get *request;
-    size_t *counts;     /* for each node */
-    struct buf entries; /* an array of struct remote_envelope, with the node's index in holder_count */
-};
-
-static bool is_as_requested(const struct msg_secrets_get *request, const struct msg_secret_version *v)
-{
-    return v->owner.len == ED25519_PUBLIC_LEN && v->id.len == ENVELOPE_ID_LEN && v->hash.len == HASH_LEN &&
-           (request->owner.len == 0 || bytes_equal(request->owner, v->owner)) &&
-           (request->id.len == 0 || bytes_equal(request->id, v->id));
-}
-
-static int take_page(void *listing, size_t node, const struct message *page, struct err *err)
-{
-    struct listing *l = listing;
-    for (size_t i = 0; i < page->secrets.versions.count; i++) {
-        const struct msg_secret_version *v = &page->secrets.versions.at[i];
-        struct remote_envelope e = {.generation = v->generation, .holder_count = node};
-        if (++l->counts[node] > REMOTE_ENVELOPES_PER_NODE_MAX)
-            return err_set(err, ERR_FULL, "it lists too many secrets");
-        if (!is_as_requested(l->request, v))
-            return err_set(err, ERR_FORMAT, "its list does not match the request");
-        memcpy(e.owner, v->owner.p, sizeof(e.owner));
-        memcpy(e.id, v->id.p, sizeof(e.id));
-        memcpy(e.hash, v->hash.p, sizeof(e.hash));
-        if (v->repairs.len == HASH_LEN)
-            memcpy(e.repairs, v->repairs.p, sizeof(e.repairs));
-        buf_put(&l->entries, BYTES(&e, sizeof(e)));
-    }
-    return 0;
-}
-
-static int compare_secrets(const struct remote_envelope *a, const struct remote_envelope *b)
-{
-    int order = memcmp(a->owner, b->owner, sizeof(a->owner));
-    return order != 0 ? order : memcmp(a->id, b->id, sizeof(a->id));
-}
-
-static int compare_versions(const struct remote_envelope *a, const struct remote_envelope *b)
-{
-    int order = compare_secrets(a, b);
-    if (order == 0 && a->generation != b->generation)
-        return a->generation > b->generation ? -1 : 1;
-    return order != 0 ? order : memcmp(a->hash, b->hash, HASH_LEN);
-}
-
-static int compare_entries(const void *x, const void *y)
-{
-    const struct remote_envelope *a = x, *b = y;
-    int order = compare_versions(a, b);
-    if (order == 0)
-        order = memcmp(a->repairs, b->repairs, HASH_LEN);
-    return order != 0 ? order : (a->holder_count > b->holder_count) - (a->holder_count < b->holder_count);
-}
-
-/* Merges the entries from *next on that have the same envelope and the same records. */
-static struct remote_envelope merge_copies(const struct remote_envelope *all, size_t count, size_t *next)
-{
-    struct remote_envelope e = all[*next];
-    size_t previous = SIZE_MAX;
-    e.holder_count = 0;
-    for (; *next < count && compare_versions(&e, &all[*next]) == 0 &&
-           memcmp(e.repairs, all[*next].repairs, HASH_LEN) == 0;
-         (*next)++) {
-        e.holder_count += all[*next].holder_count != previous;
-        previous = all[*next].holder_count;
-        e.holders |= bit_of(previous);
-    }
-    return e;
-}
-
-/* New records are published at a majority, so the copy that most nodes have is the newest. */
-static size_t merge(struct remote_envelope *all, size_t count)
-{
-    size_t merged = 0;
-    if (count > 0)
-        qsort(all, count, sizeof(*all), compare_entries);
-    for (size_t i = 0; i < count;) {
-        const struct remote_envelope e = merge_copies(all, count, &i);
-        if (merged == 0 || compare_versions(&all[merged - 1], &e) != 0)
-            all[merged++] = e;
-        else if (e.holder_count >= all[merged - 1].holder_count)
-            all[merged - 1] = e;
-    }
-    return merged;
-}
-
-int remote_envelopes_list(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret,
-                          struct err *err)
-{
-    struct listing l = {.counts = calloc(r->count, sizeof(*l.counts))};
-    const struct remote_pages pages = {
-        .question = {.type = MESSAGE_SECRETS_GET,
-                     .secrets_get = {.owner = BYTES(owner, owner != NULL ? ED25519_PUBLIC_LEN : 0),
-                                     .id = BYTES(id, id != NULL ? ENVELOPE_ID_LEN : 0)}},
-        .what = "no majority of the nodes sent its list of secrets",
-        .take = take_page,
-        .arg = &l};
-    *ret = (struct remote_envelopes){.count = 0};
-    if (l.counts == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    l.request = &pages.question.secrets_get;
-    buf_init(&l.entries, (size_t)8 * REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(struct remote_envelope));
-    int rc = remote_pages_read(r, &pages, NULL, err);
-    free(l.counts);
-    ret->at = (struct remote_envelope *)(void *)l.entries.p;
-    ret->count = merge(ret->at, l.entries.len / sizeof(*ret->at));
-    return buf_ok(&l.entries) ? rc : err_set(err, ERR_NOMEM, "the nodes' lists of secrets do not fit into memory");
-}
-
-void remote_envelopes_done(struct remote_envelopes *list)
-{
-    free(list->at);
-    *list = (struct remote_envelopes){.count = 0};
-}
 
 /* ---- verifying */
 
@@ -159,6 +36,23 @@ static void try_policy(void *arg, struct document *d)
         (void)!document_open(v->note, (struct document_trust){.policy = d}, "the network", &v->envelope, NULL);
 }
 
+/* A record is requested by its id, because a node keeps only the newest, which may have changed since its list. */
+static struct document *verify_record(const struct remote *r, struct bytes note, const struct remote_envelope *wanted)
+{
+    const struct document_trust trust = {.root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)};
+    struct document_claim claim;
+    struct document *d = NULL;
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(wanted->id), id);
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_RECORD || strcmp(claim.name, id) != 0 ||
+        claim.version < wanted->generation || document_open(note, trust, "the network", &d, NULL) != 0)
+        return NULL;
+    if (owner_record_is_for(d, wanted->owner, wanted->id))
+        return d;
+    document_unref(d);
+    return NULL;
+}
+
 /* Returns a new reference, or NULL. */
 static struct document *verify(const struct remote *r, struct bytes note, const struct remote_envelope *wanted)
 {
@@ -169,7 +63,8 @@ static struct document *verify(const struct remote *r, struct bytes note, const 
     shelf_each(r->shelf, try_policy, &v);
     const struct document *d = v.envelope;
     struct document *effective = NULL;
-    if (d != NULL && d->version == wanted->generation && memcmp(d->envelope.id, wanted->id, ENVELOPE_ID_LEN) == 0 &&
+    bool has_origin = d != NULL && wanted->origin == d->envelope.origin;
+    if (has_origin && d->version == wanted->generation && memcmp(d->envelope.id, wanted->id, ENVELOPE_ID_LEN) == 0 &&
         memcmp(d->envelope.owner, wanted->owner, ED25519_PUBLIC_LEN) == 0)
         (void)!repair_apply(d, shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(r->shelf),
                             &effective);
@@ -215,7 +110,7 @@ static bool is_settled(const struct fetching *f, size_t i)
 
 static bool is_for_node(const struct fetching *f, size_t i, size_t node)
 {
-    return !is_settled(f, i) && (f->wanted[i].holders & ~f->progress[i].tried & bit_of(node)) != 0 &&
+    return !is_settled(f, i) && (f->wanted[i].holders & ~f->progress[i].tried & remote_listing_bit(node)) != 0 &&
            (f->wanted[i].holder_count > 1 || f->sources[node].strikes < STRIKES_MAX);
 }
 
@@ -232,6 +127,9 @@ static bool assign(struct fetching *f, size_t node)
         hex_encode(BYTES_OF(f->wanted[i].id), s->names[count]);
         s->wants[count] = (struct msg_document_want){bytes_str(document_type_name(DOCUMENT_ENVELOPE)),
                                                      bytes_str(s->names[count]), BYTES_OF(f->wanted[i].hash)};
+        if (f->wanted[i].is_record)
+            s->wants[count] = (struct msg_document_want){.type = bytes_str(document_type_name(DOCUMENT_RECORD)),
+                                                         .name = bytes_str(s->names[count])};
         s->indexes[count++] = i;
     }
     s->question = (struct message){.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {s->wants, count}};
@@ -247,15 +145,17 @@ static int take_note(struct fetching *f, const struct source *s, struct bytes no
     sha256(text, hash);
     for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
         const size_t i = s->indexes[k];
-        bool is_wanted = !f->progress[i].is_done && memcmp(hash, f->wanted[i].hash, HASH_LEN) == 0;
-        struct document *d = is_wanted ? verify(f->remote, note, &f->wanted[i]) : NULL;
+        const struct remote_envelope *wanted = &f->wanted[i];
+        if (f->progress[i].is_done || (!wanted->is_record && memcmp(hash, wanted->hash, HASH_LEN) != 0))
+            continue;
+        struct document *d = (wanted->is_record ? verify_record : verify)(f->remote, note, wanted);
         if (d == NULL)
             continue;
         f->progress[i].is_done = true;
         f->done_count++;
         int rc = f->visit(f->arg, d, err);
         document_unref(d);
-        return rc;
+        TRY(rc);
     }
     return 0;
 }
@@ -267,14 +167,14 @@ static int take_answer(struct fetching *f, size_t node, const struct message *an
     const size_t done_before = f->done_count;
     bool has_sole_claim = false;
     s->has_failed = answer == NULL;
-    for (size_t i = 0; answer != NULL && i < answer->documents.notes.count && i < BATCH_MAX; i++)
+    for (size_t i = 0; answer != NULL && i < answer->documents.notes.count && i < NOTES_PER_ANSWER_MAX; i++)
         TRY(take_note(f, s, answer->documents.notes.at[i].text, err));
     for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
         struct progress *p = &f->progress[s->indexes[k]];
         p->is_assigned = false;
         if (answer == NULL || f->done_count > done_before)
             continue;
-        p->tried |= bit_of(node);
+        p->tried |= remote_listing_bit(node);
         p->denials++;
         has_sole_claim = has_sole_claim || f->wanted[s->indexes[k]].holder_count == 1;
     }
@@ -347,59 +247,6 @@ int remote_envelopes_fetch(struct remote *r, const struct remote_envelope *wante
     free(f.progress);
     free(f.sources);
     free(f.questions);
-    return rc;
-}
-
-/* ---- one secret */
-
-/* A renewed envelope keeps its generation. */
-static int keep_newest(void *arg, struct document *d, struct err *err)
-{
-    struct document **best = arg;
-    (void)err;
-    if (*best != NULL &&
-        ((*best)->version > d->version || ((*best)->version == d->version && (*best)->issued_ms >= d->issued_ms)))
-        return 0;
-    document_unref(*best);
-    *best = document_ref(d);
-    return 0;
-}
-
-/* Returns the end of the entries that must be fetched together: all from `first` down to the next generation that two
- * nodes list. So any number of invented generations costs only one call. */
-static size_t end_of_group(const struct remote_envelopes *list, size_t first)
-{
-    size_t end = first;
-    while (end + 1 < list->count && list->at[end].holder_count < 2)
-        end++;
-    const uint64_t generation = list->at[end].generation;
-    while (end < list->count && list->at[end].generation == generation)
-        end++;
-    return end;
-}
-
-int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
-                         uint64_t generation, struct document **ret, struct err *err)
-{
-    struct remote_envelopes list;
-    struct document *best = NULL;
-    size_t kept = 0;
-    int rc = remote_envelopes_list(r, owner, id, &list, err);
-    for (size_t i = 0; i < list.count; i++)
-        if (generation == 0 || list.at[i].generation == generation)
-            list.at[kept++] = list.at[i];
-    list.count = kept;
-    for (size_t first = 0, end; rc == 0 && best == NULL && first < list.count; first = end) {
-        end = end_of_group(&list, first);
-        rc = remote_envelopes_fetch(r, list.at + first, end - first, keep_newest, &best, err);
-    }
-    remote_envelopes_done(&list);
-    if (rc == 0 && best == NULL)
-        return err_set(err, ERR_NOT_FOUND, "the nodes have no such envelope");
-    if (rc == 0)
-        *ret = best;
-    else
-        document_unref(best);
     return rc;
 }
 

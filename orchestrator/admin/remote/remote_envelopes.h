@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_ENVELOPES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_ENVELOPES_H
 
+#include "common/documents/secret_state.h"
 #include "orchestrator/admin/remote/remote.h"
 
 #define REMOTE_ENVELOPES_PER_NODE_MAX 4000000u
@@ -9,22 +10,39 @@
 struct remote_envelope { /* only a claim, until it was fetched */
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN], hash[HASH_LEN];
     uint8_t repairs[HASH_LEN]; /* the digest of its repair records that most nodes list; zero if there are none */
-    uint64_t generation;
-    size_t holder_count; /* the nodes that listed it */
-    uint64_t holders;    /* private to this directory */
+    uint64_t generation, origin;
+    uint64_t delete_ms;        /* the earliest time at which a node deletes it, or 0 if all keep it */
+    enum secret_access access; /* by the verified record and the statuses */
+    size_t holder_count;       /* the nodes that listed it */
+    uint64_t holders;          /* private to this directory */
+    bool is_record;            /* likewise */
 };
 
 struct remote_envelopes {
-    struct remote_envelope *at; /* sorted by owner and id, and then newest first */
+    struct remote_envelope *at; /* sorted by owner and id, and then by origin and generation, highest first */
     size_t count;
+    struct document **records; /* verified; the newest of each secret, sorted by owner and id */
+    size_t record_count;
+    size_t record_holder_count; /* in a list of one secret: the nodes that listed its record */
 };
 
-/* Returns the union of the nodes' lists. With owner and id, it has every version of that secret. With id NULL, it has
- * each node's newest version of each secret of that owner, or of all owners if owner is NULL too. It fails unless a
- * majority answers (remote_explain), but *ret then still has what the others sent. Call remote_envelopes_done in any
- * case. */
+/* Returns the union of the nodes' lists of readable versions. With owner and id, it has every such version of that
+ * secret. With id NULL, it has each node's current version of each secret of that owner, or of all owners if owner is
+ * NULL too, and only the records about which the nodes disagree. It fails unless a majority answers (remote_explain),
+ * but *ret then still has what the others sent. Call remote_envelopes_done in any case. */
 MUST_CHECK int remote_envelopes_list(struct remote *r, const uint8_t *owner, const uint8_t *id,
                                      struct remote_envelopes *ret, struct err *err);
+/* The same with every stored version, also older, removed and withdrawn ones, and with all records. A node of release
+ * 0.3 lists only what it lists for remote_envelopes_list. ret_complete may be NULL, and is remote_pages_read's. */
+MUST_CHECK int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint8_t *id,
+                                         struct remote_envelopes *ret, bool *ret_complete, struct err *err);
+/* Returns the list's record of this secret, or NULL. */
+struct document *remote_envelopes_record(const struct remote_envelopes *list, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                         const uint8_t id[ENVELOPE_ID_LEN]);
+/* Combines that record with all statuses that the nodes have. Errors: secret_state_read's. */
+MUST_CHECK int remote_envelopes_state(const struct remote *r, const struct remote_envelopes *list,
+                                      const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                                      struct secret_state *ret, struct err *err);
 void remote_envelopes_done(struct remote_envelopes *list);
 
 /* Gets a verified, effective envelope: it has the listed hash, owner, id and generation, and the owner's signature. It
@@ -34,12 +52,12 @@ typedef int (*remote_envelope_visit)(void *arg, struct document *envelope, struc
  * only one node listed it, because that node may have invented it. Otherwise that is ERR_UNAVAILABLE. */
 MUST_CHECK int remote_envelopes_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
                                       remote_envelope_visit visit, void *arg, struct err *err);
-/* Fetches one version of a secret, or with generation 0 the newest that verifies. *ret is a new reference.
+/* Fetches one readable version of a secret, or with generation 0 the current one. *ret is a new reference.
  * ERR_NOT_FOUND. */
 MUST_CHECK int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
                                     const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation, struct document **ret,
                                     struct err *err);
-/* Makes the cache's directory `envelopes` hold the newest envelope of every secret, and fetches only those that it
+/* Makes the cache's directory `envelopes` hold the current envelope of every secret, and fetches only those that it
  * lacks. envelope_index_add calls this for a connected loader. */
 MUST_CHECK int remote_envelopes_sync(struct remote *r, struct err *err);
 

@@ -116,7 +116,8 @@ static int collect_note(struct publishing *p, struct bytes note, struct err *err
     struct bytes text;
     TRY(note_text(note, &text, err));
     TRY(document_peek(note, &claim, err));
-    append(claim.type == DOCUMENT_ENVELOPE ? &p->envelopes : &p->documents, note);
+    bool is_of_secret = claim.type == DOCUMENT_ENVELOPE || claim.type == DOCUMENT_RECORD;
+    append(is_of_secret ? &p->envelopes : &p->documents, note);
     if (claim.type == DOCUMENT_STATUS && (p->status == NULL || p->status->version < claim.version)) {
         document_unref(p->status);
         p->status = NULL;

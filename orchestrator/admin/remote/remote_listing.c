@@ -1,0 +1,290 @@
+/* remote_listing: merges the nodes' lists of envelopes, and applies the owners' records to the result. */
+#include "orchestrator/admin/remote/remote_listing.h"
+#include "common/documents/owner_record.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/remote/remote_pages.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- reading */
+
+struct listing {
+    const struct msg_secrets_get *request;
+    size_t *counts;     /* for each node */
+    struct buf entries; /* an array of struct remote_envelope, with the node's index in holder_count */
+};
+
+static bool is_as_requested(const struct msg_secrets_get *request, const struct msg_secret_version *v)
+{
+    return v->owner.len == ED25519_PUBLIC_LEN && v->id.len == ENVELOPE_ID_LEN && v->hash.len == HASH_LEN &&
+           (request->owner.len == 0 || bytes_equal(request->owner, v->owner)) &&
+           (request->id.len == 0 || bytes_equal(request->id, v->id));
+}
+
+static int take_entry(struct listing *l, size_t node, const struct msg_secret_version *v, bool is_record,
+                      struct err *err)
+{
+    struct remote_envelope e = {.generation = v->generation,
+                                .origin = v->origin != 0 ? v->origin : v->generation,
+                                .delete_ms = v->delete_ms,
+                                .holder_count = node,
+                                .is_record = is_record};
+    if (++l->counts[node] > REMOTE_ENVELOPES_PER_NODE_MAX)
+        return err_set(err, ERR_FULL, "it lists too many secrets");
+    if (!is_as_requested(l->request, v))
+        return err_set(err, ERR_FORMAT, "its list does not match the request");
+    memcpy(e.owner, v->owner.p, sizeof(e.owner));
+    memcpy(e.id, v->id.p, sizeof(e.id));
+    memcpy(e.hash, v->hash.p, sizeof(e.hash));
+    if (v->repairs.len == HASH_LEN)
+        memcpy(e.repairs, v->repairs.p, sizeof(e.repairs));
+    buf_put(&l->entries, BYTES(&e, sizeof(e)));
+    return 0;
+}
+
+static int take_page(void *listing, size_t node, const struct message *page, struct err *err)
+{
+    for (size_t i = 0; i < page->secrets.versions.count; i++)
+        TRY(take_entry(listing, node, &page->secrets.versions.at[i], false, err));
+    for (size_t i = 0; i < page->secrets.records.count; i++)
+        TRY(take_entry(listing, node, &page->secrets.records.at[i], true, err));
+    return 0;
+}
+
+/* ---- merging */
+
+static int compare_secrets(const struct remote_envelope *a, const struct remote_envelope *b)
+{
+    int order = memcmp(a->owner, b->owner, sizeof(a->owner));
+    return order != 0 ? order : memcmp(a->id, b->id, sizeof(a->id));
+}
+
+/* A secret's records come before its envelopes. */
+static int compare_versions(const struct remote_envelope *a, const struct remote_envelope *b)
+{
+    int order = compare_secrets(a, b);
+    if (order == 0 && a->is_record != b->is_record)
+        return a->is_record ? -1 : 1;
+    if (order == 0 && a->origin != b->origin)
+        return a->origin > b->origin ? -1 : 1;
+    if (order == 0 && a->generation != b->generation)
+        return a->generation > b->generation ? -1 : 1;
+    return order != 0 ? order : memcmp(a->hash, b->hash, HASH_LEN);
+}
+
+static int compare_entries(const void *x, const void *y)
+{
+    const struct remote_envelope *a = x, *b = y;
+    int order = compare_versions(a, b);
+    if (order == 0)
+        order = memcmp(a->repairs, b->repairs, HASH_LEN);
+    return order != 0 ? order : (a->holder_count > b->holder_count) - (a->holder_count < b->holder_count);
+}
+
+/* Merges the entries from *next on that have the same envelope and the same records. */
+static struct remote_envelope merge_copies(const struct remote_envelope *all, size_t count, size_t *next)
+{
+    struct remote_envelope e = all[*next];
+    size_t previous = SIZE_MAX;
+    e.holder_count = 0;
+    for (; *next < count && compare_versions(&e, &all[*next]) == 0 &&
+           memcmp(e.repairs, all[*next].repairs, HASH_LEN) == 0;
+         (*next)++) {
+        e.holder_count += all[*next].holder_count != previous;
+        previous = all[*next].holder_count;
+        e.holders |= remote_listing_bit(previous);
+        if (all[*next].delete_ms != 0 && (e.delete_ms == 0 || all[*next].delete_ms < e.delete_ms))
+            e.delete_ms = all[*next].delete_ms;
+    }
+    return e;
+}
+
+/* New records are published at a majority, so the copy that most nodes have is the newest. */
+static size_t merge(struct remote_envelope *all, size_t count)
+{
+    size_t merged = 0;
+    if (count > 0)
+        qsort(all, count, sizeof(*all), compare_entries);
+    for (size_t i = 0; i < count;) {
+        const struct remote_envelope e = merge_copies(all, count, &i);
+        if (merged == 0 || compare_versions(&all[merged - 1], &e) != 0)
+            all[merged++] = e;
+        else if (e.holder_count >= all[merged - 1].holder_count)
+            all[merged - 1] = e;
+    }
+    return merged;
+}
+
+static int read_lists(struct remote *r, const struct msg_secrets_get *request, struct remote_envelopes *ret,
+                      bool *ret_complete, struct err *err)
+{
+    struct listing l = {.request = request, .counts = calloc(r->count, sizeof(*l.counts))};
+    const struct remote_pages pages = {.question = {.type = MESSAGE_SECRETS_GET, .secrets_get = *request},
+                                       .what = "no majority of the nodes sent its list of secrets",
+                                       .take = take_page,
+                                       .arg = &l};
+    *ret = (struct remote_envelopes){.count = 0};
+    if (l.counts == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    buf_init(&l.entries, (size_t)8 * REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(struct remote_envelope));
+    int rc = remote_pages_read(r, &pages, ret_complete, err);
+    free(l.counts);
+    ret->at = (struct remote_envelope *)(void *)l.entries.p;
+    ret->count = merge(ret->at, l.entries.len / sizeof(*ret->at));
+    return buf_ok(&l.entries) ? rc : err_set(err, ERR_NOMEM, "the nodes' lists of secrets do not fit into memory");
+}
+
+/* ---- records */
+
+/* A node lists only what its own record leaves current. So a record can change the list only if a node that has it
+ * leaves out a version that another node lists. */
+static bool is_disputed(const struct remote_envelopes *list, size_t record)
+{
+    const struct remote_envelope *claim = &list->at[record];
+    for (size_t i = record + 1; i < list->count && compare_secrets(claim, &list->at[i]) == 0; i++)
+        if (!list->at[i].is_record && (claim->holders & ~list->at[i].holders) != 0)
+            return true;
+    return false;
+}
+
+static int compare_record(const void *secret, const void *record)
+{
+    const struct owner_record *a = secret, *b = &(*(struct document *const *)record)->record;
+    int order = memcmp(a->owner, b->owner, sizeof(a->owner));
+    return order != 0 ? order : memcmp(a->id, b->id, sizeof(a->id));
+}
+
+static int compare_records(const void *x, const void *y)
+{
+    return compare_record(&(*(struct document *const *)x)->record, y);
+}
+
+static int add_record(void *arg, struct document *record, struct err *err)
+{
+    struct remote_envelopes *list = arg;
+    (void)err;
+    list->records[list->record_count++] = document_ref(record);
+    return 0;
+}
+
+static void keep_newest_records(struct remote_envelopes *list)
+{
+    size_t kept = 0;
+    qsort(list->records, list->record_count, sizeof(struct document *), compare_records);
+    for (size_t i = 0; i < list->record_count; i++) {
+        struct document *d = list->records[i];
+        if (kept == 0 || compare_record(&d->record, &list->records[kept - 1]) != 0) {
+            list->records[kept++] = d;
+        } else if (owner_record_replaces(d, list->records[kept - 1])) {
+            document_unref(list->records[kept - 1]);
+            list->records[kept - 1] = d;
+        } else {
+            document_unref(d);
+        }
+    }
+    list->record_count = kept;
+}
+
+static int fetch_records(struct remote *r, struct remote_envelopes *list, bool wants_all, struct err *err)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < list->count; i++)
+        count += list->at[i].is_record;
+    if (count == 0)
+        return 0;
+    struct remote_envelope *wanted = calloc(count, sizeof(*wanted));
+    list->records = calloc(count, sizeof(struct document *));
+    if (wanted == NULL || list->records == NULL) {
+        free(wanted);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
+    count = 0;
+    for (size_t i = 0; i < list->count; i++)
+        if (list->at[i].is_record && (wants_all || is_disputed(list, i)))
+            wanted[count++] = list->at[i];
+    int rc = remote_envelopes_fetch(r, wanted, count, add_record, list, err);
+    free(wanted);
+    keep_newest_records(list);
+    return rc;
+}
+
+struct document *remote_envelopes_record(const struct remote_envelopes *list, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                         const uint8_t id[ENVELOPE_ID_LEN])
+{
+    struct owner_record secret;
+    if (list->record_count == 0)
+        return NULL;
+    memcpy(secret.owner, owner, sizeof(secret.owner));
+    memcpy(secret.id, id, sizeof(secret.id));
+    struct document **found =
+        bsearch(&secret, list->records, list->record_count, sizeof(struct document *), compare_record);
+    return found != NULL ? *found : NULL;
+}
+
+int remote_envelopes_state(const struct remote *r, const struct remote_envelopes *list,
+                           const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                           struct secret_state *ret, struct err *err)
+{
+    TRY(secret_state_read(NULL, remote_envelopes_record(list, owner, id), owner, id, ret, err));
+    for (size_t i = 0; i < r->status_count; i++) {
+        uint64_t least = 0;
+        TRY(revoked_least_generation(r->statuses[i], owner, id, &least, err));
+        ret->blocked_below = least > ret->blocked_below ? least : ret->blocked_below;
+    }
+    return 0;
+}
+
+/* ---- the list */
+
+/* A missing part of the status only leaves a withdrawal unknown here. The nodes have all parts. */
+static void apply_records(const struct remote *r, const struct msg_secrets_get *request, struct remote_envelopes *list)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        struct remote_envelope *e = &list->at[i];
+        const struct secret_version v = {e->generation, e->origin};
+        struct secret_state state;
+        (void)!remote_envelopes_state(r, list, e->owner, e->id, &state, NULL);
+        if (e->is_record && e->generation == state.number && e->holder_count > list->record_holder_count)
+            list->record_holder_count = e->holder_count;
+        e->access = secret_state_access(&state, v);
+        bool may_be_current = secret_state_prefers(&state, v, (struct secret_version){0});
+        bool is_wanted = e->access == SECRET_READABLE && (request->id.len > 0 || may_be_current);
+        if (!e->is_record && (is_wanted || request->all_versions != 0))
+            list->at[kept++] = *e;
+    }
+    list->count = kept;
+}
+
+static int list_secrets(struct remote *r, const uint8_t *owner, const uint8_t *id, bool wants_all,
+                        struct remote_envelopes *ret, bool *ret_complete, struct err *err)
+{
+    const struct msg_secrets_get request = {.owner = BYTES(owner, owner != NULL ? ED25519_PUBLIC_LEN : 0),
+                                            .id = BYTES(id, id != NULL ? ENVELOPE_ID_LEN : 0),
+                                            .all_versions = wants_all};
+    int rc = read_lists(r, &request, ret, ret_complete, err);
+    int fetch_rc = fetch_records(r, ret, wants_all || id != NULL, rc == 0 ? err : &(struct err){0});
+    apply_records(r, &request, ret);
+    return rc != 0 ? rc : fetch_rc;
+}
+
+int remote_envelopes_list(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret,
+                          struct err *err)
+{
+    return list_secrets(r, owner, id, false, ret, NULL, err);
+}
+
+int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret,
+                              bool *ret_complete, struct err *err)
+{
+    return list_secrets(r, owner, id, true, ret, ret_complete, err);
+}
+
+void remote_envelopes_done(struct remote_envelopes *list)
+{
+    for (size_t i = 0; i < list->record_count; i++)
+        document_unref(list->records[i]);
+    free(list->records);
+    free(list->at);
+    *list = (struct remote_envelopes){.count = 0};
+}

@@ -1,0 +1,23 @@
+/* remote_secret: fetches everything that the nodes hold of one secret. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_SECRET_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_SECRET_H
+
+#include "orchestrator/admin/remote/remote_envelopes.h"
+
+struct remote_secret {           /* all documents are verified, and belong to this struct */
+    struct document **envelopes; /* also removed ones and renewals; highest generation and latest renewal first */
+    size_t count;
+    struct document *record;  /* the newest, or NULL */
+    struct document *current; /* one of the envelopes, or NULL */
+    struct secret_state state;
+    uint64_t highest; /* the highest number that these documents and the statuses show to be used */
+};
+
+/* Succeeds with a count of 0 if there is no such secret. ret_complete may be NULL, and is remote_pages_read's. Call
+ * remote_secret_done in any case. Errors: those of remote_envelopes_list_all and remote_envelopes_fetch. */
+MUST_CHECK int remote_secret_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                 const uint8_t id[ENVELOPE_ID_LEN], struct remote_secret *ret, bool *ret_complete,
+                                 struct err *err);
+void remote_secret_done(struct remote_secret *s);
+
+#endif
