@@ -1,0 +1,9 @@
+# Histories of concurrent commands under faults.
+enf_test(history.checker PYTHON checker_test.py LABELS integration quick)
+if(LONG)
+  set(rounds 20)
+else()
+  set(rounds 1)
+endif()
+enf_test(history.faults PYTHON history_test.py ARGS -k this_release TIMEOUT 3600 ENV ENFILADE_ROUNDS=${rounds})
+enf_test(history.control PYTHON history_test.py ARGS -k release_0_3 TIMEOUT 1800)
