@@ -1,5 +1,6 @@
 /* fetch: GetDocuments out, Documents back. */
 #include "common/dial/fetch.h"
+#include "common/dial/root_pages.h"
 #include "common/documents/shelf.h"
 #include "proto/level.h"
 #include <stdlib.h>
@@ -9,6 +10,7 @@ struct fetch {
     struct dial *dial;
     struct fetch_want wants[FETCH_WANTS_MAX];
     size_t count;
+    struct root_pages pages;
     uint64_t retry_after_ms;
     unsigned level;
     bool was_ready, met_stranger;
@@ -36,14 +38,10 @@ static void want_steps(const struct fetch *f, struct msg_document_want wants[FET
     }
 }
 
-static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+static void send_request(struct fetch *f, struct conn *c)
 {
-    struct fetch *f = arg;
     struct msg_document_want wants[FETCH_WANTS_MAX] = {0};
     size_t count = 0;
-    (void)peer;
-    f->was_ready = true;
-    f->level = tls_level(conn_tls(c));
     for (const struct fetch_want *w = f->wants; w < f->wants + f->count; w++) {
         if (w->hint != NULL && f->level < LEVEL_ONLINE)
             continue;
@@ -66,12 +64,40 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
     }
 }
 
+static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+{
+    struct fetch *f = arg;
+    (void)peer;
+    f->was_ready = true;
+    f->level = tls_level(conn_tls(c));
+    send_request(f, c);
+}
+
+static void on_documents(struct fetch *f, const struct msg_documents *documents)
+{
+    struct fetch_want *roots = NULL;
+    for (struct fetch_want *w = f->wants; w < f->wants + f->count; w++)
+        if (w->type == DOCUMENT_ROOT && w->hint == NULL && !w->by_hash)
+            roots = w;
+    if (roots == NULL || (f->pages.from == 0 && !root_pages_is_full(documents))) {
+        finish(f, documents, NULL);
+    } else if (root_pages_add(&f->pages, documents)) {
+        memcpy(roots->name, f->pages.name, sizeof(roots->name));
+        send_request(f, dial_conn(f->dial));
+    } else {
+        struct root_pages pages = f->pages; /* `done` may free f */
+        f->pages = (struct root_pages){.from = 0};
+        finish(f, &pages.all, NULL);
+        root_pages_done(&pages);
+    }
+}
+
 static void on_message(void *arg, struct message *m)
 {
     struct fetch *f = arg;
     struct err err = {0};
     if (m->type == MESSAGE_DOCUMENTS) {
-        finish(f, &m->documents, NULL);
+        on_documents(f, &m->documents);
     } else {
         int code = m->type == MESSAGE_DENY ? err_from_wire((unsigned)m->deny.code) : ERR_BUSY;
         if (m->type == MESSAGE_BUSY)
@@ -156,5 +182,6 @@ void fetch_free(struct fetch *f)
     if (f == NULL)
         return;
     dial_close(f->dial);
+    root_pages_done(&f->pages);
     free(f);
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /* ---- one file after the other */
 
@@ -29,7 +30,9 @@ static int show(const char *folder, const char *name, folder_visit visit, void *
     int n = snprintf(path, sizeof(path), "%s/%s", folder, name);
     int rc = n > 0 && n < PATH_MAX ? file_read(path, NOTE_MAX, &text, &why)
                                    : err_set(&why, ERR_TOO_LONG, "%.200s…: the path is too long", folder);
-    rc = visit(arg, path, buf_view(&text), rc != 0 ? &why : NULL);
+    struct stat st;
+    bool was_deleted = rc == ERR_NOT_FOUND && lstat(path, &st) != 0; /* by another process, after it was listed */
+    rc = was_deleted ? 0 : visit(arg, path, buf_view(&text), rc != 0 ? &why : NULL);
     buf_done(&text);
     return rc;
 }

@@ -11,8 +11,8 @@
 
 #include "common/documents/document.h"
 
-#define SHELF_ROOTS_MAX                                                                                                \
-    64 /* all roots from the first one on: whoever holds an older one needs each that signed the next */
+#define SHELF_ROOTS_MAX 2048    /* of those that it keeps; see shelf_roots.h */
+#define SHELF_ROOTS_UNPAGED 64u /* releases before 0.4 hold no more roots than this, and do not ask for pages */
 #define SHELF_POLICIES_MAX 256
 #define SHELF_ENVELOPES_MAX 1024
 #define SHELF_CHAINS_MAX 256

@@ -1,7 +1,7 @@
 /* shelf_offer: the rules by which a newer document takes an older one's place.
  *
  * Root versions may have gaps: the next root needs the threshold of the one held, so skipping
- * gains nothing. All roots are kept and handed on in order, since a newcomer starts from the
+ * gains nothing. The roots are handed on in order (shelf_roots.h), since a newcomer starts from the
  * pinned one. An expired root is accepted as a step on that way; shelf_fresh refuses it.
  *
  * Under a new root every document in force is verified again. What the role's new holders did
@@ -15,6 +15,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_inside.h"
+#include "common/documents/shelf_roots.h"
 #include "common/documents/succession.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -201,11 +202,14 @@ static int offer_root(struct offer *o)
     int rc = held != NULL && d->version == held->version ? equivocation(o, held) : check_time(o, d);
     if (rc == 0)
         rc = row_add(o, &o->s->roots, d);
-    if (rc != 0)
+    if (rc != 0) {
         document_unref(d);
-    else if (!mutant("FLOOR_RESET"))
+        return rc;
+    }
+    if (!mutant("FLOOR_RESET"))
         judge_again(o->s, d);
-    return rc;
+    shelf_roots_prune(o->s);
+    return 0;
 }
 
 /* ---- roster, inventory, status: one is in force */

@@ -23,6 +23,7 @@ struct intake {
     struct shelf_judges judges; /* of the note that is being opened */
     struct document *opened;
     bool is_past_roster;                  /* It is only kept for auditors, and any root may verify it. */
+    bool is_past_root;                    /* It is only kept for old invitations. */
     const struct document *opened_by;     /* one of judges' policies */
     struct err read_err, open_err, first; /* first: what is told */
     unsigned accepted;
@@ -82,8 +83,8 @@ static void open_run(struct worker_job *job)
 static void shelve(struct intake *i, bool cancelled)
 {
     const struct note_item *item = &i->notes.at[i->next_note];
-    if (i->open_err.code == 0 && !cancelled && i->is_past_roster)
-        papers_keep_past_roster(i->papers, i->opened);
+    if (i->open_err.code == 0 && !cancelled && (i->is_past_roster || i->is_past_root))
+        papers_keep_past(i->papers, i->opened);
     else if (i->open_err.code == 0 && !cancelled)
         i->accepted += papers_shelve(i->papers, i->opened, &i->judges, i->opened_by, item->source, &i->open_err);
     if (i->open_err.code != 0)
@@ -147,8 +148,14 @@ static bool choose_judges(struct intake *i, const struct note_item *item)
     const struct document *roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE);
     i->is_past_roster = i->notes.are_replicas && item->claim.type == DOCUMENT_ROSTER && roster != NULL &&
                         item->claim.version < roster->version;
+    i->is_past_root = i->notes.are_replicas && item->claim.type == DOCUMENT_ROOT && !is_held(i, item) &&
+                      item->claim.version < shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->version;
     if (i->is_past_roster)
         return shelf_judges_go_back(shelf, &i->judges);
+    if (i->is_past_root) {
+        i->judges.root = document_ref((struct document *)(uintptr_t)shelf_root_before(shelf, item->claim.version));
+        return true;
+    }
     if (is_held(i, item) || papers_has_put_away(i->papers, item) ||
         !shelf_judges(shelf, &item->claim, item->hash, &i->judges))
         return false;

@@ -52,9 +52,10 @@ static void put_key(struct buf *key, enum document_type type, const char *name, 
     }
 }
 
-static bool is_past_roster(const struct paper *p)
+/* A root or roster that is not on the shelf. */
+static bool is_past(const struct paper *p)
 {
-    return p->document->type == DOCUMENT_ROSTER && !p->is_held;
+    return is_trust(p->document->type) && !p->is_held;
 }
 
 /* A step has a record of its own beside the newest: "status/step". */
@@ -64,8 +65,8 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
     struct buf key;
     if (d->type == DOCUMENT_ENVELOPE)
         return envelope_store_put(t, d, err);
-    if (is_past_roster(p))
-        return roster_history_add_past(t, d, err);
+    if (is_past(p))
+        return d->type == DOCUMENT_ROOT ? stored_notes_put_past_root(t, d, err) : roster_history_add_past(t, d, err);
     put_key(&key, d->type, d->name, d->version, d->hash);
     int rc = buf_ok(&key) ? 0 : ERR_NOMEM;
     if (rc == 0 && d->type == DOCUMENT_ROSTER)
@@ -73,6 +74,8 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
     if (rc == 0 && p->is_held)
         rc = store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err);
     if (rc == 0 && d->type == DOCUMENT_POLICY) /* also when it has only gained a signature */
+        rc = feed_store_add_document(t, d, err);
+    if (rc == 0 && d->type == DOCUMENT_ROOT)
         rc = feed_store_add_document(t, d, err);
     buf_str(&key, "step");
     if (rc == 0 && p->is_step)
@@ -112,6 +115,8 @@ bool papers_is_written(const struct papers *p, const struct note_item *item)
     struct buf key;
     if (d != NULL && memcmp(d->hash, n->config->root_hash, HASH_LEN) == 0)
         return true; /* the pinned root is in the configuration */
+    if (item->claim.type == DOCUMENT_ROOT)
+        return papers_is_stored(p, DOCUMENT_ROOT, item->hash);
     if (store_begin(n->store, false, &t, NULL) != 0)
         return false;
     put_key(&key, item->claim.type, item->claim.name, item->claim.version, item->hash);
@@ -201,7 +206,7 @@ static bool is_on_shelf(const struct node *n, const struct document *d)
     return held != NULL && held->note.p == d->note.p;
 }
 
-/* Without a log it joins the group. So does a past roster, which gets no entry in the log. */
+/* Without a log it joins the group. So does a past root or roster, which gets no entry in the log. */
 static void write_one(struct papers *owner, struct document *d, struct paper **group)
 {
     const struct node *n = owner->node;
@@ -221,7 +226,7 @@ static void write_one(struct papers *owner, struct document *d, struct paper **g
                                     .arg = p};
     p->job = (struct worker_job){.run = put_run, .done = put_done};
     owner->writing++;
-    if (!n->config->hsm || is_past_roster(p)) {
+    if (!n->config->hsm || is_past(p)) {
         p->next = *group;
         *group = p;
     } else if (node_log_append(n->log, &p->append) != 0)
@@ -238,7 +243,7 @@ void papers_flush(struct papers *p)
     p->unwritten_count = 0;
     for (size_t i = 0; i < count; i++) { /* what fails at once goes to the front, behind i */
         struct document *d = p->unwritten[i];
-        if (is_on_shelf(n, d) || shelf_step(n->shelf, d->type) == d || d->type == DOCUMENT_ROSTER)
+        if (is_on_shelf(n, d) || shelf_step(n->shelf, d->type) == d || is_trust(d->type))
             write_one(p, d, &group);
         document_unref(d);
     }
@@ -246,9 +251,9 @@ void papers_flush(struct papers *p)
         group_done(group, false);
 }
 
-void papers_keep_past_roster(struct papers *p, struct document *roster)
+void papers_keep_past(struct papers *p, struct document *d)
 {
-    add_unwritten(p, roster);
+    add_unwritten(p, d);
 }
 
 void papers_forget(struct papers *p)
@@ -552,13 +557,36 @@ static void complete_feed(struct store *store)
             why.code != 0 ? why.text : err_advice_text(rc));
 }
 
+static bool on_stored_root(void *arg, struct bytes key, struct bytes note)
+{
+    struct papers *p = arg;
+    struct err why = {.code = 0};
+    if (key.len < strlen(STORED_ROOT_PREFIX) || memcmp(key.p, STORED_ROOT_PREFIX, strlen(STORED_ROOT_PREFIX)) != 0)
+        return false;
+    int rc = offer_one(p, note, "store", STORED, &why);
+    if (rc != 0 && rc != ERR_STALE)
+        say_unread(p, DOCUMENT_ROOT, rc, why.text);
+    return true;
+}
+
+/* There may be any number of roots, so they are not collected first. Their keys are in the order of their versions. */
+static int load_stored_roots(struct papers *p, struct err *err)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(p->node->store, false, &t, err));
+    int rc = store_scan(t, STORE_DOCUMENTS, bytes_str(STORED_ROOT_PREFIX), on_stored_root, p);
+    store_abort(t);
+    return rc == 0 ? 0 : err_set(err, rc, "the stored roots cannot be read: %s", err_advice_text(rc));
+}
+
 /* Each type finds on the shelf what judges it. */
 static int load_stored(struct papers *p, struct err *err)
 {
-    static const enum document_type order[] = {DOCUMENT_ROOT,   DOCUMENT_ROSTER,   DOCUMENT_INVENTORY, DOCUMENT_POLICY,
-                                               DOCUMENT_STATUS, DOCUMENT_ENVELOPE, DOCUMENT_CHAIN};
+    static const enum document_type order[] = {DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_POLICY,
+                                               DOCUMENT_STATUS, DOCUMENT_ENVELOPE,  DOCUMENT_CHAIN};
     if (lazy_load_attach(p->node) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+    TRY(load_stored_roots(p, err));
     int rc = envelope_store_migrate(p->node->store, err);
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]) && rc == 0; i++) {
         struct notes notes = {.count = 0};

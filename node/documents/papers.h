@@ -6,6 +6,7 @@
 #ifndef ENFILADE_NODE_PAPERS_H
 #define ENFILADE_NODE_PAPERS_H
 
+#include "common/dial/root_pages.h"
 #include "node/base/node.h"
 #include "node/documents/skipped.h"
 
@@ -38,8 +39,8 @@ MUST_CHECK int papers_load(struct papers *p, struct err *err);
  * version and its revocations hold, nothing opens by it; *err says so. */
 unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_judges *judges,
                        const struct document *policy, const char *source, struct err *err);
-/* Stores a verified roster that is older than the current one in the history (roster_history.h). */
-void papers_keep_past_roster(struct papers *p, struct document *roster);
+/* Stores a verified roster or root that is older than the current one (roster_history.h, stored_notes.h). */
+void papers_keep_past(struct papers *p, struct document *d);
 /* Is this an envelope that has left the shelf for the store? Then it need not be judged again. */
 bool papers_has_put_away(const struct papers *p, const struct note_item *item);
 /* Returns true if an envelope, policy or roster with this hash is on disk. */
@@ -51,10 +52,10 @@ bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], co
 void papers_flush(struct papers *p);
 /* Answers GetDocuments: those that we have, as many as fit into one frame; without a hash the newest of that type and
  * name (by the name SHELF_STEP of a status or inventory the last one that the root role signed too), by INVENTORY_SHORT
- * no long inventory; but all roots in order, and each owner's newest envelope of that id, or one generation
+ * no long inventory; but roots in order (root_pages.h), and each owner's newest envelope of that id, or one generation
  * (secret_name_want); by PARTS_WANT parts. By hash, any stored version. It follows the hints of
  * common/dial/want_hints.h. Views into documents, valid until the loop goes on or this is called again. */
-#define PAPERS_REPLY_MAX (SHELF_ROOTS_MAX + 64)
+#define PAPERS_REPLY_MAX (ROOT_PAGE_ROOTS + 64)
 void papers_find(const struct shelf *s, bool for_guest, const struct msg_document_want *wants, size_t count,
                  struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count);
 /* Called when root or roster changed: TLS anchors must be made anew. */

@@ -58,11 +58,23 @@ static void put_note(struct reply *r, const struct document *d)
     r->notes[r->count++] = (struct msg_note){d->note};
 }
 
-/* All roots are sent, because each verifies the next and we do not know which one the peer has. */
 static void put_root(void *arg, struct document *d)
 {
-    if (d->type == DOCUMENT_ROOT)
-        put_note(arg, d);
+    put_note(arg, d);
+}
+
+/* A peer that names no page gets as much of the chain as an older release can hold. */
+static void put_roots(struct reply *r)
+{
+    uint64_t from = 0;
+    if (!root_pages_parse_name(r->want->name, &from)) {
+        shelf_roots_each_of_tail(r->shelf, put_root, r);
+        return;
+    }
+    const size_t count_max = r->count + ROOT_PAGE_ROOTS, bytes_max = r->bytes + ROOT_PAGE_BYTES;
+    for (size_t i = 0; i < shelf_roots_count(r->shelf) && r->count < count_max && r->bytes < bytes_max; i++)
+        if (shelf_roots_at(r->shelf, i)->version >= from)
+            put_note(r, shelf_roots_at(r->shelf, i));
 }
 
 static void put_by_hash(struct reply *r, enum document_type type, const uint8_t hash[HASH_LEN]);
@@ -176,8 +188,8 @@ static bool put_parts(struct reply *r, enum document_type type)
 static bool is_same(const struct msg_document_want *a, const struct msg_document_want *b)
 {
     bool by_hash = a->hash.len == HASH_LEN || b->hash.len == HASH_LEN;
-    return bytes_equal(a->type, b->type) && bytes_equal(a->name, b->name) &&
-           (!by_hash || bytes_equal(a->hash, b->hash));
+    bool has_same_name = bytes_equal(a->name, b->name) || bytes_is(a->type, "root"); /* one page for each request */
+    return bytes_equal(a->type, b->type) && has_same_name && (!by_hash || bytes_equal(a->hash, b->hash));
 }
 
 /* Searching a thousand envelopes for an id is slow, so repeated requests are skipped. */
@@ -223,7 +235,7 @@ void papers_find(const struct shelf *s, bool for_guest, const struct msg_documen
         if (wants[i].hash.len == HASH_LEN)
             put_by_hash(&r, type, wants[i].hash.p);
         else if (type == DOCUMENT_ROOT)
-            shelf_each(s, put_root, &r);
+            put_roots(&r);
         else if (type == DOCUMENT_ENVELOPE)
             put_envelopes(&r);
         else

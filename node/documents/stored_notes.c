@@ -4,7 +4,11 @@
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
 #include "node/documents/roster_history.h"
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
+
+#define PAST_ROOT_PREFIX "past-root/"
 
 struct search {
     const char *prefix;
@@ -26,12 +30,47 @@ static bool on_key(void *arg, struct bytes key, struct bytes value)
     return s->note.len == 0;
 }
 
+struct past_root_key {
+    char prefix[sizeof(PAST_ROOT_PREFIX) - 1];
+    uint8_t hash[HASH_LEN];
+};
+
+static struct past_root_key past_root_key(const uint8_t hash[HASH_LEN])
+{
+    struct past_root_key key;
+    memcpy(key.prefix, PAST_ROOT_PREFIX, sizeof(key.prefix));
+    memcpy(key.hash, hash, HASH_LEN);
+    return key;
+}
+
+int stored_notes_put_past_root(struct store_txn *t, const struct document *root, struct err *err)
+{
+    const struct past_root_key key = past_root_key(root->hash);
+    TRY(store_put(t, STORE_DOCUMENTS, BYTES(&key, sizeof(key)), root->note, false, err));
+    return feed_store_add_document(t, root, err);
+}
+
+static int find_root(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)
+{
+    const struct past_root_key past = past_root_key(hash);
+    struct feed_row row;
+    char key[64];
+    TRY(feed_store_find(t, hash, &row));
+    if (row.type != DOCUMENT_ROOT)
+        return ERR_NOT_FOUND;
+    (void)snprintf(key, sizeof(key), STORED_ROOT_PREFIX "%020" PRIu64, row.version);
+    int rc = store_get(t, STORE_DOCUMENTS, BYTES(&past, sizeof(past)), ret);
+    return rc == ERR_NOT_FOUND ? store_get(t, STORE_DOCUMENTS, bytes_str(key), ret) : rc;
+}
+
 int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN], struct bytes *ret)
 {
     char hex[2 * HASH_LEN + 1];
     struct search s = {.prefix = ROSTER_HISTORY_PREFIX, .suffix = BYTES(hash, HASH_LEN)};
     if (type == DOCUMENT_ENVELOPE)
         return envelope_store_note(t, hash, ret);
+    if (type == DOCUMENT_ROOT)
+        return find_root(t, hash, ret);
     if (type == DOCUMENT_POLICY) {
         hex_encode(BYTES(hash, HASH_LEN), hex);
         s = (struct search){.prefix = STORED_POLICY_PREFIX, .suffix = bytes_str(hex)};
@@ -71,7 +110,7 @@ static bool on_note(void *arg, struct bytes key, struct bytes value)
 
 static int find_unlisted(struct store *s, struct unlisted *u, struct err *err)
 {
-    static const char *const prefixes[] = {STORED_POLICY_PREFIX, ROSTER_HISTORY_PREFIX};
+    static const char *const prefixes[] = {STORED_POLICY_PREFIX, ROSTER_HISTORY_PREFIX, STORED_ROOT_PREFIX};
     TRY(store_begin(s, false, &u->txn, err));
     int rc = 0;
     for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]) && rc == 0; i++) {

@@ -1,5 +1,6 @@
 /* updater_plan: orders the servers, and compares a status with the shelf. */
 #include "node/documents/updater_plan.h"
+#include "common/dial/root_pages.h"
 #include "common/documents/expiry.h"
 #include <string.h>
 
@@ -84,6 +85,8 @@ size_t updater_plan_wants(const struct shelf *s, const struct document *status, 
             continue;
         ret[found] = (struct fetch_want){.type = e->type, .by_hash = e->type == DOCUMENT_POLICY};
         memcpy(ret[found].name, e->name, sizeof(e->name));
+        if (e->type == DOCUMENT_ROOT)
+            root_pages_name(s, ret[found].name);
         memcpy(ret[found++].hash, e->hash, HASH_LEN);
     }
     if (found > 0)

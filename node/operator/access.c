@@ -9,6 +9,7 @@
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
 #include "node/coordination/coordination.h"
+#include "node/documents/stored_notes.h"
 #include "node/release/peer.h"
 #include <string.h>
 
@@ -147,6 +148,18 @@ static int verify_login(const struct node *n, const struct msg_login *login, str
     return rights_of_login(n, a) != 0 ? 0 : ERR_REFUSED;
 }
 
+static bool knows_root(const struct node *n, const uint8_t hash[HASH_LEN])
+{
+    struct store_txn *t = NULL;
+    struct bytes note;
+    if (shelf_find_hash(n->shelf, DOCUMENT_ROOT, hash) != NULL)
+        return true;
+    bool is_stored = n->store != NULL && store_begin(n->store, false, &t, NULL) == 0 &&
+                     stored_notes_find(t, DOCUMENT_ROOT, hash, &note) == 0;
+    store_abort(t);
+    return is_stored;
+}
+
 int access_prove(const struct node *n, const struct message *m, struct access *a)
 {
     struct access next = {.peer = a->peer, .proof = ACCESS_INTRODUCTION};
@@ -156,7 +169,7 @@ int access_prove(const struct node *n, const struct message *m, struct access *a
         TRY(verify_login(n, &m->login, &next));
     } else {
         struct bytes hash = m->introduce.root_hash;
-        if (hash.len != HASH_LEN || shelf_find_hash(n->shelf, DOCUMENT_ROOT, hash.p) == NULL)
+        if (hash.len != HASH_LEN || !knows_root(n, hash.p))
             return ERR_NOT_FOUND;
         if (a->proof != ACCESS_CERTIFICATE)
             return 0; /* a login remains valid */

@@ -128,7 +128,8 @@ static bool settle(const struct publication *p, const struct note_item *item)
         return true;
     bool is_held = shelf_find_hash(n->shelf, item->claim.type, item->hash) != NULL;
     bool is_writing = papers->unwritten_count + papers->writing > 0;
-    if (!is_held && (item->claim.type != DOCUMENT_ENVELOPE || !is_writing))
+    bool may_be_evicted = item->claim.type == DOCUMENT_ENVELOPE || item->claim.type == DOCUMENT_ROOT;
+    if (!is_held && (!may_be_evicted || !is_writing))
         explain_superseded(n->shelf, &item->claim, err);
     else if (n->draining || uv_now(p->host->loop) >= p->deadline_ms)
         (void)err_set(err, ERR_STORAGE, "the node has not been able to write this document to its disk");

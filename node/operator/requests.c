@@ -45,10 +45,12 @@ static int answer(const struct call *c, const struct message *m)
 
 static int on_introduce(const struct call *c)
 {
-    const struct msg_document_want wants[] = {{.type = bytes_str("root")}, {.type = bytes_str("roster")}};
+    const struct msg_document_want wants[] = {{.type = bytes_str("root")},
+                                              {.type = bytes_str("root"), .hash = c->m->introduce.root_hash},
+                                              {.type = bytes_str("roster")}};
     struct msg_note notes[PAPERS_REPLY_MAX];
     struct message m = {.type = MESSAGE_DOCUMENTS, .documents.notes.at = notes};
-    papers_find(c->node->shelf, true, wants, sizeof(wants) / sizeof(wants[0]), notes, &m.documents.notes.count);
+    papers_find(c->node->shelf, false, wants, sizeof(wants) / sizeof(wants[0]), notes, &m.documents.notes.count);
     return answer(c, &m);
 }
 
@@ -116,6 +118,14 @@ static int on_view(const struct call *c)
     add_to_view(&m.view, shelf_last_status(shelf)); /* even if its key was replaced: the next one builds on it */
     shelf_each(shelf, add_policy, &(struct policy_listing){shelf, &m.view});
     return answer(c, &m);
+}
+
+/* An invitation is enough for this, because the answer to Introduce may lack the middle of a long chain. */
+static bool asks_for_root_page(const struct msg_get_documents *g)
+{
+    uint64_t from = 0;
+    return g->wants.count == 1 && bytes_is(g->wants.at[0].type, "root") && g->wants.at[0].hash.len == 0 &&
+           root_pages_parse_name(g->wants.at[0].name, &from);
 }
 
 static int on_get_documents(const struct call *c)
@@ -359,7 +369,8 @@ int requests_start(const struct request_context *x, const struct caller *who, co
     const struct row *row = find_row(m->type);
     if (row == NULL)
         return ERR_ORDER;
-    if ((row->rights & who->rights) == 0)
+    const bool is_public = m->type == MESSAGE_GET_DOCUMENTS && asks_for_root_page(&m->get_documents);
+    if (((row->rights | (is_public ? CALLER_INTRODUCED : 0)) & who->rights) == 0)
         return ERR_REFUSED;
     if (row->other != NULL)
         return row->other(x->node, who, m, reply, arg);

@@ -35,8 +35,8 @@
 #define RESTING_MS 1000u /* after so long without a request a connection makes room for another of its address */
 #define HELD_MAX ((size_t)64u * 1024u * 1024u) /* bytes of messages on all connections together, in and out */
 #define GUESTS_HELD_MAX (HELD_MAX / 4)
-#define GUEST_NOTES_MAX (SHELF_ROOTS_MAX + 16u) /* in one offer: all that a node may have asked for */
-#define GUEST_INTAKES_MAX 2u                    /* behind so many offers a guest's does not wait */
+#define GUEST_NOTES_MAX (SHELF_ROOTS_UNPAGED + 16u) /* in one offer: all that a node may have asked for */
+#define GUEST_INTAKES_MAX 2u                        /* behind so many offers a guest's does not wait */
 
 struct session {
     struct session_host *host;

@@ -10,7 +10,7 @@ static bool classify(const struct msg_document_version *entry, struct feed_item 
 {
     enum document_type type = document_type_from(entry->type);
     bool has_steps = type == DOCUMENT_INVENTORY || type == DOCUMENT_STATUS;
-    bool is_stored = type == DOCUMENT_ROSTER || type == DOCUMENT_POLICY;
+    bool is_stored = type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_POLICY;
     *ret = (struct feed_item){.row = {.type = type, .version = entry->version}};
     if (bytes_is(entry->name, SHELF_STEP)) {
         ret->kind = FEED_KIND_STEP;
@@ -20,7 +20,7 @@ static bool classify(const struct msg_document_version *entry, struct feed_item 
         ret->kind = FEED_KIND_STORED;
         return is_stored;
     }
-    return entry->name.len == 0 && (has_steps || is_stored || type == DOCUMENT_ROOT);
+    return entry->name.len == 0 && (has_steps || is_stored);
 }
 
 static int add_documents(const struct msg_feed *feed, bool stored, struct feed_items *items)
@@ -72,9 +72,12 @@ int feed_items_read(const struct msg_feed *feed, const struct shelf *shelf, stru
         feed_items_done(&items);
         return rc;
     }
+    size_t newer_count = 0;
     for (size_t i = 0; i < items.current_count; i++)
-        if (items.at[i].row.type == DOCUMENT_ROOT && (root == NULL || items.at[i].row.version > root->version))
-            items.has_newer_root = true;
+        newer_count +=
+            items.at[i].row.type == DOCUMENT_ROOT && (root == NULL || items.at[i].row.version > root->version);
+    items.has_newer_root = newer_count > 0;
+    items.lacks_root_pages = newer_count >= SHELF_ROOTS_TAIL;
     *ret = items;
     return 0;
 }
@@ -103,12 +106,22 @@ static enum feed_presence repairs_presence(const struct feed_item *item, const s
                                                                                            : FEED_UNWRITTEN;
 }
 
+/* A root from before the first one cannot be verified here, and a newer one comes with the current documents. */
+static bool is_pruned_root(const struct shelf *shelf, const struct feed_row *row)
+{
+    return shelf_roots_are_pruned(shelf) && row->version > shelf_roots_at(shelf, 0)->version &&
+           row->version < shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->version &&
+           shelf_find_hash(shelf, DOCUMENT_ROOT, row->hash) == NULL;
+}
+
 static enum feed_presence stored_presence(const struct feed_item *item, const struct papers *p)
 {
     const struct shelf *shelf = p->node->shelf;
     const struct feed_row *row = &item->row;
     if (row->type == DOCUMENT_ENVELOPE &&
         revoked_is_withdrawn(shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE), row->owner, row->id, row->version))
+        return FEED_PRESENT;
+    if (row->type == DOCUMENT_ROOT && !is_pruned_root(shelf, row))
         return FEED_PRESENT;
     if (papers_is_stored(p, row->type, row->hash))
         return feed_store_repairs(row).len > 0 ? repairs_presence(item, p) : FEED_PRESENT;

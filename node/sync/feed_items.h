@@ -7,7 +7,7 @@
 #include "node/documents/feed_store.h"
 #include "node/documents/papers.h"
 
-/* The name of an entry in Feed.current that is a row of the feed: a stored policy or roster, which may be an old one.
+/* The name of an entry in Feed.current that is a row of the feed: a stored policy, roster or root, which may be old.
  * The entries for current documents have no name, except for SHELF_STEP. */
 #define FEED_STORED "stored"
 
@@ -22,6 +22,7 @@ struct feed_items {
     struct feed_item *at;
     size_t count, current_count; /* The current documents and steps come before the stored ones. */
     bool has_newer_root;
+    bool lacks_root_pages; /* the listed roots are the tail of a chain, and begin after this node's newest */
 };
 
 /* ERR_FORMAT, ERR_NOMEM. Entries of unknown types or with unknown names are ignored. */

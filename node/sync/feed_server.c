@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* The roots, the roster, the inventory and the status with their steps, and the policies that the status names. */
-#define CURRENT_MAX (SHELF_ROOTS_MAX + 5u + SHELF_POLICIES_MAX)
+#define CURRENT_MAX (SHELF_ROOTS_UNPAGED + 5u + SHELF_POLICIES_MAX)
 #define DOCUMENTS_MAX (CURRENT_MAX + FEED_PAGE_DOCUMENTS)
 #define ENTRIES_PER_TICK 16384u /* a few milliseconds on the loop; further requests wait for the next tick */
 #define ENTRIES_PER_ANSWER 32u  /* what an empty answer counts as */
@@ -82,8 +82,7 @@ static void add_current(struct feed_server *f, const struct document *d, const c
 
 static void add_root(void *arg, struct document *d)
 {
-    if (d->type == DOCUMENT_ROOT)
-        add_current(arg, d, "");
+    add_current(arg, d, "");
 }
 
 static void add_with_step(struct feed_server *f, enum document_type type)
@@ -101,7 +100,7 @@ static void list_current(struct feed_server *f)
     const struct shelf *shelf = f->papers->node->shelf;
     const struct document *status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE);
     f->document_count = 0;
-    shelf_each(shelf, add_root, f);
+    shelf_roots_each_of_tail(shelf, add_root, f);
     add_with_step(f, DOCUMENT_ROSTER);
     add_with_step(f, DOCUMENT_INVENTORY);
     for (size_t i = 0; status != NULL && i < status->status.document_count && f->document_count < CURRENT_MAX - 2; i++)

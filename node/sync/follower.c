@@ -67,6 +67,7 @@ void follower_stop(struct follower *f)
     f->dial = NULL;
     f->tls = NULL;
     feed_items_done(&f->page.items);
+    root_pages_done(&f->page.roots);
     f->state = FOLLOWER_PAUSED;
 }
 
@@ -291,6 +292,30 @@ static void on_documents(struct follower *f, const struct msg_documents *documen
     }
 }
 
+/* The roster comes with the roots, because they may invalidate the one that this node has. */
+static void ask_for_roots(struct follower *f)
+{
+    struct msg_document_want wants[] = {{.type = bytes_str("root"), .name = bytes_str(f->page.roots.name)},
+                                        {.type = bytes_str("roster")}};
+    f->state = FOLLOWER_FETCHING;
+    send_request(f, &(struct message){.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {wants, 2}}, ANSWER_MS);
+}
+
+static void on_root_page(struct follower *f, const struct msg_documents *documents)
+{
+    const struct msg_documents *all = &f->page.roots.all;
+    if (root_pages_add(&f->page.roots, documents)) {
+        ask_for_roots(f);
+        return;
+    }
+    f->page.items.lacks_root_pages = false;
+    f->state = FOLLOWER_OFFERING;
+    int rc = intake_offer(f->host->papers, all->notes.at, all->notes.count, f->name, on_offered, f, &f->intake);
+    root_pages_done(&f->page.roots);
+    if (rc != 0)
+        fail_with(f, rc, err_advice_text(rc));
+}
+
 static void on_feed(struct follower *f, const struct msg_feed *feed)
 {
     int rc = feed->cursor.len > 0 && feed->cursor.len <= SYNC_CURSOR_MAX ? 0 : ERR_FORMAT;
@@ -304,7 +329,11 @@ static void on_feed(struct follower *f, const struct msg_feed *feed)
     memcpy(f->page.end.at, feed->cursor.p, feed->cursor.len);
     f->page.end.len = feed->cursor.len;
     f->page.has_more = feed->has_more != 0;
-    step(f);
+    root_pages_name(f->host->papers->node->shelf, f->page.roots.name);
+    if (f->page.items.lacks_root_pages)
+        ask_for_roots(f);
+    else
+        step(f);
 }
 
 /* ---- the connection */
@@ -326,6 +355,8 @@ static void on_message(void *arg, struct message *m)
         fail_with(f, ERR_ORDER, "it sent a message that was not requested");
     else if (m->type == MESSAGE_FEED)
         on_feed(f, &m->feed);
+    else if (m->type == MESSAGE_DOCUMENTS && f->page.items.lacks_root_pages)
+        on_root_page(f, &m->documents);
     else if (m->type == MESSAGE_DOCUMENTS)
         on_documents(f, &m->documents);
     else

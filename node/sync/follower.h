@@ -49,6 +49,7 @@ struct follower {
         bool has_more, was_refused_for_space;
         size_t next, batch_end; /* the items between the two have been asked for */
         struct err local_error;
+        struct root_pages roots; /* while items.lacks_root_pages */
     } page;
 
     struct {          /* going back to `done`, for documents that could not be accepted */

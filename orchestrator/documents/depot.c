@@ -4,6 +4,7 @@
 #include "common/documents/folder.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_roots.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/change_stamp.h"
@@ -188,7 +189,7 @@ static bool is_outlived(const struct depot *d, const struct folder_file *f, bool
         return false;
     if (!state) /* what the state folder has was accepted by somebody: us */
         shelf_each(d->shelf, judge_by, &j);
-    return state || j.right;
+    return state || j.right || shelf_roots_are_pruned(d->shelf); /* then its root may have been dropped */
 }
 
 /* An expired roster in a workload's image still says where to ask for the next one, as it does in the state folder.

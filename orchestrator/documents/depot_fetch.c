@@ -1,8 +1,10 @@
 /* depot_fetch: fetches documents from a configuration server or a node, and offers them to the depot. */
+#include "common/dial/root_pages.h"
 #include "common/dial/want_hints.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/depot_inside.h"
+#include "orchestrator/documents/state.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -206,7 +208,7 @@ static struct dial_target find_target(const struct depot_request *r, struct rost
     return to;
 }
 
-static int ask(struct depot_request *r, const struct fetch_want *wants, size_t count, struct err *err)
+static int ask(struct depot_request *r, struct fetch_want *wants, size_t count, struct err *err)
 {
     struct depot *d = r->depot;
     struct roster_node scratch;
@@ -214,6 +216,9 @@ static int ask(struct depot_request *r, const struct fetch_want *wants, size_t c
     TRY(depot_tls(d, &tls, err));
     struct dial_target to = find_target(r, &scratch);
     dial_pool_verify(d->loop, tls, &to);
+    for (size_t i = 0; i < count; i++)
+        if (wants[i].type == DOCUMENT_ROOT && wants[i].hint == NULL && !wants[i].by_hash)
+            root_pages_name(d->shelf, wants[i].name);
     int rc = to.node != NULL ? fetch_start(d->loop, tls, &to, wants, count, on_fetched, r, &r->fetch, err)
                              : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
     return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", r->asked.node);
@@ -231,6 +236,8 @@ static bool is_wanted(const struct depot_request *r, const struct document *doc)
 {
     if (doc->type == DOCUMENT_ENVELOPE) /* the server's answer would otherwise have replaced the fetched one */
         return bytes_equal(doc->note, depot_envelope(r->depot));
+    if (doc->type == DOCUMENT_ROOT && shelf_roots_are_pruned(r->depot->shelf) && !state_is_newest(r->depot->shelf, doc))
+        return false; /* a server with so many roots sends no older ones */
     for (size_t i = 0; i < r->want_count; i++)
         if (r->wants[i].type == doc->type && (doc->type != DOCUMENT_POLICY || strcmp(r->wants[i].name, doc->name) == 0))
             return true;
@@ -310,13 +317,14 @@ static void on_roster(void *arg, const struct msg_documents *docs, const struct 
 static int ask_for_roster(struct depot_request *r, struct err *err)
 {
     struct depot *d = r->depot;
-    static const struct fetch_want wants[] = {{.type = DOCUMENT_ROOT}, {.type = DOCUMENT_ROSTER}};
+    struct fetch_want wants[] = {{.type = DOCUMENT_ROOT}, {.type = DOCUMENT_ROSTER}};
     const struct tls_settings settings = {.any_server = true, .leaf_der = buf_view(&d->leaf), .leaf_key = d->leaf_key};
     struct tls_context *tls = NULL;
     struct roster_node scratch;
     struct dial_target to = find_target(r, &scratch);
     to.peer = DIAL_ANYBODY;
     r->has_asked_for_roster = true;
+    root_pages_name(d->shelf, wants[0].name);
     int rc = to.node != NULL ? tls_context_new(&settings, &tls, err)
                              : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
     if (rc == 0)

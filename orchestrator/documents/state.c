@@ -1,9 +1,14 @@
 /* state: writes one file for each document. */
 #include "orchestrator/documents/state.h"
 #include "common/base/yaml.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/documents/rosters.h"
+#include <dirent.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 bool state_is_newest(const struct shelf *s, const struct document *doc)
 {
@@ -12,8 +17,8 @@ bool state_is_newest(const struct shelf *s, const struct document *doc)
                                                   : shelf_find(s, doc->type, bytes_str(doc->name)));
 }
 
-/* The names are "roster.note", "policy-db-policy.note", "root-2.note" and "envelope-ID-OWNER.note". Every root is
- * kept, because each verifies the next. Envelope names include the owner, because two owners may use one id. */
+/* The names are "roster.note", "policy-db-policy.note", "root-2.note" and "envelope-ID-OWNER.note". Each root has its
+ * own file, because it verifies the next. Envelope names include the owner, because two owners may use one id. */
 static int path_of(const char *directory, const struct document *doc, char ret[PATH_MAX], struct err *err)
 {
     char more[2 * ED25519_PUBLIC_LEN + 2] = "";
@@ -36,6 +41,30 @@ static bool is_saved(const char *path, struct bytes note)
     return same;
 }
 
+static bool is_on_shelf(const struct shelf *shelf, uint64_t version)
+{
+    return shelf_root_before(shelf, version + 1)->version == version;
+}
+
+/* Deletes the roots that the shelf has dropped. Older and newer ones may belong to another process. */
+static void delete_dropped_roots(const char *directory, const struct shelf *shelf)
+{
+    const uint64_t first = shelf_roots_at(shelf, 0)->version;
+    const uint64_t newest = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->version;
+    const bool has_whole_chain = shelf_roots_count(shelf) < SHELF_ROOTS_MAX - 1;
+    DIR *dir = has_whole_chain ? opendir(directory) : NULL;
+    for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+        char *suffix = NULL;
+        if (strncmp(e->d_name, "root-", strlen("root-")) != 0)
+            continue;
+        const uint64_t version = strtoull(e->d_name + strlen("root-"), &suffix, 10);
+        if (strcmp(suffix, ".note") == 0 && version > first && version < newest && !is_on_shelf(shelf, version))
+            (void)unlinkat(dirfd(dir), e->d_name, 0);
+    }
+    if (dir != NULL)
+        (void)closedir(dir);
+}
+
 int state_save(const char *directory, const struct shelf *shelf, const struct document *doc, struct err *err)
 {
     char path[PATH_MAX];
@@ -46,5 +75,8 @@ int state_save(const char *directory, const struct shelf *shelf, const struct do
         return 0;
     if (doc->type == DOCUMENT_ROSTER)
         TRY(rosters_keep(directory, err));
-    return file_write(path, doc->note, 0644, err);
+    TRY(file_write(path, doc->note, 0644, err));
+    if (doc->type == DOCUMENT_ROOT && shelf_roots_are_pruned(shelf))
+        delete_dropped_roots(directory, shelf);
+    return 0;
 }

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <uv.h>
 
-#define DOCUMENTS_SENT_MAX (SHELF_ROOTS_MAX + 16)
+#define DOCUMENTS_SENT_MAX (SHELF_ROOTS_UNPAGED + 16)
 #define ANSWER_MS 10000 /* per message; the plan gives silent members up earlier when it must */
 
 enum client_state { DIALING, PREPARING, SENT, BEGUN, QUOTING, ATTESTED, OVER };

@@ -1,5 +1,6 @@
 /* walk_documents: a walk's documents against those that a node names or lacks. */
 #include "common/admission/holders.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <string.h>
 
@@ -81,8 +82,7 @@ static void put_note(struct found *f, struct bytes note)
 
 static void put_root(void *arg, struct document *d)
 {
-    if (d->type == DOCUMENT_ROOT)
-        put_note(arg, d->note);
+    put_note(arg, d->note);
 }
 
 /* Of roots all, in order: the node may lack the one that vouches for the newest. For the same reason the step beside a
@@ -97,7 +97,7 @@ size_t documents_find(void *arg, const struct msg_document_want *want, struct ms
     if (type == DOCUMENT_CHAIN)
         put_note(&f, w->in.chain->text);
     else if (type == DOCUMENT_ROOT)
-        shelf_each(shelf, put_root, &f);
+        shelf_roots_each_of_tail(shelf, put_root, &f);
     else if (type != DOCUMENT_NONE && want->hash.len == HASH_LEN)
         d = shelf_find_hash(shelf, type, want->hash.p);
     else if (type != DOCUMENT_NONE && want->hash.len == 0)

@@ -1,9 +1,11 @@
 /* history: asks each node which documents it has, and fetches those that are not known here. */
 #include "orchestrator/admin/audit/history.h"
+#include "common/dial/root_pages.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/node_access.h"
+#include "orchestrator/admin/remote/remote_config.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,11 +49,20 @@ static void take_on_shelf(struct history *h, struct bytes note, const char *sour
     (void)!shelf_restore(h->shelf->shelf, note, source, &outcome, &held, NULL);
 }
 
+static void take_first_root(struct history *h, struct bytes note, const char *source)
+{
+    enum shelf_outcome outcome;
+    const struct document *held = NULL;
+    (void)!shelf_restore(h->first_roots, note, source, &outcome, &held, NULL);
+}
+
 static int add_roster(struct history *h, struct bytes note, const char *source, struct err *err)
 {
     struct rosters *r = &h->rosters;
     struct document *d = NULL;
-    TRY(loader_verify(h->shelf, note, source, &d, err));
+    const struct loader first = {.shelf = h->first_roots};
+    if (first.shelf == NULL || loader_verify(&first, note, source, &d, NULL) != 0)
+        TRY(loader_verify(h->shelf, note, source, &d, err));
     if (has_hash(r->at, r->count, BYTES_OF(d->hash))) {
         document_unref(d);
         return 0;
@@ -140,6 +151,31 @@ static void fetch_newest(struct history *h, size_t node, enum document_type type
     fetch(h, node, &want, 1, take);
 }
 
+/* `take` puts roots on `shelf`. It stops at the first page that brings no newer one. */
+static void fetch_roots(struct history *h, size_t node, const struct shelf *shelf, take_note take)
+{
+    name_text asked = "", next;
+    for (root_pages_name(shelf, next); strcmp(asked, next) != 0; root_pages_name(shelf, next)) {
+        memcpy(asked, next, sizeof(asked));
+        fetch(h, node, &(struct msg_document_want){.type = bytes_str("root"), .name = bytes_str(asked)}, 1, take);
+    }
+}
+
+static int fetch_first_roots(struct history *h, struct err *err)
+{
+    const struct remote *remote = h->shelf->remote;
+    uint8_t hash[HASH_LEN];
+    if (remote == NULL || !remote_config_first_root(remote->config_path, hash))
+        return 0;
+    if (shelf_new(remote->network, hash, &h->first_roots) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < h->shelf->config->node_count; i++) {
+        fetch(h, i, &(struct msg_document_want){.type = bytes_str("root"), .hash = BYTES_OF(hash)}, 1, take_first_root);
+        fetch_roots(h, i, h->first_roots, take_first_root);
+    }
+    return 0;
+}
+
 static void fetch_past_rosters(struct history *h, size_t node)
 {
     const struct client_node *n = &h->shelf->config->nodes[node];
@@ -208,7 +244,7 @@ static void query_node(struct history *h, size_t node)
     struct history_node *n = &h->nodes[node];
     n->status = node_access_exists(asked) ? node_access_get(asked, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL) : NULL;
     n->held = n->status != NULL ? node_access_get(asked, MESSAGE_HISTORY_GET, MESSAGE_HISTORY, NULL) : NULL;
-    fetch_newest(h, node, DOCUMENT_ROOT, take_on_shelf);
+    fetch_roots(h, node, h->shelf->shelf, take_on_shelf);
 }
 
 int history_load(struct loader *shelf, struct history *ret, struct err *err)
@@ -222,6 +258,7 @@ int history_load(struct loader *shelf, struct history *ret, struct err *err)
         take_status(h, shelf_last_status(shelf->shelf)->note, "");
     for (size_t i = 0; i < node_count; i++)
         query_node(h, i);
+    TRY(fetch_first_roots(h, err));
     TRY(add_stored_rosters(h, err));
     for (size_t i = 0; i < node_count; i++) {
         fetch_newest(h, i, DOCUMENT_ROSTER, take_roster);
@@ -346,6 +383,7 @@ void history_done(struct history *h)
     for (size_t i = 0; i < h->inventory_count; i++)
         document_unref(h->inventories[i]);
     free(h->nodes);
+    shelf_free(h->first_roots);
     document_unref(h->status);
     for (size_t i = 0; i < h->rosters.count; i++)
         document_unref(h->rosters.at[i]);

@@ -24,6 +24,7 @@ struct rosters {
 
 struct history {
     struct loader *shelf;
+    struct shelf *first_roots; /* the chain from the root that client.yaml pinned first, if it pins a newer one now */
     const struct document *roster; /* the current one */
     struct rosters rosters;        /* all, oldest first */
     struct document *status;       /* the newest, or NULL */

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change.h"
 #include "common/base/clock.h"
 #include "common/documents/parts.h"
+#include "common/documents/shelf_roots.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/base/words.h"
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BASE_MAX (SHELF_ROOTS_MAX + SHELF_POLICIES_MAX + 3u)
+#define BASE_MAX (SHELF_ROOTS_UNPAGED + SHELF_POLICIES_MAX + 3u)
 #define STEP_PARTS_MAX (PARTS_MAX + 1u) /* with the index */
 #define ATTESTATIONS_MAX 1000u          /* the nodes of a roster */
 
@@ -159,13 +160,43 @@ static int add_base(struct change *c, struct bytes note, struct err *err)
     return rc == ERR_THRESHOLD && claim.type == DOCUMENT_STATUS ? 0 : rc;
 }
 
+static bool is_root(struct bytes text)
+{
+    static const char head[] = "enfilade: root/";
+    return text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0;
+}
+
+static int fill_base(struct change *c, size_t first, struct err *err)
+{
+    shelf_free(c->base);
+    c->base = NULL;
+    if (shelf_new(c->network, NULL, &c->base) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = first; i < c->base_note_count; i++)
+        TRY(add_base(c, c->base_notes[i], err));
+    return 0;
+}
+
+/* Nothing pins the earlier roots, so verifying them proves nothing. They are needed only for the status of a key that
+ * was replaced. */
+static int verify_base(struct change *c, struct err *err)
+{
+    size_t newest = 0;
+    while (newest + 1 < c->base_note_count && is_root(c->base_notes[newest]) && is_root(c->base_notes[newest + 1]))
+        newest++;
+    TRY(fill_base(c, newest, err));
+    return newest > 0 && shelf_last_status(c->base) == NULL ? fill_base(c, 0, err) : 0;
+}
+
 static int read_base(struct change *c, struct cursor *in, struct err *err)
 {
     struct bytes block;
-    if (shelf_new(c->network, NULL, &c->base) != 0)
+    c->base_notes = arena_alloc(&c->memory, BASE_MAX, sizeof(*c->base_notes));
+    if (c->base_notes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t i = 0; i < BASE_MAX && change_lines_block(in, "base", &block); i++)
-        TRY(add_base(c, block, err));
+    while (c->base_note_count < BASE_MAX && change_lines_block(in, "base", &block))
+        c->base_notes[c->base_note_count++] = block;
+    TRY(verify_base(c, err));
     const struct document *inventory = shelf_find(c->base, DOCUMENT_INVENTORY, BYTES_NONE);
     c->base_root = shelf_find(c->base, DOCUMENT_ROOT, BYTES_NONE);
     c->base_status = shelf_last_status(c->base);
@@ -372,6 +403,24 @@ int change_parse(struct bytes input, const char *source, struct change **ret, st
     }
     *ret = c;
     return 0;
+}
+
+bool change_is_superseded(struct bytes text, uint64_t root_version)
+{
+    struct cursor in = {text};
+    struct bytes block, base_root = BYTES_NONE;
+    struct document_claim claim;
+    uint64_t distance = SHELF_ROOTS_RECENT;
+    for (bool has_more = true; has_more;) {
+        if (change_lines_block(&in, "base", &block))
+            base_root = is_root(block) ? block : base_root;
+        else if (change_lines_block(&in, "document", &block))
+            distance += is_root(block);
+        else
+            has_more = cursor_line(&in, &block) == 0;
+    }
+    return root_version > distance && base_root.len > 0 && document_peek(base_root, &claim, NULL) == 0 &&
+           claim.version < root_version - distance;
 }
 
 void change_free(struct change *c)

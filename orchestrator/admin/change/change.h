@@ -3,16 +3,11 @@
  *   enfilade: change/v1
  *   network: example.net
  *   created: 2026-11-24T19:00:00Z
- *   base: LENGTH             a signed note follows: each root, then the newest roster, inventory, policies and status
- *   base-part: LENGTH        an index or part of that inventory which the change replaces
- *   step: 1
- *   document: LENGTH         the unsigned text of a next root, roster, inventory or policy, in this order
- *   part: LENGTH             an index or part that this step's inventory adds
- *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt and lift-revocation
- *   step: 2
- *   …
- *   key-attestation: LENGTH  one for each node that gets a new one
- *   end: change
+ *   base: LENGTH             a signed note follows: the chain of roots, then the newest roster, inventory, policies and
+ * status base-part: LENGTH        an index or part of that inventory which the change replaces step: 1 document: LENGTH
+ * the unsigned text of a next root, roster, inventory or policy, in this order part: LENGTH             an index or
+ * part that this step's inventory adds revoke-node: NAME        also revoke-device, halt-policy, lift-halt and
+ * lift-revocation step: 2 … key-attestation: LENGTH  one for each node that gets a new one end: change
  *
  * A change carries the documents that it starts from, so a holder can compare both states without a network. Anybody
  * can write a change, and it proves nothing until change_signatures.h finds it complete and change_progress.h finds
@@ -78,7 +73,9 @@ struct change { /* immutable; it owns everything that it points to */
     name_text network;
     uint64_t created_ms; /* as its author claims */
 
-    struct shelf *base;                             /* verified from its own first root, which nothing pins */
+    struct bytes *base_notes; /* not verified */
+    size_t base_note_count;
+    struct shelf *base;                             /* verified from its own newest root, which nothing pins */
     const struct document *base_root, *base_status; /* the newest on that shelf */
     struct change_step *steps;
     size_t step_count;
@@ -95,6 +92,9 @@ struct change { /* immutable; it owns everything that it points to */
 MUST_CHECK int change_parse(struct bytes input, const char *source, struct change **ret, struct bytes *ret_rest,
                             struct err *err);
 void change_free(struct change *c); /* NULL is fine */
+/* Returns true if the text claims only roots that are far older than the current one. Such a change is outdated, and
+ * need not be parsed. No signature is verified. */
+bool change_is_superseded(struct bytes text, uint64_t root_version);
 
 /* Returns the version that is current after the first `steps` steps, or NULL. `name` is "" except for a policy. */
 const struct document *change_find(const struct change *c, size_t steps, enum document_type type, const char *name);

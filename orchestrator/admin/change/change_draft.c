@@ -1,6 +1,7 @@
 /* change_draft: collects the steps, and puts the base before them at the end. */
 #include "orchestrator/admin/change/change_draft.h"
 #include "common/base/clock.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/document/next_version.h"
 #include <string.h>
 
@@ -99,11 +100,15 @@ struct writing {
     struct buf *out;
 };
 
+static void write_root(void *out, struct document *d)
+{
+    write_block("base", d->note, out);
+}
+
 static void write_base(void *arg, struct document *d)
 {
     const struct writing *w = arg;
-    if (d->type == DOCUMENT_ROOT ||
-        (d->type <= DOCUMENT_POLICY && d == shelf_find(w->base, d->type, bytes_str(d->name))))
+    if (d->type != DOCUMENT_ROOT && d->type <= DOCUMENT_POLICY && d == shelf_find(w->base, d->type, bytes_str(d->name)))
         write_block("base", d->note, w->out);
 }
 
@@ -117,6 +122,7 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
     clock_text(now_ms, created);
     buf_init(&text, CHANGE_MAX);
     buf_printf(&text, "enfilade: change/v1\nnetwork: %s\ncreated: %s\n", status->network, created);
+    shelf_roots_each_of_tail(d->base, write_root, &text);
     shelf_each(d->base, write_base, &(struct writing){d->base, &text});
     write_block("base", status->note, &text);
     buf_put(&text, buf_view(&d->base_parts));

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change_session.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/describe.h"
 #include "orchestrator/cli/diagnostics.h"
@@ -106,11 +107,12 @@ static int read_file(struct pending_change *p, const char *path, struct err *err
 }
 
 /* The holder's shelf accepts only what follows from its own root. change_progress_of notices what it has refused. */
-static void offer_base(void *arg, struct document *d)
+static void offer_base(struct shelf *shelf, const struct change *c)
 {
     enum shelf_outcome outcome;
     const struct document *held = NULL;
-    (void)!shelf_restore(arg, d->note, "the base", &outcome, &held, &(struct err){.code = 0});
+    for (size_t i = 0; i < c->base_note_count; i++)
+        (void)!shelf_restore(shelf, c->base_notes[i], "the base", &outcome, &held, &(struct err){.code = 0});
 }
 
 static int open_pinned(struct change_session *s, struct err *err)
@@ -129,15 +131,17 @@ int change_session_open_file(struct change_session *s, const char *path, bool is
     TRY(read_file(&s->own, path, err));
     const struct change *c = s->own.change;
     TRY(s->root_hash != NULL ? open_pinned(s, err) : change_session_open(s, is_offline, err));
-    if (is_offline) {
-        shelf_each(c->base, offer_base, s->loader.shelf);
-        offer_base(s->loader.shelf, (struct document *)(uintptr_t)c->base_status);
-    }
+    if (is_offline)
+        offer_base(s->loader.shelf, c);
     const struct document *root = shelf_find(s->loader.shelf, DOCUMENT_ROOT, BYTES_NONE);
     if (root == NULL || strcmp(root->network, c->network) != 0 ||
         (root->version <= c->base_root->version && memcmp(root->hash, c->base_root->hash, HASH_LEN) != 0))
-        return err_set(err, ERR_SIGNATURE, "%s does not follow from the root that %s pins", path,
-                       s->root_hash != NULL ? "--root-hash" : s->config);
+        return err_set(err, ERR_SIGNATURE, "%s does not follow from the root that %s pins%s", path,
+                       s->root_hash != NULL ? "--root-hash" : s->config,
+                       shelf_roots_are_pruned(c->base)
+                           ? ". A change does not carry every old root: get the hash of the current one from a holder "
+                             "whom you trust, and give it with --root-hash"
+                           : "");
     s->own.progress = change_progress_of(&s->own.signatures, s->loader.shelf);
     s->chosen = &s->own;
     return 0;

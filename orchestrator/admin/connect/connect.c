@@ -61,8 +61,10 @@ static bool is_same_network(const struct connecting *c, const struct client_conf
     if (shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, existing->root_hash) != NULL)
         return true;
     memcpy(pinned.root_hash, existing->root_hash, HASH_LEN);
+    const struct document *newest = shelf_find(c->remote->shelf, DOCUMENT_ROOT, BYTES_NONE);
     bool is_same = remote_open(&(struct remote_source){.invitation = &pinned, .is_quiet = true}, &r, NULL) == 0 &&
-                   shelf_find_hash(r->shelf, DOCUMENT_ROOT, c->invitation.root_hash) != NULL;
+                   (shelf_find_hash(r->shelf, DOCUMENT_ROOT, c->invitation.root_hash) != NULL ||
+                    shelf_find_hash(r->shelf, DOCUMENT_ROOT, newest->hash) != NULL);
     remote_close(r);
     return is_same;
 }

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/loader/host_node.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/dial/root_pages.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_parts.h"
@@ -187,10 +188,23 @@ static int take_type(struct update *u, const struct msg_view *view, enum documen
     return 0;
 }
 
+/* Takes pages of roots until one brings nothing new. */
+static int take_roots(struct update *u, struct err *err)
+{
+    size_t count = 0;
+    do {
+        name_text page;
+        count = u->written_count;
+        root_pages_name(u->shelf, page);
+        TRY(take(u, (struct msg_document_want){bytes_str("root"), bytes_str(page), BYTES_NONE}, UINT64_MAX, "", err));
+    } while (u->written_count > count && shelf_roots_are_pruned(u->shelf));
+    return 0;
+}
+
 static int take_all(struct update *u, const struct msg_view *view, struct err *err)
 {
     TRY(read_directory(u, err));
-    TRY(take_type(u, view, DOCUMENT_ROOT, false, err));
+    TRY(take_roots(u, err));
     TRY(take_type(u, view, DOCUMENT_ROSTER, false, err));
     TRY(take_type(u, view, DOCUMENT_INVENTORY, false, err));
     TRY(take_type(u, view, DOCUMENT_POLICY, true, err));

@@ -1,26 +1,28 @@
 /* older_roots: compares the nodes' answers to Introduce. */
 #include "orchestrator/admin/node/older_roots.h"
+#include "orchestrator/admin/remote/remote_roots.h"
+#include <stdlib.h>
 
-static size_t count_senders(const struct remote *r, struct bytes note)
+static size_t count_senders(const struct remote *r, const struct root_pages *chains, struct bytes note)
 {
     size_t count = 0;
     for (size_t i = 0; i < r->count; i++) {
-        const struct message *m = r->nodes[i]->answer;
+        const struct msg_documents *chain = &chains[i].all;
         bool has = false;
-        for (size_t k = 0; m != NULL && !has && k < m->documents.notes.count; k++)
-            has = bytes_equal(m->documents.notes.at[k].text, note);
+        for (size_t k = 0; !has && k < chain->notes.count; k++)
+            has = bytes_equal(chain->notes.at[k].text, note);
         count += has;
     }
     return count;
 }
 
-static bool is_wanted(const struct remote *r, struct bytes note, uint64_t below)
+static bool is_wanted(const struct remote *r, const struct root_pages *chains, struct bytes note, uint64_t below)
 {
     struct document_claim claim;
     struct document *d = NULL;
     struct bytes text;
     bool is = document_peek(note, &claim, NULL) == 0 && claim.type == DOCUMENT_ROOT && claim.version < below &&
-              count_senders(r, note) >= r->majority && note_text(note, &text, NULL) == 0 &&
+              count_senders(r, chains, note) >= r->majority && note_text(note, &text, NULL) == 0 &&
               document_parse(text, "a root", &d, NULL) == 0 && !d->root.is_founding;
     document_unref(d);
     return is;
@@ -35,19 +37,30 @@ static bool add(struct shelf *s, struct bytes note)
 }
 
 /* A node sends its roots oldest first. *ret_count is the number of those that were taken. */
-static struct shelf *verify_answer(const struct remote *r, const struct msg_documents *answer,
-                                   const struct document *invited, size_t *ret_count)
+static struct shelf *verify_answer(const struct remote *r, const struct root_pages *chains,
+                                   const struct msg_documents *answer, const struct document *invited,
+                                   size_t *ret_count)
 {
     struct shelf *s = NULL;
     *ret_count = 0;
     if (shelf_new(r->network, NULL, &s) != 0)
         return NULL;
     for (size_t i = 0; i < answer->notes.count; i++)
-        *ret_count += is_wanted(r, answer->notes.at[i].text, invited->version) && add(s, answer->notes.at[i].text);
+        *ret_count +=
+            is_wanted(r, chains, answer->notes.at[i].text, invited->version) && add(s, answer->notes.at[i].text);
     if (*ret_count > 0 && add(s, invited->note))
         return s;
     shelf_free(s);
     return NULL;
+}
+
+/* The answer to Introduce has only the tail of a long chain. */
+static void read_chain(struct remote *r, struct remote_node *n, struct root_pages *ret)
+{
+    if (n->answer != NULL && root_pages_is_full(&n->answer->documents))
+        remote_roots_fetch(r, n, 0, ret);
+    else if (n->answer != NULL)
+        (void)root_pages_add(ret, &n->answer->documents);
 }
 
 struct shelf *older_roots_fetch(const struct join_link *l)
@@ -60,10 +73,14 @@ struct shelf *older_roots_fetch(const struct join_link *l)
     if (invited == NULL || invited->version == 1)
         return NULL;
     (void)remote_ask_all(r, &question, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
+    struct root_pages *chains = calloc(r->count + 1, sizeof(*chains));
+    if (chains == NULL)
+        return NULL;
+    for (size_t i = 0; i < r->count; i++)
+        read_chain(r, r->nodes[i], &chains[i]);
     for (size_t i = 0; i < r->count; i++) {
         size_t count = 0;
-        const struct message *m = r->nodes[i]->answer;
-        struct shelf *s = m != NULL ? verify_answer(r, &m->documents, invited, &count) : NULL;
+        struct shelf *s = verify_answer(r, chains, &chains[i].all, invited, &count);
         if (s == NULL || count <= best_count) {
             shelf_free(s);
             continue;
@@ -72,5 +89,8 @@ struct shelf *older_roots_fetch(const struct join_link *l)
         best = s;
         best_count = count;
     }
+    for (size_t i = 0; i < r->count; i++)
+        root_pages_done(&chains[i]);
+    free(chains);
     return best;
 }

@@ -8,6 +8,7 @@
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/path.h"
 #include "orchestrator/admin/remote/remote_connection.h"
+#include "orchestrator/admin/remote/remote_roots.h"
 #include "orchestrator/documents/depot.h"
 #include <dirent.h>
 #include <inttypes.h>
@@ -311,13 +312,14 @@ int remote_cache_take_introductions(struct remote *r, struct err *err)
     struct remote_candidates candidates = {.count = 0};
     for (size_t i = 0; i < r->count; i++) {
         const struct message *answer = r->nodes[i]->answer;
-        for (size_t k = 0; answer != NULL && k < answer->documents.notes.count && k <= SHELF_ROOTS_MAX; k++) {
+        for (size_t k = 0; answer != NULL && k < answer->documents.notes.count && k <= SHELF_ROOTS_UNPAGED; k++) {
             const struct bytes note = answer->documents.notes.at[k].text;
             struct document_claim claim;
             if (document_peek(note, &claim, NULL) == 0 &&
                 (claim.type == DOCUMENT_ROOT || claim.type == DOCUMENT_ROSTER))
                 (void)remote_candidates_add(&candidates, note, true);
         }
+        remote_roots_add_missing(r, r->nodes[i], &candidates);
     }
     int rc = remote_cache_update(r, &candidates, (struct remote_state_rules){.arg = NULL}, err);
     remote_candidates_done(&candidates);

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define ROOT_NAME_MAX 64u
+#define FIRST_ROOT_LINE "\n# first-root-hash: "
 
 static struct path directory_of(const char *file)
 {
@@ -151,6 +152,35 @@ int remote_config_pin(const char *path, const struct document *root, struct err 
     int rc =
         buf_ok(&lines) ? edit(path, "root", "root_hash", &lines, 2, err) : err_set(err, ERR_NOMEM, "out of memory");
     buf_done(&lines);
+    return rc;
+}
+
+bool remote_config_first_root(const char *path, uint8_t ret_hash[HASH_LEN])
+{
+    const size_t head_len = strlen(FIRST_ROOT_LINE), hex_len = (size_t)2 * HASH_LEN;
+    struct buf text = {0};
+    const uint8_t *line = NULL;
+    if (file_read(path, CONFIG_FILE_MAX, &text, NULL) == 0 && text.len > 0)
+        line = memmem(text.p, text.len, FIRST_ROOT_LINE, head_len);
+    bool is_found = line != NULL && (size_t)(text.p + text.len - line) >= head_len + hex_len &&
+                    hex_decode(BYTES(line + head_len, hex_len), ret_hash, HASH_LEN) == 0;
+    buf_done(&text);
+    return is_found;
+}
+
+int remote_config_keep_first_root(const char *path, const uint8_t hash[HASH_LEN], struct err *err)
+{
+    uint8_t kept[HASH_LEN];
+    struct buf line;
+    if (remote_config_first_root(path, kept))
+        return 0;
+    buf_init(&line, CONFIG_FILE_MAX);
+    buf_str(&line, &FIRST_ROOT_LINE[1]);
+    buf_hex(&line, BYTES(hash, HASH_LEN));
+    buf_str(&line, "\n");
+    int rc = buf_ok(&line) ? edit(path, "# first-root-hash", "# first-root-hash", &line, 0, err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
+    buf_done(&line);
     return rc;
 }
 

@@ -4,6 +4,7 @@
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_connection.h"
+#include "orchestrator/admin/remote/remote_roots.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/depot.h"
 #include <stdio.h>
@@ -13,7 +14,7 @@
 #define SOURCES_MAX 3u /* nodes that are asked for one document in one round */
 #define ROUNDS_MAX 12u /* enough for the longest View */
 #define DELIVERED_MAX ((size_t)2048 * HASH_LEN)
-#define ANSWER_NOTES_MAX (FETCH_WANTS_MAX + SHELF_ROOTS_MAX)
+#define ANSWER_NOTES_MAX (FETCH_WANTS_MAX + ROOT_PAGE_ROOTS)
 #define PROGRESS_MS 2000u
 
 struct request {
@@ -25,6 +26,7 @@ struct request {
 struct fetching {
     struct remote *remote;
     uint64_t root_version_max;
+    name_text root_page;
     struct request *requests; /* one for each node */
     const struct message **questions;
     struct buf assigned; /* a hash for each want of this round */
@@ -90,7 +92,10 @@ static void want_listed(struct fetching *f, const struct remote_node *n, bool po
         if ((type == DOCUMENT_POLICY) != policies || is_too_new || !is_missing(f->remote, n, e) ||
             !assign(f, q, e->hash.p))
             continue;
-        add_want(q, type, BYTES_NONE, type == DOCUMENT_ROOT ? BYTES_NONE : e->hash);
+        if (type == DOCUMENT_ROOT)
+            add_want(q, type, bytes_str(f->root_page), BYTES_NONE);
+        else
+            add_want(q, type, BYTES_NONE, e->hash);
         if (type == DOCUMENT_STATUS || type == DOCUMENT_INVENTORY)
             add_want(q, type, bytes_str(SHELF_STEP), BYTES_NONE);
         q->listed_count++;
@@ -243,6 +248,9 @@ static int take_answers(struct fetching *f, struct err *err)
     for (size_t i = 0; i < r->count; i++)
         if (f->questions[i] != NULL)
             has_news = take_answer(f, i, &candidates) || has_news;
+    for (size_t i = 0; i < r->count; i++)
+        if (f->questions[i] != NULL)
+            remote_roots_add_missing(r, r->nodes[i], &candidates);
     int rc = has_news ? remote_cache_update(r, &candidates, rules, err) : 0;
     remote_candidates_done(&candidates);
     /* What was useless under the previous root may verify now. */
@@ -257,6 +265,7 @@ static int fetch_once(struct fetching *f, bool is_first, size_t *ret_asked, stru
     int rc = 0;
     if (f->remote->count == 0)
         return err_set(err, ERR_UNAVAILABLE, "the roster has no nodes");
+    root_pages_name(f->remote->shelf, f->root_page);
     f->requests = calloc(f->remote->count, sizeof(*f->requests));
     f->questions = calloc(f->remote->count, sizeof(*f->questions));
     buf_init(&f->assigned, f->remote->count * FETCH_WANTS_MAX * HASH_LEN);

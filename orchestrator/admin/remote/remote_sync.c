@@ -1,4 +1,5 @@
 /* remote_sync: collects the nodes' Views, and decides whether a majority confirms the documents that were fetched. */
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/admin/remote/remote_connection.h"
@@ -11,6 +12,8 @@
 
 #define ATTEMPTS_MAX 6u
 #define SETTLE_MS 300u /* before another attempt, while a publication is spreading */
+#define CHAIN_MAX_ROOTS 32u
+#define CHAIN_KEPT_ROOTS 16u
 
 static const struct document *newest_root(const struct remote *r)
 {
@@ -111,42 +114,61 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
     return remote_explain(r, what, err);
 }
 
-/* ---- leaving the founding root */
+/* ---- pinning a newer root */
 
-struct root_search {
-    const struct document *pinned, *next;
-};
-
-static void find_roots(void *arg, struct document *d)
+static int pin(struct remote *r, const struct document *next, struct err *err)
 {
-    struct root_search *s = arg;
-    if (d->type == DOCUMENT_ROOT && s->pinned == NULL)
-        s->pinned = d;
-    if (d->type == DOCUMENT_ROOT && s->next == NULL && !d->root.is_founding)
-        s->next = d;
-}
-
-/* Whoever kept a copy of the founding key could otherwise sign another successor, and this client would believe it. */
-static int repin(struct remote *r, struct err *err)
-{
-    struct root_search s = {.pinned = NULL};
     struct client_config *config = NULL;
-    shelf_each(r->shelf, find_roots, &s);
-    if (s.pinned == NULL || s.next == NULL || s.next == s.pinned ||
-        memcmp(s.next->hash, r->private->root_hash, HASH_LEN) == 0)
-        return 0;
     TRY(config_load(r->config_path, &config, err));
-    if (memcmp(config->root_hash, s.next->hash, HASH_LEN) != 0) { /* the signer's unit cannot write; `node wait` does */
+    if (memcmp(config->root_hash, next->hash, HASH_LEN) != 0) { /* the signer's unit cannot write; `node wait` does */
         config_free(config);
-        TRY(remote_config_pin(r->config_path, s.next, err));
+        TRY(remote_config_pin(r->config_path, next, err));
         TRY(config_load(r->config_path, &config, err));
     }
     char *old_root = r->config->root; /* the configuration stays in place, because callers borrow from it */
     r->config->root = config->root;
     config->root = old_root;
     config_free(config);
-    memcpy(r->config->root_hash, s.next->hash, HASH_LEN);
-    memcpy(r->private->root_hash, s.next->hash, HASH_LEN);
+    memcpy(r->config->root_hash, next->hash, HASH_LEN);
+    memcpy(r->private->root_hash, next->hash, HASH_LEN);
+    return 0;
+}
+
+/* Whoever kept a copy of the founding key could otherwise sign another successor, and this client would believe it. */
+static int leave_founding_root(struct remote *r, struct err *err)
+{
+    size_t i = 0;
+    while (i < shelf_roots_count(r->shelf) && shelf_roots_at(r->shelf, i)->root.is_founding)
+        i++;
+    if (i == 0 || i == shelf_roots_count(r->shelf))
+        return 0;
+    const struct document *next = shelf_roots_at(r->shelf, i);
+    return memcmp(next->hash, r->private->root_hash, HASH_LEN) == 0 ? 0 : pin(r, next, err);
+}
+
+/* Every command verifies the chain from the pinned root, so a long chain is shortened. Some roots stay, for holders who
+ * sign a change offline. Nothing changes if the file cannot be written, or if another command has pinned a root. */
+static void shorten_chain(struct remote *r)
+{
+    const size_t count = shelf_roots_count(r->shelf);
+    struct remote_candidates none = {.count = 0};
+    struct client_config *config = NULL;
+    struct err ignored = {0};
+    if (!shelf_roots_are_pruned(r->shelf) || count <= CHAIN_MAX_ROOTS ||
+        config_load(r->config_path, &config, &ignored) != 0)
+        return;
+    if (memcmp(config->root_hash, r->private->root_hash, HASH_LEN) == 0 &&
+        remote_config_keep_first_root(r->config_path, config->root_hash, &ignored) == 0 &&
+        pin(r, shelf_roots_at(r->shelf, count - CHAIN_KEPT_ROOTS), &ignored) == 0)
+        (void)!remote_cache_update(r, &none, (struct remote_state_rules){.arg = NULL}, &ignored);
+    remote_candidates_done(&none);
+    config_free(config);
+}
+
+static int repin(struct remote *r, struct err *err)
+{
+    TRY(leave_founding_root(r, err));
+    shorten_chain(r);
     return 0;
 }
 

@@ -1,0 +1,65 @@
+/* shelf_roots: compares each root with the one before it, to find those that the chain can do without. */
+#include "common/documents/shelf_roots.h"
+#include "common/documents/shelf_inside.h"
+#include <string.h>
+
+size_t shelf_roots_count(const struct shelf *s)
+{
+    return s->roots.count;
+}
+
+struct document *shelf_roots_at(const struct shelf *s, size_t index)
+{
+    return s->roots.at[index];
+}
+
+bool shelf_roots_are_pruned(const struct shelf *s)
+{
+    return s->roots.count > 0 && shelf_root(s)->version > SHELF_ROOTS_UNPAGED;
+}
+
+void shelf_roots_each_of_tail(const struct shelf *s, void (*visit)(void *arg, struct document *d), void *arg)
+{
+    const bool is_cut = shelf_roots_are_pruned(s) && s->roots.count > SHELF_ROOTS_TAIL;
+    for (size_t i = is_cut ? s->roots.count - SHELF_ROOTS_TAIL : 0; i < s->roots.count; i++)
+        visit(arg, s->roots.at[i]);
+}
+
+/* A signature names its key, so a key with another name is another key. */
+static bool has_same_role(const struct document *x, const struct document *y, enum role role)
+{
+    const struct role_keys *a = &x->root.role[role], *b = &y->root.role[role];
+    if (a->threshold != b->threshold || a->count != b->count)
+        return false;
+    for (size_t i = 0; i < a->count; i++)
+        if (memcmp(a->keys[i].public, b->keys[i].public, ED25519_PUBLIC_LEN) != 0 ||
+            strcmp(a->keys[i].name, b->keys[i].name) != 0)
+            return false;
+    return true;
+}
+
+static size_t count_bytes(const struct row *roots)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < roots->count; i++)
+        bytes += roots->at[i]->note.len;
+    return bytes;
+}
+
+void shelf_roots_prune(struct shelf *s)
+{
+    struct row *roots = &s->roots;
+    const struct document *status = shelf_last_status(s);
+    const struct root *named = status != NULL ? shelf_root_of(s, status) : NULL;
+    if (!shelf_roots_are_pruned(s))
+        return;
+    for (size_t i = 1; i + SHELF_ROOTS_RECENT < roots->count;) {
+        const struct document *before = roots->at[i - 1], *d = roots->at[i];
+        if (&d->root != named && has_same_role(before, d, ROLE_ROOT) && has_same_role(before, d, ROLE_ROSTER))
+            shelf_row_remove(roots, i);
+        else
+            i++;
+    }
+    while (roots->count == roots->max || count_bytes(roots) > SHELF_ROOTS_BYTES_MAX)
+        shelf_row_remove(roots, 1);
+}
