@@ -110,13 +110,27 @@ void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX])
                    i->name[0] != '\0' ? "-" : "", i->name, version);
 }
 
-void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX])
+/* In a connected network, a change collects the signatures, and each owner has their own key. */
+static void connected_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX])
+{
+    const struct wording *m = wording_of(i);
+    if (strcmp(i->type, "envelope") == 0)
+        (void)snprintf(ret, EXPIRY_REMEDY_MAX, "enfilade document renew envelope-%.64s", i->name);
+    else if (strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0)
+        (void)snprintf(ret, EXPIRY_REMEDY_MAX, "enfilade renew");
+    else if (m != NULL && m->command == NULL)
+        (void)snprintf(ret, EXPIRY_REMEDY_MAX, "enfilade plan --renew");
+    else
+        expiry_remedy(i, ret);
+}
+
+static void write_message(const struct expiry_item *i, uint64_t now_ms, const char *command,
+                          char ret[EXPIRY_MESSAGE_MAX])
 {
     const struct wording *m = wording_of(i);
     bool has_expired = now_ms >= i->expires_ms;
-    char at[CLOCK_TEXT_LEN + 1], version[32] = "", command[EXPIRY_REMEDY_MAX], what_to_do[EXPIRY_REMEDY_MAX + 20] = "";
+    char at[CLOCK_TEXT_LEN + 1], version[32] = "", what_to_do[EXPIRY_REMEDY_MAX + 20] = "";
     clock_text(i->expires_ms, at);
-    expiry_remedy(i, command);
     if (strcmp(i->type, EXPIRY_COLLATERAL_MISSING) == 0) {
         (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
                        "a policy asks for %.64s evidence, but there is no valid collateral for it here: add it with "
@@ -148,4 +162,18 @@ void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIR
                    m == NULL || !m->is_essential ? ""
                    : has_expired                 ? "; nothing is released until it is renewed"
                                                  : "; once it expires, nothing is released");
+}
+
+void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX])
+{
+    char command[EXPIRY_REMEDY_MAX];
+    expiry_remedy(i, command);
+    write_message(i, now_ms, command, ret);
+}
+
+void expiry_connected_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX])
+{
+    char command[EXPIRY_REMEDY_MAX];
+    connected_remedy(i, command);
+    write_message(i, now_ms, command, ret);
 }

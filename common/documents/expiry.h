@@ -32,5 +32,7 @@ struct expiry_item {
 void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX]); /* the command that renews it, if any */
 /* Writes a warning such as "the status document, version 3, expires at 2026-11-24T19:00:00Z: renew it with `…`". */
 void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX]);
+/* The same with the command for a connected configuration. */
+void expiry_connected_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX]);
 
 #endif

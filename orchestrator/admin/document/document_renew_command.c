@@ -11,6 +11,7 @@
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/network_precheck.h"
 #include "orchestrator/admin/path.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>
@@ -35,7 +36,7 @@ static const char help[] =
     "                    them up automatically\n"
     "\n"
     "With a connected configuration, the default key is yours, and the new version is published once it has all\n"
-    "signatures. In place of FILE, you can then write root, roster, inventory or the name of a policy.\n"
+    "signatures. In place of FILE, you can then write root, roster, inventory, the name of a policy, or envelope-ID.\n"
     "An envelope keeps its generation and secret, and only its dates change. A version becomes active when a status\n"
     "names it, so run `enfilade document status` afterwards. Renew at half of the lifetime to leave time for delays.\n"
     "\n" USER_KEY_HELP;
@@ -178,6 +179,46 @@ static bool is_in_directory(const char *file, const char *directory)
            strncmp(real_file, real, strlen(real)) == 0 && real_file[strlen(real)] == '/';
 }
 
+/* Warnings call a document TYPE-NAME.note, as its file would be named. Any other word is the name of a policy. */
+static enum document_type parse_word(const struct shelf *shelf, const char *word, name_text ret_name)
+{
+    static const char suffix[] = ".note";
+    size_t len = strlen(word), type_len = strcspn(word, "-.");
+    if (len > strlen(suffix) && strcmp(word + len - strlen(suffix), suffix) == 0)
+        len -= strlen(suffix);
+    enum document_type type = document_type_from(BYTES(word, type_len));
+    bool is_single = type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_INVENTORY;
+    bool has_name = (type == DOCUMENT_POLICY || type == DOCUMENT_ENVELOPE) && word[type_len] == '-';
+    ret_name[0] = '\0';
+    if (is_single && len == type_len)
+        return type;
+    if (shelf_find(shelf, DOCUMENT_POLICY, bytes_str(word)) == NULL) {
+        if (type == DOCUMENT_ROOT && strspn(word + type_len, "-0123456789") == len - type_len)
+            return type;
+        if (has_name) {
+            (void)snprintf(ret_name, sizeof(name_text), "%.*s", (int)(len - type_len - 1), word + type_len + 1);
+            return type;
+        }
+    }
+    words_copy(ret_name, sizeof(name_text), word);
+    return DOCUMENT_POLICY;
+}
+
+static int fetch_own_envelope(const struct loader *l, const char *hex, struct document **ret, struct err *err)
+{
+    uint8_t id[ENVELOPE_ID_LEN];
+    const struct document *held = NULL;
+    enum shelf_outcome outcome;
+    if (hex_decode(bytes_str(hex), id, sizeof(id)) != 0)
+        return err_set(err, ERR_USAGE, "'%s' is not the id of an envelope", hex);
+    if (l->remote == NULL || l->remote->key == NULL)
+        return err_set(err, ERR_USAGE, "renewing an envelope by its id needs the nodes and its owner's key");
+    int rc = remote_envelopes_get(l->remote, l->remote->key->signer.public, id, 0, ret, err);
+    if (rc == ERR_NOT_FOUND)
+        return err_set(err, rc, "your key owns no envelope %s: its owner must run this command", hex);
+    return rc != 0 ? rc : shelf_restore(l->shelf, (*ret)->note, "the envelope", &outcome, &held, err);
+}
+
 /* `named` has the file that the user gave, if there is one. */
 static int find_document(struct arguments *g, const struct loader *l, const struct folder *named, struct document **ret,
                          struct err *err)
@@ -191,15 +232,16 @@ static int find_document(struct arguments *g, const struct loader *l, const stru
         }
         return open_file(l, named->at[0], ret, err);
     }
-    enum document_type type = document_type_from(bytes_str(g->file));
-    bool is_single = type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_INVENTORY;
-    struct document *d =
-        is_single ? shelf_find(l->shelf, type, BYTES_NONE) : shelf_find(l->shelf, DOCUMENT_POLICY, bytes_str(g->file));
+    name_text name;
+    enum document_type type = parse_word(l->shelf, g->file, name);
+    g->is_cached = true;
+    if (type == DOCUMENT_ENVELOPE)
+        return fetch_own_envelope(l, name, ret, err);
+    struct document *d = shelf_find(l->shelf, type, bytes_str(name));
     const char *path = d != NULL ? loader_path_of(l, d, l->directory) : NULL;
     if (path == NULL)
         return err_set(err, ERR_NOT_FOUND, "%s is no file, and the network has no such policy", g->file);
     g->file = path;
-    g->is_cached = true;
     *ret = document_ref(d);
     return 0;
 }

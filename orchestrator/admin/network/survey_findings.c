@@ -174,6 +174,15 @@ static void find_secret_faults(struct survey *s)
 
 /* ---- documents */
 
+/* Returns the secret whose envelope expires, or NULL. */
+static const struct survey_secret *secret_of(const struct survey *s, const struct expiry_item *item)
+{
+    for (size_t i = 0; i < s->secret_count && strcmp(item->type, "envelope") == 0; i++)
+        if (strcmp(s->secrets[i].envelope->name, item->name) == 0)
+            return &s->secrets[i];
+    return NULL;
+}
+
 static void find_document_faults(struct survey *s)
 {
     size_t serving = 0, hsm_count = 0;
@@ -200,8 +209,11 @@ static void find_document_faults(struct survey *s)
     for (size_t i = 0; i < s->expiry_count; i++) {
         const struct expiry_item item = survey_findings_expiry_item(&s->expiries[i]);
         char words[EXPIRY_MESSAGE_MAX];
-        expiry_message(&item, s->now_ms, words);
-        if (s->expiries[i].step != EXPIRY_FAR)
+        const struct survey_secret *secret = secret_of(s, &item);
+        expiry_connected_message(&item, s->now_ms, words);
+        if (secret != NULL)
+            add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s", secret->name, secret->owner, words);
+        else if (s->expiries[i].step != EXPIRY_FAR)
             add(s, SURVEY_WARNING, NULL, "%s", words);
     }
 }
