@@ -347,8 +347,12 @@ static int read_comments(struct reader *r, struct document *d)
     TRY(read_comment(r, "bridge-key", value, &is_there));
     if (!is_there)
         return 0;
+    if (strcmp(value, SECRET_KIND_NO_KEY) == 0) {
+        memcpy(e->bridge_key, SECRET_KIND_NO_KEY, sizeof(SECRET_KIND_NO_KEY));
+        return 0;
+    }
     if (strlen(value) != BRIDGE_KEY_ID_LEN)
-        return read_fail(r, ERR_FORMAT, "bridge-key", "must have %d digits", BRIDGE_KEY_ID_LEN);
+        return read_fail(r, ERR_FORMAT, "bridge-key", "must be none, or have %d digits", BRIDGE_KEY_ID_LEN);
     return read_word(r, "bridge-key", value, "0123456789", e->bridge_key, sizeof(e->bridge_key));
 }
 

@@ -4,6 +4,8 @@
 #include "common/documents/secret_name.h"
 #include <string.h>
 
+_Static_assert(SECRET_KIND_ID_LEN == BRIDGE_KEY_ID_LEN, "an envelope holds the id");
+
 const char *secret_kind_id_in(const char *name)
 {
     const char *slash = strrchr(name, '/');
@@ -30,15 +32,22 @@ bool secret_kind_read_value(struct bytes value, char ret_name[SECRET_NAME_MAX + 
     return strlen(ret_name) == name.len && secret_name_is_valid(ret_name) && secret_kind_id_in(ret_name) != NULL;
 }
 
+bool secret_kind_has_key_len(const char *name, uint64_t value_len)
+{
+    const char *id = secret_kind_id_in(name);
+    size_t name_len = id != NULL ? (size_t)(id - name) - 1 : strlen(name);
+    return name_len > 0 && value_len == secret_kind_value_len(name_len);
+}
+
 enum secret_kind secret_kind_of(const struct envelope *e)
 {
-    const char *id = secret_kind_id_in(e->secret_name);
-    size_t name_len = id != NULL ? (size_t)(id - e->secret_name) - 1 : strlen(e->secret_name);
-    if (name_len == 0 || e->key.use != KEY_USE_NONE || e->payload_len != secret_kind_value_len(name_len) + PAYLOAD_TAG)
+    if (e->payload_len < PAYLOAD_TAG || !secret_kind_has_key_len(e->secret_name, e->payload_len - PAYLOAD_TAG))
         return SECRET_KIND_ORDINARY;
-    if (id != NULL)
+    if (e->key.use != KEY_USE_NONE || strcmp(e->bridge_key, SECRET_KIND_NO_KEY) == 0)
+        return SECRET_KIND_ORDINARY;
+    if (secret_kind_id_in(e->secret_name) != NULL)
         return SECRET_KIND_DECRYPTING;
-    return SECRET_KIND_MAYBE_ENCRYPTING;
+    return e->bridge_key[0] != '\0' ? SECRET_KIND_ENCRYPTING : SECRET_KIND_MAYBE_ENCRYPTING;
 }
 
 bool secret_kind_is_kept(const struct envelope *e)

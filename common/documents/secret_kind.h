@@ -8,7 +8,8 @@
  *     32 bytes in hex
  *
  * NAME/ID is recognised by the form of its name and the length of its value. From level 4 on, the envelope of NAME
- * has a line with the id. Without that line, only its length suggests that it holds a key. */
+ * has a line with the id, and an ordinary secret that happens to have a key's length has that line with `none`. Without
+ * the line, only its length suggests that NAME holds a key. */
 #ifndef ENFILADE_DOCUMENTS_SECRET_KIND_H
 #define ENFILADE_DOCUMENTS_SECRET_KIND_H
 
@@ -17,6 +18,7 @@
 #define SECRET_KIND_FORMAT_PREFIX "enfilade-bridge-key/"
 #define SECRET_KIND_FORMAT_LINE SECRET_KIND_FORMAT_PREFIX "v1"
 #define SECRET_KIND_ID_LEN 19 /* digits: the date and 11 random ones. As a number it fits an int64, like Vault's. */
+#define SECRET_KIND_NO_KEY "none"
 #define SECRET_KIND_KEY_LEN ((size_t)32)
 #define SECRET_KIND_NEVER_MS                                                                                           \
     UINT64_C(253402300799000) /* 9999-12-31T23:59:59Z, the last time that a document can state */
@@ -38,6 +40,8 @@ uint64_t secret_kind_expiry_ms(const struct envelope *e, uint64_t stated_ms);
 const char *secret_kind_id_in(const char *name);
 /* The length of the value of a key whose NAME has name_len characters. */
 size_t secret_kind_value_len(size_t name_len);
+/* Would a key with this name, which may be NAME or NAME/ID, have a value of this length? */
+bool secret_kind_has_key_len(const char *name, uint64_t value_len);
 /* If the value has the form of a key, returns true and the NAME/ID that it states. */
 bool secret_kind_read_value(struct bytes value, char ret_name[SECRET_NAME_MAX + 1]);
 

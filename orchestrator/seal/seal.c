@@ -6,6 +6,7 @@
 #include "common/crypto/payload.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
+#include "common/documents/secret_kind.h"
 #include "common/documents/write.h"
 #include "common/walk/share.h"
 #include "orchestrator/seal/recovery_share.h"
@@ -462,6 +463,7 @@ static int sign(struct sealing *s, struct buf *ret_note, struct err *err)
     struct buf text;
     struct document *made = NULL;
     struct document_trust trust = {.policy = s->o->policy};
+    s->doc.expires_ms = secret_kind_expiry_ms(&s->doc.envelope, s->doc.expires_ms);
     TRY(document_write(&s->doc, &text, err));
     int rc = note_sign_by(buf_view(&text), s->owner->name, &s->o->owner, ret_note, err);
     buf_done(&text);

@@ -1,0 +1,161 @@
+/* bridge_keys: compares the two secrets of a key, without opening either. */
+#include "orchestrator/admin/remote/bridge_keys.h"
+#include "common/documents/secret_name.h"
+#include "orchestrator/admin/key/user_key.h"
+#include "proto/level.h"
+#include <stdio.h>
+#include <string.h>
+
+static bool has_kind(const struct document *d, enum secret_kind kind)
+{
+    return d != NULL && secret_kind_of(&d->envelope) == kind;
+}
+
+/* Returns the current version, or else the one that was current before the removal, or NULL. */
+static const struct document *last_current(const struct remote_secret *s)
+{
+    const struct secret_state unremoved = {.current = s->state.current, .as_of = s->state.as_of};
+    return s->current != NULL ? s->current : secret_state_current(&unremoved, s->envelopes, s->count);
+}
+
+static bool is_copy_of(const char *copy_name, const char *name)
+{
+    const char *id = secret_kind_id_in(copy_name);
+    return id != NULL && (size_t)(id - copy_name) == strlen(name) + 1 && strncmp(copy_name, name, strlen(name)) == 0;
+}
+
+/* Call remote_secret_done in any case. */
+static int get_by_name(struct remote *r, const uint8_t *owner, const char *name, struct remote_secret *ret,
+                       struct err *err)
+{
+    uint8_t id[ENVELOPE_ID_LEN];
+    secret_name_id(r->network, owner, name, id);
+    return remote_secret_get(r, owner, id, ret, NULL, err);
+}
+
+/* ---- put */
+
+struct copy_search {
+    const char *name;
+    bool is_found;
+};
+
+static int look_for_copy(void *arg, struct document *d, struct err *err)
+{
+    struct copy_search *search = arg;
+    (void)err;
+    if (has_kind(d, SECRET_KIND_DECRYPTING) && is_copy_of(d->envelope.secret_name, search->name))
+        search->is_found = true;
+    return 0;
+}
+
+/* A key without the mark differs from an ordinary secret of its length only by having a secret NAME/ID. */
+static int is_encrypting(struct remote *r, const struct document *d, bool *ret, struct err *err)
+{
+    if (!has_kind(d, SECRET_KIND_MAYBE_ENCRYPTING)) {
+        *ret = has_kind(d, SECRET_KIND_ENCRYPTING);
+        return 0;
+    }
+    struct copy_search search = {.name = d->envelope.secret_name};
+    struct remote_envelopes all = {0};
+    int rc = remote_envelopes_list_all(r, d->envelope.owner, NULL, &all, NULL, err);
+    if (rc == 0)
+        rc = remote_envelopes_fetch(r, all.at, all.count, look_for_copy, &search, err);
+    remote_envelopes_done(&all);
+    *ret = search.is_found;
+    return rc;
+}
+
+static int check_rotation(struct remote *r, const char *copy_name, struct err *err)
+{
+    struct remote_secret copy = {0};
+    int rc = get_by_name(r, r->key->signer.public, copy_name, &copy, err);
+    if (rc == 0 && !has_kind(copy.current, SECRET_KIND_DECRYPTING))
+        rc = err_set(
+            err, ERR_USAGE,
+            "the value is a key of enfilade-bridge, so store or restore its copy '%s' first. Nothing was stored",
+            copy_name);
+    remote_secret_done(&copy);
+    return rc;
+}
+
+int bridge_keys_check_put(struct remote *r, const char *name, const struct remote_secret *held, struct bytes value,
+                          struct bridge_keys_put *ret, struct err *err)
+{
+    char copy_name[SECRET_NAME_MAX + 1];
+    const struct document *previous = last_current(held);
+    const bool is_key = secret_kind_read_value(value, copy_name);
+    const bool has_marks = shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS;
+    bool was_encrypting = false;
+    if (has_kind(previous, SECRET_KIND_DECRYPTING))
+        return err_set(err, ERR_USAGE,
+                       "'%s' is a key of enfilade-bridge, and data may depend on it, so nothing was stored%s", name,
+                       held->current == NULL ? ". It is removed, and `enfilade secret restore` brings it back" : "");
+    if (is_key && is_copy_of(copy_name, name)) {
+        TRY(check_rotation(r, copy_name, err));
+        *ret = (struct bridge_keys_put){.is_key = true};
+        if (has_marks)
+            memcpy(ret->mark, secret_kind_id_in(copy_name), SECRET_KIND_ID_LEN);
+        return 0;
+    }
+    TRY(is_encrypting(r, previous, &was_encrypting, err));
+    if (was_encrypting)
+        return err_set(err, ERR_USAGE,
+                       "'%s' is a key of enfilade-bridge, so nothing was stored. Choose another name, or rotate the "
+                       "key with `enfilade-bridge key %s`",
+                       name, name);
+    *ret = (struct bridge_keys_put){.is_key = is_key && strcmp(copy_name, name) == 0};
+    if (has_marks && !ret->is_key && secret_kind_has_key_len(name, value.len))
+        memcpy(ret->mark, SECRET_KIND_NO_KEY, sizeof(SECRET_KIND_NO_KEY));
+    return 0;
+}
+
+/* ---- destroy */
+
+/* Returns a version of NAME/ID if all of them are removed or withdrawn, and otherwise NULL. */
+static const struct envelope *find_last_copy(const struct remote_secret *held)
+{
+    const struct envelope *found = NULL;
+    for (size_t i = 0; i < held->count; i++) {
+        if (!has_kind(held->envelopes[i], SECRET_KIND_DECRYPTING))
+            continue;
+        if (!secret_state_is_closed(&held->state, secret_version_of(held->envelopes[i])))
+            return NULL;
+        found = &held->envelopes[i]->envelope;
+    }
+    return found;
+}
+
+static int check_not_current(const char *copy_name, const char *name, const struct remote_secret *encrypting,
+                             struct err *err)
+{
+    const struct document *d = last_current(encrypting);
+    if (has_kind(d, SECRET_KIND_MAYBE_ENCRYPTING))
+        return err_set(
+            err, ERR_USAGE,
+            "'%s' may be the current key of '%s', so it is not destroyed. A key that was made below level 4 "
+            "does not show its id. Rotate it with `enfilade-bridge key %s`, and move all data to the new key",
+            copy_name, name, name);
+    if (has_kind(d, SECRET_KIND_ENCRYPTING) && strcmp(d->envelope.bridge_key, secret_kind_id_in(copy_name)) == 0)
+        return err_set(err, ERR_USAGE,
+                       "'%s' is the current key of '%s', so it is not destroyed. Bring it back with `enfilade secret "
+                       "restore %s`",
+                       copy_name, name, copy_name);
+    return 0;
+}
+
+int bridge_keys_check_destroy(struct remote *r, const struct remote_secret *held, struct err *err)
+{
+    const struct envelope *copy = find_last_copy(held);
+    struct remote_secret encrypting = {0};
+    char name[SECRET_NAME_MAX + 1];
+    if (copy == NULL)
+        return 0;
+    (void)snprintf(name, sizeof(name), "%.*s", (int)(strlen(copy->secret_name) - SECRET_KIND_ID_LEN - 1),
+                   copy->secret_name);
+    int rc = get_by_name(r, copy->owner, name, &encrypting, err);
+    if (rc == 0)
+        rc = check_not_current(copy->secret_name, name, &encrypting, err);
+    remote_secret_done(&encrypting);
+    return rc;
+}

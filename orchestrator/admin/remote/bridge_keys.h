@@ -1,0 +1,25 @@
+/* bridge_keys: the rules that keep commands from losing a key of enfilade-bridge (common/documents/secret_kind.h).
+ *
+ * `held` is what the nodes hold under the name. Both functions may fetch the key's other secret, and then also return
+ * the errors of remote_secret_get. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_BRIDGE_KEYS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_BRIDGE_KEYS_H
+
+#include "common/documents/secret_kind.h"
+#include "orchestrator/admin/remote/remote_secret.h"
+
+struct bridge_keys_put {
+    bool is_key;                       /* the value is a key with this name, so by default it does not expire */
+    char mark[SECRET_KIND_ID_LEN + 1]; /* for seal_order.bridge_key; may be empty */
+};
+
+/* Checks a value that the remote's key wants to store. ERR_USAGE if it would replace a key, even a removed one. The
+ * exception is a rotation: NAME may get another key whose NAME/ID is readable. */
+MUST_CHECK int bridge_keys_check_put(struct remote *r, const char *name, const struct remote_secret *held,
+                                     struct bytes value, struct bridge_keys_put *ret, struct err *err);
+
+/* Checks that the removed and withdrawn versions may be destroyed. ERR_USAGE if they are the last ones of NAME/ID, and
+ * NAME may have that key as its current one, or would have it after a restore. */
+MUST_CHECK int bridge_keys_check_destroy(struct remote *r, const struct remote_secret *held, struct err *err);
+
+#endif
