@@ -4,13 +4,16 @@
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "common/base/signals.h"
+#include "common/documents/restore_floor.h"
 #include "node/approvals/subscriber.h"
 #include "node/base/leaf.h"
+#include "node/base/state_file.h"
 #include "node/collateral/collateral_store.h"
 #include "node/coordination/coordination.h"
 #include "node/documents/intake.h"
 #include "node/documents/papers.h"
 #include "node/heap.h"
+#include "node/ledger/log_gap.h"
 #include "node/operator/control.h"
 #include "node/payloads/payloads.h"
 #include "node/release/denial.h"
@@ -313,6 +316,17 @@ static void allow_descriptors(void)
     (void)setrlimit(RLIMIT_NOFILE, &files);
 }
 
+static int continue_after_restore(const struct node *n, struct err *err)
+{
+    const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    const uint64_t floor = state_file_number(n->config, DATA_EXPORT_RESTORE_FILE);
+    if (floor == 0)
+        return 0;
+    if (restore_floor_of(roster->version) != floor)
+        return err_set(err, ERR_CONFIG, "a restore was interrupted: run `enfilade network restore` again");
+    return n->config->hsm ? log_gap_begin(n->store, restore_floor_log_index(floor), roster->issued_ms, err) : 0;
+}
+
 static int prepare(struct server *s, struct err *err)
 {
     struct node *n = &s->node;
@@ -322,6 +336,7 @@ static int prepare(struct server *s, struct err *err)
     TRY(make_state(c->state, err));
     TRY(open_store(n, err));
     TRY(load_papers(&s->papers, false, err));
+    TRY(continue_after_restore(n, err));
     past_peers_follow(&s->node.past_peers, shelf_find(s->node.shelf, DOCUMENT_ROSTER, BYTES_NONE));
     TRY(load_collateral(s, err));
     TRY(coordination_open(n, err));

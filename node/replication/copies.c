@@ -1,5 +1,6 @@
 /* copies: this node's copies of logs: segments in, cosignatures, segments out. */
 #include "common/base/log.h"
+#include "common/documents/restore_floor.h"
 #include "common/ledger/entry.h"
 #include "node/replication/inside.h"
 #include <inttypes.h>
@@ -73,12 +74,14 @@ static void count_growth(const struct mesh *m, const struct mesh_job *j)
 
 /* ---- a peer's segment */
 
-/* Only where logs may be pruned, and nothing is held: then it is as good as one from 0 on. */
+/* Only where logs may be pruned or were restored, and nothing is held: then it is as good as one from 0 on. */
 uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s)
 {
     struct gossip_author a;
+    bool follows_restore = s->from == restore_floor_log_index(restore_floor_of(m->roster->version));
     if (s->range.count == 0 ||
-        !retention_allows_snapshot(m->roster->roster.retention_days, s, clock_now_ms(&m->node->clock)))
+        !(follows_restore ||
+          retention_allows_snapshot(m->roster->roster.retention_days, s, clock_now_ms(&m->node->clock))))
         return s->from;
     gossip_author(m->gossip, author, &a);
     return a.held.size == 0 ? 0 : s->from;

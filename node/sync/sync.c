@@ -1,6 +1,7 @@
 /* sync: chooses the nodes to follow, and decides when this node has caught up. */
 #include "node/sync/sync.h"
 #include "common/base/log.h"
+#include "node/base/state_file.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/secret_index.h"
 #include "node/sync/feed_server.h"
@@ -48,6 +49,7 @@ struct sync {
 
     enum sync_origin origin;
     bool has_caught_up, has_started;
+    bool is_restoring;    /* `enfilade network restore` has not finished importing the backups */
     bool was_below_level; /* it has run with a status below level 3, so it serves workloads already */
     uint64_t accepted_count, progress_ms;
 
@@ -204,7 +206,7 @@ static void begin_listening(struct sync *s)
 /* A store that was rolled back with its whole disk looks intact, so the node then tries all the others first. */
 static bool has_enough(const struct sync *s)
 {
-    return s->is_member && is_online(s) && caught_up_count(s) >= needed_count(s) &&
+    return s->is_member && !s->is_restoring && is_online(s) && caught_up_count(s) >= needed_count(s) &&
            (s->origin != SYNC_STORE_INTACT || s->has_started);
 }
 
@@ -214,6 +216,7 @@ static void update_state(struct sync *s, bool knows_peers)
     if (!s->is_listening || s->accepted_count != s->host.accepted_count)
         s->progress_ms = now_ms;
     s->accepted_count = s->host.accepted_count;
+    s->is_restoring = s->is_restoring && state_file_number(s->node->config, DATA_EXPORT_RESTORE_FILE) != 0;
     s->was_below_level = s->was_below_level || is_below_level(s);
     if (s->was_below_level || now_ms >= s->progress_ms + STALLED_MS || (knows_peers && has_tried_all(s)))
         s->has_started = true;
@@ -234,6 +237,8 @@ bool sync_is_starting(const struct sync *s)
 
 bool sync_holds_back_workloads(const struct sync *s)
 {
+    if (s != NULL && s->is_restoring)
+        return true;
     if (s == NULL || s->has_caught_up || s->was_below_level || !s->is_member)
         return false;
     bool needs_majority = s->origin == SYNC_STORE_RESTORED || (s->origin == SYNC_STORE_NEW && !s->node->config->hsm);
@@ -247,6 +252,10 @@ void sync_describe(const struct sync *s, char ret[ERR_TEXT_MAX])
     static const char *const stores[] = {[SYNC_STORE_NEW] = " with a new store",
                                          [SYNC_STORE_RESTORED] = " with a restored store",
                                          [SYNC_STORE_INTACT] = ""};
+    if (s->is_restoring) {
+        (void)snprintf(ret, ERR_TEXT_MAX, "this node waits until `enfilade network restore` has imported the backups");
+        return;
+    }
     (void)snprintf(ret, ERR_TEXT_MAX,
                    "this node is catching up%s: it has copied the documents of %zu of the %zu other nodes, and needs "
                    "%zu. Start the others, or revoke those that are lost",
@@ -320,6 +329,7 @@ int sync_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), void
     s->node = p->node;
     s->host = (struct follower_host){.papers = p, .loop = loop, .changed = changed, .arg = arg};
     s->origin = sync_state_origin(s->node);
+    s->is_restoring = true; /* until update_state has looked */
     update_state(s, update_peers(s));
     *ret = s;
     return 0;
