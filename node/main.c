@@ -7,6 +7,7 @@
 #include "node/heap.h"
 #include "node/operator/erase.h"
 #include "node/operator/export.h"
+#include "node/operator/export_data.h"
 #include "node/server.h"
 #include "node/store/store_crash.h"
 #include <ctype.h>
@@ -32,6 +33,8 @@ static const char usage[] =
     "  enfilade-node export --config FILE --out DIR [--until signed|confirmed|witnessed]\n"
     "      Export the node's log as C2SP tlog-tiles. The node may be running. With --until, the\n"
     "      export stops at the newest checkpoint of that kind.\n"
+    "  enfilade-node export-data --config FILE\n"
+    "      Print the stored documents and envelopes in the binary form that `enfilade node backup` reads.\n"
     "  enfilade-node export-salts --config FILE\n"
     "      Print the salts that open the commitments in the node's own log entries.\n"
     "  enfilade-node erase-salts --config FILE --below N\n"
@@ -119,6 +122,16 @@ static int do_export(const struct arguments *a, struct err *err)
     return rc;
 }
 
+static int do_export_data(const struct arguments *a, struct err *err)
+{
+    struct node_config *config = NULL;
+    int rc = load_config(a, &config, err);
+    if (rc == 0)
+        rc = export_data(config, err);
+    node_config_free(config);
+    return rc;
+}
+
 static int do_export_salts(const struct arguments *a, struct err *err)
 {
     struct node_config *config = NULL;
@@ -153,6 +166,7 @@ static const struct {
     {"check", false, do_check},
     {"init", true, do_init},
     {"export", true, do_export},
+    {"export-data", false, do_export_data},
     {"export-salts", false, do_export_salts},
     {"erase-salts", false, do_erase},
 };

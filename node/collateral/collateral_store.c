@@ -144,3 +144,13 @@ int collateral_store_load(struct store *store, struct collateral_set **ret, size
     *ret_damaged = l.damaged;
     return 0;
 }
+
+struct bytes collateral_store_pieces(struct bytes key, struct bytes value)
+{
+    const size_t head_len = HASH_LEN + 3 * sizeof(uint64_t);
+    uint8_t sum[HASH_LEN];
+    if (key.len <= PREFIX_LEN || memcmp(key.p, PREFIX, PREFIX_LEN) != 0 || value.len <= head_len)
+        return BYTES_NONE;
+    checksum(key, BYTES(value.p + HASH_LEN, value.len - HASH_LEN), sum);
+    return memcmp(sum, value.p, HASH_LEN) == 0 ? BYTES(value.p + head_len, value.len - head_len) : BYTES_NONE;
+}

@@ -16,5 +16,7 @@ MUST_CHECK int collateral_store_load(struct store *store, struct collateral_set 
  * ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int collateral_store_write(struct store *store, const struct collateral_set *before,
                                       const struct collateral_set *next, struct err *err);
+/* Returns the packed Pieces in a row of the table, or an empty view if the row is damaged or holds something else. */
+struct bytes collateral_store_pieces(struct bytes key, struct bytes value);
 
 #endif

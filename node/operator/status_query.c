@@ -1,5 +1,6 @@
 /* status_query: tries a write on the store's thread, and then builds the Status message. */
 #include "node/operator/status_query.h"
+#include "node/base/state_file.h"
 #include "node/operator/health.h"
 #include "node/replication/mesh.h"
 #include "node/replication/scrub.h"
@@ -47,6 +48,7 @@ static void finish(struct query *q)
 #undef NODE_COUNTER
             {bytes_str("unverified"), scrub_left(mesh)},
         {bytes_str("closed_secrets"), n->closed_count},
+        {bytes_str("backup_time_ms"), state_file_number(n->config, DATA_EXPORT_BACKUP_FILE)},
     };
     uint8_t root[HASH_LEN] = {0};
     char ledger[ERR_TEXT_MAX + 16];

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/network/survey_findings.h"
 #include "orchestrator/admin/network/survey_nodes.h"
 #include "orchestrator/admin/network/survey_secrets.h"
+#include "orchestrator/admin/network/survey_text.h"
 
 #define WORDS_MAX ((size_t)1024 * 1024)
 
@@ -136,6 +137,9 @@ void survey_json_write(const struct survey *s, struct buf *out)
     json_number(&j, "network_level", shelf_level(s->remote->shelf));
     json_flag(&j, "has_majority", s->sync_error.code == 0);
     json_text(&j, "signer", s->signer);
+    const char *backup_node = NULL;
+    json_number(&j, "last_backup_ms", survey_text_last_backup(s, &backup_node));
+    json_text(&j, "last_backup_node", backup_node);
     json_open(&j, "nodes", '[');
     for (size_t i = 0; i < s->node_count; i++)
         put_node(s, i, &j);

@@ -1,6 +1,7 @@
 /* survey_text: ends with the findings and the verdict, because a terminal shows the last lines. */
 #include "orchestrator/admin/network/survey_text.h"
 #include "common/base/clock.h"
+#include "orchestrator/admin/network/health_report.h"
 #include "orchestrator/admin/network/survey_findings.h"
 #include "orchestrator/admin/network/survey_nodes.h"
 #include "orchestrator/admin/network/survey_secrets.h"
@@ -20,19 +21,25 @@ void survey_text_margin(int bears, struct buf *out)
         buf_printf(out, "tolerates %d more node failure%s", bears, bears == 1 ? "" : "s");
 }
 
+static void put_span(uint64_t span_ms, struct buf *out)
+{
+    const uint64_t minutes = span_ms / MINUTE_MS, hours = (minutes + 30) / 60;
+    if (minutes < 120)
+        buf_printf(out, "%" PRIu64 " minute%s", minutes, minutes == 1 ? "" : "s");
+    else if (hours < 48)
+        buf_printf(out, "%" PRIu64 " hours", hours);
+    else
+        buf_printf(out, "%" PRIu64 " days", (hours + 12) / 24);
+}
+
 void survey_text_time_left(uint64_t expires_ms, uint64_t now_ms, struct buf *out)
 {
     if (expires_ms <= now_ms) {
         buf_str(out, "expired");
         return;
     }
-    const uint64_t minutes = (expires_ms - now_ms) / MINUTE_MS, hours = (minutes + 30) / 60;
-    if (minutes < 120)
-        buf_printf(out, "in %" PRIu64 " minute%s", minutes, minutes == 1 ? "" : "s");
-    else if (hours < 48)
-        buf_printf(out, "in %" PRIu64 " hours", hours);
-    else
-        buf_printf(out, "in %" PRIu64 " days", (hours + 12) / 24);
+    buf_str(out, "in ");
+    put_span(expires_ms - now_ms, out);
 }
 
 void survey_text_verdict(const struct survey *s, struct buf *out)
@@ -160,6 +167,33 @@ static void put_expiries(const struct survey *s, struct buf *out)
         buf_printf(out, "  and %zu later\n", omitted);
 }
 
+uint64_t survey_text_last_backup(const struct survey *s, const char **ret_node)
+{
+    uint64_t newest_ms = 0;
+    *ret_node = "";
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        const uint64_t time_ms = n->status != NULL ? health_report_backup_ms(&n->status->status) : 0;
+        if (time_ms > newest_ms && time_ms <= s->now_ms + CLOCK_SKEW_MS) {
+            newest_ms = time_ms;
+            *ret_node = n->entry->name;
+        }
+    }
+    return newest_ms;
+}
+
+static void put_backup(const struct survey *s, struct buf *out)
+{
+    const char *node = NULL;
+    const uint64_t time_ms = survey_text_last_backup(s, &node);
+    buf_str(out, "Last backup: ");
+    if (time_ms == 0) {
+        buf_str(out, "none; run `enfilade node backup` on the nodes' hosts\n");
+        return;
+    }
+    put_span(time_ms < s->now_ms ? s->now_ms - time_ms : 0, out);
+    buf_printf(out, " ago, on %s\n", node);
+}
+
 void survey_text_write(const struct survey *s, size_t secret_max, struct buf *out)
 {
     char time[CLOCK_TEXT_LEN + 1];
@@ -169,6 +203,7 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     buf_str(out, "\nStatus signer: ");
     buf_printable(out, bytes_str(s->signer[0] != '\0' ? s->signer : s->sync_error.code != 0 ? "unknown" : "none"));
     buf_str(out, "\n");
+    put_backup(s, out);
     put_changes(s, out);
     put_expiries(s, out);
     put_secrets_at_risk(s, secret_max, out);

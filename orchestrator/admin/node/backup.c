@@ -2,10 +2,13 @@
  *
  * Only a move includes the store, because any other copy of it is outdated by the next log entry. */
 #include "common/base/file.h"
+#include "orchestrator/admin/node/data_import.h"
+#include "orchestrator/admin/node/data_save.h"
 #include "orchestrator/admin/node/host_config.h"
 #include "orchestrator/admin/node/host_network.h"
 #include "orchestrator/admin/node/host_units.h"
 #include "orchestrator/admin/node/verbs.h"
+#include "orchestrator/cli/json.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,12 +112,23 @@ static int save_token(const struct host *h, const char *to, struct err *err)
     return rc;
 }
 
+/* The keys are worth saving in any case, so incomplete data is only a warning here. */
+static int save_data(const struct host *h, const char *config, const char *to, struct err *err)
+{
+    struct data_saved saved;
+    TRY(data_save(h, config, path_in(to, BACKUP_DATA).text, &saved, err));
+    if (saved.incomplete.code != 0)
+        (void)fprintf(stderr, "enfilade: warning: the backup may lack secrets: %s\n", saved.incomplete.text);
+    return 0;
+}
+
 static int save(const struct host *h, const char *config, const char *to, struct err *err)
 {
     node_command_progress(h->command, "copying %s to %s", h->name, to);
     TRY(path_copy(path_in(h->etc.text, config).text, path_in(to, "node.yaml").text, err));
     TRY(path_copy(h->identity.text, path_in(to, "identity.pem").text, err));
     TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
+    TRY(save_data(h, config, to, err));
     if (h->is_connected)
         TRY(file_write(path_in(to, BACKUP_CONNECTED).text, bytes_str(""), 0600, err));
     if (h->is_connected && host_has(h, HOST_STATUS_KEY))
@@ -130,13 +144,54 @@ static const char *hsm_advice(const struct host *h)
     return h->is_hsm ? ". It includes keys only from SoftHSM: for another HSM, use the vendor's tool" : "";
 }
 
+static void add_counts(const void *arg, struct json *j)
+{
+    const struct data_saved *saved = arg;
+    json_number(j, "envelopes", saved->envelope_count);
+    json_number(j, "large_values", saved->payload_count);
+    json_number(j, "files_written", saved->written_count);
+    json_number(j, "files_deleted", saved->deleted_count);
+}
+
+static int backup_data_only(struct host *h, struct err *err)
+{
+    const struct path to = path_in(h->command->word, h->name);
+    struct data_saved saved;
+    TRY(file_make_folder(h->command->word, 0777, err));
+    TRY(host_read_documents(h, err));
+    TRY(data_save(h, "node.yaml", to.text, &saved, err));
+    if (saved.incomplete.code != 0)
+        return err_set(err, ERR_UNAVAILABLE, "%s may lack secrets: %.700s. Run this command again later", to.text,
+                       saved.incomplete.text);
+    const struct node_command_result result = {
+        .node = h->name, .state = "saved", .file = to.text, .add_json = add_counts, .arg = &saved};
+    return node_command_finish(h->command, result, err,
+                               "run this regularly; the backup has %zu envelopes and %zu large values, and %zu files "
+                               "were new",
+                               saved.envelope_count, saved.payload_count, saved.written_count);
+}
+
+int backup_import(struct host *h, struct err *err)
+{
+    struct data_imported imported;
+    TRY(host_config_read(h, "node.yaml", err));
+    TRY(data_import(h, h->command->word, &imported, err));
+    if (imported.envelope_count == 0)
+        return err_set(err, ERR_NOT_FOUND, "%s has no envelope that %s accepts: name the directory of its backups",
+                       h->command->word, h->name);
+    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "imported"}, err,
+                               "see `enfilade network status`; %zu files were skipped", imported.skipped_count);
+}
+
 int backup_run(struct host *h, struct err *err)
 {
     const char *to = h->command->word;
     TRY(host_config_read(h, "node.yaml", err));
+    if (h->command->is_data_only)
+        return backup_data_only(h, err);
     TRY(begin(to, err));
-    if (h->is_connected) /* a restore finds the other nodes by the roster in the backup */
-        TRY(host_network_import(h, err));
+    /* A restore finds the other nodes by the roster in the backup. */
+    TRY(h->is_connected ? host_network_import(h, err) : host_read_documents(h, err));
     TRY(save(h, "node.yaml", to, err));
     TRY(finish(to, err));
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
@@ -158,8 +213,7 @@ int backup_move(struct host *h, struct err *err)
     const char *to = h->command->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
     TRY(host_config_read(h, config, err));
     TRY(begin(to, err));
-    if (h->is_connected && !host_has(h, HOST_MOVED))
-        TRY(host_network_import(h, err));
+    TRY(h->is_connected && !host_has(h, HOST_MOVED) ? host_network_import(h, err) : host_read_documents(h, err));
     TRY(host_units_stop_all(h, err));
     TRY(save(h, config, to, err));
     if (path_exists(h->state.text, "store"))

@@ -19,7 +19,8 @@ static const char help[] =
     "  retire-keys   stop using the keys that `rotate keys` has replaced\n"
     "  destroy-keys  destroy those keys permanently\n"
     "  consent       allow its token to pass shares to the successor of a node\n"
-    "  backup DIR    save its keys and configuration while it runs\n"
+    "  backup DIR    save its keys, its configuration and the network's data while it runs\n"
+    "  import DIR    give it the secrets from backups\n"
     "  move DIR      stop it permanently on this host, and save it with its log\n"
     "  restore DIR   restore a backup or move on an empty host\n"
     "Where the roster is signed:\n"
@@ -137,9 +138,19 @@ static const struct command {
      "  --withdraw NAME    withdraw the consent to the replacement of this node\n"
      HOST},
     {"backup", "DIR", .on_host = backup_run, .help =
-     "enfilade node backup DIR: save the configuration, documents, PIN and SoftHSM's tokens\n\n"
-     "DIR must be new, and is not encrypted. It does not include the log, which the mirrors have.\n\n"
-     HOST},
+     "enfilade node backup DIR: save the configuration, the PIN, SoftHSM's tokens and the network's data\n\n"
+     "The data is all documents, envelopes, large values and collateral. DIR must be new, and is not encrypted. It\n"
+     "does not include the log, which the mirrors have. The node keeps running.\n\n"
+     "  --data-only        save only the data, and no key or PIN, in DIR/NAME. DIR may be shared with other nodes.\n"
+     "                     Each run adds what is new. The exit code is 4 if the backup may lack something\n"
+     HOST "\n"
+     "Example: enfilade node backup --data-only /mnt/enfilade\n"},
+    {"import", "DIR", .on_host = backup_import, .help =
+     "enfilade node import DIR: give the running node the secrets, large values and collateral from backups\n\n"
+     "DIR is a backup of either form, or a directory of backups. The node verifies every file, and the other nodes\n"
+     "copy what they lack from it. An import never undoes a removal or replaces a newer version.\n\n"
+     HOST "\n"
+     "Example: enfilade node import /mnt/enfilade\n"},
     {"move", "DIR", .on_host = backup_move, .help =
      "enfilade node move DIR: stop the node permanently on this host, and save it with its store\n\n"
      "DIR must be new, and is not encrypted. Pass it to `enfilade node restore`.\n\n"
@@ -228,6 +239,7 @@ static int parse(const struct command *c, int argc, char **argv, struct node_com
         {OUTAGE_OPTION, .flag = &o->allow_outage},
         {LOADER_OFFLINE_OPTION, .flag = &o->is_offline},
         {"removed", .flag = &o->was_removed},
+        {"data-only", .flag = &o->is_data_only},
         {"undo", .flag = &o->undo},
         {"yes", .flag = &o->yes},
         {"dry-run", .flag = &o->dry_run},

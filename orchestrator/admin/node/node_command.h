@@ -17,7 +17,7 @@ struct node_command {
         bool show;
     } consent;
     uint64_t wait_ms;
-    bool undo, yes, dry_run;
+    bool undo, yes, dry_run, is_data_only;
     bool waits_for_lock; /* for the host's lock, in place of ERR_BUSY */
     bool existing, post_quantum, status_key, lose_secrets, lose_log, was_removed, allow_outage, is_offline, json;
 };

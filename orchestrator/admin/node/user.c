@@ -76,6 +76,22 @@ void user_remove(const struct user *u, const char *path)
     switch_back(u);
 }
 
+int user_open(const struct user *u, const char *path)
+{
+    switch_user(u);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    switch_back(u);
+    return fd;
+}
+
+int user_call(const struct user *u, int (*function)(void *arg, struct err *err), void *arg, struct err *err)
+{
+    switch_user(u);
+    int rc = function(arg, err);
+    switch_back(u);
+    return rc;
+}
+
 static int replace_secret(const char *path, const struct secret *text, struct err *err)
 {
     char part[PATH_MAX + 8];
@@ -126,12 +142,9 @@ static _Noreturn void execute(const struct user *u, const struct user_command *c
     _exit(127);
 }
 
-int user_run(const struct user *u, const struct user_command *c, struct err *err)
+static int await_child(pid_t child, const struct user_command *c, struct err *err)
 {
     int status = 0;
-    pid_t parent = getpid(), child = fork();
-    if (child == 0)
-        execute(u, c, parent);
     if (child < 0 || waitpid(child, &status, 0) < 0)
         return err_set(err, ERR_IO, "cannot run %s: %s", c->words[0], strerror(errno));
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_INTERNAL;
@@ -143,6 +156,34 @@ int user_run(const struct user *u, const struct user_command *c, struct err *err
                                               : ERR_IO,
                    "%s %s failed: fix the problem that it reported above, then run this command again", c->words[0],
                    c->words[1]);
+}
+
+int user_run(const struct user *u, const struct user_command *c, struct err *err)
+{
+    pid_t parent = getpid(), child = fork();
+    if (child == 0)
+        execute(u, c, parent);
+    return await_child(child, c, err);
+}
+
+int user_run_reading(const struct user *u, const struct user_command *c,
+                     int (*reader)(void *arg, int fd, struct err *err), void *arg, struct err *err)
+{
+    struct user_command printing = *c;
+    int output[2];
+    if (pipe2(output, O_CLOEXEC) != 0)
+        return err_set(err, ERR_IO, "cannot run %s: %s", c->words[0], strerror(errno));
+    printing.prints = true;
+    pid_t parent = getpid(), child = fork();
+    if (child == 0 && dup2(output[1], STDOUT_FILENO) < 0)
+        _exit(127);
+    if (child == 0)
+        execute(u, &printing, parent);
+    (void)close(output[1]);
+    int rc = child > 0 ? reader(arg, output[0], err) : 0;
+    (void)close(output[0]);
+    int exit_rc = await_child(child, c, rc == 0 ? err : NULL);
+    return rc != 0 ? rc : exit_rc;
 }
 
 /* A POSIX lock belongs to one process, survives exec, and ends with that process. */

@@ -23,6 +23,9 @@ MUST_CHECK int user_make_directory(const struct user *u, const char *path, unsig
 MUST_CHECK int user_read(const struct user *u, const char *path, struct buf *ret, struct err *err);
 MUST_CHECK int user_write(const struct user *u, const char *path, struct bytes text, struct err *err);
 void user_remove(const struct user *u, const char *path);
+int user_open(const struct user *u, const char *path); /* for reading; returns a descriptor, or -1 */
+/* Calls a function with the user's rights to files. */
+MUST_CHECK int user_call(const struct user *u, int (*function)(void *arg, struct err *err), void *arg, struct err *err);
 /* Copies a PIN or a key through locked memory. Replaces `to` atomically. */
 MUST_CHECK int user_copy_secret(const struct user *reader, const char *from, const struct user *writer, const char *to,
                                 struct err *err);
@@ -37,6 +40,9 @@ struct user_command {
 /* Runs a program and waits for it. It is killed if this process dies. Its exit code 2 becomes ERR_CONFIG, 4 becomes
  * ERR_UNAVAILABLE, and any other failure ERR_IO. */
 MUST_CHECK int user_run(const struct user *u, const struct user_command *c, struct err *err);
+/* The same, while `reader` consumes the program's output from a pipe. An error of the reader ends the program. */
+MUST_CHECK int user_run_reading(const struct user *u, const struct user_command *c,
+                                int (*reader)(void *arg, int fd, struct err *err), void *arg, struct err *err);
 
 /* Starts a program that outlives this process, with its output appended to c->out. It holds a lock on `pid_file`
  * while it runs. ERR_IO. */

@@ -23,6 +23,7 @@ MUST_CHECK int rotate_keys_begin(struct host *h, struct err *err);
 MUST_CHECK int rotate_keys_retire(struct host *h, struct err *err);
 MUST_CHECK int rotate_keys_destroy(struct host *h, struct err *err);
 MUST_CHECK int backup_run(struct host *h, struct err *err);
+MUST_CHECK int backup_import(struct host *h, struct err *err);
 MUST_CHECK int backup_move(struct host *h, struct err *err);
 MUST_CHECK int restore_node(struct host *h, struct err *err);
 /* The last step of join, rotate and restore. Starts the node if the roster lists h->me, and otherwise writes its
@@ -37,6 +38,7 @@ MUST_CHECK int admit_run(struct roster_change *a, struct err *err);
 MUST_CHECK int admit_remove(struct roster_change *a, struct err *err);
 
 #define BACKUP_CONNECTED "connected" /* an empty file in the backup of a connected host */
+#define BACKUP_DATA "data"           /* the directory with the network's data; backups of release 0.3 lack it */
 #define BACKUP_SUMS "SHA256SUMS"     /* written last, so a directory without it is not a complete backup */
 
 #endif

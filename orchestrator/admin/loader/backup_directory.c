@@ -1,0 +1,176 @@
+/* backup_directory: writes each file under a temporary name, and renames it once it is on the disk. */
+#include "orchestrator/admin/loader/backup_directory.h"
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "common/base/io.h"
+#include "common/documents/payload_holders.h"
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- listing */
+
+static int each_entry(const char *directory, mode_t type, backup_directory_visit visit, void *arg, struct err *err)
+{
+    DIR *dir = opendir(directory);
+    if (dir == NULL)
+        return errno == ENOENT ? 0 : file_fault(directory, errno, "read", err);
+    int rc = 0;
+    for (const struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
+        const struct path path = path_in(directory, e->d_name);
+        struct stat st;
+        bool is_dots = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0;
+        if (!is_dots && strcmp(e->d_name, "lost+found") != 0 && stat(path.text, &st) == 0 &&
+            (st.st_mode & S_IFMT) == type)
+            rc = visit(arg, path.text, e->d_name, err);
+    }
+    (void)closedir(dir);
+    return rc;
+}
+
+int backup_directory_each_file(const char *directory, backup_directory_visit visit, void *arg, struct err *err)
+{
+    return each_entry(directory, S_IFREG, visit, arg, err);
+}
+
+int backup_directory_each_backup(const char *directory, backup_directory_visit visit, void *arg, struct err *err)
+{
+    if (!path_is_directory(directory))
+        return err_set(err, ERR_USAGE, "%s is not a directory: name the one that holds the backups", directory);
+    TRY(visit(arg, directory, ".", err));
+    bool is_one_backup = path_exists(directory, BACKUP_DELETED) && path_exists(directory, BACKUP_ENVELOPES);
+    return is_one_backup ? 0 : each_entry(directory, S_IFDIR, visit, arg, err);
+}
+
+/* ---- writing */
+
+int backup_directory_make(const char *path, struct err *err)
+{
+    struct stat st;
+    TRY(file_make_folder(path, 0777, err));
+    if (lstat(path, &st) != 0 || !S_ISDIR(st.st_mode))
+        return err_set(err, ERR_CONFIG, "%s is not a directory: move it away", path);
+    return 0;
+}
+
+struct new_file {
+    const char *path;
+    char temporary[PATH_MAX + 8];
+    int fd;
+};
+
+static int begin_file(const char *path, struct new_file *ret, struct err *err)
+{
+    ret->path = path;
+    (void)snprintf(ret->temporary, sizeof(ret->temporary), "%s.new", path);
+    (void)unlink(ret->temporary);
+    ret->fd = open(ret->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    return ret->fd >= 0 ? 0 : file_fault(path, errno, "written", err);
+}
+
+static int append(const struct new_file *f, struct bytes data, struct err *err)
+{
+    return io_write_all(f->fd, data) == 0 ? 0 : file_fault(f->path, errno, "written", err);
+}
+
+/* Discards the file unless rc is 0. */
+static int finish_file(const struct new_file *f, int rc, struct err *err)
+{
+    if (rc == 0 && (fsync(f->fd) != 0 || rename(f->temporary, f->path) != 0))
+        rc = file_fault(f->path, errno, "written", err);
+    (void)close(f->fd);
+    if (rc != 0)
+        (void)unlink(f->temporary);
+    return rc == 0 ? file_sync_folder(f->path, err) : rc;
+}
+
+int backup_directory_write(const char *path, struct bytes data, struct err *err)
+{
+    struct new_file f;
+    TRY(begin_file(path, &f, err));
+    return finish_file(&f, append(&f, data, err), err);
+}
+
+int backup_directory_write_time(const char *path, uint64_t time_ms, struct err *err)
+{
+    char text[CLOCK_TEXT_LEN + 1];
+    clock_text(time_ms, text);
+    return backup_directory_write(path, bytes_str(text), err);
+}
+
+uint64_t backup_directory_read_time(const char *path)
+{
+    struct buf text;
+    uint64_t time_ms = 0;
+    const char *line = file_read(path, CLOCK_TEXT_LEN + 2, &text, NULL) == 0 ? buf_cstr(&text) : NULL;
+    bool is_time = line != NULL && clock_parse(line, &time_ms) == 0;
+    buf_done(&text);
+    return is_time ? time_ms : 0;
+}
+
+/* ---- payloads */
+
+struct path backup_directory_payload(const struct envelope *e)
+{
+    struct path path;
+    char owner[2 * ED25519_PUBLIC_LEN + 1], hash[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(e->owner), owner);
+    hex_encode(BYTES_OF(e->payload_hash), hash);
+    (void)snprintf(path.text, sizeof(path.text), BACKUP_PAYLOADS "/%s-%s-%" PRIu64, owner, hash, e->payload_len);
+    return path;
+}
+
+bool backup_directory_has_payload(const char *directory, const struct envelope *e)
+{
+    struct stat st;
+    return stat(path_in(directory, backup_directory_payload(e).text).text, &st) == 0 && S_ISREG(st.st_mode) &&
+           (uint64_t)st.st_size == e->payload_len;
+}
+
+int backup_directory_read_fd(void *fd, uint64_t offset, uint8_t *ret_data, size_t len, struct err *err)
+{
+    size_t read_len = 0;
+    if (io_read_full(*(const int *)fd, ret_data, len, &read_len) != 0 || read_len != len)
+        return err_set(err, ERR_PAYLOAD, "a large value cannot be read after byte %" PRIu64, offset + read_len);
+    return 0;
+}
+
+static int copy_payload(const struct new_file *f, const struct envelope *e, backup_directory_reader reader, void *arg,
+                        struct err *err)
+{
+    uint8_t *chunk = malloc(PAYLOAD_TRANSFER_LEN), hash[HASH_LEN];
+    EVP_MD_CTX *hashing = EVP_MD_CTX_new();
+    bool is_ready = chunk != NULL && hashing != NULL && EVP_DigestInit_ex(hashing, EVP_sha256(), NULL) == 1;
+    int rc = is_ready ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    for (uint64_t offset = 0; rc == 0 && offset < e->payload_len; offset += PAYLOAD_TRANSFER_LEN) {
+        const uint64_t left_len = e->payload_len - offset;
+        const size_t len = left_len < PAYLOAD_TRANSFER_LEN ? (size_t)left_len : PAYLOAD_TRANSFER_LEN;
+        rc = reader(arg, offset, chunk, len, err);
+        if (rc == 0)
+            rc = append(f, BYTES(chunk, len), err);
+        if (rc == 0 && EVP_DigestUpdate(hashing, chunk, len) != 1)
+            rc = err_set(err, ERR_INTERNAL, "cannot hash a large value");
+    }
+    if (rc == 0 && (EVP_DigestFinal_ex(hashing, hash, NULL) != 1 || memcmp(hash, e->payload_hash, HASH_LEN) != 0))
+        rc = err_set(err, ERR_PAYLOAD, "a copy of a large value is damaged");
+    EVP_MD_CTX_free(hashing);
+    free(chunk);
+    return rc;
+}
+
+int backup_directory_write_payload(const char *directory, const struct envelope *e, backup_directory_reader reader,
+                                   void *arg, struct err *err)
+{
+    const struct path path = path_in(directory, backup_directory_payload(e).text);
+    struct new_file f;
+    TRY(backup_directory_make(path_in(directory, BACKUP_PAYLOADS).text, err));
+    TRY(begin_file(path.text, &f, err));
+    return finish_file(&f, copy_payload(&f, e, reader, arg, err), err);
+}
