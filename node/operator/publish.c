@@ -27,6 +27,7 @@ struct publication {
     struct session_host *host;
     const struct msg_publish *message;
     const char *source;
+    bool are_replicas;
     struct notes notes;       /* sorted; the source of each is its position in the message */
     struct outcome *outcomes; /* in the order of the message */
     struct msg_posted *posted;
@@ -159,17 +160,27 @@ static void on_offered(void *arg, unsigned accepted, const struct err *err)
     offer_next(p);
 }
 
+static int offer(struct publication *p, struct bytes text)
+{
+    struct intake *intake = NULL;
+    struct notes replica = {.are_replicas = true};
+    if (!p->are_replicas)
+        return intake_offer(p->host->papers, &(struct msg_note){text}, 1, p->source, on_offered, p, &intake);
+    int rc = notes_add(&replica, text, p->source);
+    if (rc == 0)
+        rc = intake_notes(p->host->papers, &replica, NULL, on_offered, p, &intake);
+    notes_done(&replica);
+    return rc;
+}
+
 static void offer_next(struct publication *p)
 {
     struct papers *papers = p->host->papers;
     for (; p->offered_count < p->notes.count; p->offered_count++) {
         const struct note_item *item = &p->notes.at[p->offered_count];
         struct outcome *o = outcome_of(p, item);
-        struct intake *intake = NULL;
         shelf_preload_parts(papers->node->shelf, o->parts);
-        int rc = papers->node->draining
-                     ? ERR_BUSY
-                     : intake_offer(papers, &(struct msg_note){item->text}, 1, p->source, on_offered, p, &intake);
+        int rc = papers->node->draining ? ERR_BUSY : offer(p, item->text);
         if (rc == 0)
             return;
         (void)err_set(&o->err, rc, "the node is too busy to verify this document, or is stopping");
@@ -190,7 +201,7 @@ static void on_sorted(struct worker_job *job, bool cancelled)
     offer_next(p);
 }
 
-int publish_start(struct session_host *host, const struct msg_publish *m, const char *source, caller_reply reply,
+int publish_start(struct session_host *host, const struct msg_publish *m, const struct caller *who, caller_reply reply,
                   void *arg)
 {
     struct publication *p = malloc(sizeof(*p));
@@ -199,7 +210,8 @@ int publish_start(struct session_host *host, const struct msg_publish *m, const 
     *p = (struct publication){.job = {.run = sort_notes, .done = on_sorted},
                               .host = host,
                               .message = m,
-                              .source = source,
+                              .source = who->address_text,
+.are_replicas = (who->rights & CALLER_LOCAL) != 0,
                               .outcomes = calloc(m->notes.count + 1, sizeof(*p->outcomes)),
                               .posted = calloc(m->notes.count + 1, sizeof(*p->posted)),
                               .reply = reply,

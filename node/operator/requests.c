@@ -145,7 +145,7 @@ static int on_get_documents(const struct call *c)
 
 static int on_publish(const struct call *c)
 {
-    return publish_start(c->context->host, &c->m->publish, c->who->address_text, c->reply, c->arg);
+    return publish_start(c->context->host, &c->m->publish, c->who, c->reply, c->arg);
 }
 
 static int on_repair(const struct call *c)
