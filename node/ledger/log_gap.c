@@ -29,8 +29,12 @@ static int put_gap(struct store *s, struct store_txn *t, uint64_t index, uint64_
     memset(tree.range.hash, PLACEHOLDER, tree.range.count * sizeof(tree.range.hash[0]));
     merkle_range_root(&tree.range, root);
     TRY(put_placeholders(t, &tree.range, err));
-    const struct msg_entry entry = {
-        .type = ENTRY_PRUNE, .index = index, .time_ms = time_ms, .root = BYTES_OF(root), .size = index, .minimum = index};
+    const struct msg_entry entry = {.type = ENTRY_PRUNE,
+                                    .index = index,
+                                    .time_ms = time_ms,
+                                    .root = BYTES_OF(root),
+                                    .size = index,
+                                    .minimum = index};
     buf_init(&bytes, ENTRY_MAX);
     int rc = entry_make(&entry, &bytes, err);
     if (rc == 0)

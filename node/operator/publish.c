@@ -211,7 +211,7 @@ int publish_start(struct session_host *host, const struct msg_publish *m, const 
                               .host = host,
                               .message = m,
                               .source = who->address_text,
-.are_replicas = (who->rights & CALLER_LOCAL) != 0,
+                              .are_replicas = (who->rights & CALLER_LOCAL) != 0,
                               .outcomes = calloc(m->notes.count + 1, sizeof(*p->outcomes)),
                               .posted = calloc(m->notes.count + 1, sizeof(*p->posted)),
                               .reply = reply,

@@ -79,9 +79,8 @@ uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_seg
 {
     struct gossip_author a;
     bool follows_restore = s->from == restore_floor_log_index(restore_floor_of(m->roster->version));
-    if (s->range.count == 0 ||
-        !(follows_restore ||
-          retention_allows_snapshot(m->roster->roster.retention_days, s, clock_now_ms(&m->node->clock))))
+    if (s->range.count == 0 || !(follows_restore || retention_allows_snapshot(m->roster->roster.retention_days, s,
+                                                                              clock_now_ms(&m->node->clock))))
         return s->from;
     gossip_author(m->gossip, author, &a);
     return a.held.size == 0 ? 0 : s->from;

@@ -102,7 +102,8 @@ static int open_remote(struct saving *s, struct err *err)
 {
     const struct path config = path_in(s->host->etc.text, "operator.yaml");
     if (s->remote == NULL && s->remote_error.code == 0 &&
-        remote_open(&(struct remote_source){.config = config.text, .is_quiet = true}, &s->remote, &s->remote_error) == 0)
+        remote_open(&(struct remote_source){.config = config.text, .is_quiet = true}, &s->remote, &s->remote_error) ==
+            0)
         (void)!remote_sync(s->remote, NULL); /* any node that answers will do */
     return s->remote != NULL ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", s->remote_error.text);
 }
@@ -225,7 +226,8 @@ static int save_store(struct saving *s, const char *config, struct err *err)
     if (path_exists(h->state.text, "store/data.mdb"))
         TRY(user_run_reading(&h->node_user, &c, save_rows, s, err));
     if (s->status_ms == 0 || (s->is_catching_up && s->level >= LEVEL_ONLINE))
-        (void)err_set(&s->result->incomplete, ERR_UNAVAILABLE, "%s has not yet caught up with the other nodes", h->name);
+        (void)err_set(&s->result->incomplete, ERR_UNAVAILABLE, "%s has not yet caught up with the other nodes",
+                      h->name);
     return buf_ok(&s->current) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
