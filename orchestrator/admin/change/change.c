@@ -6,6 +6,7 @@
 #include "common/documents/write.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/base/words.h"
+#include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -361,6 +362,8 @@ static int read_all(struct change *c, struct cursor *in, struct err *err)
             return err_wrap(err, rc, "step %zu", c->step_count);
     }
     TRY(read_attestations(c, in, err));
+    if (c->base_status->status.level >= LEVEL_CLOSES)
+        (void)change_lines_block(in, "may-close", &c->may_close);
     if (c->step_count == 0 || !change_lines_text(in, "end", end, sizeof(end)) || strcmp(end, "change") != 0)
         return err_set(err, ERR_FORMAT, "the change is truncated or was edited");
     return 0;

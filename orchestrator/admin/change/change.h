@@ -3,11 +3,17 @@
  *   enfilade: change/v1
  *   network: example.net
  *   created: 2026-11-24T19:00:00Z
- *   base: LENGTH             a signed note follows: the chain of roots, then the newest roster, inventory, policies and
- * status base-part: LENGTH        an index or part of that inventory which the change replaces step: 1 document: LENGTH
- * the unsigned text of a next root, roster, inventory or policy, in this order part: LENGTH             an index or
- * part that this step's inventory adds revoke-node: NAME        also revoke-device, halt-policy, lift-halt and
- * lift-revocation step: 2 … key-attestation: LENGTH  one for each node that gets a new one end: change
+ *   base: LENGTH             a signed note: the roots, then the newest roster, inventory, policies and status
+ *   base-part: LENGTH        an index or part of that inventory which the change replaces
+ *   step: 1
+ *   document: LENGTH         the unsigned text of a next root, roster, inventory or policy, in this order
+ *   part: LENGTH             an index or part that this step's inventory adds
+ *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt and lift-revocation
+ *   step: 2
+ *   …
+ *   key-attestation: LENGTH  one for each node that gets a new one
+ *   may-close: LENGTH        from level 4 on: the versions of secrets that it may close (change_guard.h)
+ *   end: change
  *
  * A change carries the documents that it starts from, so a holder can compare both states without a network. Anybody
  * can write a change, and it proves nothing until change_signatures.h finds it complete and change_progress.h finds
@@ -83,6 +89,7 @@ struct change { /* immutable; it owns everything that it points to */
     size_t document_count;
     struct bytes *attestations; /* not verified */
     size_t attestation_count;
+    struct bytes may_close; /* see change_guard.h */
     struct arena memory;
 };
 
