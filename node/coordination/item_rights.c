@@ -1,4 +1,4 @@
-/* item_rights: the rules for the topics change/, withdraw/ and request/. */
+/* item_rights: the rules for the topics change/, record/, withdraw/ and request/. */
 #include "node/coordination/item_rights.h"
 #include "common/documents/withdrawal_request.h"
 #include "common/net/limits.h"
@@ -8,11 +8,12 @@
 #define MIB (1024 * KIB)
 #define DAY_MS (24ull * 3600 * 1000)
 #define REQUEST_PREFIX "request/"
+#define RESULT_SUFFIX "/result"
 
 /* clang-format off */
 static const struct item_quota quotas[ITEM_POOL_COUNT] = {
     [ITEM_POOL_ANONYMOUS] = {{128,  1 * MIB,   0},    {2048, 16 * MIB,  0},     64 * KIB, 7 * DAY_MS},
-    [ITEM_POOL_COPIES]    = {{2048, 64 * MIB,  4096}, {2048, 64 * MIB,  4096},  3 * MIB,  90 * DAY_MS},
+    [ITEM_POOL_COPIES]    = {{256,  8 * MIB,   512},  {2048, 64 * MIB,  4096},  3 * MIB,  90 * DAY_MS},
     [ITEM_POOL_OWNERS]    = {{128,  8 * MIB,   256},  {2048, 64 * MIB,  4096},  3 * MIB,  90 * DAY_MS},
     [ITEM_POOL_ROLES]     = {{1024, 32 * MIB,  2048}, {4096, 128 * MIB, 8192},  3 * MIB,  90 * DAY_MS},
     [ITEM_POOL_STATUS]    = {{2048, 64 * MIB,  4096}, {4096, 128 * MIB, 8192},  3 * MIB,  90 * DAY_MS},
@@ -32,6 +33,11 @@ static bool has_right(const struct caller *who, unsigned rights)
 static bool starts_with(struct bytes text, struct bytes prefix)
 {
     return text.len >= prefix.len && bytes_equal(BYTES(text.p, prefix.len), prefix);
+}
+
+static bool ends_with(struct bytes text, struct bytes suffix)
+{
+    return text.len >= suffix.len && bytes_equal(BYTES(text.p + text.len - suffix.len, suffix.len), suffix);
 }
 
 static bool is_topic(struct bytes topic)
@@ -79,14 +85,18 @@ static bool is_own_withdrawal(const struct caller *who, struct bytes topic)
     return has_right(who, LOGIN_OWNER) && bytes_is(topic, own);
 }
 
-int item_rights_check_put(const struct caller *who, struct bytes topic)
+int item_rights_check_put(const struct caller *who, enum item_pool pool, struct bytes topic)
 {
     if (!is_topic(topic))
         return ERR_FORMAT;
     if (starts_with(topic, bytes_str(REQUEST_PREFIX)))
         return 0;
+    if (starts_with(topic, bytes_str("change/")) && ends_with(topic, bytes_str(RESULT_SUFFIX)))
+        return pool >= ITEM_POOL_ROLES ? 0 : ERR_IDENTITY;
     if (starts_with(topic, bytes_str("change/")))
         return has_right(who, LOGIN_PUBLISH | LOGIN_INVITED) ? 0 : ERR_IDENTITY;
+    if (starts_with(topic, bytes_str("record/")))
+        return has_right(who, LOGIN_PUBLISH) ? 0 : ERR_IDENTITY;
     if (starts_with(topic, bytes_str(WITHDRAWAL_TOPIC_PREFIX)))
         return has_right(who, LOGIN_STATUS) || is_own_withdrawal(who, topic) ? 0 : ERR_IDENTITY;
     return ERR_FORMAT;

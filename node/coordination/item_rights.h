@@ -12,7 +12,7 @@
  * order of increasing trust. */
 enum item_pool {
     ITEM_POOL_ANONYMOUS,
-    ITEM_POOL_COPIES, /* other people's items, which a signer service has sent to a node that lacked them */
+    ITEM_POOL_COPIES, /* other people's items, which a signer service has sent; they count for each author */
     ITEM_POOL_OWNERS,
     ITEM_POOL_ROLES,
     ITEM_POOL_STATUS,
@@ -36,8 +36,8 @@ const struct item_quota *item_rights_quota(enum item_pool pool);
 /* Returns true if the caller has no quota of its own, and uses that of the item which names it as a reader. */
 bool item_rights_is_guest(const struct caller *who);
 struct item_account item_rights_account(const struct caller *who);
-/* Errors: ERR_FORMAT (not a known kind of topic), ERR_IDENTITY. */
-MUST_CHECK int item_rights_check_put(const struct caller *who, struct bytes topic);
+/* `pool` is the caller's, or that of a guest's host. Errors: ERR_FORMAT (not a known kind of topic), ERR_IDENTITY. */
+MUST_CHECK int item_rights_check_put(const struct caller *who, enum item_pool pool, struct bytes topic);
 /* A caller without a right to read sees only the topics of the one request that `prefix` names in full. */
 MUST_CHECK int item_rights_check_list(const struct caller *who, struct bytes prefix); /* ERR_IDENTITY */
 bool item_rights_shows(const struct caller *who, struct bytes prefix, struct bytes topic);

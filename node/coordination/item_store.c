@@ -82,12 +82,18 @@ struct host_search {
     struct item_account account; /* anonymous until a host is found */
 };
 
+/* The guests that a copy names use its author's quota, and not the signer's. */
 static bool find_host(void *arg, const struct row *r)
 {
     struct host_search *s = arg;
+    struct item_account host = r->account;
+    if (host.pool == ITEM_POOL_COPIES) {
+        host.pool = ITEM_POOL_OWNERS;
+        memcpy(host.id, r->author.p, KEY_LEN);
+    }
     for (size_t at = 0; at < r->readers.len; at += KEY_LEN)
-        if (memcmp(r->readers.p + at, s->reader, KEY_LEN) == 0 && r->account.pool > s->account.pool)
-            s->account = r->account;
+        if (memcmp(r->readers.p + at, s->reader, KEY_LEN) == 0 && host.pool > s->account.pool)
+            s->account = host;
     return true;
 }
 
@@ -104,6 +110,13 @@ static int find_account(struct store_txn *t, const struct caller *who, struct it
 static bool is_same_account(const struct item_account *a, const struct item_account *b)
 {
     return a->pool == b->pool && memcmp(a->id, b->id, KEY_LEN) == 0;
+}
+
+static bool shares_quota(const struct row *a, const struct row *b)
+{
+    if (a->account.pool == ITEM_POOL_COPIES && b->account.pool == ITEM_POOL_COPIES)
+        return bytes_equal(a->author, b->author);
+    return is_same_account(&a->account, &b->account);
 }
 
 struct tally {
@@ -125,7 +138,7 @@ static bool tally_row(void *arg, const struct row *r)
         return true; /* it is about to be replaced */
     if (r->account.pool == y->added->account.pool)
         add_usage(&y->pool, r);
-    if (is_same_account(&r->account, &y->added->account))
+    if (shares_quota(r, y->added))
         add_usage(&y->account, r);
     return true;
 }
@@ -167,15 +180,23 @@ static int write_row(struct store_txn *t, const struct row *r, struct err *err)
     return rc;
 }
 
-/* Only its author, or a sender from a more trusted pool, can change the readers and the expiry of a stored item. */
+/* Whoever replaces an item decides its readers and its expiry, and can then delete it. So an owner may replace only its
+ * own items, and the copies of those. */
+static bool may_replace(const struct row *old, const struct row *r)
+{
+    const bool has_same_author = bytes_equal(old->author, r->author);
+    if (r->account.pool > old->account.pool)
+        return has_same_author || r->account.pool >= ITEM_POOL_ROLES;
+    return has_same_author && is_same_account(&old->account, &r->account);
+}
+
 static int put_row(struct store_txn *t, const struct row *r, struct err *err)
 {
     struct row old;
     int rc = find_row(t, r->key, &old);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
-    if (rc == 0 && r->account.pool <= old.account.pool &&
-        !(is_same_account(&old.account, &r->account) && bytes_equal(old.author, r->author)))
+    if (rc == 0 && !may_replace(&old, r))
         return 0;
     TRY(check_quota(t, r, err));
     return write_row(t, r, err);
@@ -205,12 +226,12 @@ int item_store_put(struct store_txn *t, const struct caller *who, const struct m
 {
     uint8_t hash[HASH_LEN], key[ROW_KEY_MAX];
     struct row r = {.author = author_of(who, item), .body = item->body, .expires_ms = item->expires_ms};
-    int rc = item_rights_check_put(who, item->topic);
+    TRY(find_account(t, who, &r.account));
+    int rc = item_rights_check_put(who, r.account.pool, item->topic);
     if (rc != 0)
         return err_set(err, rc, rc == ERR_FORMAT ? "the topic is not valid" : "this sender may not write that topic");
     if (r.expires_ms != 0 && r.expires_ms <= now_ms)
         return err_set(err, ERR_EXPIRED, "the item has already expired; check the clocks");
-    TRY(find_account(t, who, &r.account));
     if (who->has_key && !bytes_equal(r.author, BYTES_OF(who->key)))
         r.account.pool = ITEM_POOL_COPIES;
     uint64_t latest_ms = now_ms + item_rights_quota(r.account.pool)->lifetime_ms;
