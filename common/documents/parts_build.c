@@ -45,10 +45,20 @@ static void drop_duplicates(struct builder *c)
     c->count = kept;
 }
 
-/* The number of parts is a power of two, so all parts change only when the list has doubled. */
+static bool has_overfull_part(const struct builder *c)
+{
+    uint32_t counts[PARTS_MAX] = {0};
+    for (size_t i = 0; i < c->count; i++)
+        if (++counts[part_number(c->at[i].shard_key, c->of)] > PART_ROWS_MAX)
+            return true;
+    return false;
+}
+
+/* The number of parts is a power of two, so all parts change only when the list has doubled, or when ids that were
+ * chosen to collide have filled one of them. */
 static void assign_parts(struct builder *c)
 {
-    for (c->of = 1; c->of < PARTS_MAX && c->count > (size_t)c->of * PART_ROWS_MEAN;)
+    for (c->of = 1; c->of < PARTS_MAX && (c->count > (size_t)c->of * PART_ROWS_MEAN || has_overfull_part(c));)
         c->of *= 2;
     for (size_t i = 0; i < c->count; i++)
         c->at[i].number = part_number(c->at[i].shard_key, c->of);

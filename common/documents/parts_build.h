@@ -8,6 +8,7 @@
 /* The target size of a part. A workload fetches the index and one part, and these are about equally large at 50,000
  * rows. */
 #define PART_ROWS_MEAN 256u
+#define PART_NUMBER_MAX UINT64_C(999999999999999999) /* in a row, which allows 18 digits */
 
 /* `rows` are consecutive packed rows (part_row_pack). If two have the same identifying columns, the later one wins. The
  * same rows always give the same parts, whatever their order. *ret is complete, or NULL if there are no rows. Errors:

@@ -1,4 +1,5 @@
-/* next_revocations: puts the first NEXT_LISTED_MAX entries into the text, and later ones into parts. */
+/* next_revocations: puts the first NEXT_LISTED_MAX entries into the text, and later ones into parts. An entry
+ * that no part can hold goes into the text too. */
 #include "orchestrator/admin/document/next_revocations.h"
 #include "common/documents/parts_build.h"
 #include "orchestrator/admin/document/next_inventory.h"
@@ -18,6 +19,11 @@ static size_t count_listed(const struct status *s)
 
 static int too_many(const struct next_revocations *r, const char *what)
 {
+    if (r->next->level >= LEVEL_PARTS)
+        return err_set(
+            r->err, ERR_FULL,
+            "the text of the status has %d %s: `enfilade document status --compact` removes obsolete entries",
+            STATUS_LISTED_MAX, what);
     return err_set(r->err, ERR_FULL,
                    "the status is full: more than %d %s need a network of level %u. Upgrade every node, then give "
                    "--level %u",
@@ -40,6 +46,39 @@ static int list_withdrawal(struct next_revocations *r, const struct withdrawal *
         return too_many(r, "withdrawals");
     r->next->withdrawals[r->next->withdrawal_count++] = *w;
     return 0;
+}
+
+/* ---- room in the parts */
+
+static int count_row(void *arg, const struct part_row *row)
+{
+    struct next_revocations *r = arg;
+    r->row_counts[part_number(part_row_shard_key(PART_REVOKED, row), PARTS_MAX)]++;
+    return 0;
+}
+
+/* Counts a new row, unless its part would be too long even among PARTS_MAX parts. If parts of the last status are
+ * missing, next_revocations_parts reports that. */
+static bool take_room(struct next_revocations *r, uint16_t shard_key)
+{
+    if (!r->has_counted && r->last != NULL)
+        (void)!parts_each(r->last->parts, NULL, count_row, r, NULL);
+    r->has_counted = true;
+    uint32_t *count = &r->row_counts[part_number(shard_key, PARTS_MAX)];
+    if (*count >= PART_ROWS_MAX)
+        return false;
+    ++*count;
+    return true;
+}
+
+static bool take_room_for_device(struct next_revocations *r, const char *id)
+{
+    return take_room(r, part_shard_key(PART_REVOKED, bytes_str(id)));
+}
+
+static bool take_room_for_withdrawal(struct next_revocations *r, const struct withdrawal *w)
+{
+    return w->least_generation <= PART_NUMBER_MAX && take_room(r, revoked_envelope_shard_key(w->envelope));
 }
 
 /* ---- existing entries */
@@ -67,7 +106,7 @@ static int keep_withdrawal(void *arg, const struct withdrawal *w)
     struct next_revocations *r = arg;
     struct withdrawal highest = *w; /* it may also have been added to the text by hand */
     TRY(revoked_least_generation(r->last, w->owner, w->envelope, &highest.least_generation, r->err));
-    if (!drops_withdrawal(r, &highest))
+    if (!drops_withdrawal(r, &highest) && highest.least_generation <= PART_NUMBER_MAX) /* else it is in the text */
         revoked_pack_withdrawal(&highest, &r->kept);
     return 0;
 }
@@ -85,12 +124,19 @@ int next_revocations_init(struct next_revocations *r, const struct document *las
     bool moves = r->drops->moves && next->level >= LEVEL_PARTS && count_listed(s) > NEXT_LISTED_MAX;
     for (size_t i = 0; i < s->revocation_count; i++) {
         const char *id = s->revocations[i].id;
-        if (s->revocations[i].kind == REVOKED_DEVICE)
-            TRY(moves ? keep_device(r, id) : drops_device(r, id) ? 0 : list_device(r, id));
+        if (s->revocations[i].kind != REVOKED_DEVICE)
+            continue;
+        if (moves && take_room_for_device(r, id))
+            TRY(keep_device(r, id));
+        else if (!drops_device(r, id))
+            TRY(list_device(r, id));
     }
     for (size_t i = 0; i < s->withdrawal_count; i++) {
         const struct withdrawal *w = &s->withdrawals[i];
-        TRY(moves ? keep_withdrawal(r, w) : drops_withdrawal(r, w) ? 0 : list_withdrawal(r, w));
+        if (moves && take_room_for_withdrawal(r, w))
+            TRY(keep_withdrawal(r, w));
+        else if (!drops_withdrawal(r, w))
+            TRY(list_withdrawal(r, w));
     }
     return 0;
 }
@@ -109,7 +155,7 @@ int next_revocations_device(struct next_revocations *r, const char *id)
     int rc = r->drops->device != NULL ? 0 : revoked_check_device(r->last, bytes_str(id), NULL);
     if (rc == ERR_REVOKED || status_revokes(&listed, REVOKED_DEVICE, bytes_str(id)))
         return 0;
-    if (fits_in_text(r))
+    if (fits_in_text(r) || !take_room_for_device(r, id))
         return list_device(r, id);
     revoked_pack_device(id, &r->added);
     return 0;
@@ -130,7 +176,8 @@ int next_revocations_withdraw(struct next_revocations *r, const struct withdrawa
             return 0;
         }
     }
-    if (least == 0 && fits_in_text(r))
+    bool is_new = least == 0;
+    if (w->least_generation > PART_NUMBER_MAX || (is_new && (fits_in_text(r) || !take_room_for_withdrawal(r, w))))
         return list_withdrawal(r, w);
     revoked_pack_withdrawal(w, &r->added);
     return 0;

@@ -18,8 +18,10 @@ struct next_revocations {
     struct status *next;
     const struct revoked_drops *drops;
     bool has_changed_parts;
-    struct buf kept, added; /* rows */
-    struct err *err;        /* receives the errors of all calls */
+    bool has_counted;
+    uint32_t row_counts[PARTS_MAX]; /* of each part, if the list had as many parts as possible */
+    struct buf kept, added;         /* rows */
+    struct err *err;                /* receives the errors of all calls */
 };
 
 /* Copies the devices and withdrawals in last's text to `next`, which must have its level set and space for

@@ -3,6 +3,27 @@
 #include "common/documents/revoked.h"
 #include <string.h>
 
+struct owner_search {
+    const uint8_t *key;
+    bool is_found;
+};
+
+static void search_owner(void *arg, struct document *d)
+{
+    struct owner_search *s = arg;
+    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
+        s->is_found |= memcmp(d->root.owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0;
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
+        s->is_found |= memcmp(d->policy.owners[i].public, s->key, ED25519_PUBLIC_LEN) == 0;
+}
+
+bool signer_quota_is_owner(const struct shelf *s, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    struct owner_search search = {key, false};
+    shelf_each(s, search_owner, &search);
+    return search.is_found;
+}
+
 /* An owner without an entry takes over the one that has been unused for longest. */
 static struct owner_pace *find_pace(struct signer_quota *q, const uint8_t owner[ED25519_PUBLIC_LEN])
 {
@@ -50,5 +71,22 @@ int signer_quota_free_rows(const struct document *status, const uint8_t owner[ED
     if (status != NULL)
         TRY(revoked_each_in_parts(status, NULL, &(struct revoked_visits){.withdrawal = count_row, .arg = &f}, err));
     *ret = f.own < f.all ? f.own : f.all;
+    return 0;
+}
+
+int signer_quota_count_neighbours(const struct document *status, const struct withdrawal *w, size_t *ret,
+                                  struct err *err)
+{
+    const uint16_t shard_key = revoked_envelope_shard_key(w->envelope);
+    *ret = 0;
+    if (status == NULL || status->parts == NULL)
+        return 0;
+    TRY(parts_load_shard(status->parts, shard_key, err));
+    const struct part *part = status->parts->at[part_number(shard_key, status->parts->count)];
+    for (size_t i = 0; i < part->count; i++) {
+        const struct part_row *row = part_row(part, i);
+        *ret += bytes_equal(part_row_value(row, REVOKED_OWNER), BYTES_OF(w->owner)) &&
+                part_number(part_row_shard_key(PART_REVOKED, row), PARTS_MAX) == part_number(shard_key, PARTS_MAX);
+    }
     return 0;
 }

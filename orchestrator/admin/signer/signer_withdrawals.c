@@ -2,16 +2,19 @@
 #include "orchestrator/admin/signer/signer_withdrawals.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
 #include "common/documents/withdrawal_request.h"
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/document/status_publish.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include <inttypes.h>
 #include <string.h>
 
-#define BATCH_MAX 64u /* requests in one poll; each costs a round trip or two */
+#define BATCH_MAX 128u      /* requests in one poll; each costs a round trip or two */
+#define OWNER_BATCH_MAX 64u /* of those, from one owner */
+#define OWNER_TOPIC_LEN (sizeof(WITHDRAWAL_TOPIC_PREFIX) - 1 + (size_t)2 * ED25519_PUBLIC_LEN)
+#define TEXT_ROWS_MAX 256u
 #define REFUSAL_MS (10u * 60u * 1000u)
 
 struct batch {
@@ -19,7 +22,7 @@ struct batch {
     struct signer_withdrawals *state;
     struct withdrawal rows[BATCH_MAX];
     size_t row_count;
-    const struct remote_item *accepted[BATCH_MAX];
+    const struct remote_item *accepted[BATCH_MAX], *handled[BATCH_MAX];
     size_t accepted_count, handled_count;
     bool has_more;
 
@@ -34,44 +37,37 @@ static bool is_same_key(const uint8_t *a, const uint8_t *b)
 
 /* ---- who may withdraw what */
 
-struct owner_search {
-    const uint8_t *key;
-    bool is_found;
-};
-
-static void search_owner(void *arg, struct document *d)
+/* Reads only the first page of each list, because a secret can have very many versions. */
+static int is_stored(struct remote *r, const struct withdrawal *w, bool *ret, struct err *err)
 {
-    struct owner_search *s = arg;
-    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
-        s->is_found |= is_same_key(d->root.owners[i].key.public, s->key);
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
-        s->is_found |= is_same_key(d->policy.owners[i].public, s->key);
+    const struct message question = {.type = MESSAGE_SECRETS_GET,
+                                     .secrets_get = {.owner = BYTES_OF(w->owner), .id = BYTES_OF(w->envelope)}};
+    if (remote_ask_all(r, &question, MESSAGE_SECRETS, REMOTE_WAIT_MAJORITY) < r->majority)
+        return remote_explain(r, "no majority of the nodes sent its list of secrets", err);
+    *ret = false;
+    for (size_t i = 0; i < r->count; i++)
+        *ret = *ret || (r->nodes[i]->answer != NULL && r->nodes[i]->answer->secrets.versions.count > 0);
+    return 0;
 }
 
-/* A node could invent a key, a request and an envelope, but not an owner. */
-static bool is_owner(const struct shelf *s, const uint8_t key[ED25519_PUBLIC_LEN])
-{
-    struct owner_search search = {key, false};
-    shelf_each(s, search_owner, &search);
-    return search.is_found;
-}
-
-/* For a secret that the status does not list yet. *ret_refusal is NULL if it may be added. */
+/* For a secret that the status does not list yet. Sets *ret_refusal unless it may be added. */
 static int check_new_row(struct batch *b, const struct withdrawal *w, const char **ret_refusal, struct err *err)
 {
-    struct remote_envelopes stored;
-    int rc = remote_envelopes_list(b->remote, w->owner, w->envelope, &stored, err);
-    bool exists = stored.count > 0;
-    remote_envelopes_done(&stored);
-    TRY(rc);
+    bool exists = false;
+    size_t neighbour_count = 0;
+    TRY(is_stored(b->remote, w, &exists, err));
+    const struct document *status = shelf_last_status(b->remote->shelf);
     if (!is_same_key(b->counted_owner, w->owner))
-        TRY(signer_quota_free_rows(shelf_last_status(b->remote->shelf), w->owner, &b->free_rows, err));
+        TRY(signer_quota_free_rows(status, w->owner, &b->free_rows, err));
     memcpy(b->counted_owner, w->owner, ED25519_PUBLIC_LEN);
-    *ret_refusal = NULL;
+    TRY(signer_quota_count_neighbours(status, w, &neighbour_count, err));
     if (!exists)
         *ret_refusal = "the nodes have no version of this secret";
     else if (b->free_rows <= b->row_count)
         *ret_refusal = "the status lists too many withdrawn secrets; ask the operators to compact it";
+    else if (neighbour_count >= SIGNER_OWNER_NEIGHBOURS_MAX)
+        *ret_refusal =
+            "too many of your withdrawn secrets are in one part of the status; ask the operators to compact it";
     return 0;
 }
 
@@ -123,12 +119,19 @@ static void accept_request(struct batch *b, const struct remote_item *item, cons
     b->accepted[b->accepted_count++] = item;
 }
 
+/* A node could invent a key, a request and an envelope, but not an owner. */
 static int open_request(const struct remote *r, const struct remote_item *item, struct withdrawal *ret)
 {
     char topic[WITHDRAWAL_TOPIC_SIZE];
     TRY(withdrawal_request_open(r->network, item->body, ret, NULL));
     withdrawal_request_topic(ret, topic);
-    return strcmp(topic, item->topic) == 0 && is_owner(r->shelf, ret->owner) ? 0 : ERR_SIGNATURE;
+    return strcmp(topic, item->topic) == 0 && signer_quota_is_owner(r->shelf, ret->owner) ? 0 : ERR_SIGNATURE;
+}
+
+/* A number that is too long for a part goes into the text, which every workload must fetch. */
+static bool is_text_long(const struct document *status)
+{
+    return status != NULL && status->status.withdrawal_count >= TEXT_ROWS_MAX;
 }
 
 static int handle_request(struct batch *b, const struct remote_item *item, struct err *err)
@@ -146,7 +149,9 @@ static int handle_request(struct batch *b, const struct remote_item *item, struc
         delete_request(b, item);
         return 0;
     }
-    if (least == 0)
+    if (w.least_generation > PART_NUMBER_MAX && is_text_long(shelf_last_status(b->remote->shelf)))
+        refusal = "the status has no room for more version numbers of 19 digits; ask the operators to compact it";
+    else if (least == 0)
         TRY(check_new_row(b, &w, &refusal, err));
     if (refusal != NULL)
         refuse(b, item, &w, refusal);
@@ -163,6 +168,15 @@ static bool is_refusal(const char *topic)
     return last != NULL && strcmp(last, WITHDRAWAL_TOPIC_REFUSED) == 0;
 }
 
+/* Nodes let an owner write only the topics that begin with its key. */
+static bool has_room(const struct batch *b, const struct remote_item *item)
+{
+    size_t own_count = 0;
+    for (size_t i = 0; i < b->handled_count; i++)
+        own_count += strncmp(b->handled[i]->topic, item->topic, OWNER_TOPIC_LEN) == 0;
+    return b->handled_count < BATCH_MAX && own_count < OWNER_BATCH_MAX;
+}
+
 /* Handles either the items that several nodes hold, or the others. */
 static int handle_requests(struct batch *b, const struct remote_items *items, bool shared, struct err *err)
 {
@@ -170,11 +184,11 @@ static int handle_requests(struct batch *b, const struct remote_items *items, bo
         const struct remote_item *item = &items->at[(b->state->start + i) % items->count];
         if (is_refusal(item->topic) || (item->holder_count > 1) != shared)
             continue;
-        if (b->handled_count == BATCH_MAX) {
+        if (!has_room(b, item)) {
             b->has_more = true;
-            return 0;
+            continue;
         }
-        b->handled_count++;
+        b->handled[b->handled_count++] = item;
         TRY(handle_request(b, item, err));
     }
     return 0;
@@ -208,7 +222,7 @@ int signer_withdrawals_poll(struct signer_withdrawals *w, struct remote *r, uint
     if (rc == 0 && b.row_count > 0)
         rc = publish(&b, status_span_ms, err);
     remote_items_done(&items);
-    w->start += BATCH_MAX;
+    w->start += OWNER_BATCH_MAX;
     *ret_has_more = b.has_more;
     return rc;
 }
