@@ -13,6 +13,8 @@
 #define ITEM_LIFETIME_MS (CHANGE_RENEW_AHEAD_MS + 2 * CHANGE_DAY_MS)
 #define RESULT_LIFETIME_MS (10u * 60u * 1000u)
 #define SUMMARY_NAMES_MAX 4u
+/* Changes that only one node lists, from each node. It may have invented them. This is more than an owner may post. */
+#define UNSHARED_MAX 512u
 
 static const char *topic_of(const struct change *c, const char *suffix, char ret[TOPIC_SIZE])
 {
@@ -46,6 +48,24 @@ static void set_result(struct pending_change *p, struct bytes body)
     buf_done(&line);
 }
 
+bool change_pending_is_from_role(const struct document *root, const struct remote_item *item)
+{
+    const struct bytes author = item->stored.author;
+    for (enum role role = 0; author.len == ED25519_PUBLIC_LEN && role < ROLE_COUNT; role++)
+        if (change_keys_include(root->root.role[role].keys, root->root.role[role].count, author.p))
+            return true;
+    return false;
+}
+
+/* A key that gets its role from this change may apply it too. Nodes of release 0.3 take a report from any owner. */
+static bool is_report(const struct change *c, const struct remote_item *item)
+{
+    bool is_from_role = change_pending_is_from_role(c->base_root, item);
+    for (size_t i = 0; i < c->step_count; i++)
+        is_from_role = is_from_role || change_pending_is_from_role(c->steps[i].root, item);
+    return is_from_role;
+}
+
 /* The items of a change follow it, because the list is sorted by topic. Returns true if it is cancelled. */
 static bool read_attachments(struct pending_change *p, const struct remote_item *item, const struct remote_item *end)
 {
@@ -59,37 +79,12 @@ static bool read_attachments(struct pending_change *p, const struct remote_item 
             (void)!change_signatures_add(&p->signatures, item->body, NULL);
         if (strcmp(suffix, "/cancelled") == 0)
             is_cancelled = is_cancelled || change_signatures_is_cancellation(&p->signatures, item->body);
-        if (strcmp(suffix, "/result") == 0 && item->stored.expires_ms >= newest_ms) {
+        if (strcmp(suffix, "/result") == 0 && is_report(p->change, item) && item->stored.expires_ms >= newest_ms) {
             newest_ms = item->stored.expires_ms;
             set_result(p, item->body);
         }
     }
     return is_cancelled;
-}
-
-static int rank_of(const struct pending_change *p)
-{
-    return p->progress.state == CHANGE_APPLYING || p->progress.state == CHANGE_READY ? 2 : change_pending_is_open(p);
-}
-
-/* When the list is full, a change that is further along replaces another. So a flood hides no change that is ready. */
-static void keep(struct change_pending *list, struct pending_change *p)
-{
-    struct pending_change *least = list->at;
-    if (list->count < CHANGE_PENDING_MAX) {
-        list->at[list->count++] = *p;
-        return;
-    }
-    for (struct pending_change *other = list->at; other != NULL && other < list->at + list->count; other++)
-        if (rank_of(other) < rank_of(least) ||
-            (rank_of(other) == rank_of(least) && other->change->created_ms < least->change->created_ms))
-            least = other;
-    if (rank_of(p) <= rank_of(least)) {
-        pending_done(p);
-        return;
-    }
-    pending_done(least);
-    *least = *p;
 }
 
 static int read_change(struct change_pending *list, const struct remote_item *item, const struct remote_item *end,
@@ -108,7 +103,9 @@ static int read_change(struct change_pending *list, const struct remote_item *it
     p.progress = change_progress_of(&p.signatures, live);
     if (is_cancelled && (p.progress.state == CHANGE_WAITING || p.progress.state == CHANGE_READY))
         p.progress.state = CHANGE_CANCELLED;
-    keep(list, &p);
+    const struct document *root = shelf_find(live, DOCUMENT_ROOT, BYTES_NONE);
+    p.is_from_role = root != NULL && change_pending_is_from_role(root, item);
+    list->at[list->count++] = p;
     return 0;
 }
 
@@ -121,19 +118,42 @@ static int by_age(const void *left, const void *right)
     return memcmp(a->hash, b->hash, HASH_LEN);
 }
 
+/* unshared_counts has one element for each node. */
+static bool is_within_limit(const struct remote *r, const struct remote_item *item, size_t *unshared_counts)
+{
+    for (size_t i = 0; item->holder_count == 1 && i < r->count; i++)
+        if (item->holders[i])
+            return ++unshared_counts[i] <= UNSHARED_MAX;
+    return true;
+}
+
+/* The list has room for every item, so that no change can displace another. The nodes' quotas limit their number. */
+static int read_changes(const struct remote *r, const struct shelf *live, const struct remote_items *items,
+                        struct change_pending *ret)
+{
+    size_t *unshared_counts = calloc(r->count, sizeof(*unshared_counts));
+    ret->at = calloc(items->count + 1, sizeof(*ret->at));
+    int rc = ret->at != NULL && unshared_counts != NULL ? 0 : ERR_NOMEM;
+    for (size_t i = 0; rc == 0 && i < items->count; i++) {
+        const struct remote_item *item = &items->at[i];
+        if (is_named_by_hash(item) && is_within_limit(r, item, unshared_counts) &&
+            read_change(ret, item, items->at + items->count, r, live) == ERR_NOMEM)
+            rc = ERR_NOMEM;
+    }
+    free(unshared_counts);
+    return rc;
+}
+
 int change_pending_read(struct remote *r, const struct shelf *live, struct change_pending *ret, struct err *err)
 {
     struct remote_items items = {.count = 0};
-    *ret = (struct change_pending){.at = calloc(CHANGE_PENDING_MAX, sizeof(*ret->at))};
-    if (ret->at == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
+    *ret = (struct change_pending){.count = 0};
     int rc = remote_items_list(r, PREFIX, true, &items, err);
-    for (size_t i = 0; rc == 0 && i < items.count; i++)
-        if (strncmp(items.at[i].topic, PREFIX, strlen(PREFIX)) == 0 && is_named_by_hash(&items.at[i]) &&
-            read_change(ret, &items.at[i], items.at + items.count, r, live) == ERR_NOMEM)
-            rc = err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0 && read_changes(r, live, &items, ret) != 0)
+        rc = err_set(err, ERR_NOMEM, "out of memory");
     remote_items_done(&items);
-    qsort(ret->at, ret->count, sizeof(*ret->at), by_age);
+    if (ret->count > 0)
+        qsort(ret->at, ret->count, sizeof(*ret->at), by_age);
     return rc;
 }
 

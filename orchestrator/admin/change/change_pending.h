@@ -3,7 +3,7 @@
  *   change/ID              the change
  *   change/ID/signatures   one record of change_signatures.h in each item
  *   change/ID/cancelled    a cancellation, signed by a role holder or by one of the change's signers
- *   change/ID/result       one line of text from whoever could not apply it; it is shown but not trusted
+ *   change/ID/result       one line of text from a role holder who could not apply it; it is shown but not trusted
  *
  * Everything is verified on reading, and items that fail are skipped. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_PENDING_H
@@ -11,15 +11,15 @@
 
 #include "orchestrator/admin/change/change_progress.h"
 
-#define CHANGE_PENDING_MAX 64u
-
 struct remote;
+struct remote_item;
 
 struct pending_change {
     struct change *change;
     struct change_signatures signatures;
     struct change_progress progress;
     char result[ERR_TEXT_MAX]; /* printable ASCII; "" if there is none */
+    bool is_from_role;         /* the nodes say that a role holder has posted it */
 };
 
 struct change_pending {        /* a zeroed one is empty */
@@ -32,6 +32,8 @@ struct change_pending {        /* a zeroed one is empty */
 MUST_CHECK int change_pending_read(struct remote *r, const struct shelf *live, struct change_pending *ret,
                                    struct err *err);
 void change_pending_done(struct change_pending *p);
+/* True if the nodes name a key that has a role in this root as the item's author. One node can falsify that. */
+bool change_pending_is_from_role(const struct document *root, const struct remote_item *item);
 /* True for CHANGE_WAITING, CHANGE_READY and CHANGE_APPLYING. */
 bool change_pending_is_open(const struct pending_change *p);
 /* True if they are different, both are open, and only one of them can be applied. */

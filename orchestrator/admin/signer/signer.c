@@ -63,6 +63,7 @@ struct signer {
     struct signer_lease lease;
     struct signer_withdrawals withdrawals;
     struct signer_changes changes;
+    size_t resend_position;
     struct task_state tasks[TASK_COUNT];
     uint8_t seen[HASH_LEN]; /* a digest of the documents and items at the last poll */
     struct logged state;
@@ -119,7 +120,7 @@ static int resend(struct signer *s, bool *ret_has_more, struct err *err)
     if (!*ret_has_more)
         return 0;
     s->tasks[TASK_RESEND].not_before_ms = clock_system_monotonic_ms() + RESEND_MS;
-    return signer_items_resend(s->remote, err);
+    return signer_items_resend(s->remote, &s->resend_position, err);
 }
 
 static const struct {

@@ -129,14 +129,15 @@ static bool renews_everything(const struct change *c)
     return true;
 }
 
-/* After a cancellation, the holders have a day to sign a conflicting change before the renewal is proposed again. */
+/* After a cancellation, the holders have a day to sign a conflicting change before the renewal is proposed again.
+ * An owner's proposal does not count, because the holders may not want to sign it. */
 static bool is_proposed(const struct change_pending *pending, uint64_t now_ms)
 {
     for (size_t i = 0; i < pending->count; i++) {
         const struct pending_change *p = &pending->at[i];
         uint64_t created_ms = p->change->created_ms;
         bool is_recent = created_ms <= now_ms + CLOCK_SKEW_MS && created_ms + CHANGE_DAY_MS > now_ms;
-        if (renews_everything(p->change) &&
+        if (p->is_from_role && renews_everything(p->change) &&
             (change_pending_is_open(p) || (p->progress.state == CHANGE_CANCELLED && is_recent)))
             return true;
     }

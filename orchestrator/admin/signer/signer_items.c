@@ -2,6 +2,7 @@
 #include "orchestrator/admin/signer/signer_items.h"
 #include "common/base/log.h"
 #include "orchestrator/admin/remote/remote_items.h"
+#include "orchestrator/admin/signer/signer_quota.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,10 +21,33 @@ bool signer_items_differ(const struct remote *r)
     return false;
 }
 
-/* Anonymous items are not copied, because anybody with an invitation could fill the space for copies. */
 static bool is_incomplete(const struct remote *r, const struct remote_items *list, const struct remote_item *item)
 {
-    return item->holder_count >= r->majority && item->holder_count < list->node_count && item->stored.author.len > 0;
+    return item->holder_count >= r->majority && item->holder_count < list->node_count;
+}
+
+static bool has_reader(const struct remote_item *item, struct bytes key)
+{
+    for (size_t i = 0; i < item->stored.readers.count; i++)
+        if (bytes_equal(item->stored.readers.at[i].hash, key))
+            return true;
+    return false;
+}
+
+/* Nodes limit the copies of each author. That means nothing for anonymous senders, or for the keys that an owner has
+ * invited, because there can be any number of them. */
+static bool has_known_author(const struct remote *r, const struct remote_items *list, const struct remote_item *item)
+{
+    const struct document *root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    const struct bytes author = item->stored.author;
+    if (author.len != ED25519_PUBLIC_LEN)
+        return false;
+    if (change_pending_is_from_role(root, item) || signer_quota_is_owner(r->shelf, author.p))
+        return true;
+    for (size_t i = 0; i < list->count; i++)
+        if (has_reader(&list->at[i], author) && change_pending_is_from_role(root, &list->at[i]))
+            return true;
+    return false;
 }
 
 static int send_copy(struct remote *r, const struct remote_items *list, const struct remote_item *item)
@@ -50,18 +74,19 @@ static int resend(struct remote *r, const struct remote_item *wanted, struct err
     return rc;
 }
 
-int signer_items_resend(struct remote *r, struct err *err)
+int signer_items_resend(struct remote *r, size_t *position, struct err *err)
 {
     struct remote_items items;
     size_t count = 0;
     int rc = remote_items_list(r, "", false, &items, err);
     for (size_t i = 0; rc == 0 && i < items.count && count < RESEND_MAX; i++) {
         struct err why = {.code = 0};
-        if (!is_incomplete(r, &items, &items.at[i]))
+        const struct remote_item *item = &items.at[(*position)++ % items.count];
+        if (!is_incomplete(r, &items, item) || !has_known_author(r, &items, item))
             continue;
         count++;
-        if (resend(r, &items.at[i], &why) != 0)
-            log_debug("cannot copy an item under %s: %s", items.at[i].topic, why.text);
+        if (resend(r, item, &why) != 0)
+            log_debug("cannot copy an item under %s: %s", item->topic, why.text);
     }
     remote_items_done(&items);
     return rc;
@@ -100,7 +125,7 @@ int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const stru
             continue;
         if (is_marked(c, change->id))
             TRY(delete_change(r, change->id, err));
-        else if (next.marked_count < CHANGE_PENDING_MAX)
+        else if (next.marked_count < SIGNER_DELETED_CHANGES_MAX)
             memcpy(next.marked[next.marked_count++], change->id, sizeof(change->id));
     }
     *c = next;

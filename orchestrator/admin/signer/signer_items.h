@@ -5,15 +5,17 @@
 #include "orchestrator/admin/change/change_pending.h"
 
 #define SIGNER_CLOSED_CHANGES_KEPT 16u
+#define SIGNER_DELETED_CHANGES_MAX 64u /* in one call */
 
 /* Returns true if the nodes reported different items at the last remote_sync. */
 bool signer_items_differ(const struct remote *r);
 /* Sends the items that a majority holds to the nodes that lack them. An item that only a minority holds may have been
- * deleted, and is left to expire. Errors: those of remote_items_list. */
-MUST_CHECK int signer_items_resend(struct remote *r, struct err *err);
+ * deleted, and is left to expire. A call sends a few, and the next continues at *position, so that items which the
+ * nodes refuse hold up no others. Errors: those of remote_items_list. */
+MUST_CHECK int signer_items_resend(struct remote *r, size_t *position, struct err *err);
 
 struct signer_cleanup { /* zeroed at the start */
-    char marked[CHANGE_PENDING_MAX][CHANGE_ID_LEN + 1];
+    char marked[SIGNER_DELETED_CHANGES_MAX][CHANGE_ID_LEN + 1];
     size_t marked_count;
 };
 /* Deletes the items of closed changes other than the newest. It marks a change in one call and deletes it in the next,
