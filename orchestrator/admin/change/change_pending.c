@@ -91,6 +91,12 @@ static int read_change(struct change_pending *list, const struct remote_item *it
                        const struct remote *r, const struct shelf *live)
 {
     struct pending_change p = {.change = NULL};
+    const struct document *root = shelf_find(live, DOCUMENT_ROOT, BYTES_NONE);
+    if (root != NULL && change_is_superseded(item->body, root->version)) {
+        if (list->superseded_count < CHANGE_SUPERSEDED_MAX)
+            words_copy(list->superseded[list->superseded_count++], CHANGE_ID_LEN + 1, item->topic + strlen(PREFIX));
+        return 0;
+    }
     int rc = change_parse(item->body, item->topic, &p.change, NULL, NULL);
     if (rc == 0)
         rc = strcmp(p.change->network, r->network) == 0 ? change_signatures_init(&p.signatures, p.change, NULL)
@@ -103,7 +109,6 @@ static int read_change(struct change_pending *list, const struct remote_item *it
     p.progress = change_progress_of(&p.signatures, live);
     if (is_cancelled && (p.progress.state == CHANGE_WAITING || p.progress.state == CHANGE_READY))
         p.progress.state = CHANGE_CANCELLED;
-    const struct document *root = shelf_find(live, DOCUMENT_ROOT, BYTES_NONE);
     p.is_from_role = root != NULL && change_pending_is_from_role(root, item);
     list->at[list->count++] = p;
     return 0;

@@ -11,6 +11,8 @@
 
 #include "orchestrator/admin/change/change_progress.h"
 
+#define CHANGE_SUPERSEDED_MAX 8u
+
 struct remote;
 struct remote_item;
 
@@ -25,6 +27,9 @@ struct pending_change {
 struct change_pending {        /* a zeroed one is empty */
     struct pending_change *at; /* oldest first */
     size_t count;
+    /* The ids of some changes that were skipped because of change_is_superseded. */
+    char superseded[CHANGE_SUPERSEDED_MAX][CHANGE_ID_LEN + 1];
+    size_t superseded_count;
 };
 
 /* Reads all changes and compares them with `live`, which the caller has just synchronised. Call change_pending_done

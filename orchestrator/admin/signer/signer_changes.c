@@ -167,6 +167,7 @@ static int propose_renewal(struct remote *r, const struct change_pending *pendin
 static int maintain(struct signer_changes *c, struct remote *r, const struct change_pending *pending, struct err *err)
 {
     TRY(propose_renewal(r, pending, err));
+    TRY(signer_items_delete_superseded(r, pending, err));
     if (clock_system_monotonic_ms() < c->next_cleanup_ms)
         return 0;
     c->next_cleanup_ms = clock_system_monotonic_ms() + CLEANUP_MS;

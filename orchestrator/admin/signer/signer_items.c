@@ -131,3 +131,10 @@ int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const stru
     *c = next;
     return 0;
 }
+
+int signer_items_delete_superseded(struct remote *r, const struct change_pending *pending, struct err *err)
+{
+    for (size_t i = 0; i < pending->superseded_count; i++)
+        TRY(delete_change(r, pending->superseded[i], err));
+    return 0;
+}

@@ -22,5 +22,8 @@ struct signer_cleanup { /* zeroed at the start */
  * because a slow signer on another host may still need to see its claim. Errors: those of the remote library. */
 MUST_CHECK int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const struct change_pending *pending,
                                      struct err *err);
+/* Deletes the items of changes that start from a far older root, for which no claim matters. The errors are the same.
+ */
+MUST_CHECK int signer_items_delete_superseded(struct remote *r, const struct change_pending *pending, struct err *err);
 
 #endif

@@ -40,6 +40,12 @@ class Case(unittest.TestCase):
         cls.addClassCleanup(cls.w.close)
         cls.net.first.start()
 
+    @contextlib.contextmanager
+    def signer_stopped(self):
+        self.net.first.stop()
+        yield
+        self.net.first.start()
+
     def line(self, node, role):
         return self.enterContext(self.net.line(node, role))
 
@@ -57,7 +63,10 @@ class Case(unittest.TestCase):
 
 
 class Items(Case):
-    def tearDown(self):
+    def setUp(self):
+        self.delete_all()
+
+    def delete_all(self):
         for node in self.w.entries:
             line = self.line(node, "status")
             while items := line.get("ItemsGet", {}, "Items")["items"]:
@@ -79,8 +88,16 @@ class Items(Case):
         holder = self.person("inventory")
         listed = [one["id"] for one in json.loads(holder.run("change", "list", "--json").out)["changes"]]
         self.assertIn(wanted.id, listed)
-        self.assertEqual(len(listed), 129)
+        self.assertLessEqual({one.id for one in flood}, set(listed))
         self.assertIn("is applied", holder.run("change", "sign", wanted.id, seconds=180).out)
+
+    def test_a_proposal_does_not_replace_the_yearly_renewal(self):
+        with self.signer_stopped():  # the roster has 30 days left
+            self.delete_all()
+            change = self.net.change([self.net.next_text(kind) for kind in ("root", "roster", "inventory")])
+            self.net.put(f"change/{change.id}", change.text, GREEDY)
+        self.net.first.logs("must run `enfilade change sign")
+        self.assertIn(change.id, self.person("inventory").run("change", "list").out)
 
     def test_only_a_role_holder_reports_on_a_change(self):
         change, guest = self.variants(1)[0].post(), ed25519.Ed25519PrivateKey.generate()
@@ -142,12 +159,6 @@ class Removals(Case):
     def remove(self, role, name):
         self.person(role).run("secret", "rm", name, "--yes", "--timeout", "30s")
         self.assertNotIn(name, self.person(role).run("secret", "list").out)
-
-    @contextlib.contextmanager
-    def signer_stopped(self):
-        self.net.first.stop()
-        yield
-        self.net.first.start()
 
     def publish_rows(self, rows, count):
         """Publishes the status that these withdrawals, (id, owner), would have led to. Its text is full, and it has `count` parts."""
