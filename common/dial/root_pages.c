@@ -1,4 +1,4 @@
-/* root_pages: continues after the version that the last root of a full page claims to have. */
+/* root_pages: continues after the highest version that the roots of a full page claim to have. */
 #include "common/dial/root_pages.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -50,22 +50,32 @@ static bool is_root(struct bytes note)
     return has_prefix(note, "enfilade: root/");
 }
 
-/* Returns the version of the last root of a full page, or 0 if the page is not full. */
-static uint64_t end_of_full_page(const struct msg_documents *answer)
+static uint64_t highest_version(const struct msg_documents *answer)
 {
     struct document_claim claim;
-    struct bytes last = BYTES_NONE;
+    uint64_t highest = 0;
+    for (size_t i = 0; i < answer->notes.count; i++) {
+        const struct bytes note = answer->notes.at[i].text;
+        if (is_root(note) && document_peek(note, &claim, NULL) == 0 && claim.version > highest)
+            highest = claim.version;
+    }
+    return highest;
+}
+
+/* Returns the highest version in a full page, or 0 if the page is not full. */
+static uint64_t end_of_full_page(const struct msg_documents *answer)
+{
     size_t count = 0, bytes = 0;
     for (size_t i = 0; i < answer->notes.count; i++) {
         if (!is_root(answer->notes.at[i].text))
             continue;
-        last = answer->notes.at[i].text;
-        bytes += last.len;
+        bytes += answer->notes.at[i].text.len;
         count++;
     }
-    if ((count < SHELF_ROOTS_TAIL && bytes < ROOT_PAGE_BYTES) || document_peek(last, &claim, NULL) != 0)
-        return 0;
-    return claim.version > SHELF_ROOTS_UNPAGED || bytes >= ROOT_PAGE_BYTES ? claim.version : 0;
+    if (bytes >= ROOT_PAGE_BYTES)
+        return highest_version(answer);
+    const uint64_t end = count >= SHELF_ROOTS_TAIL ? highest_version(answer) : 0;
+    return end > SHELF_ROOTS_UNPAGED ? end : 0;
 }
 
 bool root_pages_is_full(const struct msg_documents *answer)

@@ -1,0 +1,173 @@
+#!/usr/bin/python3
+# many_roots_test: a network goes on after 1,000 roots, and `plan` reads as few of them as before.
+import re
+import resource
+import shutil
+import sys
+import unittest
+
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ed25519
+
+import logins
+from changes import VALUE, Case
+from founded import DOMAIN, Founded
+from root_chain import RootChain, hash_of
+from world import until
+
+RECENT = 8
+
+
+def key_of(w, who):
+    return serialization.load_pem_private_key((w.home(who) / ".config/enfilade/key.pem").read_bytes(), None)
+
+
+def cached_roots(w, who):
+    return len(list((w.home(who) / ".config/enfilade/cache").glob("root-*.note")))
+
+
+def newest(w, node, type_):
+    with logins.Line(w, node) as line:
+        line.log_in(key_of(w, "dave"))
+        return line.get("GetDocuments", {"wants": [{"type": type_}]}, "Documents")["notes"][-1]["text"].decode()
+
+
+def chain_of(w):
+    return RootChain(newest(w, "c1", "root"), [(f"{DOMAIN}/{who}", key_of(w, who)) for who in ("alice", "bob")])
+
+
+def has_root(w, node, version):
+    """Returns whether the node has this root, and a status that names it."""
+    try:
+        return f"type: root\n    version: {version}\n" in newest(w, node, "status") and f"\nversion: {version}\n" in newest(w, node, "root")
+    except (OSError, AssertionError, IndexError):
+        return False
+
+
+def publish(w, chain, after, nodes):
+    """The first node gets the roots, and the others copy them from it. The signer then names the newest."""
+    roster = newest(w, nodes[0], "roster")
+    with logins.Line(w, nodes[0]) as line:
+        line.log_in(key_of(w, "dave"))
+        assert set(line.publish(*chain.after(after), roster)) == {"ok"}
+    until(lambda: w.on("c1", "document", "status", code=None).code == 0 and all(has_root(w, node, chain.version) for node in nodes), 60,
+          "the nodes have the newest root")
+
+
+class ManyRoots(Case):
+    """n4 is stopped while the roots are published. Nobody but the root holders and c1 runs a command before their case."""
+
+    @classmethod
+    def setUpClass(cls):
+        w = cls.w = Founded("many-roots", tpm=False)
+        cls.addClassCleanup(w.close)
+        w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
+        w.connect("rita")
+        cls.chain = chain_of(w)
+        cls.first, cls.first_invitation = cls.chain.version, w.invitation
+        w.node("n4", "stop")
+
+    def invitation(self, version):
+        return self.first_invitation.replace(hash_of(self.chain.notes[self.first]), hash_of(self.chain.notes[version]))
+
+    def knows(self, node, version):
+        with logins.Line(self.w, node) as line:
+            got, answer = line.ask("Introduce", {"root_hash": bytes.fromhex(hash_of(self.chain.notes[version]))})
+            return got == "Documents" and self.chain.notes[version].encode() in [one["text"] for one in answer["notes"]]
+
+    def plan_cost(self, who):
+        """Returns the roots that the command keeps, the roots in its change, and its least CPU time in three runs."""
+        seconds = []
+        for _ in range(3):
+            before = resource.getrusage(resource.RUSAGE_CHILDREN)
+            self.w.on(who, "plan", "--renew", "--out", "change.txt")
+            after = resource.getrusage(resource.RUSAGE_CHILDREN)
+            seconds.append(after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime)
+        in_change = len(re.findall(r"(?m)^base: \d+\nenfilade: root/", (self.w.home(who) / "change.txt").read_text()))
+        return cached_roots(self.w, who), in_change, min(seconds)
+
+    def test_1_plan_reads_a_few_roots(self):
+        w, chain, nodes = self.w, self.chain, ("c1", "n1", "n2", "n3")
+        first = self.plan_cost("alice")
+        chain.renew(500 - chain.version)
+        publish(w, chain, self.first, nodes)
+        renewed = self.plan_cost("alice")
+        self.assertLessEqual(max(renewed[:2]), 2 + RECENT)
+
+        # The roster does not verify under these roots, so whoever stops between two pages cannot ask for the next.
+        chain.set_role("roster", f"{DOMAIN}/nobody", ed25519.Ed25519PrivateKey.generate())
+        chain.rotate(400)
+        chain.set_role("roster", f"{DOMAIN}/dave", key_of(w, "dave"))
+        chain.hand_over(f"{DOMAIN}/rita", key_of(w, "rita"))
+        chain.renew(1000 - chain.version)
+        w.described["roles"]["root"] = {"threshold": 1, "holders": ["rita"]}
+        publish(w, chain, 500, nodes)
+        rotated = self.plan_cost("rita")
+        self.assertLessEqual(max(rotated[:2]), 16)
+        print(f"plan, CPU seconds: {first[2]:.3f} at the start, {renewed[2]:.3f} at 500 roots, {rotated[2]:.3f} at 1,000", file=sys.stderr)
+
+    def test_2_a_node_that_was_away_catches_up_and_a_restart_keeps_all(self):
+        self.w.node("n4", "start")
+        until(lambda: has_root(self.w, "n4", 1000), 60, "n4 has the newest root")
+        for node in ("c1", "n1"):
+            self.w.node(node, "stop")
+            self.w.node(node, "start")
+            self.assertTrue(has_root(self.w, node, 1000))
+            self.assertNotIn("damaged", self.w.log(node))
+        self.assert_opens()
+
+    def test_3_old_invitations_bring_in_a_person_a_workload_and_a_node(self):
+        w = self.w
+        w.invitation = self.invitation(300)  # no shelf has this root any more
+        w.connect("olga")
+        w.on("frank", "connect", w.invitation)  # he has a configuration already
+        w.described["auditors"] = ["olga"]
+        w.enroll("web-2", tpm=False)
+        w.join("n5")
+        w.change("rita", "dave", "erin")
+        self.assertTrue(has_root(w, "n5", 1001))
+        self.assertIn("root-1001-", (w.etc("web-2") / "client.yaml").read_text())
+        w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
+        self.assert_opens()
+
+    def test_4_every_node_recognises_every_old_invitation(self):
+        for node in ("c1", "n2", "n4", "n5"):
+            until(lambda node=node: all(self.knows(node, version) for version in (self.first, 3, 300, 499, 700, 950)), 60, f"{node} has the old roots")
+
+    def test_5_an_invitation_gives_pages_of_roots_and_nothing_else(self):
+        with logins.Line(self.w, "n1") as line:
+            self.assertLessEqual(len(line.get("Introduce", {"root_hash": bytes.fromhex(hash_of(self.chain.notes[3]))}, "Documents")["notes"]), 62)
+            page = line.get("GetDocuments", {"wants": [{"type": "root", "name": "from-501"}]}, "Documents")["notes"]
+            self.assertEqual([one["text"].decode() for one in page], self.chain.after(500)[:256])
+            self.assertEqual(line.ask("GetDocuments", {"wants": [{"type": "root", "name": "from-501"}, {"type": "status"}]})[0], "refused")
+
+    def test_6_a_holder_who_was_away_signs_a_file_offline(self):
+        w = self.w
+        w.on("rita", "plan", "--renew", "--out", "change.txt")
+        shutil.copy(w.home("rita") / "change.txt", w.home("grace"))
+        key = w.home("dave") / ".config/enfilade/key.pem"
+        sign = ("change", "sign", "change.txt", "--yes", "--key", key, "--root-hash")
+        self.assertIn("hash of the current one", w.on("grace", *sign, hash_of(self.chain.notes[300]), code=None).err)
+        w.on("grace", *sign, hash_of(self.chain.notes[1000]))
+
+    def test_7_an_auditor_verifies_rosters_from_before_the_root_that_is_pinned_now(self):
+        w = self.w
+        w.on("rita", "audit", "verify")
+        self.assertIn(f"# first-root-hash: {hash_of(self.chain.notes[self.first])}", (w.home("rita") / ".config/enfilade/client.yaml").read_text())
+        w.on("olga", "audit", "verify")
+
+    def test_8_a_node_is_restored(self):
+        w = self.w
+        backup = w.home("n2-safe") / "backup"
+        w.node("n2", "backup", backup)
+        w.kill("n2")
+        shutil.rmtree(w.etc("n2"))
+        w.describe_node(w.begin("n2", "node", "restore", backup))
+        w.change("dave")
+        self.assertTrue(has_root(w, "n2", 1001))
+        until(lambda: self.knows("n2", 300), 60, "n2 has the old roots")
+        self.assert_opens()
+
+
+if __name__ == "__main__":
+    unittest.main()
