@@ -12,9 +12,12 @@
 /* The limit for policy versions on any shelf, which allows the current and the next version of each policy. */
 #define SHELF_VERSIONS_MAX (2u * SHELF_POLICIES_MAX)
 
+struct shelf_secret;
+
 struct shelf_archive {
     bool (*holds)(void *arg, const struct document *d); /* true if exactly these bytes are stored durably */
-    /* Restores the document with this hash. If hash is NULL, restores each owner's envelope with this name. */
+    /* Restores the document with this hash. If hash is NULL, restores each owner's envelope or record with this name.
+     */
     void (*recall)(void *arg, enum document_type type, struct bytes name, const uint8_t *hash);
     /* Called before a verified envelope is added. It restores the envelope's newest generation and any that it could
      * conflict with. An error refuses the envelope. */
@@ -23,6 +26,13 @@ struct shelf_archive {
      * NULL. */
     struct bytes (*copy)(void *arg, enum document_type type, const uint8_t hash[HASH_LEN], struct arena *memory);
     void *arg;
+    /* The following may be NULL. */
+    /* Called before a verified record is added. An error refuses it. */
+    int (*admit_record)(void *arg, const struct document *record, bool is_replica, struct err *err);
+    /* Adds what is stored of a secret to *secret (shelf_records.h). */
+    int (*read_secret)(void *arg, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                       struct shelf_secret *secret);
+    int (*each_past_roster)(void *arg, bool (*visit)(void *arg, struct bytes note), void *visit_arg);
 };
 
 MUST_CHECK int shelf_set_archive(struct shelf *s, const struct shelf_archive *a); /* call it once; ERR_NOMEM */

@@ -18,7 +18,7 @@ struct shelf {
     name_text network;
     bool pinned, forgoes_inventory, postpones_inventory, skips_certificates;
     uint8_t root_hash[HASH_LEN];
-    struct row roots, policies, envelopes, chains; /* the last root is the current one */
+    struct row roots, policies, envelopes, chains, records; /* the last root is the current one */
     struct document *in_force[IN_FORCE_COUNT];
     struct document *last[IN_FORCE_COUNT];    /* the newest ever accepted; its revocations outlive a change of keys */
     struct document *step[IN_FORCE_COUNT];    /* the newest that the root role also signed; see shelf_step */
@@ -45,6 +45,9 @@ const struct root *shelf_root_of(const struct shelf *s, const struct document *s
 
 /* Only a node's archive admits envelopes, and only its notes were verified when they were stored. */
 bool shelf_has_store(const struct shelf *s);
+
+/* Takes a reference to a verified record. ERR_STALE, ERR_BUSY. */
+MUST_CHECK int shelf_records_add(struct shelf *s, struct document *record, struct err *err);
 
 /* shelf_repair.c keeps the envelopes effective (repair.h). `d` is a verified envelope. Errors: repair_merge's. */
 /* Adds its records to the copy that the shelf holds, and to the held renewals of it. */

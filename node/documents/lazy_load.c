@@ -213,5 +213,7 @@ static int admit(void *arg, const struct document *d, struct err *err)
 
 int lazy_load_attach(struct node *n)
 {
-    return shelf_set_archive(n->shelf, &(struct shelf_archive){is_stored, load_missing, admit, copy_note, n});
+    const struct shelf_archive archive = {
+        .holds = is_stored, .recall = load_missing, .admit = admit, .copy = copy_note, .arg = n};
+    return shelf_set_archive(n->shelf, &archive);
 }
