@@ -74,6 +74,33 @@ static bool is_member_available(const void *arg, const char *name)
            (s->roster == NULL || roster_find(s->roster, bytes_str(name)) != NULL);
 }
 
+struct holders {
+    const struct impact_state *state;
+    const struct envelope *envelope;
+};
+
+/* A node that has lost the seal key of its share is no member any more. */
+static bool can_use_share(const void *arg, const char *name)
+{
+    const struct holders *h = arg;
+    const struct envelope *e = h->envelope;
+    if (!is_member_available(h->state, name))
+        return false;
+    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
+        for (const struct envelope_member *m = s->members; m < s->members + s->count; m++)
+            if (strcmp(m->node, name) == 0 &&
+                (h->state->roster == NULL || repair_is_in_service(m, h->state->roster, h->state->status)))
+                return true;
+    return false;
+}
+
+int impact_bears(const struct impact_state *s, const struct document *envelope)
+{
+    struct tolerance t = {.bears = 0};
+    tolerance_add_envelope(&t, envelope, can_use_share, &(struct holders){s, &envelope->envelope});
+    return t.bears;
+}
+
 /* A rougher answer, for when the roster or the policy is not known. */
 static int estimate(const struct impact_state *s, const struct document *policy, const struct document *envelope,
                     struct err *err)
@@ -83,7 +110,7 @@ static int estimate(const struct impact_state *s, const struct document *policy,
     if (policy != NULL && (owner == NULL || (!policy->policy.owner_signed[owner - policy->policy.owners] &&
                                              memcmp(envelope->envelope.policy_hash, policy->hash, HASH_LEN) != 0)))
         return err_set(err, ERR_POLICY, "its owner did not sign this version of policy %s", policy->name);
-    tolerance_add_envelope(&l, envelope, is_member_available, s);
+    tolerance_add_envelope(&l, envelope, can_use_share, &(struct holders){s, &envelope->envelope});
     return l.bears >= 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", l.why);
 }
 

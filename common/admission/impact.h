@@ -35,6 +35,9 @@ unsigned impact_broken_quorum(const struct impact_state *before, const struct im
 MUST_CHECK int impact_opens(const struct impact_state *s, const struct document *policy,
                             const struct document *envelope, struct err *err);
 
+/* Returns how many more node failures an effective envelope tolerates, or a negative number if members are missing. */
+int impact_bears(const struct impact_state *s, const struct document *envelope);
+
 enum impact_effect {
     IMPACT_NONE,       /* it still opens, or it did not open before */
     IMPACT_UNVERIFIED, /* a member leaves while another share of its stage is unverified, so it may be closed */

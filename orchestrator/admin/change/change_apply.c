@@ -1,6 +1,7 @@
 /* change_apply: checks that a step may be published now, and turns it into a status_request. */
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
+#include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/document/signing.h"
 #include "orchestrator/admin/document/status_publish.h"
@@ -128,7 +129,8 @@ static int publish_step(struct applying *a, uint64_t span_ms, struct buf *signed
                         struct err *err)
 {
     const struct change_step *step = &a->signatures->change->steps[a->step];
-    struct renew_changes changes = {.allows_outage = true, /* the holders have signed it */
+    struct renew_changes changes = {.allows_outage = true, /* change_guard has checked the step */
+                                    .is_roster_checked = true,
                                     .is_approved = is_in_step,
                                     .approval = step,
                                     .are_names_checked = true};
@@ -159,7 +161,7 @@ static int publish_step(struct applying *a, uint64_t span_ms, struct buf *signed
     return is_overtaken ? err_set(err, ERR_STALE, "another signer was faster") : rc;
 }
 
-int change_apply(struct remote *r, const struct change_signatures *s, uint64_t status_span_ms, bool skips_repair,
+int change_apply(struct remote *r, const struct change_signatures *s, uint64_t status_span_ms, unsigned skips,
                  struct err *err)
 {
     struct change_progress progress = change_progress_of(s, r->shelf);
@@ -171,8 +173,10 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
                        (unsigned long long)s->change->steps[a.step].root->version);
     if (a.step > 0)
         TRY(check_previous_step(r, s->change, err));
-    if (!skips_repair)
+    if ((skips & CHANGE_SKIP_REPAIR) == 0)
         TRY(change_repair_check_step(r, s->change, a.step, err));
+    if (skips == 0)
+        TRY(change_guard_check_step(r, s->change, a.step, err));
 
     const struct change_step *step = &s->change->steps[a.step];
     struct buf *signed_notes = calloc(step->document_count + 1, sizeof(*signed_notes));

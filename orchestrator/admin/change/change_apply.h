@@ -10,13 +10,18 @@
 /* Returns true if the root after this step (from 0) has the remote's key as a status key. */
 bool change_apply_has_key(const struct remote *r, const struct change *c, size_t step);
 
+enum change_skip {
+    CHANGE_SKIP_REPAIR = 1, /* does not wait for a repair, and so not for the guard either */
+    CHANGE_SKIP_GUARD = 2,  /* also for a step that somebody has claimed, which must be finished in any case */
+};
+
 /* Applies the next step of a change. Call remote_sync before it. A status_span_ms of 0 selects the default.
  *
- * ERR_BUSY: the step must wait for nodes, a repair or another change. ERR_STALE: somebody else was faster. In both
- * cases, sync and try again. ERR_USAGE: the change cannot be applied, or not with this key. Other errors are those of
- * status_publish and change_claim_take. */
+ * ERR_BUSY: the step must wait for nodes, a repair, the guard or another change. ERR_STALE: somebody else was faster.
+ * In both cases, sync and try again. ERR_USAGE: the change cannot be applied, or not with this key. Other errors are
+ * those of status_publish and change_claim_take. */
 MUST_CHECK int change_apply(struct remote *r, const struct change_signatures *s, uint64_t status_span_ms,
-                            bool skips_repair, struct err *err);
+                            unsigned skips, struct err *err);
 /* Returns true if a majority of the nodes had the newest status at the last remote_sync. */
 bool change_apply_is_stored(const struct remote *r);
 

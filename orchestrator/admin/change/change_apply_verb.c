@@ -2,6 +2,7 @@
 #include "common/base/clock.h"
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
+#include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
@@ -14,6 +15,7 @@ static const char help[] =
     "  --key KEY       a status key; the default is the configuration's key\n"
     "  --wait SPAN     how long to wait for new nodes to start, or for another signer; default 2m\n"
     "  --skip-repair   remove a replaced node even though its shares have not moved; secrets may close\n"
+    "  --" GUARD_OPTION "  go on even though versions would close that the change does not list\n"
     "  --json          print the result as JSON\n"
     "\n"
     "The signer service normally does this. Without an ID, the command applies the change that the service would "
@@ -24,13 +26,25 @@ static const char help[] =
 #define WAIT_MS 120000u
 #define RETRY_US 300000u
 
+/* A revocation, a halt or a new key does not wait behind a change that the guard may hold back. */
+static const struct pending_change *find_next(const struct change_pending *pending)
+{
+    const struct pending_change *next = change_pending_next(pending);
+    if (next == NULL || !change_guard_applies(next->change, next->progress.steps_done))
+        return next;
+    for (const struct pending_change *p = pending->at; p < pending->at + pending->count; p++)
+        if (p->progress.state == CHANGE_READY && change_guard_is_urgent(p->change))
+            return p;
+    return next;
+}
+
 static int find_change(struct remote *r, const struct change_pending *pending, const char *id,
-                       const struct pending_change **ret, struct err *err)
+                       const struct pending_change **ret, bool *ret_is_claimed, struct err *err)
 {
     const struct pending_change *claimed = NULL, *p = NULL;
     TRY(change_claim_find(r, pending, &claimed, err));
     if (id == NULL)
-        p = claimed != NULL ? claimed : change_pending_next(pending);
+        p = claimed != NULL ? claimed : find_next(pending);
     for (size_t i = 0; id != NULL && i < pending->count; i++)
         if (strcmp(pending->at[i].change->id, id) == 0)
             p = &pending->at[i];
@@ -40,6 +54,7 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
     if (p->progress.state == CHANGE_CANCELLED && p != claimed)
         return err_set(err, ERR_USAGE, "change %s was cancelled", p->change->id);
     *ret = p;
+    *ret_is_claimed = p == claimed;
     if (change_signatures_are_complete(&p->signatures))
         return 0;
     struct buf missing;
@@ -51,12 +66,20 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
     return ERR_USAGE;
 }
 
+struct applying {
+    const struct pending_change *chosen;
+    bool is_claimed; /* its next step, when it was chosen */
+    unsigned skips;
+};
+
 /* Applies the remaining steps, until a majority has the last one. */
-static int apply_steps(struct remote *r, const struct change_signatures *s, bool skips_repair, struct err *err)
+static int apply_steps(struct remote *r, const struct applying *a, struct err *err)
 {
+    const struct change_signatures *s = &a->chosen->signatures;
     TRY(remote_sync(r, err));
     for (struct change_progress p; (p = change_progress_of(s, r->shelf)).state != CHANGE_APPLIED;) {
-        TRY(change_apply(r, s, 0, skips_repair, err));
+        const bool is_claimed = a->is_claimed && p.steps_done == a->chosen->progress.steps_done;
+        TRY(change_apply(r, s, 0, is_claimed ? a->skips | CHANGE_SKIP_GUARD : a->skips, err));
         fprintf(stderr, "enfilade: published step %zu of %zu\n", p.steps_done + 1, s->change->step_count);
         TRY(remote_sync(r, err));
         if (change_progress_of(s, r->shelf).steps_done == p.steps_done)
@@ -65,14 +88,14 @@ static int apply_steps(struct remote *r, const struct change_signatures *s, bool
     return change_apply_is_stored(r) ? 0 : err_set(err, ERR_BUSY, "waiting for the nodes to store the last step");
 }
 
-static int apply_and_wait(struct remote *r, const struct change_signatures *s, uint64_t wait_ms, bool skips_repair,
-                          struct err *err)
+static int apply_and_wait(struct remote *r, const struct applying *a, uint64_t wait_ms, struct err *err)
 {
+    const struct change_signatures *s = &a->chosen->signatures;
     uint64_t deadline_ms = clock_system_monotonic_ms() + wait_ms;
     char shown[ERR_TEXT_MAX] = "";
     for (;;) {
         *err = (struct err){.code = 0};
-        int rc = apply_steps(r, s, skips_repair, err);
+        int rc = apply_steps(r, a, err);
         if (rc == 0)
             return 0;
         if (rc != ERR_BUSY && rc != ERR_STALE && rc != ERR_UNAVAILABLE)
@@ -86,18 +109,18 @@ static int apply_and_wait(struct remote *r, const struct change_signatures *s, u
     }
 }
 
-static int run(struct remote *r, const char *id, uint64_t wait_ms, bool skips_repair, bool json, struct err *err)
+static int run(struct remote *r, const char *id, uint64_t wait_ms, unsigned skips, bool json, struct err *err)
 {
     struct change_pending pending = {.count = 0};
-    const struct pending_change *p = NULL;
+    struct applying a = {.skips = skips};
     TRY(remote_sync(r, err));
     int rc = change_pending_read(r, r->shelf, &pending, err);
     if (rc == 0)
-        rc = find_change(r, &pending, id, &p, err);
+        rc = find_change(r, &pending, id, &a.chosen, &a.is_claimed, err);
     if (rc == 0)
-        rc = apply_and_wait(r, &p->signatures, wait_ms, skips_repair, err);
+        rc = apply_and_wait(r, &a, wait_ms, err);
     if (rc == 0)
-        printf(json ? "{\"id\":\"%s\",\"state\":\"applied\"}\n" : "change %s is applied\n", p->change->id);
+        printf(json ? "{\"id\":\"%s\",\"state\":\"applied\"}\n" : "change %s is applied\n", a.chosen->change->id);
     change_pending_done(&pending);
     return rc;
 }
@@ -106,13 +129,11 @@ int change_apply_verb(int argc, char **argv)
 {
     struct remote_source source = {.config = NULL};
     const char *wait = NULL;
-    bool json = false, skips_repair = false;
+    bool json = false, skips_repair = false, allows_outage = false;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", .value = &source.config},
-                                         {"key", .value = &source.key},
-                                         {"wait", .value = &wait},
-                                         {"skip-repair", .flag = &skips_repair},
-                                         {"json", .flag = &json}};
+    const struct cli_option options[] = {
+        {"config", .value = &source.config},    {"key", .value = &source.key},          {"wait", .value = &wait},
+        {"skip-repair", .flag = &skips_repair}, {GUARD_OPTION, .flag = &allows_outage}, {"json", .flag = &json}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
@@ -121,6 +142,7 @@ int change_apply_verb(int argc, char **argv)
     struct err err = {.code = 0};
     struct remote *r = NULL;
     uint64_t wait_ms = WAIT_MS;
+    const unsigned skips = (skips_repair ? CHANGE_SKIP_REPAIR : 0u) | (allows_outage ? CHANGE_SKIP_GUARD : 0u);
     source.config = cli_config(source.config);
     int rc = secret_setup(&err);
     if (rc == 0 && wait != NULL)
@@ -128,7 +150,7 @@ int change_apply_verb(int argc, char **argv)
     if (rc == 0)
         rc = remote_open(&source, &r, &err);
     if (rc == 0)
-        rc = run(r, words.count == 1 ? words.at[0] : NULL, wait_ms, skips_repair, json, &err);
+        rc = run(r, words.count == 1 ? words.at[0] : NULL, wait_ms, skips, json, &err);
     remote_close(r);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
 }

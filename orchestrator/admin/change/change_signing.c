@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change_signing.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/change/change_devices.h"
+#include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/precheck.h"
@@ -42,7 +43,8 @@ int change_signing_check_state(const struct change_session *s, struct err *err)
 int change_signing_check_conflicts(const struct change_session *s, const struct note_key *key, struct err *err)
 {
     for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++)
-        if (change_pending_are_in_conflict(p, s->chosen) && change_signatures_has(&p->signatures, key->public))
+        if (change_pending_are_in_conflict(p, s->chosen) && change_signatures_has(&p->signatures, key->public) &&
+            (p->progress.state == CHANGE_WAITING || !change_guard_is_urgent(s->chosen->change)))
             return err_set(err, ERR_USAGE,
                            "%s has signed change %s, which conflicts with this one; cancel that first with `enfilade "
                            "change cancel %s`",

@@ -9,6 +9,7 @@ enum words_section { WORDS_CHANGES, WORDS_WEAKER, WORDS_SECRETS, WORDS_REPAIR, W
 struct change_words {
     struct buf lines[WORDS_SECTIONS]; /* printable ASCII */
     size_t outage_count;              /* secrets that would close, and logs that would lose their quorum */
+    bool is_unchecked;                /* one of those findings is that the secrets could not be checked */
 };
 
 void change_words_init(struct change_words *w);

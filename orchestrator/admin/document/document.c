@@ -11,8 +11,8 @@
 #include "orchestrator/admin/document/connected_signing.h"
 #include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/fault_tolerance.h"
-#include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/document/parts_diff.h"
+#include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/policy_location.h"
@@ -446,7 +446,7 @@ static int sign(int argc, char **argv)
                                          {"config", .value = &g.config},
                                          {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
                                          {"no-publish", .flag = &g.no_publish},
-                                         {OUTAGE_OPTION, .flag = &g.allows_outage}};
+                                         {GUARD_OPTION, .flag = &g.allows_outage}};
     struct err err = {0};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)

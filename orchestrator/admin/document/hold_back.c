@@ -1,14 +1,17 @@
 /* hold_back: checks the draft, then the draft without the harmful policies, then without the new roster. */
 #include "orchestrator/admin/document/hold_back.h"
-#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/guard/guard.h"
+#include "orchestrator/admin/guard/guard_root.h"
 #include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 #include <string.h>
 
 #define ENTRIES_MAX (SHELF_POLICIES_MAX + 3)
 
 struct holding {
-    struct outage_change change;
+    struct guard_question change;
+    struct guard_state after;
     const struct status *last;
     struct status *next;
     struct status_entry newest[ENTRIES_MAX]; /* the draft's original entries */
@@ -37,17 +40,15 @@ static void find_new(struct holding *h)
 }
 
 /* Does the current draft have findings? If the check fails, all entries count as harmful. */
-static bool has_findings(const struct holding *h, struct outage_report *ret)
+static bool has_findings(const struct holding *h, struct guard_report *ret)
 {
     struct err why = {0};
-    if (outage_check(&h->change, ret, &why) == 0)
-        return ret->count > 0;
-    (void)fprintf(stderr, "enfilade: warning: the new documents could not be checked: %s\n", why.text);
-    memset(ret->blames, true, sizeof(ret->blames));
-    return true;
+    if (guard_check(&h->change, ret, &why) != 0)
+        guard_report_set_unknown(ret, &why);
+    return ret->count > 0;
 }
 
-static void hold_blamed_policies(struct holding *h, const struct outage_report *r)
+static void hold_blamed_policies(struct holding *h, const struct guard_report *r)
 {
     for (size_t i = 0; i < h->next->document_count; i++)
         if (r->blames[i] && h->newest[i].type == DOCUMENT_POLICY)
@@ -61,22 +62,22 @@ static void hold_roster_if_harmful(struct holding *h)
         roster++;
     if (roster == h->next->document_count || !h->can_wait[roster])
         return;
-    struct outage_report r;
+    struct guard_report r;
     bool is_harmful = has_findings(h, &r);
-    outage_done(&r);
+    guard_report_done(&r);
     if (!is_harmful)
         return;
     memcpy(h->next->documents, h->newest, h->next->document_count * sizeof(*h->newest));
     keep_previous(h, roster);
-    if (h->change.roster_before == NULL) /* policies are then compared under the only roster that is known */
-        h->change.roster_before = h->change.roster_after;
-    h->change.roster_after = h->change.roster_before;
+    if (h->change.before.roster == NULL) /* policies are then compared under the only roster that is known */
+        h->change.before.roster = h->after.roster;
+    h->after.roster = h->change.before.roster;
     if (has_findings(h, &r))
         hold_blamed_policies(h, &r);
-    outage_done(&r);
+    guard_report_done(&r);
 }
 
-static void print_held_back(const struct holding *h, const struct outage_report *r)
+static void print_held_back(const struct holding *h, const struct guard_report *r)
 {
     bool is_any_held = false;
     for (size_t i = 0; i < h->next->document_count; i++) {
@@ -95,9 +96,9 @@ static void print_held_back(const struct holding *h, const struct outage_report 
     if (!is_any_held)
         (void)fputs("enfilade: warning: the previous versions are no longer valid, so the new ones become active:\n",
                     stderr);
-    outage_print(r);
+    guard_report_print(r);
     if (is_any_held)
-        (void)fputs("enfilade: to activate it anyway: `enfilade document status --" OUTAGE_OPTION "`\n", stderr);
+        (void)fputs("enfilade: to activate it anyway: `enfilade document status --" GUARD_OPTION "`\n", stderr);
 }
 
 /* Nodes with the previous root may refuse what was signed under the new one, so all new documents wait with it. If the
@@ -108,7 +109,7 @@ static bool hold_root(const struct shelf *s, bool is_allowed, const struct docum
     struct err why = {0};
     halted.status.halts = next->status.halts;
     halted.status.halt_count = next->status.halt_count;
-    if (outage_check_root(s, &halted, false, &why) == 0)
+    if (guard_root_check(s, &halted, false, &why) == 0)
         return false;
     if (is_allowed || shelf_find(s, DOCUMENT_STATUS, BYTES_NONE) == NULL || last->status.document_count > ENTRIES_MAX) {
         (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
@@ -118,7 +119,7 @@ static bool hold_root(const struct shelf *s, bool is_allowed, const struct docum
     next->status.document_count = last->status.document_count;
     (void)fprintf(stderr,
                   "enfilade: held back: the new root, and every other new document with it: %s\nenfilade: to activate "
-                  "it anyway: `enfilade document status --" OUTAGE_OPTION "`\n",
+                  "it anyway: `enfilade document status --" GUARD_OPTION "`\n",
                   why.text);
     return true;
 }
@@ -132,28 +133,28 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
     struct document *after = active_versions_find(l, roster);
     struct document *before = active_versions_find(
         l, o->is_roster_checked ? roster : active_versions_entry(&last->status, DOCUMENT_ROSTER, ""));
-    struct holding h = {.change = {.documents = l,
-                                   .status_before = last,
-                                   .status_after = next,
-                                   .roster_before = before,
-                                   .roster_after = after},
-                        .last = &last->status,
-                        .next = &next->status};
-    struct outage_report r;
+    struct holding h = {
+        .change = {.documents = l, .before = {.roster = before, .status = last}, .after = &h.after, .step_count = 1},
+        .after = {.roster = after, .status = next},
+        .last = &last->status,
+        .next = &next->status};
+    struct guard_report r;
     find_new(&h);
     bool is_harmful = has_findings(&h, &r);
+    if (!is_harmful || !o->allows_outage)
+        guard_report_warn(&r);
     if (is_harmful && o->allows_outage) {
         for (size_t i = 0; i < h.next->document_count; i++)
             r.blames[i] = r.blames[i] && o->is_approved != NULL && !o->is_approved(o->approval, &h.newest[i]);
         hold_blamed_policies(&h, &r);
-        (void)!outage_refuse(&r, true, false, NULL);
+        (void)!guard_report_refuse(&r, true, false, NULL);
     } else if (is_harmful) {
         hold_blamed_policies(&h, &r);
         if (!o->is_roster_checked)
             hold_roster_if_harmful(&h);
         print_held_back(&h, &r);
     }
-    outage_done(&r);
+    guard_report_done(&r);
     document_unref(before);
     document_unref(after);
 }

@@ -10,7 +10,7 @@
 struct hold_back_options {
 
     bool allows_outage;     /* only warn */
-    bool is_roster_checked; /* the caller has run outage_check on the newest roster */
+    bool is_roster_checked; /* the caller has run guard_check on the newest roster */
     /* If not NULL, allows_outage covers only the policies that this accepts. */
     bool (*is_approved)(const void *arg, const struct status_entry *policy);
     const void *approval;

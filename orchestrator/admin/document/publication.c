@@ -2,8 +2,10 @@
 #include "orchestrator/admin/document/publication.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_parts.h"
-#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/guard/guard.h"
+#include "orchestrator/admin/guard/guard_root.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -79,33 +81,34 @@ static bool must_reach_all(const struct sending *p)
     for (size_t i = 0; i < p->count; i++)
         has_status = has_status || loader_has_type(p->notes[i].note, DOCUMENT_STATUS);
     return has_status && p->status != NULL &&
-           (status == p->status || outage_stops_more(p->documents->shelf, p->status, status));
+           (status == p->status || guard_root_stops_more(p->documents->shelf, p->status, status));
 }
 
 static int check_outage(const struct sending *p, struct err *err)
 {
     const struct shelf *s = p->documents->shelf;
-    const struct outage_change change = {.documents = p->documents,
-                                         .status_before = p->status,
-                                         .status_after = shelf_last_status(s),
-                                         .roster_before = p->roster,
-                                         .roster_after = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE),
-                                         .is_quiet = p->options->is_quiet};
-    struct outage_report r;
+    const struct guard_question change = {
+        .documents = p->documents,
+        .before = {.roster = p->roster, .status = p->status},
+        .after =
+            &(struct guard_state){.roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE), .status = shelf_last_status(s)},
+        .step_count = 1,
+        .is_quiet = p->options->is_quiet};
+    struct guard_report r;
     if (p->status == NULL || p->options->is_checked)
         return 0;
     if (shelf_find(s, DOCUMENT_ROOT, BYTES_NONE) != p->root && !p->options->allows_outage &&
-        outage_check_root(s, change.status_after, true, err) != 0)
+        guard_root_check(s, change.after->status, true, err) != 0)
         return err_wrap(err, ERR_USAGE,
                         "nothing was published; give the new root and the documents that it replaces "
                         "to one `enfilade network publish`");
-    if (change.status_after == p->status && change.roster_after == p->roster)
+    if (change.after->status == p->status && change.after->roster == p->roster)
         return 0;
-    bool is_urgent = change.roster_after == p->roster && must_reach_all(p);
-    int rc = outage_check(&change, &r, err);
+    bool is_urgent = change.after->roster == p->roster && must_reach_all(p);
+    int rc = guard_check(&change, &r, err);
     if (rc == 0)
-        rc = outage_refuse(&r, p->options->allows_outage || is_urgent, p->options->is_quiet, err);
-    outage_done(&r);
+        rc = guard_report_refuse(&r, p->options->allows_outage || is_urgent, p->options->is_quiet, err);
+    guard_report_done(&r);
     return is_urgent ? 0 : rc;
 }
 

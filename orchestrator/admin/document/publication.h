@@ -11,7 +11,7 @@ struct publication_note {
 
 struct publication_options {
     bool allows_outage;
-    bool is_checked; /* the caller has run outage_check */
+    bool is_checked; /* the caller has run guard_check */
     bool is_quiet;
     bool *ret_lacks_signatures; /* if not NULL, it is set when that is why nothing was sent */
 };
@@ -20,7 +20,7 @@ struct publication_options {
  * order, and are on l's shelf afterwards, except envelopes. A status that revokes, halts or withdraws something must
  * reach every node, and anything else a majority.
  *
- * Errors: those of shelf_offer (ERR_THRESHOLD if signatures are missing), outage_refuse and remote_publish. */
+ * Errors: those of shelf_offer (ERR_THRESHOLD if signatures are missing), guard_report_refuse and remote_publish. */
 MUST_CHECK int publication_send(struct loader *l, const struct publication_note *notes, size_t count,
                                 const struct publication_options *options, struct err *err);
 /* The same for files and for the documents in directories, with the connected configuration at this path. */

@@ -37,7 +37,7 @@ struct renew_changes {
     /* If not NULL, allows_outage covers only the policies that this accepts. */
     bool (*is_approved)(const void *arg, const struct status_entry *policy);
     const void *approval;
-    bool is_roster_checked; /* the caller has run outage_check on the newest roster */
+    bool is_roster_checked; /* the caller has run guard_check on the newest roster */
     bool is_renewal;        /* like a revocation, it does not wait for a policy that needs a higher level */
     bool are_names_checked; /* nodes and policies need not be in the documents, as when a roster drops the node */
     bool first;             /* begins anew: version 1, whatever was before */

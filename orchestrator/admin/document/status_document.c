@@ -7,10 +7,10 @@
 #include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/issued_archive.h"
 #include "orchestrator/admin/document/level_check.h"
-#include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/document/signing.h"
 #include "orchestrator/admin/document/status_publish.h"
 #include "orchestrator/admin/document/withdrawal_report.h"
+#include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "proto/level.h"
@@ -400,7 +400,7 @@ int document_status(int argc, char **argv)
                                          {"withdraw-older", .flag = &c->withdraw_older},
                                          {"lift-halts", .flag = &c->lift_halts},
                                          {"lift-revocations", .flag = &c->lift_revocations},
-                                         {OUTAGE_OPTION, .flag = &c->allows_outage},
+                                         {GUARD_OPTION, .flag = &c->allows_outage},
                                          {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
                                          {"first", .flag = &c->first}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);

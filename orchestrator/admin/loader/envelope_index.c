@@ -315,7 +315,8 @@ int envelope_index_each(struct envelope_index *p, const struct shelf *verifier, 
         qsort(p->at, p->count, sizeof(*p->at), compare_entries);
     p->is_sorted = true;
     for (size_t first = 0, end = 0; first < p->count; first = end) {
-        while (end < p->count && by_secret(&p->at[first].header, &p->at[end].header) == 0)
+        while (end < p->count && by_secret(&p->at[first].header, &p->at[end].header) == 0 &&
+               (!p->visits_older || p->at[first].header.generation == p->at[end].header.generation))
             end++;
         TRY(visit_secret(p, p->at + first, end - first, &s, err));
         if (is_progress_due(p))

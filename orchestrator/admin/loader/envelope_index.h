@@ -24,9 +24,10 @@ typedef bool (*envelope_index_filter)(void *arg, const struct envelope_header *c
 typedef int (*envelope_index_visit)(void *arg, const struct indexed_envelope *e,
                                     struct err *err); /* nonzero stops the iteration */
 
-struct envelope_index { /* zero it, set the first three members, and call envelope_index_done also after a failure */
+struct envelope_index { /* zero it, set the first four members, and call envelope_index_done also after a failure */
     const char *policy; /* only envelopes of the policy with this name are added; NULL: all */
     bool is_quiet;      /* no progress */
+    bool visits_older;  /* every generation is visited, not only the newest */
     /* If set, it is called for each file with the iteration's arg. A file that it refuses is skipped and hides no
      * older generation. */
     envelope_index_visit verify;

@@ -4,8 +4,9 @@
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/ceremony.h"
-#include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/document/publication.h"
+#include "orchestrator/admin/guard/guard.h"
+#include "orchestrator/admin/guard/guard_root.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/path.h"
 #include <stdlib.h>
@@ -120,26 +121,25 @@ static int check_outage(const struct publication *p, struct err *err)
 {
     const struct shelf *s = p->ceremony.shelf;
     const struct document *status = shelf_last_status(s), *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
-    const struct outage_change change = {.documents = &p->ceremony.documents,
-                                         .status_before = p->status,
-                                         .status_after = status,
-                                         .roster_before = p->roster,
-                                         .roster_after = roster};
-    struct outage_report r;
+    const struct guard_question change = {.documents = &p->ceremony.documents,
+                                          .before = {.roster = p->roster, .status = p->status},
+                                          .after = &(struct guard_state){.roster = roster, .status = status},
+                                          .step_count = 1};
+    struct guard_report r;
     if (p->status == NULL)
         return 0;
     const struct status_entry *named = active_versions_entry(&status->status, DOCUMENT_ROSTER, "");
-    bool stops = outage_stops_more(s, p->status, status);
+    bool stops = guard_root_stops_more(s, p->status, status);
     bool has_other_roster = roster != p->roster && roster != NULL && named != NULL && named->version < roster->version;
-    int rc = outage_check(&change, &r, err);
+    int rc = guard_check(&change, &r, err);
     if (rc == 0)
-        rc = outage_refuse(&r, p->allows_outage || (stops && !has_other_roster), false, err);
+        rc = guard_report_refuse(&r, p->allows_outage || (stops && !has_other_roster), false, err);
     if (rc != 0 && stops && ceremony_publish(&p->ceremony, status->note, err) == 0)
         (void)err_set(err, rc,
                       "the status was published, because it revokes, halts or withdraws; the other files were not: %s. "
-                      "--" OUTAGE_OPTION " publishes them anyway",
+                      "--" GUARD_OPTION " publishes them anyway",
                       r.first);
-    outage_done(&r);
+    guard_report_done(&r);
     return rc;
 }
 
@@ -190,7 +190,7 @@ static int network_publish(int argc, char **argv)
     struct publication p = {.roster = NULL};
     const char *config = NULL, *key = NULL;
     const struct cli_option options[] = {
-        {OUTAGE_OPTION, .flag = &p.allows_outage}, {"config", .value = &config}, {"key", .value = &key}};
+        {GUARD_OPTION, .flag = &p.allows_outage}, {"config", .value = &config}, {"key", .value = &key}};
     size_t count = 0;
     /* There may be more files than a cli_list holds, so the operands are moved to the front of argv. */
     int exit_code = cli_parse_many(argc, argv, options, 3, help, (void *)argv, (size_t)argc, &count);

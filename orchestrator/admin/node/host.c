@@ -3,7 +3,8 @@
 #include "common/base/file.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/document/document_files.h"
-#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/guard/guard.h"
+#include "orchestrator/admin/guard/guard_root.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/base/words.h"
 #include <errno.h>
@@ -112,11 +113,11 @@ static int check_root(const struct host *h, struct err *err)
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     struct err why = {0};
     if (h->command->allow_outage || loader_path_of(&h->loaded, root, h->documents.text) != NULL ||
-        outage_check_root(s, shelf_last_status(s), true, &why) == 0)
+        guard_root_check(s, shelf_last_status(s), true, &why) == 0)
         return 0;
     if (status != NULL)
         TRY(document_files_add(&h->loaded, status, h->documents.text, err));
-    return err_set(err, why.code, "the new root was not imported: %s; --" OUTAGE_OPTION " imports it anyway", why.text);
+    return err_set(err, why.code, "the new root was not imported: %s; --" GUARD_OPTION " imports it anyway", why.text);
 }
 
 /* A roster that the status names was checked when that status was signed. A newer one would become active here
@@ -132,22 +133,21 @@ static int check_roster(const struct host *h, struct err *err)
         loader_path_of(&h->loaded, roster, h->documents.text) != NULL)
         return 0;
     struct document *before = active_versions_find(&h->loaded, named);
-    const struct outage_change change = {.documents = &h->loaded,
-                                         .status_before = status,
-                                         .status_after = status,
-                                         .roster_before = before,
-                                         .roster_after = roster,
-                                         .is_quiet = h->command->json};
-    struct outage_report r;
-    int rc = outage_check(&change, &r, err);
+    const struct guard_question change = {.documents = &h->loaded,
+                                          .before = {.roster = before, .status = status},
+                                          .after = &(struct guard_state){.roster = roster, .status = status},
+                                          .step_count = 1,
+                                          .is_quiet = h->command->json};
+    struct guard_report r;
+    int rc = guard_check(&change, &r, err);
     if (rc == 0)
-        rc = outage_refuse(&r, h->command->allow_outage, h->command->json, err);
+        rc = guard_report_refuse(&r, h->command->allow_outage, h->command->json, err);
     if (rc == ERR_USAGE && document_files_add_all(&h->loaded, roster, h->documents.text, err) == 0)
         (void)err_set(err, rc,
-                      "the new roster was not imported, because %s. The other documents were; --" OUTAGE_OPTION
+                      "the new roster was not imported, because %s. The other documents were; --" GUARD_OPTION
                       " imports it anyway",
                       r.first);
-    outage_done(&r);
+    guard_report_done(&r);
     document_unref(before);
     return rc;
 }

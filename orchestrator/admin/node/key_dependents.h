@@ -1,17 +1,19 @@
-/* key_dependents: lists the published envelopes that still have a share under a node's old seal key. */
+/* key_dependents: lists the published versions that still have a share under a node's old seal key. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_KEY_DEPENDENTS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_KEY_DEPENDENTS_H
 
 #include "orchestrator/admin/node/host.h"
 #include "orchestrator/cli/json.h"
 
-struct key_dependents {
-    struct message *answer; /* Margins without that key, at most 1024 of them; free it with message_free */
-    size_t closing_count;   /* those that cannot be opened without the key */
+struct key_dependents {       /* zero it, and free `at` in any case */
+    struct key_dependent *at; /* at most 1024; if there are more, those that close are kept */
+    size_t count, omitted_count;
+    size_t closing_count; /* readable versions that cannot be opened without the key */
+    struct err unknown;   /* why the list may be incomplete; code 0 if it is complete */
 };
 
-/* Asks the running node, which stores all published envelopes, and prints the list unless the command has --json.
- * ERR_UNAVAILABLE: the node does not answer, or has an older roster than its host. */
+/* Logs in at all nodes through the host's node, asks the guard, and prints the list unless the command has --json.
+ * ERR_UNAVAILABLE: the host's node does not answer, or has an older roster than its host. */
 MUST_CHECK int key_dependents_list(const struct host *h, const uint8_t seal[EC_POINT_LEN], struct key_dependents *ret,
                                    struct err *err);
 /* Adds the key `envelopes` to a JSON object. `dependents` is a struct key_dependents. */

@@ -1,6 +1,6 @@
 /* node: parses the command line of `enfilade node` and runs its subcommands. */
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/node/verbs.h"
 #include <assert.h>
 #include <string.h>
@@ -236,7 +236,7 @@ static int parse(const struct command *c, int argc, char **argv, struct node_com
         {"post-quantum", .flag = &o->post_quantum},
         {"existing", .flag = &o->existing},
         {"lose-secrets", .flag = &o->lose_secrets},
-        {OUTAGE_OPTION, .flag = &o->allow_outage},
+        {GUARD_OPTION, .flag = &o->allow_outage},
         {LOADER_OFFLINE_OPTION, .flag = &o->is_offline},
         {"removed", .flag = &o->was_removed},
         {"data-only", .flag = &o->is_data_only},

@@ -5,9 +5,9 @@
 #include "common/documents/succession.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/document/publication.h"
 #include "orchestrator/admin/document/status_publish.h"
+#include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/network_precheck.h"
 #include "orchestrator/base/words.h"
@@ -125,7 +125,7 @@ static int issue_status(struct roster_change *a, const char *revoked, struct err
              ? publish(a, buf_view(&note), err)
              : err_set(err, rc, "%s: have its holder run `enfilade document status%s%s%s`, then run this command again",
                        why.text, revoked != NULL ? " --revoke-node " : "", revoked != NULL ? revoked : "",
-                       revoked == NULL && a->command->allow_outage ? " --" OUTAGE_OPTION : "");
+                       revoked == NULL && a->command->allow_outage ? " --" GUARD_OPTION : "");
     buf_done(&note);
     return rc;
 }
@@ -257,36 +257,37 @@ static int draft_roster(const struct roster_change *a, const struct roster_node 
 }
 
 /* Before the first status no document is active, so no secret can close. */
-static int find_outage(const struct roster_change *a, const struct document *next, struct outage_report *ret,
+static int find_outage(const struct roster_change *a, const struct document *next, struct guard_report *ret,
                        struct err *err)
 {
     const struct document *status = shelf_last_status(a->shelf);
-    const struct outage_change change = {.documents = a->documents,
-                                         .status_before = status,
-                                         .status_after = status,
-                                         .roster_before = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE),
-                                         .roster_after = next,
-                                         .down = &a->command->down,
-                                         .replaced = a->command->replace,
-                                         .is_quiet = a->command->json};
-    return status != NULL ? outage_check(&change, ret, err) : 0;
+    const struct guard_question change = {
+        .documents = a->documents,
+        .before = {.roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE), .status = status},
+        .after = &(struct guard_state){.roster = next, .status = status},
+        .step_count = 1,
+        .down = a->command->down.at,
+        .down_count = a->command->down.count,
+        .replaced = a->command->replace,
+        .is_quiet = a->command->json};
+    return status != NULL ? guard_check(&change, ret, err) : 0;
 }
 
 static int check_outage(const struct roster_change *a, const struct document *next, const char *removed,
                         struct err *err)
 {
     const struct node_command *o = a->command;
-    struct outage_report r = {.count = 0};
+    struct guard_report r = {.count = 0};
     int rc = find_outage(a, next, &r, err);
     bool is_allowed = o->allow_outage || (o->lose_secrets && r.count == r.closed_count);
     if (rc == 0)
-        rc = outage_refuse(&r, is_allowed, o->json, err);
+        rc = guard_report_refuse(&r, is_allowed, o->json, err);
     if (rc == ERR_USAGE && removed != NULL && r.closed_count > 0 && !o->lose_secrets)
         (void)err_set(err, rc,
                       "without %s, %zu of the envelopes here would never open again: run `enfilade reseal` or `repair` "
                       "while it serves, or restore its backup. --lose-secrets accepts their loss. The first: %s",
                       removed, r.closed_count, r.first);
-    outage_done(&r);
+    guard_report_done(&r);
     return rc;
 }
 
@@ -294,12 +295,12 @@ int roster_change_would_interrupt(const struct roster_change *a, const struct ro
                                   bool *ret, struct err *err)
 {
     struct document next;
-    struct outage_report r = {.count = 0};
+    struct guard_report r = {.count = 0};
     int rc = draft_roster(a, added, removed, &next, err);
     if (rc == 0)
         rc = find_outage(a, &next, &r, err);
     *ret = r.count > r.closed_count;
-    outage_done(&r);
+    guard_report_done(&r);
     arena_done(&next.memory);
     return rc;
 }

@@ -27,11 +27,11 @@ void roster_change_close(struct roster_change *a);
  *
  * ERR_UNAVAILABLE: a signature is missing. A draft was saved, and the same call continues once it is signed.
  * ERR_THRESHOLD: too many mirrors change at once. ERR_USAGE: the change would close secrets or break a quorum
- * (outage.h). In the last two cases nothing was written. */
+ * (guard.h). In the last two cases nothing was written. */
 MUST_CHECK int roster_change_publish(struct roster_change *a, const struct roster_node *added, const char *removed,
                                      struct err *err);
 /* Would that roster break a quorum, or close a secret until more nodes serve? Nothing is written.
- * Errors: outage_check's. */
+ * Errors: guard_check's. */
 MUST_CHECK int roster_change_would_interrupt(const struct roster_change *a, const struct roster_node *added,
                                              const char *removed, bool *ret, struct err *err);
 /* Publishes a status that names the roster, unless the last one does or the network has none yet. ERR_UNAVAILABLE:

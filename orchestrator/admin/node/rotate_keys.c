@@ -14,6 +14,7 @@
 #include "orchestrator/admin/node/key_dependents.h"
 #include "orchestrator/admin/node/verbs.h"
 #include "proto/level.h"
+#include <stdlib.h>
 #include <string.h>
 
 static int read_listed_entry(struct host *h, struct err *err)
@@ -60,7 +61,9 @@ int rotate_keys_begin(struct host *h, struct err *err)
     node_command_progress(h->command, "run `enfilade node backup` now, because older backups lack the new keys");
     return entry_hand_out(
         h, (struct node_command_result){.node = h->name, .state = "rotated"},
-        "run `enfilade repair`, have the owners reseal the other secrets, then run `enfilade node retire-keys`", err);
+        "run `enfilade repair`, have the owners reseal the other secrets and withdraw their older versions, then run "
+        "`enfilade node retire-keys`",
+        err);
 }
 
 /* ---- retiring */
@@ -104,9 +107,9 @@ static int retire(struct host *h, struct key_dependents *dependents, struct err 
 
 int rotate_keys_retire(struct host *h, struct err *err)
 {
-    struct key_dependents dependents = {.answer = NULL};
+    struct key_dependents dependents = {.count = 0};
     int rc = retire(h, &dependents, err);
-    message_free(dependents.answer);
+    free(dependents.at);
     return rc;
 }
 
@@ -118,7 +121,7 @@ static int check_confirmed(const struct host *h, const struct key_dependents *de
         return err_set(
             err, ERR_USAGE,
             "nothing was destroyed, because %zu of the listed envelopes would never open again. Run `enfilade node "
-            "retire-keys --undo` and reseal them, or add --lose-secrets",
+            "retire-keys --undo`, and have them repaired, or resealed and withdrawn. --lose-secrets accepts their loss",
             dependents->closing_count);
     if (!h->command->yes)
         return err_set(err, ERR_USAGE, "nothing was destroyed: add --yes to destroy the old keys of %s permanently",
@@ -141,6 +144,10 @@ static int destroy(struct host *h, struct key_dependents *dependents, struct err
                        h->name);
     if (token.has_two)
         TRY(key_dependents_list(h, token.oldest.seal, dependents, err));
+    if (dependents->unknown.code != 0 && !h->command->lose_secrets)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "nothing was destroyed, because the secrets could not be checked. Try again when a majority of "
+                       "the nodes answers, or add --lose-secrets");
     if (token.has_two && h->command->dry_run)
         return node_command_finish(h->command, result, err, "run this command with --yes in place of --dry-run");
     if (token.has_two) {
@@ -155,8 +162,8 @@ static int destroy(struct host *h, struct key_dependents *dependents, struct err
 
 int rotate_keys_destroy(struct host *h, struct err *err)
 {
-    struct key_dependents dependents = {.answer = NULL};
+    struct key_dependents dependents = {.count = 0};
     int rc = destroy(h, &dependents, err);
-    message_free(dependents.answer);
+    free(dependents.at);
     return rc;
 }

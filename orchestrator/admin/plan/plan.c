@@ -1,6 +1,11 @@
-/* plan: puts the next documents into steps. The first step has everything but the further rosters. */
+/* plan: puts the next documents into steps. The first step has everything but the further rosters.
+ *
+ * If that step revokes, halts or replaces a key, it must never wait for the guard. Edited nodes and policies then
+ * follow in the next step. */
 #include "orchestrator/admin/plan/plan.h"
 #include "common/base/file.h"
+#include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/plan/plan_inside.h"
 #include "orchestrator/cli/cli.h"
 #include <stdio.h>
@@ -59,14 +64,30 @@ static int add_document(const struct planning *p, enum document_type type, enum 
     return 0;
 }
 
+static bool is_edited(const struct planning *p, const struct policy_file *draft)
+{
+    return shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->document->name)) != NULL &&
+           plan_policy_differs(p, draft);
+}
+
+static bool is_urgent(const struct planning *p)
+{
+    const struct status *status = &p->status->status;
+    bool halts = false;
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
+        halts = halts || (is_dropped(p, e) && !is_halted(p, e->name));
+    bool drops_key = change_guard_root_drops_key(&plan_current(p, DOCUMENT_ROOT)->root, &plan_final_root(p)->root);
+    return (halts || drops_key || p->revocation_count > 0) && change_guard_has_policies(p->status);
+}
+
 /* If the policy role has new keys, they sign an unchanged policy as it is, so that its owners need not sign. */
-static int add_policies(const struct planning *p, struct change_draft *d, struct err *err)
+static int add_policies(const struct planning *p, bool defers_edits, struct change_draft *d, struct err *err)
 {
     const struct status *status = &p->status->status;
     for (const struct policy_file *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
          draft++) {
         const char *name = draft->document->name;
-        if (plan_policy_differs(p, draft))
+        if (plan_policy_differs(p, draft) && !(defers_edits && is_edited(p, draft)))
             change_draft_document(d, draft->document->text);
         if (is_halted(p, name))
             (void)fprintf(stderr, "enfilade: policy %s is halted; `enfilade plan --lift-halt policy/%s` lifts that\n",
@@ -75,9 +96,10 @@ static int add_policies(const struct planning *p, struct change_draft *d, struct
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         const struct document *policy = change_draft_policy(p->live->shelf, e);
         const struct policy_file *draft = policy != NULL ? plan_find_policy(p, e->name) : NULL;
-        if (policy == NULL || is_dropped(p, e) || (draft != NULL && plan_policy_differs(p, draft)))
+        const bool differs = draft != NULL && plan_policy_differs(p, draft);
+        if (policy == NULL || is_dropped(p, e) || (differs && !defers_edits))
             continue;
-        if (p->options->renews && !p->options->skips_policies &&
+        if (!differs && p->options->renews && !p->options->skips_policies &&
             change_draft_policy_is_due(p->live->shelf, policy, p->now_ms))
             TRY(change_draft_renew(d, policy, p->now_ms, err));
         else if (plan_must_reissue(p, policy, ROLE_POLICY))
@@ -96,27 +118,44 @@ static void revoke_removed_nodes(const struct planning *p, size_t step, struct c
             change_draft_edit(d, CHANGE_REVOKE_NODE, n->name);
 }
 
+/* Adds the rosters from `first` on, and with the first of them the edited policies if those were deferred. */
+static void add_later_steps(const struct planning *p, size_t first, bool defers_edits, struct change_draft *d)
+{
+    for (size_t step = first; step == first || step < p->roster_count; step++) {
+        change_draft_end_step(d);
+        if (step < p->roster_count)
+            change_draft_document(d, p->rosters[step]->text);
+        for (size_t i = 0; defers_edits && step == first && i < p->policy_count; i++)
+            if (is_edited(p, &p->policies[i]))
+                change_draft_document(d, p->policies[i].document->text);
+        if (step < p->roster_count)
+            revoke_removed_nodes(p, step, d);
+    }
+}
+
 static int add_steps(const struct planning *p, struct change_draft *d, struct err *err)
 {
     const struct status *status = &p->status->status;
+    const bool defers_edits = is_urgent(p);
+    const bool begins_with_roster =
+        p->roster_count > 0 && !(defers_edits && guard_nodes_differ(plan_current(p, DOCUMENT_ROSTER), p->rosters[0]));
     TRY(add_document(p, DOCUMENT_ROOT, ROLE_ROOT, p->root != NULL ? p->root->text : BYTES_NONE, d, err));
-    TRY(add_document(p, DOCUMENT_ROSTER, ROLE_ROSTER, p->roster_count > 0 ? p->rosters[0]->text : BYTES_NONE, d, err));
+    if (begins_with_roster)
+        change_draft_document(d, p->rosters[0]->text);
+    else if (p->roster_count == 0)
+        TRY(add_document(p, DOCUMENT_ROSTER, ROLE_ROSTER, BYTES_NONE, d, err));
     TRY(add_document(p, DOCUMENT_INVENTORY, ROLE_INVENTORY, buf_view(&p->inventory), d, err));
-    TRY(add_policies(p, d, err));
+    TRY(add_policies(p, defers_edits, d, err));
     if (p->inventory.len > 0)
         TRY(change_draft_parts(d, p->inventory_parts, err));
-    if (p->roster_count > 0)
+    if (begins_with_roster)
         revoke_removed_nodes(p, 0, d);
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
         if (is_dropped(p, e) && !is_halted(p, e->name))
             change_draft_edit(d, CHANGE_HALT_POLICY, e->name);
     for (size_t i = 0; i < p->revocation_count; i++)
         change_draft_edit(d, CHANGE_REVOKE_DEVICE, p->revocations[i].name);
-    for (size_t step = 1; step < p->roster_count; step++) {
-        change_draft_end_step(d);
-        change_draft_document(d, p->rosters[step]->text);
-        revoke_removed_nodes(p, step, d);
-    }
+    add_later_steps(p, begins_with_roster ? 1 : 0, defers_edits, d);
     return 0;
 }
 

@@ -2,13 +2,17 @@
 #include "common/documents/succession.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/change_signing.h"
-#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/plan/export.h"
 #include "orchestrator/admin/plan/plan.h"
 #include "orchestrator/admin/plan/returning_node.h"
 #include "orchestrator/base/words.h"
+#include "proto/level.h"
 #include <string.h>
+#include <unistd.h>
 
 static const char help[] =
     "enfilade plan [FILE]: compare a network file with the network, and propose the difference as one change\n"
@@ -19,7 +23,7 @@ static const char help[] =
     "  --dry-run          Only show the change.\n"
     "  --out FILE         Write the change to FILE instead of posting it, for holders without a network.\n"
     "  --sign             Also sign it with your key.\n"
-    "  --" OUTAGE_OPTION "     Propose it even though secrets would close.\n"
+    "  --" GUARD_OPTION "     Propose it even though secrets would close. The change then lists them.\n"
     "  --renew            Give the root, the roster, the inventory and expiring policies new dates. It needs no FILE.\n"
     "  --skip-policies    With --renew, leave the policies as they are, because an owner cannot sign.\n"
     "  --lift-halt WHAT   Lift the halt of network, node/NAME or policy/NAME, without a FILE. Can be repeated.\n"
@@ -76,6 +80,31 @@ static int make_change(const struct command *o, struct change **ret, struct err 
     return rc;
 }
 
+/* Replaces *c by the same change with the list of the versions that it closes. */
+static int list_closing(const struct loader *live, struct change **c, struct err *err)
+{
+    struct change *listing = NULL;
+    struct change_words words;
+    struct buf list;
+    change_words_init(&words);
+    change_guard_list_init(&list);
+    int rc = change_impact_from(*c, 0, live, &words, &list, err);
+    if (rc == 0 && list.len > 0 && shelf_level(live->shelf) < LEVEL_CLOSES)
+        (void)fprintf(stderr,
+                      "enfilade: warning: this change may close any version that is stored now. Raise the network to "
+                      "level %u, and changes list those versions\n",
+                      LEVEL_CLOSES);
+    else if (rc == 0 && list.len > 0)
+        rc = change_guard_list_attach(*c, &list, &listing, err);
+    buf_done(&list);
+    change_words_done(&words);
+    if (rc != 0 || listing != NULL) {
+        change_free(*c);
+        *c = listing;
+    }
+    return rc;
+}
+
 /* ---- planning twice proposes nothing new */
 
 static bool is_same_step(const struct change_step *a, const struct change_step *b)
@@ -94,7 +123,8 @@ static bool is_same_step(const struct change_step *a, const struct change_step *
 static struct pending_change *find_same(const struct change_pending *pending, const struct change *c)
 {
     for (struct pending_change *p = pending->at; p != NULL && p < pending->at + pending->count; p++) {
-        bool is_same = change_pending_is_open(p) && p->change->step_count == c->step_count;
+        bool is_same = change_pending_is_open(p) && p->change->step_count == c->step_count &&
+                       (c->may_close.len == 0 || bytes_equal(p->change->may_close, c->may_close));
         for (size_t i = 0; is_same && i < c->step_count; i++)
             is_same = is_same_step(&p->change->steps[i], &c->steps[i]);
         if (is_same)
@@ -109,11 +139,18 @@ static int check_deliverable(const struct command *o, struct err *err)
 {
     const struct change_session *s = &o->session;
     for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++)
-        if (p->progress.state == CHANGE_APPLYING && change_pending_are_in_conflict(p, s->chosen))
+        if (p->progress.state == CHANGE_APPLYING && change_pending_are_in_conflict(p, s->chosen) &&
+            !change_guard_is_urgent(s->chosen->change))
             return err_set(err, ERR_BUSY, "change %s is half applied; plan again when it is finished", p->change->id);
-    if (s->words.outage_count > 0 && !o->allows_outage && s->chosen == &s->own)
+    if (o->allows_outage || s->chosen != &s->own)
+        return 0;
+    if (s->words.is_unchecked)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "nothing was proposed, because the secrets could not be checked; --dry-run says why, and "
+                       "--" GUARD_OPTION " proposes the change anyway");
+    if (s->words.outage_count > 0)
         return err_set(err, ERR_USAGE,
-                       "nothing was proposed, because secrets would close; --dry-run names them, and --" OUTAGE_OPTION
+                       "nothing was proposed, because secrets would close; --dry-run names them, and --" GUARD_OPTION
                        " proposes the change anyway");
     return 0;
 }
@@ -162,11 +199,16 @@ static int run(struct command *o, struct err *err)
     TRY(open_session(o, err));
     if (o->exports)
         return export_network(s->loader.shelf, o->plan.path, err);
+    /* Without a list, a change may close what was stored in an earlier second. */
+    if (o->allows_outage && shelf_level(s->loader.shelf) < LEVEL_CLOSES)
+        (void)sleep(1);
     TRY(make_change(o, &c, err));
     if (c == NULL) {
         (void)puts(s->json ? "{\"id\":null,\"state\":\"unchanged\"}" : "no changes: the network matches the file");
         return 0;
     }
+    if (o->allows_outage)
+        TRY(list_closing(&s->loader, &c, err));
     TRY(change_session_adopt(s, c, err));
     TRY(returning_node_check(c, s->loader.remote, o->may_lose_log, err));
     struct pending_change *same = find_same(&s->pending, c);
@@ -205,7 +247,7 @@ int verb_plan(int argc, char **argv)
     const struct cli_option options[] = {{"dry-run", .flag = &o.plan.is_dry_run},
                                          {"out", .value = &o.out},
                                          {"sign", .flag = &o.signs},
-                                         {OUTAGE_OPTION, .flag = &o.allows_outage},
+                                         {GUARD_OPTION, .flag = &o.allows_outage},
                                          {"renew", .flag = &o.plan.renews},
                                          {"skip-policies", .flag = &o.plan.skips_policies},
                                          {"lift-halt", .list = &o.lifts},

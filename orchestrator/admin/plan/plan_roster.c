@@ -6,8 +6,9 @@
 #include "common/documents/audit_levels.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/succession.h"
-#include "orchestrator/admin/change/change_impact.h"
+#include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/node/roster_entry.h"
 #include "orchestrator/admin/plan/plan_inside.h"
@@ -19,7 +20,8 @@ struct building {
     struct planning *plan;
     struct join_request *requests; /* for each node of the file; empty if its entry stays */
     struct document next, trial;   /* the roster of the open step, and the same with one more edit */
-    size_t edit_count;             /* in `next` */
+    struct guard_nodes nodes;
+    size_t edit_count; /* in `next` */
 };
 
 /* ---- what the file wants */
@@ -112,10 +114,11 @@ static void edit(const struct roster *from, const char *name, const struct roste
         to->nodes[to->count++] = *entry;
 }
 
-static bool is_safe(const struct planning *p, const struct document *before, const struct document *next)
+static bool is_safe(const struct building *b, const struct document *before, const struct document *next)
 {
-    struct impact_node *old = change_impact_nodes(p->live, before, before);
-    struct impact_node *new = change_impact_nodes(p->live, before, next);
+    const struct planning *p = b->plan;
+    struct impact_node *old = guard_nodes_during(&b->nodes, before, before, p->status);
+    struct impact_node *new = guard_nodes_during(&b->nodes, before, next, p->status);
     const struct impact_state was = {before, p->status, old}, is = {next, p->status, new};
     unsigned levels = audit_levels_in_force(p->live->shelf) | AUDIT_LEVEL_BIT(AUDIT_CONFIRMED);
     bool holds =
@@ -143,7 +146,7 @@ static int end_step(struct building *b, struct err *err)
 static int add_edit(struct building *b, const char *name, const struct roster_node *entry, struct err *err)
 {
     edit(&b->next.roster, name, entry, &b->trial.roster);
-    if (b->edit_count > 0 && b->next.roster.count > 0 && !is_safe(b->plan, plan_final_roster(b->plan), &b->trial))
+    if (b->edit_count > 0 && b->next.roster.count > 0 && !is_safe(b, plan_final_roster(b->plan), &b->trial))
         TRY(end_step(b, err));
     const struct roster spare = b->next.roster;
     b->next.roster = b->trial.roster;
@@ -157,7 +160,7 @@ static int remove_nodes(struct building *b, bool that_serve, struct err *err)
     const struct planning *p = b->plan;
     const struct document *current = plan_current(p, DOCUMENT_ROSTER);
     for (const struct roster_node *n = current->roster.nodes; n < current->roster.nodes + current->roster.count; n++)
-        if (!is_wanted(p->file, n->name) && change_impact_serves(p->live, current, n->name) == that_serve)
+        if (!is_wanted(p->file, n->name) && guard_nodes_serves(&b->nodes, current, p->status, n) == that_serve)
             TRY(add_edit(b, n->name, NULL, err));
     return 0;
 }
@@ -185,8 +188,13 @@ static int build(struct building *b, struct err *err)
         TRY(fetch_entry(p, &f->nodes[i], &b->requests[i], err));
         has_edits |= b->requests[i].node != NULL;
     }
+    const struct guard_question now = {.documents = p->live, .before.roster = current, .is_untrusted = true};
     if (has_edits)
-        change_impact_ask_nodes(p->live);
+        TRY(guard_nodes_ask(&now, &b->nodes, err));
+    /* New keys of the roster role first sign the roster as it is, in the step that never waits. */
+    if (has_edits && p->root != NULL && plan_must_reissue(p, current, ROLE_ROSTER) &&
+        change_guard_has_policies(p->status))
+        TRY(end_step(b, err));
     TRY(remove_nodes(b, false, err));
     for (size_t i = 0; i < f->nodes_count; i++)
         if (b->requests[i].node != NULL)
@@ -219,6 +227,7 @@ int plan_roster(struct planning *p, struct err *err)
     int rc = build(&b, err);
     for (size_t i = 0; i < f->nodes_count; i++)
         join_request_done(&b.requests[i]);
+    guard_nodes_done(&b.nodes);
     return rc;
 }
 

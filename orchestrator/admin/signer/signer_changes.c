@@ -5,12 +5,12 @@
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_draft.h"
-#include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/remote/remote.h"
 #include <string.h>
 
 #define REPORT_MS 10000u
-#define REPAIR_CHECK_FACTOR 5u /* so that checking the progress of a repair takes a fifth of the time at most */
+#define CHECK_FACTOR 5u /* so that checking the secrets for a step that waits takes a fifth of the time at most */
 #define CLEANUP_MS (10u * 60u * 1000u)
 
 /* ---- applying */
@@ -67,14 +67,15 @@ static void report(struct signer_changes *c, struct remote *r, const struct pend
         log_debug("%s", err.text);
 }
 
+/* A step that was claimed has passed the guard, and nothing else can be applied before it. */
 static int apply_step(struct signer_changes *c, struct remote *r, const struct pending_change *p, size_t step,
-                      struct err *err)
+                      bool is_claimed, struct err *err)
 {
     const uint64_t began_ms = clock_system_monotonic_ms();
-    const bool reads_envelopes = step >= change_repair_step(p->change);
-    if (reads_envelopes && began_ms < c->next_repair_check_ms)
-        return err_set(err, ERR_BUSY, "%s", c->last_repair_check.text);
-    int rc = change_apply(r, &p->signatures, c->status_span_ms, false, err);
+    const bool reads_envelopes = change_guard_applies(p->change, step);
+    if (reads_envelopes && c->is_resting)
+        return err_set(err, ERR_BUSY, "%s", c->last_check.text);
+    int rc = change_apply(r, &p->signatures, c->status_span_ms, is_claimed ? CHANGE_SKIP_GUARD : 0, err);
     const uint64_t spent_ms = clock_system_monotonic_ms() - began_ms;
     if (rc == 0) {
         log_step(p, step);
@@ -84,8 +85,8 @@ static int apply_step(struct signer_changes *c, struct remote *r, const struct p
         report(c, r, p, err->text);
     (void)err_wrap(err, rc, "change %s", p->change->id);
     if (reads_envelopes && rc == ERR_BUSY) {
-        c->next_repair_check_ms = began_ms + REPAIR_CHECK_FACTOR * spent_ms;
-        c->last_repair_check = *err;
+        c->next_check_ms = began_ms + CHECK_FACTOR * spent_ms;
+        c->last_check = *err;
     }
     return rc;
 }
@@ -99,6 +100,7 @@ static int apply_next(struct signer_changes *c, struct remote *r, const struct c
     const struct pending_change *claimed = NULL;
     int first_rc = 0;
     TRY(change_claim_find(r, pending, &claimed, err));
+    c->is_resting = clock_system_monotonic_ms() < c->next_check_ms;
     for (size_t n = 0; n < 2 * pending->count; n++) {
         const struct pending_change *p = &pending->at[n % pending->count];
         struct change_progress progress = p == claimed ? change_progress_of(&p->signatures, r->shelf) : p->progress;
@@ -108,7 +110,7 @@ static int apply_next(struct signer_changes *c, struct remote *r, const struct c
         *ret_has_more = true;
         if (!is_mine(r, is_active, p->change, progress.steps_done))
             continue;
-        int rc = apply_step(c, r, p, progress.steps_done, first_rc == 0 ? err : &later);
+        int rc = apply_step(c, r, p, progress.steps_done, p == claimed, first_rc == 0 ? err : &later);
         if (rc == 0)
             break;
         first_rc = first_rc != 0 ? first_rc : rc;

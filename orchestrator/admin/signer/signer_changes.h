@@ -7,8 +7,9 @@
 struct signer_changes { /* zeroed at the start, except for status_span_ms */
     uint64_t status_span_ms;
     struct signer_cleanup cleanup;
-    uint64_t next_cleanup_ms, next_report_ms, next_repair_check_ms; /* monotonic */
-    struct err last_repair_check;                                   /* repeated until next_repair_check_ms */
+    uint64_t next_cleanup_ms, next_report_ms, next_check_ms; /* monotonic */
+    struct err last_check;                                   /* repeated until next_check_ms */
+    bool is_resting; /* this poll checks no secrets, because it began before that time */
 };
 
 /* Applies at most one step. Call remote_sync before it. A signer that is not active applies only a step that replaces

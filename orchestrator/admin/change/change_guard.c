@@ -1,0 +1,286 @@
+/* change_guard: turns the steps of a change into the guard's states, and compares its findings with the change's list.
+ */
+#include "orchestrator/admin/change/change_guard.h"
+#include "common/documents/roster_keys.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/base/words.h"
+#include "proto/level.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LINE_LEN ((size_t)2 * ED25519_PUBLIC_LEN + 1 + (size_t)2 * ENVELOPE_ID_LEN + 1 + 20 + 1)
+#define LISTED_MAX 10000u /* versions; a third of the longest change */
+#define EARLIER "earlier\n"
+#define LAST_LINE "end: change\n"
+
+_Static_assert(CHANGE_STEPS_MAX <= GUARD_STEPS_MAX, "the guard takes the steps of a change");
+
+/* ---- the question */
+
+struct states {
+    struct guard_state after[CHANGE_STEPS_MAX];
+    struct document statuses[CHANGE_STEPS_MAX]; /* shallow copies of the live one, with the edits of the steps so far */
+    const struct document *policies[CHANGE_DOCUMENTS_MAX];
+};
+
+static bool make_room_for_edits(struct arena *memory, struct status *s)
+{
+    const size_t most = (size_t)CHANGE_STEPS_MAX * CHANGE_EDITS_MAX;
+    struct revocation *revocations = arena_alloc(memory, s->revocation_count + most, sizeof(*revocations));
+    struct halt *halts = arena_alloc(memory, s->halt_count + most, sizeof(*halts));
+    if (revocations == NULL || halts == NULL)
+        return false;
+    for (size_t i = 0; i < s->revocation_count; i++)
+        revocations[i] = s->revocations[i];
+    for (size_t i = 0; i < s->halt_count; i++)
+        halts[i] = s->halts[i];
+    s->revocations = revocations;
+    s->halts = halts;
+    return true;
+}
+
+static void add_edits(const struct change_step *step, struct status *s)
+{
+    for (const struct change_edit *e = step->edits; e < step->edits + step->edit_count; e++) {
+        if (e->kind == CHANGE_HALT_POLICY)
+            words_copy(s->halts[s->halt_count++].policy, sizeof(name_text), e->name);
+        if (e->kind != CHANGE_REVOKE_NODE)
+            continue;
+        s->revocations[s->revocation_count].kind = REVOKED_NODE;
+        words_copy(s->revocations[s->revocation_count++].id, sizeof(name_text), e->name);
+    }
+}
+
+int change_guard_ask(const struct change *c, size_t first, size_t end, const struct guard_question *q,
+                     struct guard_report *ret, struct err *err)
+{
+    const struct document *live = shelf_last_status(q->documents->shelf);
+    struct document status = *live;
+    struct arena memory = {0};
+    struct states *s = arena_alloc(&memory, 1, sizeof(*s));
+    size_t policy_count = 0;
+    *ret = (struct guard_report){.count = 0};
+    if (s == NULL || !make_room_for_edits(&memory, &status.status)) {
+        arena_done(&memory);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
+    for (size_t i = 0; i < end - first; i++) {
+        const struct change_step *step = &c->steps[first + i];
+        for (size_t k = 0; k < step->document_count; k++)
+            if (step->documents[k].next->type == DOCUMENT_POLICY)
+                s->policies[policy_count++] = step->documents[k].next;
+        if (q->counts_stops)
+            add_edits(step, &status.status);
+        s->statuses[i] = status;
+        s->after[i] = (struct guard_state){change_find(c, first + i + 1, DOCUMENT_ROSTER, ""), &s->statuses[i],
+                                           s->policies, policy_count};
+    }
+    struct guard_question whole = *q;
+    whole.before = (struct guard_state){.roster = change_find(c, first, DOCUMENT_ROSTER, ""), .status = live};
+    whole.after = s->after;
+    whole.step_count = end - first;
+    whole.is_untrusted = true;
+    int rc = guard_check(&whole, ret, err);
+    arena_done(&memory);
+    return rc;
+}
+
+/* ---- the list */
+
+static void write_line(const struct document *d, char ret[LINE_LEN + 1])
+{
+    char owner[2 * ED25519_PUBLIC_LEN + 1], id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(d->envelope.owner), owner);
+    hex_encode(BYTES_OF(d->envelope.id), id);
+    (void)snprintf(ret, LINE_LEN + 1, "%s %s %020" PRIu64 "\n", owner, id, d->version);
+}
+
+static int compare_lines(const void *a, const void *b)
+{
+    return memcmp(a, b, LINE_LEN);
+}
+
+void change_guard_list_init(struct buf *list)
+{
+    buf_init(list, LISTED_MAX * LINE_LEN);
+}
+
+void change_guard_list_add(struct buf *list, const struct document *envelope)
+{
+    char line[LINE_LEN + 1];
+    write_line(envelope, line);
+    buf_str(list, line);
+}
+
+int change_guard_list_attach(const struct change *c, struct buf *list, struct change **ret, struct err *err)
+{
+    const struct bytes lines = buf_ok(list) ? buf_view(list) : bytes_str(EARLIER);
+    struct buf text;
+    qsort(list->p, list->len / LINE_LEN, LINE_LEN, compare_lines);
+    buf_init(&text, CHANGE_MAX);
+    buf_put(&text, BYTES(c->text.p, c->text.len - strlen(LAST_LINE)));
+    buf_printf(&text, "may-close: %zu\n", lines.len);
+    buf_put(&text, lines);
+    buf_str(&text, LAST_LINE);
+    int rc = buf_ok(&text) ? change_parse(buf_view(&text), "the new change", ret, NULL, err)
+                           : err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
+    buf_done(&text);
+    return rc;
+}
+
+size_t change_guard_list_count(const struct change *c)
+{
+    return c->may_close.len / LINE_LEN;
+}
+
+bool change_guard_allows_earlier(const struct change *c)
+{
+    return c->base_status->status.level < LEVEL_CLOSES || bytes_is(c->may_close, EARLIER);
+}
+
+bool change_guard_lists(const struct change *c, const struct document *envelope)
+{
+    const size_t count = change_guard_list_count(c);
+    char line[LINE_LEN + 1];
+    write_line(envelope, line);
+    return count > 0 && bsearch(line, c->may_close.p, count, LINE_LEN, compare_lines) != NULL;
+}
+
+static bool has_edit(const struct change_step *step, enum change_edit_kind kind, const char *name)
+{
+    for (size_t i = 0; i < step->edit_count; i++)
+        if (step->edits[i].kind == kind && (name == NULL || strcmp(step->edits[i].name, name) == 0))
+            return true;
+    return false;
+}
+
+/* An owner who is being removed must not be able to delay that by storing more. */
+bool change_guard_allows(const struct change *c, const struct document *envelope)
+{
+    const struct envelope *e = &envelope->envelope;
+    const struct document *policy = change_find(c, c->step_count, DOCUMENT_POLICY, e->policy_name);
+    for (size_t i = 0; i < c->step_count; i++)
+        if (has_edit(&c->steps[i], CHANGE_HALT_POLICY, e->policy_name))
+            return true;
+    if (policy != change_find(c, 0, DOCUMENT_POLICY, e->policy_name) && impact_owner(policy, e->owner) == NULL)
+        return true;
+    return change_guard_allows_earlier(c) ? envelope->issued_ms < c->created_ms : change_guard_lists(c, envelope);
+}
+
+/* ---- what never waits */
+
+bool change_guard_has_policies(const struct document *status)
+{
+    for (size_t i = 0; i < status->status.document_count; i++)
+        if (status->status.documents[i].type == DOCUMENT_POLICY)
+            return true;
+    return false;
+}
+
+static bool drops_any(const struct note_key *before, size_t before_count, const struct note_key *next, size_t count)
+{
+    for (size_t i = 0; i < before_count; i++)
+        if (!change_keys_include(next, count, before[i].public))
+            return true;
+    return false;
+}
+
+bool change_guard_root_drops_key(const struct root *before, const struct root *next)
+{
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        if (drops_any(before->role[role].keys, before->role[role].count, next->role[role].keys, next->role[role].count))
+            return true;
+    for (const struct root_owner *was = before->owners; was < before->owners + before->owner_count; was++) {
+        bool stays = false;
+        for (const struct root_owner *is = next->owners; is < next->owners + next->owner_count; is++)
+            stays =
+                stays || (strcmp(was->prefix, is->prefix) == 0 && change_keys_include(&is->key, 1, was->key.public));
+        if (!stays)
+            return true;
+    }
+    return drops_any(before->auditors, before->auditor_count, next->auditors, next->auditor_count);
+}
+
+static bool replaces_keys(const struct change *c)
+{
+    const struct document *before = change_find(c, 0, DOCUMENT_ROSTER, "");
+    const struct roster *after = &change_find(c, c->step_count, DOCUMENT_ROSTER, "")->roster;
+    for (const struct roster_node *n = after->nodes; n < after->nodes + after->count; n++) {
+        const struct roster_node *was = roster_find(before, bytes_str(n->name));
+        if (was != NULL && (memcmp(was->identity_key, n->identity_key, HASH_LEN) != 0 ||
+                            !roster_keys_equal(roster_keys_newest(was), roster_keys_newest(n))))
+            return true;
+    }
+    return change_guard_root_drops_key(&c->base_root->root, &c->steps[c->step_count - 1].root->root);
+}
+
+static bool stops_something(const struct change_step *step)
+{
+    return has_edit(step, CHANGE_REVOKE_DEVICE, NULL) || has_edit(step, CHANGE_HALT_POLICY, NULL);
+}
+
+bool change_guard_is_urgent(const struct change *c)
+{
+    return stops_something(&c->steps[0]) || replaces_keys(c);
+}
+
+bool change_guard_applies(const struct change *c, size_t step)
+{
+    const struct change_step *s = &c->steps[step];
+    if (stops_something(s) ||
+        change_guard_root_drops_key(&change_find(c, step, DOCUMENT_ROOT, "")->root, &s->root->root))
+        return false;
+    for (size_t i = 0; i < s->document_count; i++)
+        if (s->documents[i].next->type == DOCUMENT_ROSTER || s->documents[i].next->type == DOCUMENT_POLICY)
+            return true;
+    return false;
+}
+
+/* ---- holding a step back */
+
+struct holding {
+    const struct change *change;
+    size_t count;
+    char first[ERR_TEXT_MAX / 2];
+    bool is_outage; /* the first one closes only while nodes are down */
+};
+
+static void hold_if_not_allowed(void *arg, const struct guard_version *v)
+{
+    struct holding *h = arg;
+    const struct document *d = v->envelope;
+    if (v->effect == IMPACT_NONE || v->is_removed || change_guard_allows(h->change, d) || h->count++ > 0)
+        return;
+    h->is_outage = v->effect == IMPACT_OUTAGE;
+    (void)snprintf(h->first, sizeof(h->first), "version %" PRIu64 " of secret %.100s (%.200s)", d->version,
+                   d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name, v->why.text);
+}
+
+int change_guard_check_step(struct remote *r, const struct change *c, size_t step, struct err *err)
+{
+    struct loader live;
+    struct guard_report report;
+    struct holding h = {.change = c};
+    if (!change_guard_applies(c, step))
+        return 0;
+    TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
+                    &live, err));
+    struct guard_question q = {.documents = &live, .is_quiet = true, .on_version = hold_if_not_allowed, .arg = &h};
+    int rc = change_guard_ask(c, step, step + 1, &q, &report, err);
+    if (rc == 0 && report.unknown.code != 0)
+        rc = err_set(err, ERR_BUSY,
+                     "waiting, because the secrets could not be checked: %.400s. `enfilade change apply --" GUARD_OPTION
+                     "` applies the change anyway",
+                     report.unknown.text);
+    else if (rc == 0 && h.count > 0)
+        rc = err_set(err, ERR_BUSY,
+                     "waiting, because step %zu would close versions that the change does not list: %zu, such as %s. %s"
+                     " the owners store those secrets again and withdraw the older versions. To accept the loss, run "
+                     "`enfilade change apply --" GUARD_OPTION "`",
+                     step + 1, h.count, h.first, h.is_outage ? "Bring back the nodes that are down, or have" : "Have");
+    guard_report_done(&report);
+    loader_close(&live);
+    return rc;
+}

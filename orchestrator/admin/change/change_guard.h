@@ -1,0 +1,43 @@
+/* change_guard: asks the guard about a change, and holds back a step that would close more than the holders accepted.
+ *
+ * From level 4 on, a change lists the versions that it may close, one a line in the order of their text:
+ *
+ *   OWNER ID GENERATION      the key and the id in hex, and the generation in 20 digits
+ *
+ * If they are too many, the list is the one line `earlier`. It stands for every version that was stored before the
+ * change was planned. That is also the rule for a change of a lower level, which cannot have a list. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_GUARD_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_GUARD_H
+
+#include "orchestrator/admin/change/change.h"
+#include "orchestrator/admin/guard/guard.h"
+
+/* Completes the question with the steps from `first` up to `end`, and calls guard_check. The caller has set its
+ * `documents`, and may have set counts_stops and the callbacks. Call guard_report_done also after a failure. */
+MUST_CHECK int change_guard_ask(const struct change *c, size_t first, size_t end, const struct guard_question *q,
+                                struct guard_report *ret, struct err *err);
+
+void change_guard_list_init(struct buf *list);
+void change_guard_list_add(struct buf *list, const struct document *envelope);
+/* Makes the same change with this list, which must not be empty. Errors: ERR_TOO_LONG, and those of change_parse. */
+MUST_CHECK int change_guard_list_attach(const struct change *c, struct buf *list, struct change **ret, struct err *err);
+size_t change_guard_list_count(const struct change *c); /* 0 for `earlier` */
+bool change_guard_allows_earlier(const struct change *c);
+bool change_guard_lists(const struct change *c, const struct document *envelope);
+/* Does the change list this version, halt its policy, or remove its owner from that policy? */
+bool change_guard_allows(const struct change *c, const struct document *envelope);
+
+bool change_guard_has_policies(const struct document *status); /* without one, there are no secrets */
+/* Does the root `next` take a role, a prefix or the right to read from a key? */
+bool change_guard_root_drops_key(const struct root *before, const struct root *next);
+/* Does the change revoke a workload, halt a policy, or replace a key of a holder or a node? It may then be planned and
+ * signed although a conflicting change is complete, because that one may be waiting. */
+bool change_guard_is_urgent(const struct change *c);
+/* False if the step (from 0) cannot close a secret, and also if it revokes a workload, halts a policy or takes a key
+ * out of the root. `plan` gives those a step of their own. */
+bool change_guard_applies(const struct change *c, size_t step);
+/* Call this before applying a step. ERR_BUSY: it would close a version that the change does not allow, or the secrets
+ * could not be checked. The message says what to do. */
+MUST_CHECK int change_guard_check_step(struct remote *r, const struct change *c, size_t step, struct err *err);
+
+#endif

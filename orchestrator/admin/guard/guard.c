@@ -1,0 +1,370 @@
+/* guard: works out the network's state at each step, and judges every version in each of them. */
+#include "orchestrator/admin/guard/guard.h"
+#include "common/documents/audit_levels.h"
+#include "common/documents/repair.h"
+#include "common/documents/secret_kind.h"
+#include "orchestrator/admin/guard/guard_nodes.h"
+#include "orchestrator/admin/guard/guard_versions.h"
+#include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/documents/depot.h"
+#include <assert.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ENTRIES_MAX (SHELF_POLICIES_MAX + 3)
+
+struct compared_policy {                                  /* one that both the first and the last status name */
+    const char *name;                                     /* NULL for the other entries of the last status */
+    const struct document *versions[GUARD_STEPS_MAX + 1]; /* after so many steps; NULL if not available */
+    struct document *loaded[GUARD_STEPS_MAX + 1];         /* references to those that the statuses name */
+    bool is_new;
+    bool *has_envelope; /* if it is new: for each owner of the last version */
+};
+
+struct checking {
+    const struct guard_question *question;
+    struct guard_report *report;
+    size_t last; /* the number of steps */
+    bool has_new_nodes, has_new_policy;
+    /* After so many steps: while the nodes that the step adds are starting, and once they serve. */
+    struct impact_state during[GUARD_STEPS_MAX + 1], settled[GUARD_STEPS_MAX + 1];
+    struct impact_node *nodes[GUARD_STEPS_MAX + 1][2];
+    struct compared_policy policies[ENTRIES_MAX];
+};
+
+/* ---- the states */
+
+static struct guard_state state_after(const struct checking *k, size_t steps)
+{
+    return steps == 0 ? k->question->before : k->question->after[steps - 1];
+}
+
+static void find_states(struct checking *k)
+{
+    for (size_t steps = 0; steps <= k->last; steps++) {
+        const struct document *roster = state_after(k, steps).roster;
+        const struct document *status = state_after(k, k->question->counts_stops ? steps : k->last).status;
+        k->during[steps] = k->settled[steps] = (struct impact_state){roster, status, NULL};
+        if (steps > 0 && guard_nodes_differ(k->during[steps - 1].roster, roster))
+            k->has_new_nodes = true;
+    }
+}
+
+static int find_serving(struct checking *k, struct err *err)
+{
+    struct guard_nodes nodes;
+    int rc = guard_nodes_ask(k->question, &nodes, err);
+    for (size_t steps = 0; rc == 0 && steps <= k->last; steps++) {
+        const struct impact_state state = k->during[steps];
+        if (state.roster == NULL)
+            continue;
+        const struct document *before = steps > 0 ? k->during[steps - 1].roster : state.roster;
+        k->during[steps].nodes = k->nodes[steps][0] = guard_nodes_during(&nodes, before, state.roster, state.status);
+        k->settled[steps].nodes = k->nodes[steps][1] =
+            guard_nodes_during(&nodes, state.roster, state.roster, state.status);
+        if (k->nodes[steps][0] == NULL || k->nodes[steps][1] == NULL)
+            rc = err_set(err, ERR_NOMEM, "out of memory");
+    }
+    guard_nodes_done(&nodes);
+    return rc;
+}
+
+static bool stops_more(const struct checking *k)
+{
+    const struct status *before = &k->during[0].status->status, *after = &k->during[k->last].status->status;
+    return after->halt_count > before->halt_count || after->revocation_count > before->revocation_count;
+}
+
+/* ---- policies */
+
+static void find_versions(const struct checking *k, struct compared_policy *p)
+{
+    for (size_t steps = 0; steps <= k->last; steps++) {
+        const struct guard_state state = state_after(k, steps);
+        p->loaded[steps] = active_versions_find(k->question->documents,
+                                                active_versions_entry(&state.status->status, DOCUMENT_POLICY, p->name));
+        p->versions[steps] = p->loaded[steps];
+        for (size_t i = 0; i < state.policy_count; i++)
+            if (strcmp(state.policies[i]->name, p->name) == 0)
+                p->versions[steps] = state.policies[i];
+    }
+}
+
+static int find_policies(struct checking *k, struct err *err)
+{
+    const struct status *after = &state_after(k, k->last).status->status;
+    for (size_t i = 0; i < after->document_count && i < ENTRIES_MAX; i++) {
+        const struct status_entry *is = &after->documents[i];
+        const struct status_entry *was = active_versions_entry(&k->question->before.status->status, is->type, is->name);
+        struct compared_policy *p = &k->policies[i];
+        if (is->type != DOCUMENT_POLICY || was == NULL)
+            continue;
+        p->name = is->name;
+        find_versions(k, p);
+        const struct document *last = p->versions[k->last];
+        p->is_new = last != NULL && memcmp(was->hash, last->hash, HASH_LEN) != 0;
+        k->has_new_policy = k->has_new_policy || p->is_new;
+        p->has_envelope = p->is_new ? calloc(last->policy.owner_count + 1, sizeof(bool)) : NULL;
+        if (p->is_new && p->has_envelope == NULL)
+            return err_set(err, ERR_NOMEM, "out of memory");
+    }
+    return 0;
+}
+
+static struct compared_policy *find_policy(struct checking *k, const struct envelope *e)
+{
+    for (struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
+        if (p->name != NULL && strcmp(p->name, e->policy_name) == 0)
+            return p;
+    return NULL;
+}
+
+/* Envelopes may be distributed without passing through this directory. An owner who has none here is assumed to have
+ * some if that owner signed the active version, or if the directory has no envelope of the policy at all. */
+static void check_absent_owners(struct checking *k, const struct compared_policy *p)
+{
+    const struct document *before = p->versions[0], *next = p->versions[k->last];
+    const struct policy *after = &next->policy;
+    bool has_any = false;
+    for (size_t i = 0; i < after->owner_count; i++)
+        has_any = has_any || p->has_envelope[i];
+    for (size_t i = 0; i < after->owner_count; i++) {
+        const struct note_key *was = impact_owner(before, after->owners[i].public);
+        bool had_signed = before != NULL && was != NULL && before->policy.owner_signed[was - before->policy.owners];
+        bool may_have_secrets = before == NULL || had_signed || (was != NULL && !has_any);
+        if (after->owner_signed[i] || p->has_envelope[i] || !may_have_secrets)
+            continue;
+        k->report->blames[p - k->policies] = true;
+        guard_report_add(k->report, GUARD_NETWORK,
+                         "owner %s has not signed version %" PRIu64
+                         " of policy %s, which closes every secret that this "
+                         "owner sealed under an earlier one; have the owner sign it (`enfilade document sign`)",
+                         after->owners[i].name, next->version, after->name);
+    }
+}
+
+/* ---- quorums */
+
+static void check_quorums(struct checking *k, size_t steps)
+{
+    const struct impact_state *after = &k->during[steps];
+    const struct roster *r = &after->roster->roster;
+    unsigned levels = 0;
+    struct buf silent;
+    for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
+        if (p->name != NULL)
+            levels |= audit_levels_of_policy(p->versions[steps]);
+    buf_init(&silent, ERR_TEXT_MAX / 4);
+    for (size_t i = 0; i < r->count; i++)
+        if ((r->nodes[i].roles & NODE_MIRROR) != 0 && !after->nodes[i].serves)
+            buf_printf(&silent, "%s %s", silent.len == 0 ? "; not serving:" : "", r->nodes[i].name);
+    for (size_t i = 0; i < r->count; i++) {
+        unsigned need = impact_broken_quorum(&k->settled[steps - 1], after, i, levels);
+        if (need > 0)
+            guard_report_add(k->report, GUARD_NETWORK, "the log of %s would need %u mirrors and have %u%.*s",
+                             r->nodes[i].name, need, after->nodes[i].have, (int)silent.len,
+                             silent.len > 0 ? (const char *)silent.p : "");
+    }
+    buf_done(&silent);
+}
+
+/* ---- one version */
+
+static const struct note_key *find_owner(struct checking *k, const struct envelope *e)
+{
+    const struct compared_policy *p = find_policy(k, e);
+    const struct shelf *shelf = k->question->documents->shelf;
+    const struct note_key *owner =
+        impact_owner(shelf_find(shelf, DOCUMENT_POLICY, bytes_str(e->policy_name)), e->owner);
+    return owner == NULL && p != NULL ? impact_owner(p->versions[0], e->owner) : owner;
+}
+
+/* The shelf cannot do this, because it refuses the envelopes of an owner whom the new policy removes. */
+static int verify_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    const struct compared_policy *p = find_policy(arg, &e->document->envelope);
+    const struct note_key *owner = find_owner(arg, &e->document->envelope);
+    struct bytes text;
+    bool is_signed = false;
+    if (owner == NULL && p != NULL && p->versions[0] == NULL)
+        return 0; /* the active version may list this owner */
+    if (owner != NULL && note_verify(e->note, owner, 1, &is_signed, &text, NULL) == 0 && is_signed)
+        return 0;
+    return err_set(err, ERR_SIGNATURE, "%s: no owner of its policy has signed it", e->path);
+}
+
+static bool halts_policy(const struct document *status, const char *name)
+{
+    for (size_t i = 0; i < status->status.halt_count; i++)
+        if (strcmp(status->status.halts[i].policy, name) == 0)
+            return true;
+    return false;
+}
+
+/* `p` is NULL if the policy is not to be considered. `repaired` is the envelope as it will be from the repairs on. */
+static enum impact_effect worst_effect(const struct checking *k, const struct compared_policy *p,
+                                       const struct document *envelope, const struct document *repaired,
+                                       struct err *ret_why)
+{
+    const struct guard_question *q = k->question;
+    const char *name = envelope->envelope.policy_name;
+    enum impact_effect worst = IMPACT_NONE;
+    for (size_t steps = 1; steps <= k->last && worst != IMPACT_CLOSED; steps++) {
+        const bool is_repaired = repaired != envelope && steps > q->repair_step;
+        struct impact_policies policies = {NULL, NULL};
+        struct err why = {0};
+        if (p !=
+            NULL) /* A destroyed key does not come back, so it is no excuse that the policy closes the secret now. */
+            policies = (struct impact_policies){q->seal == NULL ? p->versions[0] : NULL, p->versions[steps]};
+        enum impact_effect effect = impact_on_secret(&k->settled[is_repaired ? q->repair_step : 0], &k->during[steps],
+                                                     policies, is_repaired ? repaired : envelope, &why);
+        if (halts_policy(k->during[steps].status, name) && !halts_policy(k->during[0].status, name)) {
+            effect = IMPACT_CLOSED;
+            (void)err_set(&why, ERR_HALTED, "its policy %s is halted", name);
+        }
+        if (effect > worst) {
+            worst = effect;
+            *ret_why = why;
+        }
+    }
+    return worst;
+}
+
+static void report_version(struct checking *k, const struct guard_version *v)
+{
+    const struct document *d = v->envelope;
+    char key[2 * ED25519_PUBLIC_LEN + 1];
+    hex_encode(BYTES_OF(d->envelope.owner), key);
+    k->report->closed_count += !v->is_removed && v->effect != IMPACT_OUTAGE;
+    guard_report_add(k->report, v->is_removed ? GUARD_REMOVED : GUARD_VERSION,
+                     "generation %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s", d->version,
+                     d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->envelope.operation, d->name,
+                     v->owner != NULL ? v->owner->name : key, v->effect == IMPACT_UNVERIFIED ? "may" : "would",
+                     v->why.text);
+}
+
+/* An expired envelope can be renewed, so it must not lose its members. It does not hold back a policy. */
+static int judge(struct checking *k, struct guard_version *v, struct err *err)
+{
+    const struct guard_question *q = k->question;
+    const struct document *d = v->envelope, *repaired = d;
+    const bool has_expired = secret_kind_expiry_ms(&d->envelope, d->expires_ms) <= now_ms();
+    struct compared_policy *p = has_expired ? NULL : find_policy(k, &d->envelope);
+    const bool has_new_policy = p != NULL && p->is_new;
+    if (has_new_policy) {
+        const struct document *policy = p->versions[k->last];
+        const struct note_key *owner = impact_owner(policy, d->envelope.owner);
+        if (owner != NULL)
+            p->has_envelope[owner - policy->policy.owners] = true;
+    }
+    if (!has_new_policy && !k->has_new_nodes && !stops_more(k))
+        return 0;
+    if (q->predict_repair != NULL && p != NULL && p->versions[q->repair_step] != NULL && !v->is_removed) {
+        const struct impact_state *then = &k->settled[q->repair_step];
+        const struct chain_world w = {p->versions[q->repair_step], d, then->roster, then->status};
+        TRY(q->predict_repair(q->arg, v, &w, &repaired, err));
+    }
+    v->effect = worst_effect(k, p, d, repaired, &v->why);
+    if (v->is_removed && v->effect == IMPACT_OUTAGE)
+        v->effect = IMPACT_NONE; /* it can still be restored once the nodes serve */
+    if (v->effect != IMPACT_NONE)
+        report_version(k, v);
+    if (v->effect != IMPACT_NONE && has_new_policy && !v->is_removed)
+        k->report->blames[p - k->policies] = true;
+    if (q->on_version != NULL) {
+        const struct impact_state *end = &k->settled[k->last];
+        v->bears_before = impact_bears(&(struct impact_state){k->settled[0].roster, k->settled[0].status, NULL}, d);
+        v->loses_member =
+            impact_bears(&(struct impact_state){end->roster, end->status, NULL}, repaired) < v->bears_before;
+        v->bears_after = impact_bears(end, repaired);
+        q->on_version(q->arg, v);
+    }
+    return 0;
+}
+
+static bool has_share_under(const struct envelope *e, const uint8_t seal[EC_POINT_LEN])
+{
+    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
+        for (size_t i = 0; i < s->count; i++)
+            if (memcmp(s->members[i].seal, seal, EC_POINT_LEN) == 0)
+                return true;
+    return false;
+}
+
+static int check_version(void *arg, const struct document *envelope, bool is_removed, struct err *err)
+{
+    struct checking *k = arg;
+    const struct impact_state *now = &k->during[k->during[0].roster != NULL ? 0 : k->last];
+    struct document *effective = NULL;
+    if (repair_apply(envelope, now->roster, now->status, &effective) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    struct guard_version v = {
+        .envelope = effective, .owner = find_owner(k, &effective->envelope), .is_removed = is_removed};
+    const bool is_wanted = k->question->seal == NULL || has_share_under(&effective->envelope, k->question->seal);
+    int rc = is_wanted ? judge(k, &v, err) : 0;
+    document_unref(effective);
+    return rc;
+}
+
+/* ---- the whole check */
+
+static int check_versions(struct checking *k, struct err *err)
+{
+    const struct guard_question *q = k->question;
+    const struct guard_versions versions = {.documents = q->documents,
+                                            .status = state_after(k, k->last).status,
+                                            .is_quiet = q->is_quiet,
+                                            .verify = verify_envelope,
+                                            .visit = check_version,
+                                            .arg = k};
+    struct err why = {0};
+    k->report->is_offline = q->documents->remote == NULL;
+    why.code = guard_versions_each(&versions, &why);
+    if (why.code == ERR_NOMEM)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (why.code != 0)
+        guard_report_set_unknown(k->report, &why);
+    return 0;
+}
+
+static int run(struct checking *k, struct err *err)
+{
+    find_states(k);
+    TRY(find_policies(k, err));
+    if (!k->has_new_nodes && !k->has_new_policy && !stops_more(k))
+        return 0;
+    if (k->has_new_nodes || (k->question->documents->remote != NULL && k->during[k->last].roster != NULL))
+        TRY(find_serving(k, err));
+    TRY(check_versions(k, err));
+    for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
+        if (p->is_new)
+            check_absent_owners(k, p);
+    for (size_t steps = 1; steps <= k->last; steps++)
+        if (k->during[steps].nodes != NULL && k->question->seal == NULL)
+            check_quorums(k, steps);
+    return 0;
+}
+
+int guard_check(const struct guard_question *q, struct guard_report *ret, struct err *err)
+{
+    assert(q->step_count > 0 && q->step_count <= GUARD_STEPS_MAX);
+    guard_report_init(ret);
+    struct checking *k = calloc(1, sizeof(*k));
+    if (k == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    k->question = q;
+    k->report = ret;
+    k->last = q->step_count;
+    int rc = run(k, err);
+    for (size_t steps = 0; steps <= k->last; steps++) {
+        for (size_t i = 0; i < ENTRIES_MAX; i++)
+            document_unref(k->policies[i].loaded[steps]);
+        free(k->nodes[steps][0]);
+        free(k->nodes[steps][1]);
+    }
+    for (size_t i = 0; i < ENTRIES_MAX; i++)
+        free(k->policies[i].has_envelope);
+    free(k);
+    return rc;
+}

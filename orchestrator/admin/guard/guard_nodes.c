@@ -1,0 +1,170 @@
+/* guard_nodes: asks each server once, and remembers the answers by roster entry. */
+#include "orchestrator/admin/guard/guard_nodes.h"
+#include "common/documents/roster_keys.h"
+#include "orchestrator/admin/remote/node_probe.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define ASK_MS 5000u /* well within the signer's lease */
+
+struct guard_node {
+    const struct roster_node *entry;
+    bool works;
+};
+
+/* ---- comparing */
+
+static bool is_same_server(const struct roster_node *a, const struct roster_node *b)
+{
+    return b != NULL && strcmp(a->name, b->name) == 0 &&
+           bytes_equal(BYTES(a->identity.der, a->identity.len), BYTES(b->identity.der, b->identity.len)) &&
+           strcmp(a->addresses[0], b->addresses[0]) == 0 && strcmp(a->gossip, b->gossip) == 0;
+}
+
+static bool is_same_node(const struct roster_node *a, const struct roster_node *b)
+{
+    return is_same_server(a, b) && a->roles == b->roles && a->profile == b->profile &&
+           memcmp(a->seal, b->seal, EC_POINT_LEN) == 0 && strcmp(a->region, b->region) == 0 &&
+           strcmp(a->operator_, b->operator_) == 0 && strcmp(a->vendor, b->vendor) == 0 &&
+           strcmp(a->attestation.device, b->attestation.device) == 0 &&
+           memcmp(a->mirror.public, b->mirror.public, ED25519_PUBLIC_LEN) == 0 &&
+           (!roster_keys_has_next(b) || roster_keys_has_seal(a, roster_keys_newest_seal(b)));
+}
+
+bool guard_nodes_differ(const struct document *before, const struct document *after)
+{
+    if (after == NULL || before == NULL)
+        return after != NULL;
+    for (size_t i = 0; i < after->roster.count; i++)
+        if (!is_same_node(&after->roster.nodes[i], roster_find(before, bytes_str(after->roster.nodes[i].name))))
+            return true;
+    return before->roster.count != after->roster.count;
+}
+
+/* ---- asking */
+
+static bool is_named_down(const struct guard_question *q, const char *name)
+{
+    for (size_t i = 0; i < q->down_count; i++)
+        if (strcmp(q->down[i], name) == 0)
+            return true;
+    return false;
+}
+
+static int ask_for_statuses(struct remote *r, struct err *err)
+{
+    const struct message question = {.type = MESSAGE_STATUS_GET};
+    const struct message **questions = (const struct message **)calloc(r->count + 1, sizeof(void *));
+    if (questions == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < r->count; i++)
+        questions[i] = r->nodes[i]->is_voter ? &question : NULL;
+    (void)remote_ask_within(r, questions, MESSAGE_STATUS, ASK_MS);
+    free((void *)questions);
+    return 0;
+}
+
+/* A key that is only invited may not ask for a node's status, but the refusal shows that the node runs. */
+static bool reports_working(const struct remote_node *n)
+{
+    if (!n->is_voter || n->answer == NULL)
+        return n->is_voter && n->level > 0 && (n->rights & LOGIN_READ) == 0;
+    return (n->roles & NODE_HSM) == 0 || bytes_is(n->answer->status.token, "ok");
+}
+
+/* Returns the remote's connection to this very server, or NULL. */
+static const struct remote_node *find_connection(const struct remote *r, const struct roster_node *entry)
+{
+    const struct document *roster = r != NULL ? shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE) : NULL;
+    if (roster == NULL || !is_same_server(entry, roster_find(roster, bytes_str(entry->name))))
+        return NULL;
+    return remote_find(r, entry->name);
+}
+
+static int ask_all(const struct guard_question *q, struct guard_nodes *nodes, struct node_probe *probes,
+                   bool *ret_has_answer, struct err *err)
+{
+    struct remote *r = q->documents->remote;
+    if (r != NULL)
+        TRY(ask_for_statuses(r, err));
+    for (size_t i = 0; i < nodes->count; i++) {
+        const struct roster_node *entry = nodes->at[i].entry;
+        const struct remote_node *connection = find_connection(r, entry);
+        if (is_named_down(q, entry->name))
+            continue;
+        if (connection != NULL)
+            nodes->at[i].works = reports_working(connection);
+        else if (!q->is_untrusted && (entry->roles & NODE_HSM) != 0)
+            probes[i].node = entry;
+    }
+    TRY(node_probe_run(q->documents->config, probes, nodes->count, ASK_MS, err));
+    *ret_has_answer = r != NULL;
+    for (size_t i = 0; i < nodes->count; i++) {
+        nodes->at[i].works |= probes[i].level > 0;
+        *ret_has_answer |= probes[i].level > 0;
+    }
+    return 0;
+}
+
+int guard_nodes_ask(const struct guard_question *q, struct guard_nodes *ret, struct err *err)
+{
+    const struct document *last = q->step_count > 0 ? q->after[q->step_count - 1].roster : q->before.roster;
+    const struct document *first = q->before.roster != NULL ? q->before.roster : last;
+    const size_t most = first->roster.count + last->roster.count + 1;
+    bool has_answer = false;
+    *ret = (struct guard_nodes){.at = calloc(most, sizeof(*ret->at))};
+    struct node_probe *probes = ret->at != NULL ? calloc(most, sizeof(*probes)) : NULL;
+    if (probes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < first->roster.count; i++)
+        ret->at[ret->count++].entry = &first->roster.nodes[i];
+    for (const struct roster_node *n = last->roster.nodes; n < last->roster.nodes + last->roster.count; n++)
+        if (!q->is_untrusted && !is_same_server(n, roster_find(first, bytes_str(n->name))))
+            ret->at[ret->count++].entry = n;
+    int rc = ask_all(q, ret, probes, &has_answer, err);
+    free(probes);
+    if (rc != 0 || has_answer)
+        return rc;
+    ret->count = first->roster.count;
+    for (struct guard_node *n = ret->at; n < ret->at + ret->count; n++)
+        n->works = !is_named_down(q, n->entry->name) && !bytes_is(bytes_str(q->replaced), n->entry->name);
+    return 0;
+}
+
+void guard_nodes_done(struct guard_nodes *nodes)
+{
+    free(nodes->at);
+    *nodes = (struct guard_nodes){.count = 0};
+}
+
+/* ---- during a change */
+
+bool guard_nodes_serves(const struct guard_nodes *nodes, const struct document *before, const struct document *status,
+                        const struct roster_node *node)
+{
+    const struct guard_node *known = NULL; /* the same server, or else the one that has its name now */
+    for (size_t i = 0; i < status->status.halt_count; i++)
+        if (strcmp(status->status.halts[i].node, node->name) == 0)
+            return false;
+    if (status_revokes(status, REVOKED_NODE, bytes_str(node->name)))
+        return false;
+    for (size_t i = 0; i < nodes->count; i++)
+        if (known == NULL ? strcmp(nodes->at[i].entry->name, node->name) == 0
+                          : is_same_server(node, nodes->at[i].entry))
+            known = &nodes->at[i];
+    if (known != NULL)
+        return known->works;
+    return before != NULL && roster_find(before, bytes_str(node->name)) != NULL;
+}
+
+struct impact_node *guard_nodes_during(const struct guard_nodes *nodes, const struct document *before,
+                                       const struct document *roster, const struct document *status)
+{
+    struct impact_node *all = calloc(roster->roster.count + 1, sizeof(*all));
+    if (all == NULL)
+        return NULL;
+    for (size_t i = 0; i < roster->roster.count; i++)
+        all[i].serves = guard_nodes_serves(nodes, before, status, &roster->roster.nodes[i]);
+    impact_count_mirrors(roster, all);
+    return all;
+}

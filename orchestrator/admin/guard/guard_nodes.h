@@ -1,0 +1,28 @@
+/* guard_nodes: finds out which nodes work now, and which are expected to work during a change of the roster. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_GUARD_GUARD_NODES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_GUARD_GUARD_NODES_H
+
+#include "orchestrator/admin/guard/guard_question.h"
+
+struct guard_nodes { /* a zeroed one is empty; it borrows the question's rosters */
+    struct guard_node *at;
+    size_t count;
+};
+
+/* With a remote, a node works if it reports that its token does. Without one, it works if it answers a TLS handshake,
+ * and if no node answers, those of the roster before the change are assumed to work. It waits a few seconds at most.
+ * Call guard_nodes_done also after a failure. ERR_NOMEM. */
+MUST_CHECK int guard_nodes_ask(const struct guard_question *q, struct guard_nodes *ret, struct err *err);
+void guard_nodes_done(struct guard_nodes *nodes);
+
+/* Is the node expected to serve during a step that starts from the roster `before`? A node that the step itself adds is
+ * not, unless it answers already. One that an earlier step has added is. */
+bool guard_nodes_serves(const struct guard_nodes *nodes, const struct document *before, const struct document *status,
+                        const struct roster_node *node);
+/* Returns what impact.h needs to know about the nodes of `roster`, or NULL without memory. The caller frees it. */
+struct impact_node *guard_nodes_during(const struct guard_nodes *nodes, const struct document *before,
+                                       const struct document *roster, const struct document *status);
+/* Do the rosters differ in anything that matters to a secret or a quorum? Either may be NULL. */
+bool guard_nodes_differ(const struct document *before, const struct document *after);
+
+#endif
