@@ -2,8 +2,8 @@
 #include "common/admission/successor.h"
 #include "common/admission/rules.h"
 #include "common/base/clock.h"
+#include "common/documents/former_nodes.h"
 #include "common/documents/repair.h"
-#include "common/documents/revoked.h"
 #include "common/documents/roster_keys.h"
 #include <string.h>
 
@@ -38,8 +38,6 @@ static int check_owner_allows(const struct chain_world *w, struct err *err)
 int successor_check_envelope(const struct chain_world *w, uint64_t now_ms, struct err *err)
 {
     const struct document *current[] = {w->policy, w->roster, w->status};
-    const struct envelope *e = &w->envelope->envelope;
-    uint64_t least = 0;
     TRY(check_owner_allows(w, err));
     if (w->status->status.level < LEVEL_ONLINE)
         return err_set(err, ERR_POLICY, "repair needs a network of level %u", LEVEL_ONLINE);
@@ -48,17 +46,13 @@ int successor_check_envelope(const struct chain_world *w, uint64_t now_ms, struc
             return err_set(err, ERR_EXPIRED, "the %s has expired; issue a new one",
                            document_type_name(current[i]->type));
     TRY(rules_policy_in_force(w->status, w->policy, err));
-    TRY(rules_not_halted(w->status, w->policy->name, err));
-    TRY(revoked_least_generation(w->status, e->owner, e->id, &least, err));
-    if (e->generation < least)
-        return err_set(err, ERR_REVOKED, "generation %llu of the envelope is withdrawn",
-                       (unsigned long long)e->generation);
-    return 0;
+    return rules_not_halted(w->status, w->policy->name, err);
 }
 
 /* A request, with what it names looked up. */
 struct candidate {
     const struct chain_world *w;
+    const struct successor_request *request;
     const struct policy_template *template;
     const struct envelope_sharing *sharing;
     size_t stage; /* in the template, from 0 */
@@ -140,17 +134,115 @@ static bool has_holders_traits(const struct candidate *c)
     return holder != NULL;
 }
 
-static int check_waiting_time(const struct policy *p, uint64_t consent_ms, uint64_t now_ms, struct err *err)
+/* ---- former holders: a token keeps its share after a repair */
+
+static size_t first_stage_of(const struct candidate *c)
 {
-    char until[CLOCK_TEXT_LEN + 1];
-    if (p->repair.wait_ms == 0 || (consent_ms <= now_ms && now_ms - consent_ms >= p->repair.wait_ms))
-        return 0;
-    clock_text((consent_ms < now_ms ? consent_ms : now_ms) + p->repair.wait_ms, until);
-    return err_set(err, ERR_TIME, "policy %s gives owners time to object until %s; run the repair again then", p->name,
-                   until);
+    return c->request->stage - c->stage;
 }
 
-static int check_replacement(const struct candidate *c, const struct successor_request *r, struct err *err)
+/* Copies the region, operator and vendor of a node that may have left the roster. */
+static bool find_traits(const struct candidate *c, const char *name, struct roster_node *ret)
+{
+    const struct roster_node *listed = former_nodes_find_hsm(&c->w->roster->roster, name);
+    const struct past_node *past = listed == NULL ? past_nodes_find(c->request->past, name) : NULL;
+    if (listed == NULL && past == NULL)
+        return false;
+    memcpy(ret->region, listed != NULL ? listed->region : past->region, sizeof(name_text));
+    memcpy(ret->operator_, listed != NULL ? listed->operator_ : past->operator_, sizeof(name_text));
+    memcpy(ret->vendor, listed != NULL ? listed->vendor : past->vendor, sizeof(name_text));
+    return true;
+}
+
+/* Applies `apart` and `distinct` to the successor and a holder in another stage. An operator who replaces its own node
+ * gains nothing, so a trait that the successor shares with the present holder is not compared. */
+static int check_apart(const struct candidate *c, size_t stage, const char *name, struct err *err)
+{
+    struct roster_node successor = *c->node, other = *c->node, holder = {.name = ""};
+    memcpy(other.name, name, sizeof(other.name));
+    memset(other.seal, 0, sizeof(other.seal));
+    if (stage == c->stage || rules_check_pair(c->template, c->stage, &successor, stage, &other, NULL) == 0)
+        return 0; /* the policy allows even equal traits */
+    (void)find_traits(c, c->holder->node, &holder);
+    char *const own[] = {successor.region, successor.operator_, successor.vendor};
+    const char *const replaced[] = {holder.region, holder.operator_, holder.vendor};
+    for (size_t i = 0; i < TRAIT_COUNT; i++)
+        if (strcmp(own[i], replaced[i]) == 0)
+            own[i][0] = '\0';
+    const bool is_known = find_traits(c, name, &other);
+    int rc = rules_check_pair(c->template, c->stage, &successor, stage, &other, is_known ? err : NULL);
+    if (rc == 0 || is_known)
+        return rc;
+    return err_set(err, ERR_CHAIN,
+                   "the policy keeps stage %s apart from it, and no past roster says who ran %s; the owner must reseal",
+                   c->template->stages[c->stage].name, name);
+}
+
+struct holder_check {
+    const struct candidate *candidate;
+    struct err *err;
+};
+
+static int check_other_node(void *arg, size_t stage, const struct envelope_member *m)
+{
+    const struct holder_check *k = arg;
+    const struct candidate *c = k->candidate;
+    const bool is_same_node = strcmp(m->node, c->node->name) == 0 || roster_keys_has_seal(c->node, m->seal);
+    if (!is_same_node || (stage == c->request->stage && m->slot == c->holder->slot))
+        return 0;
+    return err_set(k->err, ERR_CHAIN, "stage %s: node %s holds or once held another share of this envelope",
+                   c->template->stages[c->stage].name, c->node->name);
+}
+
+static int check_other_traits(void *arg, size_t stage, const struct envelope_member *m)
+{
+    const struct holder_check *k = arg;
+    const struct candidate *c = k->candidate;
+    const size_t position = stage - first_stage_of(c);
+    int rc = check_apart(c, position, m->node, k->err);
+    if (rc == 0)
+        return 0;
+    return err_wrap(k->err, rc, "%s has had a share of stage %s", m->node, c->template->stages[position].name);
+}
+
+static int check_holders(const struct candidate *c, repair_holder_visit check, struct err *err)
+{
+    return repair_each_holder(c->w->envelope, c->request->stage, check, &(struct holder_check){c, err});
+}
+
+int successor_check_holders(const struct chain_world *w, const struct successor_request *r, struct err *err)
+{
+    struct candidate c = {.w = w, .request = r};
+    TRY(look_up(r, &c, err));
+    TRY(check_holders(&c, check_other_node, err));
+    return check_holders(&c, check_other_traits, err);
+}
+
+/* ---- one slot by itself */
+
+static int check_node(const struct candidate *c, struct err *err)
+{
+    const struct policy_stage *rules = &c->template->stages[c->stage];
+    TRY(rules_in_service(c->w->status, rules->name, c->node->name, err));
+    TRY(rules_filters(rules, c->node, err));
+    if (c->w->envelope->envelope.is_hybrid && c->node->mlkem.len == 0)
+        return err_set(err, ERR_CHAIN, "stage %s: the envelope is sealed with ML-KEM, and node %s has no such key",
+                       rules->name, c->node->name);
+    return 0;
+}
+
+/* A sealed share is not bound to `need`, so the owner's key alone can write a lower one into an envelope. */
+static int check_need(const struct candidate *c, struct err *err)
+{
+    const struct policy_stage *rules = &c->template->stages[c->stage];
+    const unsigned need = c->sharing->stages[c->stage].need;
+    if (need >= rules->need)
+        return 0;
+    return err_set(err, ERR_POLICY, "stage %s: need is %u, and the policy requires at least %u; the owner must reseal",
+                   rules->name, need, rules->need);
+}
+
+static int check_replacement(const struct candidate *c, struct err *err)
 {
     const struct chain_world *w = c->w;
     const char *stage = c->sharing->stages[c->stage].name;
@@ -161,30 +253,87 @@ static int check_replacement(const struct candidate *c, const struct successor_r
                        p->owners[owner].name, p->name);
     if (w->envelope->envelope.key.use != KEY_USE_NONE && c->stage + 1 == c->sharing->stage_count)
         return err_set(err, ERR_POLICY, "stage %s holds a key in its tokens, which cannot be moved", stage);
-    if (!r->replaced_takes_part && repair_is_in_service(c->holder, w->roster, w->status))
+    if (!c->request->replaced_takes_part && repair_is_in_service(c->holder, w->roster, w->status))
         return err_set(err, ERR_CHAIN, "stage %s: node %s is still in service; it must take part, or be revoked first",
                        stage, c->holder->node);
+    TRY(check_need(c, err));
     TRY(check_operator(c, err));
-    if (repair_holds_other_slot(w->envelope, w->roster, r->stage, r->slot, c->node->name,
-                                roster_keys_newest_seal(c->node)))
-        return err_set(err, ERR_CHAIN, "stage %s: node %s holds or once held another share of this envelope", stage,
-                       c->node->name);
-    return has_holders_traits(c) ? 0 : check_diversity(c, err);
+    TRY(check_holders(c, check_other_node, err));
+    if (!has_holders_traits(c))
+        TRY(check_diversity(c, err));
+    return check_holders(c, check_other_traits, err);
+}
+
+/* ---- repairs of other slots that are still to come */
+
+/* Returns true if the pair's successor could take over a slot of the template, and then the stage of that slot. */
+static bool is_possible(const struct candidate *c, const struct successor_pair *pair, size_t *ret_stage)
+{
+    for (size_t s = 0; s < c->sharing->stage_count; s++)
+        for (size_t i = 0; i < c->sharing->stages[s].count; i++) {
+            const struct envelope_member *m = &c->sharing->stages[s].members[i];
+            if (m == c->holder || strcmp(m->node, pair->replaced) != 0)
+                continue;
+            const struct successor_request request = {.stage = first_stage_of(c) + s,
+                                                      .slot = m->slot,
+                                                      .successor = pair->successor,
+                                                      .replaced_takes_part = true,
+                                                      .past = c->request->past};
+            struct candidate other = {.w = c->w, .request = &request};
+            *ret_stage = s;
+            return look_up(&request, &other, NULL) == 0 && check_node(&other, NULL) == 0 &&
+                   check_replacement(&other, NULL) == 0;
+        }
+    return false;
+}
+
+static int check_pair(const struct candidate *c, const struct successor_pair *pair, struct err *err)
+{
+    size_t stage = 0;
+    if (!is_possible(c, pair, &stage))
+        return 0;
+    if (strcmp(pair->successor, c->node->name) == 0)
+        return err_set(err, ERR_CHAIN, "stage %s: node %s is reserved for the share of %s; add another node",
+                       c->template->stages[c->stage].name, pair->successor, pair->replaced);
+    int rc = check_apart(c, stage, pair->successor, err);
+    return rc != 0 ? err_wrap(err, rc, "%s is to get the share of %s", pair->successor, pair->replaced) : 0;
+}
+
+static int check_pairs(const struct candidate *c, struct err *err)
+{
+    const struct roster *roster = &c->w->roster->roster;
+    const size_t named_count = roster->successor_count;
+    for (size_t i = 0; i < named_count + c->request->planned_count; i++) {
+        const struct successor_pair *pair =
+            i < named_count ? &roster->successors[i] : &c->request->planned[i - named_count];
+        if (strcmp(pair->replaced, c->holder->node) == 0 && strcmp(pair->successor, c->node->name) == 0)
+            break;
+        TRY(check_pair(c, pair, err));
+    }
+    return 0;
+}
+
+/* ---- all rules */
+
+static int check_waiting_time(const struct policy *p, uint64_t consent_ms, uint64_t now_ms, struct err *err)
+{
+    char until[CLOCK_TEXT_LEN + 1];
+    if (p->repair.wait_ms == 0 || (consent_ms <= now_ms && now_ms - consent_ms >= p->repair.wait_ms))
+        return 0;
+    clock_text((consent_ms < now_ms ? consent_ms : now_ms) + p->repair.wait_ms, until);
+    return err_set(err, ERR_TIME, "policy %s gives owners time to object until %s; run the repair again then", p->name,
+                   until);
 }
 
 int successor_check(const struct chain_world *w, const struct successor_request *r, uint64_t now_ms, struct err *err)
 {
-    struct candidate c = {.w = w};
+    struct candidate c = {.w = w, .request = r};
     TRY(successor_check_envelope(w, now_ms, err));
     TRY(look_up(r, &c, err));
-    const struct policy_stage *rules = &c.template->stages[c.stage];
-    TRY(rules_in_service(w->status, rules->name, c.node->name, err));
-    TRY(rules_filters(rules, c.node, err));
-    if (w->envelope->envelope.is_hybrid && c.node->mlkem.len == 0)
-        return err_set(err, ERR_CHAIN, "stage %s: the envelope is sealed with ML-KEM, and node %s has no such key",
-                       rules->name, c.node->name);
+    TRY(check_node(&c, err));
     if (strcmp(c.holder->node, c.node->name) == 0)
         return 0;
-    TRY(check_replacement(&c, r, err));
+    TRY(check_replacement(&c, err));
+    TRY(check_pairs(&c, err));
     return check_waiting_time(&w->policy->policy, r->consent_ms, now_ms, err);
 }

@@ -6,6 +6,7 @@
 #define ENFILADE_ADMISSION_SUCCESSOR_H
 
 #include "common/admission/chain.h"
+#include "common/documents/past_nodes.h"
 
 struct successor_request {
     size_t stage; /* the index in envelope.stages, from 0 */
@@ -13,12 +14,16 @@ struct successor_request {
     const char *successor;    /* the slot's present holder for a rotation, or to repeat a failed repair */
     bool replaced_takes_part; /* the present holder moves its own share */
     uint64_t consent_ms;      /* when the operator consented; the policy's waiting time starts then */
+    struct past_nodes *past;  /* for holders that have left the roster; may be NULL */
+    /* Repairs that are planned but not done. Only commands know of these. They follow the roster's successors. */
+    const struct successor_pair *planned;
+    size_t planned_count;
 };
 
 /* Checks that the envelope may be repaired at all: the network has level 3, the policy is the active one and has
- * `repair: allowed`, the envelope's owner has signed this version, nothing is halted, and the generation is not
- * withdrawn. An expired envelope may be repaired, because its owner can renew it.
- * Errors: ERR_POLICY, ERR_STALE, ERR_EXPIRED, ERR_HALTED, ERR_REVOKED. */
+ * `repair: allowed`, the envelope's owner has signed this version, and nothing is halted. An expired, removed or
+ * withdrawn envelope may be repaired, because it can be renewed or restored.
+ * Errors: ERR_POLICY, ERR_STALE, ERR_EXPIRED, ERR_HALTED. */
 MUST_CHECK int successor_check_envelope(const struct chain_world *w, uint64_t now_ms, struct err *err);
 
 /* Does all of the above for w->envelope, which must be effective, and checks the successor. It must be in service and
@@ -26,13 +31,20 @@ MUST_CHECK int successor_check_envelope(const struct chain_world *w, uint64_t no
  *
  *   - The owner has not objected, and the stage does not hold a key in a token.
  *   - The present holder is out of service or takes part.
+ *   - The stage's `need` is not below the policy's.
  *   - The successor's operator is eligible, and the successor never held another slot of the template.
- *   - The policy's diversity rules hold with the successor.
+ *   - The policy's diversity rules hold with the successor. `apart` and `distinct` also hold between it and everybody
+ *     who once held a slot of another stage, except for the properties that it shares with the present holder.
+ *   - A successor that is named or planned for another slot, and could take it, counts as a holder of that slot. Of
+ *     two such pairs that conflict, the first one counts.
  *   - The waiting time has passed. This is checked last.
  *
  * For `hsm_keys: attested` it only checks that the roster names an attestation, as chain_check does.
- * Further errors: ERR_CHAIN, ERR_REFUSED (the owner objects), ERR_TIME (the waiting time has not passed). */
+ * Further errors: ERR_CHAIN, ERR_REVOKED, ERR_REFUSED (the owner objects), ERR_TIME (the waiting time has not passed).
+ */
 MUST_CHECK int successor_check(const struct chain_world *w, const struct successor_request *r, uint64_t now_ms,
                                struct err *err);
+/* Checks only the rules about those who hold or once held other slots. ERR_CHAIN, ERR_POLICY. */
+MUST_CHECK int successor_check_holders(const struct chain_world *w, const struct successor_request *r, struct err *err);
 
 #endif

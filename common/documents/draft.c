@@ -62,7 +62,7 @@ static int check_comments(struct bytes text, struct bytes type, struct err *err)
         {"inventory/v1", PARTS_LINE},         {"chain/v1", "# spread: "},       {"envelope/v1", "#"},
         {"root/v1", "# auditor-key: "},       {"root/v1", "# owner-key: "},     {"root/v1", "# founding-root: "},
         {"roster/v1", "# key-attestation: "}, {"roster/v1", "# former-node: "}, {"roster/v1", "# mlkem: "},
-        {"roster/v1", "# next-keys: "}};
+        {"roster/v1", "# next-keys: "},       {"roster/v1", "# successor: "}};
     struct cursor c = {text};
     struct bytes line;
     for (size_t number = 1; cursor_line(&c, &line) == 0; number++)

@@ -34,29 +34,18 @@ bool repair_is_in_service(const struct envelope_member *m, const struct document
     return node->profile == m->profile && roster_keys_has_seal(node, m->seal);
 }
 
-static bool is_same_node(const struct envelope_member *m, const char *node, const uint8_t seal[EC_POINT_LEN])
+int repair_each_holder(const struct document *envelope, size_t stage, repair_holder_visit visit, void *arg)
 {
-    return strcmp(m->node, node) == 0 || memcmp(m->seal, seal, EC_POINT_LEN) == 0;
-}
-
-bool repair_holds_other_slot(const struct document *envelope, const struct document *roster, size_t stage,
-                             unsigned slot, const char *node, const uint8_t seal[EC_POINT_LEN])
-{
-    struct repair_holders h;
-    find_holders(envelope, roster, &h);
-    const struct envelope *e = h.envelope;
+    const struct envelope *e = &repair_original(envelope)->envelope;
     for (size_t s = 0; s < e->stage_count; s++)
         for (size_t i = 0; i < e->stages[s].count && repair_holders_is_same_template(e, s, stage); i++)
-            if ((s != stage || e->stages[s].members[i].slot != slot) &&
-                is_same_node(&e->stages[s].members[i], node, seal))
-                return true;
-    for (size_t i = 0; i < h.valid_count; i++) {
-        const struct repair_record *r = h.valid[i];
-        if (r->kind == REPAIR_SHARE && repair_holders_is_same_template(e, r->stage, stage) &&
-            (r->stage != stage || r->member.slot != slot) && is_same_node(&r->member, node, seal))
-            return true;
+            TRY(visit(arg, s, &e->stages[s].members[i]));
+    for (size_t i = 0; i < e->repairs.count; i++) {
+        const struct repair_record *r = &e->repairs.records[i];
+        if (r->kind == REPAIR_SHARE && repair_holders_is_same_template(e, r->stage, stage))
+            TRY(visit(arg, r->stage, &r->member));
     }
-    return false;
+    return 0;
 }
 
 /* ---- the holder of one slot */

@@ -28,10 +28,11 @@ const struct document *repair_original(const struct document *envelope);
 /* Is the node an unrevoked HSM node of the roster that still has the member's seal key? */
 bool repair_is_in_service(const struct envelope_member *m, const struct document *roster,
                           const struct document *status);
-/* Does the node hold, or did it ever hold, a slot of this stage's template other than `slot` of `stage`? A different
- * node with the same seal key counts too. `stage` is an index in envelope.stages. */
-bool repair_holds_other_slot(const struct document *envelope, const struct document *roster, size_t stage,
-                             unsigned slot, const char *node, const uint8_t seal[EC_POINT_LEN]);
+/* Visits every member that holds or once held a slot of this stage's template, until visit returns an error. Stages are
+ * indexes in envelope.stages. Records that are not valid count too: a node stores only valid ones, and a roster that
+ * drops a log key later takes no share out of a token. */
+typedef int (*repair_holder_visit)(void *arg, size_t stage, const struct envelope_member *m);
+MUST_CHECK int repair_each_holder(const struct document *envelope, size_t stage, repair_holder_visit visit, void *arg);
 
 /* Adds the valid records of `offered`, which is the same envelope or a renewal of it, to those of `held`. With
  * `keeps_pending`, it also adds records that a newer roster may make valid, while there is room. Records that newer

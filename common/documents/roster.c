@@ -3,6 +3,7 @@
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/roster_mlkem.h"
+#include "common/documents/roster_successors.h"
 #include "common/documents/schema.h"
 #include "common/walk/derive.h"
 #include <arpa/inet.h>
@@ -240,6 +241,7 @@ static int read_roster(struct reader *r, const void *raw_, struct document *d)
     TRY(roster_keys_read(r, roster));
     TRY(roster_mlkem_read(r, roster));
     TRY(former_nodes_read(r, roster));
+    TRY(roster_successors_read(r, roster));
     return check_distinct(r, roster);
 }
 
@@ -289,6 +291,7 @@ static void write_roster(const struct document *d, struct buf *out)
     for (size_t i = 0; i < d->roster.count; i++)
         write_node(&d->roster.nodes[i], out);
     former_nodes_write(&d->roster, out);
+    roster_successors_write(&d->roster, out);
 }
 
 const struct schema roster_schema = {&roster_value, read_roster, write_roster};

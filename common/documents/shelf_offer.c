@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
+#include "common/documents/former_nodes.h"
 #include "common/documents/merge.h"
 #include "common/documents/revoked.h"
 #include "common/documents/schema.h"
@@ -227,6 +228,18 @@ static const struct document *before(const struct shelf *s, const struct documen
     return missed ? step : have;
 }
 
+/* Only nodes compare across a gap in the versions, because a workload's cache may be older than a change that an
+ * earlier release has accepted. The root role can correct such a key. */
+static int check_log_keys(const struct offer *o, const struct document *d, struct err *err)
+{
+    const struct document *last = o->s->last[IN_FORCE_ROSTER];
+    const struct past_nodes past = shelf_past_nodes(o->s);
+    if (last == NULL || o->restore || (!shelf_has_store(o->s) && d->version != last->version + 1))
+        return 0;
+    int rc = former_nodes_check_log_keys(&last->roster, &d->roster, &past, err);
+    return rc == ERR_EQUIVOCATION && is_signed_by_root(o->s, d) ? 0 : rc;
+}
+
 /* What the newer version may not take back. */
 static int check_succession(const struct offer *o, const struct document *d)
 {
@@ -236,7 +249,10 @@ static int check_succession(const struct offer *o, const struct document *d)
     const struct document *last = before(s, s->last[shelf_slot(d->type)], d);
     const struct document *status = s->last[IN_FORCE_STATUS];
     int rc = 0;
-    if (d->type == DOCUMENT_ROSTER && held != NULL && d->version == held->version + 1) /* else we missed some */
+    if (d->type == DOCUMENT_ROSTER)
+        rc = check_log_keys(o, d, &why);
+    if (d->type == DOCUMENT_ROSTER && held != NULL && rc == 0 &&
+        d->version == held->version + 1) /* else we missed some */
         rc = succession_roster(held, d, &why);
     if (d->type == DOCUMENT_INVENTORY && held != NULL)
         rc = succession_inventory(held, d, &why);

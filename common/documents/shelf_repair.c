@@ -1,4 +1,5 @@
 /* shelf_repair: merges repair records into the shelf's envelopes, and keeps those envelopes effective. */
+#include "common/documents/past_nodes.h"
 #include "common/documents/repair.h"
 #include "common/documents/shelf_inside.h"
 #include <string.h>
@@ -117,4 +118,9 @@ void shelf_repair_refresh(struct shelf *s, const struct document *previous, cons
         s->envelopes.at[i] = is_same ? held : effective;
         document_unref(is_same ? effective : held);
     }
+}
+
+struct past_nodes shelf_past_nodes(const struct shelf *s)
+{
+    return (struct past_nodes){.each_roster = s->archive.each_past_roster, .source = s->archive.arg};
 }

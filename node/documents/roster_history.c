@@ -1,5 +1,6 @@
 /* roster_history: rows in the table of documents, sorted by the time of issue. */
 #include "node/documents/roster_history.h"
+#include "node/base/node.h"
 #include "node/documents/feed_store.h"
 #include <string.h>
 
@@ -28,6 +29,16 @@ int roster_history_each(struct store_txn *t, bool (*visit)(void *arg, struct byt
 {
     struct scan s = {.visit = visit, .arg = arg};
     return store_scan(t, STORE_DOCUMENTS, bytes_str(PREFIX), on_row, &s);
+}
+
+int roster_history_read(void *node, past_roster_visit visit, void *arg)
+{
+    const struct node *n = node;
+    struct store_txn *t = NULL;
+    TRY(store_begin(n->store, false, &t, NULL));
+    int rc = roster_history_each(t, visit, arg);
+    store_abort(t);
+    return rc;
 }
 
 static int put(struct store_txn *t, const struct document *roster, struct bytes note, struct err *err)

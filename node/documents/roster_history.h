@@ -1,4 +1,4 @@
-/* roster_history: keeps every roster that this node has stored, because auditors need the log keys of removed nodes.
+/* roster_history: keeps every roster that this node has stored, because audits and repairs must know removed nodes.
  *
  *   table STORE_DOCUMENTS   "kept-roster/" ‖ u64be issued ‖ hash   the note
  *
@@ -6,7 +6,7 @@
 #ifndef ENFILADE_NODE_DOCUMENTS_ROSTER_HISTORY_H
 #define ENFILADE_NODE_DOCUMENTS_ROSTER_HISTORY_H
 
-#include "common/documents/document.h"
+#include "common/documents/past_nodes.h"
 #include "node/store/store.h"
 
 #define ROSTER_HISTORY_PREFIX "kept-roster/"
@@ -21,5 +21,7 @@ MUST_CHECK int roster_history_put(struct store_txn *t, struct bytes key, const s
 MUST_CHECK int roster_history_add_past(struct store_txn *t, const struct document *roster, struct err *err);
 /* Visits the rosters, oldest first, until visit returns false. ERR_STORAGE. */
 MUST_CHECK int roster_history_each(struct store_txn *t, bool (*visit)(void *arg, struct bytes note), void *arg);
+/* The same in a transaction of its own, as past_nodes.each_roster for a struct node. */
+MUST_CHECK int roster_history_read(void *node, past_roster_visit visit, void *arg);
 
 #endif

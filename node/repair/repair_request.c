@@ -8,6 +8,7 @@
  * answered with ERR_BUSY, and the coordinator sends them again without it. */
 #include "node/repair/repair_request.h"
 #include "common/base/log.h"
+#include "node/repair/repair_consents.h"
 #include "node/repair/repair_proofs.h"
 #include "node/replication/mesh.h"
 #include <inttypes.h>
@@ -32,6 +33,7 @@ struct request {
     uint8_t root[HASH_LEN];
     struct log_append append;
     struct mesh_wait wait;
+    struct past_nodes past;
     struct repair_slot slots[];
 };
 
@@ -285,6 +287,8 @@ int repair_request_start(struct visits *visits, uv_loop_t *loop, const struct ca
     struct node *n = visits->node;
     const bool only_checks = ask->step == REPAIR_STEP_CHECK;
     const size_t count = ask->slots.count;
+    if (ask->step == REPAIR_STEP_CONSENTS && count == 0)
+        return repair_consents_start(n, reply, arg);
     if (ask->step < REPAIR_STEP_CHECK || ask->step > REPAIR_STEP_ACCEPT || count == 0 || count > REPAIR_SLOTS_MAX)
         return ERR_FORMAT;
     if (!only_checks && (who->rights & (LOGIN_PUBLISH | CALLER_LOCAL)) == 0)
@@ -297,7 +301,9 @@ int repair_request_start(struct visits *visits, uv_loop_t *loop, const struct ca
     if (r == NULL)
         return ERR_NOMEM;
     *r = (struct request){.visits = visits, .node = n, .ask = ask, .reply = reply, .arg = arg, .count = count};
+    r->past = shelf_past_nodes(n->shelf);
     for (size_t i = 0; i < count; i++) {
+        r->slots[i].past = &r->past;
         r->slots[i].ask = ask;
         r->slots[i].asked = &ask->slots.at[i];
     }

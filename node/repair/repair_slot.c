@@ -74,7 +74,8 @@ static int make_route(const struct repair_slot *s, uint64_t consent_ms, uint64_t
     const struct successor_request request = {.stage = (size_t)s->asked->stage - 1,
                                               .slot = (unsigned)s->asked->slot,
                                               .successor = successor->name,
-                                              .consent_ms = consent_ms};
+                                              .consent_ms = consent_ms,
+                                              .past = s->past};
     return repair_route_make(&w, &request, members, now_ms, ret, err);
 }
 

@@ -8,6 +8,7 @@
 struct repair_slot { /* a zeroed one is empty */
     const struct msg_repair_ask *ask;
     const struct msg_repair_slot *asked;
+    struct past_nodes *past;
     struct document *envelope, *policy, *roster, *status; /* references */
     struct repair_route route;
     const struct envelope_member *own; /* NULL at the successor, unless it reseals its own share */
@@ -20,7 +21,7 @@ struct repair_slot { /* a zeroed one is empty */
     struct arena memory;
 };
 
-/* Takes the current documents, and checks the route and this node's part in it. Set `ask` and `asked` first.
+/* Takes the current documents, and checks the route and this node's part in it. Set the first three members.
  * Errors: those of repair_route_make; ERR_DOCUMENTS (the envelope is not here), ERR_STALE (another node holds the slot
  * here), ERR_STAGE (this node has no part in this step), ERR_FORMAT. */
 MUST_CHECK int repair_slot_check(struct repair_slot *s, const struct node *n, uint64_t now_ms, struct err *err);

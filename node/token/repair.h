@@ -37,6 +37,8 @@
  * fields and the consent, does not use the token, and returns only consent_ms, the time when consent to this successor
  * was first given. Any member may send a query.
  *
+ * The step CONSENTS takes no other field. It returns the consents that have not expired, or ERR_FULL.
+ *
  * Errors: ERR_REFUSED (no consent covers the request; the text says what is missing), ERR_FORMAT, ERR_STAGE (this node
  * is not the party that the step needs), ERR_KEYS (the token lacks that seal key), ERR_TOKEN (the own share does not
  * open), ERR_INTEGRITY (a parcel does not open; the text names its sender), ERR_COMMITMENT. */
@@ -46,7 +48,14 @@
 #include "common/walk/context.h"
 #include "proto/message.h"
 
-enum token_step { TOKEN_STEP_MOVE = 1, TOKEN_STEP_SPLIT, TOKEN_STEP_SUM, TOKEN_STEP_ACCEPT, TOKEN_STEP_RESEAL };
+enum token_step {
+    TOKEN_STEP_MOVE = 1,
+    TOKEN_STEP_SPLIT,
+    TOKEN_STEP_SUM,
+    TOKEN_STEP_ACCEPT,
+    TOKEN_STEP_RESEAL,
+    TOKEN_STEP_CONSENTS
+};
 
 /* Returns a request for the slot f->slot, with the fields from `owner` to `template_name` and successor.slot filled in.
  * They point into f. tokend uses its own network and profile. */

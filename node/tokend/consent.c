@@ -1,8 +1,10 @@
 /* consent: reads the operator's consent, and compares a request with it. */
 #include "node/tokend/consent.h"
 #include "common/base/file.h"
+#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -138,6 +140,34 @@ int consent_load(const struct tokend_config *config, struct bytes replaced, stru
         !bytes_is(replaced, ret->replaced))
         return err_set(err, ERR_CONFIG, "%s was written for another network or node", path);
     return 0;
+}
+
+static int visit_file(const struct tokend_config *config, const char *file, consent_visit visit, void *arg,
+                      struct err *err)
+{
+    size_t len = strlen(file), suffix_len = strlen(CONSENT_SUFFIX);
+    struct consent c;
+    struct err why = {0};
+    if (len <= suffix_len || strcmp(file + len - suffix_len, CONSENT_SUFFIX) != 0 ||
+        !name_ok(BYTES(file, len - suffix_len)))
+        return 0;
+    int rc = consent_load(config, BYTES(file, len - suffix_len), &c, &why);
+    return visit(arg, rc == 0 ? &c : NULL, &why, err);
+}
+
+int consent_each(const struct tokend_config *config, consent_visit visit, void *arg, struct err *err)
+{
+    struct dirent **files = NULL;
+    int count = scandir(config->consent_dir, &files, NULL, alphasort), rc = 0;
+    if (count < 0)
+        return errno == ENOENT ? 0 : file_fault(config->consent_dir, errno, "read", err);
+    for (int i = 0; i < count; i++) {
+        if (rc == 0)
+            rc = visit_file(config, files[i]->d_name, visit, arg, err);
+        free(files[i]);
+    }
+    free(files);
+    return rc;
 }
 
 /* ---- requests */

@@ -45,6 +45,10 @@ MUST_CHECK int consent_path(const struct tokend_config *config, struct bytes rep
  * ERR_CONFIG if the file does not count; the errors of consent_parse. */
 MUST_CHECK int consent_load(const struct tokend_config *config, struct bytes replaced, struct consent *ret,
                             struct err *err);
+/* Visits every consent, also the expired ones, until visit returns an error. For a file that does not count, c is NULL
+ * and `fault` says why. Other errors are those of file_fault. */
+typedef int (*consent_visit)(void *arg, const struct consent *c, const struct err *fault, struct err *err);
+MUST_CHECK int consent_each(const struct tokend_config *config, consent_visit visit, void *arg, struct err *err);
 /* Returns 0 if the consent allows this MOVE, SPLIT or SUM now, and otherwise ERR_REFUSED with the reason. */
 MUST_CHECK int consent_allows(const struct consent *c, const struct transfer *t, uint64_t now_ms, struct err *err);
 

@@ -4,7 +4,6 @@
 #include "common/base/file.h"
 #include "node/tokend/consent.h"
 #include "node/tokend/vault.h"
-#include <dirent.h>
 #include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -131,34 +130,13 @@ static json_t *consent_value(const struct consent *c)
                      clock_system_now_ms() < c->expires_ms ? "valid" : "expired");
 }
 
-static int add_file(const struct tokend_config *config, const char *file, json_t *rows, struct err *err)
+static int add_consent(void *rows, const struct consent *c, const struct err *fault, struct err *err)
 {
-    size_t len = strlen(file), suffix_len = strlen(CONSENT_SUFFIX);
-    struct consent c;
-    struct err why = {0};
-    if (len <= suffix_len || strcmp(file + len - suffix_len, CONSENT_SUFFIX) != 0 ||
-        !name_ok(BYTES(file, len - suffix_len)))
-        return 0;
-    if (consent_load(config, BYTES(file, len - suffix_len), &c, &why) != 0) {
-        (void)fprintf(stderr, "tokend: this consent does not count: %s\n", why.text);
+    if (c == NULL) {
+        (void)fprintf(stderr, "tokend: this consent does not count: %s\n", fault->text);
         return 0;
     }
-    return json_array_append_new(rows, consent_value(&c)) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-}
-
-static int add_consents(const struct tokend_config *config, json_t *rows, struct err *err)
-{
-    struct dirent **files = NULL;
-    int count = scandir(config->consent_dir, &files, NULL, alphasort), rc = 0;
-    if (count < 0)
-        return errno == ENOENT ? 0 : file_fault(config->consent_dir, errno, "read", err);
-    for (int i = 0; i < count; i++) {
-        if (rc == 0)
-            rc = add_file(config, files[i]->d_name, rows, err);
-        free(files[i]);
-    }
-    free(files);
-    return rc;
+    return json_array_append_new(rows, consent_value(c)) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 static int add_fingerprint(const struct tokend_config *config, const struct vault *v, enum key seal, json_t *rows,
@@ -219,7 +197,7 @@ static int print_result(const struct tokend_config *c, const struct consent_opti
     if (result == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     json_t *rows = json_object_get(result, o->show ? "fingerprints" : "consents");
-    int rc = o->show ? add_fingerprints(c, rows, err) : add_consents(c, rows, err);
+    int rc = o->show ? add_fingerprints(c, rows, err) : consent_each(c, add_consent, rows, err);
     if (rc == 0 && o->json && json_dumpf(result, stdout, 0) == 0)
         (void)putchar('\n');
     else if (rc == 0 && !o->json)

@@ -319,6 +319,32 @@ static int check_consent(const struct tokend_config *c, const struct transfer *t
     return consent_allows(&consent, t, clock_system_now_ms(), err);
 }
 
+static int list_consent(void *arg, const struct consent *c, const struct err *fault, struct err *err)
+{
+    struct transfer_result *r = arg;
+    (void)fault;
+    if (c == NULL || clock_system_now_ms() >= c->expires_ms)
+        return 0;
+    if (r->consent_count == REPAIR_CONSENTS_MAX)
+        return err_set(err, ERR_FULL, "there are more than %u consents; withdraw some", REPAIR_CONSENTS_MAX);
+    const char *replaced = memcpy(r->consent_names[r->consent_count].replaced, c->replaced, sizeof(c->replaced));
+    const char *successor =
+        memcpy(r->consent_names[r->consent_count].successor, c->successor.node, sizeof(c->successor.node));
+    r->consents[r->consent_count++] =
+        (struct msg_repair_consent){bytes_str(replaced), bytes_str(successor), c->given_ms};
+    return 0;
+}
+
+static int list_consents(const struct tokend_config *c, struct transfer_result *result, struct msg_token_repaired *ret,
+                         struct err *err)
+{
+    result->consent_count = 0;
+    TRY(consent_each(c, list_consent, result, err));
+    ret->consents.at = result->consents;
+    ret->consents.count = result->consent_count;
+    return 0;
+}
+
 static void describe(struct transfer_result *r, struct msg_token_repaired *ret)
 {
     for (size_t i = 0; i < r->parcel_count; i++) {
@@ -341,6 +367,8 @@ int transfer_run(struct vault *v, const struct tokend_config *c, const struct ms
     const struct request_self self = vault_self(v, c);
     struct transfer t;
     *ret = (struct msg_token_repaired){.id = 0};
+    if (m->step == TOKEN_STEP_CONSENTS)
+        return list_consents(c, result, ret, err);
     TRY(transfer_request_check(m, &self, &t, err));
     if (steps[t.step].needs_consent)
         TRY(check_consent(c, &t, &ret->consent_ms, err));

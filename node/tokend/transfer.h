@@ -14,6 +14,12 @@ struct transfer_result { /* what the reply points to; none of it is secret */
     bool has_share, has_commitment, is_verified;
     uint8_t point[EC_POINT_LEN], sealed[SEALED_LEN], commitment[HASH_LEN];
     struct hybrid_ciphertext encapsulated;
+
+    struct msg_repair_consent consents[REPAIR_CONSENTS_MAX];
+    struct {
+        char replaced[NAME_MAX_LEN + 1], successor[NAME_MAX_LEN + 1];
+    } consent_names[REPAIR_CONSENTS_MAX];
+    size_t consent_count;
 };
 
 /* Checks the request and the operator's consent, and performs the step. *ret points into *result. The errors are

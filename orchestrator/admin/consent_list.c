@@ -64,12 +64,23 @@ static void add_helpers(struct wanted_consent *c, const struct chain_world *w, c
     }
 }
 
+static bool has_successor_for_other_node(const struct consent_list *l, const struct repair_route *route)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (strcmp(l->at[i]->successor, route->successor->name) == 0 &&
+            strcmp(l->at[i]->replaced, route->holder->node) != 0)
+            return true;
+    return false;
+}
+
 int consent_list_add(struct consent_list *l, const struct chain_world *w, const struct repair_route *route,
                      uint32_t missing, struct err *err)
 {
     const struct envelope_stage *s = &w->envelope->envelope.stages[route->stage];
     const bool only_holder = s->need == 1 && route->donor == route->holder;
-    for (size_t i = 0; route->method != REPAIR_BY_RESEAL && i < s->count; i++) {
+    if (route->method == REPAIR_BY_RESEAL || has_successor_for_other_node(l, route))
+        return 0;
+    for (size_t i = 0; i < s->count; i++) {
         const struct envelope_member *m = &s->members[i];
         struct wanted_consent *c = NULL;
         if (!repair_is_in_service(m, w->roster, w->status) || (only_holder && m != route->holder))

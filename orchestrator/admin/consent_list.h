@@ -31,7 +31,8 @@ struct consent_list { /* a zeroed one is empty */
 
 /* Adds the consent of every member of the route's stage that is in service, because any `need` of them can take part.
  * `missing` is a set of members as in repair_route.h. A member that is listed with another successor for the same node
- * keeps that one. Errors: ERR_FULL, ERR_NOMEM. */
+ * keeps that one. A successor is listed for one replaced node only, because consents for two would let it collect two
+ * shares of an envelope; a later run lists the others. Errors: ERR_FULL, ERR_NOMEM. */
 MUST_CHECK int consent_list_add(struct consent_list *l, const struct chain_world *w, const struct repair_route *route,
                                 uint32_t missing, struct err *err);
 void consent_list_done(struct consent_list *l); /* it is empty afterwards */

@@ -8,6 +8,7 @@
 
 #include "common/admission/successor.h"
 #include "common/documents/objection.h"
+#include "common/documents/roster_successors.h"
 #include "common/documents/shelf.h"
 #include "tests/lib/repair_case.h"
 #include <stdio.h>
@@ -85,7 +86,7 @@ static void the_status_can_stop_it(void **state)
     memcpy(withdrawal.envelope, envelope->envelope.id, sizeof(withdrawal.envelope));
     s->withdrawals = &withdrawal;
     s->withdrawal_count = 1;
-    assert_refused(ERR_REVOKED, "withdrawn");
+    assert_int_equal(check(), 0); /* the root role can lift a withdrawal */
     repair_case_status(&c, NODE(7));
     assert_refused(ERR_REVOKED, "n7 is revoked");
     c.status->expires_ms = NETWORK_NOW_MS;
@@ -143,6 +144,125 @@ static void no_node_gets_a_second_slot(void **state)
     repair_case_roster(&c, (FIRST_NINE | NODE(10)) & ~NODE(1));
     request.successor = "n10";
     assert_refused(ERR_CHAIN, "n10 holds or once held");
+}
+
+#define FIRST_THIRTEEN (NODE(14) - NODE(1))
+#define APART "repair: allowed\napart: [{stages: [gate, vault], by: operator}]\n"
+
+/* n4 of op4 gives its share of the vault to n10. Then n1 of the gate is to be replaced by n7, which also has op4. */
+static void hand_over_a_share_of_the_vault(void)
+{
+    static const unsigned operators[] = {[1] = 1, [2] = 2, [3] = 3, [10] = 10, [11] = 11, [12] = 11, [13] = 13};
+    for (unsigned i = 1; i <= 13; i++)
+        if (operators[i] != 0)
+            (void)snprintf(c.nodes[i].operator_, sizeof(name_text), "op%u", operators[i]);
+    repair_case_policy(&c, APART, BOTH);
+    repair_case_roster(&c, FIRST_THIRTEEN);
+    repair_case_add(&c, &envelope, (struct repair_plan){VAULT, 1, 4, 10, .members = NODE(4) | NODE(5)});
+    request.stage = GATE;
+}
+
+static int each_roster(void *roster, past_roster_visit visit, void *arg)
+{
+    (void)visit(arg, ((const struct document *)roster)->note);
+    return 0;
+}
+
+static void former_holders_stay_apart(void **state)
+{
+    (void)state;
+    hand_over_a_share_of_the_vault();
+    assert_refused(ERR_CHAIN, "n4 has had a share of stage vault");
+    struct past_nodes past = {.each_roster = each_roster, .source = document_ref(c.roster)};
+    repair_case_roster(&c, FIRST_THIRTEEN & ~NODE(4));
+    request.successor = "n11";
+    assert_refused(ERR_CHAIN, "no past roster says who ran n4");
+    request.past = &past;
+    assert_int_equal(check(), 0);
+    request.successor = "n7";
+    assert_refused(ERR_CHAIN, "same operator, op4");
+    document_unref(past.source);
+}
+
+static void a_holder_in_the_middle_of_several_repairs_counts(void **state)
+{
+    (void)state;
+    hand_over_a_share_of_the_vault();
+    request.successor = "n11";
+    assert_int_equal(check(), 0);
+    repair_case_add(&c, &envelope, (struct repair_plan){VAULT, 1, 10, 12, .members = NODE(10) | NODE(5)});
+    repair_case_add(&c, &envelope, (struct repair_plan){VAULT, 1, 12, 13, .members = NODE(12) | NODE(5)});
+    assert_refused(ERR_CHAIN, "n12 has had a share of stage vault");
+}
+
+static void a_holder_counts_after_the_roster_has_dropped_a_log_key(void **state)
+{
+    (void)state;
+    repair_case_add(&c, &envelope, (struct repair_plan){GATE, 1, 1, 7, .members = NODE(1)});
+    repair_case_roster(&c, FIRST_NINE & ~NODE(1));
+    c.roster->roster.former_count = 0;
+    assert_refused(ERR_CHAIN, "n7 holds or once held");
+}
+
+static void need_must_reach_the_policys(void **state)
+{
+    (void)state;
+    envelope->envelope.stages[VAULT].need = 1;
+    assert_refused(ERR_POLICY, "the policy requires at least 2");
+    envelope->envelope.stages[VAULT].need = 2;
+}
+
+static void a_successor_is_reserved_while_it_could_take_its_own_slot(void **state)
+{
+    (void)state;
+    struct successor_pair pairs[] = {{"n1", "n7"}, {"n4", "n7"}};
+    c.roster->roster.successors = pairs;
+    c.roster->roster.successor_count = 2;
+    assert_refused(ERR_CHAIN, "n7 is reserved for the share of n1");
+    c.roster->roster.successors = &pairs[1];
+    c.roster->roster.successor_count = 1;
+    request.planned = pairs;
+    request.planned_count = 1;
+    assert_int_equal(check(), 0);
+    c.roster->roster.successor_count = 0;
+    assert_refused(ERR_CHAIN, "reserved");
+    pairs[0] = (struct successor_pair){"n5", "n7"}; /* n7 has the region of n4, so it cannot replace n5 */
+    assert_int_equal(check(), 0);
+    pairs[0] = (struct successor_pair){"n9", "n7"}; /* n9 has no share */
+    assert_int_equal(check(), 0);
+}
+
+static void new_nodes_are_paired_within_their_operator_and_keep_their_line(void **state)
+{
+    (void)state;
+    struct document *before = document_ref(c.roster);
+    struct successor_pair *pairs = NULL;
+    struct arena memory = {.first = NULL};
+    struct buf lines;
+    size_t count = 0;
+    repair_case_roster(&c, (NODE(10) - NODE(4)) | NODE(11) | NODE(14));
+    struct document *second = document_ref(c.roster);
+    struct roster after = second->roster;
+    assert_int_equal(roster_successors_pair(&before->roster, &after, &memory, &pairs, &count, NULL), 0);
+    assert_int_equal(roster_successors_inherit(&before->roster, pairs, count, &after, &memory, NULL), 0);
+
+    repair_case_roster(&c, (NODE(10) - NODE(4)) | NODE(11) | NODE(15));
+    struct roster later = c.roster->roster;
+    const struct successor_pair left_over = {"n3", "n15"};
+    assert_string_equal(roster_successors_find(&after, "n1"), "n14");
+    assert_int_equal(roster_successors_inherit(&after, &left_over, 1, &later, &memory, NULL), 0);
+    buf_init(&lines, NOTE_MAX);
+    roster_successors_write(&later, &lines);
+    assert_string_equal(buf_cstr(&lines), "# successor: n2 n11\n# successor: n3 n15\n");
+
+    after.count--; /* without n14, the next roster only adds n15, which gets the former node without a successor */
+    assert_int_equal(roster_successors_pair(&after, &later, &memory, &pairs, &count, NULL), 0);
+    assert_int_equal(count, 1);
+    assert_string_equal(pairs->replaced, "n3");
+    buf_done(&lines);
+    arena_done(&memory);
+    document_unref(second);
+    document_unref(before);
 }
 
 static void it_waits_after_the_consent_except_for_a_rotation(void **state)
@@ -218,6 +338,12 @@ int main(void)
         CASE(the_successor_must_pass_the_filters),
         CASE(the_stage_must_stay_diverse),
         CASE(no_node_gets_a_second_slot),
+        CASE(former_holders_stay_apart),
+        CASE(a_holder_in_the_middle_of_several_repairs_counts),
+        CASE(a_holder_counts_after_the_roster_has_dropped_a_log_key),
+        CASE(need_must_reach_the_policys),
+        CASE(a_successor_is_reserved_while_it_could_take_its_own_slot),
+        CASE(new_nodes_are_paired_within_their_operator_and_keep_their_line),
         CASE(it_waits_after_the_consent_except_for_a_rotation),
         CASE(an_objection_lasts_until_the_owner_signs_again),
         CASE(keys_in_tokens_and_hybrid_shares_have_their_own_rules),

@@ -3,6 +3,7 @@
 #include "common/admission/holders.h"
 #include "common/base/clock.h"
 #include "common/documents/repair.h"
+#include "common/documents/roster_successors.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include <inttypes.h>
 #include <string.h>
@@ -28,25 +29,28 @@ static size_t count_missing(const struct document *from, size_t count, const str
     return missing;
 }
 
+/* The pairs are allocated in `memory`. Without memory there are none, and no repair is predicted. */
+static size_t find_pairs(const struct change *c, struct arena *memory, struct successor_pair **ret)
+{
+    size_t count = 0;
+    (void)!roster_successors_pair(&roster_after(c, 0)->roster, &roster_after(c, c->step_count)->roster, memory, ret,
+                                  &count, NULL);
+    return count;
+}
+
 const struct roster_node *change_repair_successor(const struct change *c, const char *node)
 {
     const struct document *before = roster_after(c, 0), *after = roster_after(c, c->step_count);
-    const struct roster_node *removed = roster_find(before, bytes_str(node)), *found = NULL;
-    const size_t added_count = is_missing_from(after, removed) ? count_missing(after, after->roster.count, before) : 0;
-    if (added_count == 0)
+    const struct roster_node *found = NULL;
+    struct successor_pair *pairs = NULL;
+    struct arena memory = {.first = NULL};
+    if (!is_missing_from(after, roster_find(before, bytes_str(node))))
         return NULL;
-    const size_t wanted = count_missing(before, (size_t)(removed - before->roster.nodes), after) % added_count;
-    unsigned best = 0;
-    for (size_t i = 0, seen = 0; i < after->roster.count; i++) {
-        const struct roster_node *n = &after->roster.nodes[i];
-        if (!is_missing_from(before, n))
-            continue;
-        unsigned score = 2u * (strcmp(n->operator_, removed->operator_) == 0) + (seen++ == wanted);
-        if (score > best) {
-            best = score;
-            found = n;
-        }
-    }
+    const size_t count = find_pairs(c, &memory, &pairs);
+    for (size_t i = 0; i < count; i++)
+        if (found == NULL || strcmp(pairs[i].replaced, node) == 0)
+            found = roster_find(after, bytes_str(pairs[i].successor));
+    arena_done(&memory);
     return found;
 }
 
@@ -67,21 +71,27 @@ size_t change_repair_step(const struct change *c)
 
 /* Tries the node's own successor, and then the other added nodes. The error is that of the first. `real` has the
  * envelope's history, which a predicted one lacks. */
-static int find_route(const struct change *c, const struct chain_world *w, const struct document *real, size_t stage,
+static int find_route(struct change_repairs *r, const struct chain_world *w, const struct document *real, size_t stage,
                       const struct envelope_member *m, struct repair_route *ret, struct err *err)
 {
     const struct roster *roster = &w->roster->roster;
+    const struct chain_world real_world = {w->policy, real, w->roster, w->status};
+    if (r->pairs == NULL)
+        r->pair_count = find_pairs(r->change, &r->pair_memory, &r->pairs);
     for (size_t i = 0; i <= roster->count; i++) {
-        const struct roster_node *n = i == 0 ? change_repair_successor(c, m->node) : &roster->nodes[i - 1];
+        const struct roster_node *n = i == 0 ? change_repair_successor(r->change, m->node) : &roster->nodes[i - 1];
         struct err *why = i == 0 ? err : NULL;
-        if (!is_missing_from(roster_after(c, 0), n))
+        if (!is_missing_from(roster_after(r->change, 0), n))
             continue;
-        const struct successor_request request = {.stage = stage, .slot = m->slot, .successor = n->name};
-        if (repair_route_first(w, &request, clock_system_now_ms(), ret, why) != 0)
-            continue;
-        if (!repair_holds_other_slot(real, w->roster, stage, m->slot, n->name, n->seal))
+        const struct successor_request request = {.stage = stage,
+                                                  .slot = m->slot,
+                                                  .successor = n->name,
+                                                  .past = remote_rosters_past(&r->rosters, r->remote),
+                                                  .planned = r->pairs,
+                                                  .planned_count = r->pair_count};
+        if (repair_route_first(w, &request, clock_system_now_ms(), ret, why) == 0 &&
+            successor_check_holders(&real_world, &request, why) == 0)
             return 0;
-        (void)err_set(why, ERR_CHAIN, "node %s once held another share of it", n->name);
     }
     return ERR_CHAIN;
 }
@@ -89,7 +99,7 @@ static int find_route(const struct change *c, const struct chain_world *w, const
 /* ---- holding a step back */
 
 struct holding {
-    const struct change *change;
+    struct change_repairs *repairs;
     const struct shelf *shelf;
     const struct document *next_roster;
 };
@@ -109,7 +119,7 @@ static const char *find_movable(const struct holding *h, const struct chain_worl
         for (size_t i = 0; i < e->stages[s].count; i++) {
             const struct envelope_member *m = &e->stages[s].members[i];
             if (is_removed(h, m->node) && repair_is_in_service(m, w->roster, w->status) &&
-                find_route(h->change, w, w->envelope, s, m, &route, NULL) == 0)
+                find_route(h->repairs, w, w->envelope, s, m, &route, NULL) == 0)
                 return m->node;
         }
     return NULL;
@@ -160,8 +170,10 @@ int change_repair_check_step(struct remote *r, const struct change *c, size_t st
         return 0;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
                     &live, err));
-    struct holding h = {.change = c, .shelf = live.shelf, .next_roster = roster_after(c, step + 1)};
+    struct change_repairs repairs = {.change = c, .remote = r};
+    struct holding h = {.repairs = &repairs, .shelf = live.shelf, .next_roster = roster_after(c, step + 1)};
     int rc = envelope_index_each_of(&live, NULL, check_envelope, &h, err);
+    change_repair_done(&repairs);
     loader_close(&live);
     return rc;
 }
@@ -241,7 +253,7 @@ static int predict(struct change_repairs *r, struct chain_world w, const struct 
             struct err why = {.code = 0};
             if (change_repair_successor(r->change, m->node) == NULL)
                 continue;
-            if (find_route(r->change, &w, real, s, m, &route, &why) == 0) {
+            if (find_route(r, &w, real, s, m, &route, &why) == 0) {
                 TRY(predict_share(r, &w, &route, m, err));
                 *ret = copy;
             } else if (ret_why->code == 0) {
@@ -297,5 +309,7 @@ void change_repair_describe(const struct change_repairs *r, struct change_words 
 void change_repair_done(struct change_repairs *r)
 {
     consent_list_done(&r->consents);
+    remote_rosters_done(&r->rosters);
+    arena_done(&r->pair_memory);
     arena_done(&r->memory);
 }

@@ -9,11 +9,10 @@
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/change/change_words.h"
 #include "orchestrator/admin/consent_list.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
 
-struct remote;
-
-/* Returns the added node that takes the place of this one: one of the same operator, or else the one that corresponds
- * to it in the order of the rosters. NULL if the change does not remove that HSM node, or adds none. */
+/* Returns the added node that takes the place of this one (roster_successors_pair), or the first added one if there are
+ * too few. NULL if the change does not remove that HSM node, or adds none. */
 const struct roster_node *change_repair_successor(const struct change *c, const char *node);
 /* Returns the first step (from 0) that removes an HSM node after an earlier step has added one, or c->step_count. */
 size_t change_repair_step(const struct change *c);
@@ -24,12 +23,18 @@ bool change_repair_is_allowed(const struct shelf *s); /* by any policy on the sh
  * removes, and its policy allows repair. Other errors are those of envelope_index_each_of. */
 MUST_CHECK int change_repair_check_step(struct remote *r, const struct change *c, size_t step, struct err *err);
 
-struct change_repairs { /* set `change`, zero the rest, and call change_repair_done in any case */
+struct change_repairs { /* set the first two, zero the rest, and call change_repair_done in any case */
     const struct change *change;
+    struct remote *remote; /* for the past rosters; may be NULL */
     size_t share_count, unverified_count, impossible_count;
     uint64_t wait_ms; /* the longest that a policy demands */
     struct consent_list consents;
     struct arena memory; /* of the last prediction */
+
+    struct remote_rosters rosters;
+    struct successor_pair *pairs;
+    size_t pair_count;
+    struct arena pair_memory;
 };
 
 /* Predicts the members of w->envelope after the repairs, and counts them. w has the documents before the step

@@ -9,7 +9,7 @@
 #include "common/admission/impact.h"
 #include "common/documents/expiry.h"
 #include "orchestrator/admin/change/change_pending.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/admin/remote/remote_consents.h"
 #include "orchestrator/cli/cli.h"
 
 #define SURVEY_SECRETS_MAX 1024u /* of more secrets, only the worst are examined */
@@ -93,6 +93,7 @@ struct survey {
     size_t secret_count, secret_total;
     struct err secrets_error; /* the list may be incomplete */
 
+    struct remote_consents consents;
     struct change_pending changes;
     struct err changes_error;
     struct survey_expiry *expiries; /* the earliest first */

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/network/exposure_report.h"
 #include "orchestrator/admin/network/health_report.h"
 #include "orchestrator/admin/network/survey_nodes.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -172,6 +173,40 @@ static void find_secret_faults(struct survey *s)
         add(s, SURVEY_DEGRADED, NULL, "the list of secrets is incomplete: %s", s->secrets_error.text);
 }
 
+/* ---- repairs */
+
+static bool covers_secret(const struct survey *s, const struct remote_consent *c, const struct survey_secret *secret,
+                          struct past_nodes *past)
+{
+    const struct chain_world w = {secret->policy, secret->envelope, s->roster, s->status};
+    const struct envelope *e = &secret->envelope->envelope;
+    for (size_t stage = 0; secret->policy != NULL && stage < e->stage_count; stage++)
+        for (size_t i = 0; i < e->stages[stage].count; i++)
+            if (remote_consents_covers(c, &w, stage, &e->stages[stage].members[i], past))
+                return true;
+    return false;
+}
+
+/* A consent outlasts its repair, so it is shown only while it covers a secret, or may cover an unexamined one. */
+static void find_waiting_repairs(struct survey *s)
+{
+    struct remote_rosters rosters = {.first = NULL};
+    for (size_t i = 0; i < s->consents.count; i++) {
+        const struct remote_consent *c = &s->consents.at[i];
+        bool is_shown = s->secret_total > s->secret_count;
+        char given[CLOCK_TEXT_LEN + 1];
+        for (size_t k = 0; k < s->secret_count && !is_shown; k++)
+            is_shown = covers_secret(s, c, &s->secrets[k], remote_rosters_past(&rosters, s->remote));
+        clock_text(c->given_ms, given);
+        if (is_shown)
+            add(s, SURVEY_WARNING, NULL,
+                "the operator of %s has consented to give shares of %s to %s, at %s; `enfilade repair --dry-run` shows "
+                "what is left of that repair",
+                c->node, c->pair.replaced, c->pair.successor, given);
+    }
+    remote_rosters_done(&rosters);
+}
+
 /* ---- documents */
 
 /* Returns the secret whose envelope expires, or NULL. */
@@ -246,6 +281,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     for (size_t i = 0; i < s->node_count; i++)
         find_link_faults(s, &s->nodes[i]);
     find_change_faults(s);
+    find_waiting_repairs(s);
     find_exposures(s);
     return 0;
 }

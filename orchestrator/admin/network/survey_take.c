@@ -81,6 +81,7 @@ int survey_take(struct remote *r, const struct cli_list *without, struct survey 
     TRY(survey_nodes_take(ret, without, err));
     if (has_answer(ret)) {
         TRY(survey_secrets_take(ret, err));
+        TRY(remote_consents_list(r, &ret->consents, err));
         (void)!change_pending_read(r, r->shelf, &ret->changes, &ret->changes_error);
     } else {
         (void)err_set(&ret->secrets_error, ERR_UNAVAILABLE, "no node answers");
@@ -93,6 +94,7 @@ int survey_take(struct remote *r, const struct cli_list *without, struct survey 
 void survey_take_done(struct survey *s)
 {
     change_pending_done(&s->changes);
+    remote_consents_done(&s->consents);
     survey_secrets_done(s);
     survey_nodes_done(s);
     arena_done(&s->memory);

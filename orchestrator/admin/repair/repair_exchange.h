@@ -10,6 +10,7 @@ struct repair_task {           /* one slot that needs a repair */
     struct chain_world world;  /* with that envelope */
     size_t stage;              /* the index in envelope.stages */
     unsigned slot;
+    bool is_removed;        /* or withdrawn; it is repaired because that can be undone */
     uint8_t kind[HASH_LEN]; /* equal for tasks that can share a batch */
 
     struct repair_route route; /* the one to try */

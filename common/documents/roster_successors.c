@@ -1,0 +1,137 @@
+/* roster_successors: reads, writes, chooses and carries over the roster's successors. */
+#include "common/documents/roster_successors.h"
+#include "common/documents/former_nodes.h"
+#include <string.h>
+
+static const struct successor_pair *find_pair(const struct successor_pair *pairs, size_t count, const char *replaced,
+                                              const char *successor)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(pairs[i].replaced, replaced) == 0 || strcmp(pairs[i].successor, successor) == 0)
+            return &pairs[i];
+    return NULL;
+}
+
+const char *roster_successors_find(const struct roster *roster, const char *replaced)
+{
+    const struct successor_pair *pair = find_pair(roster->successors, roster->successor_count, replaced, "");
+    return pair != NULL ? pair->successor : NULL;
+}
+
+/* Appends the pair if its successor is in the roster and neither node has a line yet. So a roster has at most one line
+ * for each of its nodes. */
+static void add_line(struct roster *roster, const struct successor_pair *pair)
+{
+    if (former_nodes_find_hsm(roster, pair->successor) != NULL && strcmp(pair->replaced, pair->successor) != 0 &&
+        find_pair(roster->successors, roster->successor_count, pair->replaced, pair->successor) == NULL)
+        roster->successors[roster->successor_count++] = *pair;
+}
+
+static bool parse_line(struct bytes line, struct successor_pair *ret)
+{
+    const size_t head = strlen(ROSTER_SUCCESSOR_LINE);
+    if (line.len <= head || memcmp(line.p, ROSTER_SUCCESSOR_LINE, head) != 0)
+        return false;
+    const uint8_t *start = line.p + head, *end = line.p + line.len, *space = memchr(start, ' ', line.len - head);
+    if (space == NULL)
+        return false;
+    const struct bytes replaced = BYTES(start, (size_t)(space - start));
+    const struct bytes successor = BYTES(space + 1, (size_t)(end - space - 1));
+    if (!name_ok(replaced) || !name_ok(successor))
+        return false;
+    *ret = (struct successor_pair){.replaced = ""};
+    memcpy(ret->replaced, replaced.p, replaced.len);
+    memcpy(ret->successor, successor.p, successor.len);
+    return true;
+}
+
+int roster_successors_read(struct reader *r, struct roster *roster)
+{
+    struct cursor c = {r->text};
+    struct bytes line;
+    struct successor_pair pair;
+    while (roster->count > 0 && cursor_line(&c, &line) == 0) {
+        if (!parse_line(line, &pair))
+            continue;
+        if (roster->successors == NULL)
+            TRY(read_array(r, roster->count, sizeof(*roster->successors), &roster->successors));
+        add_line(roster, &pair);
+    }
+    return 0;
+}
+
+void roster_successors_write(const struct roster *roster, struct buf *out)
+{
+    for (size_t i = 0; i < roster->successor_count; i++)
+        buf_printf(out, ROSTER_SUCCESSOR_LINE "%s %s\n", roster->successors[i].replaced,
+                   roster->successors[i].successor);
+}
+
+int roster_successors_inherit(const struct roster *last, const struct successor_pair *pairs, size_t count,
+                              struct roster *next, struct arena *memory, struct err *err)
+{
+    next->successor_count = 0;
+    next->successors = arena_alloc(memory, next->count + 1, sizeof(*next->successors));
+    if (next->successors == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < last->successor_count; i++)
+        if (former_nodes_find_hsm(next, last->successors[i].replaced) == NULL)
+            add_line(next, &last->successors[i]);
+    for (size_t i = 0; i < count; i++)
+        add_line(next, &pairs[i]);
+    return 0;
+}
+
+/* ---- pairing */
+
+struct pairing {
+    const struct roster *before, *after;
+    struct successor_pair *pairs;
+    size_t count;
+};
+
+static bool is_missing_from(const struct roster *roster, const struct roster_node *n)
+{
+    return (n->roles & NODE_HSM) != 0 && former_nodes_find_hsm(roster, n->name) == NULL;
+}
+
+/* Gives the node the first added one that is free, and that has this operator unless that is NULL. */
+static void pair_node(struct pairing *p, const name_text replaced, const char *operator_)
+{
+    for (const struct roster_node *n = p->after->nodes; n < p->after->nodes + p->after->count; n++) {
+        if ((operator_ != NULL && strcmp(n->operator_, operator_) != 0) || !is_missing_from(p->before, n) ||
+            find_pair(p->pairs, p->count, replaced, n->name) != NULL)
+            continue;
+        memcpy(p->pairs[p->count].replaced, replaced, sizeof(name_text));
+        memcpy(p->pairs[p->count++].successor, n->name, sizeof(name_text));
+        return;
+    }
+}
+
+static void pair_removed_nodes(struct pairing *p, bool within_operator)
+{
+    for (const struct roster_node *n = p->before->nodes; n < p->before->nodes + p->before->count; n++)
+        if (is_missing_from(p->after, n))
+            pair_node(p, n->name, within_operator ? n->operator_ : NULL);
+}
+
+int roster_successors_pair(const struct roster *before, const struct roster *after, struct arena *memory,
+                           struct successor_pair **ret, size_t *ret_count, struct err *err)
+{
+    size_t added_count = 0;
+    for (size_t i = 0; i < after->count; i++)
+        added_count += is_missing_from(before, &after->nodes[i]);
+    struct pairing p = {before, after, arena_alloc(memory, added_count + 1, sizeof(*p.pairs)), 0};
+    if (p.pairs == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    pair_removed_nodes(&p, true);
+    pair_removed_nodes(&p, false);
+    for (size_t i = before->former_count; i-- > 0 && p.count < added_count;) {
+        const char *former = before->former[i].name;
+        if (former_nodes_find_hsm(after, former) == NULL && roster_successors_find(before, former) == NULL)
+            pair_node(&p, former, NULL);
+    }
+    *ret = p.pairs;
+    *ret_count = p.count;
+    return 0;
+}
