@@ -2,6 +2,7 @@
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
+#include "orchestrator/admin/change/change_record_command.h"
 #include "orchestrator/admin/change/change_signing.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <string.h>
@@ -19,6 +20,8 @@ static const char help[] = "enfilade change VERB ...: review and sign the change
                            "  cancel   Cancel a change that has not been applied\n"
                            "  apply    Apply a complete change without the signer service\n"
                            "\n"
+                           "`list`, `show ID` and `sign ID` also handle an owner's request to destroy or restore\n"
+                           "versions of a secret, which the policy role must sign.\n"
                            "Run `enfilade change VERB --help` for details.\n";
 
 static const char list_help[] =
@@ -98,7 +101,8 @@ static int print_list(const struct change_session *s, bool lists_all)
     }
     if (s->json)
         json_close(o.json, ']');
-    else if (o.out.len == 0)
+    change_record_command_list(s, lists_all, &o);
+    if (!s->json && o.out.len == 0)
         buf_str(&o.out, "No change is pending.\n");
     return diagnostics_output_print(&o);
 }
@@ -181,6 +185,8 @@ static int verb_change_show(int argc, char **argv)
         rc = change_session_show(&s, &err);
     if (rc == 0 && out != NULL)
         rc = change_session_write_file(&s, out, &err);
+    if (out == NULL)
+        rc = change_record_command_run(rc, &s, words.at[0], CHANGE_RECORD_SHOW, &err);
     return change_session_finish(&s, rc, &err);
 }
 
@@ -217,7 +223,10 @@ static int verb_change_sign(int argc, char **argv)
         return code;
     if (words.count > 1)
         return cli_usage("change sign: name at most one change");
-    return change_session_finish(&s, sign(&s, &o, words.at[0], &err), &err);
+    int rc = sign(&s, &o, words.at[0], &err);
+    rc =
+        change_record_command_run(rc, &s, words.at[0], o.yes ? CHANGE_RECORD_SIGN_CONFIRMED : CHANGE_RECORD_SIGN, &err);
+    return change_session_finish(&s, rc, &err);
 }
 
 /* ---- send */
@@ -304,7 +313,9 @@ static int verb_change_cancel(int argc, char **argv)
         return code;
     if (words.count != 1)
         return cli_usage("change cancel: name one change from `enfilade change list`");
-    return change_session_finish(&s, cancel(&s, words.at[0], &err), &err);
+    int rc = cancel(&s, words.at[0], &err);
+    rc = change_record_command_run(rc, &s, words.at[0], CHANGE_RECORD_CANCEL, &err);
+    return change_session_finish(&s, rc, &err);
 }
 
 int verb_change(int argc, char **argv)

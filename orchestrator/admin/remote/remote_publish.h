@@ -5,14 +5,25 @@
 #include "common/documents/parts.h"
 #include "orchestrator/admin/remote/remote.h"
 
-/* Reserves a version number of at least `least` at a majority, so that nobody else signs that number. owner and id name
- * a secret; both are NULL for the status. After a collision it retries with a higher number.
+struct remote_reservation {
+    const uint8_t *owner, *id; /* of the secret */
+    uint64_t least;
+    enum reserve_fence fence;
+    bool gives_way;    /* if `least` is taken, fail with ERR_BUSY and set *ret_version to the next free number */
+    bool *has_granted; /* NULL, or receives for each of remote.nodes whether it has granted the number */
+};
+
+/* Reserves a version number of at least `least` at a majority, so that nobody else signs that number. After a collision
+ * it retries with a higher number.
  *
  * ERR_STALE: the nodes have a newer root or roster, so sync and start again. Other errors are remote_explain's. */
-MUST_CHECK int remote_reserve(struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t least,
-                              uint64_t *ret_version, struct err *err);
+MUST_CHECK int remote_reserve(struct remote *r, const struct remote_reservation *wanted, uint64_t *ret_version,
+                              struct err *err);
+/* Finds a number above all that a majority has granted, without reserving it. `used` is a version that exists. */
+MUST_CHECK int remote_reserve_peek(struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t used,
+                                   uint64_t *ret_next, struct err *err);
 
-/* The same for a status that will be published together with the root of this version. */
+/* Reserves the number of a status that will be published together with the root of this version. */
 MUST_CHECK int remote_reserve_status(struct remote *r, uint64_t root_version, uint64_t least, uint64_t *ret_version,
                                      struct err *err);
 /* Asks for the last granted reservation again. It fails if somebody has reserved a higher number since. */

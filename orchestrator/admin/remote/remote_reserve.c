@@ -1,4 +1,5 @@
 /* remote_reserve: the client's side of tests/models/reserve.pml. */
+#include "common/documents/restore_floor.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/base/loop.h"
@@ -103,15 +104,22 @@ static int explain(const struct remote *r, const struct votes *v, struct err *er
     return rc;
 }
 
-static int reserve(struct remote *r, struct msg_reserve request, uint64_t *ret_version, struct err *err)
+static int begin(struct remote *r, struct msg_reserve *request, struct err *err)
+{
+    struct remote_private *p = r->private;
+    request->attempt = BYTES_OF(p->attempt);
+    request->roster_version = p->roster->version;
+    request->version = request->version > 0 ? request->version : 1;
+    if (getrandom(p->attempt, sizeof(p->attempt), 0) != (ssize_t)sizeof(p->attempt))
+        return err_set(err, ERR_INTERNAL, "the random number generator failed");
+    return 0;
+}
+
+static int reserve(struct remote *r, struct msg_reserve request, bool gives_way, uint64_t *ret_version, struct err *err)
 {
     struct remote_private *p = r->private;
     struct votes v = {.granted = 0};
-    request.attempt = BYTES_OF(p->attempt);
-    request.roster_version = p->roster->version;
-    request.version = request.version > 0 ? request.version : 1;
-    if (getrandom(p->attempt, sizeof(p->attempt), 0) != (ssize_t)sizeof(p->attempt))
-        return err_set(err, ERR_INTERNAL, "the random number generator failed");
+    TRY(begin(r, &request, err));
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         p->reservation = (struct message){.type = MESSAGE_RESERVE, .reserve = request};
         v = ask(r, attempt < HASTY_ATTEMPTS);
@@ -122,6 +130,11 @@ static int reserve(struct remote *r, struct msg_reserve request, uint64_t *ret_v
         uint64_t next = next_number(r, confirmed_number(r, request.version));
         if (next == 0 && !(attempt < HASTY_ATTEMPTS && is_late_anywhere(r)))
             break;
+        if (next != 0 && gives_way) {
+            p->reservation.type = 0;
+            *ret_version = next;
+            return err_set(err, ERR_BUSY, "another command has reserved the next version number; try again");
+        }
         request.version = next != 0 ? next : request.version;
         /* Two clients that retry in step would go on splitting the votes. */
         loop_pause(p->loop, p->attempt[attempt % sizeof(p->attempt)] % (PAUSE_STEP_MS * attempt + 1));
@@ -130,23 +143,52 @@ static int reserve(struct remote *r, struct msg_reserve request, uint64_t *ret_v
     return explain(r, &v, err);
 }
 
-int remote_reserve(struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t least, uint64_t *ret_version,
-                   struct err *err)
+static struct msg_reserve request_for(struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t version)
 {
     struct remote_private *p = r->private;
-    struct msg_reserve request = {.version = least,
-                                  .root_version = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->version};
-    if (owner != NULL) {
-        request.owner = BYTES(memcpy(p->reserved_owner, owner, ED25519_PUBLIC_LEN), ED25519_PUBLIC_LEN);
-        request.id = BYTES(memcpy(p->reserved_id, id, ENVELOPE_ID_LEN), ENVELOPE_ID_LEN);
+    memcpy(p->reserved_owner, owner, ED25519_PUBLIC_LEN);
+    memcpy(p->reserved_id, id, ENVELOPE_ID_LEN);
+    return (struct msg_reserve){.owner = BYTES_OF(p->reserved_owner),
+                                .id = BYTES_OF(p->reserved_id),
+                                .version = version,
+                                .root_version = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->version};
+}
+
+int remote_reserve(struct remote *r, const struct remote_reservation *wanted, uint64_t *ret_version, struct err *err)
+{
+    const uint64_t first = restore_floor(r->shelf) + 1;
+    struct msg_reserve request = request_for(r, wanted->owner, wanted->id, wanted->least);
+    request.version = request.version > first ? request.version : first;
+    request.fence = wanted->fence;
+    TRY(reserve(r, request, wanted->gives_way, ret_version, err));
+    for (size_t i = 0; wanted->has_granted != NULL && i < r->count; i++)
+        wanted->has_granted[i] = r->nodes[i]->answer != NULL && r->nodes[i]->answer->reserved.code == 0;
+    return 0;
+}
+
+int remote_reserve_peek(struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t used, uint64_t *ret_next,
+                        struct err *err)
+{
+    struct msg_reserve request = request_for(r, owner, id, used);
+    struct votes v = {.granted = 0};
+    uint64_t next = 0;
+    TRY(begin(r, &request, err));
+    r->private->reservation = (struct message){.type = MESSAGE_RESERVE, .reserve = request};
+    for (unsigned attempt = 0; attempt < 2 && next == 0; attempt++) {
+        v = ask(r, attempt == 0);
+        next = next_number(r, confirmed_number(r, request.version));
     }
-    return reserve(r, request, ret_version, err);
+    r->private->reservation.type = 0;
+    if (next == 0)
+        return explain(r, &v, err);
+    *ret_next = next;
+    return 0;
 }
 
 int remote_reserve_status(struct remote *r, uint64_t root_version, uint64_t least, uint64_t *ret_version,
                           struct err *err)
 {
-    return reserve(r, (struct msg_reserve){.version = least, .root_version = root_version}, ret_version, err);
+    return reserve(r, (struct msg_reserve){.version = least, .root_version = root_version}, false, ret_version, err);
 }
 
 int remote_reserve_again(struct remote *r, struct err *err)

@@ -1,6 +1,7 @@
 /* remote_secret: lists one secret, and fetches either all its versions or only the wanted one. */
 #include "orchestrator/admin/remote/remote_secret.h"
 #include <stdlib.h>
+#include <string.h>
 
 static int add_envelope(void *arg, struct document *envelope, struct err *err)
 {
@@ -18,34 +19,43 @@ static int compare_envelopes(const void *x, const void *y)
     return (a->issued_ms < b->issued_ms) - (a->issued_ms > b->issued_ms);
 }
 
-static int list_secret(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret_list,
-                       struct remote_secret *ret, bool *ret_complete, struct err *err)
+static int list_secret(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_secret *ret,
+                       bool *ret_complete, struct err *err)
 {
     *ret = (struct remote_secret){.count = 0};
-    TRY(remote_envelopes_list_all(r, owner, id, ret_list, ret_complete, err));
-    TRY(remote_envelopes_state(r, ret_list, owner, id, &ret->state, err));
-    struct document *record = remote_envelopes_record(ret_list, owner, id);
+    TRY(remote_envelopes_list_all(r, owner, id, &ret->list, ret_complete, err));
+    TRY(remote_envelopes_state(r, &ret->list, owner, id, &ret->state, err));
+    struct document *record = remote_envelopes_record(&ret->list, owner, id);
     ret->record = record != NULL ? document_ref(record) : NULL;
-    ret->envelopes = calloc(ret_list->count + 1, sizeof(struct document *));
+    /* remote_secret_get_latest may fetch an envelope twice. */
+    ret->envelopes = calloc(2 * ret->list.count + 1, sizeof(struct document *));
     return ret->envelopes != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static struct secret_state without_bounds(const struct secret_state *state)
+{
+    return (struct secret_state){.current = state->current, .as_of = state->as_of};
+}
+
+static void conclude(struct remote_secret *s)
+{
+    const struct secret_state unbounded = without_bounds(&s->state);
+    qsort(s->envelopes, s->count, sizeof(struct document *), compare_envelopes);
+    s->current = secret_state_current(&s->state, s->envelopes, s->count);
+    s->latest = secret_state_current(&unbounded, s->envelopes, s->count);
+    s->highest = s->state.number;
+    if (s->state.blocked_below > s->highest)
+        s->highest = s->state.blocked_below - 1;
+    if (s->count > 0 && s->envelopes[0]->version > s->highest)
+        s->highest = s->envelopes[0]->version;
 }
 
 int remote_secret_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
                       struct remote_secret *ret, bool *ret_complete, struct err *err)
 {
-    struct remote_envelopes list;
-    int rc = list_secret(r, owner, id, &list, ret, ret_complete, err);
-    if (rc == 0)
-        rc = remote_envelopes_fetch(r, list.at, list.count, add_envelope, ret, err);
-    remote_envelopes_done(&list);
-    TRY(rc);
-    qsort(ret->envelopes, ret->count, sizeof(struct document *), compare_envelopes);
-    ret->current = secret_state_current(&ret->state, ret->envelopes, ret->count);
-    ret->highest = ret->state.number;
-    if (ret->state.blocked_below > ret->highest)
-        ret->highest = ret->state.blocked_below - 1;
-    if (ret->count > 0 && ret->envelopes[0]->version > ret->highest)
-        ret->highest = ret->envelopes[0]->version;
+    TRY(list_secret(r, owner, id, ret, ret_complete, err));
+    TRY(remote_envelopes_fetch(r, ret->list.at, ret->list.count, add_envelope, ret, err));
+    conclude(ret);
     return 0;
 }
 
@@ -55,7 +65,27 @@ void remote_secret_done(struct remote_secret *s)
         document_unref(s->envelopes[i]);
     free(s->envelopes);
     document_unref(s->record);
+    remote_envelopes_done(&s->list);
     *s = (struct remote_secret){.count = 0};
+}
+
+static int compare_with_entry(const void *envelope, const void *entry)
+{
+    const struct document *d = envelope;
+    const struct remote_envelope *e = entry;
+    int order = memcmp(d->envelope.owner, e->owner, sizeof(e->owner));
+    if (order == 0)
+        order = memcmp(d->envelope.id, e->id, sizeof(e->id));
+    if (order == 0 && d->envelope.origin != e->origin)
+        return d->envelope.origin > e->origin ? -1 : 1;
+    if (order == 0 && d->version != e->generation)
+        return d->version > e->generation ? -1 : 1;
+    return order != 0 ? order : memcmp(d->hash, e->hash, HASH_LEN);
+}
+
+const struct remote_envelope *remote_secret_entry(const struct remote_envelopes *list, const struct document *envelope)
+{
+    return list->count > 0 ? bsearch(envelope, list->at, list->count, sizeof(*list->at), compare_with_entry) : NULL;
 }
 
 /* ---- one version */
@@ -73,28 +103,48 @@ static size_t end_of_group(const struct remote_envelopes *list, size_t first)
     return end;
 }
 
-static void keep_candidates(struct remote_envelopes *list, const struct secret_state *state, uint64_t generation)
+/* Fetches the wanted generation, or with generation 0 the best candidate for the current version in this state. */
+static int fetch_best(struct remote *r, struct remote_secret *s, struct secret_state state, uint64_t generation,
+                      struct err *err)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < list->count; i++) {
-        const struct secret_version v = {list->at[i].generation, list->at[i].origin};
-        if (generation > 0 ? v.generation == generation : secret_state_prefers(state, v, (struct secret_version){0}))
-            list->at[kept++] = list->at[i];
+    struct remote_envelopes wanted = {.at = calloc(s->list.count + 1, sizeof(*wanted.at))};
+    const size_t count_before = s->count;
+    int rc = 0;
+    if (wanted.at == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < s->list.count; i++) {
+        const struct secret_version v = {s->list.at[i].generation, s->list.at[i].origin};
+        if (generation > 0 ? v.generation == generation : secret_state_prefers(&state, v, (struct secret_version){0}))
+            wanted.at[wanted.count++] = s->list.at[i];
     }
-    list->count = kept;
+    for (size_t first = 0, end; rc == 0 && s->count == count_before && first < wanted.count; first = end) {
+        end = end_of_group(&wanted, first);
+        rc = remote_envelopes_fetch(r, wanted.at + first, end - first, add_envelope, s, err);
+    }
+    free(wanted.at);
+    return rc;
+}
+
+int remote_secret_get_latest(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
+                             const uint8_t id[ENVELOPE_ID_LEN], struct remote_secret *ret, bool *ret_complete,
+                             struct err *err)
+{
+    TRY(list_secret(r, owner, id, ret, ret_complete, err));
+    TRY(fetch_best(r, ret, (struct secret_state){.number = 0}, 0, err));
+    conclude(ret);
+    if (ret->latest == NULL)
+        TRY(fetch_best(r, ret, without_bounds(&ret->state), 0, err));
+    conclude(ret);
+    return 0;
 }
 
 int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
                          uint64_t generation, struct document **ret, struct err *err)
 {
-    struct remote_envelopes list;
     struct remote_secret s;
-    int rc = list_secret(r, owner, id, &list, &s, NULL, err);
-    keep_candidates(&list, &s.state, generation);
-    for (size_t first = 0, end; rc == 0 && s.count == 0 && first < list.count; first = end) {
-        end = end_of_group(&list, first);
-        rc = remote_envelopes_fetch(r, list.at + first, end - first, add_envelope, &s, err);
-    }
+    int rc = list_secret(r, owner, id, &s, NULL, err);
+    if (rc == 0)
+        rc = fetch_best(r, &s, s.state, generation, err);
     if (generation > 0) /* a rollback leaves the other versions readable */
         s.state.current = s.state.as_of = 0;
     struct document *found = secret_state_current(&s.state, s.envelopes, s.count);
@@ -102,7 +152,6 @@ int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LE
         rc = err_set(err, ERR_NOT_FOUND, "the nodes have no such envelope");
     if (rc == 0)
         *ret = document_ref(found);
-    remote_envelopes_done(&list);
     remote_secret_done(&s);
     return rc;
 }

@@ -9,6 +9,8 @@ struct remote_secret {           /* all documents are verified, and belong to th
     size_t count;
     struct document *record;  /* the newest, or NULL */
     struct document *current; /* one of the envelopes, or NULL */
+    struct document *latest;  /* the one that is current, or would be if nothing were removed or withdrawn; or NULL */
+    struct remote_envelopes list;
     struct secret_state state;
     uint64_t highest; /* the highest number that these documents and the statuses show to be used */
 };
@@ -18,6 +20,12 @@ struct remote_secret {           /* all documents are verified, and belong to th
 MUST_CHECK int remote_secret_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
                                  const uint8_t id[ENVELOPE_ID_LEN], struct remote_secret *ret, bool *ret_complete,
                                  struct err *err);
+/* The same, but of the envelopes it fetches only `latest` and the newest value, which differ after a rollback. */
+MUST_CHECK int remote_secret_get_latest(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                        const uint8_t id[ENVELOPE_ID_LEN], struct remote_secret *ret,
+                                        bool *ret_complete, struct err *err);
+/* Returns the entry of the list from which this envelope was fetched, or NULL. */
+const struct remote_envelope *remote_secret_entry(const struct remote_envelopes *list, const struct document *envelope);
 void remote_secret_done(struct remote_secret *s);
 
 #endif

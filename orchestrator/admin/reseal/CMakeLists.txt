@@ -1,2 +1,2 @@
 # enfilade reseal.
-target_sources(enfilade PRIVATE next_members.c reseal.c next_generation.c)
+target_sources(enfilade PRIVATE next_members.c reseal.c reseal_number.c next_generation.c)

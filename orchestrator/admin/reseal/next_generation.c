@@ -4,9 +4,12 @@
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/remote/remote_payload.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/admin/reseal/reseal_number.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/transfer_progress.h"
+#include "orchestrator/documents/secret_version.h"
 #include "orchestrator/walk/payload_download.h"
+#include "proto/level.h"
 #include <errno.h>
 #include <limits.h>
 #include <unistd.h>
@@ -54,7 +57,8 @@ static int check_present(const struct making *m, const struct document *present,
                 !recovery_is_due(there, &m->world.policy->policy);
     bool is_next =
         old->secret_name[0] != '\0' ? there->generation > old->generation : there->generation == old->generation + 1;
-    if (fits && (is_old || is_next)) {
+    bool has_other_value = is_ours && there->origin != there->generation && there->origin != old->origin;
+    if (fits && (is_old || (is_next && !has_other_value))) {
         m->result->outcome = NEXT_GENERATION_EXISTS;
         m->result->generation = there->generation;
     } else if (!is_old) {
@@ -70,7 +74,7 @@ static int check_present(const struct making *m, const struct document *present,
 static bool look_up(struct making *m)
 {
     const struct shelf *s = depot_shelf(m->e->depot);
-    const struct document *d = shelf_find_envelope(s, m->wanted.owner.public, m->wanted.envelope);
+    const struct document *d = secret_version_find(m->e->depot, &m->wanted);
     m->world =
         (struct chain_world){.envelope = d,
                              .policy = d != NULL ? shelf_policy_in_force(s, bytes_str(d->envelope.policy_name)) : NULL,
@@ -176,20 +180,41 @@ static int check_members(const struct making *m, struct err *err)
     return seal_check(&o, err);
 }
 
+static bool has_origins(const struct making *m)
+{
+    return shelf_level(depot_shelf(m->e->depot)) >= LEVEL_OWNER_RECORDS;
+}
+
+/* Without an origin, the new generation would replace a value, or undo a withdrawal, that has come since the walk. */
+static int check_still_current(struct making *m, struct err *err)
+{
+    struct gather_result now = {0};
+    int rc = open_papers(m->e, m->wanted.name, NULL, &now, err);
+    if (rc == 0 && now.envelope->version != m->papers.envelope->version)
+        rc = err_set(err, ERR_BUSY, "a new version was stored while it was opened");
+    gather_result_done(&now);
+    return rc != 0 ? rc : plan(m, err); /* the shelf may have other documents now */
+}
+
 /* `secret put` may number a new value at any time, also before this generation is published. */
 static int reserve_generation(struct making *m, struct err *err)
 {
     const struct envelope *old = &m->papers.envelope->envelope;
     struct remote **remote = m->terms->remote;
+    uint64_t number = 0;
     if (old->secret_name[0] == '\0' && !m->terms->publishes)
         return 0;
     TRY(open_remote(m, err));
-    int rc = remote_reserve(*remote, old->owner, old->id, m->result->generation, &m->result->generation, err);
+    int rc = reseal_number_reserve(*remote, old, has_origins(m), &number, err);
     if (rc != 0) { /* the next attempt starts from the newest roster */
         remote_close(*remote);
         *remote = NULL;
+        return rc;
     }
-    return rc;
+    if (!has_origins(m) && old->secret_name[0] != '\0')
+        TRY(check_still_current(m, err));
+    m->result->generation = number;
+    return 0;
 }
 
 static int upload_payload(struct making *m, struct err *err)
@@ -218,6 +243,8 @@ static int seal_again(struct making *m, struct err *err)
                            .roster = m->world.roster,
                            .status = m->world.status,
                            .generation = m->result->generation,
+                           .origin = has_origins(m) ? old->envelope.origin : 0,
+                           .bridge_key = old->envelope.bridge_key,
                            .issued_ms = issued_ms,
                            .expires_ms = span_ms > 0 ? issued_ms + span_ms : old->expires_ms,
                            .stages = m->result->members.stages,

@@ -3,6 +3,7 @@
 #include "common/admission/post_quantum.h"
 #include "common/base/clock.h"
 #include "common/documents/recovery.h"
+#include "common/documents/secret_kind.h"
 #include "orchestrator/admin/secret/named.h"
 #include "orchestrator/admin/secret/verbs.h"
 #include "orchestrator/base/words.h"
@@ -15,19 +16,21 @@
 #define OUTPUT_MAX ((size_t)1024 * 1024 * 1024)
 
 static const char list_help[] =
-    "enfilade secret list [PREFIX]: list the secrets that have a name, with their newest versions\n"
+    "enfilade secret list [PREFIX]: list the secrets that have a name, with their current versions\n"
     "\n"
-    "An owner sees their own secrets, and anybody else sees those of all owners. Removed secrets are not listed.\n"
+    "An owner sees their own secrets, and anybody else sees those of all owners.\n"
     "A future quantum computer could open a value whose SEALING is `classical` or `once-classical`. To prevent that,\n"
     "change the value under a policy with `post_quantum`.\n"
     "\n"
-    "  --all            List the secrets of all owners.\n" NAMED_HELP "\n"
+    "  --all            List the secrets of all owners.\n"
+    "  --removed        List the removed and withdrawn versions instead, and until when they can be restored.\n" //
+    NAMED_HELP "\n"
     "Exit codes: 0 done, 1 internal, 2 usage, 3 the nodes do not know your key, 4 too few nodes answer.\n";
 
 static const char history_help[] =
     "enfilade secret history NAME: list the versions of a secret, newest first\n"
     "\n"
-    "The nodes delete withdrawn versions, so only their numbers are shown. Numbers may have gaps.\n"
+    "Removed and withdrawn versions follow, with the time until which they can be restored. Numbers may have gaps.\n"
     "\n" NAMED_HELP "\n"
     "Exit codes: 0 done, 1 internal, 2 usage or no such secret, 3 the nodes do not know your key, 4 too few nodes\n"
     "answer.\n";
@@ -38,7 +41,11 @@ struct row {
     const char *sealing;
     enum recovery_state recovery;
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
-    uint64_t version, size, issued_ms, expires_ms;
+    char bridge_key[BRIDGE_KEY_ID_LEN + 1];
+    uint64_t version, origin, size, issued_ms, expires_ms;
+    enum secret_access access;
+    uint64_t delete_ms; /* 0: the nodes keep it */
+    bool is_current;
     bool is_unverified; /* it has a rebuilt share that no walk has verified */
 };
 
@@ -46,11 +53,12 @@ struct listing {
     struct named_options options;
     const char *name;   /* for `history`; else NULL */
     const char *prefix; /* for `list` */
-    bool is_of_all_owners;
+    bool is_of_all_owners, is_of_removed;
     struct remote *remote;
-    struct row *rows;
-    size_t count, max;
-    uint64_t least_version; /* of the secret `name` */
+    struct remote_secret secret;         /* for `history` */
+    const struct remote_envelopes *list; /* while the rows are collected */
+    struct row *rows;                    /* first `count` readable versions, and then `closed_count` others */
+    size_t count, closed_count, max;
 };
 
 /* ---- collecting */
@@ -60,15 +68,25 @@ static int add_row(void *arg, struct document *d, struct err *err)
     struct listing *l = arg;
     const struct envelope *e = &d->envelope;
     const char *name = l->name != NULL ? l->name : e->secret_name;
-    uint64_t least = 0;
-    TRY(named_least_version(l->remote, e->owner, e->id, &least, err));
-    if (d->version < least || name[0] == '\0' || strncmp(name, l->prefix, strlen(l->prefix)) != 0 || l->count == l->max)
+    const struct remote_envelope *entry = remote_secret_entry(l->list, d);
+    struct secret_state state;
+    if (name[0] == '\0' || strncmp(name, l->prefix, strlen(l->prefix)) != 0 || l->count == l->max)
+        return 0;
+    TRY(remote_envelopes_state(l->remote, l->list, e->owner, e->id, &state, err));
+    const bool wants_current = l->name == NULL && !l->is_of_removed;
+    if (wants_current && !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
         return 0;
     struct row *row = &l->rows[l->count++];
     *row = (struct row){.version = d->version,
+                        .origin = e->origin,
                         .size = payload_plain_len(e->payload_len),
                         .issued_ms = d->issued_ms,
-                        .expires_ms = d->expires_ms};
+                        .expires_ms = d->expires_ms,
+                        .access = secret_state_access(&state, secret_version_of(d)),
+                        .delete_ms = entry != NULL ? entry->delete_ms : 0,
+                        .is_current = wants_current || d == l->secret.current};
+    if (secret_kind_of(e) == SECRET_KIND_ENCRYPTING)
+        words_copy(row->bridge_key, sizeof(row->bridge_key), e->bridge_key);
     row->is_unverified = holders_have_unverified(e);
     words_copy(row->name, sizeof(row->name), name);
     words_copy(row->policy, sizeof(row->policy), e->policy_name);
@@ -92,41 +110,78 @@ static int compare_secrets(const struct row *a, const struct row *b)
 static int compare_rows(const void *left, const void *right)
 {
     const struct row *a = left, *b = right;
+    if ((a->access == SECRET_READABLE) != (b->access == SECRET_READABLE))
+        return a->access == SECRET_READABLE ? -1 : 1;
     if (compare_secrets(a, b) != 0)
         return compare_secrets(a, b);
+    if (a->is_current && b->is_current && a->origin != b->origin)
+        return a->origin > b->origin ? -1 : 1;
     if (a->version != b->version)
         return a->version > b->version ? -1 : 1;
     return (a->issued_ms < b->issued_ms) - (a->issued_ms > b->issued_ms);
 }
 
-/* Nodes may hold different renewals of a version, and may differ in which version is the newest. */
+/* Nodes may hold different renewals of a version, and may differ in which version is current. */
 static void sort_and_drop_repeats(struct listing *l)
 {
     size_t kept = 0;
     qsort(l->rows, l->count, sizeof(*l->rows), compare_rows);
     for (size_t i = 0; i < l->count; i++) {
-        bool is_repeat = kept > 0 && compare_secrets(&l->rows[kept - 1], &l->rows[i]) == 0 &&
-                         (l->name == NULL || l->rows[kept - 1].version == l->rows[i].version);
-        if (!is_repeat)
-            l->rows[kept++] = l->rows[i];
+        const struct row *row = &l->rows[i], *before = kept > 0 ? &l->rows[kept - 1] : NULL;
+        bool is_repeat = before != NULL && compare_secrets(before, row) == 0 &&
+                         (before->version == row->version || (before->is_current && row->is_current));
+        if (is_repeat)
+            continue;
+        l->closed_count += row->access != SECRET_READABLE;
+        l->rows[kept++] = *row;
     }
-    l->count = kept;
+    l->count = kept - l->closed_count;
 }
 
-static int collect(struct listing *l, const uint8_t *owner, const uint8_t *id, struct err *err)
+static int begin_rows(struct listing *l, const struct remote_envelopes *list, struct err *err)
+{
+    l->list = list;
+    l->max = list->count;
+    l->rows = calloc(l->max + 1, sizeof(*l->rows));
+    return l->rows != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static int list_closed(struct remote *r, const uint8_t *owner, struct remote_envelopes *ret, struct err *err)
+{
+    size_t kept = 0;
+    TRY(remote_envelopes_list_all(r, owner, NULL, ret, NULL, err));
+    for (size_t i = 0; i < ret->count; i++)
+        if (ret->at[i].access != SECRET_READABLE)
+            ret->at[kept++] = ret->at[i];
+    ret->count = kept;
+    return 0;
+}
+
+static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *err)
 {
     struct remote_envelopes held = {0};
-    int rc = remote_envelopes_list(l->remote, owner, id, &held, err);
-    l->max = held.count;
-    l->rows = calloc(l->max + 1, sizeof(*l->rows));
-    if (rc == 0 && l->rows == NULL)
-        rc = err_set(err, ERR_NOMEM, "out of memory");
+    int rc = l->is_of_removed ? list_closed(l->remote, owner, &held, err)
+                              : remote_envelopes_list(l->remote, owner, NULL, &held, err);
+    if (rc == 0)
+        rc = begin_rows(l, &held, err);
     if (rc == 0)
         rc = remote_envelopes_fetch(l->remote, held.at, held.count, add_row, l, err);
-    if (rc == 0)
-        sort_and_drop_repeats(l);
     remote_envelopes_done(&held);
+    l->list = NULL;
     return rc;
+}
+
+static int collect_history(struct listing *l, struct err *err)
+{
+    struct named n;
+    TRY(named_find(l->remote, l->name, &n, err));
+    TRY(remote_secret_get(l->remote, n.owner, n.id, &l->secret, NULL, err));
+    if (l->secret.highest == 0)
+        return named_absent(l->name, &l->secret, err);
+    TRY(begin_rows(l, &l->secret.list, err));
+    for (size_t i = 0; i < l->secret.count; i++)
+        TRY(add_row(l, l->secret.envelopes[i], err));
+    return 0;
 }
 
 static bool is_owner(const struct remote *r)
@@ -139,15 +194,14 @@ static bool is_owner(const struct remote *r)
 
 static int find(struct listing *l, struct err *err)
 {
-    struct named n;
     TRY(named_connect(&l->options, &l->remote, err));
     l->is_of_all_owners = l->is_of_all_owners || !is_owner(l->remote);
     if (l->name == NULL)
-        return collect(l, l->is_of_all_owners ? NULL : l->remote->key->signer.public, NULL, err);
-    TRY(named_find(l->remote, l->name, &n, err));
-    TRY(named_least_version(l->remote, n.owner, n.id, &l->least_version, err));
-    TRY(collect(l, n.owner, n.id, err));
-    return l->count > 0 || l->least_version > 1 ? 0 : named_absent(&n, l->least_version, err);
+        TRY(collect_secrets(l, l->is_of_all_owners ? NULL : l->remote->key->signer.public, err));
+    else
+        TRY(collect_history(l, err));
+    sort_and_drop_repeats(l);
+    return 0;
 }
 
 /* ---- printing */
@@ -155,47 +209,81 @@ static int find(struct listing *l, struct err *err)
 /* Any owner can seal any name under their own key, but workloads ask only for that of the owner in the root. */
 static const char *state_of(const struct listing *l, const struct row *row)
 {
+    static const char *const closed[] = {
+        [SECRET_REMOVED] = "removed", [SECRET_WITHDRAWN] = "withdrawn", [SECRET_BLOCKED] = "blocked"};
     const struct root_owner *owner = named_root_owner(l->remote, row->name);
+    if (row->access != SECRET_READABLE)
+        return closed[row->access];
     if (owner != NULL && memcmp(owner->key.public, row->owner, sizeof(row->owner)) != 0)
         return "foreign";
     if (row->expires_ms <= now_ms())
         return "expired";
-    return l->name == NULL || row == l->rows ? "current" : "older";
+    return row->is_current ? "current" : "older";
+}
+
+static void write_row(const struct listing *l, const struct row *row, struct json *j)
+{
+    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
+    clock_text(row->issued_ms, issued);
+    clock_text(row->expires_ms, expires);
+    clock_text(row->delete_ms, until);
+    json_open(j, NULL, '{');
+    json_text(j, "name", row->name);
+    json_number(j, "version", row->version);
+    json_number(j, "value_of", row->origin);
+    json_text(j, "state", state_of(l, row));
+    json_number(j, "size", row->size);
+    json_text(j, "policy", row->policy);
+    json_text(j, "operation", row->operation);
+    json_text(j, "weakest", row->weakest);
+    json_text(j, "sealing", row->sealing);
+    json_text(j, "recovery", recovery_state_name(row->recovery));
+    json_text(j, "issued", issued);
+    json_text(j, "expires", expires);
+    json_flag(j, "unverified", row->is_unverified);
+    json_hex(j, "owner", BYTES_OF(row->owner));
+    json_hex(j, "envelope", BYTES_OF(row->id));
+    if (row->bridge_key[0] != '\0')
+        json_text(j, "bridge_key", row->bridge_key);
+    if (row->delete_ms != 0)
+        json_text(j, "restorable_until", until);
+    json_close(j, '}');
 }
 
 static void write_json(const struct listing *l, struct buf *out)
 {
     struct json j;
-    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
     json_start(&j, out);
     json_open(&j, NULL, '{');
     if (l->name != NULL) {
         json_text(&j, "name", l->name);
-        json_number(&j, "withdrawn_up_to", l->least_version - 1);
+        json_number(&j, "withdrawn_up_to", named_withdrawn_up_to(&l->secret.state));
     }
     json_open(&j, l->name != NULL ? "versions" : "secrets", '[');
-    for (const struct row *row = l->rows; row != NULL && row < l->rows + l->count; row++) {
-        clock_text(row->issued_ms, issued);
-        clock_text(row->expires_ms, expires);
-        json_open(&j, NULL, '{');
-        json_text(&j, "name", row->name);
-        json_number(&j, "version", row->version);
-        json_text(&j, "state", state_of(l, row));
-        json_number(&j, "size", row->size);
-        json_text(&j, "policy", row->policy);
-        json_text(&j, "operation", row->operation);
-        json_text(&j, "weakest", row->weakest);
-        json_text(&j, "sealing", row->sealing);
-        json_text(&j, "recovery", recovery_state_name(row->recovery));
-        json_text(&j, "issued", issued);
-        json_text(&j, "expires", expires);
-        json_flag(&j, "unverified", row->is_unverified);
-        json_hex(&j, "owner", BYTES_OF(row->owner));
-        json_hex(&j, "envelope", BYTES_OF(row->id));
-        json_close(&j, '}');
-    }
+    for (size_t i = 0; i < l->count; i++)
+        write_row(l, &l->rows[i], &j);
     json_close(&j, ']');
+    if (l->name != NULL || l->is_of_removed) {
+        json_open(&j, "removed", '[');
+        for (size_t i = l->count; i < l->count + l->closed_count; i++)
+            write_row(l, &l->rows[i], &j);
+        json_close(&j, ']');
+    }
     json_close(&j, '}');
+}
+
+static void write_closed(const struct listing *l, struct buf *out)
+{
+    char until[CLOCK_TEXT_LEN + 1];
+    for (size_t i = l->count; i < l->count + l->closed_count; i++) {
+        const struct row *row = &l->rows[i];
+        clock_text(row->delete_ms, until);
+        buf_printf(out, "Version %" PRIu64 " of %s is %s", row->version, row->name, state_of(l, row));
+        if (row->access == SECRET_BLOCKED)
+            buf_str(out, " by a withdrawal in the status, which only the root role can lift.\n");
+        else
+            buf_printf(out, ". It can be restored until %s.\n", row->delete_ms != 0 ? until : "it is destroyed");
+    }
 }
 
 /* Only where post-quantum sealing is in use. */
@@ -247,11 +335,13 @@ static void write_table(const struct listing *l, struct buf *out)
             buf_printf(out, "Version %" PRIu64 " of %s has a rebuilt share. Open it once to verify that share.\n",
                        l->rows[i].version, l->rows[i].name);
     write_recovery(l, out);
-    if (l->least_version > 1)
+    const uint64_t last = named_withdrawn_up_to(&l->secret.state);
+    if (last > 0)
         buf_printf(out, "%sAll versions up to %" PRIu64 " are withdrawn.\n",
-                   l->count == 0 ? "The secret was removed. " : "", l->least_version - 1);
-    if (l->name == NULL && l->count == 0)
-        (void)fputs("enfilade: no secrets were found\n", stderr);
+                   l->count == 0 ? "The secret was removed. " : "", last);
+    write_closed(l, out);
+    if (l->name == NULL && l->count + l->closed_count == 0)
+        (void)fprintf(stderr, "enfilade: no %s were found\n", l->is_of_removed ? "removed versions" : "secrets");
 }
 
 static int run(struct listing *l)
@@ -265,6 +355,7 @@ static int run(struct listing *l)
     int exit_code = rc == 0 ? cli_print(&out) : cli_fail(&err, l->options.json);
     buf_done(&out);
     free(l->rows);
+    remote_secret_done(&l->secret);
     remote_close(l->remote);
     return exit_code;
 }
@@ -273,7 +364,8 @@ int listing_secrets_command(int argc, char **argv)
 {
     struct listing l = {.prefix = ""};
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {NAMED_OPTIONS(l.options), {"all", .flag = &l.is_of_all_owners}};
+    const struct cli_option options[] = {
+        NAMED_OPTIONS(l.options), {"all", .flag = &l.is_of_all_owners}, {"removed", .flag = &l.is_of_removed}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -62,6 +62,8 @@ static size_t list_candidates(const struct members_request *r, struct candidate 
         const struct roster_node *node = &r->roster->roster.nodes[i];
         if ((node->roles & NODE_HSM) == 0 || rules_in_service(r->status, "", node->name, NULL) != 0)
             continue;
+        if (r->is_leaving != NULL && r->is_leaving[i])
+            continue;
         if (post_quantum_applies(&r->policy->policy, NULL) && node->mlkem.len == 0)
             continue;
         ret[count] = (struct candidate){

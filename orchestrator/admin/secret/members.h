@@ -15,6 +15,7 @@ struct members_request {
     size_t weakest;          /* the index of the first template to seal for */
     const uint8_t *id;       /* of the envelope; it spreads different secrets over the nodes */
     const bool *is_up;       /* for each node of the roster */
+    const bool *is_leaving;  /* likewise: a signed change removes it, so it is not chosen. NULL if none is */
     const bool *is_attested; /* likewise: its key attestation was verified. NULL if none was */
 };
 

@@ -1,7 +1,8 @@
-/* named: derives a secret's owner and id, and looks up its withdrawals. */
+/* named: what the subcommands of `enfilade secret` share. */
 #include "orchestrator/admin/secret/named.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
+#include "proto/level.h"
 #include <inttypes.h>
 #include <signal.h>
 #include <string.h>
@@ -69,10 +70,75 @@ int named_least_version(const struct remote *r, const uint8_t *owner, const uint
     return 0;
 }
 
-int named_absent(const struct named *n, uint64_t least_version, struct err *err)
+uint64_t named_withdrawn_up_to(const struct secret_state *state)
 {
-    if (least_version > 1)
-        return err_set(err, ERR_NOT_FOUND, "the secret '%s' was removed: all versions up to %" PRIu64 " are withdrawn",
-                       n->name, least_version - 1);
-    return err_set(err, ERR_NOT_FOUND, "there is no secret '%s'; `enfilade secret list` shows the names", n->name);
+    uint64_t least = state->blocked_below > 1 ? state->blocked_below : 1;
+    if (state->bounds.withdrawn_below > least)
+        least = state->bounds.withdrawn_below;
+    if (state->bounds.removed_below > least)
+        least = state->bounds.removed_below;
+    return least - 1;
+}
+
+int named_absent(const char *name, const struct remote_secret *s, struct err *err)
+{
+    char advice[SECRET_NAME_MAX + 64] = "";
+    const uint64_t last = named_withdrawn_up_to(&s->state);
+    if (last == 0)
+        return err_set(err, ERR_NOT_FOUND, "there is no secret '%s'; `enfilade secret list` shows the names", name);
+    if (s->latest != NULL && secret_state_is_closed(&s->state, secret_version_of(s->latest)))
+        (void)snprintf(advice, sizeof(advice), ". `enfilade secret restore %s` undoes that", name);
+    else if (s->latest != NULL)
+        (void)snprintf(advice, sizeof(advice), " in the status. Only the root role can lift that");
+    return err_set(err, ERR_NOT_FOUND, "the secret '%s' was removed: all versions up to %" PRIu64 " are withdrawn%s",
+                   name, last, advice);
+}
+
+int named_require_records(const struct remote *r, const char *what, struct err *err)
+{
+    if (shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS)
+        return 0;
+    return err_set(err, ERR_VERSION,
+                   "%s needs a network of level %u: have the operators upgrade the nodes, and raise it with `enfilade "
+                   "document status --level %u`",
+                   what, LEVEL_OWNER_RECORDS, LEVEL_OWNER_RECORDS);
+}
+
+int named_fail(const struct err *err, bool json, int exit_code, const char *key, const char *value)
+{
+    struct buf out;
+    struct json j;
+    if (!json) {
+        (void)cli_fail(err, false);
+        return exit_code;
+    }
+    buf_init(&out, (size_t)8 * ERR_TEXT_MAX);
+    json_start(&j, &out);
+    json_open(&j, NULL, '{');
+    json_text(&j, "error", err_name(err->code));
+    json_text(&j, "text", err->text);
+    json_number(&j, "exit_code", (uint64_t)exit_code);
+    json_text(&j, key, value);
+    json_close(&j, '}');
+    const char *text = buf_cstr(&out);
+    (void)fprintf(stderr, "%s\n", text != NULL ? text : "{}");
+    buf_done(&out);
+    return exit_code;
+}
+
+void named_report_missing(const struct remote *r, const char *what, struct json *j)
+{
+    if (j != NULL)
+        json_open(j, "missing_at", '[');
+    for (size_t i = 0; i < r->count; i++) {
+        const struct remote_node *node = r->nodes[i];
+        if (!node->is_voter || node->err.code == 0)
+            continue;
+        if (j != NULL)
+            json_text(j, NULL, node->name);
+        else
+            (void)fprintf(stderr, "enfilade: warning: %s does not have %s yet: %s\n", node->name, what, node->err.text);
+    }
+    if (j != NULL)
+        json_close(j, ']');
 }

@@ -2,8 +2,9 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_SECRET_NAMED_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_SECRET_NAMED_H
 
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/remote/remote_secret.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/json.h"
 
 struct named_options {
     const char *config, *key;
@@ -39,7 +40,17 @@ MUST_CHECK int named_find(const struct remote *r, const char *name, struct named
 /* The oldest version that is not withdrawn by any of the nodes' statuses; at least 1. */
 MUST_CHECK int named_least_version(const struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t *ret,
                                    struct err *err);
-/* Returns ERR_NOT_FOUND, with a message that says whether the secret was removed or never existed. */
-int named_absent(const struct named *n, uint64_t least_version, struct err *err);
+/* Returns the highest number up to which all versions are removed or withdrawn, or 0. */
+uint64_t named_withdrawn_up_to(const struct secret_state *state);
+/* For a secret without a current version. Returns ERR_NOT_FOUND, with a message that says whether it was removed or
+ * never existed, and what brings it back. */
+int named_absent(const char *name, const struct remote_secret *s, struct err *err);
+/* Returns ERR_VERSION, with the command that raises the level, unless the network has owner records. */
+MUST_CHECK int named_require_records(const struct remote *r, const char *what, struct err *err);
+
+/* Like cli_fail, but with this exit code and one more key in the JSON object. */
+int named_fail(const struct err *err, bool json, int exit_code, const char *key, const char *value);
+/* Reports the voters that lack what was just published: as `missing_at` in j, or as warnings if j is NULL. */
+void named_report_missing(const struct remote *r, const char *what, struct json *j);
 
 #endif

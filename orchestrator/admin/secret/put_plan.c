@@ -1,6 +1,7 @@
 /* put_plan: continues with the choices of the previous version, so that a new value is never weaker by accident. */
 #include "orchestrator/admin/secret/put_plan.h"
 #include "orchestrator/admin/attestation/attestation_source.h"
+#include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>
@@ -114,8 +115,10 @@ static int probe_nodes(struct remote *r, struct put_plan *plan, struct err *err)
     const struct roster *roster = &plan->roster->roster;
     plan->is_up = calloc(roster->count + 1, sizeof(*plan->is_up));
     plan->has_failed_token = calloc(roster->count + 1, sizeof(*plan->has_failed_token));
-    if (plan->is_up == NULL || plan->has_failed_token == NULL)
+    plan->is_leaving = calloc(roster->count + 1, sizeof(*plan->is_leaving));
+    if (plan->is_up == NULL || plan->has_failed_token == NULL || plan->is_leaving == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+    TRY(change_leaving_find(r, plan->roster, plan->is_leaving, err));
     (void)remote_ask_all(r, &(struct message){.type = MESSAGE_STATUS_GET}, MESSAGE_STATUS, REMOTE_WAIT_MAJORITY);
     for (size_t i = 0; i < roster->count; i++) {
         const struct remote_node *node = remote_find(r, roster->nodes[i].name);
@@ -157,32 +160,60 @@ static int choose_members(struct remote *r, const char *weakest, struct put_plan
     if (is_attested == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     verify_nodes(r, plan, is_attested);
-    const struct members_request request = {.policy = plan->policy,
-                                            .roster = plan->roster,
-                                            .status = plan->status,
-                                            .weakest = (size_t)(first - p->templates),
-                                            .id = plan->secret.id,
-                                            .is_up = plan->is_up,
-                                            .is_attested = is_attested};
+    struct members_request request = {.policy = plan->policy,
+                                      .roster = plan->roster,
+                                      .status = plan->status,
+                                      .weakest = (size_t)(first - p->templates),
+                                      .id = plan->secret.id,
+                                      .is_up = plan->is_up,
+                                      .is_leaving = plan->is_leaving,
+                                      .is_attested = is_attested};
     int rc = members_choose(&request, plan->stages, &plan->stage_count, err);
+    request.is_leaving = NULL;
+    if (rc != 0 && members_choose(&request, plan->stages, &plan->stage_count, &(struct err){0}) == 0)
+        rc = err_set(err, ERR_UNAVAILABLE,
+                     "a signed change removes nodes that this secret would need. Store it after that change is "
+                     "applied; see `enfilade change list`");
     free(is_attested);
     return rc;
 }
 
 /* ---- the previous version */
 
-static int inherit(const struct remote *r, const struct envelope *previous, struct put_choices *c, struct err *err)
+static bool is_special(const struct envelope *e)
 {
-    bool is_special = previous->key.use != KEY_USE_NONE;
-    for (size_t i = 0; i < previous->stage_count; i++)
-        is_special = is_special || previous->stages[i].pin.count > 0;
-    if (is_special)
+    for (size_t i = 0; i < e->stage_count; i++)
+        if (e->stages[i].pin.count > 0)
+            return true;
+    return e->key.use != KEY_USE_NONE;
+}
+
+static bool has_same_choices(const struct envelope *a, const struct envelope *b)
+{
+    return strcmp(a->policy_name, b->policy_name) == 0 && strcmp(a->operation, b->operation) == 0 &&
+           strcmp(a->sharings[0].template, b->sharings[0].template) == 0;
+}
+
+/* A removed version counts too, as long as the nodes have it. */
+static int inherit(const struct remote *r, struct put_plan *plan, struct put_choices *c, struct err *err)
+{
+    const struct remote_secret *held = &plan->held;
+    const struct envelope *previous = &held->latest->envelope;
+    const struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(previous->policy_name));
+    if (is_special(previous) && held->current != NULL)
         return err_set(err, ERR_USAGE,
                        "the previous version is pinned to a measurement or refers to a token key: replace it with "
                        "`enfilade seal --replaces`, or remove it first");
+    if (is_special(previous))
+        plan->warning = "the removed version was pinned to a measurement or referred to a token key, unlike this one";
     if (c->policy != NULL && strcmp(c->policy, previous->policy_name) != 0)
         return 0;
-    const struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(previous->policy_name));
+    if (held->current == NULL && consent_of(policy, &plan->secret) == CONSENT_NOT_OWNER) {
+        plan->warning = "the policy of the removed version is no longer yours, so this one has the default rules";
+        return 0;
+    }
+    if (c->weakest == NULL && !has_same_choices(previous, &held->envelopes[0]->envelope))
+        plan->warning = "this version keeps the rules of the one that you rolled back to, and a later one had others";
     bool has_templates = policy != NULL && policy->policy.templates[0].name[0] != '\0';
     c->policy = previous->policy_name;
     if (c->operation == NULL)
@@ -192,15 +223,16 @@ static int inherit(const struct remote *r, const struct envelope *previous, stru
     return 0;
 }
 
-static int decide(struct remote *r, struct put_choices c, const struct document *previous, struct put_plan *plan,
-                  struct err *err)
+static int decide(struct remote *r, struct put_choices c, struct put_plan *plan, struct err *err)
 {
-    if (previous != NULL && previous->version >= plan->least_version) { /* else it was removed */
-        plan->least_version = previous->version + 1;
-        TRY(inherit(r, &previous->envelope, &c, err));
-    }
+    if (plan->held.latest != NULL)
+        TRY(inherit(r, plan, &c, err));
     TRY(choose_policy(r, c.policy, plan, err));
     TRY(choose_operation(c.operation, plan, err));
+    const bool was_deleted = plan->held.latest == NULL && plan->held.highest > 0;
+    if (was_deleted && c.weakest == NULL && plan->policy->policy.template_count > 1)
+        plan->warning = "the earlier versions of this name are deleted, and their rules are unknown. This one opens "
+                        "under every template; to restrict it, store it with --weakest and withdraw this one";
     return choose_members(r, c.weakest, plan, err);
 }
 
@@ -208,7 +240,6 @@ int put_plan_make(struct remote *r, const char *name, const struct put_choices *
                   struct err *err)
 {
     struct named *n = &plan->secret;
-    struct document *previous = NULL;
     put_plan_done(plan);
     TRY(named_own(r, name, n, err));
     TRY(check_prefix(r, n, err));
@@ -217,15 +248,9 @@ int put_plan_make(struct remote *r, const char *name, const struct put_choices *
         return err_wrap(err, rc, "no secret can be opened now");
     plan->roster = document_ref(shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE));
     plan->status = document_ref(shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE));
-    TRY(named_least_version(r, n->owner, n->id, &plan->least_version, err));
     TRY(probe_nodes(r, plan, err));
-    rc = remote_envelopes_get(r, n->owner, n->id, 0, &previous, err);
-    if (rc == 0 || rc == ERR_NOT_FOUND) {
-        *err = (struct err){0};
-        rc = decide(r, *choices, previous, plan, err);
-    }
-    document_unref(previous);
-    return rc;
+    TRY(remote_secret_get_latest(r, n->owner, n->id, &plan->held, NULL, err));
+    return decide(r, *choices, plan, err);
 }
 
 void put_plan_done(struct put_plan *plan)
@@ -235,5 +260,7 @@ void put_plan_done(struct put_plan *plan)
     document_unref(plan->status);
     free(plan->is_up);
     free(plan->has_failed_token);
+    free(plan->is_leaving);
+    remote_secret_done(&plan->held);
     memset(plan, 0, sizeof(*plan));
 }

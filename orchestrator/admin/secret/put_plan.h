@@ -13,8 +13,10 @@ struct put_plan { /* a zeroed one is empty */
     struct named secret;
     struct document *policy, *roster, *status; /* references */
     bool *is_up, *has_failed_token; /* for each node of the roster; a node that was slow to answer has neither */
+    bool *is_leaving;               /* likewise: a signed change removes it */
+    struct remote_secret held;      /* from remote_secret_get_latest */
+    const char *warning;            /* why the new version may have weaker rules than an earlier one; or NULL */
     name_text operation;
-    uint64_t least_version; /* above every version that the nodes hold or that is withdrawn */
     struct seal_stage stages[STAGES_ALL_MAX];
     size_t stage_count;
 };

@@ -8,8 +8,11 @@ static const char help[] =
     "enfilade secret get NAME [--version N]      On a workload: write the secret to stdout.\n"
     "enfilade secret list [PREFIX]               List the secrets.\n"
     "enfilade secret history NAME                List the versions of a secret.\n"
-    "enfilade secret rm NAME [--yes]             Withdraw all versions.\n"
+    "enfilade secret rm NAME [--yes]             Remove all versions.\n"
     "enfilade secret withdraw NAME --before N    Withdraw the versions before N.\n"
+    "enfilade secret restore NAME                Undo the last removal or withdrawal.\n"
+    "enfilade secret rollback NAME VERSION       Make an earlier version current.\n"
+    "enfilade secret destroy NAME [--yes]        With the policy role: delete the removed versions now.\n"
     "\n"
     "A NAME such as shop/db has up to 128 of the characters a-z 0-9 . _ - and /. Names are not secret.\n"
     "Except for `get`, the commands need the configuration that `enfilade connect` writes.\n"
@@ -17,7 +20,7 @@ static const char help[] =
     "Exit codes: 0 done, 1 internal, 2 usage or no such secret, 3 denied, 4 unavailable, 5 integrity.\n";
 
 static const char get_help[] =
-    "enfilade secret get NAME: open the newest version of a secret and write it to stdout\n"
+    "enfilade secret get NAME: open the current version of a secret and write it to stdout\n"
     "\n"
     "The command is the same as `enfilade open`. It attests this host to the nodes, so it works only on a workload\n"
     "that the secret's policy admits. The value is written byte for byte, and no newline is added.\n"
@@ -37,6 +40,9 @@ int verb_secret(int argc, char **argv)
                                           {"list", listing_secrets_command},
                                           {"history", listing_history_command},
                                           {"rm", withdraw_all_command},
-                                          {"withdraw", withdraw_older_command}};
+                                          {"withdraw", withdraw_older_command},
+                                          {"restore", restore_command},
+                                          {"rollback", restore_rollback_command},
+                                          {"destroy", withdraw_destroy_command}};
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }

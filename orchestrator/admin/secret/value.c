@@ -98,6 +98,14 @@ int value_finish(struct value *v, struct err *err)
     return v->archive != NULL ? archive_finish(v->archive, err) : 0;
 }
 
+bool value_rewind(struct value *v)
+{
+    if (v->payload != NULL || v->archive != NULL)
+        return v->used == 0;
+    v->used = 0;
+    return true;
+}
+
 void value_close(struct value *v)
 {
     if (v->archive == NULL && v->fd > STDIN_FILENO)

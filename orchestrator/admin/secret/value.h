@@ -23,6 +23,8 @@ MUST_CHECK int value_read(void *arg, struct secret *room, size_t *ret_len, struc
 MUST_CHECK int value_write(void *arg, struct bytes chunk, struct err *err);
 /* Call it after sealing. It fails if a directory was not read completely, or the payload not written. */
 MUST_CHECK int value_finish(struct value *v, struct err *err);
+/* Prepares the value to be sealed again. Returns false for a large value or a directory, which are not kept. */
+bool value_rewind(struct value *v);
 void value_close(struct value *v);
 
 #endif

@@ -7,5 +7,8 @@ int listing_secrets_command(int argc, char **argv);
 int listing_history_command(int argc, char **argv);
 int withdraw_all_command(int argc, char **argv);
 int withdraw_older_command(int argc, char **argv);
+int restore_command(int argc, char **argv);
+int restore_rollback_command(int argc, char **argv);
+int withdraw_destroy_command(int argc, char **argv);
 
 #endif

@@ -187,7 +187,7 @@ class Commands(unittest.TestCase):
         self.assertEqual([self.get("shop/before"), self.get("shop/outage")], [b"tolerates one", b"during"])
         self.assertIn("n4 does not have the withdrawal", self.shop.run("secret", "rm", "shop/before", "--yes").err)
         self.w.localnet("stop", "n3")
-        self.assertIn("cannot be opened", self.shop.run("secret", "put", "shop/outage", stdin=b"x", code=4).err)
+        self.assertIn("cannot be opened", self.shop.run("secret", "put", "shop/outage", stdin=b"x", code=6).err)
         self.assertIn("may stay readable", self.shop.run("secret", "rm", "shop/outage", "--yes", code=4).err)
         self.w.localnet("stop", "n2")
         self.shop.run("secret", "put", "shop/minority", stdin=b"x", code=4)

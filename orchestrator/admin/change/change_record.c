@@ -1,0 +1,303 @@
+/* change_record: merges the signatures in the pending items of a record, and compares the record with its secret. */
+#include "orchestrator/admin/change/change_record.h"
+#include "common/base/clock.h"
+#include "common/documents/owner_record.h"
+#include "orchestrator/admin/remote/bridge_keys.h"
+#include "orchestrator/admin/remote/remote_items.h"
+#include "orchestrator/admin/remote/remote_publish.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PREFIX "record/"
+#define LIFETIME_MS (14 * CHANGE_DAY_MS)
+
+static const struct document *root_of(const struct remote *r)
+{
+    return shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE);
+}
+
+/* With an empty id, this is the prefix of all topics of that owner. */
+static void topic_of(const uint8_t owner[ED25519_PUBLIC_LEN], const char *id, char ret[CHANGE_RECORD_TOPIC_SIZE])
+{
+    char hex[2 * ED25519_PUBLIC_LEN + 1];
+    hex_encode(BYTES(owner, ED25519_PUBLIC_LEN), hex);
+    (void)snprintf(ret, CHANGE_RECORD_TOPIC_SIZE, PREFIX "%s/%s", hex, id);
+}
+
+static int open_record(const struct remote *r, struct bytes note, struct document **ret, char ret_id[CHANGE_ID_LEN + 1],
+                       char ret_topic[CHANGE_RECORD_TOPIC_SIZE], struct err *err)
+{
+    struct document_claim claim;
+    TRY(document_peek(note, &claim, err));
+    if (claim.type != DOCUMENT_RECORD)
+        return err_set(err, ERR_FORMAT, "this is not a record");
+    TRY(document_open(note, (struct document_trust){.root = root_of(r)}, "the record", ret, err));
+    hex_encode(BYTES((*ret)->hash, CHANGE_ID_LEN / 2), ret_id);
+    topic_of((*ret)->record.owner, ret_id, ret_topic);
+    return 0;
+}
+
+/* ---- reading */
+
+struct merging {
+    struct change_record *change;
+    struct buf note; /* the text, and the signatures that have verified */
+};
+
+static bool add_signature(struct merging *m, const struct note_key *key, struct bytes name, struct bytes blob)
+{
+    const size_t id_len = 4;
+    struct buf longer;
+    if (!bytes_is(name, key->name) || blob.len != id_len + ED25519_SIGNATURE_LEN)
+        return false;
+    buf_init(&longer, OWNER_RECORD_APPROVED_MAX);
+    if (note_add(buf_view(&m->note), key, blob.p + id_len, &longer, NULL) != 0) {
+        buf_done(&longer);
+        return false;
+    }
+    buf_done(&m->note);
+    m->note = longer;
+    return true;
+}
+
+static int take_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+{
+    struct merging *m = arg;
+    struct change_record *c = m->change;
+    struct note_key owner;
+    (void)text;
+    (void)err;
+    if (note_key_make("owner", c->record->record.owner, &owner) == 0)
+        (void)add_signature(m, &owner, name, blob);
+    for (size_t i = 0; i < c->role->count; i++)
+        c->has_signed[i] = c->has_signed[i] || add_signature(m, &c->role->keys[i], name, blob);
+    return 0;
+}
+
+static void find_record(const struct remote *r, const struct remote_items *items, struct change_record *c)
+{
+    char topic[CHANGE_RECORD_TOPIC_SIZE];
+    for (size_t i = 0; c->record == NULL && i < items->count; i++) {
+        if (open_record(r, items->at[i].body, &c->record, c->id, topic, NULL) != 0 || strcmp(topic, c->topic) == 0)
+            continue;
+        document_unref(c->record);
+        c->record = NULL;
+    }
+}
+
+static int merge(const struct remote *r, const struct remote_items *items, struct change_record *c, struct err *err)
+{
+    struct merging m = {.change = c};
+    struct bytes text;
+    buf_init(&m.note, OWNER_RECORD_APPROVED_MAX);
+    buf_put(&m.note, c->record->text);
+    for (size_t i = 0; i < items->count; i++)
+        (void)!note_each(items->at[i].body, take_signature, &m, &text, NULL);
+    document_unref(c->record);
+    c->record = NULL;
+    int rc = open_record(r, buf_view(&m.note), &c->record, c->id, c->topic, err);
+    buf_done(&m.note);
+    const size_t signed_count = note_count(c->role->keys, c->has_signed, c->role->count);
+    c->lacking = signed_count < c->role->threshold ? c->role->threshold - (unsigned)signed_count : 0;
+    return rc;
+}
+
+static int compare_with_secret(struct remote *r, struct change_record *c, struct err *err)
+{
+    const struct owner_record *o = &c->record->record;
+    const struct remote_secret *held = &c->held;
+    TRY(remote_secret_get(r, o->owner, o->id, &c->held, NULL, err));
+    TRY(secret_state_read(shelf_last_status(r->shelf), c->record, o->owner, o->id, &c->after, err));
+    (void)!secret_state_check_unapproved(held->record, c->record, held->envelopes, held->count, &c->reason);
+    if (held->record != NULL && memcmp(held->record->hash, c->record->hash, HASH_LEN) == 0)
+        c->state = held->list.record_holder_count >= r->majority ? CHANGE_APPLIED : CHANGE_WAITING;
+    else if (held->count == 0 || held->state.number >= c->record->version)
+        c->state = CHANGE_OUTDATED;
+    else
+        c->state = CHANGE_WAITING;
+    return 0;
+}
+
+static void clear(struct change_record *c)
+{
+    document_unref(c->record);
+    remote_secret_done(&c->held);
+    free(c->has_signed);
+    c->record = NULL;
+    c->has_signed = NULL;
+}
+
+/* Reads the items of c->topic. c->record is NULL if none of them verifies. */
+static int load(struct remote *r, struct change_record *c, struct err *err)
+{
+    struct remote_items items;
+    clear(c);
+    c->role = &root_of(r)->root.role[ROLE_POLICY];
+    c->has_signed = calloc(c->role->count + 1, sizeof(*c->has_signed));
+    if (c->has_signed == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = remote_items_list(r, c->topic, true, &items, err);
+    if (rc == 0)
+        find_record(r, &items, c);
+    if (c->record != NULL)
+        rc = merge(r, &items, c, err);
+    remote_items_done(&items);
+    return rc == 0 && c->record != NULL ? compare_with_secret(r, c, err) : rc;
+}
+
+static bool is_wanted(const struct remote_items *items, size_t i, const char *id)
+{
+    const char *topic = items->at[i].topic;
+    if (strlen(topic) != CHANGE_RECORD_TOPIC_SIZE - 1 || (i > 0 && strcmp(topic, items->at[i - 1].topic) == 0))
+        return false;
+    return id == NULL || strcmp(topic + strlen(topic) - CHANGE_ID_LEN, id) == 0;
+}
+
+int change_record_each(struct remote *r, const uint8_t *owner, const char *id, change_record_visit visit, void *arg,
+                       struct err *err)
+{
+    char prefix[CHANGE_RECORD_TOPIC_SIZE] = PREFIX;
+    struct remote_items items;
+    if (owner != NULL)
+        topic_of(owner, "", prefix);
+    int rc = remote_items_list(r, prefix, false, &items, err);
+    for (size_t i = 0; rc == 0 && i < items.count; i++) {
+        struct change_record c = {.record = NULL};
+        if (!is_wanted(&items, i, id))
+            continue;
+        memcpy(c.topic, items.at[i].topic, sizeof(c.topic));
+        rc = load(r, &c, err);
+        if (rc == 0 && c.record != NULL)
+            rc = visit(arg, &c, err);
+        clear(&c);
+    }
+    remote_items_done(&items);
+    return rc;
+}
+
+void change_record_write_missing(const struct change_record *c, struct buf *out)
+{
+    const char *between = "";
+    if (c->role->threshold < c->role->count)
+        buf_printf(out, "%u of ", c->lacking);
+    for (size_t i = 0; i < c->role->count; i++) {
+        if (c->has_signed[i])
+            continue;
+        buf_printf(out, "%s%s", between, change_key_name(c->record->network, &c->role->keys[i]));
+        between = ", ";
+    }
+    buf_str(out, " (policy role)");
+}
+
+/* ---- signing */
+
+static int post_and_load(struct remote *r, struct change_record *c, struct bytes note, struct err *err)
+{
+    const struct msg_item item = {
+        .topic = bytes_str(c->topic), .body = note, .expires_ms = clock_system_now_ms() + LIFETIME_MS};
+    TRY(remote_items_put(r, &item, err));
+    TRY(load(r, c, err));
+    return c->record != NULL ? 0 : err_set(err, ERR_UNAVAILABLE, "the nodes have lost change %s; try again", c->id);
+}
+
+static const struct note_key *own_role_key(const struct remote *r, const struct change_record *c)
+{
+    for (size_t i = 0; r->key != NULL && i < c->role->count; i++)
+        if (memcmp(c->role->keys[i].public, r->key->signer.public, ED25519_PUBLIC_LEN) == 0)
+            return &c->role->keys[i];
+    return NULL;
+}
+
+int change_record_check(struct remote *r, struct change_record *c, struct err *err)
+{
+    if (c->state == CHANGE_OUTDATED)
+        return err_set(err, ERR_USAGE, "change %s is outdated, because the secret has changed since", c->id);
+    if (own_role_key(r, c) == NULL)
+        return err_set(err, ERR_USAGE, "change %s needs the policy role, which your key does not have", c->id);
+    struct remote_secret after = c->held; /* borrowed: the record may close more than is closed now */
+    after.state = c->after;
+    return c->record->record.destroys ? bridge_keys_check_destroy(r, &after, err) : 0;
+}
+
+int change_record_sign(struct remote *r, struct change_record *c, struct err *err)
+{
+    struct buf note;
+    buf_init(&note, OWNER_RECORD_APPROVED_MAX);
+    int rc = note_sign_by(c->record->note, own_role_key(r, c)->name, &r->key->signer, &note, err);
+    if (rc == 0) /* of two holders who sign at the same time, at least one then sees both signatures */
+        rc = post_and_load(r, c, buf_view(&note), err);
+    buf_done(&note);
+    if (rc != 0 || c->lacking > 0 || c->state == CHANGE_APPLIED)
+        return rc;
+    const struct remote_batch batch = {.notes = &c->record->note, .count = 1, .wait = REMOTE_WAIT_ALL};
+    struct remote_outcome outcome = {0};
+    rc = remote_publish(r, &batch, &outcome, err);
+    if (rc == ERR_STALE)
+        return err_wrap(err, rc, "the owner has worked on the secret since, and must repeat the command");
+    if (!outcome.has_majority)
+        return err_wrap(err, rc, "change %s is signed and may still take effect; sign it again to finish it", c->id);
+    c->state = CHANGE_APPLIED;
+    return 0;
+}
+
+/* ---- proposing */
+
+static int delete_own_items(struct remote *r, const struct change_record *c, struct err *err)
+{
+    struct remote_items items;
+    int rc = remote_items_list(r, c->topic, false, &items, err);
+    for (size_t i = 0; rc == 0 && i < items.count; i++)
+        if (bytes_equal(items.at[i].stored.author, BYTES_OF(r->key->signer.public)))
+            rc = remote_items_delete(r, items.at[i].topic, items.at[i].hash, err);
+    remote_items_done(&items);
+    return rc;
+}
+
+struct proposal {
+    struct remote *remote;
+    const struct document *record;
+};
+
+/* This also frees the owner's quota of items. */
+static int delete_if_obsolete(void *arg, struct change_record *c, struct err *err)
+{
+    const struct proposal *p = arg;
+    const bool is_replaced = owner_record_is_for(c->record, p->record->record.owner, p->record->record.id);
+    return is_replaced || c->state != CHANGE_WAITING ? delete_own_items(p->remote, c, err) : 0;
+}
+
+static int ask_for_signatures(const struct change_record *c, struct err *err)
+{
+    struct buf missing;
+    buf_init(&missing, ERR_TEXT_MAX / 2);
+    change_record_write_missing(c, &missing);
+    const char *who = buf_cstr(&missing);
+    (void)err_set(
+        err, ERR_APPROVALS,
+        "this is not done yet. The policy role must sign too, because %s. Ask %s to run `enfilade change sign "
+        "%s` within 14 days",
+        c->reason.text, who != NULL ? who : "its holders", c->id);
+    buf_done(&missing);
+    return ERR_APPROVALS;
+}
+
+static int propose(struct remote *r, struct bytes note, struct change_record *c, struct err *err)
+{
+    TRY(open_record(r, note, &c->record, c->id, c->topic, err));
+    struct proposal p = {.remote = r, .record = c->record};
+    TRY(change_record_each(r, c->record->record.owner, NULL, delete_if_obsolete, &p, err));
+    TRY(post_and_load(r, c, note, err));
+    if (own_role_key(r, c) != NULL)
+        TRY(change_record_sign(r, c, err));
+    return c->state == CHANGE_APPLIED ? 0 : ask_for_signatures(c, err);
+}
+
+int change_record_propose(struct remote *r, struct bytes note, char ret_id[CHANGE_ID_LEN + 1], struct err *err)
+{
+    struct change_record c = {.record = NULL};
+    int rc = propose(r, note, &c, err);
+    memcpy(ret_id, c.id, sizeof(c.id));
+    clear(&c);
+    return rc;
+}
