@@ -16,5 +16,6 @@ install(TARGETS enfilade-tokend RUNTIME DESTINATION sbin)
 install(FILES ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-node.service ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-tokend.service
               ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-renew.service ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-renew.timer
               ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-join.service ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-signer.service
+              ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-backup.service ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-backup.timer
         DESTINATION lib/systemd/system)
 install(FILES ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade.conf DESTINATION lib/sysusers.d)
