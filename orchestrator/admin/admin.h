@@ -34,6 +34,7 @@ int verb_build(int argc, char **argv);
 int network_init(int argc, char **argv); /* subcommands of `network` */
 int network_status(int argc, char **argv);
 int network_found(int argc, char **argv);
+int network_restore(int argc, char **argv);
 int device_certify(int argc, char **argv); /* a subcommand of `device` */
 
 /* Finds one of Enfilade's programs next to this one or in ../sbin. Otherwise returns the bare name, for PATH. */

@@ -2,9 +2,11 @@
 #include "orchestrator/admin/change/change.h"
 #include "common/base/clock.h"
 #include "common/documents/parts.h"
+#include "common/documents/restore_floor.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/change/change_lines.h"
+#include "orchestrator/admin/change/change_restore.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -145,6 +147,8 @@ static int read_head(struct change *c, struct cursor *in, struct err *err)
         return err_set(err, ERR_FORMAT, "the network's name is missing");
     if (!change_lines_text(in, "created", value, sizeof(value)) || clock_parse(value, &c->created_ms) != 0)
         return err_set(err, ERR_FORMAT, "the time of creation is missing");
+    if (change_lines_text(in, "restore-since", value, sizeof(value)) && clock_parse(value, &c->restore_since_ms) != 0)
+        return err_set(err, ERR_FORMAT, "restore-since is not a time");
     return 0;
 }
 
@@ -221,8 +225,10 @@ static int check_follows(const struct change *c, const struct change_document *d
         return err_set(err, ERR_FORMAT, "its %s belongs to network %s", type, next->network);
     if (next->type == DOCUMENT_ENVELOPE || next->type > DOCUMENT_STATUS)
         return err_set(err, ERR_FORMAT, "a change may not contain this type of document: %s", type);
-    if (next->type != DOCUMENT_STATUS && !is_same_policy &&
-        next->version != (d->before != NULL ? d->before->version + 1 : 1))
+    const uint64_t before = d->before != NULL ? d->before->version : 0;
+    const bool is_next = next->version == before + 1 ||
+                         (next->type == DOCUMENT_POLICY && next->version == restore_floor_next(c->base, before));
+    if (next->type != DOCUMENT_STATUS && !is_same_policy && !is_next && c->restore_since_ms == 0)
         return err_set(err, ERR_FORMAT, "version %" PRIu64 " of its %s is not the next one", next->version, type);
     for (size_t i = 0; next->type == DOCUMENT_POLICY && i < next->policy.owner_count; i++)
         next->policy.owner_signed[i] = !is_same_policy || d->before->policy.owner_signed[i];
@@ -332,7 +338,7 @@ static int read_step(struct change *c, struct cursor *in, struct err *err)
     TRY(read_edits(c, step, in, err));
     if (step->document_count + step->edit_count == 0)
         return err_set(err, ERR_FORMAT, "it is empty or truncated");
-    return check_lift(c, step, err);
+    return c->restore_since_ms != 0 ? change_restore_check(c, err) : check_lift(c, step, err);
 }
 
 static int read_attestations(struct change *c, struct cursor *in, struct err *err)

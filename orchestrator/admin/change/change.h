@@ -3,6 +3,7 @@
  *   enfilade: change/v1
  *   network: example.net
  *   created: 2026-11-24T19:00:00Z
+ *   restore-since: TIME      only in a restore (change_restore.h)
  *   base: LENGTH             a signed note: the roots, then the newest roster, inventory, policies and status
  *   base-part: LENGTH        an index or part of that inventory which the change replaces
  *   step: 1
@@ -77,7 +78,8 @@ struct change { /* immutable; it owns everything that it points to */
     uint8_t hash[HASH_LEN];
     char id[CHANGE_ID_LEN + 1];
     name_text network;
-    uint64_t created_ms; /* as its author claims */
+    uint64_t created_ms;       /* as its author claims */
+    uint64_t restore_since_ms; /* from when a restore may have missed something; 0 for any other change */
 
     struct bytes *base_notes; /* not verified */
     size_t base_note_count;

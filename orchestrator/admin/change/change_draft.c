@@ -8,12 +8,14 @@
 void change_draft_init(struct change_draft *d, const struct shelf *base)
 {
     *d = (struct change_draft){.base = base};
+    buf_init(&d->older_roots, CHANGE_MAX);
     buf_init(&d->base_parts, CHANGE_MAX);
     buf_init(&d->steps, CHANGE_MAX);
 }
 
 void change_draft_done(struct change_draft *d)
 {
+    buf_done(&d->older_roots);
     buf_done(&d->base_parts);
     buf_done(&d->steps);
 }
@@ -22,6 +24,11 @@ static void write_block(const char *key, struct bytes text, struct buf *out)
 {
     buf_printf(out, "%s: %zu\n", key, text.len);
     buf_put(out, text);
+}
+
+void change_draft_older_root(struct change_draft *d, struct bytes note)
+{
+    write_block("base", note, &d->older_roots);
 }
 
 static void open_step(struct change_draft *d)
@@ -122,13 +129,19 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
     clock_text(now_ms, created);
     buf_init(&text, CHANGE_MAX);
     buf_printf(&text, "enfilade: change/v1\nnetwork: %s\ncreated: %s\n", status->network, created);
+    if (d->restore_since_ms != 0) {
+        char since[CLOCK_TEXT_LEN + 1];
+        clock_text(d->restore_since_ms, since);
+        buf_printf(&text, "restore-since: %s\n", since);
+    }
+    buf_put(&text, buf_view(&d->older_roots));
     shelf_roots_each_of_tail(d->base, write_root, &text);
     shelf_each(d->base, write_base, &(struct writing){d->base, &text});
     write_block("base", status->note, &text);
     buf_put(&text, buf_view(&d->base_parts));
     buf_put(&text, buf_view(&d->steps));
     buf_str(&text, "end: change\n");
-    int rc = buf_ok(&text) && buf_ok(&d->steps) && buf_ok(&d->base_parts)
+    int rc = buf_ok(&text) && buf_ok(&d->steps) && buf_ok(&d->base_parts) && buf_ok(&d->older_roots)
                  ? change_parse(buf_view(&text), "the new change", ret, NULL, err)
                  : err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
     buf_done(&text);

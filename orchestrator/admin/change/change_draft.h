@@ -7,13 +7,17 @@
 
 struct change_draft {         /* failures are sticky, and change_draft_finish reports them */
     const struct shelf *base; /* borrowed; it should also hold expired documents */
-    struct buf base_parts, steps;
+    struct buf older_roots, base_parts, steps;
     size_t step_count, edit_count; /* edit_count: of the open step */
     bool has_open_step;
+    uint64_t restore_since_ms; /* the caller sets it for a restore */
 };
 
 void change_draft_init(struct change_draft *d, const struct shelf *base);
 void change_draft_done(struct change_draft *d);
+
+/* Puts a root before those of the base, for readers who know no later one. Add the oldest first. */
+void change_draft_older_root(struct change_draft *d, struct bytes note);
 
 /* These add to the current step, and start one if there is none. Keep the order of change.h. */
 void change_draft_document(struct change_draft *d, struct bytes text);

@@ -1,6 +1,7 @@
 /* change_progress: a change has no state of its own, so its progress follows from the documents alone. */
 #include "orchestrator/admin/change/change_progress.h"
 #include "common/documents/revoked.h"
+#include "orchestrator/admin/change/change_restore.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -97,8 +98,9 @@ static void compare_documents(struct comparing *k)
     const struct change *c = k->change;
     const struct status *status = &shelf_last_status(k->live)->status;
     compare(k, DOCUMENT_ROOT, "");
-    for (size_t i = 0; i < c->document_count && !change_lifts_halts(c); i++)
-        compare(k, c->documents[i].next->type, c->documents[i].next->name);
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next->type != DOCUMENT_STATUS)
+            compare(k, c->documents[i].next->type, c->documents[i].next->name);
     for (size_t i = 0; i < status->document_count && !k->has_begun; i++)
         compare(k, status->documents[i].type, status->documents[i].name);
 }
@@ -126,6 +128,9 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
     for (size_t i = 0; is_complete && i < c->document_count; i++)
         k.has_begun = k.has_begun || is_published_by(c, find_live(live, c->documents[i].next));
     compare_documents(&k);
+    if (c->restore_since_ms != 0 && !k.has_begun && (p.state == CHANGE_OUTDATED || !change_restore_covers(c, live)))
+        return (struct change_progress){CHANGE_OUTDATED, 0,
+                                        "this machine has newer documents, so copy its cache to the backups"};
     if (p.state == CHANGE_OUTDATED)
         return p;
     while (is_complete && p.steps_done < c->step_count && is_done(&c->steps[p.steps_done], live))

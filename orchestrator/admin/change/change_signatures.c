@@ -102,6 +102,8 @@ static int add_override(struct change_signatures *s, const struct change_step *s
 static int add_needs_of(struct change_signatures *s, const struct change_step *step, size_t number, struct err *err)
 {
     const struct change_document *d = &s->change->documents[number];
+    if (s->change->restore_since_ms != 0 && d->next->type != DOCUMENT_ROOT)
+        TRY(add_role(s, step->root, d->next->type == DOCUMENT_STATUS ? ROLE_STATUS : ROLE_ROOT, number, err));
     switch (d->next->type) {
     case DOCUMENT_ROOT:
         TRY(add_role(s, d->before, ROLE_ROOT, number, err));

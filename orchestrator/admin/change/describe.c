@@ -4,6 +4,7 @@
 #include "common/documents/roster_keys.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/change/change_devices.h"
+#include "orchestrator/admin/change/change_restore.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/node/roster_entry.h"
@@ -197,6 +198,8 @@ static void describe_edit(const struct change *c, const struct change_edit *e, s
 
 int describe_change(const struct change *c, struct change_words *w, struct err *err)
 {
+    if (c->restore_since_ms != 0)
+        change_restore_describe(c, w);
     for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++) {
         if (c->step_count > 1)
             change_words_add(w, WORDS_CHANGES, "Step %td of %zu:", step - c->steps + 1, c->step_count);

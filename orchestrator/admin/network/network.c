@@ -14,6 +14,7 @@
 
 static const char help[] =
     "enfilade network found NETWORK ...      start a new network, with this host as its configuration server\n"
+    "enfilade network restore DIR ...        bring a network back from backups, after the loss of most hosts\n"
     "enfilade network init DIR ...           create the keys, documents and configuration of a test network\n"
     "enfilade network status ...             show the state of every node on this host\n"
     "enfilade network publish FILE...        send signed documents, or those in a directory, to the nodes\n"
@@ -219,7 +220,10 @@ static int network_publish(int argc, char **argv)
 
 int verb_network(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {
-        {"found", network_found}, {"init", network_init}, {"status", network_status}, {"publish", network_publish}};
+    static const struct cli_sub subs[] = {{"found", network_found},
+                                          {"restore", network_restore},
+                                          {"init", network_init},
+                                          {"status", network_status},
+                                          {"publish", network_publish}};
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }

@@ -22,6 +22,7 @@ struct importing {
     const struct host *host;
     const char *from, *subdirectory;
     backup_directory_visit import_file;
+    bool wants_destructions; /* only the records that destroy something */
     struct data_imported *result;
     struct buf notes[BATCH_COUNT];
     struct path paths[BATCH_COUNT];
@@ -146,6 +147,14 @@ static int publish_batch(struct importing *m, struct err *err)
 }
 
 /* The node has the current status and inventory, and earlier ones are of no use. */
+static bool is_wanted(const struct importing *m, struct bytes note)
+{
+    static const char destroy_key[] = "\ndestroy:";
+    if (m->wants_destructions)
+        return memmem(note.p, note.len, destroy_key, strlen(destroy_key)) != NULL;
+    return !loader_has_type(note, DOCUMENT_STATUS) && !loader_has_type(note, DOCUMENT_INVENTORY);
+}
+
 static int import_note(void *arg, const char *path, const char *name, struct err *err)
 {
     struct importing *m = arg;
@@ -155,8 +164,7 @@ static int import_note(void *arg, const char *path, const char *name, struct err
         return 0;
     if (file_read(path, NOTE_MAX, note, &why) != 0)
         skip(m, path, bytes_str(why.text));
-    if (why.code != 0 || loader_has_type(buf_view(note), DOCUMENT_STATUS) ||
-        loader_has_type(buf_view(note), DOCUMENT_INVENTORY)) {
+    if (why.code != 0 || !is_wanted(m, buf_view(note))) {
         buf_done(note);
         return 0;
     }
@@ -200,10 +208,11 @@ static int import_subdirectory(void *arg, const char *backup, const char *name, 
     return backup_directory_each_file(path_in(backup, m->subdirectory).text, m->import_file, m, err);
 }
 
-/* Policies verify the records and envelopes. The records come first, so that nothing opens that was removed. */
+/* Policies verify the records and envelopes. The records come first, so that nothing opens that was removed. A
+ * record that destroys versions comes before the later records of its secret, which do not repeat that. */
 int data_import(const struct host *h, const char *from, struct data_imported *ret, struct err *err)
 {
-    static const char *const order[] = {".", BACKUP_RECORDS, BACKUP_ENVELOPES, BACKUP_COLLATERAL};
+    static const char *const order[] = {".", BACKUP_RECORDS, BACKUP_RECORDS, BACKUP_ENVELOPES, BACKUP_COLLATERAL};
     struct importing *m = calloc(1, sizeof(*m));
     *ret = (struct data_imported){.envelope_count = 0};
     if (m == NULL)
@@ -215,6 +224,7 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < sizeof(order) / sizeof(order[0]); i++) {
         m->subdirectory = order[i];
+        m->wants_destructions = i == 1;
         m->import_file = strcmp(order[i], BACKUP_COLLATERAL) == 0 ? import_collateral : import_note;
         rc = backup_directory_each_backup(from, import_subdirectory, m, err);
         if (rc == 0)

@@ -60,7 +60,7 @@ static const struct command {
     const char *name, *argument; /* NULL: it takes none */
     int (*on_host)(struct host *h, struct err *err);
     int (*on_roster)(struct roster_change *a, struct err *err);
-    bool makes_host, takes_invitation, takes_files, waits_for_lock;
+    bool makes_host, takes_invitation, takes_files, waits_for_lock, is_of_network;
     const char *help;
 } commands[] = {
     {"join", "NAME", .on_host = join_run, .makes_host = true, .takes_invitation = true, .help =
@@ -175,7 +175,7 @@ static const struct command {
      DOWN SIGNER},
 };
 
-static const struct command found = {"found", "NETWORK", .on_host = found_run, .makes_host = true, .help =
+static const char found_help[] =
     "enfilade network found NETWORK: start a new network, with this host as its configuration server\n\n"
     "The command signs the first documents with a temporary founding key, starts the server and the signer, and prints\n"
     "the invitation for nodes, key holders and workloads. The first change passes the roles to their holders, and the\n"
@@ -186,7 +186,7 @@ static const struct command found = {"found", "NETWORK", .on_host = found_run, .
     "  --region NAME      the server's region\n"
     "  --operator NAME    the server's operator\n"
     "  --tag-profile N    the tag profile that all HSMs of the network must support; default 2\n"
-    HOST};
+    HOST;
 /* clang-format on */
 
 static size_t keep_listed(struct cli_option *options, size_t count, const char *text)
@@ -257,7 +257,7 @@ static int parse(const struct command *c, int argc, char **argv, struct node_com
     else if (c->takes_files && words.count > 0)
         o->files = words;
     else if (c->argument != NULL && words.count != 1)
-        return cli_usage("%s %s takes %sone %s", c == &found ? "network" : "node", c->name,
+        return cli_usage("%s %s takes %sone %s", c->is_of_network ? "network" : "node", c->name,
                          c->takes_files ? "at least " : "", c->argument);
     if (o->invitation != NULL && o->documents != NULL)
         return cli_usage("node %s takes either an INVITATION or --documents", c->name);
@@ -300,9 +300,16 @@ static int run(const struct command *c, int argc, char **argv)
     return rc == 0 ? EXIT_DONE : cli_fail(&err, o.json);
 }
 
+int verbs_run_on_new_host(const char *name, const char *argument, const char *help_text,
+                          int (*on_host)(struct host *h, struct err *err), int argc, char **argv)
+{
+    const struct command c = {name, argument, on_host, .makes_host = true, .is_of_network = true, .help = help_text};
+    return run(&c, argc, argv);
+}
+
 int network_found(int argc, char **argv)
 {
-    return run(&found, argc, argv);
+    return verbs_run_on_new_host("found", "NETWORK", found_help, found_run, argc, argv);
 }
 
 int verb_node(int argc, char **argv)

@@ -143,6 +143,11 @@ static int unpack(const struct user *u, struct path archive, const char *directo
     return user_run(u, &sync, err);
 }
 
+int restore_unpack_documents(const char *from, const char *directory, struct err *err)
+{
+    return unpack(USER_SELF, path_in(from, "documents.tar"), directory, "a+rX", err);
+}
+
 static int put_softhsm(const struct host *h, const char *from, const char *conf, struct err *err)
 {
     const struct path tokens = path_in(h->vault.text, "tokens");
@@ -198,7 +203,7 @@ static int put_server_key(struct host *h, const char *from, struct err *err)
 static int put_documents(struct host *h, const char *from, struct err *err)
 {
     const struct path unpacked = path_in(h->etc.text, "documents.new");
-    TRY(unpack(USER_SELF, path_in(from, "documents.tar"), unpacked.text, "a+rX", err));
+    TRY(restore_unpack_documents(from, unpacked.text, err));
     if (rename(unpacked.text, h->documents.text) != 0)
         cli_remove_folder(unpacked.text);
     return host_network_is_used(h) ? host_network_take(h, err) : host_import_documents(h, err);
@@ -209,9 +214,12 @@ static int fetch_documents(struct host *h, const char *from, struct err *err)
 {
     h->given = path_in(h->etc.text, HOST_FETCHED);
     cli_remove_folder(h->given.text);
-    TRY(unpack(USER_SELF, path_in(from, "documents.tar"), h->given.text, "a+rX", err));
+    TRY(restore_unpack_documents(from, h->given.text, err));
     int rc = host_network_fetch(h, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "restore needs a current INVITATION or the current --documents");
+    return rc == 0 ? 0
+                   : err_wrap(err, rc,
+                              "restore needs a current INVITATION or the current --documents. If a majority of the "
+                              "nodes is lost, use `enfilade network restore`");
 }
 
 static int put_status_key(const struct host *h, const char *from, struct err *err)
@@ -223,6 +231,18 @@ static int put_status_key(const struct host *h, const char *from, struct err *er
                             path_in(h->etc.text, HOST_STATUS_KEY).text, err);
 }
 
+int restore_files(struct host *h, const char *from, bool with_store, struct err *err)
+{
+    node_command_progress(h->command, "restoring %s %s its store", h->name, with_store ? "with" : "without");
+    TRY(path_copy(path_in(from, BACKUP_SUMS).text, path_in(h->etc.text, HOST_RESTORED).text, err));
+    TRY(put_documents(h, from, err));
+    TRY(host_keys_prepare(h, err));
+    TRY(put_status_key(h, from, err));
+    if (with_store)
+        TRY(unpack(&h->node_user, path_in(from, "store.tar"), h->state.text, "go=", err));
+    return h->is_hsm ? put_token(h, from, err) : put_server_key(h, from, err);
+}
+
 static int put_node(struct host *h, const char *from, struct err *err)
 {
     bool has_store = false;
@@ -230,14 +250,7 @@ static int put_node(struct host *h, const char *from, struct err *err)
     if (host_network_is_used(h))
         TRY(fetch_documents(h, from, err));
     TRY(check_network(h, from, &has_store, err));
-    node_command_progress(h->command, "restoring %s %s its store", h->name, has_store ? "with" : "without");
-    TRY(path_copy(path_in(from, BACKUP_SUMS).text, path_in(h->etc.text, HOST_RESTORED).text, err));
-    TRY(put_documents(h, from, err));
-    TRY(host_keys_prepare(h, err));
-    TRY(put_status_key(h, from, err));
-    if (has_store)
-        TRY(unpack(&h->node_user, path_in(from, "store.tar"), h->state.text, "go=", err));
-    return h->is_hsm ? put_token(h, from, err) : put_server_key(h, from, err);
+    return restore_files(h, from, has_store, err);
 }
 
 /* An earlier run restored everything. Only the addresses may differ this time. */
@@ -249,6 +262,14 @@ static int resume(struct host *h, struct err *err)
     return roster_entry_apply_options(&h->me, h->command, err);
 }
 
+int restore_check_backup(const struct host *h, const char *from, struct err *err)
+{
+    TRY(host_config_check_here(h, err));
+    TRY(host_config_check_listen(h->command, err));
+    TRY(check_backup(from, err));
+    return is_begun(h, from) ? 0 : check_empty(h, err);
+}
+
 int restore_node(struct host *h, struct err *err)
 {
     const char *from = h->command->word;
@@ -258,11 +279,7 @@ int restore_node(struct host *h, struct err *err)
             err, ERR_USAGE,
             "restore needs the current --documents or an INVITATION, because a backup lacks later revocations");
     h->is_connected = h->is_connected || h->command->invitation != NULL || path_exists(from, BACKUP_CONNECTED);
-    TRY(host_config_check_here(h, err));
-    TRY(host_config_check_listen(h->command, err));
-    TRY(check_backup(from, err));
-    if (!is_begun(h, from))
-        TRY(check_empty(h, err));
+    TRY(restore_check_backup(h, from, err));
     TRY(is_in_place ? resume(h, err) : put_node(h, from, err));
     TRY(host_save_entry(h, err));
     TRY(host_config_write(h, is_in_place ? h->etc.text : from,

@@ -26,12 +26,23 @@ MUST_CHECK int backup_run(struct host *h, struct err *err);
 MUST_CHECK int backup_import(struct host *h, struct err *err);
 MUST_CHECK int backup_move(struct host *h, struct err *err);
 MUST_CHECK int restore_node(struct host *h, struct err *err);
+/* Steps of restore_node that the restore of a whole network shares. `from` is the backup. The first checks that it is
+ * intact, and that the host is empty or was restored from it. The last needs h->me and the newest documents in
+ * h->given, and writes all files but node.yaml. */
+MUST_CHECK int restore_check_backup(const struct host *h, const char *from, struct err *err);
+MUST_CHECK int restore_unpack_documents(const char *from, const char *directory, struct err *err);
+MUST_CHECK int restore_files(struct host *h, const char *from, bool with_store, struct err *err);
 /* The last step of join, rotate and restore. Starts the node if the roster lists h->me, and otherwise writes its
  * entry for the roster's signers. A connected host posts the entry, and starts the node once it is admitted. */
 MUST_CHECK int start_or_write_entry(struct host *h, struct err *err);
 /* The last step of the commands that leave the node running. If the roster lists h->me, it prints `result` and `next`.
  * Otherwise it posts or writes the entry. */
 MUST_CHECK int entry_hand_out(struct host *h, struct node_command_result result, const char *next, struct err *err);
+
+/* Runs a subcommand of `enfilade network` that may create the host. It takes the options that its help lists. Returns
+ * the exit code. */
+int verbs_run_on_new_host(const char *name, const char *argument, const char *help_text,
+                          int (*on_host)(struct host *h, struct err *err), int argc, char **argv);
 
 /* Where the roster is signed. */
 MUST_CHECK int admit_run(struct roster_change *a, struct err *err);

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/plan/export.h"
 #include "orchestrator/admin/plan/plan.h"
 #include "orchestrator/admin/plan/returning_node.h"
+#include "orchestrator/admin/restore/restore_plan.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
 #include <string.h>
@@ -29,6 +30,9 @@ static const char help[] =
     "  --lift-halt WHAT   Lift the halt of network, node/NAME or policy/NAME, without a FILE. Can be repeated.\n"
     "  --lift-revocation NODE   Let a removed or revoked node come back, without a FILE. Can be repeated.\n"
     "  --lose-log         Let it come back even though its log may start over or fork.\n"
+    "  --restore DIR      Write the change for the hosts that wait in `enfilade network restore DIR`, without a FILE.\n"
+    "  --without NODE     With --restore, remove and revoke a node that does not come back. Can be repeated.\n"
+    "  --status-key VKEY  With --restore, give the status role to this public key, because the old keys are lost.\n"
     "  --export           Write FILE and a directory of policies for the network as it is. Without FILE, print it.\n"
     "  --" LOADER_OFFLINE_OPTION "          Use the documents that were fetched last, and contact no node.\n" //
     CHANGE_SESSION_HELP "\nWith --sign:\n" CHANGE_SIGNING_HELP "\n" USER_KEY_HELP;
@@ -37,6 +41,7 @@ struct command {
     struct change_session session;
     struct change_signing signing;
     struct plan_options plan;
+    struct restore_plan_options restore;
     struct cli_list lifts, returning;
     const char *out;
     bool signs, exports, allows_outage, may_lose_log, is_offline;
@@ -220,6 +225,25 @@ static int run(struct command *o, struct err *err)
     return o->plan.is_dry_run ? 0 : deliver(o, err);
 }
 
+/* No node runs, so the change is in a file from the start. */
+static int run_restore(struct command *o, struct err *err)
+{
+    struct change_session *s = &o->session;
+    struct bytes record = BYTES_NONE;
+    struct path file;
+    o->restore.config = cli_config(s->config);
+    TRY(restore_plan(&o->restore, &file, err));
+    TRY(change_session_open_file(s, file.text, true, err));
+    TRY(change_session_show(s, err));
+    if (o->signs) {
+        TRY(change_signing_sign(s, &o->signing, true, &record, err));
+        TRY(change_session_write_file(s, file.text, err));
+    }
+    change_signing_say_missing(s);
+    change_session_say(s, "Holders run `enfilade change sign %s`, one after the other.", file.text);
+    return 0;
+}
+
 static const char *misuse(const struct command *o)
 {
     const struct change_signing *g = &o->signing;
@@ -232,6 +256,11 @@ static const char *misuse(const struct command *o)
         return "--lift-halt is a change of its own, without FILE and --renew";
     if (o->returning.count > 0 && (o->plan.path != NULL || o->plan.renews || o->exports || o->lifts.count > 0))
         return "--lift-revocation is a change of its own, without FILE, --renew, --export and --lift-halt";
+    if (o->restore.backups != NULL && (o->plan.path != NULL || o->plan.renews || o->exports || o->out != NULL ||
+                                       o->plan.is_dry_run || o->lifts.count + o->returning.count > 0))
+        return "--restore is a change of its own, and takes only --without, --status-key and --sign";
+    if (o->restore.backups == NULL && (o->restore.without.count > 0 || o->restore.status_key != NULL))
+        return "--without and --status-key need --restore";
     if (o->plan.is_dry_run && (o->signs || o->out != NULL))
         return "--dry-run neither signs nor writes a change";
     if (o->plan.skips_policies && !o->plan.renews)
@@ -253,6 +282,9 @@ int verb_plan(int argc, char **argv)
                                          {"lift-halt", .list = &o.lifts},
                                          {"lift-revocation", .list = &o.returning},
                                          {"lose-log", .flag = &o.may_lose_log},
+                                         {"restore", .value = &o.restore.backups},
+                                         {"without", .list = &o.restore.without},
+                                         {"status-key", .value = &o.restore.status_key},
                                          {"export", .flag = &o.exports},
                                          {LOADER_OFFLINE_OPTION, .flag = &o.is_offline},
                                          CHANGE_SESSION_OPTIONS(o.session) CHANGE_SIGNING_OPTIONS(o.signing)};
@@ -264,6 +296,8 @@ int verb_plan(int argc, char **argv)
     o.plan.path = words.at[0];
     if (misuse(&o) != NULL)
         return cli_usage("plan: %s", misuse(&o));
+    if (o.restore.backups != NULL)
+        return change_session_finish(&o.session, run_restore(&o, &err), &err);
     if (o.plan.path == NULL && !o.exports && !o.plan.renews)
         o.plan.path = "network.yaml";
     return change_session_finish(&o.session, run(&o, &err), &err);
