@@ -24,7 +24,7 @@ class Disasters(unittest.TestCase):
         self.net, self.fingerprint = setup_page.Network(), ""
         for number, name in enumerate(HOLDERS, 150):
             self.add(name, number)
-        keys, policy, change, copies = blocks_of("Prepare")
+        keys, policy, change, copies = blocks_of("Prepare for repair and recovery")
         lines = {line[1]: line[0] for line in re.finditer(KEY_LINE, self.follow(keys))}
         self.net["c1"].run("cat >>policies/frank.yaml", stdin=re.sub(KEY_LINE, lambda line: lines[line[1]], policy).encode())
         self.assertIn("any 2 of the recovery keys rita, sam, tom", self.follow(change))
@@ -68,7 +68,7 @@ class Disasters(unittest.TestCase):
         until(lambda: self.net.opens().out == VALUE, 20, "the workload opens the secret")
 
     def recover(self, requester):
-        request, contribute, combine = blocks_of("All nodes are lost")
+        request, contribute, combine = blocks_of("All nodes and their backups are lost")
         self.fingerprint = self.follow(request, cast={"carol": requester}).split()[-1]
         for holder in ("rita", "tom"):
             self.carry(requester, "request/request.txt", holder)

@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+# all_hosts_test: the network of setup.md is backed up, loses every host, and opens its secrets again by disasters.md alone.
+"""The test does only what the page's prose says. It has no systemd, so it runs the timer's command itself. The backups with keys are older than
+the secrets, the data backup is older than the last change, every address changes, and the status has expired."""
+import json
+import re
+import subprocess
+import unittest
+
+import machines
+import setup_page
+from disasters_test import blocks_of
+from setup_page import ADDRESSES, VALUE
+from world import TOP, until
+
+TIMER_COMMAND = re.search(r"(?m)^ExecStart=(.*)", (TOP / "deploy/systemd/enfilade-backup.service").read_text())[1]
+DAY_S = 86400
+
+
+class AllHosts(unittest.TestCase):
+    def setUp(self):
+        subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
+        self.net, self.waiting, self.said = setup_page.Network(), {}, ""
+        self.operator_keys = {name: subprocess.run(["age-keygen"], capture_output=True, check=True).stdout for name in ADDRESSES}
+
+    def fill_in(self, name, line):
+        recipient = re.search(rb"age1\w+", self.operator_keys.get(name, b"age1x"))[0].decode()
+        words = {"INVITATION": self.net.invitation, "HOLDER": name, "RECIPIENT": recipient, "ADDRESS": self.net[name].address,
+                 "systemctl enable --now enfilade-backup.timer": TIMER_COMMAND}
+        if " enroll " in line:
+            words["device:/dev/tpmrm0"] = re.search(r'swtpm:[^\s"}]+', self.net[name].run("cat /etc/enfilade/client.yaml").out)[0]
+        return re.sub("|".join(words), lambda word: words[word[0]], line)
+
+    def follow(self, block):
+        for names, lines in re.findall(r"(?m)^# on (.*)\n((?:[^#].*\n)+)", block):
+            for name in names.split(", "):
+                for line in lines.splitlines():
+                    if " network restore " in line:
+                        self.waiting[name] = self.net[name].start(self.fill_in(name, line))
+                    else:
+                        self.said += self.net[name].run(self.fill_in(name, line), seconds=90).out
+
+    def put_large(self, name):
+        return self.net["frank"].run(f"head -c 700000 /dev/urandom >large; enfilade secret put {name} <large >&2; sha256sum <large").out
+
+    def get_large(self, name):
+        return self.net["web-1"].run(f"enfilade secret get {name} | sha256sum").out
+
+    def replace_hosts(self):
+        for name, number in ADDRESSES.items():
+            encrypted = self.net[name].run("base64 keys.age").out
+            self.net[name].power_off()
+            subprocess.run(["rm", "-r", self.net[name].disk], check=True)
+            host = self.net.add(name, number + 20)
+            host.run("apt-get install enfilade-node; base64 -d >keys.age", stdin=encrypted.encode())
+            host.run("cat >operator.key", stdin=self.operator_keys[name])
+
+    def test_all_hosts_lost(self):
+        net = self.net
+        with_keys, timer = blocks_of("Back up")
+        caches, restore, plan, sign, reconnect = blocks_of("All hosts or a majority are lost")
+        self.follow(with_keys)
+        large, old_large = self.put_large("shop/large"), self.put_large("shop/newer")
+        net.do("frank", "secret put shop/removed", stdin=b"removed")
+        net.do("frank", "secret rm shop/removed --yes", seconds=90)
+        self.follow(timer)
+        self.assertRegex(net.do("carol", "network status", code=None).out, r"Last backup: \d+ minutes? ago")
+
+        # The workload and the auditor see versions and log entries that no backup has.
+        self.assertEqual(self.put_large("shop/newer"), self.get_large("shop/newer"))
+        net.do("c1", "plan --renew")
+        net.sign("alice", "bob", "dave", "erin")
+        self.assertEqual(net.opens().out, VALUE)
+        net.do("carol", "audit verify", seconds=90)
+        self.replace_hosts()
+        net.pass_time(4 * DAY_S)
+
+        self.follow(caches)
+        self.follow(restore)
+        for name, job in self.waiting.items():
+            until(lambda job=job: "fingerprint" in job.output() or job.has_ended(), 60, f"{name} prints its fingerprint")
+            self.assertFalse(job.has_ended(), job.output())
+        self.follow(plan)
+        self.assertRegex(self.said, r"removals of secrets since 20\S+ may be missing")
+        for name, job in self.waiting.items():
+            self.assertIn(re.search(r"fingerprint +(\w+)", job.output())[1], self.said, "the holders can compare it")
+            self.assertEqual(net[name].run("pgrep -c enfilade-node", code=None).out, "0\n", "no node runs before the root role has signed")
+        self.follow(sign)
+        for job in self.waiting.values():
+            net.notice(job.wait(seconds=90))
+        self.follow(reconnect)
+
+        self.assertEqual(net["web-1"].run("enfilade secret get shop/db").out, VALUE)
+        self.assertEqual(self.get_large("shop/large"), large)
+        self.assertEqual(self.get_large("shop/newer"), old_large, "the newest version in the backup")
+        self.assertNotEqual(net.opens(name="shop/removed").code, 0)
+        self.assertEqual(self.put_large("shop/newer"), self.get_large("shop/newer"))
+        versions = {row["name"]: row["version"] for row in json.loads(net.do("frank", "secret list --json").out)["secrets"]}
+        self.assertGreater(versions["shop/newer"], 2, "version 2 was used after the backup")
+        self.assertIn("no changes", net.do("c1", "plan network.yaml").out)
+        net.do("carol", "audit verify", seconds=90)
+        net.do("n1", "audit verify --config /etc/enfilade/operator.yaml", seconds=90)
+        for name in ("c1", "n1"):
+            net[name].power_off()
+            net[name].boot()
+            net.do(name, "node start", seconds=90)
+        until(lambda: net.do("carol", "network status", code=None).code == 0, 30, "the network is in order")
+        self.assertEqual(self.get_large("shop/large"), large)
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()

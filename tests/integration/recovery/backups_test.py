@@ -1,0 +1,233 @@
+#!/usr/bin/python3
+# backups_test: backups hold the network's data, and bring it back after the loss of a majority.
+"""Each class has one network, and its cases run in the order of their names."""
+import json
+import os
+import shutil
+import subprocess
+import unittest
+
+import founded
+import releases
+import world
+from founded import Founded
+from world import until
+
+NODES = ("c1", "n1", "n2", "n3", "n4")
+SIGNERS = ("alice", "bob", "dave", "erin")
+LARGE = os.urandom(600000).hex()
+DAY_S = 86400
+
+
+class Case(unittest.TestCase):
+    @classmethod
+    def build(cls):
+        cls.w = Founded("backups", tpm=False, fake_clock=True)
+        cls.addClassCleanup(cls.w.close)
+        cls.shared = cls.w.dir / "shared"
+        cls.shared.mkdir()
+        cls.change = cls.shared / "restore.change"
+
+    def put(self, name, value):
+        self.w.on("frank", "secret", "put", name, stdin=value.encode())
+
+    def get(self, name):
+        return self.w.on("web-1", "secret", "get", name, code=None).out
+
+    def save_data(self, node):
+        return json.loads(self.w.node(node, "backup", "--data-only", self.shared, "--json").out)
+
+    def lose(self, *nodes):
+        for node in nodes:
+            self.w.kill(node)
+            shutil.rmtree(self.w.etc(node))
+
+    def begin_restore(self, lost=(), survivors=()):
+        for node in lost:
+            self.w.begin(node, "network", "restore", self.shared, "--keys", self.w.dir / f"keys-{node}")
+        for node in survivors:
+            self.w.begin(node, "network", "restore", self.shared)
+
+    def finish_restore(self, signers=SIGNERS):
+        self.w.sign(*signers, change=self.change)
+        return [self.w.finish(node) for node in list(self.w.waiting)]
+
+
+class Backups(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.build()
+
+    def payloads(self, node):
+        return list((self.w.state(node) / "payloads").glob("*"))
+
+    def test_1_a_backup_with_keys_holds_the_data(self):
+        self.assertIn("Last backup: none", self.w.on("carol", "network", "status", code=None).out)
+        self.put("shop/db", "one")
+        self.put("shop/large", LARGE)
+        for node in NODES:  # two of them must fetch the large value
+            self.w.node(node, "backup", self.w.dir / f"keys-{node}")
+            data = self.w.dir / f"keys-{node}/data"
+            until(lambda node=node: self.save_data(node)["envelopes"] == 2, 10, f"{node} has both envelopes")
+            self.assertEqual(len(list(self.shared.glob(f"{node}/payloads/*"))), 1, node)
+            self.assertTrue(list(data.glob("envelopes/*.note")), node)
+        status = json.loads(self.w.on("carol", "network", "status", "--json", code=None).out)
+        self.assertEqual(status["last_backup_node"], "n4")
+
+    def test_2_data_only_has_no_key_and_repairs_itself(self):
+        pin = (self.w.etc("n1") / "pin").read_bytes().strip()
+        for path in filter(lambda path: path.is_file(), self.shared.rglob("*")):
+            self.assertNotIn(b"PRIVATE KEY", path.read_bytes(), path)
+            self.assertNotIn(pin, path.read_bytes(), path)
+        pid = self.w.pid("n1")
+        self.assertEqual(self.save_data("n1")["files_written"], 0)
+        envelope, payload = next(self.shared.glob("n1/envelopes/*")), next(self.shared.glob("n1/payloads/*"))
+        envelope.write_text("damaged")
+        payload.rename(f"{payload}.new")  # as an interrupted run leaves it
+        self.assertEqual(self.save_data("n1")["files_written"], 2)
+        self.assertEqual(list(self.shared.glob("n1/payloads/*")), [payload])
+        self.assertTrue(self.w.running("n1") and self.w.pid("n1") == pid)
+
+        (self.w.dir / "other/n1").mkdir(parents=True)
+        (self.w.dir / "other/n1/root-hash").write_text("00" * 32)
+        self.assertIn("another network", self.w.node("n1", "backup", "--data-only", self.w.dir / "other", code=2).err)
+
+    def test_3_an_import_brings_back_a_large_value(self):
+        for path in (path for node in NODES for path in self.payloads(node)):
+            path.unlink()
+        self.assertEqual(self.get("shop/large"), "")
+        damaged = next(self.shared.glob("n2/payloads/*"))
+        damaged.write_bytes(bytes(damaged.stat().st_size))
+        self.assertIn("no backup has an intact copy", self.w.node("c1", "import", self.shared / "n2").err)
+        self.w.node("c1", "import", self.shared)
+        self.assertEqual(self.get("shop/large"), LARGE)
+
+    def test_4_a_working_network_is_not_restored(self):
+        refused = self.w.on("n3", "network", "restore", self.shared, "--dir", self.w.etc("n3"), code=2)
+        self.assertIn("a majority of the nodes works", refused.err)
+        self.assertTrue(self.w.running("n3"))
+
+    def test_5_a_majority_is_lost(self):
+        w = self.w
+        self.put("shop/db", "two")  # only the survivors have this
+        until(lambda: len(json.loads(w.on("frank", "network", "status", "--json", code=None).out)["secrets"]) == 2, 10, "it is listed")
+        self.assertEqual(self.get("shop/db"), "two")
+        until(lambda: json.loads(w.node("n3", "backup", "--data-only", w.dir / "probe", "--json").out)["envelopes"] == 3, 10, "n3 has it")
+        w.on("carol", "audit", "verify")
+        self.lose("c1", "n1", "n2")
+        self.assertIn("enfilade network restore", w.node("n1", "restore", w.dir / "keys-n1", code=4).err)
+
+        self.begin_restore(lost=("c1", "n1"), survivors=("n3", "n4"))
+        self.assertIn("--without n2", w.on("c1", "plan", "--restore", self.shared, code=2).err)
+        self.begin_restore(lost=("n2",))
+        for node in ("n1", "n3"):
+            w.interrupt(node)
+        self.begin_restore(lost=("n1",), survivors=("n3",))
+        w.on("c1", "plan", "--restore", self.shared, "--sign", "--yes")
+        w.sign("alice", "dave", "erin", change=self.change)
+        self.assertEqual([node for node in NODES if w.running(node)], [], "one signature of the root role is missing")
+        self.assertEqual({result["state"] for result in self.finish_restore(["bob"])}, {"serving"})
+
+        self.assertEqual((self.get("shop/db"), self.get("shop/large")), ("two", LARGE))
+        self.assertTrue(list(w.state("n3").glob("before-restore-*/store/data.mdb")))
+        self.assertIn("has finished the restore", w.on("n3", "network", "restore", self.shared, "--dir", w.etc("n3"), code=2).err)
+        self.put("shop/db", "three")
+        self.assertEqual(self.get("shop/db"), "three")
+        w.on("carol", "audit", "verify")
+
+    def test_6_a_single_disk_is_lost_afterwards(self):
+        w = self.w
+        w.kill("n4")
+        shutil.rmtree(w.state("n4") / "store")
+        w.node("n4", "start")
+        until(lambda: w.on("carol", "network", "status", code=None).code == 0, 30, "n4 has its log again")
+        w.on("carol", "audit", "verify")
+
+    def test_7_newer_documents_in_caches(self):
+        """A policy and a revocation come after the last backup. The workload has both, and no holder has the revocation."""
+        w = self.w
+        self.change.unlink()
+        for node in NODES:
+            shutil.rmtree(w.dir / f"keys-{node}")
+            w.node(node, "backup", w.dir / f"keys-{node}")
+        shutil.rmtree(w.home("c1") / "policies")
+        w.on("c1", "plan", "--export", "exported.yaml")
+        policy = w.home("c1") / "policies/frank.yaml"
+        first = policy.read_text()
+
+        def change_policy(line):
+            policy.write_text(first + line)
+            planned = json.loads(w.on("c1", "plan", "exported.yaml", "--json").out)["id"]
+            w.sign("grace", "frank", change=planned)
+
+        change_policy("repair: allowed\n")
+        w.on("c1", "document", "status", "--revoke-standing", "ab" * 32)
+        self.assertEqual(self.get("shop/db"), "three")
+        self.lose(*NODES)
+        self.begin_restore(lost=NODES)
+        w.on("c1", "plan", "--restore", self.shared, "--sign", "--yes")
+        self.assertIn("copy its cache", w.on("frank", "change", "sign", self.change, code=2).err)
+        self.finish_restore()  # without that cache
+        self.assertEqual(self.get("shop/db"), "three")
+        for who in ("grace", "frank"):
+            w.on(who, "network", "status", code=None)
+        change_policy("recovery_window_s: 864000\n")
+        self.put("shop/db", "four")
+        self.assertEqual(self.get("shop/db"), "four")
+
+    def test_8_deleted_data_leaves_the_backup(self):
+        self.save_data("n1")
+        gone = self.shared / "n1/envelopes" / ("0" * 64 + ".note")
+        foreign = self.shared / "n1/notes.txt"
+        for path in (gone, foreign):
+            path.write_text("what the node does not have")
+        self.save_data("n1")
+        self.w.jump(6 * DAY_S)
+        self.save_data("n1")
+        self.assertTrue(gone.exists())
+        self.w.jump(2 * DAY_S)
+        self.save_data("n1")
+        self.assertEqual((gone.exists(), foreign.exists()), (False, True))
+
+        self.w.kill("n1")  # a node that has lost its disk must not empty the backup
+        shutil.rmtree(self.w.state("n1") / "store")
+        before = sorted(self.shared.glob("n1/*/*"))
+        self.assertIn("not yet caught up", self.w.node("n1", "backup", "--data-only", self.shared, code=4).err)
+        self.assertEqual(sorted(self.shared.glob("n1/*/*")), before)
+
+
+class Release03(Case):
+    def test_backups_of_that_release_restore(self):
+        """Release 0.3 builds the network and makes the backups. The host with the status key has none, and two nodes survive."""
+        old = releases.programs("33929de")
+        founded.BIN = old
+        try:
+            self.build()
+            self.put("shop/db", "one")
+            self.put("shop/db", "two")
+            self.assertEqual(self.get("shop/db"), "two")
+            for node in ("n1", "n2"):
+                self.w.node(node, "backup", self.w.dir / f"keys-{node}")
+        finally:
+            founded.BIN = world.BIN
+        w = self.w
+        self.lose("n1")
+        w.describe_node(w.begin("n1", "node", "restore", w.dir / "keys-n1"))
+        w.change("dave", planner="dave")
+
+        self.lose("c1", "n1", "n2")
+        self.begin_restore(lost=("n1", "n2"), survivors=("n3", "n4"))
+        key = w.on("carol", "document", "key", "--name", "example.net/interim", "status.pem").out.strip()
+        w.on("carol", "plan", "--restore", self.shared, "--without", "c1", "--status-key", key, "--key", "status.pem", "--sign", "--yes")
+        w.sign(*SIGNERS, change=self.change)
+        with subprocess.Popen([world.BIN / "enfilade", "signer", "--key", "status.pem"], env=w.env_of("carol"), cwd=w.home("carol"),
+                              stderr=subprocess.DEVNULL) as signer:
+            try:
+                self.finish_restore(())
+            finally:
+                signer.terminate()
+        self.assertEqual(self.get("shop/db"), "two")
+
+
+if __name__ == "__main__":
+    unittest.main()
