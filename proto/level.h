@@ -27,7 +27,7 @@
  *       the evidence format `jwt`, and SPIFFE ids in `device_name`;
  *       a policy's `builds` and `pcr11_keys`, Attest.pcr_signatures, Entry.builds, collateral of the format `build`,
  *       a status's lines `# revoked-build` and `# revoked-pcr11`
- *   4   release 0.4
+ *   4   release 0.4: a status's device ids that begin with `revoked.`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -66,7 +66,7 @@
 
 #define LEVEL_OWNER_RECORDS 4u /* owners remove, restore and roll back their secrets with signed records */
 #define LEVEL_RESTORE 4u       /* a network can be restored from backups after the loss of a majority */
-#define LEVEL_ROOT_PAGES 4u    /* nodes serve the chain of roots in pages */
+#define LEVEL_REVOKED_ROWS 4u  /* revocations by hash may be stored like those of devices */
 #define LEVEL_SUCCESSORS 4u    /* the roster names the successor of a replaced node */
 #define LEVEL_CLOSES 4u        /* a change lists the secrets that it may close */
 

@@ -1,5 +1,6 @@
 /* collateral_set: keeps reference-counted items in an array that is sorted by name. */
 #include "common/collateral/collateral_set.h"
+#include "common/evidence/issuer_keys.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -217,6 +218,25 @@ static int open_gap(struct collateral_set *s, size_t i, struct err *err)
     return 0;
 }
 
+/* Frees the name of the item that expired first. Issuer keys stay, because an older set of them may expire later. */
+static bool forget_expired(struct collateral_set *s, uint64_t now_ms)
+{
+    size_t oldest = s->count;
+    uint64_t before_ms = now_ms;
+    for (size_t i = 0; i < s->count; i++) {
+        const struct collateral_label *label = &s->at[i]->label;
+        if (label->expires_ms < before_ms &&
+            strncmp(label->name, ISSUER_KEYS_PREFIX, strlen(ISSUER_KEYS_PREFIX)) != 0) {
+            oldest = i;
+            before_ms = label->expires_ms;
+        }
+    }
+    if (oldest == s->count)
+        return false;
+    collateral_set_remove(s, oldest);
+    return true;
+}
+
 int collateral_set_put(struct collateral_set *s, struct collateral_item *item, uint64_t now_ms, bool *ret_is_new,
                        struct err *err)
 {
@@ -225,7 +245,8 @@ int collateral_set_put(struct collateral_set *s, struct collateral_item *item, u
     const struct collateral_item *held = collateral_set_find(s, bytes_str(name));
     if (held != NULL && is_newer(&held->label, &item->label))
         return err_set(err, ERR_STALE, "a newer %s is already stored", name);
-    if (held == NULL && s->count == COLLATERAL_SET_NAMES_MAX)
+    const bool needs_room = held == NULL && s->count == COLLATERAL_SET_NAMES_MAX;
+    if (needs_room && (item->label.expires_ms <= now_ms || !forget_expired(s, now_ms)))
         return err_set(err, ERR_FULL, "no space for %s: a node stores at most %u names", name,
                        COLLATERAL_SET_NAMES_MAX);
     bool is_new = collateral_set_lacks(s, &item->label);

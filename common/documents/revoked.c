@@ -1,10 +1,12 @@
 /* revoked: searches a status's text first, and then its parts. */
 #include "common/documents/revoked.h"
+#include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define ID_TEXT_LEN (2 * ENVELOPE_ID_LEN)
+#define HASH_ID_PREFIX "revoked."
 
 /* ---- rows */
 
@@ -67,7 +69,7 @@ static int find_row(const struct document *status, const struct bytes values[PAR
     return parts_find(status->parts, part_shard_key(PART_REVOKED, values[REVOKED_ID]), values, ret, err);
 }
 
-static bool is_listed(const struct status *s, enum revoked_kind kind, struct bytes id_or_hash)
+bool revoked_is_listed(const struct status *s, enum revoked_kind kind, struct bytes id_or_hash)
 {
     for (size_t i = 0; i < s->revocation_count; i++) {
         const struct revocation *v = &s->revocations[i];
@@ -85,7 +87,7 @@ int revoked_check_device(const struct document *status, struct bytes id, struct 
     if (status == NULL)
         return 0;
     name_device(id, values);
-    if (!is_listed(&status->status, REVOKED_DEVICE, id)) {
+    if (!revoked_is_listed(&status->status, REVOKED_DEVICE, id)) {
         TRY(find_row(status, values, &row, err));
         if (row == NULL)
             return 0;
@@ -93,10 +95,35 @@ int revoked_check_device(const struct document *status, struct bytes id, struct 
     return err_set(err, ERR_REVOKED, "device %.*s is revoked", (int)id.len, (const char *)id.p);
 }
 
+void revoked_hash_id(enum revoked_kind kind, const uint8_t hash[HASH_LEN], name_text ret)
+{
+    const size_t prefix_len = strlen(HASH_ID_PREFIX);
+    uint8_t digest[HASH_LEN];
+    char text[32 + HASH_LEN];
+    const size_t len = (size_t)snprintf(text, sizeof(text) - HASH_LEN, "%s ", revoked_kind_name(kind));
+    memcpy(text + len, hash, HASH_LEN);
+    sha256(BYTES(text, len + HASH_LEN), digest);
+    memcpy(ret, HASH_ID_PREFIX, prefix_len + 1);
+    hex_encode(BYTES(digest, (NAME_MAX_LEN - prefix_len) / 2), ret + prefix_len);
+}
+
+bool revoked_is_hash_id(const char *id)
+{
+    return strlen(id) == NAME_MAX_LEN && strncmp(id, HASH_ID_PREFIX, strlen(HASH_ID_PREFIX)) == 0;
+}
+
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash)
 {
-    return kind == REVOKED_DEVICE ? revoked_check_device(status, id_or_hash, NULL) != 0
-                                  : is_listed(&status->status, kind, id_or_hash);
+    name_text id;
+    if (kind == REVOKED_DEVICE)
+        return revoked_check_device(status, id_or_hash, NULL) != 0;
+    if (revoked_is_listed(&status->status, kind, id_or_hash))
+        return true;
+    if (kind < REVOKED_CHAIN || id_or_hash.len != HASH_LEN || status->status.level < LEVEL_REVOKED_ROWS)
+        return false;
+    revoked_hash_id(kind, id_or_hash.p, id);
+    /* A workload may lack the part. Nodes have all parts, and they enforce these revocations. */
+    return revoked_check_device(status, bytes_str(id), NULL) == ERR_REVOKED;
 }
 
 static uint64_t least_listed(const struct status *s, const uint8_t *owner, const uint8_t *id)

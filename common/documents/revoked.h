@@ -1,14 +1,18 @@
 /* revoked: looks up the devices that a status revokes and the envelopes that it withdraws, in its text and in its
  * parts.
  *
- * All other revocations are always in the text. A NULL status revokes nothing. ERR_DOCUMENTS always means that a part
- * which is needed for the answer is not available (parts.h). That never happens at a node, which has all parts. */
+ * Nodes are revoked only in the text, because every workload must see that. From level 4 on, a revocation by hash may
+ * be stored like that of a device, under the id that revoked_hash_id gives, so that it can go into a part. A NULL
+ * status revokes nothing. ERR_DOCUMENTS always means that a part which is needed for the answer is not available
+ * (parts.h). That never happens at a node, which has all parts. */
 #ifndef ENFILADE_DOCUMENTS_REVOKED_H
 #define ENFILADE_DOCUMENTS_REVOKED_H
 
 #include "common/documents/parts.h"
 
-#define STATUS_LISTED_MAX 4096 /* the limit for revocations, and for withdrawals, in the text itself */
+#define STATUS_LISTED_MAX 4096  /* the limit for revocations, and for withdrawals, in the text itself */
+#define STATUS_ROUTINE_MAX 2048 /* beyond so many revocations, the text is kept for those that no part can hold */
+#define HALTS_MAX 1024
 
 /* Errors: ERR_REVOKED, ERR_DOCUMENTS. status_revokes (types.h) treats both as revoked. */
 MUST_CHECK int revoked_check_device(const struct document *status, struct bytes id, struct err *err);
@@ -19,6 +23,11 @@ MUST_CHECK int revoked_least_generation(const struct document *status, const uin
  * Access decisions must use the function above. */
 bool revoked_is_withdrawn(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
                           const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation);
+/* Returns whether the text itself has this revocation. */
+bool revoked_is_listed(const struct status *s, enum revoked_kind kind, struct bytes id_or_hash);
+/* The id is "revoked." and the first 56 hex digits of the SHA-256 of the kind's name, a space and the hash. */
+void revoked_hash_id(enum revoked_kind kind, const uint8_t hash[HASH_LEN], name_text ret);
+bool revoked_is_hash_id(const char *id);
 uint16_t revoked_envelope_shard_key(const uint8_t id[ENVELOPE_ID_LEN]); /* part_shard_key */
 
 /* Either callback may be NULL. A result other than 0 stops the iteration and is returned. */

@@ -20,8 +20,12 @@ bool shelf_roots_are_pruned(const struct shelf *s)
 
 void shelf_roots_each_of_tail(const struct shelf *s, void (*visit)(void *arg, struct document *d), void *arg)
 {
-    const bool is_cut = shelf_roots_are_pruned(s) && s->roots.count > SHELF_ROOTS_TAIL;
-    for (size_t i = is_cut ? s->roots.count - SHELF_ROOTS_TAIL : 0; i < s->roots.count; i++)
+    const size_t count_max = shelf_roots_are_pruned(s) ? SHELF_ROOTS_TAIL : SHELF_ROOTS_UNPAGED;
+    size_t first = s->roots.count, bytes = 0;
+    while (first > 0 && s->roots.count - first < count_max &&
+           bytes + s->roots.at[first - 1]->note.len <= SHELF_ROOTS_TAIL_BYTES)
+        bytes += s->roots.at[--first]->note.len;
+    for (size_t i = first; i < s->roots.count; i++)
         visit(arg, s->roots.at[i]);
 }
 

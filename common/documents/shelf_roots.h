@@ -18,12 +18,14 @@
 /* The newest part of a longer chain, for a peer that does not ask for pages. It leaves room for two more documents
  * within SHELF_ROOTS_UNPAGED. */
 #define SHELF_ROOTS_TAIL 60u
+#define SHELF_ROOTS_TAIL_BYTES ((size_t)2 * 1024 * 1024)
 
 size_t shelf_roots_count(const struct shelf *s);
 struct document *shelf_roots_at(const struct shelf *s, size_t index); /* oldest first; borrowed */
 /* Returns whether the chain may have gaps, because its newest version is above SHELF_ROOTS_UNPAGED. */
 bool shelf_roots_are_pruned(const struct shelf *s);
-/* Visits all roots, oldest first, or only the last SHELF_ROOTS_TAIL if the chain is pruned. */
+/* Visits the newest roots that fit into SHELF_ROOTS_TAIL_BYTES, oldest first. Of a pruned chain these are at most
+ * SHELF_ROOTS_TAIL. */
 void shelf_roots_each_of_tail(const struct shelf *s, void (*visit)(void *arg, struct document *d), void *arg);
 /* Returns the root that must verify a root of this version, or NULL if the shelf has no root. */
 const struct document *shelf_root_before(const struct shelf *s, uint64_t version);

@@ -143,6 +143,23 @@ static int count_new_secret(struct store_txn *t, const struct reservation *r, st
     return store_put(t, STORE_RESERVATIONS, row_key('n', r->key, NULL, key), BYTES_OF(value), false, err);
 }
 
+static bool on_count(void *most, struct bytes key, struct bytes value)
+{
+    uint64_t count = 0;
+    if (key.len == 0 || key.p[0] != 'n')
+        return false;
+    if (cursor_u64be(&(struct cursor){value}, &count) == 0)
+        raise_to(most, count);
+    return true;
+}
+
+uint64_t reservation_most_secrets(struct store_txn *t)
+{
+    uint64_t most = 0;
+    (void)!store_scan(t, STORE_RESERVATIONS, bytes_str("n"), on_count, &most);
+    return most;
+}
+
 int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t *ret_highest, struct err *err)
 {
     bool is_secret = r->kind == RESERVATION_SECRET;

@@ -40,5 +40,7 @@ MUST_CHECK int reservation_prepare(const struct shelf *s, const struct caller *w
  * number is not above it). Other errors: ERR_FULL (too many secrets, or beyond the window), ERR_STORAGE. */
 MUST_CHECK int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t *ret_highest,
                                  struct err *err);
+/* Returns the highest number of secrets for which one owner has ever reserved a version. */
+uint64_t reservation_most_secrets(struct store_txn *t);
 
 #endif

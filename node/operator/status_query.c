@@ -1,6 +1,7 @@
 /* status_query: tries a write on the store's thread, and then builds the Status message. */
 #include "node/operator/status_query.h"
 #include "node/base/state_file.h"
+#include "node/coordination/reservation.h"
 #include "node/operator/health.h"
 #include "node/replication/mesh.h"
 #include "node/replication/scrub.h"
@@ -15,6 +16,7 @@ struct query {
     struct err disk; /* code 0: the store accepts writes */
     struct msg_document_version versions[VERSIONS_MAX];
     size_t version_count;
+    uint64_t most_secrets;
     caller_reply reply;
     void *arg;
 };
@@ -48,6 +50,7 @@ static void finish(struct query *q)
 #undef NODE_COUNTER
             {bytes_str("unverified"), scrub_left(mesh)},
         {bytes_str("closed_secrets"), n->closed_count},
+        {bytes_str("owner_names_percent"), 100 * q->most_secrets / RESERVATION_SECRETS_MAX},
         {bytes_str("backup_time_ms"), state_file_number(n->config, DATA_EXPORT_BACKUP_FILE)},
     };
     uint8_t root[HASH_LEN] = {0};
@@ -80,8 +83,10 @@ static void try_write(struct worker_job *job)
 {
     struct query *q = (struct query *)job;
     struct store_txn *t = NULL;
-    if (store_begin(q->visits->node->store, true, &t, &q->disk) == 0)
+    if (store_begin(q->visits->node->store, true, &t, &q->disk) == 0) {
+        q->most_secrets = reservation_most_secrets(t);
         (void)!store_put(t, STORE_META, bytes_str("room"), bytes_str("?"), false, &q->disk);
+    }
     store_abort(t);
 }
 

@@ -72,12 +72,15 @@ int feed_items_read(const struct msg_feed *feed, const struct shelf *shelf, stru
         feed_items_done(&items);
         return rc;
     }
-    size_t newer_count = 0;
-    for (size_t i = 0; i < items.current_count; i++)
-        newer_count +=
-            items.at[i].row.type == DOCUMENT_ROOT && (root == NULL || items.at[i].row.version > root->version);
+    size_t root_count = 0, newer_count = 0;
+    for (size_t i = 0; i < items.current_count; i++) {
+        if (items.at[i].row.type != DOCUMENT_ROOT)
+            continue;
+        root_count++;
+        newer_count += root == NULL || items.at[i].row.version > root->version;
+    }
     items.has_newer_root = newer_count > 0;
-    items.lacks_root_pages = newer_count >= SHELF_ROOTS_TAIL;
+    items.lacks_root_pages = newer_count == root_count && root_count >= SHELF_ROOTS_RECENT;
     *ret = items;
     return 0;
 }

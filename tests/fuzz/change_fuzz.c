@@ -51,6 +51,7 @@ static void try_change(struct bytes data)
 {
     struct change *c = NULL;
     struct bytes records;
+    (void)change_is_superseded(data, 1000);
     if (change_parse(data, "fuzz", &c, &records, NULL) != 0)
         return;
     if (c->text.len + records.len != data.len || !bytes_equal(c->text, BYTES(data.p, c->text.len)))

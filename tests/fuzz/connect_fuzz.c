@@ -1,6 +1,8 @@
-/* connect_fuzz: reads any input as a proxy's response to CONNECT, as a proxy's URL, and as no_proxy. */
+/* connect_fuzz: reads any input as a proxy's response to CONNECT, as a proxy's URL, as no_proxy, and as a page of
+ * roots or its name. */
 #include "common/dial/connect_reply.h"
 #include "common/dial/http_proxy.h"
+#include "common/dial/root_pages.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,10 +35,27 @@ static void read_settings(char *text)
         abort();
 }
 
+/* A server that repeats one page must not keep the client asking. */
+static void read_root_page(struct bytes input)
+{
+    struct msg_note notes[SHELF_ROOTS_TAIL];
+    const struct msg_documents page = {.notes = {notes, SHELF_ROOTS_TAIL}};
+    struct root_pages pages = {.from = 0};
+    uint64_t from = 0;
+    (void)root_pages_parse_name(input, &from);
+    for (size_t i = 0; i < SHELF_ROOTS_TAIL; i++)
+        notes[i].text = input;
+    const bool continues = root_pages_add(&pages, &page);
+    if (continues && root_pages_add(&pages, &page))
+        abort();
+    root_pages_done(&pages);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = strndup(size > 0 ? (const char *)data : "", size);
     read_response(data, size);
+    read_root_page(BYTES(data, size));
     if (text != NULL)
         read_settings(text);
     free(text);

@@ -92,6 +92,13 @@ static void names_are_bounded(void **state)
     for (size_t i = 0; i <= COLLATERAL_SET_NAMES_MAX; i++)
         assert_int_equal(put(s, label(i, 1, 1, 2000), 1), i < COLLATERAL_SET_NAMES_MAX ? 1 : ERR_FULL);
     assert_int_equal(put(s, label(9, 2, 1, 2000), 1), 1);
+
+    /* An expired item gives up its name, but not to another expired one. */
+    assert_int_equal(put(s, label(9, 3, 1, NOW_MS - 1), 1), 1);
+    assert_int_equal(put(s, label(COLLATERAL_SET_NAMES_MAX, 1, 1, NOW_MS - 1), 1), ERR_FULL);
+    assert_int_equal(put(s, label(COLLATERAL_SET_NAMES_MAX, 1, 1, 2000), 1), 1);
+    assert_null(collateral_set_find(s, bytes_str("00009")));
+    assert_int_equal(put(s, label(COLLATERAL_SET_NAMES_MAX + 1, 1, 1, 2000), 1), ERR_FULL);
     collateral_set_unref(s);
 }
 

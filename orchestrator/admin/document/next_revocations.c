@@ -146,7 +146,8 @@ int next_revocations_init(struct next_revocations *r, const struct document *las
 static bool fits_in_text(const struct next_revocations *r)
 {
     return r->next->level < LEVEL_PARTS ||
-           (r->added.len == 0 && r->kept.len == 0 && count_listed(r->next) < NEXT_LISTED_MAX);
+           (r->added.len == 0 && r->kept.len == 0 && count_listed(r->next) < NEXT_LISTED_MAX &&
+            r->next->revocation_count < STATUS_ROUTINE_MAX);
 }
 
 int next_revocations_device(struct next_revocations *r, const char *id)

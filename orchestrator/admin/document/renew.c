@@ -303,6 +303,7 @@ struct revoking {
     const struct document *inventory;
     struct row_set ids; /* of its parts */
     struct next_revocations next;
+    struct buf hash_ids; /* name_text each: the revocations by hash that go into parts */
 };
 
 static bool is_enrolled(const struct revoking *r, const char *id)
@@ -315,7 +316,7 @@ static bool is_enrolled(const struct revoking *r, const char *id)
 static bool drops_device(void *arg, const char *id)
 {
     const struct revoking *r = arg;
-    return r->changes->lift_revocations || !is_enrolled(r, id);
+    return r->changes->lift_revocations || (!is_enrolled(r, id) && !revoked_is_hash_id(id));
 }
 
 /* No node opens an envelope that has expired. */
@@ -390,6 +391,33 @@ static int withdraw_older(void *arg, const struct indexed_envelope *e, struct er
     return withdraw(arg, &w);
 }
 
+static bool was_listed(const struct renew_changes *c, const struct document *last, const struct revocation *v)
+{
+    bool is_listed = last != NULL && revoked_is_listed(&last->status, v->kind, BYTES_OF(v->hash));
+    for (size_t i = 0; i < c->merged_count && !is_listed; i++)
+        is_listed = revoked_is_listed(&c->merged[i]->status, v->kind, BYTES_OF(v->hash));
+    return is_listed;
+}
+
+/* What a text has listed once can leave it only with the root threshold, as when it is compacted. */
+static void take_out_hashes(struct revoking *r, const struct document *last, struct status *s)
+{
+    size_t kept = 0;
+    if (s->level < LEVEL_REVOKED_ROWS || s->revocation_count <= STATUS_ROUTINE_MAX)
+        return;
+    for (size_t i = 0; i < s->revocation_count; i++) {
+        const struct revocation v = s->revocations[i];
+        name_text id = "";
+        if (v.kind < REVOKED_CHAIN || (!r->changes->compacts && was_listed(r->changes, last, &v))) {
+            s->revocations[kept++] = v;
+            continue;
+        }
+        revoked_hash_id(v.kind, v.hash, id);
+        buf_put(&r->hash_ids, BYTES_OF(id));
+    }
+    s->revocation_count = kept;
+}
+
 static int revoke_all(struct revoking *r, const struct document *last, struct document *d, struct err *err)
 {
     const struct renew_changes *c = r->changes;
@@ -400,7 +428,12 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
         TRY(check_compacting(r, err));
     if (c->compacts || c->revoke_device_count > 0 || rows.len > 0)
         TRY(devices_index(r->inventory, NULL, &r->ids, err));
+    take_out_hashes(r, last, &d->status);
+    if (!buf_ok(&r->hash_ids))
+        return err_set(err, ERR_NOMEM, "out of memory");
     TRY(next_revocations_init(&r->next, last, c->compacts || c->lift_revocations ? &drops : NULL, &d->status, err));
+    for (size_t at = 0; at < r->hash_ids.len; at += sizeof(name_text))
+        TRY(next_revocations_device(&r->next, (const char *)r->hash_ids.p + at));
     for (size_t i = 0; i < c->merged_count; i++)
         if (is_other(c->merged[i], last))
             TRY(merge_lists(r, c->merged[i], err));
@@ -422,7 +455,9 @@ static int add_revoked(const struct filling *f, const struct renew_changes *chan
 {
     struct revoking r = {.f = f, .changes = changes, .ids = {.column = DEVICE_ID}};
     r.inventory = shelf_find(f->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    buf_init(&r.hash_ids, (size_t)2 * STATUS_LISTED_MAX * sizeof(name_text));
     int rc = revoke_all(&r, last, d, err);
+    buf_done(&r.hash_ids);
     next_revocations_done(&r.next);
     row_set_done(&r.ids);
     return rc;
@@ -502,6 +537,42 @@ static int check_levels(const struct shelf *s, bool is_first, struct status *sta
     return 0;
 }
 
+/* A policy too many must not keep a revocation from being signed. Those that the last status names come first. */
+static void add_documents(struct filling *f, const struct document *last, const struct renew_changes *c)
+{
+    shelf_each(f->shelf, add_document, f);
+    if (last == NULL || !cannot_wait(c))
+        return;
+    size_t count = last->status.document_count, kept = 0;
+    for (size_t i = 0; i < f->status->document_count; i++) {
+        const struct status_entry e = f->status->documents[i];
+        if (find_entry(&last->status, &e) != NULL || count++ < SHELF_POLICIES_MAX + 3)
+            f->status->documents[kept++] = e;
+        else
+            (void)fprintf(stderr, "enfilade: held back: policy %s, because the network has too many\n", e.name);
+    }
+    f->status->document_count = kept;
+    f->full = false; /* keep_named adds what is missing of the last status */
+}
+
+/* The last halt is kept for the whole network. */
+static int check_room(const struct status *s, const struct status *last, bool has_too_many_policies, struct err *err)
+{
+    bool halts_network = false;
+    for (size_t i = 0; i < s->halt_count; i++)
+        halts_network = halts_network || s->halts[i].network;
+    if (has_too_many_policies)
+        return err_set(err, ERR_FULL, "too many policies; halt one and remove its document");
+    if (s->halt_count > last->halt_count && s->halt_count - halts_network >= HALTS_MAX)
+        return err_set(err, ERR_FULL, "the status has no room for more halts: revoke the node, or give --halt-network");
+    if (s->revocation_count > STATUS_LISTED_MAX)
+        return err_set(err, ERR_FULL, "the text of the status has no room for more than %d revocations: %s",
+                       STATUS_LISTED_MAX,
+                       s->level < LEVEL_REVOKED_ROWS ? "upgrade every node, and add --level 4"
+                                                     : "add --compact, or halt the node");
+    return 0;
+}
+
 int renew_status(const struct loader *l, const struct renew_changes *changes, uint64_t now_ms, uint64_t span_ms,
                  struct buf *ret_text, struct err *err)
 {
@@ -524,7 +595,7 @@ int renew_status(const struct loader *l, const struct renew_changes *changes, ui
     if (rc != 0) {
         err_set(err, rc, "out of memory");
     } else {
-        shelf_each(s, add_document, &f);
+        add_documents(&f, last, changes);
         rc = check_names(&f, last != NULL ? &last->status : &none, changes, err);
     }
     if (rc == 0) {
@@ -553,8 +624,9 @@ int renew_status(const struct loader *l, const struct renew_changes *changes, ui
     if (rc == 0)
         rc = add_revoked(&f, changes, last, &d, err);
     if (rc == 0)
-        rc = f.full ? err_set(err, ERR_FULL, "too many policies; halt one and remove its document")
-                    : document_write(&d, ret_text, err);
+        rc = check_room(&d.status, last != NULL ? &last->status : &none, f.full, err);
+    if (rc == 0)
+        rc = document_write(&d, ret_text, err);
     if (rc == 0)
         active_versions_save(l, &d);
     shelf_preload_parts(s, d.parts);

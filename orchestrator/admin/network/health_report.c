@@ -94,6 +94,11 @@ static uint64_t counter(const struct msg_status *s, const char *name)
     return 0;
 }
 
+uint64_t health_report_owner_names_percent(const struct msg_status *s)
+{
+    return counter(s, "owner_names_percent");
+}
+
 uint64_t health_report_closed_secrets(const struct msg_status *s)
 {
     return counter(s, "closed_secrets");

@@ -2,6 +2,9 @@
 #include "orchestrator/admin/network/survey_findings.h"
 #include "common/admission/holders.h"
 #include "common/base/clock.h"
+#include "common/documents/former_nodes.h"
+#include "common/documents/repair_record.h"
+#include "orchestrator/admin/document/capacity.h"
 #include "orchestrator/admin/network/exposure_report.h"
 #include "orchestrator/admin/network/health_report.h"
 #include "orchestrator/admin/network/survey_nodes.h"
@@ -269,6 +272,43 @@ static void find_change_faults(struct survey *s)
     }
 }
 
+/* ---- counts that only grow */
+
+static void add_warning(void *survey, const char *text)
+{
+    add(survey, SURVEY_WARNING, NULL, "%s", text);
+}
+
+/* A record stops counting when the roster drops the former node that signed it. */
+static bool has_worn_repairs(const struct survey *s, const struct document *envelope)
+{
+    const size_t count = envelope->envelope.repairs.count;
+    const size_t bytes = (envelope->note.len - envelope->text.len) / 4 * 3; /* they are in base64 */
+    return count > 0 && (capacity_is_low(count, REPAIR_RECORDS_MAX) || capacity_is_low(bytes, REPAIR_BYTES_MAX) ||
+                         capacity_is_low(s->roster->roster.former_count, FORMER_NODES_MAX));
+}
+
+static void find_low_capacity(struct survey *s)
+{
+    uint64_t names_percent = 0;
+    size_t worn = 0;
+    capacity_each_warning(s->remote->shelf, add_warning, s);
+    for (size_t i = 0; i < s->secret_count; i++)
+        worn += has_worn_repairs(s, s->secrets[i].envelope);
+    if (worn > 0)
+        add(s, SURVEY_WARNING, NULL,
+            "the repair records of %zu secrets are approaching a limit: their owners should run `enfilade reseal`",
+            worn);
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        if (n->status != NULL && health_report_owner_names_percent(&n->status->status) > names_percent)
+            names_percent = health_report_owner_names_percent(&n->status->status);
+    if (capacity_is_low(names_percent, 100))
+        add(s, SURVEY_WARNING, NULL,
+            "an owner has used %" PRIu64 " %% of the secret names that one key may ever use: reuse names, or give new "
+            "secrets a prefix with another owner key",
+            names_percent);
+}
+
 int survey_findings_take(struct survey *s, struct err *err)
 {
     s->findings = arena_alloc(&s->memory, SURVEY_FINDINGS_MAX, sizeof(*s->findings));
@@ -281,6 +321,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     for (size_t i = 0; i < s->node_count; i++)
         find_link_faults(s, &s->nodes[i]);
     find_change_faults(s);
+    find_low_capacity(s);
     find_waiting_repairs(s);
     find_exposures(s);
     return 0;

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/plan/plan.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/document/capacity.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/plan/plan_inside.h"
 #include "orchestrator/cli/cli.h"
@@ -177,6 +178,28 @@ static int save_first_policies(const struct planning *p, struct err *err)
     return 0;
 }
 
+static void print_warning(void *arg, const char *text)
+{
+    (void)arg;
+    (void)fprintf(stderr, "enfilade: warning: %s\n", text);
+}
+
+/* The change is NULL if there is nothing to do. */
+static int check_capacity(const struct shelf *live, const struct change *c, struct err *err)
+{
+    size_t new_policy_count = 0;
+    capacity_each_warning(live, print_warning, NULL);
+    for (size_t i = 0; c != NULL && i < c->document_count; i++) {
+        const struct change_document *d = &c->documents[i];
+        if (d->next->type == DOCUMENT_ROOT)
+            capacity_warn_of_root(d->next, print_warning, NULL);
+        if (d->next->type == DOCUMENT_ROSTER)
+            TRY(capacity_check_roster(live, d->next, err));
+        new_policy_count += d->next->type == DOCUMENT_POLICY && d->before == NULL;
+    }
+    return capacity_check_policies(live, new_policy_count, err);
+}
+
 static int make(struct planning *p, struct change_draft *d, struct change **ret, struct err *err)
 {
     if (p->status == NULL || plan_current(p, DOCUMENT_ROSTER) == NULL || plan_current(p, DOCUMENT_INVENTORY) == NULL)
@@ -187,6 +210,7 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
     TRY(plan_roster_attestations(p, d, err));
     if (d->step_count > 0)
         TRY(change_draft_finish(d, p->now_ms, ret, err));
+    TRY(check_capacity(p->live->shelf, *ret, err));
     return save_first_policies(p, err);
 }
 
