@@ -6,6 +6,7 @@
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/precheck.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/base/words.h"
 #include <string.h>
 #include <strings.h>
@@ -53,7 +54,7 @@ int change_signing_check_conflicts(const struct change_session *s, const struct 
 }
 
 /* Nodes would refuse such a document in the middle of the change, or it would stop the network at once. */
-static int check_documents(const struct change *c, struct err *err)
+static int check_documents(const struct change *c, struct remote *r, struct err *err)
 {
     const uint64_t now = clock_system_now_ms();
     for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++) {
@@ -65,6 +66,9 @@ static int check_documents(const struct change *c, struct err *err)
                            "the next %s is not valid now; check this host's clock, or have the change planned again",
                            type);
         TRY(precheck_document(d->next, type, err));
+        for (const struct change_document *earlier = c->documents; earlier <= d; earlier++)
+            if (d->next->type == DOCUMENT_ROSTER && earlier->next->type == DOCUMENT_ROSTER)
+                TRY(remote_rosters_check_log_keys(earlier == d ? r : NULL, earlier->before, d->next, err));
     }
     return 0;
 }
@@ -158,7 +162,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
         return 0;
     }
     TRY(change_signing_check_conflicts(s, signer->key, err));
-    TRY(check_documents(p->change, err));
+    TRY(check_documents(p->change, s->loader.remote, err));
     TRY(confirm(s, o, is_named, signer->key, err));
     TRY(each_device(&enrolling, key->public, prove_device));
     TRY(each_device(&enrolling, key->public, certify_device));

@@ -17,6 +17,7 @@
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/policy_location.h"
 #include "orchestrator/admin/precheck.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
 #include <string.h>
@@ -409,6 +410,9 @@ static int sign_and_publish(struct signing *g, struct loader *l, struct err *err
         TRY(connected_signing_name(l->shelf, g->document, key->signer.public, &name, err));
     if (l->remote != NULL)
         TRY(connected_signing_check(l->shelf, g->document, text_of(buf_view(&g->file)).len != g->file.len, err));
+    const struct document *roster = shelf_find(l->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    if (g->document->type == DOCUMENT_ROSTER && roster != NULL)
+        TRY(remote_rosters_check_log_keys(l->remote, roster, g->document, err));
     TRY(sign_by(g, &key->signer, name, err));
     if (l->remote == NULL || g->no_publish)
         return 0;

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/node/roster_change.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/former_nodes.h"
+#include "common/documents/roster_successors.h"
 #include "common/documents/succession.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/admin.h"
@@ -10,7 +11,9 @@
 #include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/network_precheck.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/base/words.h"
+#include "proto/level.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -232,6 +235,23 @@ static int issue_roster(struct roster_change *a, const struct document *next, co
     return rc;
 }
 
+static int name_successor(const struct roster_change *a, const struct roster *last, const struct roster_node *added,
+                          struct document *next, struct err *err)
+{
+    struct successor_pair named, *pairs = &named;
+    size_t count = 0;
+    if (shelf_level(a->shelf) < LEVEL_SUCCESSORS)
+        return 0;
+    if (added != NULL && a->command->replace != NULL) {
+        words_copy(named.replaced, sizeof(named.replaced), a->command->replace);
+        words_copy(named.successor, sizeof(named.successor), added->name);
+        count = 1;
+    } else {
+        TRY(roster_successors_pair(last, &next->roster, &next->memory, &pairs, &count, err));
+    }
+    return roster_successors_inherit(last, pairs, count, &next->roster, &next->memory, err);
+}
+
 /* The caller frees ret->memory, also after a failure. */
 static int draft_roster(const struct roster_change *a, const struct roster_node *added, const char *removed,
                         struct document *ret, struct err *err)
@@ -252,6 +272,8 @@ static int draft_roster(const struct roster_change *a, const struct roster_node 
         return err_set(err, ERR_NOMEM, "out of memory");
     list_nodes(&last->roster, added, removed, &ret->roster);
     TRY(former_nodes_inherit(&last->roster, &ret->roster, &ret->memory, err));
+    TRY(name_successor(a, &last->roster, added, ret, err));
+    TRY(remote_rosters_check_log_keys(a->configured.remote, last, ret, err));
     TRY(network_precheck(ret, now_ms(), err));
     return succession_roster_for(last, ret, audit_levels_have(audit_levels_in_force(a->shelf), AUDIT_MAJORITY), err);
 }

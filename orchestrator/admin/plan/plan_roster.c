@@ -5,6 +5,7 @@
  * shares may be repaired, the new nodes get a step before that of the removal, so that the shares can move. */
 #include "common/documents/audit_levels.h"
 #include "common/documents/roster_attestation.h"
+#include "common/documents/roster_successors.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
@@ -12,6 +13,7 @@
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/node/roster_entry.h"
 #include "orchestrator/admin/plan/plan_inside.h"
+#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +23,9 @@ struct building {
     struct join_request *requests; /* for each node of the file; empty if its entry stays */
     struct document next, trial;   /* the roster of the open step, and the same with one more edit */
     struct guard_nodes nodes;
-    size_t edit_count; /* in `next` */
+    size_t edit_count;            /* in `next` */
+    struct successor_pair *pairs; /* of the whole change; none below LEVEL_SUCCESSORS */
+    size_t pair_count;
 };
 
 /* ---- what the file wants */
@@ -137,10 +141,29 @@ static int end_step(struct building *b, struct err *err)
     if (p->roster_count == CHANGE_STEPS_MAX)
         return err_set(err, ERR_CONFIG, "this needs more than %u rosters in turn; change fewer nodes at once",
                        CHANGE_STEPS_MAX);
-    TRY(plan_next_version(p, plan_final_roster(p), b->next, &p->rosters[p->roster_count], err));
+    const struct document *last = plan_final_roster(p);
+    TRY(roster_successors_inherit(&last->roster, b->pairs, b->pair_count, &b->next.roster, &p->memory, err));
+    TRY(plan_next_version(p, last, b->next, &p->rosters[p->roster_count], err));
     p->roster_count++;
     b->edit_count = 0;
     return 0;
+}
+
+static int pair_nodes(struct building *b, struct err *err)
+{
+    struct planning *p = b->plan;
+    struct roster wanted = {.count = p->file->nodes_count};
+    if (shelf_level(p->live->shelf) < LEVEL_SUCCESSORS)
+        return 0;
+    wanted.nodes = arena_alloc(&p->memory, wanted.count, sizeof(*wanted.nodes));
+    if (wanted.nodes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < wanted.count; i++) {
+        const struct roster_node *fetched = b->requests[i].node;
+        wanted.nodes[i] = fetched != NULL ? *fetched : *roster_entry_current(p->live->shelf, p->file->nodes[i].name);
+    }
+    return roster_successors_pair(&plan_current(p, DOCUMENT_ROSTER)->roster, &wanted, &p->memory, &b->pairs,
+                                  &b->pair_count, err);
 }
 
 static int add_edit(struct building *b, const char *name, const struct roster_node *entry, struct err *err)
@@ -188,6 +211,7 @@ static int build(struct building *b, struct err *err)
         TRY(fetch_entry(p, &f->nodes[i], &b->requests[i], err));
         has_edits |= b->requests[i].node != NULL;
     }
+    TRY(pair_nodes(b, err));
     const struct guard_question now = {.documents = p->live, .before.roster = current, .is_untrusted = true};
     if (has_edits)
         TRY(guard_nodes_ask(&now, &b->nodes, err));

@@ -3,6 +3,7 @@
  * Nodes that joined after its removal have no copy, and the others delete theirs after the retention period. So the
  * mirrors that lack the longest copy must be too few to be that quorum. */
 #include "orchestrator/admin/plan/returning_node.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -65,6 +66,9 @@ int returning_node_check(const struct change *c, struct remote *r, bool accepts_
 {
     const struct document *before = change_find(c, 0, DOCUMENT_ROSTER, "");
     const struct document *after = change_find(c, c->step_count, DOCUMENT_ROSTER, "");
+    struct err why = {.code = 0};
+    if (after != before && remote_rosters_check_log_keys(r, before, after, &why) != 0)
+        return err_set(err, ERR_CONFIG, "%s", why.text);
     for (size_t i = 0; !accepts_risk && c->step_count > 0 && i < c->steps->edit_count; i++) {
         const struct change_edit *e = &c->steps->edits[i];
         if (e->kind == CHANGE_LIFT_REVOCATION && roster_find(before, bytes_str(e->name)) == NULL)
@@ -72,10 +76,7 @@ int returning_node_check(const struct change *c, struct remote *r, bool accepts_
     }
     for (size_t i = 0; i < after->roster.count; i++) {
         const struct roster_node *n = &after->roster.nodes[i];
-        const struct former_node *former = find_former(before, n->name);
-        if (former != NULL && memcmp(former->log_key, n->log.public, sizeof(former->log_key)) != 0)
-            return err_set(err, ERR_CONFIG, "%s had other keys: restore its backup, or join under a new name", n->name);
-        if (former != NULL && !accepts_risk)
+        if (find_former(before, n->name) != NULL && !accepts_risk)
             TRY(check_log(r, after, n->name, err));
     }
     return 0;
