@@ -64,9 +64,6 @@ static int build(struct merging *m, struct remote_state *ret, struct err *err)
     int rc = remote_state_build(&m->candidates, &rules, ret, err);
     if (rc != 0)
         return err_wrap(err, rc, "the backups in %s are incomplete", q->backups);
-    if (ret->status_count == 0 || shelf_find(ret->shelf, DOCUMENT_INVENTORY, BYTES_NONE) == NULL)
-        return err_set(err, ERR_DOCUMENTS, "the backups in %s lack a status or an inventory: add a holder's cache",
-                       q->backups);
     return remote_cache_write(q->out, ret, err);
 }
 
@@ -78,7 +75,7 @@ int restore_merge(const struct restore_merge *request, struct restore_merged *re
     ret->candidates = m.candidates;
     TRY(rc);
     /* Anybody who can write a backup can put a later time into it. Backups of release 0.3 have none. */
-    const uint64_t status_ms = ret->state.statuses[0]->issued_ms;
+    const uint64_t status_ms = ret->state.status_count > 0 ? ret->state.statuses[0]->issued_ms : 0;
     ret->since_ms = m.since_ms > 0 && m.since_ms < status_ms ? m.since_ms : status_ms;
     return 0;
 }

@@ -23,7 +23,7 @@ struct restore_merged {
 };
 
 /* Only documents that follow from the pinned root count, and other files are ignored. Call restore_merge_done also
- * after a failure. ERR_DOCUMENTS if the root, roster, inventory or status is missing. */
+ * after a failure. ERR_DOCUMENTS if the root or the roster is missing. */
 MUST_CHECK int restore_merge(const struct restore_merge *request, struct restore_merged *ret, struct err *err);
 void restore_merge_done(struct restore_merged *m);
 

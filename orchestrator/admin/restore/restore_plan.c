@@ -241,6 +241,9 @@ static int plan(struct planning *p, const struct client_config *config, const ch
                        "%s is not connected to the nodes: plan on a holder's machine or a restored host",
                        p->options->config);
     TRY(restore_merge(&merge, &p->merged, err));
+    if (p->merged.state.status_count == 0 || shelf_find(p->merged.state.shelf, DOCUMENT_INVENTORY, BYTES_NONE) == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the backups in %s lack a status or an inventory: add a holder's cache",
+                       p->options->backups);
     TRY(loader_open(&source, &p->documents, err));
     change_draft_init(&p->draft, p->documents.shelf);
     p->draft.restore_since_ms = p->merged.since_ms;

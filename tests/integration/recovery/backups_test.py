@@ -150,13 +150,13 @@ class Backups(Case):
         for node in NODES:
             shutil.rmtree(w.dir / f"keys-{node}")
             w.node(node, "backup", w.dir / f"keys-{node}")
-        shutil.rmtree(w.home("c1") / "policies")
-        w.on("c1", "plan", "--export", "exported.yaml")
-        policy = w.home("c1") / "policies/frank.yaml"
-        first = policy.read_text()
 
         def change_policy(line):
-            policy.write_text(first + line)
+            shutil.rmtree(w.home("c1") / "policies")
+            (w.home("c1") / "exported.yaml").unlink(missing_ok=True)
+            w.on("c1", "plan", "--export", "exported.yaml")
+            with open(w.home("c1") / "policies/frank.yaml", "a", encoding="utf-8") as policy:
+                policy.write(line)
             planned = json.loads(w.on("c1", "plan", "exported.yaml", "--json").out)["id"]
             w.sign("grace", "frank", change=planned)
 
