@@ -11,6 +11,8 @@
 #define PAYLOAD_CANDIDATES_MAX 32u
 #define PAYLOAD_TRANSFER_LEN ((size_t)512u * 1024u) /* bytes in one PayloadPut or Payload */
 
+#define PAYLOAD_LISTED_LEN 12u /* bytes of an envelope's hash that stand for it in Payloads */
+
 struct payload_holders {
     /* Unrevoked nodes, borrowed from the roster. The holders come first. The others follow in the order in which they
      * replace a holder that is down or removed, so they may have a copy too. */

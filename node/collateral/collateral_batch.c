@@ -6,9 +6,11 @@
 #include "common/collateral/collateral_builds.h"
 #include "common/collateral/collateral_issuers.h"
 #include "common/evidence/evidence.h"
+#include "node/collateral/collateral_quota.h"
 #include "node/collateral/collateral_store.h"
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct batch_item {
     struct collateral_item *item; /* its label is blank until it has been verified */
@@ -24,6 +26,8 @@ struct collateral_batch {
     size_t count;
     struct collateral_set *stock; /* the next collateral set */
     struct err err;               /* of the whole batch */
+    bool has_quota;
+    struct collateral_quota quota;
     collateral_batch_done done;
     void *arg;
     struct collateral_batch *next;
@@ -62,7 +66,10 @@ static void save_run(struct worker_job *job)
 {
     struct collateral_batch *d = (struct collateral_batch *)job;
     const struct node *n = d->queue->node;
-    d->err.code = collateral_store_write(n->store, n->stock, d->stock, &d->err);
+    if (d->has_quota)
+        d->err.code = collateral_quota_save(n->store, &d->quota, &d->err);
+    if (d->err.code == 0)
+        d->err.code = collateral_store_write(n->store, n->stock, d->stock, &d->err);
 }
 
 static void save_done(struct worker_job *job, bool cancelled)
@@ -95,17 +102,29 @@ static void verify_run(struct worker_job *job)
             p->err.code = verify_item(p->item, d->queue->node->config->network, d->now_ms, &p->err);
 }
 
+static int add_item(struct collateral_batch *d, struct batch_item *p)
+{
+    const struct shelf *shelf = d->queue->node->shelf;
+    struct collateral_quota quota = d->quota;
+    TRY(collateral_issuers_check(shelf, p->item->label.name, &p->err));
+    if (d->has_quota)
+        TRY(collateral_quota_take(&quota, d->stock, p->item, &p->err));
+    TRY(collateral_builds_put(shelf, d->stock, p->item, d->now_ms, &p->is_new, &p->err));
+    d->quota = quota;
+    return 0;
+}
+
 static void verify_done(struct worker_job *job, bool cancelled)
 {
     struct collateral_batch *d = (struct collateral_batch *)job;
     const struct node *n = d->queue->node;
     bool any = false;
     int rc = cancelled ? ERR_CLOSED : collateral_set_copy(n->stock, &d->stock);
+    if (rc == 0 && d->has_quota)
+        rc = collateral_quota_load(n->store, &d->quota, &d->err);
     for (struct batch_item *p = d->entries; rc == 0 && p < d->entries + d->count; p++) {
         if (p->err.code == 0)
-            p->err.code = collateral_issuers_check(n->shelf, p->item->label.name, &p->err);
-        if (p->err.code == 0)
-            p->err.code = collateral_builds_put(n->shelf, d->stock, p->item, d->now_ms, &p->is_new, &p->err);
+            p->err.code = add_item(d, p);
         any = any || p->is_new;
     }
     d->job = (struct worker_job){.run = save_run, .done = save_done};
@@ -124,7 +143,7 @@ static int begin(struct collateral_batch *d)
 }
 
 int collateral_batch_start(struct collateral_batch_queue *queue, const struct msg_collateral *batch,
-                           collateral_batch_done done, void *arg)
+                           const uint8_t *owner, collateral_batch_done done, void *arg)
 {
     static const struct collateral_label blank = {.name = "an item"};
     struct collateral_batch **last = &queue->first;
@@ -136,6 +155,9 @@ int collateral_batch_start(struct collateral_batch_queue *queue, const struct ms
     if (d == NULL)
         return ERR_NOMEM;
     *d = (struct collateral_batch){.queue = queue, .count = batch->items.count, .done = done, .arg = arg};
+    d->has_quota = owner != NULL;
+    if (d->has_quota)
+        memcpy(d->quota.owner, owner, sizeof(d->quota.owner));
     for (size_t i = 0; i < d->count; i++) {
         struct batch_item *p = &d->entries[i];
         p->err.code = collateral_item_new(&blank, &batch->items.at[i], &p->item, &p->err);

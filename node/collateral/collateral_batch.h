@@ -15,8 +15,9 @@ struct collateral_batch_queue {
 
 /* Receives one outcome for each item, in order, valid during the call. The new items are on disk and in use. */
 typedef void (*collateral_batch_done)(void *arg, const struct msg_collateral_taken *taken);
-/* The items are copied. done runs once, on the loop, and never from inside this call. ERR_BUSY, ERR_NOMEM. */
+/* The items are copied. They count against the quota of `owner`, unless that is NULL. done runs once, on the loop, and
+ * never from inside this call. ERR_BUSY, ERR_NOMEM. */
 MUST_CHECK int collateral_batch_start(struct collateral_batch_queue *queue, const struct msg_collateral *batch,
-                                      collateral_batch_done done, void *arg);
+                                      const uint8_t *owner, collateral_batch_done done, void *arg);
 
 #endif

@@ -136,7 +136,7 @@ static void on_items(struct collateral_poll *r, struct message *m)
     if (m->collateral.items.count < r->call.asked)
         (void)err_set(&r->call.why, ERR_NOT_FOUND, "it sent fewer items than it had listed");
     r->state = STORING;
-    int rc = collateral_batch_start(r->to, &m->collateral, on_stored, r);
+    int rc = collateral_batch_start(r->to, &m->collateral, NULL, on_stored, r);
     message_free(m);
     if (rc == 0)
         return;

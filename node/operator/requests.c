@@ -276,7 +276,7 @@ static void on_imported(void *arg, const struct msg_collateral_taken *taken)
 }
 
 /* A node never forgets an item's name, and anybody can make items under a root of their own (snp_keys.c). So a signer
- * may send only the kinds of items whose number is limited for each signer. */
+ * may send only the kinds of items whose number is limited for each signer, and an owner has a quota. */
 static bool may_import(const struct call *c)
 {
     const struct msg_collateral *m = &c->m->collateral;
@@ -296,7 +296,8 @@ static int on_import(const struct call *c)
     if (kept == NULL)
         return ERR_NOMEM;
     *kept = *c;
-    int rc = collateral_batch_start(c->context->collateral_batches, &c->m->collateral, on_imported, kept);
+    const uint8_t *owner = (c->who->rights & (LOGIN_ROLE | CALLER_LOCAL)) == 0 ? c->who->key : NULL;
+    int rc = collateral_batch_start(c->context->collateral_batches, &c->m->collateral, owner, on_imported, kept);
     if (rc != 0)
         free(kept);
     return rc;
@@ -329,6 +330,7 @@ static const struct row {
     {MESSAGE_ITEM_DELETE, CALLER_INTRODUCED, NULL, coordination_handle},
     {MESSAGE_PAYLOAD_PUT, LOGIN_OWNER, NULL, payloads_put},
     {MESSAGE_PAYLOAD_GET, LOGIN_READ | CALLER_WORKLOAD | CALLER_MEMBER, NULL, payloads_get},
+    {MESSAGE_PAYLOADS_GET, LOGIN_READ, NULL, payloads_list},
     {MESSAGE_REPAIR_ASK, LOGIN_READ, on_repair, NULL}, /* every step but CHECK needs the right to publish */
     {MESSAGE_STATUS_GET, LOGIN_READ, on_status, NULL},
     {MESSAGE_HEALTH_GET, LOGIN_READ, on_health, NULL},

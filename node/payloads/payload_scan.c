@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REFERENCES_MAX 262144u
 #define PORTION 1024u /* rows of the feed in one step */
 #define PERIOD_MS 60000u
 #define RETRY_MS 2000u /* doubles after each attempt */
@@ -21,12 +20,38 @@ struct reading {
     size_t row_count;
 };
 
+/* Orders by owner, and then the highest generations first. */
+static int compare_owners(const void *a, const void *b)
+{
+    const struct payload_reference *x = a, *y = b;
+    int order = memcmp(x->id.owner, y->id.owner, ED25519_PUBLIC_LEN);
+    return order != 0 ? order : (x->generation < y->generation) - (x->generation > y->generation);
+}
+
+/* Forgets what owners have beyond their share, so that the payloads of the others are still copied. */
+static void make_room(struct payload_scan *s)
+{
+    size_t kept = 0, own_count = 0;
+    qsort(s->references, s->count, sizeof(*s->references), compare_owners);
+    for (size_t i = 0; i < s->count; i++) {
+        const struct payload_reference *r = &s->references[i];
+        if (kept > 0 && memcmp(r->id.owner, s->references[kept - 1].id.owner, ED25519_PUBLIC_LEN) != 0)
+            own_count = 0;
+        if (own_count++ < PAYLOAD_SCAN_OWNER_REFERENCES_MAX)
+            s->references[kept++] = *r;
+    }
+    s->has_overflowed = true;
+    s->is_full = kept == s->count;
+    s->count = kept;
+}
+
 static int add_reference(struct payload_scan *s, const struct feed_row *row, const struct envelope *e)
 {
-    if (s->count == REFERENCES_MAX) {
-        s->has_overflowed = true;
+    if (s->count == PAYLOAD_SCAN_REFERENCES_MAX && !s->is_full)
+        make_room(s);
+    if (s->count == PAYLOAD_SCAN_REFERENCES_MAX)
         return 0;
-    }
+    s->is_full = false;
     if (s->count == s->size) {
         size_t size = s->size > 0 ? 2 * s->size : 16;
         struct payload_reference *grown = realloc(s->references, size * sizeof(*grown));
@@ -119,13 +144,22 @@ static bool is_holder(const struct payload_scan *s, const struct payload_id *id)
     return false;
 }
 
+/* An owner can name payloads that no node has, and the attempts to copy those must not hold up the others. */
+static bool has_room_for_missing(const struct payload_scan *s, const struct payload_id *id)
+{
+    size_t own_count = 0;
+    for (size_t i = 0; i < s->missing_count; i++)
+        own_count += memcmp(s->missing[i].id.owner, id->owner, ED25519_PUBLIC_LEN) == 0;
+    return s->missing_count < PAYLOAD_SCAN_MISSING_MAX && own_count < PAYLOAD_SCAN_OWNER_MISSING_MAX;
+}
+
 static void check_present(struct payload_scan *s, struct payload_reference *r, uint64_t now_ms)
 {
     if (payload_files_has(s->files, &r->id) || !is_holder(s, &r->id)) {
         r->attempt_count = 0;
         return;
     }
-    if (r->retry_ms <= now_ms && s->missing_count < PAYLOAD_SCAN_MISSING_MAX) {
+    if (r->retry_ms <= now_ms && has_room_for_missing(s, &r->id)) {
         unsigned doublings = r->attempt_count < RETRY_DOUBLINGS_MAX ? r->attempt_count : RETRY_DOUBLINGS_MAX;
         r->retry_ms = now_ms + ((uint64_t)RETRY_MS << doublings);
         r->attempt_count++;
@@ -185,6 +219,14 @@ void payload_scan_step(struct payload_scan *s)
     store_abort(t);
     if (compares)
         compare(s, now_ms);
+}
+
+void payload_scan_list(const struct payload_scan *s, struct buf *held, struct buf *lacking)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        const struct payload_reference *r = &s->references[i];
+        buf_put(payload_files_has(s->files, &r->id) ? held : lacking, BYTES(r->envelope_hash, PAYLOAD_LISTED_LEN));
+    }
 }
 
 void payload_scan_done(struct payload_scan *s)

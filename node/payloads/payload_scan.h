@@ -8,7 +8,10 @@
 #include "node/documents/feed_store.h"
 #include "node/payloads/payload_files.h"
 
+#define PAYLOAD_SCAN_REFERENCES_MAX 262144u
+#define PAYLOAD_SCAN_OWNER_REFERENCES_MAX 32768u /* that an owner keeps once that limit is reached */
 #define PAYLOAD_SCAN_MISSING_MAX 64u
+#define PAYLOAD_SCAN_OWNER_MISSING_MAX 16u
 
 struct payload_reference {
     struct payload_id id;
@@ -35,6 +38,7 @@ struct payload_scan { /* zero it at the start */
     struct feed_position position;
     struct payload_reference *references;
     size_t count, size;
+    bool is_full;                                         /* and no owner has more than its share */
     uint8_t roster_hash[HASH_LEN], status_hash[HASH_LEN]; /* at the last comparison */
     uint64_t due_ms;                                      /* of the next comparison */
 };
@@ -42,6 +46,9 @@ struct payload_scan { /* zero it at the start */
 /* Reads a portion of the feed. At its end, if anything has changed or a minute has passed, it deletes the payloads that
  * are withdrawn or were never referenced, and lists those that are missing. */
 void payload_scan_step(struct payload_scan *s);
+/* Appends PAYLOAD_LISTED_LEN bytes of each known envelope's hash to `held` if its payload is stored, and otherwise to
+ * `lacking`. */
+void payload_scan_list(const struct payload_scan *s, struct buf *held, struct buf *lacking);
 void payload_scan_done(struct payload_scan *s);
 
 #endif

@@ -7,7 +7,6 @@
 #include "common/base/log.h"
 #include "common/dial/payload_fetch.h"
 #include "common/documents/payload_holders.h"
-#include "node/payloads/payload_scan.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -187,6 +186,11 @@ int payload_upkeep_new(const struct node *n, uv_loop_t *loop, struct worker_pool
     buf_init(&u->chunk, PAYLOAD_TRANSFER_LEN);
     *ret = u;
     return 0;
+}
+
+const struct payload_scan *payload_upkeep_scan(const struct payload_upkeep *u)
+{
+    return &u->scan;
 }
 
 void payload_upkeep_stop(struct payload_upkeep *u)

@@ -118,6 +118,54 @@ int payloads_get(struct node *n, const struct caller *who, const struct message 
     return submit(&t, e->owner, e->payload_hash);
 }
 
+/* ---- listing */
+
+struct listing {
+    struct worker_job job;
+    const struct payload_scan *scan;
+    struct buf held, lacking;
+    caller_reply reply;
+    void *arg;
+};
+
+static void run_list(struct worker_job *job)
+{
+    struct listing *l = (struct listing *)job;
+    payload_scan_list(l->scan, &l->held, &l->lacking);
+}
+
+static void on_listed(struct worker_job *job, bool cancelled)
+{
+    struct listing *l = (struct listing *)job;
+    const struct message answer = {.type = MESSAGE_PAYLOADS, .payloads = {buf_view(&l->held), buf_view(&l->lacking)}};
+    if (cancelled || !buf_ok(&l->held) || !buf_ok(&l->lacking))
+        l->reply(l->arg, NULL, &(struct err){.code = cancelled ? ERR_UNAVAILABLE : ERR_NOMEM});
+    else
+        l->reply(l->arg, &answer, NULL);
+    buf_done(&l->held);
+    buf_done(&l->lacking);
+    free(l);
+}
+
+int payloads_list(struct node *n, const struct caller *who, const struct message *m, caller_reply reply, void *arg)
+{
+    struct listing *l = malloc(sizeof(*l));
+    (void)who;
+    (void)m;
+    if (l == NULL)
+        return ERR_NOMEM;
+    *l = (struct listing){.job = {.run = run_list, .done = on_listed},
+                          .scan = payload_upkeep_scan(n->payloads->upkeep),
+                          .reply = reply,
+                          .arg = arg};
+    buf_init(&l->held, (size_t)PAYLOAD_SCAN_REFERENCES_MAX * PAYLOAD_LISTED_LEN);
+    buf_init(&l->lacking, (size_t)PAYLOAD_SCAN_REFERENCES_MAX * PAYLOAD_LISTED_LEN);
+    if (worker_submit(n->payloads->thread, &l->job) == 0)
+        return 0;
+    free(l);
+    return ERR_BUSY;
+}
+
 /* ---- start and stop */
 
 static void on_thread_stopped(void *arg)

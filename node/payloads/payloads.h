@@ -19,5 +19,8 @@ MUST_CHECK int payloads_put(struct node *n, const struct caller *who, const stru
  * read. */
 MUST_CHECK int payloads_get(struct node *n, const struct caller *who, const struct message *m, caller_reply reply,
                             void *arg);
+/* The caller_handler for PayloadsGet. Envelopes that the node has stored within the last seconds may be missing. */
+MUST_CHECK int payloads_list(struct node *n, const struct caller *who, const struct message *m, caller_reply reply,
+                             void *arg);
 
 #endif

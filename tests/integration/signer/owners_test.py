@@ -15,6 +15,7 @@ import logins
 import many_devices
 import signers
 from enfilade_ref import walk
+from fake_evidence import amd, pki
 from logins import error_name, public
 from world import until
 
@@ -141,6 +142,27 @@ class Items(Case):
         self.assertEqual(self.put(owner, "request/join", expires_ms=int(time.time() * 1000) + 60000), "ok")
         self.assertEqual(self.delete(owner, "request/join"), "identity")
         self.assertIn("request/join", self.net.items("request/"))
+
+
+class Collateral(Case):
+    def test_an_owner_leaves_space_for_the_others(self):
+        """Anybody can make the certificates of a product that this release does not know, under a root of their own."""
+        ca, chips = pki.Ca("nobody"), itertools.count(1)
+
+        def send(line):
+            made = amd.snp(ca, bytes(64), bytes(48), product="Future", chip=next(chips).to_bytes(8, "little"))
+            parts = {name: data for name, data in made.items() if name != "report.bin"}
+            parts |= {f"padding-{number}": bytes(125000) for number in range(4)}
+            item = {"format": "snp", "parts": [{"name": name, "data": data} for name, data in parts.items()]}
+            outcome, = line.get("Collateral", {"items": [item]}, "CollateralTaken")["outcomes"]
+            return error_name(outcome["code"])
+        greedy = self.line("n1", GREEDY)
+        count, refusal = next((count, outcome) for count in range(1000) if (outcome := send(greedy)) != "ok")
+        self.assertEqual([send(self.line("n1", role)) for role in (OTHER, "roster")], ["ok", "ok"])
+        self.assertEqual((count, refusal), (33, "quota"))
+        self.w.localnet("stop", "n1")
+        self.w.localnet("start", "n1")
+        self.assertEqual(send(self.line("n1", GREEDY)), "quota")
 
 
 class Removals(Case):
