@@ -1,5 +1,6 @@
 /* start: `node start` and `node wait` start a node once the roster lists its current entry. */
 #include "common/base/clock.h"
+#include "orchestrator/admin/control.h"
 #include "orchestrator/admin/node/host_config.h"
 #include "orchestrator/admin/node/host_network.h"
 #include "orchestrator/admin/node/host_units.h"
@@ -8,6 +9,8 @@
 #include <unistd.h>
 
 #define POLL_MS 1000u
+#define CATCH_UP_MS 10000u
+#define CATCH_UP_POLL_MS 100u
 
 static int check_listed(const struct host *h, struct err *err)
 {
@@ -52,6 +55,29 @@ static int check_identity(const struct host *h, struct err *err)
     return rc;
 }
 
+static bool has_caught_up(const struct host *h)
+{
+    struct err ignored = {0};
+    struct message *m = control_get(path_in(h->state.text, "control").text, MESSAGE_VIEW_GET, MESSAGE_VIEW, &ignored);
+    bool is_caught_up = m != NULL && m->view.is_catching_up == 0;
+    message_free(m);
+    return is_caught_up;
+}
+
+/* The node needs a majority for that, and other operators may start their nodes much later. So the wait is short. */
+static bool await_catching_up(const struct host *h)
+{
+    const uint64_t start_ms = clock_system_monotonic_ms();
+    for (unsigned i = 1; !has_caught_up(h); i++) {
+        if (clock_system_monotonic_ms() - start_ms >= CATCH_UP_MS)
+            return false;
+        if (i * CATCH_UP_POLL_MS == POLL_MS)
+            node_command_progress(h->command, "waiting for %s to catch up with the other nodes", h->name);
+        (void)usleep(CATCH_UP_POLL_MS * 1000);
+    }
+    return true;
+}
+
 static int start(struct host *h, struct err *err)
 {
     const char *etc = h->etc.text;
@@ -71,11 +97,14 @@ static int start(struct host *h, struct err *err)
     if (!starts)
         return node_command_finish(h->command, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
                                    h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
-    result.state = "serving";
+    const bool serves = await_catching_up(h);
+    result.state = serves ? "serving" : "catching-up";
     if (h->command->status_key && !was_pending)
         return host_network_print_lines(h, result,
                                         "give its key the status role in the network file, and plan that change", err);
-    return node_command_finish(h->command, result, err, "see `enfilade network status --config %s/operator.yaml`", etc);
+    return node_command_finish(
+        h->command, result, err, "%ssee `enfilade network status --config %s/operator.yaml`",
+        serves ? "" : "it continues by itself, and needs a majority of the nodes to be running; ", etc);
 }
 
 /* ---- a connected host */

@@ -2,6 +2,7 @@
 # nodes_test: nodes join a running network, change a key and are restored, and no document is copied.
 import json
 import shutil
+import signal
 import unittest
 
 from found_test import pinned_root
@@ -29,6 +30,20 @@ class Nodes(unittest.TestCase):
         w.kill(host)
         shutil.rmtree(w.etc(host))
         return backup
+
+    def test_0_a_node_that_cannot_catch_up_is_not_called_serving(self):
+        w = self.w
+        others = [w.pid(f"n{number}") for number in range(1, 5)]
+        w.node("c1", "stop")
+        w.signal_all(others, signal.SIGSTOP)
+        try:
+            started = json.loads(w.node("c1", "start", "--json").out)
+        finally:
+            w.signal_all(others, signal.SIGCONT)
+        self.assertEqual(started["state"], "catching-up")
+        self.assertIn("needs a majority", started["next"])
+        until(lambda: json.loads(w.node("c1", "start", "--json").out)["state"] == "serving", 30, "c1 has caught up")
+        self.assertEqual(w.on("frank", "secret", "list").out.count("shop/db"), 1)
 
     def test_1_a_standby_signer_joins(self):
         w = self.w
