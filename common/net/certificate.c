@@ -57,6 +57,22 @@ void certificate_uri(struct bytes der, char ret[CERTIFICATE_URI_MAX + 1])
     X509_free(x);
 }
 
+bool certificate_needs_inventory_of(const void *x509)
+{
+    char unit[sizeof(CERTIFICATE_INVENTORY_UNIT) + 1];
+    int len =
+        X509_NAME_get_text_by_NID(X509_get_subject_name(x509), NID_organizationalUnitName, unit, (int)sizeof(unit));
+    return len > 0 && strcmp(unit, CERTIFICATE_INVENTORY_UNIT) == 0;
+}
+
+bool certificate_needs_inventory(struct bytes der)
+{
+    X509 *x = identity_cert(der);
+    bool needs_inventory = x != NULL && certificate_needs_inventory_of(x);
+    X509_free(x);
+    return needs_inventory;
+}
+
 static int time_ms(const ASN1_TIME *time, uint64_t *ret)
 {
     struct tm tm = {0};

@@ -13,6 +13,10 @@ MUST_CHECK int certificate_name(struct bytes der, char ret[CERTIFICATE_NAME_MAX 
 /* Writes the URI among the alternative names of an X509 *. It writes "" unless there is exactly one, and it fits. */
 void certificate_uri_of(const void *x509, char ret[CERTIFICATE_URI_MAX + 1]);
 void certificate_uri(struct bytes der, char ret[CERTIFICATE_URI_MAX + 1]); /* the same for DER */
+/* A device certificate with this organizational unit in its subject counts only while the inventory lists its key. */
+#define CERTIFICATE_INVENTORY_UNIT "enfilade-inventory"
+bool certificate_needs_inventory_of(const void *x509);
+bool certificate_needs_inventory(struct bytes der); /* the same for DER */
 /* Reads the validity period. Returns ERR_FORMAT. */
 MUST_CHECK int certificate_times(struct bytes der, uint64_t *ret_not_before_ms, uint64_t *ret_not_after_ms);
 /* Like certificate_times, for an X509 *. */

@@ -363,6 +363,16 @@ int identity_leaf_template(struct bytes issuer_der, struct bytes spki_der, const
     return 0;
 }
 
+static int sign_leaf(X509 *x, void *issuer_key, struct bytes issuer_der, struct buf *ret_der, struct err *err)
+{
+    X509_OWNED *issuer = identity_cert(issuer_der);
+    if (issuer == NULL || X509_check_private_key(issuer, issuer_key) != 1)
+        return refuse(err, ERR_KEYS, "the issuer's key does not belong to its certificate");
+    if (X509_sign(x, issuer_key, EVP_sha256()) <= 0 || cert_to_der(x, ret_der) != 0)
+        return refuse(err, ERR_INTERNAL, "the leaf cannot be signed");
+    return 0;
+}
+
 int identity_leaf(void *issuer_key, struct bytes issuer_der, struct bytes spki_der, const char *common_name,
                   const char *address, bool device, uint64_t not_before_ms, uint64_t not_after_ms, struct buf *ret_der,
                   struct err *err)
@@ -372,12 +382,22 @@ int identity_leaf(void *issuer_key, struct bytes issuer_der, struct bytes spki_d
     TRY(identity_leaf_template(issuer_der, spki_der, common_name, address, device, not_before_ms, not_after_ms,
                                &template, err));
     X509_OWNED *x = template;
-    X509_OWNED *issuer = identity_cert(issuer_der);
-    if (issuer == NULL || X509_check_private_key(issuer, issuer_key) != 1)
-        return refuse(err, ERR_KEYS, "the issuer's key does not belong to its certificate");
-    if (X509_sign(x, issuer_key, EVP_sha256()) <= 0 || cert_to_der(x, ret_der) != 0)
-        return refuse(err, ERR_INTERNAL, "the leaf cannot be signed");
-    return 0;
+    return sign_leaf(x, issuer_key, issuer_der, ret_der, err);
+}
+
+int identity_device(void *issuer_key, struct bytes issuer_der, struct bytes spki_der, const char *common_name,
+                    const char *unit, uint64_t not_before_ms, uint64_t not_after_ms, struct buf *ret_der,
+                    struct err *err)
+{
+    void *template = NULL;
+    buf_init(ret_der, IDENTITY_CERT_MAX);
+    TRY(identity_leaf_template(issuer_der, spki_der, common_name, NULL, true, not_before_ms, not_after_ms, &template,
+                               err));
+    X509_OWNED *x = template;
+    if (unit != NULL && X509_NAME_add_entry_by_NID(X509_get_subject_name(x), NID_organizationalUnitName, MBSTRING_ASC,
+                                                   (const uint8_t *)unit, -1, -1, 0) != 1)
+        return refuse(err, ERR_INTERNAL, "cannot create the subject of the certificate");
+    return sign_leaf(x, issuer_key, issuer_der, ret_der, err);
 }
 
 int identity_issued(struct bytes issuer_der, struct bytes leaf_der)

@@ -44,6 +44,10 @@ MUST_CHECK int identity_leaf_template(struct bytes issuer_der, struct bytes spki
 MUST_CHECK int identity_leaf(void *issuer_key, struct bytes issuer_der, struct bytes spki_der, const char *common_name,
                              const char *address, bool device, uint64_t not_before_ms, uint64_t not_after_ms,
                              struct buf *ret_der, struct err *err);
+/* Like identity_leaf, for a device. `unit` becomes the organizational unit of the subject, unless it is NULL. */
+MUST_CHECK int identity_device(void *issuer_key, struct bytes issuer_der, struct bytes spki_der,
+                               const char *common_name, const char *unit, uint64_t not_before_ms, uint64_t not_after_ms,
+                               struct buf *ret_der, struct err *err);
 /* Is `leaf` signed by `issuer`, a CA? Says nothing of dates or purpose. ERR_SIGNATURE, ERR_FORMAT. */
 MUST_CHECK int identity_issued(struct bytes issuer_der, struct bytes leaf_der);
 /* Signs text with ECDSA and SHA-256. The signature is in DER. ERR_INTERNAL. */

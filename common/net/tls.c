@@ -660,6 +660,7 @@ static bool read_chain(struct tls *t, struct tls_peer *p)
     p->issuer_der = BYTES(t->issuer, (size_t)t->issuer_len);
     copy_subject(leaf, p->subject);
     certificate_uri_of(leaf, p->uri);
+    p->needs_inventory = certificate_needs_inventory_of(leaf);
     return true;
 }
 

@@ -74,6 +74,7 @@ struct tls_peer {
         issuer_der; /* the anchor it chains to, borrowed from t: compare with roster identities or device CAs */
     uint64_t not_before_ms, not_after_ms;
     bool is_guest;                     /* nobody vouches for it: issuer_der is empty */
+    bool needs_inventory;              /* see certificate_needs_inventory */
     char subject[65];                  /* CN of the leaf, for logs only; "" if not a name */
     char uri[CERTIFICATE_URI_MAX + 1]; /* see certificate_uri_of; "" for a guest */
 };

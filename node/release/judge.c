@@ -143,7 +143,7 @@ static int check_device_revoked(struct visit *v)
     TRY(find_device(v));
     if (v->device != NULL && status_revokes(v->status, REVOKED_DEVICE, bytes_str(v->device->id)))
         return err_set(&v->err, ERR_REVOKED, "device %s is revoked by the status document", v->device->id);
-    return 0;
+    return v->device == NULL && v->peer.needs_inventory ? err_set(&v->err, ERR_DEVICE, PEER_NOT_ENROLLED) : 0;
 }
 
 /* Current, unrevoked, not halted: by the documents that v holds. */
@@ -506,10 +506,13 @@ static int check_revoked_first(struct visit *v, const struct wants *w)
     for (size_t i = 0; i < w->count; i++)
         if (document_type_from(w->at[i].type) == DOCUMENT_STATUS)
             return 0;
-    int rc = v->peer.is_guest ? 0 : peer_check_revoked(shelf, &v->peer, &v->err);
-    if (rc != 0 && devices_by_key(shelf_last_inventory(shelf), v->peer.key_hash, &v->enrolled, NULL) == 0)
+    struct err why = {.code = 0};
+    if (v->peer.is_guest || peer_check_revoked(shelf, &v->peer, &why) != ERR_REVOKED)
+        return 0; /* a device that is not enrolled here may bring a newer inventory */
+    v->err = why;
+    if (devices_by_key(shelf_last_inventory(shelf), v->peer.key_hash, &v->enrolled, NULL) == 0)
         v->device = &v->enrolled; /* for the denial's record */
-    return rc;
+    return ERR_REVOKED;
 }
 
 static int check_key_exchange(struct visit *v)

@@ -38,8 +38,10 @@ bool peer_has_device_ca(const struct document *root, const struct visit_peer *pe
 int peer_check_revoked(const struct shelf *shelf, const struct visit_peer *peer, struct err *err)
 {
     struct device device;
-    if (devices_by_key(shelf_last_inventory(shelf), peer->key_hash, &device, NULL) == 0 &&
-        status_revokes(shelf_last_status(shelf), REVOKED_DEVICE, bytes_str(device.id)))
+    bool is_enrolled = devices_by_key(shelf_last_inventory(shelf), peer->key_hash, &device, NULL) == 0;
+    if (!is_enrolled && peer->needs_inventory)
+        return err_set(err, ERR_DEVICE, PEER_NOT_ENROLLED);
+    if (is_enrolled && status_revokes(shelf_last_status(shelf), REVOKED_DEVICE, bytes_str(device.id)))
         return err_set(err, ERR_REVOKED, "device %s is revoked by the status document", device.id);
     return 0;
 }

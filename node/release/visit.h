@@ -40,9 +40,10 @@ struct visit_peer {                                  /* what TLS and TCP say abo
     uint8_t own_key_hash[HASH_LEN];                  /* SPKI of the leaf we showed on this connection */
     char uri[SPIFFE_ID_MAX + 1];                     /* in its certificate, or "" */
     uint64_t not_after_ms;
-    bool is_guest;  /* its certificate is self-signed */
-    bool is_hybrid; /* the connection's key exchange included ML-KEM */
-    unsigned level; /* of the connection */
+    bool is_guest;        /* its certificate is self-signed */
+    bool needs_inventory; /* its certificate counts only while the inventory lists its key */
+    bool is_hybrid;       /* the connection's key exchange included ML-KEM */
+    unsigned level;       /* of the connection */
     uint8_t address[16];
     char address_text[64];
     bool has_offered; /* it has sent documents just before */

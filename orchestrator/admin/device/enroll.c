@@ -52,16 +52,17 @@ static int choose_end(struct bytes ca, uint64_t now, uint64_t span_ms, uint64_t 
 }
 
 int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, uint64_t span_ms,
-                 struct buf *ret_der, struct err *err)
+                 bool needs_inventory, struct buf *ret_der, struct err *err)
 {
     void *key = NULL;
     uint64_t now = now_ms(), end = 0;
+    const char *unit = needs_inventory ? CERTIFICATE_INVENTORY_UNIT : NULL;
     buf_init(ret_der, PEM_MAX);
     int rc = choose_end(ca, now, span_ms, &end, err);
     if (rc == 0)
         rc = identity_key_load(ca_key, &key, err);
     if (rc == 0)
-        rc = identity_leaf(key, ca, spki, id, NULL, true, now - SLACK_MS, end, ret_der, err);
+        rc = identity_device(key, ca, spki, id, unit, now - SLACK_MS, end, ret_der, err);
     if (rc == ERR_KEYS)
         (void)err_set(err, rc, "%s is not the key of the device CA's certificate; name the CA's key", ca_key);
     if (rc == 0)
@@ -70,11 +71,11 @@ int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct byt
     return rc;
 }
 
-static int certify(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, const char *out_certificate,
-                   struct err *err)
+static int certify(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, bool needs_inventory,
+                   const char *out_certificate, struct err *err)
 {
     struct buf leaf;
-    int rc = enroll_issue(ca, ca_key, id, spki, ENROLL_CERTIFICATE_MS, &leaf, err);
+    int rc = enroll_issue(ca, ca_key, id, spki, ENROLL_CERTIFICATE_MS, needs_inventory, &leaf, err);
     if (rc == 0)
         rc = enroll_save_certificate(buf_view(&leaf), out_certificate, err);
     buf_done(&leaf);
@@ -87,7 +88,7 @@ int enroll_certify(const char *ca_certificate, const char *ca_key, const char *i
     struct buf ca;
     int rc = load_certificate(ca_certificate, &ca, err);
     if (rc == 0)
-        rc = certify(buf_view(&ca), ca_key, id, spki, out_certificate, err);
+        rc = certify(buf_view(&ca), ca_key, id, spki, false, out_certificate, err);
     buf_done(&ca);
     return rc;
 }
@@ -125,7 +126,8 @@ int enroll_renew(const char *ca_certificate, const char *ca_key, const char *cer
     if (rc == 0)
         rc = check_known(buf_view(&ca), buf_view(&old), id, certificate, inventory, err);
     if (rc == 0)
-        rc = certify(buf_view(&ca), ca_key, id, buf_view(&spki), out_certificate, err);
+        rc = certify(buf_view(&ca), ca_key, id, buf_view(&spki), certificate_needs_inventory(buf_view(&old)),
+                     out_certificate, err);
     buf_done(&ca);
     buf_done(&old);
     buf_done(&spki);

@@ -10,9 +10,10 @@
  * the latest. */
 MUST_CHECK int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
                               const char *out_certificate, struct err *err);
-/* The same in memory, with a chosen lifetime. The caller calls buf_done(ret_der), also after an error. */
+/* The same in memory, with a chosen lifetime. For needs_inventory, see certificate_needs_inventory. The caller calls
+ * buf_done(ret_der), also after an error. */
 MUST_CHECK int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, uint64_t span_ms,
-                            struct buf *ret_der, struct err *err);
+                            bool needs_inventory, struct buf *ret_der, struct err *err);
 MUST_CHECK int enroll_save_certificate(struct bytes der, const char *path, struct err *err); /* as PEM */
 /* Loads a P-256 key, or generates and saves one if the file does not exist. Free it with identity_key_free. */
 MUST_CHECK int enroll_load_or_make_key(const char *path, void **ret_key, struct err *err);

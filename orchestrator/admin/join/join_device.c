@@ -126,6 +126,7 @@ static bool lists_ca(const struct document *root, struct bytes ca)
     return false;
 }
 
+/* The change may still be cancelled, so the certificate counts only while the inventory lists the key. */
 static int issue(struct remote *r, const char *network, struct bytes ca, const char *ca_key, const struct device *d,
                  struct err *err)
 {
@@ -135,7 +136,7 @@ static int issue(struct remote *r, const char *network, struct bytes ca, const c
     join_workload_init(&w);
     int rc = find_keys(r, &s, err);
     if (rc == 0)
-        rc = enroll_issue(ca, ca_key, d->id, buf_view(&w.keys.spki), CERTIFICATE_MS, &der, err);
+        rc = enroll_issue(ca, ca_key, d->id, buf_view(&w.keys.spki), CERTIFICATE_MS, true, &der, err);
     if (rc == 0)
         rc = join_items_put(r, join_items_topic(d->key_hash, "certificate"), buf_view(&der), JOIN_ITEMS_LONG_MS, err);
     if (rc == 0)
