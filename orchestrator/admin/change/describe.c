@@ -1,6 +1,7 @@
 /* describe: goes through the steps, and compares rosters, inventories and dates. */
 #include "orchestrator/admin/change/describe.h"
 #include "common/base/clock.h"
+#include "common/documents/former_nodes.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/change/change_devices.h"
@@ -10,6 +11,7 @@
 #include "orchestrator/admin/node/roster_entry.h"
 #include <assert.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 /* ---- nodes */
@@ -18,6 +20,7 @@ static int add_node(const char *verb, const struct document *roster, const struc
                     struct change_words *w, struct err *err)
 {
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    char succeeds[sizeof(name_text) + 32] = "";
     struct buf entry = {0}, addresses;
     int rc = join_request_of_node(n, roster->network, &entry, err);
     join_request_fingerprint(buf_view(&entry), fingerprint);
@@ -26,10 +29,15 @@ static int add_node(const char *verb, const struct document *roster, const struc
     buf_init(&addresses, 1024);
     for (size_t i = 0; i < n->address_count; i++)
         buf_printf(&addresses, " %s", n->addresses[i]);
-    change_words_add(w, WORDS_CHANGES, "%s node %s (fingerprint %s) at%.*s:%s%s%s region %s, operator %s, vendor %s.",
+    for (size_t i = 0; i < roster->roster.successor_count; i++)
+        if (strcmp(roster->roster.successors[i].successor, n->name) == 0)
+            (void)snprintf(succeeds, sizeof(succeeds), " It is the successor of %s.",
+                           roster->roster.successors[i].replaced);
+    change_words_add(w, WORDS_CHANGES, "%s node %s (fingerprint %s) at%.*s:%s%s%s region %s, operator %s, vendor %s.%s",
                      verb, n->name, fingerprint, (int)addresses.len, (const char *)addresses.p,
                      (n->roles & NODE_HSM) != 0 ? " HSM," : "", (n->roles & NODE_MIRROR) != 0 ? " mirror," : "",
-                     (n->roles & NODE_CONFIG) != 0 ? " configuration server," : "", n->region, n->operator_, n->vendor);
+                     (n->roles & NODE_CONFIG) != 0 ? " configuration server," : "", n->region, n->operator_, n->vendor,
+                     succeeds);
     buf_done(&addresses);
     if ((n->roles & NODE_HSM) != 0 && !roster_shares_in_token(n))
         change_words_add(w, WORDS_WEAKER, "Node %s has profile %" PRIu64 ", so its shares pass through host memory.",
@@ -79,14 +87,19 @@ static int describe_roster(const struct change *c, const struct change_document 
     assert(d->before != NULL); /* the base of a change has a roster */
     const struct roster *before = &d->before->roster, *next = &d->next->roster;
     struct err why = {0};
-    for (size_t i = 0; i < before->count; i++)
-        if (roster_find(d->next, bytes_str(before->nodes[i].name)) == NULL)
-            change_words_add(w, WORDS_CHANGES, "Remove node %s.", before->nodes[i].name);
+    for (size_t i = 0; i < before->count; i++) {
+        const struct roster_node *n = &before->nodes[i];
+        const bool keeps_key = former_nodes_has_log_key(next, n->name, n->log.public);
+        if (roster_find(d->next, bytes_str(n->name)) == NULL)
+            change_words_add(w, WORDS_CHANGES, "Remove node %s.%s", n->name,
+                             keeps_key ? " (The roster keeps its log key, as that of a former node.)" : "");
+    }
     for (size_t i = 0; i < next->count; i++) {
         const struct roster_node *n = &next->nodes[i];
         TRY(describe_node(d, n, w, err));
         TRY(describe_attestation(c, roster_find(d->before, bytes_str(n->name)), n, w, err));
     }
+    describe_former(before, next, w);
     describe_retention(before->retention_days, next->retention_days, w);
     if (succession_roster(d->before, d->next, &why) != 0)
         change_words_add(w, WORDS_WEAKER, "The roster %s.", why.text);

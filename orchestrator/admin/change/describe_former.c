@@ -1,0 +1,62 @@
+/* describe_former: compares the lines of two rosters that concern former nodes and successors. */
+#include "common/documents/former_nodes.h"
+#include "common/documents/roster_successors.h"
+#include "orchestrator/admin/change/describe_inside.h"
+#include <string.h>
+
+static void describe_dropped_key(const struct roster *next, const char *node, const uint8_t key[ED25519_PUBLIC_LEN],
+                                 struct change_words *w)
+{
+    if (!former_nodes_has_log_key(next, node, key))
+        change_words_add(
+            w, WORDS_WEAKER,
+            "The roster drops the log key of node %s, so the repairs that it took part in no longer count.", node);
+}
+
+static void describe_former_nodes(const struct roster *before, const struct roster *next, struct change_words *w)
+{
+    char key[2 * ED25519_PUBLIC_LEN + 1];
+    for (size_t i = 0; i < before->count; i++)
+        if ((before->nodes[i].roles & NODE_HSM) != 0)
+            describe_dropped_key(next, before->nodes[i].name, before->nodes[i].log.public, w);
+    for (size_t i = 0; i < before->former_count; i++)
+        if (former_nodes_find_hsm(before, before->former[i].name) == NULL)
+            describe_dropped_key(next, before->former[i].name, before->former[i].log_key, w);
+    for (size_t i = 0; i < next->former_count; i++) {
+        const struct former_node *n = &next->former[i];
+        hex_encode(BYTES_OF(n->log_key), key);
+        if (!former_nodes_has_log_key(before, n->name, n->log_key))
+            change_words_add(w, WORDS_WEAKER,
+                             "The roster gets a new line for the former node %s. Whoever has the log key %s can sign "
+                             "repair records in its name.",
+                             n->name, key);
+    }
+}
+
+static bool has_line(const struct roster *roster, const struct successor_pair *pair)
+{
+    const char *successor = roster_successors_find(roster, pair->replaced);
+    return successor != NULL && strcmp(successor, pair->successor) == 0;
+}
+
+/* The sentence that adds a node also says whom it succeeds. */
+static void describe_successors(const struct roster *before, const struct roster *next, struct change_words *w)
+{
+    for (size_t i = 0; i < next->successor_count; i++) {
+        const struct successor_pair *pair = &next->successors[i];
+        if (!has_line(before, pair) && former_nodes_find_hsm(before, pair->successor) != NULL)
+            change_words_add(w, WORDS_CHANGES, "Node %s becomes the successor of %s.", pair->successor, pair->replaced);
+    }
+    for (size_t i = 0; i < before->successor_count; i++) {
+        const struct successor_pair *pair = &before->successors[i];
+        if (!has_line(next, pair) && former_nodes_find_hsm(next, pair->successor) != NULL)
+            change_words_add(w, WORDS_CHANGES, "Node %s is no longer reserved for the shares of %s.", pair->successor,
+                             pair->replaced);
+    }
+}
+
+void describe_former(const struct roster *before, const struct roster *next, struct change_words *w)
+{
+    describe_former_nodes(before, next, w);
+    describe_successors(before, next, w);
+}
