@@ -75,6 +75,20 @@ class Unseen(unittest.TestCase):
         self.carried.write_text(forged)
         self.assertIn("not signed by a current status key", self.holder.run("change", "sign", self.carried, code=5).err)
 
+    def test_4_the_lines_of_former_nodes_and_successors_are_shown(self):
+        roster = many_devices.next_version_text(self.net.document("n1", "roster"))
+        without_n3 = re.sub(r"(?ms)^  - name: n3\n.*?(?=^  - name)", "", roster)
+        self.carry(f"{without_n3}# former-node: n0 {'ab' * 32}\n# successor: n2 n1\n")
+        changes, _, weaker = self.holder.run("change", "show", self.carried).out.partition("What becomes weaker")
+        self.assertIn(f"new line for the former node n0. Whoever has the log key {'ab' * 32}", weaker)
+        self.assertIn("drops the log key of node n3", weaker)
+        self.assertIn("Node n1 becomes the successor of n2.", changes)
+
+    def test_5_a_holder_does_not_sign_another_log_key(self):
+        roster = many_devices.next_version_text(self.net.document("n1", "roster"))
+        self.carry(f"{roster}# former-node: n3 {'ab' * 32}\n")
+        self.assertIn("changes the log key of node n3", self.net.person("roster").run("change", "sign", self.carried, "--yes", code=5).err)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -57,6 +57,7 @@ class EveryNode(unittest.TestCase):
         self.assertIn(f"gives to the new nodes: {len(SECRETS)}.", planned["repair"][0])
         self.assertEqual("waits until the repair is done" in planned["repair"][1], how != "dead")
         shown = w.on("dave", "change", "show", w.planned).out
+        self.assertRegex(shown, rf"Add node {new} .* It is the successor of {old}\.")
         if how == "living":
             self.sign_while_stopped(new)
         else:
