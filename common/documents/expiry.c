@@ -1,7 +1,7 @@
 /* expiry: computes how urgent an expiry is, and writes the warning for it. */
 #include "common/documents/expiry.h"
 #include "common/base/clock.h"
-#include "common/documents/revoked.h"
+#include "common/documents/shelf_records.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -35,9 +35,7 @@ struct search {
 static bool is_in_use(const struct shelf *s, const struct document *d)
 {
     if (d->type == DOCUMENT_ENVELOPE)
-        return shelf_find_envelope(s, d->envelope.owner, d->envelope.id) == d &&
-               !revoked_is_withdrawn(shelf_find(s, DOCUMENT_STATUS, BYTES_NONE), d->envelope.owner, d->envelope.id,
-                                     d->version);
+        return shelf_is_current(s, d);
     if (d->type == DOCUMENT_POLICY)
         return shelf_policy_in_force(s, bytes_str(d->name)) == d;
     return d->type != DOCUMENT_CHAIN && shelf_find(s, d->type, BYTES_NONE) == d;

@@ -67,6 +67,14 @@ struct document *secret_state_current(const struct secret_state *s, struct docum
     return found != NULL && secret_state_access(s, best) == SECRET_READABLE ? found : NULL;
 }
 
+int secret_state_check_number(uint64_t number, uint64_t now_ms, struct err *err)
+{
+    const uint64_t limit = (UINT64_C(1) << 62) + now_ms;
+    if (number > limit)
+        return err_set(err, ERR_FULL, "version %" PRIu64 " is too high; the limit is now %" PRIu64, number, limit);
+    return 0;
+}
+
 /* ---- weaker rules */
 
 static bool lacks_a_pin(const struct envelope_sharing *a, const struct envelope_sharing *b)

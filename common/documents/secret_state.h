@@ -45,6 +45,10 @@ bool secret_state_prefers(const struct secret_state *s, struct secret_version v,
 /* Returns the latest renewal of the current version among these envelopes of one secret, or NULL. */
 struct document *secret_state_current(const struct secret_state *s, struct document *const *envelopes, size_t count);
 
+/* From level 4 on, nodes refuse a generation or record number above 2^62 plus the time in milliseconds. So whatever
+ * number the thief of a key takes, a higher one is free a moment later. ERR_FULL. */
+MUST_CHECK int secret_state_check_number(uint64_t number, uint64_t now_ms, struct err *err);
+
 /* ---- records that need the policy role. `envelopes` are all versions of the secret, highest generation first. */
 
 /* Sets next->record.locked_below after its bounds were changed. It locks the closed versions that have weaker rules

@@ -1,5 +1,6 @@
 /* shelf: which documents are in force, and how they are found. */
 #include "common/documents/shelf_inside.h"
+#include "common/documents/shelf_records.h"
 #include "common/documents/succession.h"
 #include "proto/level.h"
 #include <stdlib.h>
@@ -31,11 +32,12 @@ void shelf_row_remove(struct row *r, size_t i)
 struct row *shelf_row(const struct shelf *s, enum document_type type)
 {
     struct shelf *m = (struct shelf *)s;
-    return type == DOCUMENT_ROOT       ? &m->roots
-           : type == DOCUMENT_POLICY   ? &m->policies
-           : type == DOCUMENT_ENVELOPE ? &m->envelopes
-           : type == DOCUMENT_CHAIN    ? &m->chains
-                                       : NULL;
+    struct row *const rows[DOCUMENT_TYPE_COUNT] = {[DOCUMENT_ROOT] = &m->roots,
+                                                   [DOCUMENT_POLICY] = &m->policies,
+                                                   [DOCUMENT_ENVELOPE] = &m->envelopes,
+                                                   [DOCUMENT_CHAIN] = &m->chains,
+                                                   [DOCUMENT_RECORD] = &m->records};
+    return (size_t)type < DOCUMENT_TYPE_COUNT ? rows[type] : NULL;
 }
 
 bool shelf_has_store(const struct shelf *s)
@@ -62,7 +64,8 @@ int shelf_new(const char *network, const uint8_t root_hash[HASH_LEN], struct she
     if (s->pinned)
         memcpy(s->root_hash, root_hash, HASH_LEN);
     if (!row_new(&s->roots, SHELF_ROOTS_MAX) || !row_new(&s->policies, SHELF_POLICIES_MAX) ||
-        !row_new(&s->envelopes, SHELF_ENVELOPES_MAX) || !row_new(&s->chains, SHELF_CHAINS_MAX)) {
+        !row_new(&s->envelopes, SHELF_ENVELOPES_MAX) || !row_new(&s->chains, SHELF_CHAINS_MAX) ||
+        !row_new(&s->records, SHELF_RECORDS_MAX)) {
         shelf_free(s);
         return ERR_NOMEM;
     }
@@ -78,6 +81,7 @@ void shelf_free(struct shelf *s)
     row_free(&s->policies);
     row_free(&s->envelopes);
     row_free(&s->chains);
+    row_free(&s->records);
     for (size_t i = 0; i < IN_FORCE_COUNT; i++) {
         document_unref(s->in_force[i]);
         document_unref(s->last[i]);

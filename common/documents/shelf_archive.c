@@ -83,7 +83,7 @@ static bool can_evict_policy(const struct shelf *s, const struct document *d)
     return d != shelf_find(s, DOCUMENT_POLICY, bytes_str(d->name)) && d != shelf_policy_in_force(s, bytes_str(d->name));
 }
 
-/* The archive deletes these, so they can be evicted although it does not hold them. */
+/* These open nothing, so they can be evicted although the archive does not hold them. */
 static bool is_obsolete_envelope(const struct shelf *s, const struct document *d)
 {
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);

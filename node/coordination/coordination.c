@@ -1,6 +1,7 @@
 /* coordination: runs each request as one transaction on the store thread, and answers after the commit. */
 #include "node/coordination/coordination.h"
 #include "common/base/log.h"
+#include "common/documents/secret_state.h"
 #include "node/coordination/item_store.h"
 #include "node/coordination/lease.h"
 #include "node/coordination/reservation.h"
@@ -168,6 +169,8 @@ static int start_reservation(struct job *j)
     int rc = ERR_UNAVAILABLE;
     if (!n->is_catching_up)
         rc = reservation_prepare(n->shelf, j->who, &j->request->reserve, &j->reservation);
+    if (rc == 0 && j->reservation.kind == RESERVATION_SECRET && shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS)
+        rc = secret_state_check_number(j->reservation.version, clock_now_ms(&n->clock), NULL);
     if (rc == 0)
         return submit(j);
     reply_reserved(j->reply, j->arg, rc, 0);

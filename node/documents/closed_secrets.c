@@ -2,7 +2,7 @@
 #include "node/documents/closed_secrets.h"
 #include "common/admission/impact.h"
 #include "common/base/log.h"
-#include "common/documents/revoked.h"
+#include "common/documents/shelf_records.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -25,9 +25,8 @@ static bool check_envelope(struct portion *p, const struct document *d)
     const struct envelope *e = &d->envelope;
     struct err why = {.code = 0};
     const struct document *policy = shelf_policy_in_force(p->shelf, bytes_str(e->policy_name));
-    if (policy == NULL || d->expires_ms <= p->now_ms || d != shelf_find_envelope(p->shelf, e->owner, e->id) ||
+    if (policy == NULL || d->expires_ms <= p->now_ms || !shelf_is_current(p->shelf, d) ||
         status_halts(p->state.status, BYTES_NONE, bytes_str(e->policy_name)) ||
-        revoked_is_withdrawn(p->state.status, e->owner, e->id, d->version) ||
         impact_opens(&p->state, policy, d, &why) == 0 || why.code == ERR_NOMEM)
         return false;
     const struct note_key *owner = impact_owner(policy, e->owner);
@@ -67,8 +66,8 @@ static void count_envelope(void *arg, struct document *d)
     if (result.key == 0) {
         result = (struct closed_secrets_result){key, check_envelope(p, d)};
         p->checked_count++;
-    } else if (result.is_closed) /* a newer generation may have arrived */
-        result.is_closed = d == shelf_find_envelope(p->shelf, d->envelope.owner, d->envelope.id);
+    } else if (result.is_closed) /* a newer generation or a record may have arrived */
+        result.is_closed = shelf_is_current(p->shelf, d);
     *find_result(c->results[c->current], key) = result;
     p->closed_count += result.is_closed;
 }

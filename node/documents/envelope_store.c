@@ -1,6 +1,7 @@
 /* envelope_store: maintains the envelopes' rows and their indexes. */
 #include "node/documents/envelope_store.h"
 #include "node/documents/envelope_layout.h"
+#include "node/documents/fence.h"
 #include "node/documents/secret_index.h"
 #include <string.h>
 
@@ -92,7 +93,13 @@ struct envelope_record envelope_record_of(const struct document *envelope)
     memcpy(c.id, envelope->envelope.id, ENVELOPE_ID_LEN);
     memcpy(c.owner, envelope->envelope.owner, ED25519_PUBLIC_LEN);
     memcpy(c.hash, envelope->hash, HASH_LEN);
+    c.origin = envelope->envelope.origin != c.generation ? envelope->envelope.origin : 0;
     return c;
+}
+
+struct secret_version envelope_record_version(const struct envelope_record *c)
+{
+    return (struct secret_version){c->generation, c->origin != 0 ? c->origin : c->generation};
 }
 
 bool envelope_record_is_same_secret(const struct envelope_record *a, const struct envelope_record *b)
@@ -127,6 +134,7 @@ static int record_read(struct bytes key, struct bytes value, struct envelope_rec
 }
 
 struct scan {
+    struct store_txn *txn;
     struct envelope_store_cursor *cursor;
     int rc;
     /* NULL: stop at the first record */
@@ -151,6 +159,7 @@ static bool on_record(void *arg, struct bytes key, struct bytes value)
         s->rc = ERR_STORAGE;
         return false;
     }
+    c.origin = feed_store_origin(s->txn, c.hash);
     bool wants_more = s->visit != NULL && s->visit(s->arg, &c, rank_after(s->cursor, &c));
     *s->cursor =
         /* is_at_end stays true only if no further record follows. */
@@ -161,7 +170,7 @@ static bool on_record(void *arg, struct bytes key, struct bytes value)
 int envelope_store_seek(struct store_txn *t, const struct envelope_record *from, struct envelope_record *ret)
 {
     struct envelope_store_cursor cursor = {.has_begun = false};
-    struct scan s = {.cursor = &cursor};
+    struct scan s = {.txn = t, .cursor = &cursor};
     struct key k = record_key(from);
     TRY(store_scan(t, STORE_DOCUMENTS, view(&k), on_record, &s));
     TRY(s.rc);
@@ -174,13 +183,37 @@ int envelope_store_seek(struct store_txn *t, const struct envelope_record *from,
 int envelope_store_each(struct store_txn *t, struct envelope_store_cursor *cursor,
                         bool (*visit)(void *arg, const struct envelope_record *c, enum envelope_rank rank), void *arg)
 {
-    struct scan s = {.cursor = cursor, .visit = visit, .arg = arg};
+    struct scan s = {.txn = t, .cursor = cursor, .visit = visit, .arg = arg};
     struct key from = cursor->has_begun ? record_key(&cursor->last) : key_of(RECORD_PREFIX, BYTES_NONE);
     if (cursor->has_begun)
         key_add(&from, BYTES("", 1));
     cursor->is_at_end = true;
     TRY(store_scan(t, STORE_DOCUMENTS, view(&from), on_record, &s));
     return s.rc;
+}
+
+struct secret_scan {
+    struct envelope_record secret;
+    bool (*visit)(void *arg, const struct envelope_record *c);
+    void *arg;
+};
+
+static bool on_version(void *arg, const struct envelope_record *c, enum envelope_rank rank)
+{
+    const struct secret_scan *s = arg;
+    (void)rank;
+    return envelope_record_is_same_secret(c, &s->secret) && s->visit(s->arg, c);
+}
+
+int envelope_store_each_of(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                           const uint8_t id[ENVELOPE_ID_LEN], bool (*visit)(void *arg, const struct envelope_record *c),
+                           void *arg)
+{
+    struct secret_scan s = {.secret = {.generation = UINT64_MAX, .issued_ms = UINT64_MAX}, .visit = visit, .arg = arg};
+    memcpy(s.secret.owner, owner, ED25519_PUBLIC_LEN);
+    memcpy(s.secret.id, id, ENVELOPE_ID_LEN);
+    struct envelope_store_cursor cursor = {.has_begun = true, .last = s.secret};
+    return envelope_store_each(t, &cursor, on_version, &s);
 }
 
 /* ---- reading */
@@ -247,7 +280,8 @@ static int mark_feed_complete(struct store_txn *t, struct err *err)
     return store_put(t, STORE_FEED, bytes_str(INDEXED_KEY), BYTES_OF(value), false, err);
 }
 
-static int count(struct store_txn *t, const uint8_t *owner, size_t more, size_t less, struct err *err)
+int envelope_store_count(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], size_t more, size_t less,
+                         struct err *err)
 {
     const uint8_t *accounts[] = {owner, NULL};
     bool was_complete = is_feed_complete(t);
@@ -263,7 +297,7 @@ static int count(struct store_txn *t, const uint8_t *owner, size_t more, size_t 
 
 static struct feed_row row_of(const struct envelope_record *c)
 {
-    struct feed_row row = {.type = DOCUMENT_ENVELOPE, .version = c->generation};
+    struct feed_row row = {.type = DOCUMENT_ENVELOPE, .version = c->generation, .origin = c->origin};
     memcpy(row.hash, c->hash, HASH_LEN);
     memcpy(row.owner, c->owner, ED25519_PUBLIC_LEN);
     memcpy(row.id, c->id, ENVELOPE_ID_LEN);
@@ -321,7 +355,7 @@ int envelope_store_put(struct store_txn *t, const struct document *envelope, str
     TRY(put(t, key_of("hash/", BYTES_OF(envelope->hash)), BYTES_OF(e->id), err));
     TRY(put_record(t, envelope, err));
     TRY(list_repairs(t, envelope, err));
-    return count(t, e->owner, envelope->note.len, replaced, err);
+    return envelope_store_count(t, e->owner, envelope->note.len, replaced, err);
 }
 
 static int delete_record(struct store_txn *t, const struct envelope_record *c, struct err *err)
@@ -329,9 +363,10 @@ static int delete_record(struct store_txn *t, const struct envelope_record *c, s
     struct bytes note = BYTES_NONE;
     struct feed_row row = row_of(c);
     TRY(feed_store_delete(t, c->hash));
+    TRY(fence_forget(t, c->hash));
     TRY(secret_index_delete(t, &row, c->issued_ms));
     if (envelope_store_note(t, c->hash, &note) == 0)
-        TRY(count(t, c->owner, 0, note.len, err));
+        TRY(envelope_store_count(t, c->owner, 0, note.len, err));
     TRY(drop(t, note_key(c->id, c->hash)));
     TRY(drop(t, key_of("hash/", BYTES_OF(c->hash))));
     return drop(t, record_key(c));
@@ -414,7 +449,7 @@ static int add_indexes(struct store_txn *t, struct bytes note, struct err *err)
     if (!envelope_store_has(t, d->hash)) {
         rc = put(t, key_of("hash/", BYTES_OF(d->hash)), BYTES_OF(d->envelope.id), err);
         rc = rc != 0 ? rc : put_record(t, d, err);
-        rc = rc != 0 ? rc : count(t, d->envelope.owner, note.len, 0, err);
+        rc = rc != 0 ? rc : envelope_store_count(t, d->envelope.owner, note.len, 0, err);
     }
     document_unref(d);
     return rc;

@@ -7,7 +7,8 @@
  *   "hash/" hash                                     id
  *   "card/" id ‖ owner ‖ ~generation ‖ ~issued       the record: hash ‖ u64be expires ‖ layout's hash ‖ operation
  *   "outline/" hash                                  a layout (envelope_layout.h)
- *   "bytes/", "bytes/" owner                         u64be: total size of all envelopes, and of that owner's
+ *   "bytes/", "bytes/" owner                         u64be: total size of all envelopes and records, and of that
+ * owner's
  *
  *   table STORE_FEED
  *   "indexed"                                        the value of "bytes/" when this release last wrote it
@@ -18,11 +19,13 @@
 #define ENFILADE_NODE_DOCUMENTS_ENVELOPE_STORE_H
 
 #include "common/documents/document.h"
+#include "common/documents/secret_state.h"
 #include "node/store/store.h"
 
 struct envelope_record {
     uint8_t id[ENVELOPE_ID_LEN], owner[ED25519_PUBLIC_LEN];
     uint64_t generation, issued_ms, expires_ms;
+    uint64_t origin; /* 0 unless it was resealed */
     uint8_t hash[HASH_LEN], layout[HASH_LEN];
     name_text operation;
 };
@@ -64,10 +67,18 @@ bool envelope_store_exceeds(struct store_txn *t, size_t count);
 MUST_CHECK int envelope_store_each(struct store_txn *t, struct envelope_store_cursor *cursor,
                                    bool (*visit)(void *arg, const struct envelope_record *c, enum envelope_rank rank),
                                    void *arg);
+/* Visits one secret's records, the newest first, until visit returns false. */
+MUST_CHECK int envelope_store_each_of(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                      const uint8_t id[ENVELOPE_ID_LEN],
+                                      bool (*visit)(void *arg, const struct envelope_record *c), void *arg);
+/* Changes the total sizes. */
+MUST_CHECK int envelope_store_count(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], size_t more,
+                                    size_t less, struct err *err);
 /* Returns the total size of an owner's envelopes, or of all envelopes if owner is NULL. */
 MUST_CHECK int envelope_store_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret);
 
 struct envelope_record envelope_record_of(const struct document *envelope); /* leaves layout and operation empty */
+struct secret_version envelope_record_version(const struct envelope_record *c);
 bool envelope_record_is_same_secret(const struct envelope_record *a, const struct envelope_record *b);
 
 #endif

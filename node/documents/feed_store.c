@@ -6,6 +6,7 @@
 #define ROW_PREFIX "row/"
 #define HASH_PREFIX "at/"
 #define REPAIRS_PREFIX "repairs/"
+#define ORIGIN_PREFIX "origin/"
 
 /* These structs have only byte arrays, so they are their own encoding. */
 struct row_key {
@@ -16,6 +17,9 @@ struct hash_key {
 };
 struct repairs_key {
     uint8_t prefix[sizeof(REPAIRS_PREFIX) - 1], hash[HASH_LEN];
+};
+struct origin_key {
+    uint8_t prefix[sizeof(ORIGIN_PREFIX) - 1], hash[HASH_LEN];
 };
 struct row_value {
     uint8_t chain[HASH_LEN], type, version[8], hash[HASH_LEN], owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
@@ -45,6 +49,14 @@ static struct repairs_key repairs_key(const uint8_t hash[HASH_LEN])
 {
     struct repairs_key k;
     memcpy(k.prefix, REPAIRS_PREFIX, sizeof(k.prefix));
+    memcpy(k.hash, hash, HASH_LEN);
+    return k;
+}
+
+static struct origin_key origin_key(const uint8_t hash[HASH_LEN])
+{
+    struct origin_key k;
+    memcpy(k.prefix, ORIGIN_PREFIX, sizeof(k.prefix));
     memcpy(k.hash, hash, HASH_LEN);
     return k;
 }
@@ -85,9 +97,17 @@ static int find_key(struct store_txn *t, const uint8_t hash[HASH_LEN], struct ro
 
 /* ---- reading */
 
-void feed_store_read_repairs(struct store_txn *t, struct feed_row *row)
+uint64_t feed_store_origin(struct store_txn *t, const uint8_t hash[HASH_LEN])
+{
+    struct origin_key key = origin_key(hash);
+    uint8_t origin[8];
+    return get(t, VIEW(key), origin, sizeof(origin)) == 0 ? number_of(origin) : 0;
+}
+
+void feed_store_complete_row(struct store_txn *t, struct feed_row *row)
 {
     struct repairs_key key = repairs_key(row->hash);
+    row->origin = feed_store_origin(t, row->hash);
     if (get(t, VIEW(key), row->repairs, HASH_LEN) != 0)
         memset(row->repairs, 0, HASH_LEN);
 }
@@ -104,7 +124,7 @@ int feed_store_find(struct store_txn *t, const uint8_t hash[HASH_LEN], struct fe
     TRY(find_key(t, hash, &key));
     TRY(get(t, VIEW(key), &value, sizeof(value)));
     *ret = row_of(&value);
-    feed_store_read_repairs(t, ret);
+    feed_store_complete_row(t, ret);
     return 0;
 }
 
@@ -161,7 +181,7 @@ static bool on_row(void *arg, struct bytes key, struct bytes value)
         return true;
     memcpy(&v, value.p, sizeof(v));
     struct feed_row row = row_of(&v);
-    feed_store_read_repairs(s->txn, &row);
+    feed_store_complete_row(s->txn, &row);
     s->is_cut = !s->visit(s->arg, &row);
     if (s->is_cut)
         return false;
@@ -191,8 +211,11 @@ int feed_store_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
     struct hash_key by_hash = hash_key(hash);
     struct repairs_key repairs = repairs_key(hash);
+    struct origin_key origin = origin_key(hash);
     struct row_key key;
-    int rc = find_key(t, hash, &key);
+    int rc = store_delete(t, STORE_FEED, VIEW(origin));
+    if (rc == 0 || rc == ERR_NOT_FOUND)
+        rc = find_key(t, hash, &key);
     if (rc == 0)
         rc = store_delete(t, STORE_FEED, VIEW(by_hash));
     if (rc == 0)
@@ -225,6 +248,11 @@ int feed_store_add(struct store_txn *t, const struct feed_row *row, struct err *
     struct repairs_key repairs = repairs_key(row->hash);
     if (feed_store_repairs(row).len > 0)
         TRY(store_put(t, STORE_FEED, VIEW(repairs), BYTES_OF(row->repairs), false, err));
+    struct origin_key origin = origin_key(row->hash);
+    uint8_t origin_value[8];
+    u64be_put(row->origin, origin_value);
+    if (row->origin != 0)
+        TRY(store_put(t, STORE_FEED, VIEW(origin), BYTES_OF(origin_value), false, err));
     return store_put(t, STORE_FEED, bytes_str(HEAD_KEY), VIEW(head), false, err);
 }
 

@@ -1,4 +1,4 @@
-/* feed_store: lists the stored envelopes, policies and rosters in the order in which this node stored them.
+/* feed_store: lists the stored envelopes, records, policies and rosters in the order in which this node stored them.
  *
  * Other nodes read this list, the feed, to find what they lack (node/sync). The functions run on any thread, in the
  * caller's transaction.
@@ -8,6 +8,7 @@
  *   "row/" u64be number     chain ‖ u8 type ‖ u64be version ‖ hash ‖ owner ‖ id
  *   "at/" hash              u64be number
  *   "repairs/" hash         the digest of the envelope's repair records, if it has any
+ *   "origin/" hash          u64be: the origin of a resealed envelope
  *
  * chain = SHA-256(previous chain ‖ hash). A store that was restored from a backup uses row numbers a second time, but
  * with different chains. */
@@ -25,8 +26,9 @@ struct feed_position { /* zeroed, it is before the first row */
 struct feed_row {
     enum document_type type;
     uint64_t version;
+    uint64_t origin; /* of a resealed envelope; otherwise 0 */
     uint8_t hash[HASH_LEN];
-    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN]; /* of an envelope; otherwise zero */
+    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN]; /* of an envelope or record; otherwise zero */
     uint8_t repairs[HASH_LEN];                              /* the digest of an envelope's repair records, or zero */
 };
 
@@ -37,8 +39,9 @@ MUST_CHECK int feed_store_add_document(struct store_txn *t, const struct documen
 MUST_CHECK int feed_store_delete(struct store_txn *t, const uint8_t hash[HASH_LEN]); /* a missing row is no error */
 /* ERR_NOT_FOUND, ERR_STORAGE. */
 MUST_CHECK int feed_store_find(struct store_txn *t, const uint8_t hash[HASH_LEN], struct feed_row *ret);
-/* Sets row->repairs for row->hash. The functions that return whole rows have done that. */
-void feed_store_read_repairs(struct store_txn *t, struct feed_row *row);
+/* Sets row->repairs and row->origin for row->hash. The functions that return whole rows have done that. */
+void feed_store_complete_row(struct store_txn *t, struct feed_row *row);
+uint64_t feed_store_origin(struct store_txn *t, const uint8_t hash[HASH_LEN]); /* 0 unless it was resealed */
 struct bytes feed_store_repairs(const struct feed_row *row); /* for a message: empty if there are none */
 MUST_CHECK int feed_store_head(struct store_txn *t, struct feed_position *ret);
 /* Visits the rows after *at until visit returns false, and moves *at to the last row that visit accepted, or to the

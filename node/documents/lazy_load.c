@@ -1,10 +1,9 @@
 /* lazy_load: implements the shelf's callbacks for the store. */
 #include "node/documents/lazy_load.h"
-#include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_store.h"
-#include "node/documents/feed_store.h"
+#include "node/documents/record_store.h"
 #include "node/documents/stored_notes.h"
 #include <string.h>
 
@@ -64,13 +63,6 @@ static bool is_stored(void *arg, const struct document *d)
     return is_there;
 }
 
-static bool is_withdrawn(const struct node *n, struct store_txn *t, const uint8_t hash[HASH_LEN])
-{
-    struct feed_row row;
-    return feed_store_find(t, hash, &row) == 0 && row.type == DOCUMENT_ENVELOPE &&
-           revoked_is_withdrawn(shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE), row.owner, row.id, row.version);
-}
-
 static bool has_hash(struct bytes note, const uint8_t hash[HASH_LEN])
 {
     struct bytes text;
@@ -81,14 +73,14 @@ static bool has_hash(struct bytes note, const uint8_t hash[HASH_LEN])
     return memcmp(actual, hash, HASH_LEN) == 0;
 }
 
-/* A withdrawn or damaged document is treated as absent. */
+/* A damaged document is treated as absent. */
 static struct bytes copy_note(void *arg, enum document_type type, const uint8_t hash[HASH_LEN], struct arena *memory)
 {
     const struct node *n = arg;
     struct store_txn *t = NULL;
     struct bytes note = BYTES_NONE;
     bool is_found = store_begin(n->store, false, &t, NULL) == 0 && stored_notes_find(t, type, hash, &note) == 0 &&
-                    !is_withdrawn(n, t, hash) && has_hash(note, hash);
+                    has_hash(note, hash);
     uint8_t *copy = is_found ? arena_alloc(memory, note.len, 1) : NULL;
     note = copy != NULL ? BYTES(memcpy(copy, note.p, note.len), note.len) : BYTES_NONE;
     store_abort(t);
@@ -97,7 +89,7 @@ static struct bytes copy_note(void *arg, enum document_type type, const uint8_t 
 
 /* ---- loading */
 
-/* A document that is withdrawn, or whose signers have lost their role, is treated as absent. */
+/* A document whose signers have lost their role is treated as absent. */
 static int load(const struct node *n, struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN])
 {
     struct bytes note;
@@ -124,7 +116,16 @@ static int load_next(const struct node *n, struct store_txn *t, struct envelope_
     return matches ? load(n, t, DOCUMENT_ENVELOPE, c.hash) : 0;
 }
 
-/* Loads each owner's newest generation, and also the generation that the name asks for. */
+static int load_current(const struct node *n, struct store_txn *t, const struct envelope_record *newest)
+{
+    struct shelf_secret secret = {.issued_ms = 0};
+    TRY(secret_state_read(NULL, shelf_find_record(n->shelf, newest->owner, newest->id), newest->owner, newest->id,
+                          &secret.state, NULL));
+    TRY(record_store_read_secret(t, newest->owner, newest->id, &secret));
+    return secret.best.generation != 0 ? load(n, t, DOCUMENT_ENVELOPE, secret.hash) : 0;
+}
+
+/* Loads each owner's newest generation, and also the current one or the one that the name asks for. */
 static void load_by_name(const struct node *n, struct store_txn *t, struct bytes name)
 {
     struct envelope_record from = {.generation = UINT64_MAX, .issued_ms = UINT64_MAX}, c;
@@ -134,7 +135,7 @@ static void load_by_name(const struct node *n, struct store_txn *t, struct bytes
     for (unsigned i = 0; i < LAZY_LOAD_OWNERS_MAX && envelope_store_seek(t, &from, &c) == 0; i++) {
         if (memcmp(c.id, from.id, ENVELOPE_ID_LEN) != 0 || load(n, t, DOCUMENT_ENVELOPE, c.hash) != 0)
             return;
-        if (generation != 0 && load_next(n, t, c, generation, UINT64_MAX) != 0)
+        if ((generation != 0 ? load_next(n, t, c, generation, UINT64_MAX) : load_current(n, t, &c)) != 0)
             return;
         from = c;
         from.generation = 0; /* continue after this owner's records */
@@ -153,6 +154,16 @@ static void load_envelope(const struct node *n, struct store_txn *t, const uint8
     document_unref(d);
 }
 
+static void load_records(const struct node *n, struct store_txn *t, struct bytes name)
+{
+    struct bytes notes[LAZY_LOAD_OWNERS_MAX];
+    uint8_t id[ENVELOPE_ID_LEN];
+    if (hex_decode(name, id, sizeof(id)) != 0)
+        return;
+    for (size_t i = record_store_notes_of(t, id, notes, LAZY_LOAD_OWNERS_MAX); i-- > 0;)
+        (void)!shelf_restore_archived(n->shelf, notes[i], NULL);
+}
+
 static void load_missing(void *arg, enum document_type type, struct bytes name, const uint8_t *hash)
 {
     const struct node *n = arg;
@@ -163,6 +174,8 @@ static void load_missing(void *arg, enum document_type type, struct bytes name, 
         load_envelope(n, t, hash);
     else if (type == DOCUMENT_ENVELOPE)
         load_by_name(n, t, name);
+    else if (type == DOCUMENT_RECORD)
+        load_records(n, t, name);
     else if (hash != NULL) /* the newest version of a policy is never evicted */
         (void)load(n, t, type, hash);
     store_abort(t);
@@ -170,19 +183,17 @@ static void load_missing(void *arg, enum document_type type, struct bytes name, 
 
 /* ---- admitting a new envelope */
 
-static int check_space(const struct node *n, struct store_txn *t, const struct document *d, struct err *err)
+static int check_new(const struct node *n, struct store_txn *t, const struct document *d, struct err *err)
 {
-    uint64_t store = (uint64_t)(n->config->store_gib > 0 ? n->config->store_gib : 1) << 30, own = 0, all = 0;
-    TRY(envelope_store_bytes(t, d->envelope.owner, &own));
-    TRY(envelope_store_bytes(t, NULL, &all));
-    bool is_own = own + d->note.len > store / STORE_DIVISOR_PER_OWNER;
-    if ((!is_own && all + d->note.len <= store / STORE_DIVISOR_ALL_OWNERS) || envelope_store_has(t, d->hash))
+    const struct envelope *e = &d->envelope;
+    if (envelope_store_has(t, d->hash))
         return 0;
-    return err_set(err, ERR_FULL,
-                   "envelope %s, version %llu: %s envelopes have used their %llu MiB of the store; withdraw old "
-                   "generations or raise store_gib in the limits of node.yaml, and restart",
-                   d->name, (unsigned long long)d->version, is_own ? "its owner's" : "all owners'",
-                   (unsigned long long)(store / (is_own ? STORE_DIVISOR_PER_OWNER : STORE_DIVISOR_ALL_OWNERS)) >> 20);
+    if (record_store_was_deleted(t, e->owner, e->id, secret_version_of(d)))
+        return err_set(err, ERR_STALE, "envelope %s, version %llu: its owner has removed it, and it was deleted",
+                       d->name, (unsigned long long)d->version);
+    if (shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS)
+        TRY(secret_state_check_number(d->version, clock_now_ms(&n->clock), err));
+    return record_admission_check_space(n, t, d, e->owner, err);
 }
 
 /* Loads the stored envelopes that the new one must be compared with: the newest of all, the newest of the same
@@ -201,7 +212,7 @@ static int admit(void *arg, const struct document *d, struct err *err)
     struct err why = {.code = 0};
     int rc = store_begin(n->store, false, &t, &why);
     if (rc == 0)
-        rc = check_space(n, t, d, &why);
+        rc = check_new(n, t, d, &why);
     if (rc == 0 && shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE))
         rc = load_comparable(n, t, d);
     store_abort(t);
@@ -211,9 +222,40 @@ static int admit(void *arg, const struct document *d, struct err *err)
     return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
 }
 
+/* ---- records */
+
+static int admit_record(void *arg, const struct document *record, bool is_replica, struct err *err)
+{
+    const struct node *n = arg;
+    struct store_txn *t = NULL;
+    struct err why = {.code = 0};
+    int rc = store_begin(n->store, false, &t, &why);
+    if (rc == 0)
+        rc = record_admission_check(n, t, record, is_replica, &why);
+    store_abort(t);
+    return rc != 0 ? err_set(err, rc, "%s", why.code != 0 ? why.text : err_advice_text(rc)) : 0;
+}
+
+static int read_secret(void *arg, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                       struct shelf_secret *secret)
+{
+    const struct node *n = arg;
+    struct store_txn *t = NULL;
+    TRY(store_begin(n->store, false, &t, NULL));
+    int rc = record_store_read_secret(t, owner, id, secret);
+    store_abort(t);
+    return rc;
+}
+
 int lazy_load_attach(struct node *n)
 {
-    const struct shelf_archive archive = {
-        .holds = is_stored, .recall = load_missing, .admit = admit, .copy = copy_note, .arg = n};
+    const struct shelf_archive archive = {.holds = is_stored,
+                                          .recall = load_missing,
+                                          .admit = admit,
+                                          .copy = copy_note,
+                                          .arg = n,
+                                          .admit_record = admit_record,
+                                          .read_secret = read_secret};
+    shelf_set_partial(n->shelf, DOCUMENT_RECORD); /* none is read at the start */
     return shelf_set_archive(n->shelf, &archive);
 }

@@ -1,4 +1,4 @@
-/* lazy_load: lets the shelf load envelopes and older policies from the store on demand
+/* lazy_load: lets the shelf load envelopes, records and older policies from the store on demand
  * (common/documents/shelf_archive.h).
  *
  * It reads a few pages per document on the loop's thread, and each loaded document is verified again. It also limits
@@ -8,11 +8,8 @@
 
 #include "node/base/node.h"
 #include "node/documents/notes.h"
+#include "node/documents/record_admission.h"
 
-/* Envelopes may use limits.store_gib divided by these numbers, so an owner who floods the node blocks only their own
- * envelopes. */
-#define STORE_DIVISOR_PER_OWNER 16u
-#define STORE_DIVISOR_ALL_OWNERS 2u
 #define LAZY_LOAD_OWNERS_MAX 16u /* owners of one id that are loaded for one answer */
 
 MUST_CHECK int lazy_load_attach(struct node *n); /* Call this while the node's shelf is still new. ERR_NOMEM. */

@@ -71,7 +71,7 @@ static bool has_room(const struct notes *n, struct bytes text)
     if (n->count < NOTES_MAX - NOTES_RESERVED)
         return true;
     return document_peek(text, &c, NULL) == 0 && c.type != DOCUMENT_ENVELOPE && c.type != DOCUMENT_POLICY &&
-           c.type != DOCUMENT_CHAIN;
+           c.type != DOCUMENT_CHAIN && c.type != DOCUMENT_RECORD;
 }
 
 /* What cannot be read keeps no other document out. */

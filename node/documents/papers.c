@@ -5,8 +5,11 @@
 #include "common/documents/shelf_parts.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
+#include "node/documents/fence.h"
 #include "node/documents/lazy_load.h"
 #include "node/documents/notes.h"
+#include "node/documents/record_store.h"
+#include "node/documents/removals.h"
 #include "node/documents/roster_history.h"
 #include "node/documents/stored_notes.h"
 #include "node/documents/stored_parts.h"
@@ -21,6 +24,7 @@ struct paper { /* one accepted document on its way to the disk */
     struct document *document;
     bool is_held, is_step; /* it is on the shelf; as a step (shelf_step), too */
     bool mends_parts;
+    uint64_t now_ms;    /* when a recovery window would begin */
     struct paper *next; /* role config: in the same transaction */
     struct err err;
 };
@@ -63,8 +67,15 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
 {
     const struct document *d = p->document;
     struct buf key;
-    if (d->type == DOCUMENT_ENVELOPE)
-        return envelope_store_put(t, d, err);
+    if (d->type == DOCUMENT_ENVELOPE) {
+        TRY(fence_note_arrival(t, d, err));
+        TRY(envelope_store_put(t, d, err));
+        return removals_apply_envelope(t, d, p->now_ms, err);
+    }
+    if (d->type == DOCUMENT_RECORD) {
+        TRY(record_store_put(t, d, err));
+        return removals_apply_record(t, d, p->now_ms, err);
+    }
     if (is_past(p))
         return d->type == DOCUMENT_ROOT ? stored_notes_put_past_root(t, d, err) : roster_history_add_past(t, d, err);
     put_key(&key, d->type, d->name, d->version, d->hash);
@@ -89,8 +100,6 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
 static int delete_document(struct store_txn *t, const struct note_item *item)
 {
     struct buf key;
-    if (item->claim.type == DOCUMENT_ENVELOPE)
-        return envelope_store_delete(t, item->text, NULL);
     put_key(&key, item->claim.type, item->claim.name, item->claim.version, item->hash);
     int rc = buf_ok(&key) ? store_delete(t, STORE_DOCUMENTS, buf_view(&key)) : ERR_NOMEM;
     buf_done(&key);
@@ -115,8 +124,8 @@ bool papers_is_written(const struct papers *p, const struct note_item *item)
     struct buf key;
     if (d != NULL && memcmp(d->hash, n->config->root_hash, HASH_LEN) == 0)
         return true; /* the pinned root is in the configuration */
-    if (item->claim.type == DOCUMENT_ROOT)
-        return papers_is_stored(p, DOCUMENT_ROOT, item->hash);
+    if (item->claim.type == DOCUMENT_ROOT || item->claim.type == DOCUMENT_RECORD)
+        return papers_is_stored(p, item->claim.type, item->hash);
     if (store_begin(n->store, false, &t, NULL) != 0)
         return false;
     put_key(&key, item->claim.type, item->claim.name, item->claim.version, item->hash);
@@ -206,6 +215,14 @@ static bool is_on_shelf(const struct node *n, const struct document *d)
     return held != NULL && held->note.p == d->note.p;
 }
 
+/* A clock that is behind would otherwise shorten a recovery window. */
+static uint64_t not_before_status(const struct node *n)
+{
+    const struct document *status = shelf_last_status(n->shelf);
+    uint64_t now_ms = clock_now_ms(&n->clock);
+    return status != NULL && status->issued_ms > now_ms ? status->issued_ms : now_ms;
+}
+
 /* Without a log it joins the group. So does a past root or roster, which gets no entry in the log. */
 static void write_one(struct papers *owner, struct document *d, struct paper **group)
 {
@@ -219,6 +236,7 @@ static void write_one(struct papers *owner, struct document *d, struct paper **g
     p->document = document_ref(d);
     p->is_held = is_on_shelf(n, d);
     p->is_step = shelf_step(n->shelf, d->type) == d;
+    p->now_ms = not_before_status(n);
     p->mends_parts = (owner->damaged_parts & 1u << d->type) != 0;
     p->append = (struct log_append){.entry = {.type = ENTRY_DOCUMENT, .document_hash = BYTES_OF(p->document->hash)},
                                     .with = with_entry,
@@ -227,7 +245,8 @@ static void write_one(struct papers *owner, struct document *d, struct paper **g
     p->job = (struct worker_job){.run = put_run, .done = put_done};
     owner->writing++;
     if (!n->config->hsm || is_past(p)) {
-        p->next = *group;
+        while (*group != NULL) /* in order, because a record is ignored after a newer one */
+            group = &(*group)->next;
         *group = p;
     } else if (node_log_append(n->log, &p->append) != 0)
         paper_done(p, false);
@@ -497,8 +516,8 @@ static int restore_one(struct papers *p, struct bytes note, struct err *err)
     return rc == ERR_EXPIRED ? ERR_STALE : rc;
 }
 
-/* What cannot be restored is offered again by others. Withdrawn envelopes, which would gather for ever, and chains,
- * which are not stored any more, are marked by their type; all others get DOCUMENT_NONE. */
+/* What cannot be restored is offered again by others. Replaced policies, and chains, which are not stored any more, are
+ * marked for deletion by their type; all others get DOCUMENT_NONE. Only its owner can have an envelope deleted. */
 static void restore_all(struct papers *p, enum document_type type, struct notes *notes)
 {
     struct err ignored = {.code = 0};
@@ -511,7 +530,7 @@ static void restore_all(struct papers *p, enum document_type type, struct notes 
         int rc = item->claim.type == DOCUMENT_CHAIN ? ERR_STALE : restore_one(p, item->text, &why);
         if (rc != 0 && !is_outlived(p->node, item, rc))
             say_unread(p, type, rc, why.text);
-        if (!is_kept_by_hash(item->claim.type) || rc != ERR_STALE)
+        if (!is_kept_by_hash(item->claim.type) || item->claim.type == DOCUMENT_ENVELOPE || rc != ERR_STALE)
             item->claim.type = DOCUMENT_NONE; /* stays on the disk */
     }
 }

@@ -43,7 +43,7 @@ unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_
 void papers_keep_past(struct papers *p, struct document *d);
 /* Is this an envelope that has left the shelf for the store? Then it need not be judged again. */
 bool papers_has_put_away(const struct papers *p, const struct note_item *item);
-/* Returns true if an envelope, policy or roster with this hash is on disk. */
+/* Returns true if an envelope, record, policy or roster with this hash is on disk. */
 bool papers_is_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN]);
 /* Returns true if the stored envelope with this hash has repair records with this digest. */
 bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], const uint8_t digest[HASH_LEN]);
@@ -52,12 +52,18 @@ bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], co
 void papers_flush(struct papers *p);
 /* Answers GetDocuments: those that we have, as many as fit into one frame; without a hash the newest of that type and
  * name (by the name SHELF_STEP of a status or inventory the last one that the root role signed too), by INVENTORY_SHORT
- * no long inventory; but roots in order (root_pages.h), and each owner's newest envelope of that id, or one generation
- * (secret_name_want); by PARTS_WANT parts. By hash, any stored version. It follows the hints of
- * common/dial/want_hints.h. Views into documents, valid until the loop goes on or this is called again. */
+ * no long inventory; but roots in order (root_pages.h), and each owner's current envelope or record of that id, or one
+ * generation (secret_name_want); by PARTS_WANT parts. By hash, any stored version, but for a workload no removed or
+ * withdrawn envelope. It follows the hints of common/dial/want_hints.h. Views into documents, valid until the loop goes
+ * on or this is called again. */
 #define PAPERS_REPLY_MAX (ROOT_PAGE_ROOTS + 64)
-void papers_find(const struct shelf *s, bool for_guest, const struct msg_document_want *wants, size_t count,
-                 struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count);
+enum papers_audience {
+    PAPERS_FOR_NETWORK, /* other nodes, and people who have logged in */
+    PAPERS_FOR_GUEST,
+    PAPERS_FOR_DEVICE,
+};
+void papers_find(const struct shelf *s, enum papers_audience audience, const struct msg_document_want *wants,
+                 size_t count, struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count);
 /* Called when root or roster changed: TLS anchors must be made anew. */
 bool papers_take_trust_changed(struct papers *p);
 

@@ -1,10 +1,10 @@
 /* papers_find: selects the documents that answer a GetDocuments request. */
 #include "common/admission/guest.h"
 #include "common/dial/want_hints.h"
-#include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_records.h"
 #include "node/documents/papers.h"
 #include <string.h>
 
@@ -15,7 +15,7 @@
 
 struct reply {
     const struct shelf *shelf;
-    bool for_guest;
+    bool for_guest, for_workload;
     const struct msg_document_want *wants; /* the whole request */
     size_t want_count;
     const struct msg_document_want *want; /* by name */
@@ -49,10 +49,20 @@ static bool is_held(const struct reply *r, const struct document *d)
     return false;
 }
 
+/* A guest may read the record of a secret whose envelope it could read. */
+static bool may_read(const struct reply *r, const struct document *d)
+{
+    if (!r->for_guest)
+        return true;
+    if (d->type == DOCUMENT_RECORD)
+        d = shelf_find_envelope(r->shelf, d->record.owner, d->record.id);
+    return d != NULL && guest_may_read(r->shelf, d);
+}
+
 static void put_note(struct reply *r, const struct document *d)
 {
     if (d == NULL || r->count == PAPERS_REPLY_MAX || r->bytes + d->note.len > REPLY_BYTES_MAX ||
-        is_listed(r->notes, r->count, d) || (r->for_guest && !guest_may_read(r->shelf, d)) || is_held(r, d))
+        is_listed(r->notes, r->count, d) || !may_read(r, d) || is_held(r, d))
         return;
     r->bytes += d->note.len;
     r->notes[r->count++] = (struct msg_note){d->note};
@@ -92,16 +102,28 @@ static void put_envelope(void *arg, struct document *d)
 {
     struct reply *r = arg;
     const struct envelope *e = &d->envelope;
+    const struct document *found = NULL;
     if (d->type != DOCUMENT_ENVELOPE || memcmp(e->id, r->id, ENVELOPE_ID_LEN) != 0)
         return;
-    const struct document *status = shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE);
     size_t count = r->count;
-    if (r->generation == 0 ? d == shelf_find_envelope(r->shelf, e->owner, e->id)
-                           : d == shelf_find_generation(r->shelf, e->owner, e->id, r->generation) &&
-                                 !revoked_is_withdrawn(status, e->owner, e->id, d->version))
-        put_note(r, d);
-    if (r->wants_policies && r->count > count)
-        put_policies(r, e);
+    if (r->generation == 0
+            ? d == shelf_find_envelope(r->shelf, e->owner, e->id)
+            : d == shelf_find_generation(r->shelf, e->owner, e->id, r->generation) && shelf_is_readable(r->shelf, d))
+        found = r->generation == 0 ? shelf_find_current(r->shelf, e->owner, e->id) : d;
+    put_note(r, found);
+    if (found != NULL && r->wants_policies && r->count > count)
+        put_policies(r, &found->envelope);
+}
+
+static void put_record(void *arg, struct document *record)
+{
+    put_note(arg, record);
+}
+
+static void put_records(struct reply *r)
+{
+    if (hex_decode(r->want->name, r->id, ENVELOPE_ID_LEN) == 0)
+        shelf_each_record(r->shelf, r->id, put_record, r);
 }
 
 static void put_envelopes(struct reply *r)
@@ -112,8 +134,13 @@ static void put_envelopes(struct reply *r)
         shelf_each(r->shelf, put_envelope, r);
 }
 
+static bool depends_on_content(const struct reply *r, enum document_type type)
+{
+    return r->for_guest || (r->for_workload && type == DOCUMENT_ENVELOPE);
+}
+
 /* Archived notes are sent as they are stored, so reading many of them costs no signature check and evicts nothing from
- * the shelf. That is impossible for guests, whose rights depend on a document's content. */
+ * the shelf. That is impossible if the right to read a document depends on its content. */
 static void put_by_hash(struct reply *r, enum document_type type, const uint8_t hash[HASH_LEN])
 {
     const struct document *d = shelf_find_hash(r->shelf, type, hash), *step = shelf_step(r->shelf, type);
@@ -122,8 +149,10 @@ static void put_by_hash(struct reply *r, enum document_type type, const uint8_t 
     const struct document *last = shelf_last_status(r->shelf); /* not on the shelf if its key was replaced */
     if (d == NULL && type == DOCUMENT_STATUS && last != NULL && memcmp(last->hash, hash, HASH_LEN) == 0)
         d = last;
+    if (d != NULL && type == DOCUMENT_ENVELOPE && r->for_workload && !shelf_is_readable(r->shelf, d))
+        return;
     put_note(r, d);
-    if (d != NULL || r->for_guest || r->is_full || r->count == PAPERS_REPLY_MAX)
+    if (d != NULL || depends_on_content(r, type) || r->is_full || r->count == PAPERS_REPLY_MAX)
         return;
     struct bytes note = shelf_archived_note(r->shelf, type, hash);
     r->is_full = r->bytes + note.len > REPLY_BYTES_MAX;
@@ -202,31 +231,38 @@ static bool is_repeated(const struct msg_document_want *wants, size_t i)
 }
 
 /* This must run before any view is taken, because loading a document can evict another from the shelf. */
-static void recall_all(const struct shelf *s, bool for_guest, const struct msg_document_want *wants, size_t count)
+static void recall_all(const struct reply *r)
 {
+    const struct shelf *s = r->shelf;
     unsigned recalls = 0;
-    for (size_t i = 0; i < count && recalls < RECALLS_MAX; i++) {
-        const struct msg_document_want *w = &wants[i];
+    for (size_t i = 0; i < r->want_count && recalls < RECALLS_MAX; i++) {
+        const struct msg_document_want *w = &r->wants[i];
         enum document_type type = document_type_from(w->type);
         const uint8_t *hash = w->hash.len == HASH_LEN ? w->hash.p : NULL;
-        if (!shelf_is_partial(s, type) || (hash == NULL ? type != DOCUMENT_ENVELOPE : !for_guest))
+        bool is_of_secret = type == DOCUMENT_ENVELOPE || type == DOCUMENT_RECORD;
+        if (!shelf_is_partial(s, type) || !(hash == NULL ? is_of_secret : depends_on_content(r, type)))
             continue;
         recalls += hash == NULL || shelf_find_hash(s, type, hash) == NULL;
         shelf_load_archived(s, type, w->name, hash);
     }
 }
 
-void papers_find(const struct shelf *s, bool for_guest, const struct msg_document_want *wants, size_t count,
-                 struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count)
+void papers_find(const struct shelf *s, enum papers_audience audience, const struct msg_document_want *wants,
+                 size_t count, struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count)
 {
-    struct reply r = {.shelf = s, .for_guest = for_guest, .wants = wants, .want_count = count, .notes = ret};
+    struct reply r = {.shelf = s,
+                      .for_guest = audience == PAPERS_FOR_GUEST,
+                      .for_workload = audience != PAPERS_FOR_NETWORK,
+                      .wants = wants,
+                      .want_count = count,
+                      .notes = ret};
     for (size_t i = 0; i < count; i++) {
         r.has_held = r.has_held || bytes_is(wants[i].type, WANT_HELD);
         r.wants_policies = r.wants_policies || bytes_is(wants[i].type, WANT_POLICIES);
     }
     if (count > 0)
         shelf_forget_part_texts(s);
-    recall_all(s, for_guest, wants, count);
+    recall_all(&r);
     for (size_t i = 0; i < count; i++) {
         enum document_type type = document_type_from(wants[i].type);
         r.want = &wants[i];
@@ -238,6 +274,8 @@ void papers_find(const struct shelf *s, bool for_guest, const struct msg_documen
             put_roots(&r);
         else if (type == DOCUMENT_ENVELOPE)
             put_envelopes(&r);
+        else if (type == DOCUMENT_RECORD)
+            put_records(&r);
         else
             put_current(&r, type);
     }

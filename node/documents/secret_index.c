@@ -1,9 +1,10 @@
 /* secret_index: seeks once for each row of an answer, so its cost does not depend on the rows that it skips. */
 #include "node/documents/secret_index.h"
-#include "common/documents/revoked.h"
+#include "node/documents/record_store.h"
 #include <string.h>
 
 #define PREFIX "owned/"
+#define RECORD_GENERATION UINT64_MAX /* in the key of a record's row */
 
 struct key { /* It has only byte arrays, so it is its own encoding. */
     uint8_t prefix[sizeof(PREFIX) - 1], owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN], numbers[16];
@@ -24,6 +25,13 @@ int secret_index_put(struct store_txn *t, const struct feed_row *envelope, uint6
 {
     struct key k = key_of(envelope, issued_ms);
     return store_put(t, STORE_FEED, BYTES(&k, sizeof(k)), BYTES_OF(envelope->hash), false, err);
+}
+
+int secret_index_put_record(struct store_txn *t, const struct feed_row *record, struct err *err)
+{
+    struct feed_row row = *record;
+    row.version = RECORD_GENERATION;
+    return secret_index_put(t, &row, UINT64_MAX - 1, err);
 }
 
 int secret_index_delete(struct store_txn *t, const struct feed_row *envelope, uint64_t issued_ms)
@@ -78,16 +86,56 @@ static int read_request(const struct msg_secrets_get *request, struct seek *ret)
     return 0;
 }
 
-static void add_version(struct secret_page *page, const struct feed_row *found)
+static struct msg_secret_version entry_of(const struct feed_row *row)
+{
+    return (struct msg_secret_version){.owner = BYTES_OF(row->owner),
+                                       .id = BYTES_OF(row->id),
+                                       .generation = row->version,
+                                       .hash = BYTES_OF(row->hash),
+                                       .repairs = feed_store_repairs(row),
+                                       .origin = row->origin};
+}
+
+static void add_version(struct store_txn *t, struct secret_page *page, const struct feed_row *found)
 {
     size_t i = page->message.secrets.versions.count++;
-    const struct feed_row *row = &page->rows[i];
     page->rows[i] = *found;
-    page->versions[i] = (struct msg_secret_version){.owner = BYTES_OF(row->owner),
-                                                    .id = BYTES_OF(row->id),
-                                                    .generation = row->version,
-                                                    .hash = BYTES_OF(row->hash),
-                                                    .repairs = feed_store_repairs(row)};
+    feed_store_complete_row(t, &page->rows[i]);
+    page->versions[i] = entry_of(&page->rows[i]);
+    page->versions[i].delete_ms = removals_delete_ms(t, &page->windows, found->hash);
+}
+
+static int add_record(struct store_txn *t, struct secret_page *page, const struct feed_row *found)
+{
+    struct stored_state stored;
+    TRY(record_store_state(t, found->owner, found->id, &stored));
+    size_t i = page->message.secrets.records.count++;
+    page->record_rows[i] = *found;
+    page->record_rows[i].version = stored.state.number;
+    page->records[i] = entry_of(&page->record_rows[i]);
+    return 0;
+}
+
+static int add_current(struct store_txn *t, const struct document *status, struct secret_page *page,
+                       const struct feed_row *found)
+{
+    struct shelf_secret secret = {.issued_ms = 0};
+    struct feed_row row = *found;
+    TRY(secret_state_read(status, NULL, row.owner, row.id, &secret.state, NULL));
+    TRY(record_store_read_secret(t, row.owner, row.id, &secret));
+    row.version = secret.best.generation;
+    memcpy(row.hash, secret.hash, HASH_LEN);
+    if (shelf_secret_has_current(&secret))
+        add_version(t, page, &row);
+    return 0;
+}
+
+static bool is_readable(struct store_txn *t, const struct document *status, const struct feed_row *row)
+{
+    struct envelope_record c = {.generation = row->version, .origin = feed_store_origin(t, row->hash)};
+    memcpy(c.owner, row->owner, sizeof(c.owner));
+    memcpy(c.id, row->id, sizeof(c.id));
+    return record_store_is_readable(t, status, &c);
 }
 
 int secret_index_list(struct store_txn *t, const struct msg_secrets_get *request, const struct document *status,
@@ -95,21 +143,24 @@ int secret_index_list(struct store_txn *t, const struct msg_secrets_get *request
 {
     struct seek s;
     TRY(read_request(request, &s));
-    ret->message = (struct message){.type = MESSAGE_SECRETS, .secrets = {.versions = {.at = ret->versions}}};
+    ret->message = (struct message){.type = MESSAGE_SECRETS,
+                                    .secrets = {.versions = {.at = ret->versions}, .records = {.at = ret->records}}};
     for (size_t i = 0; i < SECRET_INDEX_PAGE; i++) {
         struct key from = s.key;
         s.is_found = false;
         TRY(store_scan(t, STORE_FEED, BYTES(&from, sizeof(from)), on_row, &s));
         if (!s.is_found)
             return 0;
-        if (!is_stored(t, s.row.hash))
+        if (s.row.version == RECORD_GENERATION) {
+            TRY(add_record(t, ret, &s.row));
+        } else if (!is_stored(t, s.row.hash)) {
             continue;
-        bool is_withdrawn = revoked_is_withdrawn(status, s.row.owner, s.row.id, s.row.version);
-        feed_store_read_repairs(t, &s.row);
-        if (!is_withdrawn)
-            add_version(ret, &s.row);
-        if (is_withdrawn || request->id.len == 0) /* skip this secret's older versions */
-            memset(s.key.numbers, 0xff, sizeof(s.key.numbers));
+        } else if (request->all_versions == 0 && request->id.len == 0) {
+            TRY(add_current(t, status, ret, &s.row));
+            memset(s.key.numbers, 0xff, sizeof(s.key.numbers)); /* skip this secret's other versions */
+        } else if (request->all_versions != 0 || is_readable(t, status, &s.row)) {
+            add_version(t, ret, &s.row);
+        }
     }
     memcpy(ret->next, (const uint8_t *)&s.key + sizeof(s.key.prefix), sizeof(ret->next));
     ret->message.secrets.next = BYTES_OF(ret->next);

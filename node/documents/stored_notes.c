@@ -3,6 +3,7 @@
 #include "common/documents/document.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
+#include "node/documents/record_store.h"
 #include "node/documents/roster_history.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -67,6 +68,8 @@ int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_
 {
     char hex[2 * HASH_LEN + 1];
     struct search s = {.prefix = ROSTER_HISTORY_PREFIX, .suffix = BYTES(hash, HASH_LEN)};
+    if (type == DOCUMENT_RECORD)
+        return record_store_note(t, hash, ret);
     if (type == DOCUMENT_ENVELOPE)
         return envelope_store_note(t, hash, ret);
     if (type == DOCUMENT_ROOT)

@@ -1,8 +1,8 @@
 /* envelope_monitor: decides when to scan, and what a scan does with each envelope. */
 #include "node/operator/envelope_monitor.h"
 #include "common/base/log.h"
-#include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
+#include "node/documents/record_store.h"
 #include "node/operator/envelope_scan.h"
 #include "node/operator/margins.h"
 #include <limits.h>
@@ -46,10 +46,9 @@ static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const
     struct run *r = arg;
     if (r->scan.visited_count == 0) /* here, because it reads the disk */
         r->summary.receives_renewals = receives_renewals(r->scan.node->config);
-    if (revoked_is_withdrawn(r->status, record->owner, record->id, record->generation) ||
-        (rank == ENVELOPE_RANK_RENEWED && record->expires_ms <= r->summary.now_ms))
+    if (rank == ENVELOPE_RANK_RENEWED && record->expires_ms <= r->summary.now_ms)
         return ENVELOPE_SCAN_DELETE;
-    if (rank == ENVELOPE_RANK_NEWEST) {
+    if (rank != ENVELOPE_RANK_RENEWED && record_store_is_current(t, r->status, record)) {
         envelope_summary_add(&r->summary, record);
         margins_add_record(r->margins, t, record);
     }
@@ -62,7 +61,7 @@ static void on_scanned(void *arg, const struct err *err)
     struct envelope_monitor *m = r->monitor;
     m->is_scanning = false;
     if (r->scan.deleted_count > 0)
-        log_info("deleted %zu withdrawn or renewed envelopes from the store", r->scan.deleted_count);
+        log_info("deleted %zu renewed envelopes from the store", r->scan.deleted_count);
     if (err == NULL) {
         m->pause_ticks = (unsigned)(r->scan.visited_count / RECORDS_PER_PAUSE_TICK);
         m->size_ticks = (unsigned)(r->scan.visited_count / RECORDS_PER_TICK);
@@ -141,6 +140,7 @@ void envelope_monitor_tick(struct envelope_monitor *m, struct node *n, const str
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     uint8_t inputs_hash[HASH_LEN];
+    removal_sweep_tick(&m->sweep, n);
     if (m->is_scanning || roster == NULL || status == NULL)
         return;
     if (m->pause_ticks > 0) {

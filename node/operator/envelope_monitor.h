@@ -1,17 +1,19 @@
 /* envelope_monitor: scans the stored envelopes in the background to keep the node's envelope summary up to date.
  *
- * Each scan also deletes withdrawn envelopes, and expired envelopes that have been renewed. */
+ * Each scan also deletes expired envelopes that have been renewed. The monitor runs the removal sweep too. */
 #ifndef ENFILADE_NODE_OPERATOR_ENVELOPE_MONITOR_H
 #define ENFILADE_NODE_OPERATOR_ENVELOPE_MONITOR_H
 
 #include "node/base/node.h"
 #include "node/documents/envelope_summary.h"
+#include "node/documents/removal_sweep.h"
 #include "node/replication/mesh.h"
 
 /* Zero it at the start. It must live until the node's threads have stopped. */
 struct envelope_monitor {
     struct node *node;
     struct envelope_summary summary; /* of the last scan; the node points to it if the shelf is partial */
+    struct removal_sweep sweep;
     bool is_scanning;
     unsigned pause_ticks; /* until the next scan may start */
     unsigned size_ticks;  /* until a small change of stored_bytes is noticed */

@@ -1,6 +1,6 @@
 /* exposures: scans the stored envelopes, and then asks the token for its keys. */
 #include "node/operator/exposures.h"
-#include "common/documents/revoked.h"
+#include "node/documents/record_store.h"
 #include "node/operator/envelope_scan.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -139,8 +139,7 @@ static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const
         s->newest = c->generation;
         s->is_listed = false;
     }
-    bool counts = rank != ENVELOPE_RANK_RENEWED && !s->is_listed &&
-                  !revoked_is_withdrawn(s->status, c->owner, c->id, c->generation);
+    bool counts = rank != ENVELOPE_RANK_RENEWED && !s->is_listed && record_store_is_readable(t, s->status, c);
     if (counts && check_envelope(s, t, c) != 0)
         return ENVELOPE_SCAN_FAIL;
     return s->envelopes.count < EXPOSURES_MAX ? ENVELOPE_SCAN_CONTINUE : ENVELOPE_SCAN_ENOUGH;

@@ -1,11 +1,11 @@
 /* margins: evaluates each envelope's stages against the set of lost nodes. */
 #include "node/operator/margins.h"
 #include "common/admission/rules.h"
-#include "common/documents/revoked.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_layout.h"
 #include "node/documents/envelope_summary.h"
+#include "node/documents/record_store.h"
 #include "node/operator/envelope_scan.h"
 #include <stdlib.h>
 #include <string.h>
@@ -178,8 +178,7 @@ static void evaluate(struct margins_context *context, const struct document *d, 
 static void evaluate_if_newest(void *arg, struct document *d)
 {
     struct margins_context *context = arg;
-    if (d->type != DOCUMENT_ENVELOPE || d->expires_ms <= context->now_ms ||
-        d != shelf_find_envelope(context->shelf, d->envelope.owner, d->envelope.id))
+    if (d->type != DOCUMENT_ENVELOPE || d->expires_ms <= context->now_ms || !shelf_is_current(context->shelf, d))
         return;
     struct envelope_record c = envelope_record_of(d);
     evaluate(context, d, &c);
@@ -258,7 +257,7 @@ static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const
                                            enum envelope_rank rank)
 {
     struct query *q = arg;
-    if (rank == ENVELOPE_RANK_NEWEST && !revoked_is_withdrawn(q->status, record->owner, record->id, record->generation))
+    if (rank != ENVELOPE_RANK_RENEWED && record_store_is_current(t, q->status, record))
         margins_add_record(q->context, t, record);
     return ENVELOPE_SCAN_CONTINUE;
 }

@@ -7,6 +7,7 @@
 #include "common/documents/shelf_parts.h"
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
+#include "node/operator/publish_check.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +19,8 @@
 
 struct outcome {
     struct err err;
-    struct parts *parts; /* those that the message has for this document, or NULL */
+    struct parts *parts;        /* those that the message has for this document, or NULL */
+    struct document *of_secret; /* the unverified envelope or record, for publish_check.h; or NULL */
 };
 
 struct publication {
@@ -44,8 +46,10 @@ static struct outcome *outcome_of(const struct publication *p, const struct note
 
 static void publication_free(struct publication *p)
 {
-    for (size_t i = 0; i < p->count; i++)
+    for (size_t i = 0; i < p->count; i++) {
         parts_unref(p->outcomes[i].parts);
+        document_unref(p->outcomes[i].of_secret);
+    }
     notes_done(&p->notes);
     free(p->outcomes);
     free(p->posted);
@@ -82,7 +86,10 @@ static void sort_notes(struct worker_job *job)
     notes_sort(&p->notes, &ignored); /* drops what is not a document */
     for (size_t i = 0; i < p->notes.count; i++) {
         struct outcome *o = outcome_of(p, &p->notes.at[i]);
+        const enum document_type type = p->notes.at[i].claim.type;
         o->err = (struct err){.code = 0};
+        if (!p->are_replicas && (type == DOCUMENT_ENVELOPE || type == DOCUMENT_RECORD))
+            (void)!document_parse_note(p->notes.at[i].text, p->source, &o->of_secret, &o->err);
         if (with_parts < WITH_PARTS_MAX && parts_from_text(p->notes.at[i].text, p->source, &o->parts, &ignored) == 0 &&
             o->parts != NULL) {
             with_parts++;
@@ -124,9 +131,15 @@ static bool settle(const struct publication *p, const struct note_item *item)
 {
     const struct papers *papers = p->host->papers;
     const struct node *n = papers->node;
-    struct err *err = &outcome_of(p, item)->err;
-    if (err->code != 0 || papers_is_written(papers, item))
+    struct outcome *o = outcome_of(p, item);
+    struct err *err = &o->err;
+    if (err->code != 0)
         return true;
+    if (papers_is_written(papers, item)) {
+        if (o->of_secret != NULL)
+            (void)!publish_check_after(n, o->of_secret, err);
+        return true;
+    }
     bool is_held = shelf_find_hash(n->shelf, item->claim.type, item->hash) != NULL;
     bool is_writing = papers->unwritten_count + papers->writing > 0;
     bool may_be_evicted = item->claim.type == DOCUMENT_ENVELOPE || item->claim.type == DOCUMENT_ROOT;
@@ -179,6 +192,9 @@ static void offer_next(struct publication *p)
     for (; p->offered_count < p->notes.count; p->offered_count++) {
         const struct note_item *item = &p->notes.at[p->offered_count];
         struct outcome *o = outcome_of(p, item);
+        if (o->err.code != 0 ||
+            (o->of_secret != NULL && publish_check_before(papers->node, o->of_secret, &o->err) != 0))
+            continue;
         shelf_preload_parts(papers->node->shelf, o->parts);
         int rc = papers->node->draining ? ERR_BUSY : offer(p, item->text);
         if (rc == 0)

@@ -35,6 +35,8 @@ struct upload {
 };
 
 struct payload_files {
+    bool (*is_removed)(const void *arg, const struct payload_id *id); /* may be NULL */
+    const void *arg;
     const struct node *node;
     struct upload uploads[UPLOADS_MAX];
 };
@@ -117,11 +119,18 @@ static void end_idle_uploads(struct payload_files *f)
             end_upload(f, u);
 }
 
+void payload_files_set_removed(struct payload_files *f,
+                               bool (*is_removed)(const void *arg, const struct payload_id *id), const void *arg)
+{
+    f->is_removed = is_removed;
+    f->arg = arg;
+}
+
 /* An unfinished upload counts with its full length. */
 static int check_quotas(const struct payload_files *f, const struct payload_id *id, struct err *err)
 {
     const uint64_t store_len = (uint64_t)f->node->config->store_gib << 30;
-    uint64_t own_len = id->len, all_len = id->len, own_count = 1, all_count = 1;
+    uint64_t own_len = id->len, all_len = id->len, own_count = 1, all_count = 1, own_removed = 0, all_removed = 0;
     struct payload_id other;
     bool is_part = false;
     const struct path path = directory_of(f);
@@ -136,8 +145,14 @@ static int check_quotas(const struct payload_files *f, const struct payload_id *
         all_count++;
         own_len += is_own ? other.len : 0;
         own_count += is_own;
+        if (f->is_removed != NULL && f->is_removed(f->arg, &other)) {
+            all_removed += other.len;
+            own_removed += is_own ? other.len : 0;
+        }
     }
     (void)closedir(directory);
+    own_len = record_admission_charged(own_len, own_removed, store_len / STORE_DIVISOR_REMOVED_PER_OWNER);
+    all_len = record_admission_charged(all_len, all_removed, store_len / STORE_DIVISOR_REMOVED_ALL_OWNERS);
     if (id->len > store_len || own_len > store_len / STORE_DIVISOR_PER_OWNER || own_count > FILES_PER_OWNER_MAX)
         return err_set(err, ERR_QUOTA, "the owner's payloads would exceed their share of limits.store_gib");
     if (all_len > store_len / STORE_DIVISOR_ALL_OWNERS || all_count > FILES_MAX)

@@ -16,6 +16,9 @@ int payload_id_compare(const struct payload_id *a, const struct payload_id *b);
 struct payload_files;
 MUST_CHECK int payload_files_new(const struct node *n, struct payload_files **ret); /* touches no file; ERR_NOMEM */
 void payload_files_free(struct payload_files *f);
+/* Names the payloads that count against the quota for removed versions. */
+void payload_files_set_removed(struct payload_files *f,
+                               bool (*is_removed)(const void *arg, const struct payload_id *id), const void *arg);
 
 /* Appends data if `offset` bytes are stored, and otherwise writes nothing. *ret_stored is the number of bytes that are
  * stored afterwards. If it is id->len, the payload is verified and on the disk.

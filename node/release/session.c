@@ -402,8 +402,11 @@ static void on_get_documents(struct session *s, struct message *m)
         return;
     }
     reply.documents.notes.at = notes;
-    papers_find(n->shelf, s->is_revoked || (s->peer.is_guest && !is_approver), m->get_documents.wants.at,
-                m->get_documents.wants.count, notes, &reply.documents.notes.count);
+    enum papers_audience audience = peer_is_member(n->shelf, &s->peer) ? PAPERS_FOR_NETWORK : PAPERS_FOR_DEVICE;
+    if (s->is_revoked || (s->peer.is_guest && !is_approver))
+        audience = PAPERS_FOR_GUEST;
+    papers_find(n->shelf, audience, m->get_documents.wants.at, m->get_documents.wants.count, notes,
+                &reply.documents.notes.count);
     send_message(s, &reply);
     message_free(m);
     conn_deadline(s->conn, is_approver ? 0 : IDLE_MS, "idle");

@@ -150,6 +150,7 @@ static int answer_pending(struct visit *v)
 static int hand_over(struct visit *v)
 {
     TRY(judge_today(v));
+    TRY(visit_secret_check(v));
     if (v->changed)
         TRY(judge_chain(v));
     TRY(visit_evidence_recheck(v));
@@ -274,30 +275,41 @@ static int admit(struct visit *v)
     return fair_queue_admit(&v->visits->queue, &v->ticket, owner, clock_monotonic_ms(&v->node->clock)) ? 0 : ERR_BUSY;
 }
 
-/* A workload wants the newest generation, and its configuration server may lag behind. Older releases expect to hear of
- * one only for a secret with a name. If the shelf holds any generation, it also holds the newest. */
-static struct document *newest_envelope(const struct visit *v)
+/* A workload wants the current version, and its configuration server may lag behind. Older releases expect to hear of
+ * another one only for a secret with a name. */
+static struct msg_document_version current_envelope(const struct visit *v)
 {
-    const struct envelope *e = &v->envelope->envelope;
-    struct document *newest = shelf_find_envelope(v->node->shelf, e->owner, e->id);
-    bool is_named = e->secret_name[0] != '\0' && v->status->status.level >= LEVEL_ONLINE;
-    bool is_announced = is_named || v->peer.level >= LEVEL_ONE_FLIGHT;
-    return is_announced && newest != NULL && newest->version > v->envelope->version ? newest : v->envelope;
+    const struct document *d = v->envelope;
+    bool is_named = d->envelope.secret_name[0] != '\0' && v->status->status.level >= LEVEL_ONLINE;
+    bool is_other = (is_named || v->peer.level >= LEVEL_ONE_FLIGHT) && v->current_generation != d->version;
+    return (struct msg_document_version){bytes_str(document_type_name(d->type)), bytes_str(d->name),
+                                         is_other ? v->current_generation : d->version,
+                                         h(is_other ? v->current_hash : d->hash)};
 }
 
 static size_t list_versions(const struct visit *v, struct msg_document_version ret[ANNOUNCED_MAX])
 {
     const struct envelope_repairs *repairs = &v->envelope->envelope.repairs;
-    struct document *docs[] = {v->root, v->roster, v->inventory, v->status, v->policy, newest_envelope(v)};
+    struct document *docs[] = {v->root, v->roster, v->inventory, v->status, v->policy};
     size_t count = 0;
     for (size_t i = 0; i < sizeof(docs) / sizeof(docs[0]); i++)
         if (docs[i] != v->inventory || !v->peer.is_guest) /* it would ask for it in vain */
             ret[count++] = (struct msg_document_version){bytes_str(document_type_name(docs[i]->type)),
                                                          bytes_str(docs[i]->name), docs[i]->version, h(docs[i]->hash)};
+    ret[count++] = current_envelope(v);
     if (repairs->count > 0 && v->peer.level >= LEVEL_ONLINE)
         ret[count++] = (struct msg_document_version){bytes_str(HOLDERS_VERSION_TYPE), bytes_str(v->envelope->name),
                                                      repairs->count, h(repairs->digest)};
     return count;
+}
+
+/* After a rollback, the current envelope has a lower generation. */
+static bool is_news(const struct msg_document_version *ours, const struct msg_document_version *theirs)
+{
+    if (!bytes_equal(ours->type, theirs->type))
+        return false;
+    bool is_envelope = document_type_from(ours->type) == DOCUMENT_ENVELOPE;
+    return is_envelope ? ours->version != theirs->version : ours->version > theirs->version;
 }
 
 /* Returns whether a Challenge would tell the workload of a newer version than its Begin names. */
@@ -308,7 +320,7 @@ static bool has_newer_documents(const struct visit *v)
     size_t count = list_versions(v, ours);
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < b->versions.count; j++)
-            if (bytes_equal(ours[i].type, b->versions.at[j].type) && ours[i].version > b->versions.at[j].version)
+            if (is_news(&ours[i], &b->versions.at[j]))
                 return !mutant("NEWER_HELD");
     return false;
 }
@@ -477,6 +489,7 @@ static int check_and_advance(struct visit *v)
         judge_newer(v, &w);
         if (w.count > 0)
             return need_documents(v, &w);
+        TRY(visit_secret_check(v));
         if (v->begin->begin.opened_with.len == 0)
             return appraise_or_challenge(v);
         TRY(judge_today(v));

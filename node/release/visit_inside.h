@@ -51,6 +51,8 @@ struct visit {
     struct message *begin, *attest_frame;
     const struct msg_attest *attest; /* in one of those two */
     struct document *chain, *root, *roster, *inventory, *status, *policy, *envelope;
+    uint64_t current_generation; /* of the envelope's secret; visit_secret_check sets both */
+    uint8_t current_hash[HASH_LEN];
     const struct policy_stage *stage;     /* of policy */
     const struct envelope_member *member; /* of envelope: this node */
     const struct device *device;          /* &enrolled, or NULL */
@@ -163,6 +165,11 @@ MUST_CHECK int issue_answer(struct visit *v, const struct message *reply); /* th
 /* Fill v->append, but for its done: the entry, and what is written in its transaction. */
 MUST_CHECK int issue_grant(struct visit *v);
 MUST_CHECK int issue_reissue(struct visit *v); /* the grant that was found, once more, under today's receipt */
+
+/* ---- visit_secret.c */
+
+/* ERR_REVOKED: the owner has removed this version, or the workload could mistake it for the current one. */
+MUST_CHECK int visit_secret_check(struct visit *v);
 
 /* ---- visit_keys.c */
 

@@ -32,7 +32,7 @@ void feed_items_done(struct feed_items *items);
 enum feed_presence {
     FEED_MISSING,
     FEED_UNWRITTEN, /* accepted, but not on disk yet */
-    FEED_PRESENT,   /* or not needed, because it is withdrawn or this node has a newer one */
+    FEED_PRESENT,   /* or not needed, because this node has deleted it or has a newer one */
 };
 enum feed_presence feed_item_presence(const struct feed_item *item, const struct papers *p);
 /* Returns true if the item is missing, or if the other node's copy may have signatures or objections that this node

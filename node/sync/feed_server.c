@@ -1,6 +1,7 @@
 /* feed_server: builds the pages of this node's feed, and keeps the requests that wait for a change. */
 #include "node/sync/feed_server.h"
 #include "node/sync/feed_items.h"
+#include "node/sync/reservation_copy.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,9 +40,9 @@ struct feed_server {
     /* The answer that is being built. The current documents stay at the beginning of the first two arrays. */
     struct msg_document_version documents[DOCUMENTS_MAX];
     uint8_t hashes[DOCUMENTS_MAX][HASH_LEN];
-    struct msg_secret_version envelopes[FEED_PAGE_ENVELOPES];
+    struct msg_secret_version envelopes[FEED_PAGE_ENVELOPES], records[FEED_PAGE_ENVELOPES];
     struct feed_row rows[FEED_PAGE_ENVELOPES];
-    size_t document_count, envelope_count;
+    size_t document_count, envelope_count, record_count;
     bool has_more;
 };
 
@@ -138,21 +139,24 @@ static void refresh(struct feed_server *f)
 static bool on_row(void *arg, const struct feed_row *found)
 {
     struct feed_server *f = arg;
-    f->has_more =
-        f->envelope_count == FEED_PAGE_ENVELOPES || f->document_count == f->current_count + FEED_PAGE_DOCUMENTS;
+    const size_t row_count = f->envelope_count + f->record_count;
+    f->has_more = row_count == FEED_PAGE_ENVELOPES || f->document_count == f->current_count + FEED_PAGE_DOCUMENTS;
     if (f->has_more)
         return false;
-    if (found->type != DOCUMENT_ENVELOPE) {
+    if (found->type != DOCUMENT_ENVELOPE && found->type != DOCUMENT_RECORD) {
         add_document(f, found->type, FEED_STORED, found->version, found->hash);
         return true;
     }
-    struct feed_row *row = &f->rows[f->envelope_count];
+    struct feed_row *row = &f->rows[row_count];
     *row = *found;
-    f->envelopes[f->envelope_count++] = (struct msg_secret_version){.owner = BYTES_OF(row->owner),
-                                                                    .id = BYTES_OF(row->id),
-                                                                    .generation = row->version,
-                                                                    .hash = BYTES_OF(row->hash),
-                                                                    .repairs = feed_store_repairs(row)};
+    struct msg_secret_version *entry =
+        row->type == DOCUMENT_RECORD ? &f->records[f->record_count++] : &f->envelopes[f->envelope_count++];
+    *entry = (struct msg_secret_version){.owner = BYTES_OF(row->owner),
+                                         .id = BYTES_OF(row->id),
+                                         .generation = row->version,
+                                         .hash = BYTES_OF(row->hash),
+                                         .repairs = feed_store_repairs(row),
+                                         .origin = row->origin};
     return true;
 }
 
@@ -160,7 +164,7 @@ static int read_page(struct feed_server *f, struct feed_position *at, struct err
 {
     struct store_txn *t = NULL;
     f->document_count = f->current_count;
-    f->envelope_count = 0;
+    f->envelope_count = f->record_count = 0;
     f->has_more = false;
     TRY(store_begin(f->papers->node->store, false, &t, err));
     int rc = feed_store_each(t, at, on_row, f);
@@ -187,9 +191,10 @@ static size_t answer(struct feed_server *f, const struct waiter *w)
                               .feed = {.current = {f->documents + first, f->document_count - first},
                                        .envelopes = {f->envelopes, f->envelope_count},
                                        .cursor = BYTES_OF(cursor),
-                                       .has_more = f->has_more}};
+                                       .has_more = f->has_more,
+                                       .records = {f->records, f->record_count}}};
     w->reply(w->arg, &m, NULL);
-    return m.feed.current.count + m.feed.envelopes.count;
+    return m.feed.current.count + m.feed.envelopes.count + m.feed.records.count;
 }
 
 static bool is_due(const struct feed_server *f, const struct waiter *w)
@@ -212,6 +217,10 @@ static struct feed_cursor parse_cursor(struct bytes text)
 
 void feed_server_answer(struct feed_server *f, const struct msg_feed_get *request, caller_reply reply, void *arg)
 {
+    if (request->reservations_after.len > 0) {
+        reservation_copy_answer(f->papers->node, request->reservations_after, reply, arg);
+        return;
+    }
     uint64_t wait_ms = request->wait_ms < FEED_WAIT_MAX_MS ? request->wait_ms : FEED_WAIT_MAX_MS;
     const struct waiter w = {.cursor = parse_cursor(request->cursor),
                              .wants_current = wait_ms == 0,

@@ -5,12 +5,16 @@
  *     │                      └───────────────┘    the page is done
  *     └── after any failure
  *
+ * With a new or restored store, LEARNING copies the other node's reservations before this node counts as caught up.
+ *
  * A document that cannot be accepted does not stop the feed. The follower goes on, and returns to it later. */
 #include "node/sync/follower.h"
 #include "common/base/log.h"
 #include "common/dial/fetch.h"
+#include "common/documents/revoked.h"
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
+#include "node/sync/reservation_copy.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -48,6 +52,8 @@ void follower_init(struct follower *f, struct follower_host *host, const char *n
     (void)snprintf(f->name, sizeof(f->name), "%s", name);
     sync_state_get_cursor(host->papers->node, name, &f->done);
     f->cursor = f->done;
+    f->reservations.is_due = sync_state_origin(host->papers->node) != SYNC_STORE_INTACT;
+    f->reservations.next.len = 1; /* a zero byte comes before every key */
 }
 
 static void pause_for(struct follower *f, uint64_t ms)
@@ -142,13 +148,52 @@ static void plan_retry(struct follower *f)
         f->retry.at_ms = at_ms;
 }
 
+/* A node of release 0.3 lists what the status withdraws until it has deleted it, but does not send it. */
+static bool is_withheld(const struct follower *f, const struct feed_item *item)
+{
+    const struct feed_row *row = &item->row;
+    return row->type == DOCUMENT_ENVELOPE && !item->was_delivered &&
+           revoked_is_withdrawn(shelf_last_status(f->host->papers->node->shelf), row->owner, row->id, row->version);
+}
+
 /* An old policy or roster that was delivered and refused is given up, because no root that this node has verifies
- * it. An envelope may only be waiting for its policy. */
+ * it. An envelope or record may only be waiting for its policy. */
 static bool needs_retry(const struct follower *f, const struct feed_item *item)
 {
-    bool is_final = item->kind == FEED_KIND_STORED && item->row.type != DOCUMENT_ENVELOPE && item->was_delivered &&
-                    !f->page.was_refused_for_space;
-    return item->was_asked && !is_final && feed_item_presence(item, f->host->papers) == FEED_MISSING;
+    bool is_of_secret = item->row.type == DOCUMENT_ENVELOPE || item->row.type == DOCUMENT_RECORD;
+    bool is_final =
+        item->kind == FEED_KIND_STORED && !is_of_secret && item->was_delivered && !f->page.was_refused_for_space;
+    return item->was_asked && !is_final && !is_withheld(f, item) &&
+           feed_item_presence(item, f->host->papers) == FEED_MISSING;
+}
+
+static void ask_for_reservations(struct follower *f)
+{
+    const struct sync_cursor *next = &f->reservations.next;
+    const struct message m = {.type = MESSAGE_FEED_GET, .feed_get.reservations_after = BYTES(next->at, next->len)};
+    f->state = FOLLOWER_LEARNING;
+    send_request(f, &m, ANSWER_MS);
+}
+
+/* The other node leaves out the numbers that its documents show, so its feed is read once more afterwards. */
+static void on_reservations(struct follower *f, const struct msg_feed *page)
+{
+    int rc = page->cursor.len <= SYNC_CURSOR_MAX ? reservation_copy_take(f->host->papers->node, page) : ERR_FORMAT;
+    if (rc != 0) {
+        fail_with(f, rc, rc == ERR_FORMAT ? "its reservations are malformed" : err_advice_text(rc));
+        return;
+    }
+    f->reservations.row_count += page->reservations.count;
+    f->reservations.is_due = page->cursor.len > 0 && ++f->reservations.page_count < RESERVATION_COPY_PAGES_MAX &&
+                             f->reservations.row_count < RESERVATION_COPY_ROWS_MAX;
+    if (!f->reservations.is_due) {
+        f->wants_current = true;
+        ask_for_page(f);
+        return;
+    }
+    memcpy(f->reservations.next.at, page->cursor.p, page->cursor.len);
+    f->reservations.next.len = page->cursor.len;
+    ask_for_reservations(f);
 }
 
 static void finish_page(struct follower *f)
@@ -166,7 +211,9 @@ static void finish_page(struct follower *f)
         f->done = f->cursor;
         f->is_unsaved = true;
     }
-    if (!f->page.has_more) {
+    bool learns =
+        !f->page.has_more && f->reservations.is_due && tls_level(conn_tls(dial_conn(f->dial))) >= LEVEL_OWNER_RECORDS;
+    if (!f->page.has_more && !learns) {
         f->has_caught_up = true;
         f->retry.is_running = false;
         f->was_reported = f->was_reported && f->retry.at_ms != 0;
@@ -174,7 +221,9 @@ static void finish_page(struct follower *f)
     f->has_failed = f->wants_current = false;
     f->pause_ms = 0;
     pause_for(f, 0);
-    if (f->page.has_more && f->pages_this_tick < PAGES_PER_TICK)
+    if (learns)
+        ask_for_reservations(f);
+    else if (f->page.has_more && f->pages_this_tick < PAGES_PER_TICK)
         ask_for_page(f);
 }
 
@@ -342,7 +391,7 @@ static bool is_allowed(void *arg, enum message_type type)
 {
     const struct follower *f = arg;
     bool is_refusal = type == MESSAGE_DENY || type == MESSAGE_BUSY;
-    return (f->state == FOLLOWER_ASKING && (is_refusal || type == MESSAGE_FEED)) ||
+    return ((f->state == FOLLOWER_ASKING || f->state == FOLLOWER_LEARNING) && (is_refusal || type == MESSAGE_FEED)) ||
            (f->state == FOLLOWER_FETCHING && (is_refusal || type == MESSAGE_DOCUMENTS));
 }
 
@@ -353,6 +402,8 @@ static void on_message(void *arg, struct message *m)
     conn_deadline(dial_conn(f->dial), 0, "");
     if (!is_allowed(f, m->type))
         fail_with(f, ERR_ORDER, "it sent a message that was not requested");
+    else if (m->type == MESSAGE_FEED && f->state == FOLLOWER_LEARNING)
+        on_reservations(f, &m->feed);
     else if (m->type == MESSAGE_FEED)
         on_feed(f, &m->feed);
     else if (m->type == MESSAGE_DOCUMENTS && f->page.items.lacks_root_pages)

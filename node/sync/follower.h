@@ -33,7 +33,8 @@ struct follower {
         FOLLOWER_ASKING,
         FOLLOWER_FETCHING,
         FOLLOWER_OFFERING,
-        FOLLOWER_WRITING
+        FOLLOWER_WRITING,
+        FOLLOWER_LEARNING
     } state;
     uint64_t until_ms, pause_ms; /* when the pause or the wait for the disk ends; the pause after the last failure */
     unsigned pages_this_tick;
@@ -51,6 +52,12 @@ struct follower {
         struct err local_error;
         struct root_pages roots; /* while items.lacks_root_pages */
     } page;
+
+    struct { /* copying the other node's reservations (reservation_copy.h) */
+        bool is_due;
+        struct sync_cursor next;
+        size_t page_count, row_count;
+    } reservations;
 
     struct {          /* going back to `done`, for documents that could not be accepted */
         bool has_gap; /* a stored document between `done` and `cursor` is missing */

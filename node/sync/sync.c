@@ -420,6 +420,8 @@ int sync_answer_secrets(struct node *n, const struct caller *who, const struct m
     (void)who;
     int rc = page != NULL ? store_begin(n->store, false, &t, NULL) : ERR_NOMEM;
     if (rc == 0)
+        removals_read_windows(n->shelf, &page->windows);
+    if (rc == 0)
         rc = secret_index_list(t, &m->secrets_get, shelf_last_status(n->shelf), envelope_store_has, page);
     store_abort(t);
     if (rc == 0)

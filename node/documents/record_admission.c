@@ -1,0 +1,169 @@
+/* record_admission: compares a record with the one before it and with the stored envelopes. */
+#include "node/documents/record_admission.h"
+#include "common/documents/owner_record.h"
+#include "node/documents/record_store.h"
+#include "node/documents/removals.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define VERSIONS_LEN_MAX ((size_t)1 << 26)
+
+/* ---- quotas */
+
+static int read_charged(struct store_txn *t, const uint8_t *owner, uint64_t removed_quota, uint64_t *ret)
+{
+    uint64_t all = 0, removed = 0;
+    TRY(envelope_store_bytes(t, owner, &all));
+    TRY(removals_bytes(t, owner, &removed));
+    *ret = record_admission_charged(all, removed, removed_quota);
+    return 0;
+}
+
+int record_admission_check_space(const struct node *n, struct store_txn *t, const struct document *d,
+                                 const uint8_t owner[ED25519_PUBLIC_LEN], struct err *err)
+{
+    uint64_t store = (uint64_t)(n->config->store_gib > 0 ? n->config->store_gib : 1) << 30, own = 0, all = 0;
+    TRY(read_charged(t, owner, store / STORE_DIVISOR_REMOVED_PER_OWNER, &own));
+    TRY(read_charged(t, NULL, store / STORE_DIVISOR_REMOVED_ALL_OWNERS, &all));
+    bool is_own = own + d->note.len > store / STORE_DIVISOR_PER_OWNER;
+    if (!is_own && all + d->note.len <= store / STORE_DIVISOR_ALL_OWNERS)
+        return 0;
+    const char *remedy = shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS
+                             ? "withdraw old versions as their owner, destroy removed ones,"
+                             : "raise the network's level to 4 and withdraw old versions as their owner,";
+    return err_set(err, ERR_FULL,
+                   "%s %s, version %" PRIu64 ": %s envelopes have used their %" PRIu64
+                   " MiB of the store; %s or raise store_gib in the limits of node.yaml, and restart",
+                   document_type_name(d->type), d->name, d->version, is_own ? "its owner's" : "all owners'",
+                   (store / (is_own ? STORE_DIVISOR_PER_OWNER : STORE_DIVISOR_ALL_OWNERS)) >> 20, remedy);
+}
+
+/* ---- the first record of a secret */
+
+struct owner_search {
+    const uint8_t *owner;
+    bool is_found;
+};
+
+static void find_owner(void *arg, struct document *d)
+{
+    struct owner_search *s = arg;
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
+        s->is_found = s->is_found || memcmp(d->policy.owners[i].public, s->owner, ED25519_PUBLIC_LEN) == 0;
+}
+
+static bool note_version(void *has_version, const struct envelope_record *c)
+{
+    (void)c;
+    *(bool *)has_version = true;
+    return false;
+}
+
+/* A full quota must not prevent a removal. That adds at most one record for each envelope that had room. */
+static int check_first(const struct node *n, struct store_txn *t, const struct document *record, struct err *err)
+{
+    const struct owner_record *o = &record->record;
+    struct owner_search search = {.owner = o->owner};
+    bool has_version = false;
+    TRY(envelope_store_each_of(t, o->owner, o->id, note_version, &has_version));
+    if (has_version)
+        return 0;
+    shelf_each(n->shelf, find_owner, &search);
+    if (!search.is_found)
+        return err_set(err, ERR_DOCUMENTS, "record %s: no policy lists its owner", record->name);
+    return record_admission_check_space(n, t, record, o->owner, err);
+}
+
+/* ---- records that need the policy role */
+
+struct versions {
+    struct store_txn *txn;
+    struct buf documents; /* an array of pointers */
+    int rc;
+};
+
+static bool parse_version(void *arg, const struct envelope_record *c)
+{
+    struct versions *v = arg;
+    struct bytes note;
+    struct document *d = NULL;
+    if (envelope_store_note(v->txn, c->hash, &note) != 0 || document_parse_note(note, "store", &d, NULL) != 0)
+        return true; /* a damaged envelope opens nothing */
+    buf_put(&v->documents, BYTES(&d, sizeof(struct document *)));
+    if (buf_ok(&v->documents))
+        return true;
+    document_unref(d);
+    v->rc = ERR_NOMEM;
+    return false;
+}
+
+static bool reopens(const struct document *previous, const struct document *next)
+{
+    return previous != NULL && (next->record.bounds.removed_below < previous->record.bounds.removed_below ||
+                                next->record.bounds.withdrawn_below < previous->record.bounds.withdrawn_below);
+}
+
+static int compare_with_versions(struct store_txn *t, const struct document *previous, const struct document *record,
+                                 struct err *err)
+{
+    struct versions v = {.txn = t};
+    buf_init(&v.documents, VERSIONS_LEN_MAX);
+    int rc = reopens(previous, record)
+                 ? envelope_store_each_of(t, record->record.owner, record->record.id, parse_version, &v)
+                 : 0;
+    struct document **envelopes = (struct document **)(void *)v.documents.p;
+    const size_t count = v.documents.len / sizeof(struct document *);
+    if (rc == 0)
+        rc = v.rc != 0 ? v.rc : secret_state_check_unapproved(previous, record, envelopes, count, err);
+    for (size_t i = 0; i < count; i++)
+        document_unref(envelopes[i]);
+    buf_done(&v.documents);
+    return rc;
+}
+
+/* Nodes hold different envelopes at any moment, and must still end with the same record. So only the lock counts for a
+ * replica. If the keys that approved it have been replaced since, it is accepted and destroys nothing. */
+static int check_unapproved(struct store_txn *t, const struct document *previous, const struct document *record,
+                            bool is_replica, struct err *err)
+{
+    struct err why = {.code = 0};
+    int rc = 0;
+    if (!is_replica)
+        rc = compare_with_versions(t, previous, record, &why);
+    else if (previous != NULL && record->record.locked_below < previous->record.locked_below)
+        rc = err_set(&why, ERR_THRESHOLD, "it reopens a version with weaker rules");
+    if (rc == ERR_THRESHOLD)
+        return err_set(err, rc, "record %" PRIu64 " needs the signatures of the policy role too: %.300s",
+                       record->version, why.text);
+    return rc;
+}
+
+static int check_next(const struct node *n, struct store_txn *t, const struct document *previous,
+                      const struct document *record, bool is_replica, struct err *err)
+{
+    if (previous == NULL)
+        TRY(check_first(n, t, record, err));
+    else if (!owner_record_replaces(record, previous))
+        return err_set(err, ERR_STALE, "the node has record %" PRIu64 " of this secret", previous->version);
+    if (record->record.is_approved)
+        return 0;
+    TRY(check_unapproved(t, previous, record, is_replica, err));
+    return record->note.len > OWNER_RECORD_MAX ? record_admission_check_space(n, t, record, record->record.owner, err)
+                                               : 0;
+}
+
+int record_admission_check(const struct node *n, struct store_txn *t, const struct document *record, bool is_replica,
+                           struct err *err)
+{
+    const struct owner_record *o = &record->record;
+    struct document *stored = NULL;
+    if (shelf_level(n->shelf) < LEVEL_OWNER_RECORDS)
+        return err_set(err, ERR_VERSION, "records need a network of level %u; raise the level", LEVEL_OWNER_RECORDS);
+    TRY(secret_state_check_number(record->version, clock_now_ms(&n->clock), err));
+    const struct document *previous = shelf_find_record(n->shelf, o->owner, o->id);
+    int rc = previous == NULL ? record_store_newest(t, o->owner, o->id, &stored) : 0;
+    if (rc == 0 || rc == ERR_NOT_FOUND)
+        rc = check_next(n, t, previous != NULL ? previous : stored, record, is_replica, err);
+    document_unref(stored);
+    return rc;
+}

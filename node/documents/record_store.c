@@ -1,0 +1,255 @@
+/* record_store: encodes the rows of records, and reads a secret's versions from the newest down. */
+#include "node/documents/record_store.h"
+#include "common/documents/owner_record.h"
+#include "node/documents/fence.h"
+#include "node/documents/secret_index.h"
+#include <string.h>
+
+#define NOTE_PREFIX "record/"
+#define STATE_PREFIX "state/"
+#define SLOT_NEWEST 'n'
+#define SLOT_APPROVED 'a'
+#define STATE_NUMBERS 6u
+
+/* These structs have only byte arrays, so they are their own encoding. */
+struct note_row_key {
+    uint8_t prefix[sizeof(NOTE_PREFIX) - 1], id[ENVELOPE_ID_LEN], owner[ED25519_PUBLIC_LEN], slot;
+};
+struct state_key {
+    uint8_t prefix[sizeof(STATE_PREFIX) - 1], id[ENVELOPE_ID_LEN], owner[ED25519_PUBLIC_LEN];
+};
+struct state_value {
+    uint8_t hash[HASH_LEN], numbers[STATE_NUMBERS][8];
+};
+#define VIEW(value) BYTES(&(value), sizeof(value))
+
+static struct note_row_key note_key(const uint8_t *owner, const uint8_t *id, uint8_t slot)
+{
+    struct note_row_key k = {.slot = slot};
+    memcpy(k.prefix, NOTE_PREFIX, sizeof(k.prefix));
+    memcpy(k.id, id, sizeof(k.id));
+    memcpy(k.owner, owner, sizeof(k.owner));
+    return k;
+}
+
+static struct state_key state_key(const uint8_t *owner, const uint8_t *id)
+{
+    struct state_key k;
+    memcpy(k.prefix, STATE_PREFIX, sizeof(k.prefix));
+    memcpy(k.id, id, sizeof(k.id));
+    memcpy(k.owner, owner, sizeof(k.owner));
+    return k;
+}
+
+/* ---- the state */
+
+static uint64_t *state_number(struct stored_state *s, size_t index)
+{
+    uint64_t *const numbers[STATE_NUMBERS] = {&s->state.number,
+                                              &s->state.bounds.withdrawn_below,
+                                              &s->state.bounds.removed_below,
+                                              &s->state.current,
+                                              &s->state.as_of,
+                                              &s->deleted_below};
+    return numbers[index];
+}
+
+int record_store_state(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                       struct stored_state *ret)
+{
+    const struct state_key key = state_key(owner, id);
+    struct cursor c;
+    struct bytes hash;
+    *ret = (struct stored_state){.deleted_below = 0};
+    int rc = store_get(t, STORE_DOCUMENTS, VIEW(key), &c.left);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    if (c.left.len != sizeof(struct state_value))
+        return ERR_STORAGE;
+    TRY(cursor_take(&c, HASH_LEN, &hash));
+    memcpy(ret->hash, hash.p, HASH_LEN);
+    for (size_t i = 0; i < STATE_NUMBERS; i++)
+        TRY(cursor_u64be(&c, state_number(ret, i)));
+    return 0;
+}
+
+static int put_state(struct store_txn *t, const uint8_t *owner, const uint8_t *id, struct stored_state *s,
+                     struct err *err)
+{
+    const struct state_key key = state_key(owner, id);
+    struct state_value value;
+    memcpy(value.hash, s->hash, HASH_LEN);
+    for (size_t i = 0; i < STATE_NUMBERS; i++)
+        u64be_put(*state_number(s, i), value.numbers[i]);
+    return store_put(t, STORE_DOCUMENTS, VIEW(key), VIEW(value), false, err);
+}
+
+int record_store_raise_deleted(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                               const uint8_t id[ENVELOPE_ID_LEN], uint64_t below, struct err *err)
+{
+    struct stored_state s;
+    TRY(record_store_state(t, owner, id, &s));
+    if (below <= s.deleted_below)
+        return 0;
+    s.deleted_below = below;
+    return put_state(t, owner, id, &s, err);
+}
+
+/* ---- notes */
+
+/* Returns ERR_NOT_FOUND if the slot is empty. */
+static int read_slot(struct store_txn *t, struct note_row_key key, struct bytes *ret_note, uint8_t ret_hash[HASH_LEN])
+{
+    struct bytes text;
+    TRY(store_get(t, STORE_DOCUMENTS, VIEW(key), ret_note));
+    if (note_text(*ret_note, &text, NULL) != 0)
+        return ERR_STORAGE;
+    sha256(text, ret_hash);
+    return 0;
+}
+
+int record_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)
+{
+    static const uint8_t slots[] = {SLOT_NEWEST, SLOT_APPROVED};
+    struct feed_row row;
+    uint8_t stored[HASH_LEN];
+    TRY(feed_store_find(t, hash, &row));
+    for (size_t i = 0; i < sizeof(slots); i++)
+        if (read_slot(t, note_key(row.owner, row.id, slots[i]), ret, stored) == 0 &&
+            memcmp(stored, hash, HASH_LEN) == 0)
+            return 0;
+    return ERR_NOT_FOUND;
+}
+
+int record_store_newest(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                        struct document **ret)
+{
+    const struct note_row_key key = note_key(owner, id, SLOT_NEWEST);
+    struct bytes note;
+    TRY(store_get(t, STORE_DOCUMENTS, VIEW(key), &note));
+    return document_parse_note(note, "store", ret, NULL) == 0 ? 0 : ERR_STORAGE;
+}
+
+struct note_scan {
+    struct note_row_key from;
+    struct bytes *notes;
+    size_t count, max;
+};
+
+static bool on_note(void *arg, struct bytes key, struct bytes value)
+{
+    struct note_scan *s = arg;
+    if (key.len != sizeof(s->from) || memcmp(key.p, &s->from, offsetof(struct note_row_key, owner)) != 0)
+        return false;
+    if (key.p[key.len - 1] == SLOT_NEWEST)
+        s->notes[s->count++] = value;
+    return s->count < s->max;
+}
+
+size_t record_store_notes_of(struct store_txn *t, const uint8_t id[ENVELOPE_ID_LEN], struct bytes *ret, size_t max)
+{
+    static const uint8_t first_owner[ED25519_PUBLIC_LEN];
+    struct note_scan s = {.from = note_key(first_owner, id, 0), .notes = ret, .max = max};
+    return store_scan(t, STORE_DOCUMENTS, VIEW(s.from), on_note, &s) == 0 ? s.count : 0;
+}
+
+/* The note that was there loses its row in the feed, unless the other slot has it too. */
+static int put_slot(struct store_txn *t, const struct document *record, uint8_t slot, struct err *err)
+{
+    const struct owner_record *o = &record->record;
+    const struct note_row_key key = note_key(o->owner, o->id, slot);
+    struct bytes old = BYTES_NONE, kept;
+    uint8_t old_hash[HASH_LEN];
+    int rc = read_slot(t, key, &old, old_hash);
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+    TRY(envelope_store_count(t, o->owner, record->note.len, old.len, err));
+    TRY(store_put(t, STORE_DOCUMENTS, VIEW(key), record->note, false, err));
+    if (old.len == 0 || record_store_note(t, old_hash, &kept) != ERR_NOT_FOUND)
+        return 0;
+    TRY(fence_forget(t, old_hash));
+    return feed_store_delete(t, old_hash);
+}
+
+int record_store_put(struct store_txn *t, const struct document *record, struct err *err)
+{
+    const struct owner_record *o = &record->record;
+    struct feed_row row = {.type = DOCUMENT_RECORD, .version = record->version};
+    struct stored_state s;
+    TRY(record_store_state(t, o->owner, o->id, &s));
+    if (record->version < s.state.number)
+        return 0;
+    TRY(fence_note_arrival(t, record, err));
+    if (o->is_approved)
+        TRY(put_slot(t, record, SLOT_APPROVED, err));
+    TRY(put_slot(t, record, SLOT_NEWEST, err));
+    TRY(secret_state_read(NULL, record, o->owner, o->id, &s.state, err));
+    memcpy(s.hash, record->hash, HASH_LEN);
+    TRY(put_state(t, o->owner, o->id, &s, err));
+
+    memcpy(row.hash, record->hash, HASH_LEN);
+    memcpy(row.owner, o->owner, sizeof(row.owner));
+    memcpy(row.id, o->id, sizeof(row.id));
+    TRY(feed_store_add(t, &row, err));
+    return secret_index_put_record(t, &row, err);
+}
+
+/* ---- the versions of a secret */
+
+/* An origin is never above its generation, so the search ends at the first generation that cannot be better. */
+static bool consider_version(void *arg, const struct envelope_record *c)
+{
+    struct shelf_secret *secret = arg;
+    shelf_secret_consider(secret, envelope_record_version(c), c->issued_ms, c->hash);
+    return c->generation > secret->best.origin && c->generation > secret->state.bounds.removed_below;
+}
+
+int record_store_read_secret(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                             const uint8_t id[ENVELOPE_ID_LEN], struct shelf_secret *secret)
+{
+    if (secret->state.number == 0) {
+        struct stored_state stored;
+        TRY(record_store_state(t, owner, id, &stored));
+        stored.state.blocked_below = secret->state.blocked_below;
+        secret->state = stored.state;
+    }
+    return envelope_store_each_of(t, owner, id, consider_version, secret);
+}
+
+static int read_state(struct store_txn *t, const struct document *status, const struct envelope_record *c,
+                      struct secret_state *ret)
+{
+    struct stored_state stored;
+    TRY(record_store_state(t, c->owner, c->id, &stored));
+    TRY(secret_state_read(status, NULL, c->owner, c->id, ret, NULL));
+    stored.state.blocked_below = ret->blocked_below;
+    *ret = stored.state;
+    return 0;
+}
+
+bool record_store_is_readable(struct store_txn *t, const struct document *status, const struct envelope_record *c)
+{
+    struct secret_state state;
+    return read_state(t, status, c, &state) != 0 ||
+           secret_state_access(&state, envelope_record_version(c)) == SECRET_READABLE;
+}
+
+bool record_store_is_current(struct store_txn *t, const struct document *status, const struct envelope_record *c)
+{
+    struct shelf_secret secret = {.issued_ms = 0};
+    if (read_state(t, status, c, &secret.state) != 0)
+        return true;
+    if (!secret_state_prefers(&secret.state, envelope_record_version(c), secret.best))
+        return false;
+    if (envelope_store_each_of(t, c->owner, c->id, consider_version, &secret) != 0)
+        return true;
+    return shelf_secret_has_current(&secret) && memcmp(secret.hash, c->hash, HASH_LEN) == 0;
+}
+
+bool record_store_was_deleted(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                              const uint8_t id[ENVELOPE_ID_LEN], struct secret_version v)
+{
+    struct stored_state s;
+    return record_store_state(t, owner, id, &s) == 0 && v.generation < s.deleted_below &&
+           secret_state_is_closed(&s.state, v);
+}

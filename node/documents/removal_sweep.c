@@ -1,0 +1,93 @@
+/* removal_sweep: runs one portion of a pass at a time on the store thread. */
+#include "node/documents/removal_sweep.h"
+#include "common/base/log.h"
+#include "common/documents/shelf_records.h"
+#include "node/documents/feed_store.h"
+#include <string.h>
+
+#define PAUSE_TICKS_AFTER_ERROR 60u
+
+static void delete_portion(struct worker_job *job)
+{
+    struct removal_sweep *s = (struct removal_sweep *)job;
+    struct store_txn *t = NULL;
+    int rc = store_begin(s->node->store, true, &t, &s->err);
+    if (rc == 0)
+        rc = removals_delete_due(t, &s->pass, &s->err);
+    if (rc == 0 && s->pass.deleted_count > 0)
+        rc = store_commit(t, &s->err);
+    else
+        store_abort(t);
+    if (rc != 0 && s->err.code == 0)
+        (void)err_set(&s->err, rc, "%s", err_advice_text(rc));
+}
+
+static void finish(struct removal_sweep *s, bool is_complete)
+{
+    s->is_running = false;
+    if (s->deleted_count > 0)
+        log_info("deleted %zu envelopes that their owners had removed", s->deleted_count);
+    if (s->err.code != 0 && !s->node->draining)
+        log_warn("cannot delete removed envelopes: %s", s->err.text);
+    if (is_complete)
+        return;
+    s->pause_ticks = PAUSE_TICKS_AFTER_ERROR;
+    memset(s->status_hash, 0, sizeof(s->status_hash));
+}
+
+static void on_portion_done(struct worker_job *job, bool cancelled)
+{
+    struct removal_sweep *s = (struct removal_sweep *)job;
+    if (cancelled || s->err.code != 0) {
+        finish(s, false);
+        return;
+    }
+    for (size_t i = 0; i < s->pass.deleted_count; i++)
+        shelf_forget_envelope(s->node->shelf, s->pass.deleted[i]);
+    s->deleted_count += s->pass.deleted_count;
+    s->pause_ticks += !s->pass.is_done; /* a longer pass is followed by a longer pause */
+    if (s->pass.is_done || s->node->draining || worker_submit(s->node->store_thread, &s->job) != 0)
+        finish(s, s->pass.is_done);
+}
+
+/* Returns false if nothing is marked. */
+static bool read_feed_number(const struct node *n, uint64_t *ret)
+{
+    struct store_txn *t = NULL;
+    struct feed_position head = {.number = 0};
+    uint64_t removed = 0;
+    bool has_marks = store_begin(n->store, false, &t, NULL) == 0 && removals_bytes(t, NULL, &removed) == 0 &&
+                     removed > 0 && feed_store_head(t, &head) == 0;
+    store_abort(t);
+    *ret = head.number;
+    return has_marks;
+}
+
+/* A node that is catching up may have missed a restore. One whose status has expired may be cut off, or have a clock
+ * that is far ahead. */
+void removal_sweep_tick(struct removal_sweep *s, struct node *n)
+{
+    const uint64_t now_ms = clock_now_ms(&n->clock);
+    uint64_t feed_number = 0;
+    if (s->is_running || n->is_catching_up || shelf_fresh(n->shelf, now_ms, NULL) != 0)
+        return;
+    if (s->pause_ticks > 0) {
+        s->pause_ticks--;
+        return;
+    }
+    if (!read_feed_number(n, &feed_number))
+        return;
+    const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    bool is_due = s->pass.next_due_ms != 0 && s->pass.next_due_ms <= now_ms;
+    if (!is_due && feed_number == s->feed_number && memcmp(status->hash, s->status_hash, HASH_LEN) == 0)
+        return;
+    *s = (struct removal_sweep){.job = {.run = delete_portion, .done = on_portion_done},
+                                .node = n,
+                                .pass.now_ms = now_ms,
+                                .is_running = true,
+                                .feed_number = feed_number};
+    memcpy(s->status_hash, status->hash, HASH_LEN);
+    removals_read_windows(n->shelf, &s->pass.windows);
+    if (worker_submit(n->store_thread, &s->job) != 0)
+        finish(s, false);
+}

@@ -1,0 +1,309 @@
+/* removals: keeps one mark for each closed envelope, and the sums of their sizes. */
+#include "node/documents/removals.h"
+#include "common/documents/secret_kind.h"
+#include "node/documents/feed_store.h"
+#include "node/documents/record_store.h"
+#include <stdio.h>
+#include <string.h>
+
+#define MARK_PREFIX "closed/"
+#define SUM_PREFIX "removed/"
+#define VERSIONS_LEN_MAX ((size_t)1 << 30)
+#define VIEW(value) BYTES(&(value), sizeof(value))
+
+enum mark_kind {
+    MARK_FOR_WINDOW,
+    MARK_KEPT, /* a key of the bridge */
+    MARK_DESTROYED,
+};
+
+struct mark {
+    uint64_t since_ms, len;
+    enum mark_kind kind;
+    uint8_t owner[ED25519_PUBLIC_LEN];
+    name_text policy;
+};
+
+/* These structs have only byte arrays, so they are their own encoding. */
+struct mark_key {
+    uint8_t prefix[sizeof(MARK_PREFIX) - 1], hash[HASH_LEN];
+};
+struct sum_key {
+    uint8_t prefix[sizeof(SUM_PREFIX) - 1], owner[ED25519_PUBLIC_LEN];
+};
+
+/* ---- rows */
+
+static struct mark_key mark_key(const uint8_t hash[HASH_LEN])
+{
+    struct mark_key k;
+    memcpy(k.prefix, MARK_PREFIX, sizeof(k.prefix));
+    memcpy(k.hash, hash, HASH_LEN);
+    return k;
+}
+
+static struct bytes sum_key(const uint8_t *owner, struct sum_key *ret)
+{
+    memcpy(ret->prefix, SUM_PREFIX, sizeof(ret->prefix));
+    if (owner == NULL)
+        return BYTES_OF(ret->prefix);
+    memcpy(ret->owner, owner, sizeof(ret->owner));
+    return BYTES(ret, sizeof(*ret));
+}
+
+static int decode_mark(struct bytes value, struct mark *ret)
+{
+    struct cursor c = {value};
+    struct bytes owner;
+    uint8_t kind = 0;
+    if (cursor_u64be(&c, &ret->since_ms) != 0 || cursor_u64be(&c, &ret->len) != 0 || cursor_u8(&c, &kind) != 0 ||
+        kind > MARK_DESTROYED || cursor_take(&c, sizeof(ret->owner), &owner) != 0)
+        return ERR_STORAGE;
+    ret->kind = (enum mark_kind)kind;
+    memcpy(ret->owner, owner.p, sizeof(ret->owner));
+    (void)snprintf(ret->policy, sizeof(ret->policy), "%.*s", (int)c.left.len, (const char *)c.left.p);
+    return 0;
+}
+
+static int get_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], struct mark *ret)
+{
+    const struct mark_key key = mark_key(hash);
+    struct bytes value;
+    TRY(store_get(t, STORE_DOCUMENTS, VIEW(key), &value));
+    return decode_mark(value, ret);
+}
+
+static int put_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const struct mark *m, struct err *err)
+{
+    const struct mark_key key = mark_key(hash);
+    struct buf value;
+    buf_init(&value, 256);
+    buf_u64be(&value, m->since_ms);
+    buf_u64be(&value, m->len);
+    buf_u8(&value, (uint8_t)m->kind);
+    buf_put(&value, BYTES_OF(m->owner));
+    buf_str(&value, m->policy);
+    int rc = buf_ok(&value) ? store_put(t, STORE_DOCUMENTS, VIEW(key), buf_view(&value), false, err) : ERR_NOMEM;
+    buf_done(&value);
+    return rc;
+}
+
+int removals_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
+{
+    struct sum_key key;
+    struct cursor c;
+    *ret = 0;
+    int rc = store_get(t, STORE_DOCUMENTS, sum_key(owner, &key), &c.left);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    return cursor_u64be(&c, ret) == 0 ? 0 : ERR_STORAGE;
+}
+
+static int count(struct store_txn *t, const uint8_t *owner, uint64_t more, uint64_t less, struct err *err)
+{
+    const uint8_t *const accounts[] = {owner, NULL};
+    for (size_t i = 0; i < 2; i++) {
+        struct sum_key key;
+        uint64_t sum = 0;
+        uint8_t value[8];
+        TRY(removals_bytes(t, accounts[i], &sum));
+        u64be_put(sum + more > less ? sum + more - less : 0, value);
+        TRY(store_put(t, STORE_DOCUMENTS, sum_key(accounts[i], &key), BYTES_OF(value), false, err));
+    }
+    return 0;
+}
+
+/* ---- marking */
+
+static int add_mark(struct store_txn *t, const struct document *envelope, uint64_t now_ms, struct err *err)
+{
+    const struct envelope *e = &envelope->envelope;
+    struct mark m = {.since_ms = now_ms, .len = envelope->note.len};
+    m.kind = secret_kind_is_kept(e) ? MARK_KEPT : MARK_FOR_WINDOW;
+    memcpy(m.owner, e->owner, sizeof(m.owner));
+    memcpy(m.policy, e->policy_name, sizeof(m.policy));
+    TRY(put_mark(t, envelope->hash, &m, err));
+    return count(t, m.owner, m.len, 0, err);
+}
+
+static int drop_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const struct mark *m, struct err *err)
+{
+    const struct mark_key key = mark_key(hash);
+    TRY(store_delete(t, STORE_DOCUMENTS, VIEW(key)));
+    return count(t, m->owner, 0, m->len, err);
+}
+
+/* A damaged envelope gets no mark, and does not keep the record from being stored. */
+static int close_version(struct store_txn *t, const uint8_t hash[HASH_LEN], uint64_t now_ms, struct err *err)
+{
+    struct bytes note;
+    struct document *d = NULL;
+    int rc = envelope_store_note(t, hash, &note);
+    if (rc == 0)
+        rc = document_parse_note(note, "store", &d, NULL);
+    if (rc != 0)
+        return rc == ERR_NOMEM || rc == ERR_STORAGE ? rc : 0;
+    if (d->type == DOCUMENT_ENVELOPE)
+        rc = add_mark(t, d, now_ms, err);
+    document_unref(d);
+    return rc;
+}
+
+/* It moves to the end of the feed, because a node whose window ended earlier must fetch it again. */
+static int reopen_version(struct store_txn *t, const uint8_t hash[HASH_LEN], const struct mark *m, struct err *err)
+{
+    struct feed_row row;
+    TRY(drop_mark(t, hash, m, err));
+    int rc = feed_store_find(t, hash, &row);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    return feed_store_add(t, &row, err);
+}
+
+static int apply_to_version(struct store_txn *t, const struct secret_state *state, bool destroys,
+                            const struct envelope_record *c, uint64_t now_ms, struct err *err)
+{
+    struct mark m;
+    int rc = get_mark(t, c->hash, &m);
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+    if (!secret_state_is_closed(state, envelope_record_version(c)))
+        return rc == 0 ? reopen_version(t, c->hash, &m, err) : 0;
+    if (rc == ERR_NOT_FOUND)
+        TRY(close_version(t, c->hash, now_ms, err));
+    if (!destroys || get_mark(t, c->hash, &m) != 0)
+        return 0;
+    m.kind = MARK_DESTROYED;
+    return put_mark(t, c->hash, &m, err);
+}
+
+static bool collect_version(void *versions, const struct envelope_record *c)
+{
+    buf_put(versions, BYTES(c, sizeof(*c)));
+    return true;
+}
+
+int removals_apply_record(struct store_txn *t, const struct document *record, uint64_t now_ms, struct err *err)
+{
+    const struct owner_record *o = &record->record;
+    const bool destroys = o->destroys && o->is_approved;
+    struct stored_state stored;
+    struct buf versions;
+    TRY(record_store_state(t, o->owner, o->id, &stored));
+    if (memcmp(stored.hash, record->hash, HASH_LEN) != 0)
+        return 0;
+    if (destroys)
+        TRY(record_store_raise_deleted(t, o->owner, o->id, record->version, err));
+    buf_init(&versions, VERSIONS_LEN_MAX);
+    int rc = envelope_store_each_of(t, o->owner, o->id, collect_version, &versions);
+    if (rc == 0 && !buf_ok(&versions))
+        rc = ERR_NOMEM;
+    for (size_t at = 0; rc == 0 && at < versions.len; at += sizeof(struct envelope_record)) {
+        struct envelope_record c;
+        memcpy(&c, versions.p + at, sizeof(c));
+        rc = apply_to_version(t, &stored.state, destroys, &c, now_ms, err);
+    }
+    buf_done(&versions);
+    return rc;
+}
+
+int removals_apply_envelope(struct store_txn *t, const struct document *envelope, uint64_t now_ms, struct err *err)
+{
+    const struct envelope_record c = envelope_record_of(envelope);
+    struct stored_state stored;
+    TRY(record_store_state(t, c.owner, c.id, &stored));
+    return stored.state.number > 0 ? apply_to_version(t, &stored.state, false, &c, now_ms, err) : 0;
+}
+
+/* ---- the recovery window */
+
+/* While a policy that the status names is missing, its window is unknown, and nothing under it is deleted. */
+void removals_read_windows(const struct shelf *s, struct removal_windows *ret)
+{
+    const struct document *status = shelf_last_status(s);
+    ret->count = 0;
+    for (size_t i = 0; status != NULL && i < status->status.document_count && ret->count < SHELF_POLICIES_MAX; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        if (e->type != DOCUMENT_POLICY)
+            continue;
+        const struct document *policy = shelf_find_hash(s, DOCUMENT_POLICY, e->hash);
+        memcpy(ret->at[ret->count].policy, e->name, sizeof(name_text));
+        ret->at[ret->count++].ms = policy != NULL ? policy->policy.recovery_window_ms : 0;
+    }
+}
+
+/* Each envelope follows its own policy, so an owner cannot choose a shorter window with a later version. */
+static uint64_t due_ms(const struct removal_windows *windows, const struct mark *m)
+{
+    if (m->kind != MARK_FOR_WINDOW)
+        return m->kind == MARK_DESTROYED ? 1 : 0;
+    for (size_t i = 0; i < windows->count; i++)
+        if (strcmp(windows->at[i].policy, m->policy) == 0)
+            return windows->at[i].ms > 0 ? m->since_ms + windows->at[i].ms : 0;
+    return m->since_ms + RECOVERY_WINDOW_DEFAULT_MS;
+}
+
+bool removals_is_marked(struct store_txn *t, const uint8_t hash[HASH_LEN])
+{
+    struct mark m;
+    return get_mark(t, hash, &m) == 0;
+}
+
+uint64_t removals_delete_ms(struct store_txn *t, const struct removal_windows *windows, const uint8_t hash[HASH_LEN])
+{
+    struct mark m;
+    return get_mark(t, hash, &m) == 0 ? due_ms(windows, &m) : 0;
+}
+
+/* ---- deleting */
+
+struct portion {
+    struct removal_pass *pass;
+    size_t read_count;
+};
+
+static bool on_mark(void *arg, struct bytes key, struct bytes value)
+{
+    struct portion *p = arg;
+    struct removal_pass *pass = p->pass;
+    struct mark m;
+    if (key.len != sizeof(struct mark_key) || memcmp(key.p, MARK_PREFIX, strlen(MARK_PREFIX)) != 0)
+        return false;
+    memcpy(pass->after, key.p + strlen(MARK_PREFIX), HASH_LEN);
+    pass->is_done = p->read_count++ < REMOVALS_READS_MAX && pass->deleted_count < REMOVALS_DELETES_MAX;
+    if (!pass->is_done) /* the next portion begins with this mark */
+        return false;
+    uint64_t due = decode_mark(value, &m) == 0 ? due_ms(&pass->windows, &m) : 0;
+    if (due != 0 && due <= pass->now_ms)
+        memcpy(pass->deleted[pass->deleted_count++], pass->after, HASH_LEN);
+    else if (due != 0 && (pass->next_due_ms == 0 || due < pass->next_due_ms))
+        pass->next_due_ms = due;
+    return true;
+}
+
+/* The envelope may be gone already, because it was renewed and has expired. */
+static int delete_marked(struct store_txn *t, const uint8_t hash[HASH_LEN], struct err *err)
+{
+    struct mark m;
+    struct feed_row row;
+    struct bytes note;
+    TRY(get_mark(t, hash, &m));
+    TRY(drop_mark(t, hash, &m, err));
+    int rc = feed_store_find(t, hash, &row);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    TRY(record_store_raise_deleted(t, row.owner, row.id, row.version + 1, err));
+    TRY(envelope_store_note(t, hash, &note));
+    return envelope_store_delete(t, note, err);
+}
+
+int removals_delete_due(struct store_txn *t, struct removal_pass *pass, struct err *err)
+{
+    const struct mark_key from = mark_key(pass->after);
+    pass->deleted_count = 0;
+    pass->is_done = true;
+    TRY(store_scan(t, STORE_DOCUMENTS, VIEW(from), on_mark, &(struct portion){.pass = pass}));
+    for (size_t i = 0; i < pass->deleted_count; i++)
+        TRY(delete_marked(t, pass->deleted[i], err));
+    return 0;
+}

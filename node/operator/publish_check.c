@@ -1,0 +1,59 @@
+/* publish_check: compares a published envelope or record with what the store holds of its secret. */
+#include "node/operator/publish_check.h"
+#include "common/documents/secret_kind.h"
+#include "node/documents/fence.h"
+#include "node/documents/record_store.h"
+#include <inttypes.h>
+
+static int check_record(struct store_txn *t, const struct document *record, struct err *err)
+{
+    struct stored_state stored;
+    TRY(record_store_state(t, record->record.owner, record->record.id, &stored));
+    if (record->version < stored.state.number)
+        return err_set(err, ERR_STALE, "the node has record %" PRIu64 " of this secret", stored.state.number);
+    return 0;
+}
+
+/* Programs of release 0.3 do not know that such a secret must never change. */
+static int check_bridge_key(struct store_txn *t, const struct document *d, struct err *err)
+{
+    const struct envelope *e = &d->envelope;
+    struct envelope_record from = envelope_record_of(d), newest;
+    struct document *held = NULL;
+    struct bytes note;
+    if (secret_kind_id_in(e->secret_name) == NULL || secret_kind_of(e) == SECRET_KIND_DECRYPTING)
+        return 0;
+    from.generation = from.issued_ms = UINT64_MAX;
+    bool is_key = envelope_store_seek(t, &from, &newest) == 0 && envelope_record_is_same_secret(&from, &newest) &&
+                  newest.generation < d->version && envelope_store_note(t, newest.hash, &note) == 0 &&
+                  document_parse_note(note, "store", &held, NULL) == 0 &&
+                  secret_kind_of(&held->envelope) == SECRET_KIND_DECRYPTING;
+    document_unref(held);
+    if (is_key)
+        return err_set(err, ERR_POLICY, "%s is a key of the bridge, and cannot be overwritten", e->secret_name);
+    return 0;
+}
+
+int publish_check_before(const struct node *n, const struct document *d, struct err *err)
+{
+    struct store_txn *t = NULL;
+    int rc = store_begin(n->store, false, &t, NULL);
+    if (rc == 0)
+        rc = d->type == DOCUMENT_RECORD ? check_record(t, d, err) : check_bridge_key(t, d, err);
+    if (rc == 0)
+        rc = fence_check(t, d, err);
+    store_abort(t);
+    return rc != 0 && err->code == 0 ? err_set(err, rc, "%s", err_advice_text(rc)) : rc;
+}
+
+int publish_check_after(const struct node *n, const struct document *d, struct err *err)
+{
+    struct store_txn *t = NULL;
+    if (d->type == DOCUMENT_ENVELOPE && d->envelope.repairs.count > 0)
+        return 0;
+    bool is_late = store_begin(n->store, false, &t, NULL) != 0 || fence_is_late(t, d->hash);
+    store_abort(t);
+    if (is_late)
+        return err_set(err, ERR_BUSY, "the node stored it only after another command had reserved a higher version");
+    return 0;
+}

@@ -1,0 +1,32 @@
+/* visit_secret: compares the envelope that a workload opens with the state of its secret. */
+#include "common/documents/shelf_records.h"
+#include "node/release/visit_inside.h"
+#include <inttypes.h>
+#include <string.h>
+
+/* A workload that does not know records takes the highest generation that it has seen, and would ignore the name of a
+ * lower one. A Begin does not show whether it has asked for a particular version. */
+static bool can_find_current(const struct visit *v, const struct shelf_secret *secret)
+{
+    return shelf_secret_has_current(secret) &&
+           (v->peer.level >= LEVEL_OWNER_RECORDS || secret->best.generation > v->envelope->version);
+}
+
+int visit_secret_check(struct visit *v)
+{
+    const struct envelope *e = &v->envelope->envelope;
+    const struct secret_version opened = secret_version_of(v->envelope);
+    struct shelf_secret secret;
+    TRY(shelf_secret_read(v->node->shelf, e->owner, e->id, &secret, &v->err));
+    shelf_secret_consider(&secret, opened, v->envelope->issued_ms, v->envelope->hash);
+    v->current_generation = secret.best.generation;
+    memcpy(v->current_hash, secret.hash, HASH_LEN);
+    if (secret_state_is_closed(&secret.state, opened))
+        return err_set(&v->err, ERR_REVOKED, "the owner has removed version %" PRIu64 " with record %" PRIu64,
+                       opened.generation, secret.state.number);
+    if (opened.origin != secret.best.origin && !can_find_current(v, &secret))
+        return err_set(&v->err, ERR_REVOKED,
+                       "version %" PRIu64 " is not current, and the workload could take it for the current one",
+                       opened.generation);
+    return 0;
+}
