@@ -10,6 +10,7 @@
 #include "common/documents/schema.h"
 #include "common/documents/secret_kind.h"
 #include "common/documents/secret_name.h"
+#include "common/documents/secret_state.h"
 #include "common/walk/derive.h"
 #include <stdio.h>
 #include <string.h>
@@ -434,7 +435,7 @@ static void write_envelope(const struct document *d, struct buf *out)
     if (e->secret_name[0] != '\0')
         buf_printf(out, SECRET_NAME_LINE "%s\n", e->secret_name);
     if (e->origin != 0 && e->origin != e->generation)
-        buf_printf(out, "# value-of: %llu\n", (unsigned long long)e->origin);
+        buf_printf(out, ENVELOPE_ORIGIN_LINE "%llu\n", (unsigned long long)e->origin);
     if (e->bridge_key[0] != '\0')
         buf_printf(out, "# bridge-key: %s\n", e->bridge_key);
     recovery_write_lines(e, out);

@@ -11,6 +11,8 @@
 
 #include "common/documents/types.h"
 
+#define ENVELOPE_ORIGIN_LINE "# value-of: "
+
 struct secret_version {
     uint64_t generation, origin;
 };

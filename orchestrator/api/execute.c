@@ -27,7 +27,7 @@ struct execution {
 static const struct document *held_envelope(const struct execution *t)
 {
     const struct client_operation *op = &t->r->order.wanted;
-    return shelf_find_envelope(depot_shelf(t->e->depot), op->owner.public, op->envelope);
+    return shelf_find_current(depot_shelf(t->e->depot), op->owner.public, op->envelope);
 }
 
 static struct secret_hashes current_hashes(const struct execution *t, const struct document *envelope)
@@ -36,7 +36,10 @@ static struct secret_hashes current_hashes(const struct execution *t, const stru
     depot_device_hash(t->e->depot, m.device);
     if (envelope == NULL)
         return m;
-    m.generation = envelope->envelope.generation;
+    const struct envelope *e = &envelope->envelope;
+    const struct document *record = shelf_find_record(depot_shelf(t->e->depot), e->owner, e->id);
+    m.current_since = record != NULL && record->record.current == e->origin ? record->record.as_of : e->origin;
+    m.generation = e->generation;
     memcpy(m.envelope, envelope->hash, HASH_LEN);
     const struct document *policy =
         shelf_policy_in_force(depot_shelf(t->e->depot), bytes_str(envelope->envelope.policy_name));
@@ -82,7 +85,9 @@ static unsigned remember(const struct execution *t, const struct secret_hashes *
 {
     queue_lock(t->r->queue);
     struct secret_hashes *seen = last_seen_hashes(t);
-    bool is_overtaken = now->generation != 0 && now->generation < seen->generation;
+    bool is_same_value = now->current_since == seen->current_since;
+    bool is_older = is_same_value ? now->generation < seen->generation : now->current_since < seen->current_since;
+    bool is_overtaken = now->generation != 0 && is_older;
     unsigned changed = is_overtaken ? 0 : changes_between(seen, now);
     if (!is_overtaken)
         *seen = *now;
@@ -138,6 +143,11 @@ static uint64_t watch(const struct execution *t, struct open_order *order)
     if (request_now_ms() >= r->fetch_ms && !fetch_documents(t, order) && !r->hashes.is_known)
         return request_now_ms();
     struct secret_hashes now = current_hashes(t, held_envelope(t));
+    if (now.generation == 0 && r->hashes.is_known) { /* a removal is no change, because there is nothing to open */
+        const struct secret_hashes without = now;
+        now = r->hashes;
+        memcpy(now.device, without.device, HASH_LEN);
+    }
     t->outcome->changed = changes_between(&r->hashes, &now);
     r->hashes = now;
     if (t->outcome->changed == 0)
@@ -284,7 +294,7 @@ static uint64_t find_version(struct execution *t, const struct open_order *order
     struct document *envelope = NULL;
     t->outcome->err = (struct err){0};
     int rc = open_version(t->e, order, &envelope, &t->outcome->err);
-    t->outcome->generation = depot_fetched_generation(t->e->depot); /* even if that version cannot be used */
+    t->outcome->generation = depot_fetched_version(t->e->depot).generation; /* even if that version cannot be used */
     describe(t->outcome, envelope);
     return rc == 0 ? REQUEST_NEVER : fail(t, rc);
 }

@@ -89,8 +89,10 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
         see_refused(d, note, source);
     if (rc != 0)
         return rc;
-    see_time(d, doc);
     d->accepted_count += outcome == SHELF_ACCEPTED;
+    if (doc->type == DOCUMENT_RECORD) /* not saved, because an older release may read the state directory */
+        return 0;
+    see_time(d, doc);
     struct err why = {0};
     if (outcome == SHELF_ACCEPTED)
         save = share(d, doc) && save;

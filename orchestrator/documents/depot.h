@@ -11,6 +11,7 @@
 #include "common/dial/fetch.h"
 #include "common/documents/folder.h"
 #include "common/documents/shelf.h"
+#include "common/documents/shelf_records.h"
 #include "common/net/certificate.h"
 #include "orchestrator/base/config.h"
 #include "orchestrator/documents/shared_notes.h"
@@ -93,10 +94,11 @@ bool depot_remember_chain(struct depot *d, const char *operation);
 bool depot_recall_chain(struct depot *d, const char *operation);
 void depot_forget_chain(struct depot *d); /* the fetched one */
 /* Names the secret that the following fetches are for. If it is derived from a name or has a generation, the depot
- * keeps only the newest matching envelope that its owner has signed, so that no server can displace that one. */
+ * keeps only the most current matching envelope that its owner has signed, so that no server can displace that one. A
+ * request for an envelope also asks for its secret's record. */
 void depot_expect(struct depot *d, const struct client_operation *secret);
-/* The generation of that envelope, even if the shelf has refused it, or 0. */
-uint64_t depot_fetched_generation(const struct depot *d);
+/* The version of that envelope, even if the shelf has refused it, or zero. */
+struct secret_version depot_fetched_version(const struct depot *d);
 /* The last fetched envelope note (not verified: it waits for its policy), else empty. */
 struct bytes depot_envelope(const struct depot *d);
 

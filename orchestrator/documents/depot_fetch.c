@@ -82,14 +82,14 @@ void depot_expect(struct depot *d, const struct client_operation *secret)
     if (memcmp(last->envelope, secret->envelope, ENVELOPE_ID_LEN) != 0 || last->generation != secret->generation ||
         memcmp(last->owner.public, secret->owner.public, ED25519_PUBLIC_LEN) != 0) {
         d->envelope.len = 0;
-        d->fetched_generation = 0;
+        d->fetched = (struct secret_version){0};
     }
     d->expected = *secret;
 }
 
-uint64_t depot_fetched_generation(const struct depot *d)
+struct secret_version depot_fetched_version(const struct depot *d)
 {
-    return d->fetched_generation;
+    return d->fetched;
 }
 
 struct signer_search {
@@ -112,6 +112,31 @@ static int check_signature(void *arg, struct bytes text, struct bytes name, stru
     return 0;
 }
 
+/* Searching is much faster than parsing, and most envelopes were not resealed. */
+static int read_version(struct bytes text, uint64_t generation, struct secret_version *ret, struct err *err)
+{
+    struct document *envelope = NULL;
+    *ret = (struct secret_version){generation, generation};
+    if (memmem(text.p, text.len, ENVELOPE_ORIGIN_LINE, strlen(ENVELOPE_ORIGIN_LINE)) == NULL)
+        return 0;
+    TRY(document_parse(text, "envelope", &envelope, err));
+    *ret = secret_version_of(envelope);
+    document_unref(envelope);
+    return 0;
+}
+
+static bool replaces_fetched(const struct depot *d, struct secret_version v)
+{
+    const struct client_operation *op = &d->expected;
+    const struct secret_version none = {0};
+    struct secret_state state;
+    if (op->generation > 0)
+        return v.generation == op->generation;
+    (void)!secret_state_read(NULL, shelf_find_record(d->shelf, op->owner.public, op->envelope), op->owner.public,
+                             op->envelope, &state, NULL);
+    return secret_state_prefers(&state, v, none) && !secret_state_prefers(&state, d->fetched, v);
+}
+
 static int take_expected(struct depot *d, struct bytes note, const struct document_claim *claim, struct err *err)
 {
     const struct client_operation *wanted = &d->expected;
@@ -123,9 +148,11 @@ static int take_expected(struct depot *d, struct bytes note, const struct docume
         TRY(note_each(note, check_signature, &signer, &text, err));
     if (!signer.has_signed)
         return err_set(err, ERR_SIGNATURE, "envelope %s is another secret, or has another owner", claim->name);
-    if (wanted->generation > 0 ? claim->version != wanted->generation : claim->version < d->fetched_generation)
+    struct secret_version version;
+    TRY(read_version(text, claim->version, &version, err));
+    if (!replaces_fetched(d, version))
         return 0;
-    d->fetched_generation = claim->version;
+    d->fetched = version;
     return keep(&d->envelope, note, err);
 }
 
@@ -261,17 +288,20 @@ static int ask_with_hints(struct depot_request *r, struct err *err)
 {
     struct depot *d = r->depot;
     struct hinted h = {.request = r, .count = r->want_count};
-    bool wants_envelope = false;
+    const char *envelope_name = NULL;
     memcpy(h.wants, r->wants, r->want_count * sizeof(*h.wants));
     for (size_t i = 0; i < r->want_count; i++)
-        wants_envelope = wants_envelope || r->wants[i].type == DOCUMENT_ENVELOPE;
-    if (wants_envelope && h.count < FETCH_WANTS_MAX - STEP_WANTS) {
+        if (r->wants[i].type == DOCUMENT_ENVELOPE)
+            envelope_name = r->wants[i].name;
+    if (envelope_name != NULL && h.count + 1 < FETCH_WANTS_MAX - STEP_WANTS) {
         const struct client_operation *op = &d->expected;
         const struct document *held =
             op->generation > 0 ? shelf_find_generation(d->shelf, op->owner.public, op->envelope, op->generation)
-                               : shelf_find_envelope(d->shelf, op->owner.public, op->envelope);
+                               : shelf_find_current(d->shelf, op->owner.public, op->envelope);
         if (d->envelope.len == 0 && held != NULL && held->expires_ms > now_ms())
             TRY(keep(&d->envelope, held->note, err));
+        h.wants[h.count] = (struct fetch_want){.type = DOCUMENT_RECORD};
+        (void)snprintf(h.wants[h.count++].name, 2 * ENVELOPE_ID_LEN + 1, "%.*s", 2 * ENVELOPE_ID_LEN, envelope_name);
         h.wants[h.count++] = (struct fetch_want){.hint = WANT_POLICIES};
         shelf_each(d->shelf, add_held, &h);
         add_held(&h, shelf_step(d->shelf, DOCUMENT_STATUS));
@@ -360,6 +390,8 @@ static void on_fetched(void *arg, const struct msg_documents *docs, const struct
         return;
     }
     uint64_t accepted_count = d->accepted_count;
+    if (docs != NULL) /* first, because it decides which envelope is current */
+        take_type(d, DOCUMENT_RECORD, docs, r->asked.node);
     for (enum document_type type = DOCUMENT_ROOT; docs != NULL && type <= DOCUMENT_CHAIN; type++)
         take_type(d, type, docs, r->asked.node);
     r->has_news = r->has_news || d->accepted_count > accepted_count;

@@ -281,7 +281,8 @@ static int find_envelope(const struct gather_request *s, const struct client_ope
     const struct shelf *shelf = depot_shelf(s->depot);
     struct document *d = secret_version_find(s->depot, op);
     const struct err *skipped = depot_passed_over(s->depot);
-    if (op->is_derived || op->generation > 0) {
+    bool has_record = shelf_find_record(shelf, op->owner.public, op->envelope) != NULL;
+    if (op->is_derived || op->generation > 0 || (d == NULL && has_record)) {
         TRY(depot_has_parts(s->depot, op->envelope, err));
         TRY(secret_version_select(s->depot, op, &d, err));
     }

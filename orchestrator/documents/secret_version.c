@@ -1,42 +1,82 @@
-/* secret_version: compares the envelopes on the shelf with the request and with the withdrawals in the status. */
+/* secret_version: compares the envelopes on the shelf with the request, the owner's record and the status. */
 #include "orchestrator/documents/secret_version.h"
-#include "common/documents/revoked.h"
 #include <inttypes.h>
-#include <string.h>
+#include <stdio.h>
 
-struct search {
-    const struct client_operation *wanted;
-    struct document *found;
-};
-
-/* Of several renewals of one generation, the latest is used. */
-static void consider(void *arg, struct document *d)
-{
-    struct search *s = arg;
-    if (d->type == DOCUMENT_ENVELOPE && d->version == s->wanted->generation &&
-        memcmp(d->envelope.id, s->wanted->envelope, ENVELOPE_ID_LEN) == 0 &&
-        memcmp(d->envelope.owner, s->wanted->owner.public, ED25519_PUBLIC_LEN) == 0 &&
-        (s->found == NULL || d->issued_ms > s->found->issued_ms))
-        s->found = d;
-}
+#define ADVICE_MAX (SECRET_NAME_MAX + 128u)
 
 struct document *secret_version_find(struct depot *d, const struct client_operation *wanted)
 {
-    struct search s = {.wanted = wanted};
-    if (wanted->generation > 0) {
-        shelf_each(depot_shelf(d), consider, &s);
-        return s.found;
-    }
-    struct document *newest = shelf_find_envelope(depot_shelf(d), wanted->owner.public, wanted->envelope);
-    return newest != NULL && newest->version >= depot_fetched_generation(d) ? newest : NULL;
+    const struct shelf *shelf = depot_shelf(d);
+    struct shelf_secret secret;
+    struct document *found = NULL;
+    (void)!shelf_secret_read(shelf, wanted->owner.public, wanted->envelope, &secret, NULL);
+    if (wanted->generation > 0)
+        found = shelf_find_generation(shelf, wanted->owner.public, wanted->envelope, wanted->generation);
+    else if (secret.best.generation > 0 && !secret_state_prefers(&secret.state, depot_fetched_version(d), secret.best))
+        found = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, secret.hash);
+    return found != NULL && !secret_state_is_closed(&secret.state, secret_version_of(found)) ? found : NULL;
 }
 
-static int explain_absence(struct depot *d, const struct client_operation *wanted, uint64_t least, struct err *err)
+bool secret_version_is_replaced(struct depot *d, const struct document *envelope)
+{
+    const struct secret_version own = secret_version_of(envelope);
+    struct shelf_secret secret;
+    (void)!shelf_secret_read(depot_shelf(d), envelope->envelope.owner, envelope->envelope.id, &secret, NULL);
+    return !secret_state_prefers(&secret.state, own, (struct secret_version){0}) ||
+           secret_state_prefers(&secret.state, secret.best, own) ||
+           secret_state_prefers(&secret.state, depot_fetched_version(d), own);
+}
+
+/* ---- why there is none */
+
+static int explain_closed(struct depot *d, const struct client_operation *wanted, const struct secret_state *state,
+                          struct err *err)
+{
+    const struct document *record = shelf_find_record(depot_shelf(d), wanted->owner.public, wanted->envelope);
+    const char *name = config_secret_name(wanted);
+    char advice[ADVICE_MAX] = ", and has destroyed it";
+    if (record != NULL && !record->record.destroys && record->record.secret_name[0] != '\0')
+        (void)snprintf(advice, sizeof(advice),
+                       ". Until its recovery window ends, `enfilade secret restore %s` undoes that",
+                       record->record.secret_name);
+    else if (record != NULL && !record->record.destroys)
+        (void)snprintf(advice, sizeof(advice), ". Until its recovery window ends, `enfilade document record` undoes that");
+    if (wanted->generation > 0)
+        return err_set(err, ERR_REVOKED, "the owner has withdrawn version %" PRIu64 " of the secret '%s'%s",
+                       wanted->generation, name, advice);
+    return err_set(err, wanted->is_derived ? ERR_NOT_FOUND : ERR_REVOKED,
+                   "the secret '%s' was removed: its owner has withdrawn all versions below %" PRIu64 "%s", name,
+                   state->bounds.removed_below > state->bounds.withdrawn_below ? state->bounds.removed_below
+                                                                               : state->bounds.withdrawn_below,
+                   advice);
+}
+
+/* A server sends no removed envelope, so the origin of a wanted generation is usually unknown. */
+static bool is_closed(struct depot *d, const struct client_operation *wanted, const struct shelf_secret *secret)
+{
+    const struct secret_state *state = &secret->state;
+    if (wanted->generation > 0) {
+        const struct document *held =
+            shelf_find_generation(depot_shelf(d), wanted->owner.public, wanted->envelope, wanted->generation);
+        const struct secret_version assumed = {wanted->generation, wanted->generation};
+        return secret_state_is_closed(state, held != NULL ? secret_version_of(held) : assumed);
+    }
+    if (secret->best.generation > 0)
+        return secret_state_is_closed(state, secret->best);
+    return state->bounds.removed_below > state->current || state->bounds.withdrawn_below > state->as_of;
+}
+
+static int explain_absence(struct depot *d, const struct client_operation *wanted, const struct shelf_secret *secret,
+                           struct err *err)
 {
     const char *name = config_secret_name(wanted);
     const char *guest = depot_is_guest(d) ? ". This client.yaml has no `device`, so it sees only secrets whose policy "
                                             "admits guests"
                                           : "";
+    const uint64_t least = secret->state.blocked_below;
+    if (is_closed(d, wanted, secret))
+        return explain_closed(d, wanted, &secret->state, err);
     if (wanted->generation > 0)
         return err_set(err, ERR_NOT_FOUND, "the secret '%s' has no version %" PRIu64 "%s", name, wanted->generation,
                        guest);
@@ -44,26 +84,31 @@ static int explain_absence(struct depot *d, const struct client_operation *wante
         return err_set(err, ERR_NOT_FOUND,
                        "the secret '%s' was removed: its owner has withdrawn all versions up to %" PRIu64 "%s", name,
                        least - 1, guest);
+    if (secret->state.current > 0)
+        return err_set(err, ERR_DOCUMENTS, "version %" PRIu64 " of the secret '%s' is current, but no server has sent it%s",
+                       secret->state.current, name, guest);
     return err_set(err, ERR_NOT_FOUND, "there is no secret '%s' of the owner %s%s", name, wanted->owner.name, guest);
 }
 
 int secret_version_select(struct depot *d, const struct client_operation *wanted, struct document **ret,
                           struct err *err)
 {
-    const struct document *status = shelf_find(depot_shelf(d), DOCUMENT_STATUS, BYTES_NONE);
-    uint64_t least = 0, fetched = depot_fetched_generation(d);
-    TRY(revoked_least_generation(status, wanted->owner.public, wanted->envelope, &least, err));
-    if (wanted->generation > 0 && wanted->generation < least)
+    const struct secret_version fetched = depot_fetched_version(d);
+    struct shelf_secret secret;
+    TRY(shelf_secret_read(depot_shelf(d), wanted->owner.public, wanted->envelope, &secret, err));
+    if (wanted->generation > 0 && wanted->generation < secret.state.blocked_below)
         return err_set(err, ERR_REVOKED, "the owner has withdrawn version %" PRIu64 " of the secret '%s'",
                        wanted->generation, config_secret_name(wanted));
-    if (secret_version_find(d, wanted) == NULL && fetched > 0 && fetched >= least) {
+    if (secret_version_find(d, wanted) == NULL && fetched.generation > 0 &&
+        secret_state_access(&secret.state, fetched) == SECRET_READABLE) {
         int rc = depot_offer(d, depot_envelope(d), "its envelope", err);
         if (rc != 0)
-            return err_wrap(err, rc, "version %" PRIu64 " of the secret '%s'", fetched, config_secret_name(wanted));
+            return err_wrap(err, rc, "version %" PRIu64 " of the secret '%s'", fetched.generation,
+                            config_secret_name(wanted));
     }
     struct document *found = secret_version_find(d, wanted);
-    if (found == NULL || found->version < least)
-        return explain_absence(d, wanted, least, err);
+    if (found == NULL || found->version < secret.state.blocked_below)
+        return explain_absence(d, wanted, &secret, err);
     *ret = found;
     return 0;
 }

@@ -4,14 +4,19 @@
 
 #include "orchestrator/documents/depot.h"
 
-/* Returns the envelope on the shelf that has the wanted generation, or else the newest. Returns NULL if there is none,
- * or if a server has sent a newer one that the shelf lacks, so that an old value never stands in for a new one. */
+/* Returns the envelope on the shelf that has the wanted generation, or else the current one. Returns NULL if there is
+ * none, if its owner has removed it, or if a server has sent a more current one that the shelf lacks, so that an old
+ * value never stands in for a new one. The status may withdraw the result. */
 struct document *secret_version_find(struct depot *d, const struct client_operation *wanted);
 
-/* The same for a secret that is derived from a name or has a generation, but the version must not be withdrawn.
+/* Returns true if a record or another envelope shows that this one is not current. */
+bool secret_version_is_replaced(struct depot *d, const struct document *envelope);
+
+/* Like secret_version_find, but the status must not withdraw the version.
  *
  * Errors: ERR_NOT_FOUND if the secret or version does not exist, or the secret was removed. ERR_REVOKED if the wanted
- * generation is withdrawn. The shelf's error if it refuses the newest version. */
+ * generation, or the envelope of an operation in client.yaml, is removed or withdrawn. ERR_DOCUMENTS if no server has
+ * sent the version that a record makes current. The shelf's error if it refuses the current version. */
 MUST_CHECK int secret_version_select(struct depot *d, const struct client_operation *wanted, struct document **ret,
                                      struct err *err);
 

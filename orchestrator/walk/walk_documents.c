@@ -1,6 +1,7 @@
 /* walk_documents: a walk's documents against those that a node names or lacks. */
 #include "common/admission/holders.h"
 #include "common/documents/shelf_roots.h"
+#include "orchestrator/documents/secret_version.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <string.h>
 
@@ -16,14 +17,9 @@ int documents_judge(struct walk *w, struct err *err)
     document_unref(w->roster);
     w->roster = document_ref(shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE)); /* there: shelf_fresh */
     const struct document *policy = shelf_policy_in_force(shelf, bytes_str(w->in.policy->name));
-    const struct envelope *e = &w->in.envelope->envelope;
-    const struct document *envelope = shelf_find_envelope(shelf, e->owner, e->id);
     if (policy != NULL && policy->version > w->in.policy->version)
         return err_set(err, ERR_STALE, "policy %s was replaced while the chain was walked", policy->name);
-    uint64_t generation = w->in.envelope->version;
-    bool is_replaced =
-        (envelope != NULL && envelope->version > generation) || depot_fetched_generation(w->in.depot) > generation;
-    if (is_replaced && !w->in.keeps_generation)
+    if (!w->in.keeps_generation && secret_version_is_replaced(w->in.depot, w->in.envelope))
         return err_set(err, ERR_STALE, "envelope %s was replaced while the chain was walked", w->in.envelope->name);
     struct document *effective = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, w->envelope->hash);
     if (effective != NULL && effective != w->envelope) {
@@ -61,8 +57,8 @@ bool documents_newer(void *arg, const struct msg_document_version *v)
     case DOCUMENT_ENVELOPE:
         if (w->in.keeps_generation || a->asked) /* a member that did not deliver what it named is still visited */
             return false;
-        ours = w->in.envelope;
-        break;
+        /* After a rollback, the current version is a lower one. */
+        return bytes_is(v->name, w->in.envelope->name) && v->version != w->in.envelope->version;
     default:
         return false;
     }
