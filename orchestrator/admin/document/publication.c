@@ -54,7 +54,7 @@ static int offer(struct shelf *s, const struct publication_note *n, struct err *
 
 static int offer_all(const struct sending *p, struct err *err)
 {
-    for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_STATUS; type++)
+    for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_RECORD; type++)
         for (size_t i = 0; i < p->count; i++) {
             const struct publication_note *n = &p->notes[i];
             struct document_claim claim;
@@ -63,7 +63,7 @@ static int offer_all(const struct sending *p, struct err *err)
             int rc = document_peek(n->note, &claim, err);
             if (rc != 0)
                 return err_wrap(err, rc, "%s", n->source);
-            if (claim.type > DOCUMENT_STATUS)
+            if (claim.type > DOCUMENT_STATUS && claim.type != DOCUMENT_RECORD)
                 return err_set(err, ERR_USAGE, "%s: a %s cannot be published to the nodes", n->source,
                                document_type_name(claim.type));
             if (claim.type == type)
