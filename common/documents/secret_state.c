@@ -2,6 +2,7 @@
 #include "common/documents/secret_state.h"
 #include "common/documents/revoked.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 int secret_state_read(const struct document *status, const struct document *record,
@@ -21,6 +22,21 @@ struct secret_version secret_version_of(const struct document *envelope)
 {
     const struct envelope *e = &envelope->envelope;
     return (struct secret_version){e->generation, e->origin != 0 ? e->origin : e->generation};
+}
+
+int secret_version_read_origin(struct bytes text, uint64_t generation, uint64_t *ret, struct err *err)
+{
+    static const char head[] = "\n" ENVELOPE_ORIGIN_LINE;
+    const uint8_t *found = memmem(text.p, text.len, head, strlen(head));
+    struct bytes line = BYTES_NONE;
+    char digits[24];
+    *ret = generation;
+    if (found == NULL)
+        return 0;
+    found += strlen(head);
+    (void)!cursor_line(&(struct cursor){BYTES(found, text.len - (size_t)(found - text.p))}, &line);
+    (void)snprintf(digits, sizeof(digits), "%.*s", (int)line.len, line.len > 0 ? (const char *)line.p : "");
+    return text_u64(digits, "value-of", 1, generation, ret, err);
 }
 
 static bool closes(const struct secret_bounds *b, struct secret_version v)

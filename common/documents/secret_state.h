@@ -37,6 +37,8 @@ MUST_CHECK int secret_state_read(const struct document *status, const struct doc
                                  const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
                                  struct secret_state *ret, struct err *err);
 struct secret_version secret_version_of(const struct document *envelope);
+/* Finds the origin in an envelope's text, which is much faster than parsing it. ERR_FORMAT. */
+MUST_CHECK int secret_version_read_origin(struct bytes text, uint64_t generation, uint64_t *ret, struct err *err);
 enum secret_access secret_state_access(const struct secret_state *s, struct secret_version v);
 /* Returns true if the owner has removed or withdrawn it. Only such a version is ever deleted. */
 bool secret_state_is_closed(const struct secret_state *s, struct secret_version v);

@@ -534,7 +534,8 @@ static int place_envelope(struct offer *o, struct document *d)
             !succession_renews(r->at[i], d))
             return equivocation(o, r->at[i]);
     TRY(check_time(o, d));
-    if (is_withdrawn(o->s, d))
+    bool is_kept = o->is_replica || is_from_store(o); /* the root role can lift a withdrawal */
+    if (!is_kept && is_withdrawn(o->s, d))
         return err_set(o->err, ERR_STALE, "%s: generation %llu is withdrawn by the status", o->source,
                        (unsigned long long)d->version);
     return add_envelope(o, d);
@@ -547,6 +548,20 @@ static int offer_envelope(struct offer *o)
     int rc = place_envelope(o, d);
     document_unref(d);
     return rc;
+}
+
+static int offer_record(struct offer *o)
+{
+    const struct shelf_archive *a = &o->s->archive;
+    struct document *d = NULL;
+    TRY(open_note(o, (struct document_trust){.root = shelf_root(o->s)}, &d));
+    int rc = a->admit_record != NULL && !o->restore ? a->admit_record(a->arg, d, o->is_replica, o->err) : 0;
+    if (rc == 0)
+        rc = shelf_records_add(o->s, d, o->err);
+    if (rc == 0)
+        o->taken = d;
+    document_unref(d);
+    return rc != 0 ? err_wrap(o->err, rc, "%s", o->source) : 0;
 }
 
 /* Nobody signed it: it is only kept for those who ask; whoever uses it runs chain_check. */
@@ -587,7 +602,7 @@ static int place(struct offer *o)
     static int (*const offers[])(struct offer * o) = {
         [DOCUMENT_ROOT] = offer_root,       [DOCUMENT_ROSTER] = offer_in_force, [DOCUMENT_INVENTORY] = offer_in_force,
         [DOCUMENT_STATUS] = offer_in_force, [DOCUMENT_POLICY] = offer_policy,   [DOCUMENT_ENVELOPE] = offer_envelope,
-        [DOCUMENT_CHAIN] = offer_chain,
+        [DOCUMENT_CHAIN] = offer_chain, [DOCUMENT_RECORD] = offer_record,
     };
     if (strcmp(o->claim.network, o->s->network) != 0)
         return err_set(o->err, ERR_CONFIG, "%s: belongs to network %s, this is %s", o->source, o->claim.network,

@@ -91,9 +91,7 @@ static void shelve(struct intake *i, bool cancelled)
         note_error(i, &i->open_err);
     bool has_diverged = i->notes.are_replicas && item->claim.type == DOCUMENT_STATUS && i->opened != NULL &&
                         (i->open_err.code == ERR_THRESHOLD || i->open_err.code == ERR_EQUIVOCATION);
-    bool has_two_values =
-        i->notes.are_replicas && item->claim.type == DOCUMENT_ENVELOPE && i->open_err.code == ERR_EQUIVOCATION;
-    if (has_diverged || has_two_values || (i->open_err.code == ERR_FULL && i->folder == NULL))
+    if (has_diverged || (i->open_err.code == ERR_FULL && i->folder == NULL))
         skipped_add(&i->papers->of_peers, item->claim.type, i->open_err.text);
     if (i->papers->unwritten_count >= UNWRITTEN_MAX)
         papers_flush(i->papers);

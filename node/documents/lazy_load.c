@@ -4,6 +4,7 @@
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/record_store.h"
+#include "node/documents/roster_history.h"
 #include "node/documents/stored_notes.h"
 #include <string.h>
 
@@ -255,7 +256,8 @@ int lazy_load_attach(struct node *n)
                                           .copy = copy_note,
                                           .arg = n,
                                           .admit_record = admit_record,
-                                          .read_secret = read_secret};
+                                          .read_secret = read_secret,
+ .each_past_roster = roster_history_read};
     shelf_set_partial(n->shelf, DOCUMENT_RECORD); /* none is read at the start */
     return shelf_set_archive(n->shelf, &archive);
 }

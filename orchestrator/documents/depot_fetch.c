@@ -112,19 +112,6 @@ static int check_signature(void *arg, struct bytes text, struct bytes name, stru
     return 0;
 }
 
-/* Searching is much faster than parsing, and most envelopes were not resealed. */
-static int read_version(struct bytes text, uint64_t generation, struct secret_version *ret, struct err *err)
-{
-    struct document *envelope = NULL;
-    *ret = (struct secret_version){generation, generation};
-    if (memmem(text.p, text.len, ENVELOPE_ORIGIN_LINE, strlen(ENVELOPE_ORIGIN_LINE)) == NULL)
-        return 0;
-    TRY(document_parse(text, "envelope", &envelope, err));
-    *ret = secret_version_of(envelope);
-    document_unref(envelope);
-    return 0;
-}
-
 static bool replaces_fetched(const struct depot *d, struct secret_version v)
 {
     const struct client_operation *op = &d->expected;
@@ -148,8 +135,8 @@ static int take_expected(struct depot *d, struct bytes note, const struct docume
         TRY(note_each(note, check_signature, &signer, &text, err));
     if (!signer.has_signed)
         return err_set(err, ERR_SIGNATURE, "envelope %s is another secret, or has another owner", claim->name);
-    struct secret_version version;
-    TRY(read_version(text, claim->version, &version, err));
+    struct secret_version version = {.generation = claim->version};
+    TRY(secret_version_read_origin(text, claim->version, &version.origin, err));
     if (!replaces_fetched(d, version))
         return 0;
     d->fetched = version;

@@ -4,8 +4,10 @@
 #include "common/base/file.h"
 #include "common/base/yaml_scan.h"
 #include "common/documents/folder.h"
+#include "common/documents/owner_record.h"
 #include "common/documents/repair.h"
 #include "common/documents/revoked.h"
+#include "common/documents/shelf_records.h"
 #include "common/documents/user_text.h"
 #include "orchestrator/admin/path.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
@@ -20,7 +22,7 @@
 struct envelope_index_entry {
     struct envelope_header header;
     size_t note_len;              /* of two copies of one envelope, the longer has more repair records */
-    struct document *held;        /* a reference to a shelf's document, or NULL for a file */
+    struct document *held;        /* a reference to a shelf's envelope or to a record, or NULL for a file */
     const char *directory, *name; /* concatenated, they are the file's path */
     bool is_named;                /* named by the user, so that damage is an error */
 };
@@ -50,6 +52,7 @@ static int skip_file(struct envelope_index *p, bool is_named, const struct err *
 static struct envelope_header header_of(const struct document *d)
 {
     struct envelope_header c = {.generation = d->version, .issued_ms = d->issued_ms, .expires_ms = d->expires_ms};
+    c.origin = d->envelope.origin;
     memcpy(c.id, d->envelope.id, sizeof(c.id));
     memcpy(c.owner, d->envelope.owner, sizeof(c.owner));
     return c;
@@ -110,6 +113,7 @@ static int read_head(struct bytes note, struct envelope_header *ret, name_text r
     TRY(text_hex(id, "id", ret->id, sizeof(ret->id), err));
     TRY(text_hex(owner, "owner", ret->owner, sizeof(ret->owner), err));
     TRY(text_u64(generation, "generation", 1, UINT64_MAX, &ret->generation, err));
+    TRY(secret_version_read_origin(text, ret->generation, &ret->origin, err));
     TRY(text_time(issued, "issued", &ret->issued_ms, err));
     return text_time(expires, "expires", &ret->expires_ms, err);
 }
@@ -118,6 +122,21 @@ static const char *copy_string(struct envelope_index *p, const char *text)
 {
     char *kept = arena_alloc(&p->memory, 1, strlen(text) + 1);
     return kept != NULL ? memcpy(kept, text, strlen(text) + 1) : NULL;
+}
+
+/* It sorts before the envelopes of its secret. */
+static int add_record(struct adding *a, const char *path, struct bytes note)
+{
+    struct envelope_index_entry item = {.header.origin = UINT64_MAX};
+    struct err why = {.code = 0};
+    if (document_open(note, (struct document_trust){.root = NULL}, path, &item.held, &why) != 0)
+        return skip_file(a->index, a->is_named, &why, a->err);
+    memcpy(item.header.id, item.held->record.id, sizeof(item.header.id));
+    memcpy(item.header.owner, item.held->record.owner, sizeof(item.header.owner));
+    int rc = add_item(a->index, &item, a->err);
+    if (rc != 0)
+        document_unref(item.held);
+    return rc;
 }
 
 static int add_file(void *arg, const char *path, struct bytes note, const struct err *unread)
@@ -132,6 +151,8 @@ static int add_file(void *arg, const char *path, struct bytes note, const struct
         (void)fprintf(stderr, "enfilade: %s: %zu files read\n", a->directory, a->file_count);
     if (unread != NULL || user_text_check(note, path, &why) != 0)
         return skip_file(p, a->is_named, unread != NULL ? unread : &why, a->err);
+    if (loader_has_type(note, DOCUMENT_RECORD) && !p->visits_older)
+        return add_record(a, path, note);
     if (!loader_has_type(note, DOCUMENT_ENVELOPE))
         return 0;
     if (read_head(note, &item.header, policy, &why) != 0) {
@@ -195,13 +216,15 @@ static int by_secret(const struct envelope_header *a, const struct envelope_head
     return order != 0 ? order : memcmp(a->owner, b->owner, sizeof(a->owner));
 }
 
-/* Sorts by secret, newest first. On a tie the shelf's envelope comes first, because it is already verified. */
+/* Sorts by secret, and then by origin and generation, highest first. On a tie the shelf's envelope comes first, because it is already verified. */
 static int compare_entries(const void *x, const void *y)
 {
     const struct envelope_index_entry *a = x, *b = y;
     int order = by_secret(&a->header, &b->header);
     if (order != 0)
         return order;
+    if (a->header.origin != b->header.origin)
+        return a->header.origin > b->header.origin ? -1 : 1;
     if (a->header.generation != b->header.generation)
         return a->header.generation > b->header.generation ? -1 : 1;
     if (a->header.issued_ms != b->header.issued_ms)
@@ -283,6 +306,25 @@ static bool is_wanted(const struct iteration *s, struct envelope_header c)
            (status == NULL || !revoked_is_withdrawn(status, c.owner, c.id, c.generation));
 }
 
+/* Returns how many of the items come before the first one that may be current, or all if the record closes that one. */
+static size_t count_passed_over(const struct envelope_index_entry *items, size_t count, const struct shelf *verifier)
+{
+    const struct envelope_header *secret = &items[0].header;
+    const struct document *record = verifier != NULL ? shelf_find_record(verifier, secret->owner, secret->id) : NULL;
+    struct secret_state state;
+    size_t i = 0;
+    for (; i < count && items[i].held != NULL && items[i].held->type == DOCUMENT_RECORD; i++)
+        if (owner_record_replaces(items[i].held, record))
+            record = items[i].held;
+    (void)!secret_state_read(NULL, record, secret->owner, secret->id, &state, NULL);
+    for (; i < count; i++) {
+        const struct secret_version v = {items[i].header.generation, items[i].header.origin};
+        if (secret_state_prefers(&state, v, (struct secret_version){0}))
+            return secret_state_is_closed(&state, v) ? count : i;
+    }
+    return count;
+}
+
 /* items are the files of one secret. Only opening them shows which is the newest genuine one. */
 static int visit_secret(struct envelope_index *p, const struct envelope_index_entry *items, size_t count,
                         const struct iteration *s, struct err *err)
@@ -318,6 +360,8 @@ int envelope_index_each(struct envelope_index *p, const struct shelf *verifier, 
         while (end < p->count && by_secret(&p->at[first].header, &p->at[end].header) == 0 &&
                (!p->visits_older || p->at[first].header.generation == p->at[end].header.generation))
             end++;
+        if (!p->visits_older)
+            first += count_passed_over(p->at + first, end - first, verifier);
         TRY(visit_secret(p, p->at + first, end - first, &s, err));
         if (is_progress_due(p))
             (void)fprintf(stderr, "enfilade: %zu of %zu envelopes processed\n", end, p->count);

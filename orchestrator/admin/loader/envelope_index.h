@@ -1,4 +1,4 @@
-/* envelope_index: iterates over the newest envelope of each secret among up to millions of files.
+/* envelope_index: iterates over the current envelope of each secret among up to millions of files.
  *
  * Adding a file reads only its first keys and keeps about 150 bytes. An envelope is parsed in full when it is
  * visited. Work that takes more than a second reports its progress on stderr. */
@@ -11,7 +11,7 @@
 
 struct envelope_header { /* unverified */
     uint8_t id[ENVELOPE_ID_LEN], owner[ED25519_PUBLIC_LEN];
-    uint64_t generation, issued_ms, expires_ms;
+    uint64_t generation, origin, issued_ms, expires_ms;
 };
 
 struct indexed_envelope { /* borrowed for one call */
@@ -55,7 +55,8 @@ MUST_CHECK int envelope_index_add(struct envelope_index *p, const struct loader 
  * in `envelopes`. */
 MUST_CHECK int envelope_index_add_path(struct envelope_index *p, const char *path, struct err *err);
 
-/* Visits the newest envelope of each id and owner, ordered by id, if `wants` is NULL or accepts it.
+/* Visits the current envelope of each id and owner, ordered by id, if `wants` is NULL or accepts it. The owners' records
+ * among the files and on the verifier's shelf count (secret_state.h), except with visits_older.
  *
  * With a `verifier`, only envelopes that an owner signed under a policy on that shelf count, so a forged file cannot
  * hide a real one. Envelopes that its status withdraws are omitted, and the others are effective ones (repair.h).

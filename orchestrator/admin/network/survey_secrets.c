@@ -203,14 +203,17 @@ static void keep_worst(struct survey *s, struct remote_envelopes *list)
     qsort(worst->margins.margins.at, worst->margins.margins.count, sizeof(struct msg_margin), by_id);
     for (size_t i = 0; i < list->count; i++) {
         const struct msg_margin key = {.id = BYTES_OF(list->at[i].id), .owner = BYTES_OF(list->at[i].owner)};
-        if (bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
+        /* Nodes that list different versions may hold two values under one number. */
+        bool is_disputed = (i + 1 < list->count && is_same_secret(&list->at[i], &list->at[i + 1])) ||
+                           (count > 0 && is_same_secret(&list->at[i], &list->at[count - 1]));
+        if (is_disputed || bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
             list->at[count++] = list->at[i];
     }
     list->count = count;
     message_free(worst);
 }
 
-/* Nodes may list different versions of a secret. The newest one that verifies counts. */
+/* Nodes may list different versions of a secret. The most current one that verifies counts. */
 static int add_envelope(void *arg, struct document *d, struct err *err)
 {
     struct survey *s = arg;
@@ -224,8 +227,15 @@ static int add_envelope(void *arg, struct document *d, struct err *err)
     if (secret == s->secrets + SURVEY_SECRETS_MAX)
         return 0;
     const struct document *held = secret->envelope;
-    if (held != NULL && (held->version > d->version || (held->version == d->version && held->issued_ms > d->issued_ms)))
-        return 0;
+    if (held != NULL && held->version == d->version) {
+        secret->has_two_values |= memcmp(held->envelope.dek_commitment, d->envelope.dek_commitment, HASH_LEN) != 0;
+        if (held->issued_ms > d->issued_ms)
+            return 0;
+    } else if (held != NULL) {
+        if (!secret_state_prefers(&(struct secret_state){0}, secret_version_of(d), secret_version_of(held)))
+            return 0;
+        secret->has_two_values = false;
+    }
     document_unref(secret->envelope);
     secret->envelope = document_ref(d);
     s->secret_count += secret == end;

@@ -1,4 +1,4 @@
-/* export: `enfilade recover export` copies the newest envelopes and their large values from the nodes. */
+/* export: `enfilade recover export` copies the current envelopes and their large values from the nodes. */
 #include "common/base/file.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/recovery.h"
@@ -18,10 +18,11 @@
 #define HASH_PREFIX_LEN 8u /* in a file's name, because two owners may use one id */
 
 static const char help[] =
-    "enfilade recover export DIR: copy the newest version of every secret from the nodes, encrypted as it is\n"
+    "enfilade recover export DIR: copy the current version of every secret from the nodes, encrypted as it is\n"
     "\n"
     "Recovery keys open only envelopes that you still have, so run this regularly, and keep DIR apart from the nodes.\n"
     "Files are added, and never removed. The secrets that recovery keys cannot open are listed.\n"
+    "The owners' records are copied too, so that `recover request` follows removals and rollbacks.\n"
     "\n" NAMED_HELP "\n"
     "Exit codes: 0 done, 1 internal, 2 usage, 3 the nodes do not know your key, 4 too few nodes answer, or a large\n"
     "value could not be fetched.\n";
@@ -160,10 +161,23 @@ static int on_envelope(void *arg, struct document *d, struct err *err)
     return 0;
 }
 
+/* DIR keeps earlier versions, so without the records a removed or rolled back one would look current. */
+static int save_records(const struct exporting *x, struct err *err)
+{
+    struct remote_envelopes all;
+    int rc = remote_envelopes_list_all(x->remote, NULL, NULL, &all, NULL, err);
+    for (size_t i = 0; rc == 0 && i < all.record_count; i++)
+        rc = save_note(x, all.records[i], err);
+    remote_envelopes_done(&all);
+    return rc;
+}
+
 static int copy_all(struct exporting *x, struct err *err)
 {
     TRY(named_connect(&x->options, &x->remote, err));
     TRY(path_make_directories(x->directory, 0700, err));
+    if (shelf_level(x->remote->shelf) >= LEVEL_OWNER_RECORDS)
+        TRY(save_records(x, err));
     TRY(remote_envelopes_list(x->remote, NULL, NULL, &x->list, err));
     x->detached = (struct document **)calloc(x->list.count + 1, sizeof(struct document *));
     if (x->detached == NULL)
