@@ -6,6 +6,7 @@
 #include "common/documents/chain_parse.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_state.h"
 #include "common/documents/shelf.h"
 #include "tests/lib/network.h"
 #include <assert.h>
@@ -59,6 +60,25 @@ static void check_chain_parse(struct bytes text, const struct document *parsed)
     assert((rc == 0) == is_chain);
     if (rc == 0)
         chain_parse_done(&chain);
+}
+
+/* No record closes or overrides a value that is stored after it, and it closes everything that it locks. */
+static void check_record(const struct document *d)
+{
+    const struct secret_version later = {d->version + 1, d->version + 1};
+    const uint64_t locked = d->record.locked_below > 1 ? d->record.locked_below - 1 : 0;
+    struct secret_state state;
+    int rc = secret_state_read(NULL, d, d->record.owner, d->record.id, &state, NULL);
+    assert(rc == 0 && secret_state_access(&state, later) == SECRET_READABLE);
+    assert(secret_state_prefers(&state, later, (struct secret_version){state.current, state.current}));
+    assert(locked == 0 || secret_state_is_closed(&state, (struct secret_version){locked, locked}));
+}
+
+static void check_origin(const struct document *d)
+{
+    uint64_t origin = 0;
+    int rc = secret_version_read_origin(d->text, d->version, &origin, NULL);
+    assert(rc == 0 && origin == d->envelope.origin);
 }
 
 static void check_offer(struct bytes note)
@@ -152,6 +172,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     check_chain_parse(input, d);
     if (rc == 0) {
         check_written(d);
+        if (d->type == DOCUMENT_RECORD)
+            check_record(d);
+        if (d->type == DOCUMENT_ENVELOPE)
+            check_origin(d);
         if (d->type == DOCUMENT_CHAIN)
             (void)!chain_check(&w, d, NETWORK_NOW_MS, &err);
         document_unref(d);

@@ -1,7 +1,9 @@
 /* documents_seeds: writes one good text and note of each document type into a folder, to begin fuzzing from. */
 #include "common/documents/devices.h"
+#include "common/documents/owner_record.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,6 +52,34 @@ static void save_all_parts(const char *folder, const struct network *n)
     save_parts(folder, status, &rows);
 }
 
+/* A record with every key, and an envelope that was resealed. */
+static void save_record(const char *folder, const struct network *n)
+{
+    const struct ed25519_signer owner = ed25519_key_signer(n->key[KEY_OWNER]);
+    struct document record, resealed = *n->envelope;
+    struct buf note, text;
+    uint8_t id[ENVELOPE_ID_LEN];
+    secret_name_id(NETWORK_NAME, owner.public, "shop/db", id);
+    owner_record_begin(NETWORK_NAME, owner.public, id, "shop/db", NULL, 9, NETWORK_NOW_MS, &record);
+    record.record.bounds = (struct secret_bounds){4, 3};
+    record.record.undo = (struct secret_bounds){2, 1};
+    record.record.locked_below = 2;
+    record.record.current = 5;
+    record.record.as_of = 8;
+    record.record.destroys = true;
+    if (owner_record_sign(&record, &owner, &note, NULL) != 0 || document_write(&record, &text, NULL) != 0)
+        abort();
+    save(folder, "record.note", buf_view(&note));
+    save(folder, "record.text", buf_view(&text));
+    buf_done(&note);
+    buf_done(&text);
+    resealed.envelope.generation++;
+    if (document_write(&resealed, &text, NULL) != 0)
+        abort();
+    save(folder, "resealed.text", buf_view(&text));
+    buf_done(&text);
+}
+
 int main(int argc, char **argv)
 {
     struct network n;
@@ -67,6 +97,7 @@ int main(int argc, char **argv)
         save(argv[1], name, all[i]->note);
     }
     save_all_parts(argv[1], &n);
+    save_record(argv[1], &n);
     network_done(&n);
     return EXIT_DONE;
 }

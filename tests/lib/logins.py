@@ -35,10 +35,10 @@ def login_text(network, key_hash, expires_ms):
 class Line(wire.Connection):
     """A connection to a node of the network w. By default it has a new self-signed certificate."""
 
-    def __init__(self, w, node, source=None, certificate=None):
+    def __init__(self, w, node, source=None, certificate=None, level=3):
         self.w = w
         super().__init__(f"{w.address(node)}:{world.PORT}", None, *(certificate or guest_visits.self_signed()), source,
-                         tune=lambda context: context.set_alpn_protos([b"enfilade/3"]))
+                         tune=lambda context: context.set_alpn_protos([b"enfilade/%d" % level]))
         self.key_hash = wire.spki_hash(self.certificate)
 
     def ask(self, name, values=None):

@@ -13,11 +13,11 @@ def id_of(w, name):
     return walk.secret_name_id(w.domain, note.vkey_read(w.owner).public, name).hex()
 
 
-def sealed(w, name, version, value, role=None, id_=None):
+def sealed(w, name, version, value, role=None, id_=None, members=MEMBERS):
     """Returns the signed envelope. With `role`, another owner seals under the same id, and the envelope has no name."""
     out = w.dir / "sealed.note"
     (w.dir / "value").write_text(value)
-    stages = [word for stage in MEMBERS for word in ("--stage", stage)]
+    stages = [word for stage in members for word in ("--stage", stage)]
     w.run("seal", "--operation", "unlock", "--id", id_ or id_of(w, name), "--generation", version, "--policy", w.policy, *stages,
           "--owner-key", w.key_file(role or w.owner_role), "--in", w.dir / "value", "--out", out, config="client")
     if role:

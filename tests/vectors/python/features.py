@@ -77,6 +77,7 @@ templates:
             - approvals: {{count: 2, of: on-call, text: Opens the database, within_s: 900, standing: {{uses: 5, lifetime_s: 3600}}}}
 """
 POLICY_EDITS = [AS_IT_IS, ("shares:", "repair: allowed\nrepair_operators: [a]\nrepair_wait_s: 60\nshares:", True),
+                ("shares:", "recovery_window_s: 60\nshares:", True), ("shares:", "recovery_window_s: 0\nshares:", False),
                 ("shares:", "post_quantum: required\nshares:", True), ("in_turn", "at_once", True), ("zone: Europe/Berlin", "zone: Asia/Tokyo", True)]
 POLICY_EDITS += [(old, new, False) for old, new in (
     ("shares:", "repair: yes\nshares:"), ("shares:", "repair_wait_s: 60\nshares:"), ("shares:", "post_quantum: yes\nshares:"),

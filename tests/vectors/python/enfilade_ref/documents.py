@@ -255,6 +255,7 @@ POLICY_OPTIONAL = {
     "shares": one_of("in_token"), "quotes": one_of("per_stage", "per_walk"), "stages": POLICY_STAGES, **TEMPLATE_RULES,
     "hsm_keys": one_of("attested"), "hsm_roots": sequence(HASH, 1, 8), "post_quantum": one_of("transition", "required"),
     "repair": one_of("allowed"), "repair_operators": ALLOWED, "repair_wait_s": number(1, 14 * 86400),
+    "recovery_window_s": number(1, 3650 * 86400),
     "templates": sequence(mapping({"name": name, "stages": POLICY_STAGES}, TEMPLATE_RULES), 1, 8, **BY_NAME),
     "recovery": mapping({"need": COUNT, "keys": sequence(mapping({"name": name, "key": point}, {"mlkem": base64_of(1184)}), 1, 16, **BY_NAME)},
                         check=lambda recovery, path: need(recovery["need"] <= len(recovery["keys"]), "format", "recovery: too few keys")),
@@ -468,6 +469,10 @@ def check_secret_name(envelope):
     for one in names:
         need(len(one) <= 128 and re.fullmatch(r"[a-z0-9][a-z0-9._-]*(/[a-z0-9][a-z0-9._-]*)*", one), "format", "secret-name: not a name")
         need(walk.secret_name_id(envelope["network"], envelope["owner"], one) == envelope["id"], "format", "secret-name: of another id")
+    origins, keys = envelope.comments("value-of"), envelope.comments("bridge-key")
+    need(len(origins) <= 1 and all(re.fullmatch(r"[1-9][0-9]*", one) and int(one) <= envelope["generation"] for one in origins), "format",
+         "value-of: not one generation up to the envelope's")
+    need(len(keys) <= 1 and all(re.fullmatch(r"[0-9]{19}", one) for one in keys), "format", "bridge-key: not one id")
 
 
 def role_keys(root, role):
