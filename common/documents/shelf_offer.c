@@ -602,7 +602,7 @@ static int place(struct offer *o)
     static int (*const offers[])(struct offer * o) = {
         [DOCUMENT_ROOT] = offer_root,       [DOCUMENT_ROSTER] = offer_in_force, [DOCUMENT_INVENTORY] = offer_in_force,
         [DOCUMENT_STATUS] = offer_in_force, [DOCUMENT_POLICY] = offer_policy,   [DOCUMENT_ENVELOPE] = offer_envelope,
-        [DOCUMENT_CHAIN] = offer_chain, [DOCUMENT_RECORD] = offer_record,
+        [DOCUMENT_CHAIN] = offer_chain,     [DOCUMENT_RECORD] = offer_record,
     };
     if (strcmp(o->claim.network, o->s->network) != 0)
         return err_set(o->err, ERR_CONFIG, "%s: belongs to network %s, this is %s", o->source, o->claim.network,

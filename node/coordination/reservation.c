@@ -2,7 +2,7 @@
 #include "node/coordination/reservation.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/revoked.h"
-#include "node/documents/envelope_store.h"
+#include "node/documents/record_store.h"
 #include <string.h>
 
 #define ROW_KEY_MAX (1 + ED25519_PUBLIC_LEN + ENVELOPE_ID_LEN)
@@ -40,7 +40,12 @@ static int prepare_secret(const struct shelf *s, const struct caller *who, const
     memcpy(r->id, m->id.p, sizeof(r->id));
     TRY(revoked_least_generation(shelf_last_status(s), r->key, r->id, &least, NULL));
     const struct document *newest = shelf_find_envelope(s, r->key, r->id);
+    const struct document *record = shelf_find_record(s, r->key, r->id);
+    r->fence.records_below = m->fence >= RESERVE_FENCE_RECORDS ? m->version : 0;
+    r->fence.values_below = m->fence >= RESERVE_FENCE_VALUES ? m->version : 0;
     r->held = least > 0 ? least - 1 : 0;
+    if (record != NULL && record->version > r->held)
+        r->held = record->version;
     if (newest != NULL && newest->version > r->held)
         r->held = newest->version;
     if (restore_floor(s) > r->held)
@@ -56,7 +61,7 @@ int reservation_prepare(const struct shelf *s, const struct caller *who, const s
     struct reservation r = {.kind = RESERVATION_STATUS, .version = m->version};
     if (!who->has_key)
         return ERR_IDENTITY;
-    if (m->attempt.len < RESERVATION_ATTEMPT_MIN || m->version > INT64_MAX)
+    if (m->attempt.len < RESERVATION_ATTEMPT_MIN || m->version > INT64_MAX || m->fence > RESERVE_FENCE_VALUES)
         return ERR_FORMAT;
     if (root == NULL || m->root_version < root->version || (roster != NULL && m->roster_version < roster->version))
         return ERR_DOCUMENTS;
@@ -120,11 +125,15 @@ static int status_numbers(struct store_txn *t, const struct reservation *r, uint
     return 0;
 }
 
-static int stored_generation(struct store_txn *t, const struct reservation *r, uint64_t *highest)
+static int stored_numbers(struct store_txn *t, const uint8_t *owner, const uint8_t *id, uint64_t *highest)
 {
     struct envelope_record from = {.generation = UINT64_MAX, .issued_ms = UINT64_MAX}, found;
-    memcpy(from.owner, r->key, sizeof(from.owner));
-    memcpy(from.id, r->id, sizeof(from.id));
+    struct stored_state stored;
+    TRY(record_store_state(t, owner, id, &stored));
+    raise_to(highest, stored.state.number);
+    raise_to(highest, stored.deleted_below > 0 ? stored.deleted_below - 1 : 0);
+    memcpy(from.owner, owner, sizeof(from.owner));
+    memcpy(from.id, id, sizeof(from.id));
     int rc = envelope_store_seek(t, &from, &found);
     if (rc == 0 && envelope_record_is_same_secret(&from, &found))
         raise_to(highest, found.generation);
@@ -168,7 +177,7 @@ int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t
     uint64_t others = r->held;
     struct row own;
     TRY(read_row(t, key, &own));
-    TRY(is_secret ? stored_generation(t, r, &others) : status_numbers(t, r, &others));
+    TRY(is_secret ? stored_numbers(t, r->key, r->id, &others) : status_numbers(t, r, &others));
     if (r->kind == RESERVATION_NEXT_ROOT && own.version > r->held + RESERVATION_NEXT_ROOT_WINDOW)
         own.version = 0; /* it dates from before a new root reset the numbers */
 
@@ -177,7 +186,7 @@ int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t
     if (r->version <= (is_repeated ? others : *ret_highest))
         return ERR_STALE;
     if (is_repeated)
-        return 0;
+        return is_secret ? fence_raise(t, r->key, r->id, r->fence, err) : 0;
     if (r->kind == RESERVATION_NEXT_ROOT && r->version > r->held + RESERVATION_NEXT_ROOT_WINDOW)
         return ERR_FULL;
     if (is_secret && own.version == 0)
@@ -186,5 +195,67 @@ int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t
     memcpy(value + 8, r->attempt, HASH_LEN);
     TRY(store_put(t, STORE_RESERVATIONS, key, BYTES_OF(value), false, err));
     *ret_highest = r->version;
+    return is_secret ? fence_raise(t, r->key, r->id, r->fence, err) : 0;
+}
+
+/* ---- copying */
+
+struct listing {
+    struct store_txn *txn;
+    struct reservation_page *page;
+    size_t read_count;
+    int rc;
+};
+
+static int list_row(struct listing *l, struct bytes key, struct bytes value)
+{
+    struct reservation_row *row = &l->page->rows[l->page->count];
+    struct cursor c = {value};
+    uint64_t stored = 0;
+    *row = (struct reservation_row){.is_secret = key.p[0] == 'e'};
+    if (key.len != (row->is_secret ? ROW_KEY_MAX : 1 + ED25519_PUBLIC_LEN) || cursor_u64be(&c, &row->version) != 0)
+        return 0;
+    memcpy(row->key, key.p + 1, sizeof(row->key));
+    if (row->is_secret) {
+        memcpy(row->id, key.p + 1 + sizeof(row->key), sizeof(row->id));
+        TRY(stored_numbers(l->txn, row->key, row->id, &stored));
+        TRY(fence_read(l->txn, row->key, row->id, &row->fence));
+    }
+    l->page->count += row->version > stored || row->fence.records_below > 0;
     return 0;
+}
+
+static bool on_row(void *arg, struct bytes key, struct bytes value)
+{
+    struct listing *l = arg;
+    if (l->read_count++ >= RESERVATION_PAGE_ROWS && key.len <= sizeof(l->page->next)) {
+        memcpy(l->page->next, key.p, key.len);
+        l->page->next_len = key.len;
+        return false;
+    }
+    if ((key.p[0] == 'e' || key.p[0] == 's') && l->page->count < RESERVATION_PAGE_ROWS)
+        l->rc = list_row(l, key, value);
+    return l->rc == 0;
+}
+
+int reservation_list(struct store_txn *t, struct bytes from, struct reservation_page *ret)
+{
+    struct listing l = {.txn = t, .page = ret};
+    ret->count = ret->next_len = 0;
+    TRY(store_scan(t, STORE_RESERVATIONS, from, on_row, &l));
+    return l.rc;
+}
+
+/* The row gets no attempt, so the number is not granted to anybody again. */
+int reservation_learn(struct store_txn *t, const struct reservation_row *row, struct err *err)
+{
+    uint8_t key_bytes[ROW_KEY_MAX], value[8];
+    struct bytes key =
+        row->is_secret ? row_key('e', row->key, row->id, key_bytes) : row_key('s', row->key, NULL, key_bytes);
+    struct row own;
+    TRY(read_row(t, key, &own));
+    u64be_put(row->version, value);
+    if (row->version > own.version)
+        TRY(store_put(t, STORE_RESERVATIONS, key, BYTES_OF(value), false, err));
+    return row->is_secret ? fence_raise(t, row->key, row->id, row->fence, err) : 0;
 }

@@ -4,13 +4,15 @@
  *   's' ‖ status key     u64be version ‖ SHA-256(attempt): the last number that this key reserved
  *   's' ‖ 32 zero bytes  the same, for all keys that only the next root has
  *   'e' ‖ owner ‖ id     the same, for a secret
- *   'n' ‖ owner          u64be: how many 'e' rows the owner has
+ *   'n' ‖ owner          u64be: how many 'e' rows the owner has reserved here
+ *   'f', 'l'             see node/documents/fence.h
  *
  * The row of a status key counts only while the root has that key, so replacing a stolen key frees its numbers. */
 #ifndef ENFILADE_NODE_COORDINATION_RESERVATION_H
 #define ENFILADE_NODE_COORDINATION_RESERVATION_H
 
 #include "node/base/caller.h"
+#include "node/documents/fence.h"
 
 #define RESERVATION_ATTEMPT_MIN 16u     /* bytes */
 #define RESERVATION_SECRETS_MAX 250000u /* for each owner */
@@ -27,6 +29,7 @@ struct reservation {
     uint8_t id[ENVELOPE_ID_LEN];
     uint8_t attempt[HASH_LEN];
     uint64_t version;
+    struct fence fence;
     uint64_t held; /* the highest version that the documents in memory show to be used */
     uint8_t status_keys[RESERVATION_STATUS_KEYS_MAX][ED25519_PUBLIC_LEN];
     size_t status_key_count;
@@ -42,5 +45,25 @@ MUST_CHECK int reservation_grant(struct store_txn *t, const struct reservation *
                                  struct err *err);
 /* Returns the highest number of secrets for which one owner has ever reserved a version. */
 uint64_t reservation_most_secrets(struct store_txn *t);
+
+/* ---- for a node that has lost its store (node/sync/reservation_copy.h) */
+
+#define RESERVATION_PAGE_ROWS 1024u
+
+struct reservation_row {
+    bool is_secret;
+    uint8_t key[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
+    uint64_t version;
+    struct fence fence;
+};
+struct reservation_page {
+    struct reservation_row rows[RESERVATION_PAGE_ROWS];
+    size_t count;
+    uint8_t next[1 + ED25519_PUBLIC_LEN + ENVELOPE_ID_LEN]; /* where the next page begins */
+    size_t next_len;                                        /* 0 at the end */
+};
+/* Reads a page of the rows from this key on. It leaves out those that the stored documents imply. */
+MUST_CHECK int reservation_list(struct store_txn *t, struct bytes from, struct reservation_page *ret);
+MUST_CHECK int reservation_learn(struct store_txn *t, const struct reservation_row *row, struct err *err);
 
 #endif

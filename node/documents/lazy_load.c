@@ -257,7 +257,7 @@ int lazy_load_attach(struct node *n)
                                           .arg = n,
                                           .admit_record = admit_record,
                                           .read_secret = read_secret,
- .each_past_roster = roster_history_read};
+                                          .each_past_roster = roster_history_read};
     shelf_set_partial(n->shelf, DOCUMENT_RECORD); /* none is read at the start */
     return shelf_set_archive(n->shelf, &archive);
 }

@@ -1,6 +1,6 @@
 /* feed_items: checks the entries of a Feed, and compares them with the shelf and the store. */
 #include "node/sync/feed_items.h"
-#include "common/documents/revoked.h"
+#include "node/documents/record_store.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,16 +37,17 @@ static int add_documents(const struct msg_feed *feed, bool stored, struct feed_i
     return 0;
 }
 
-static int add_envelopes(const struct msg_feed *feed, struct feed_items *items)
+static int add_secrets(enum document_type type, const struct msg_secret_version *entries, size_t count,
+                       struct feed_items *items)
 {
-    for (size_t i = 0; i < feed->envelopes.count; i++) {
-        const struct msg_secret_version *v = &feed->envelopes.at[i];
-        struct feed_item item = {.row = {.type = DOCUMENT_ENVELOPE, .version = v->generation},
+    for (size_t i = 0; i < count; i++) {
+        const struct msg_secret_version *v = &entries[i];
+        struct feed_item item = {.row = {.type = type, .version = v->generation, .origin = v->origin},
                                  .kind = FEED_KIND_STORED};
         if (v->hash.len != HASH_LEN || v->owner.len != ED25519_PUBLIC_LEN || v->id.len != ENVELOPE_ID_LEN ||
             (v->repairs.len != 0 && v->repairs.len != HASH_LEN))
             return ERR_FORMAT;
-        if (v->repairs.len > 0)
+        if (v->repairs.len > 0 && type == DOCUMENT_ENVELOPE)
             memcpy(item.row.repairs, v->repairs.p, HASH_LEN);
         memcpy(item.row.hash, v->hash.p, HASH_LEN);
         memcpy(item.row.owner, v->owner.p, ED25519_PUBLIC_LEN);
@@ -59,7 +60,8 @@ static int add_envelopes(const struct msg_feed *feed, struct feed_items *items)
 int feed_items_read(const struct msg_feed *feed, const struct shelf *shelf, struct feed_items *ret)
 {
     const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
-    struct feed_items items = {.at = calloc(feed->current.count + feed->envelopes.count + 1, sizeof(*items.at))};
+    const size_t count = feed->current.count + feed->records.count + feed->envelopes.count;
+    struct feed_items items = {.at = calloc(count + 1, sizeof(*items.at))};
     if (items.at == NULL)
         return ERR_NOMEM;
     int rc = add_documents(feed, false, &items);
@@ -67,7 +69,9 @@ int feed_items_read(const struct msg_feed *feed, const struct shelf *shelf, stru
     if (rc == 0)
         rc = add_documents(feed, true, &items);
     if (rc == 0)
-        rc = add_envelopes(feed, &items);
+        rc = add_secrets(DOCUMENT_RECORD, feed->records.at, feed->records.count, &items);
+    if (rc == 0)
+        rc = add_secrets(DOCUMENT_ENVELOPE, feed->envelopes.at, feed->envelopes.count, &items);
     if (rc != 0) {
         feed_items_done(&items);
         return rc;
@@ -117,18 +121,34 @@ static bool is_pruned_root(const struct shelf *shelf, const struct feed_row *row
            shelf_find_hash(shelf, DOCUMENT_ROOT, row->hash) == NULL;
 }
 
+/* Of two records with one number, the node has kept the right one once it has seen both. */
+static bool is_unwanted(const struct feed_item *item, const struct node *n)
+{
+    const struct feed_row *row = &item->row;
+    const struct secret_version v = {row->version, row->origin != 0 ? row->origin : row->version};
+    struct stored_state stored = {.deleted_below = 0};
+    struct store_txn *t = NULL;
+    if ((row->type != DOCUMENT_ENVELOPE && row->type != DOCUMENT_RECORD) || store_begin(n->store, false, &t, NULL) != 0)
+        return false;
+    bool was_deleted = row->type == DOCUMENT_ENVELOPE && record_store_was_deleted(t, row->owner, row->id, v);
+    bool has_state = row->type == DOCUMENT_RECORD && record_store_state(t, row->owner, row->id, &stored) == 0;
+    store_abort(t);
+    if (!has_state)
+        return was_deleted;
+    return stored.state.number > row->version || (stored.state.number == row->version && item->was_delivered);
+}
+
 static enum feed_presence stored_presence(const struct feed_item *item, const struct papers *p)
 {
     const struct shelf *shelf = p->node->shelf;
     const struct feed_row *row = &item->row;
-    if (row->type == DOCUMENT_ENVELOPE &&
-        revoked_is_withdrawn(shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE), row->owner, row->id, row->version))
-        return FEED_PRESENT;
     if (row->type == DOCUMENT_ROOT && !is_pruned_root(shelf, row))
         return FEED_PRESENT;
     if (papers_is_stored(p, row->type, row->hash))
         return feed_store_repairs(row).len > 0 ? repairs_presence(item, p) : FEED_PRESENT;
-    return shelf_find_hash(shelf, row->type, row->hash) != NULL ? FEED_UNWRITTEN : FEED_MISSING;
+    if (shelf_find_hash(shelf, row->type, row->hash) != NULL)
+        return FEED_UNWRITTEN;
+    return is_unwanted(item, p->node) ? FEED_PRESENT : FEED_MISSING;
 }
 
 enum feed_presence feed_item_presence(const struct feed_item *item, const struct papers *p)

@@ -46,7 +46,7 @@ struct depot {
     char signed_name[2 * NAME_MAX_LEN];     /* ... and which one that is */
     struct buf chain, envelope;             /* fetched */
     struct client_operation expected;       /* the secret that is being opened */
-    struct secret_version fetched; /* of `envelope`, if the expected owner has signed it; else zero */
+    struct secret_version fetched;          /* of `envelope`, if the expected owner has signed it; else zero */
     struct depot_parts parts;
     struct shared_notes_reader shared; /* its `notes` is NULL unless the depot belongs to a handle */
     struct served_chains served_chains;

@@ -41,7 +41,8 @@ static int explain_closed(struct depot *d, const struct client_operation *wanted
                        ". Until its recovery window ends, `enfilade secret restore %s` undoes that",
                        record->record.secret_name);
     else if (record != NULL && !record->record.destroys)
-        (void)snprintf(advice, sizeof(advice), ". Until its recovery window ends, `enfilade document record` undoes that");
+        (void)snprintf(advice, sizeof(advice),
+                       ". Until its recovery window ends, `enfilade document record` undoes that");
     if (wanted->generation > 0)
         return err_set(err, ERR_REVOKED, "the owner has withdrawn version %" PRIu64 " of the secret '%s'%s",
                        wanted->generation, name, advice);
@@ -85,7 +86,8 @@ static int explain_absence(struct depot *d, const struct client_operation *wante
                        "the secret '%s' was removed: its owner has withdrawn all versions up to %" PRIu64 "%s", name,
                        least - 1, guest);
     if (secret->state.current > 0)
-        return err_set(err, ERR_DOCUMENTS, "version %" PRIu64 " of the secret '%s' is current, but no server has sent it%s",
+        return err_set(err, ERR_DOCUMENTS,
+                       "version %" PRIu64 " of the secret '%s' is current, but no server has sent it%s",
                        secret->state.current, name, guest);
     return err_set(err, ERR_NOT_FOUND, "there is no secret '%s' of the owner %s%s", name, wanted->owner.name, guest);
 }

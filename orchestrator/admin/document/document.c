@@ -27,6 +27,7 @@
 
 int document_status(int argc, char **argv); /* status_document.c */
 int document_renew(int argc, char **argv);  /* document_renew_command.c */
+int document_record(int argc, char **argv); /* record_command.c */
 
 static const char help[] =
     "enfilade document show FILE [--json]     print a document, its hash and its signers, without verifying it\n"
@@ -42,6 +43,7 @@ static const char help[] =
     "                                         or with --config against the documents of that client.yaml\n"
     "enfilade document status ...             sign the next status; see its --help\n"
     "enfilade document renew FILE ...         sign a document again with a new version and dates; see its --help\n"
+    "enfilade document record ENVELOPE ...    remove or restore a secret that is kept in files; see its --help\n"
     "\n"
     "With a connected configuration, `sign` uses your key and its name in the root, writes to IN by default, and\n"
     "publishes the document once it has enough signatures. Otherwise it needs --key, --name and OUT.\n"
@@ -516,8 +518,13 @@ static int verify(int argc, char **argv)
 
 int verb_document(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {{"show", show},           {"sign", sign},     {"key", make_key},
-                                          {"vkey", show_vkey},      {"verify", verify}, {"status", document_status},
-                                          {"renew", document_renew}};
+    static const struct cli_sub subs[] = {{"show", show},
+                                          {"sign", sign},
+                                          {"key", make_key},
+                                          {"vkey", show_vkey},
+                                          {"verify", verify},
+                                          {"status", document_status},
+                                          {"renew", document_renew},
+                                          {"record", document_record}};
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }

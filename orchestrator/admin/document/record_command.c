@@ -152,8 +152,8 @@ int document_record(int argc, char **argv)
     struct job j = {.key = NULL};
     struct cli_list words = {.count = 0};
     struct err err = {0};
-    const struct cli_option options[] = {{"key", .value = &j.key},        {"out", .value = &j.out},
-                                         {"remove", .flag = &j.removes},  {"before", .value = &j.before},
+    const struct cli_option options[] = {{"key", .value = &j.key},         {"out", .value = &j.out},
+                                         {"remove", .flag = &j.removes},   {"before", .value = &j.before},
                                          {"restore", .flag = &j.restores}, {"destroy", .flag = &j.destroys},
                                          {"json", .flag = &j.json}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);

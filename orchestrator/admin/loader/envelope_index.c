@@ -216,7 +216,8 @@ static int by_secret(const struct envelope_header *a, const struct envelope_head
     return order != 0 ? order : memcmp(a->owner, b->owner, sizeof(a->owner));
 }
 
-/* Sorts by secret, and then by origin and generation, highest first. On a tie the shelf's envelope comes first, because it is already verified. */
+/* Sorts by secret, and then by origin and generation, highest first. On a tie the shelf's envelope comes first, because
+ * it is already verified. */
 static int compare_entries(const void *x, const void *y)
 {
     const struct envelope_index_entry *a = x, *b = y;

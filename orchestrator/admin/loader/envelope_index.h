@@ -55,8 +55,8 @@ MUST_CHECK int envelope_index_add(struct envelope_index *p, const struct loader 
  * in `envelopes`. */
 MUST_CHECK int envelope_index_add_path(struct envelope_index *p, const char *path, struct err *err);
 
-/* Visits the current envelope of each id and owner, ordered by id, if `wants` is NULL or accepts it. The owners' records
- * among the files and on the verifier's shelf count (secret_state.h), except with visits_older.
+/* Visits the current envelope of each id and owner, ordered by id, if `wants` is NULL or accepts it. The owners'
+ * records among the files and on the verifier's shelf count (secret_state.h), except with visits_older.
  *
  * With a `verifier`, only envelopes that an owner signed under a policy on that shelf count, so a forged file cannot
  * hide a real one. Envelopes that its status withdraws are omitted, and the others are effective ones (repair.h).

@@ -61,7 +61,7 @@ struct survey_secret {
     char owner[NOTE_NAME_MAX + 1];
     int bears; /* further node failures that it tolerates; negative if it cannot be opened */
     size_t lost_count;
-    bool has_two_values; /* the nodes hold different envelopes under its current version */
+    bool has_two_values;       /* the nodes hold different envelopes under its current version */
     char why[SURVEY_TEXT_MAX]; /* what limits it */
 };
 

@@ -155,6 +155,11 @@ static void find_secret_faults(struct survey *s)
         fragile += secret->bears == 0;
         incomplete += secret->bears > 0 && secret->lost_count > 0;
         unverified += holders_have_unverified(&secret->envelope->envelope);
+        if (secret->has_two_values)
+            add(s, SURVEY_DEGRADED, NULL,
+                "the nodes hold two different values as version %" PRIu64
+                " of %s; its owner must store the right one again",
+                secret->envelope->version, secret->name);
     }
     const char *lead = is_cut ? "at least " : "";
     if (closed > 0)

@@ -206,7 +206,8 @@ static void keep_worst(struct survey *s, struct remote_envelopes *list)
         /* Nodes that list different versions may hold two values under one number. */
         bool is_disputed = (i + 1 < list->count && is_same_secret(&list->at[i], &list->at[i + 1])) ||
                            (count > 0 && is_same_secret(&list->at[i], &list->at[count - 1]));
-        if (is_disputed || bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
+        if (is_disputed ||
+            bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
             list->at[count++] = list->at[i];
     }
     list->count = count;

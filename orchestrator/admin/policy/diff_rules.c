@@ -321,7 +321,8 @@ static void compare_policies(const struct pass *p, const struct document *from, 
     if (a->post_quantum == POST_QUANTUM_REQUIRED && b->post_quantum != POST_QUANTUM_REQUIRED)
         allows(p, "classical", "envelopes that were sealed classically", "");
     compare_repair(p, &a->repair, &b->repair);
-    loosens(p, b->recovery_window_ms < a->recovery_window_ms, "recovery_window_s", a->recovery_window_ms / 1000, b->recovery_window_ms / 1000);
+    loosens(p, b->recovery_window_ms < a->recovery_window_ms, "recovery_window_s", a->recovery_window_ms / 1000,
+            b->recovery_window_ms / 1000);
     compare_hsm_roots(p, a->hsm_roots, b->hsm_roots);
     compare_template_lists(p, a, b);
     for (size_t i = 0; i < b->class_count; i++)
