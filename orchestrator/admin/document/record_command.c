@@ -135,7 +135,7 @@ static int print_result(const struct job *j)
         json_number(&json, "number", j->next.version);
         json_number(&json, "removed_below", j->next.record.bounds.removed_below);
         json_number(&json, "withdrawn_below", j->next.record.bounds.withdrawn_below);
-        json_bool(&json, "needs_policy_role", j->approval.code != 0);
+        json_flag(&json, "needs_policy_role", j->approval.code != 0);
         json_close(&json, '}');
     } else {
         buf_printf(&out, "Signed record %" PRIu64 ". It takes effect when the nodes have it.\n", j->next.version);
