@@ -1,8 +1,8 @@
 /* payload_scan: keeps a list of the envelopes whose payloads are on the nodes. */
 #include "node/payloads/payload_scan.h"
 #include "common/documents/payload_holders.h"
-#include "common/documents/revoked.h"
 #include "node/documents/envelope_store.h"
+#include "node/documents/removals.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,7 +39,10 @@ static void make_room(struct payload_scan *s)
             own_count = 0;
         if (own_count++ < PAYLOAD_SCAN_OWNER_REFERENCES_MAX)
             s->references[kept++] = *r;
+        else
+            s->has_cut[r->id.owner[0]] = true;
     }
+    s->sorted_count = 0;
     s->has_overflowed = true;
     s->is_full = kept == s->count;
     s->count = kept;
@@ -49,8 +52,10 @@ static int add_reference(struct payload_scan *s, const struct feed_row *row, con
 {
     if (s->count == PAYLOAD_SCAN_REFERENCES_MAX && !s->is_full)
         make_room(s);
-    if (s->count == PAYLOAD_SCAN_REFERENCES_MAX)
+    if (s->count == PAYLOAD_SCAN_REFERENCES_MAX) {
+        s->has_cut[row->owner[0]] = true;
         return 0;
+    }
     s->is_full = false;
     if (s->count == s->size) {
         size_t size = s->size > 0 ? 2 * s->size : 16;
@@ -111,27 +116,32 @@ static bool read_feed(struct payload_scan *s, struct store_txn *t)
 
 /* ---- comparing */
 
-/* Of the references to one payload, those that are not withdrawn come first. */
 static int compare_references(const void *a, const void *b)
 {
     const struct payload_reference *x = a, *y = b;
     int order = payload_id_compare(&x->id, &y->id);
-    return order != 0 ? order : (int)x->is_withdrawn - (int)y->is_withdrawn;
+    return order != 0 ? order : (int)x->use - (int)y->use;
 }
 
-static bool is_listed(const struct payload_scan *s, const struct payload_id *id, bool is_withdrawn)
+static bool is_listed(const struct payload_scan *s, const struct payload_id *id, enum payload_use use)
 {
-    const struct payload_reference key = {.id = *id, .is_withdrawn = is_withdrawn};
-    return s->count > 0 && bsearch(&key, s->references, s->count, sizeof(key), compare_references) != NULL;
+    const struct payload_reference key = {.id = *id, .use = use};
+    return s->sorted_count > 0 &&
+           bsearch(&key, s->references, s->sorted_count, sizeof(key), compare_references) != NULL;
 }
 
+bool payload_scan_is_removed(const void *scan, const struct payload_id *id)
+{
+    return is_listed(scan, id, PAYLOAD_USE_REMOVED) && !is_listed(scan, id, PAYLOAD_USE_OPEN);
+}
+
+/* Several envelopes may name one payload, and after an overflow one of them may be missing from the list. */
 static bool keeps(void *arg, const struct payload_id *id, uint64_t written_ms)
 {
     const struct payload_scan *s = arg;
-    if (is_listed(s, id, false))
+    if (s->has_cut[id->owner[0]] || is_listed(s, id, PAYLOAD_USE_OPEN) || is_listed(s, id, PAYLOAD_USE_REMOVED))
         return true;
-    return !is_listed(s, id, true) &&
-           (s->has_overflowed || clock_now_ms(&s->node->clock) < written_ms + UNREFERENCED_MS);
+    return !is_listed(s, id, PAYLOAD_USE_DELETED) && clock_now_ms(&s->node->clock) < written_ms + UNREFERENCED_MS;
 }
 
 static bool is_holder(const struct payload_scan *s, const struct payload_id *id)
@@ -174,51 +184,51 @@ static void compare(struct payload_scan *s, uint64_t now_ms)
     s->due_ms = now_ms + PERIOD_MS;
     memcpy(s->roster_hash, s->roster->hash, HASH_LEN);
     memcpy(s->status_hash, s->status->hash, HASH_LEN);
-    for (size_t i = 0; i < s->count; i++) {
-        struct payload_reference *r = &s->references[i];
-        r->is_withdrawn = revoked_is_withdrawn(s->status, r->id.owner, r->secret_id, r->generation);
-    }
+    s->sorted_count = s->count;
     if (s->count > 0)
         qsort(s->references, s->count, sizeof(*s->references), compare_references);
     s->deleted_count = payload_files_prune(s->files, keeps, s);
     for (size_t i = 0; i < s->count; i++) {
         struct payload_reference *r = &s->references[i];
-        if (r->is_withdrawn)
+        if (r->use == PAYLOAD_USE_DELETED)
             continue;
         check_present(s, r, now_ms);
         s->references[kept++] = *r;
     }
-    s->count = kept;
+    s->count = s->sorted_count = kept;
 }
 
-/* The store deletes an envelope that has expired after it was renewed. Other nodes could not serve it either. */
-static void forget_deleted(struct payload_scan *s, struct store_txn *t)
+static void read_uses(struct payload_scan *s, struct store_txn *t)
 {
-    size_t kept = 0;
     for (size_t i = 0; i < s->count; i++) {
-        const struct payload_reference *r = &s->references[i];
+        struct payload_reference *r = &s->references[i];
         struct bytes note;
-        if (envelope_store_note(t, r->envelope_hash, &note) != ERR_NOT_FOUND ||
-            revoked_is_withdrawn(s->status, r->id.owner, r->secret_id, r->generation))
-            s->references[kept++] = *r;
+        if (envelope_store_note(t, r->envelope_hash, &note) == ERR_NOT_FOUND)
+            r->use = PAYLOAD_USE_DELETED;
+        else
+            r->use = removals_is_marked(t, r->envelope_hash) ? PAYLOAD_USE_REMOVED : PAYLOAD_USE_OPEN;
     }
-    s->count = kept;
 }
 
 void payload_scan_step(struct payload_scan *s)
 {
     uint64_t now_ms = clock_monotonic_ms(&s->node->clock);
     struct store_txn *t = NULL;
+    uint64_t removed_bytes = 0;
     s->missing_count = s->deleted_count = 0;
     s->has_more = false;
     bool compares = store_begin(s->node->store, false, &t, NULL) == 0 && read_feed(s, t) &&
-                    (now_ms >= s->due_ms || memcmp(s->roster_hash, s->roster->hash, HASH_LEN) != 0 ||
+                    removals_bytes(t, NULL, &removed_bytes) == 0 &&
+                    (now_ms >= s->due_ms || removed_bytes != s->removed_bytes ||
+                     memcmp(s->roster_hash, s->roster->hash, HASH_LEN) != 0 ||
                      memcmp(s->status_hash, s->status->hash, HASH_LEN) != 0);
     if (compares)
-        forget_deleted(s, t);
+        read_uses(s, t);
     store_abort(t);
-    if (compares)
-        compare(s, now_ms);
+    if (!compares)
+        return;
+    s->removed_bytes = removed_bytes;
+    compare(s, now_ms);
 }
 
 void payload_scan_list(const struct payload_scan *s, struct buf *held, struct buf *lacking)

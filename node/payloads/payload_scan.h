@@ -19,7 +19,7 @@ struct payload_reference {
     uint64_t generation;
     uint64_t retry_ms;      /* monotonic; it is not reported as missing again before then */
     unsigned attempt_count; /* how often it has been reported as missing */
-    bool is_withdrawn;
+    enum payload_use { PAYLOAD_USE_OPEN, PAYLOAD_USE_REMOVED, PAYLOAD_USE_DELETED } use; /* of its envelope */
 };
 
 struct payload_scan { /* zero it at the start */
@@ -32,23 +32,27 @@ struct payload_scan { /* zero it at the start */
     struct payload_reference missing[PAYLOAD_SCAN_MISSING_MAX]; /* this node is a holder of these, and lacks them */
     size_t missing_count, deleted_count;
     bool has_more;       /* the next step should follow at once */
-    bool has_overflowed; /* too many envelopes refer to payloads, so unreferenced ones are no longer deleted */
+    bool has_overflowed; /* too many envelopes refer to payloads, so some owners' payloads are no longer deleted */
 
     /* Private. */
     struct feed_position position;
     struct payload_reference *references;
-    size_t count, size;
-    bool is_full;                                         /* and no owner has more than its share */
+    size_t count, size, sorted_count;
+    bool has_cut[256]; /* by the first byte of an owner: one of its references was left out */
+    bool is_full;      /* and no owner has more than its share */
     uint8_t roster_hash[HASH_LEN], status_hash[HASH_LEN]; /* at the last comparison */
+    uint64_t removed_bytes;                               /* likewise (removals.h) */
     uint64_t due_ms;                                      /* of the next comparison */
 };
 
-/* Reads a portion of the feed. At its end, if anything has changed or a minute has passed, it deletes the payloads that
- * are withdrawn or were never referenced, and lists those that are missing. */
+/* Reads a portion of the feed. At its end, if anything has changed or a minute has passed, it deletes the payloads
+ * whose envelopes were deleted or never came, and lists those that are missing. */
 void payload_scan_step(struct payload_scan *s);
 /* Appends PAYLOAD_LISTED_LEN bytes of each known envelope's hash to `held` if its payload is stored, and otherwise to
  * `lacking`. */
 void payload_scan_list(const struct payload_scan *s, struct buf *held, struct buf *lacking);
+/* Returns true if only removed envelopes refer to this payload. `scan` is a struct payload_scan. */
+bool payload_scan_is_removed(const void *scan, const struct payload_id *id);
 void payload_scan_done(struct payload_scan *s);
 
 #endif

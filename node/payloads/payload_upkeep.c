@@ -146,10 +146,10 @@ static void on_scanned(struct worker_job *job, bool cancelled)
 {
     struct payload_upkeep *u = (struct payload_upkeep *)job;
     if (!cancelled && u->scan.deleted_count > 0)
-        log_info("deleted %zu payloads that are withdrawn or have no envelope", u->scan.deleted_count);
+        log_info("deleted %zu payloads that have no envelope", u->scan.deleted_count);
     if (u->scan.has_overflowed && !u->has_reported_overflow)
-        log_warn("too many envelopes have large payloads, so some are not copied or deleted: withdraw old versions, "
-                 "and restart this node");
+        log_warn("too many envelopes have large payloads, so some are not copied or deleted: withdraw old "
+                 "versions, and restart this node after their recovery window");
     u->has_reported_overflow = u->scan.has_overflowed;
     u->next_missing = u->next_source = 0;
     if (u->is_stopped || !u->scan.has_more || worker_submit(u->thread, &u->job) != 0)
@@ -183,6 +183,7 @@ int payload_upkeep_new(const struct node *n, uv_loop_t *loop, struct worker_pool
     u->thread = thread;
     u->scan.node = n;
     u->scan.files = files;
+    payload_files_set_removed(files, payload_scan_is_removed, &u->scan);
     buf_init(&u->chunk, PAYLOAD_TRANSFER_LEN);
     *ret = u;
     return 0;

@@ -3,8 +3,8 @@
 #include "common/admission/guest.h"
 #include "common/base/log.h"
 #include "common/documents/payload_holders.h"
-#include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
+#include "common/documents/shelf_records.h"
 #include "node/documents/log_once.h"
 #include "node/payloads/payload_upkeep.h"
 #include <stdlib.h>
@@ -103,7 +103,7 @@ int payloads_get(struct node *n, const struct caller *who, const struct message 
     const struct document *d = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, get->envelope_hash.p);
     if (d == NULL || !payload_is_on_nodes(&d->envelope) ||
         ((who->rights & CALLER_GUEST) != 0 && !guest_may_read(n->shelf, d)) ||
-        revoked_is_withdrawn(shelf_last_status(n->shelf), d->envelope.owner, d->envelope.id, d->version))
+        ((who->rights & (LOGIN_READ | CALLER_MEMBER)) == 0 && !shelf_is_readable(n->shelf, d)))
         return ERR_NOT_FOUND;
     const struct envelope *e = &d->envelope;
     if (get->offset > e->payload_len || get->length > e->payload_len - get->offset)

@@ -15,8 +15,8 @@ void payloads_stop(struct node *n, void (*stopped)(void *arg), void *arg);
  * envelopes can refer to it. The errors are those of payload_files_write. */
 MUST_CHECK int payloads_put(struct node *n, const struct caller *who, const struct message *m, caller_reply reply,
                             void *arg);
-/* The caller_handler for PayloadGet. ERR_NOT_FOUND also covers an envelope that is withdrawn, or that a guest may not
- * read. */
+/* The caller_handler for PayloadGet. ERR_NOT_FOUND also covers an envelope that a workload asks for although it is
+ * removed or withdrawn, or that a guest may not read. */
 MUST_CHECK int payloads_get(struct node *n, const struct caller *who, const struct message *m, caller_reply reply,
                             void *arg);
 /* The caller_handler for PayloadsGet. Envelopes that the node has stored within the last seconds may be missing. */
