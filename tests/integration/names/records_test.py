@@ -16,8 +16,8 @@ import named_network
 import releases
 import replicas
 import testnet
-from testnet import stage, templates
-from world import BIN, DAY, LONG_S, execute, until
+from testnet import DAY, stage, templates
+from world import BIN, LONG_S, execute, until
 
 LARGE = 300_000
 RELEASE_03 = "33929de"
