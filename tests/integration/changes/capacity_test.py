@@ -28,10 +28,11 @@ class Capacity(Case):
     def setUpClass(cls):
         cls.w = Founded("capacity", 3, tpm=False)
         cls.addClassCleanup(cls.w.close)
+        cls.w.on("c1", "document", "status", "--level", "4")
         cls.w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
 
     def edit_status(self, edit):
-        """Publishes the next status, and returns once the signer's host has built on it."""
+        """Publishes the next status, and then one that the product builds on it."""
         text = newest(self.w, "c1", "status").partition("\n\n")[0] + "\n"
         text = re.sub(r"(?m)^version: (\d+)$", lambda found: f"version: {int(found[1]) + 10}", text)
         name = re.search(r"— (\S+)", newest(self.w, "c1", "status"))[1]
@@ -46,14 +47,15 @@ class Capacity(Case):
         return self.w.on("c1", "document", "status", *options, code=code)
 
     def parts(self):
-        """The texts of the parts of n1's status."""
+        """The text of n1's status, and those of its parts."""
         def fetch(hash_):
             want = {"type": "status", "name": "part", "hash": bytes.fromhex(hash_)}
             return line.get("GetDocuments", {"wants": [want]}, "Documents")["notes"][0]["text"].decode()
         with logins.Line(self.w, "n1") as line:
             line.log_in(key_of(self.w, "dave"))
-            index = fetch(re.search(r"# more-in-parts: (\S+)", newest(self.w, "n1", "status"))[1])
-            return "".join(map(fetch, re.findall("[0-9a-f]{64}", index)))
+            status = newest(self.w, "n1", "status")
+            index = fetch(re.search(r"# more-in-parts: (\S+)", status)[1])
+            return status + "".join(map(fetch, re.findall("[0-9a-f]{64}", index)))
 
     def warnings(self):
         """What `plan` and `network status` both say."""
@@ -84,9 +86,10 @@ class Capacity(Case):
         self.assert_opens()
         keys = [option for who in ("alice", "bob") for option in ("--root-key", w.home(who) / ".config/enfilade/key.pem")]
         self.status("--compact", *keys)
+        self.status("--compact", *keys)  # it does not take them for devices that have left the inventory
         self.assertNotIn("# revoked-", newest(w, "n1", "status"))
         for kept in (0, 4095, "one more"):
-            self.assertIn(hash_id(digest(kept)), self.parts())
+            self.assertTrue(hash_id(digest(kept)) in self.parts(), kept)
         self.assertEqual(self.warnings(), "")
         self.assert_opens()
 

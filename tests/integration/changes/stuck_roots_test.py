@@ -29,7 +29,11 @@ class StuckAt64(unittest.TestCase):
             w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
             cls.chain = chain_of(w)
             first = cls.chain.version
-            cls.chain.renew(63)  # the founding root is no longer pinned, so it does not count
+            w.node("c1", "stop")  # after a restart it no longer holds the founding root, nor do holders after a command
+            w.node("c1", "start")
+            for who in ("bob", "dave", "erin"):
+                w.on(who, "change", "list")
+            cls.chain.renew(63)
             publish(w, cls.chain, first, NODES)
 
     def old_workload(self):

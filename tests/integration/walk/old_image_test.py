@@ -32,14 +32,27 @@ class OldImage(unittest.TestCase):
         chain.renew(400)
         chain.rotate(ROTATIONS)
         chain.renew(1000 - chain.version)
+        w.localnet("stop")
         cls.serve(1)
+        w.localnet("start")  # a node polls within seconds of its start
+        cls.await_roots(*w.entries)
+
+    @classmethod
+    def await_roots(cls, *nodes):
+        def is_current(row):
+            versions = [one["version"] for one in row.get("documents", []) if one["type"] == "root"]
+            return cls.chain.version in versions and cls.w.has_status(row)
+
+        def are_current():
+            rows = cls.w.status()
+            return all(is_current(rows.get(node, {})) for node in nodes)
+        world.until(are_current, 60, "the nodes have the newest root and status")
 
     @classmethod
     def serve(cls, after):
         for version in range(after + 1, cls.chain.version + 1):
             (cls.w.served / f"root-{version}.note").write_text(cls.chain.notes[version])
         cls.w.new_status()
-        cls.w.spread()
 
     def opens(self, config):
         done = self.w.enfilade("open", "unlock", config=config)
@@ -58,6 +71,7 @@ class OldImage(unittest.TestCase):
         before = self.chain.version
         self.chain.renew(20)
         self.serve(before)
+        self.await_roots("c1")  # the guest brings them to the others
         self.opens("guest")
         self.assertEqual(self.stored_roots()[-RECENT:], list(range(self.chain.version - RECENT + 1, self.chain.version + 1)))
         self.assertLessEqual(len(self.stored_roots()), 2 + ROTATIONS + RECENT)
