@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import subprocess
 import unittest
 from unittest import mock
 
@@ -48,7 +49,11 @@ class StuckAt64(unittest.TestCase):
         with mock.patch.object(founded, "BIN", self.old):
             w.on("c1", "plan", "--renew", "--json")
             change = self.changes()[0]["id"]
-            w.sign("alice", "bob", "dave", "erin", change=change)
+            w.sign("alice", "bob", "dave", change=change)
+            last = subprocess.Popen([self.old / "enfilade", "change", "sign", change], env=w.env_of("erin"), stdin=subprocess.DEVNULL,
+                                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)  # it would wait two minutes for the signer
+            self.addCleanup(last.wait)
+            self.addCleanup(last.kill)
             until(lambda: "which is the limit" in self.changes()[0]["report"], 60, "the signer reports the limit")
 
     def test_2_the_upgrade_applies_the_change(self):
