@@ -51,6 +51,23 @@ struct connecting {
 
 /* ---- an existing configuration */
 
+/* Nodes forget a founding root, which a machine still pins if it has not been used since the first change. */
+static bool follows_pinned_root(const struct connecting *c, const struct client_config *existing)
+{
+    const struct document *invited = shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, c->invitation.root_hash);
+    const struct document *held = NULL;
+    enum shelf_outcome outcome;
+    struct shelf *shelf = NULL;
+    struct buf pinned;
+    bool follows = file_read(existing->root, NOTE_MAX, &pinned, NULL) == 0 && invited != NULL &&
+                   shelf_new(existing->network, existing->root_hash, &shelf) == 0 &&
+                   shelf_restore(shelf, buf_view(&pinned), existing->root, &outcome, &held, NULL) == 0 &&
+                   shelf_restore(shelf, invited->note, "the invitation", &outcome, &held, NULL) == 0;
+    shelf_free(shelf);
+    buf_done(&pinned);
+    return follows;
+}
+
 /* The roots form one chain. The invitation may name an earlier or a later one than the configuration. */
 static bool is_same_network(const struct connecting *c, const struct client_config *existing)
 {
@@ -58,7 +75,7 @@ static bool is_same_network(const struct connecting *c, const struct client_conf
     struct remote *r = NULL;
     if (strcmp(existing->network, c->invitation.network) != 0)
         return false;
-    if (shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, existing->root_hash) != NULL)
+    if (shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, existing->root_hash) != NULL || follows_pinned_root(c, existing))
         return true;
     memcpy(pinned.root_hash, existing->root_hash, HASH_LEN);
     const struct document *newest = shelf_find(c->remote->shelf, DOCUMENT_ROOT, BYTES_NONE);

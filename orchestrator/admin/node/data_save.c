@@ -9,6 +9,7 @@
 #include "common/documents/data_export.h"
 #include "common/documents/parts.h"
 #include "common/documents/payload_holders.h"
+#include "orchestrator/admin/control.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -215,6 +216,16 @@ static int save_rows(void *arg, int fd, struct err *err)
     return rc;
 }
 
+/* The store records this only a few seconds later. */
+static bool says_caught_up(const struct host *h)
+{
+    struct err ignored = {0};
+    struct message *m = control_get(path_in(h->state.text, "control").text, MESSAGE_VIEW_GET, MESSAGE_VIEW, &ignored);
+    bool has_caught_up = m != NULL && m->view.is_catching_up == 0;
+    message_free(m);
+    return has_caught_up;
+}
+
 static int save_store(struct saving *s, const char *config, struct err *err)
 {
     const struct host *h = s->host;
@@ -222,10 +233,11 @@ static int save_store(struct saving *s, const char *config, struct err *err)
     const struct path path = path_in(h->etc.text, config);
     const struct user_command c = {
         .words = {cli_program("enfilade-node", program), "export-data", "--config", path.text}};
+    const bool has_caught_up = says_caught_up(h);
     TRY(save_text(s, h->loaded.pinned_root->note, err)); /* the store lacks it */
     if (path_exists(h->state.text, "store/data.mdb"))
         TRY(user_run_reading(&h->node_user, &c, save_rows, s, err));
-    if (s->status_ms == 0 || (s->is_catching_up && s->level >= LEVEL_ONLINE))
+    if (s->status_ms == 0 || (s->is_catching_up && !has_caught_up && s->level >= LEVEL_ONLINE))
         (void)err_set(&s->result->incomplete, ERR_UNAVAILABLE, "%s has not yet caught up with the other nodes",
                       h->name);
     return buf_ok(&s->current) ? 0 : err_set(err, ERR_NOMEM, "out of memory");

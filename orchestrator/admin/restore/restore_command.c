@@ -133,21 +133,22 @@ static int print_entry(const struct host *h, struct err *err)
                                "tell the holders this fingerprint; this command waits for their change");
 }
 
-static int print_result(const struct restoring *r, struct err *err)
+/* The invitation names the oldest root that the node has, so that it also suits machines that know no later one. */
+static int print_invitation(const struct host *h, struct err *err)
 {
-    const struct host *h = r->host;
     struct invitation invitation;
-    char since[CLOCK_TEXT_LEN + 1], text[INVITATION_TEXT_MAX];
-    clock_text(r->change->restore_since_ms, since);
+    char text[INVITATION_TEXT_MAX];
     TRY(invitation_from_shelf(h->loaded.shelf, &invitation, err));
+    memcpy(invitation.root_hash, h->root_hash, HASH_LEN);
     const struct node_command_result result = {
-        .node = h->name, .state = "serving", .invitation = invitation_print(&invitation, text)};
-    return node_command_finish(h->command, result, err, "repeat all revocations and removals since %s", since);
+        .node = h->name, .state = "imported", .invitation = invitation_print(&invitation, text)};
+    return node_command_finish(h->command, result, err, "this command waits for the other nodes and the next status");
 }
 
 static int restore(struct restoring *r, const char *keys, struct err *err)
 {
     struct host *h = r->host;
+    char since[CLOCK_TEXT_LEN + 1];
     bool is_applied = false;
     if (host_has(h, "node.yaml") && read_change(r, &(struct err){0}) == 0) {
         TRY(host_config_read(h, "node.yaml", err));
@@ -166,9 +167,12 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
         TRY(await(r, check_change, err));
     }
     TRY(restore_host_apply(h, r->backups.text, &r->signatures, err));
+    TRY(print_invitation(h, err));
     TRY(await(r, check_serving, err));
     restore_host_finish(h, r->backups.text);
-    return print_result(r, err);
+    clock_text(r->change->restore_since_ms, since);
+    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "serving"}, err,
+                               "repeat all revocations and removals since %s", since);
 }
 
 /* The paths are made absolute, because the programs that copy files run in another directory. */

@@ -109,6 +109,11 @@ class Backups(Case):
 
     def test_5_a_majority_is_lost(self):
         w = self.w
+        self.put("shop/removed", LARGE[::-1])
+        self.put("shop/destroyed", "destroyed")
+        self.save_data("c1")
+        for name in ("shop/removed", "shop/destroyed"):
+            w.on("frank", "secret", "rm", name, "--yes")
         self.put("shop/db", "two")  # only the survivors have this
         until(lambda: len(json.loads(w.on("frank", "network", "status", "--json", code=None).out)["secrets"]) == 2, 10, "it is listed")
         self.assertEqual(self.get("shop/db"), "two")
@@ -150,6 +155,7 @@ class Backups(Case):
         for node in NODES:
             shutil.rmtree(w.dir / f"keys-{node}")
             w.node(node, "backup", w.dir / f"keys-{node}")
+        self.save_data("c1")
 
         def change_policy(line):
             shutil.rmtree(w.home("c1") / "policies")
@@ -220,6 +226,7 @@ class Release03(Case):
         key = w.on("carol", "document", "key", "--name", "example.net/interim", "status.pem").out.strip()
         w.on("carol", "plan", "--restore", self.shared, "--without", "c1", "--status-key", key, "--key", "status.pem", "--sign", "--yes")
         w.sign(*SIGNERS, change=self.change)
+        w.on("carol", "connect", json.loads(world.read_line(w.waiting["n1"], 60))["invitation"])
         with subprocess.Popen([world.BIN / "enfilade", "signer", "--key", "status.pem"], env=w.env_of("carol"), cwd=w.home("carol"),
                               stderr=subprocess.DEVNULL) as signer:
             try:
