@@ -367,7 +367,7 @@ int transfer_run(struct vault *v, const struct tokend_config *c, const struct ms
     const struct request_self self = vault_self(v, c);
     struct transfer t;
     *ret = (struct msg_token_repaired){.id = 0};
-    if (m->step == TOKEN_STEP_CONSENTS)
+    if (m->step == TOKEN_STEP_CONSENTS && m->replaced.len == 0)
         return list_consents(c, result, ret, err);
     TRY(transfer_request_check(m, &self, &t, err));
     if (steps[t.step].needs_consent)

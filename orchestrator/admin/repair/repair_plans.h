@@ -1,6 +1,6 @@
 /* repair_plans: keeps the list of which successor is meant for which node, so that no two nodes get the same one.
  *
- * The order is: the roster's lines, the options and signed changes, the operators' consents, and then what this pass
+ * The order is: the roster's lines, the operators' consents, the options and signed changes, and then what this pass
  * has asked for. Of two plans that conflict, the earlier one counts. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REPAIR_REPAIR_PLANS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REPAIR_REPAIR_PLANS_H

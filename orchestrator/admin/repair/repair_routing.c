@@ -292,15 +292,15 @@ int repair_routing_start(struct repair_routing *r, struct err *err)
         const struct successor_pair *pair = &roster->roster.successors[i];
         repair_plans_add(r->plans, pair->replaced, pair->successor, false);
     }
-    for (size_t i = 0; i < r->wishes->replacement_count; i++) {
-        const struct repair_replacement *wish = &r->wishes->replacements[i];
-        if (wish->successor[0] != '\0')
-            repair_plans_add(r->plans, wish->node, wish->successor, false);
-    }
     for (size_t i = 0; i < r->consents.count; i++) {
         const struct successor_pair *pair = &r->consents.at[i].pair;
         if (roster_find(roster, bytes_str(pair->successor)) != NULL)
             repair_plans_add(r->plans, pair->replaced, pair->successor, false);
+    }
+    for (size_t i = 0; i < r->wishes->replacement_count; i++) {
+        const struct repair_replacement *wish = &r->wishes->replacements[i];
+        if (wish->successor[0] != '\0')
+            repair_plans_add(r->plans, wish->node, wish->successor, false);
     }
     return 0;
 }
