@@ -1,5 +1,6 @@
 /* repair_world: replaces visit_world's policy, envelope and token. */
 #include "tests/lib/repair_world.h"
+#include "node/token/repair.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,8 +17,9 @@ static int on_ask(struct token *t, struct message *m, unsigned deadline_ms, toke
 {
     struct repair_world *w = t->self;
     (void)deadline_ms;
-    assert(m->type == MESSAGE_TOKEN_REPAIR && bytes_is(m->token_repair.successor.node, "n3"));
-    if (m->token_repair.is_query == 0) {
+    const bool lists_consents = m->token_repair.step == TOKEN_STEP_CONSENTS;
+    assert(m->type == MESSAGE_TOKEN_REPAIR && (lists_consents || bytes_is(m->token_repair.successor.node, "n3")));
+    if (m->token_repair.is_query == 0 && !lists_consents) {
         w->transfer_count++;
         w->visit.log.monotonic_ms += w->work_ms;
     }

@@ -445,6 +445,27 @@ static void foreign_lines_leave_room_for_records(void **state)
     buf_done(&note);
 }
 
+/* Earlier releases have accepted such a roster, so it may be stored, or lie between a workload's cache and today. */
+static void a_changed_log_key_is_refused_only_where_it_is_new(void **state)
+{
+    (void)state;
+    enum shelf_outcome outcome;
+    const struct document *d = NULL;
+    struct shelf *workload = new_shelf(false), *restarted = new_shelf(true);
+    update(workload);
+    update(restarted);
+    c.nodes[2].log.public[0] ^= 1;
+    repair_case_roster(&c, FIRST_NINE);
+    assert_int_equal(offer_to(workload, c.roster->note), ERR_EQUIVOCATION);
+    assert_int_equal(shelf_restore(restarted, c.roster->note, "store", &outcome, &d, NULL), 0);
+    repair_case_roster(&c, FIRST_NINE & ~NODE(2));
+    assert_int_equal(offer_to(shelf, c.roster->note), ERR_EQUIVOCATION);
+    assert_int_equal(offer_to(workload, c.roster->note), 1);
+    assert_int_equal(offer_to(restarted, c.roster->note), 1);
+    shelf_free(workload);
+    shelf_free(restarted);
+}
+
 #define CASE(f) cmocka_unit_test_setup_teardown(f, open_case, close_case)
 
 int main(void)
@@ -469,6 +490,7 @@ int main(void)
         CASE(no_node_counts_for_two_slots),
         CASE(a_lying_member_cannot_fill_the_envelope),
         CASE(foreign_lines_leave_room_for_records),
+        CASE(a_changed_log_key_is_refused_only_where_it_is_new),
     };
     network_init(&net);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
