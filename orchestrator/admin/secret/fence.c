@@ -64,10 +64,15 @@ int fence_reserve(struct fence *f, struct remote *r, const struct named *n, uint
     return fence_retry_if_stale(rc, err);
 }
 
+bool fence_was_hit_at(const struct remote_node *node)
+{
+    return node->answer != NULL && (node->err.code == ERR_STALE || node->err.code == ERR_BUSY);
+}
+
 bool fence_was_hit(const struct remote *r)
 {
     for (size_t i = 0; i < r->count; i++)
-        if (r->nodes[i]->is_voter && r->nodes[i]->err.code == ERR_STALE)
+        if (r->nodes[i]->is_voter && fence_was_hit_at(r->nodes[i]))
             return true;
     return false;
 }

@@ -26,7 +26,9 @@ MUST_CHECK int fence_reserve(struct fence *f, struct remote *r, const struct nam
 /* Sends a record or a status to all nodes. It succeeds if a majority has it, and fewer than `fewest_nodes` HSM nodes
  * lack it. Errors: ERR_BUSY, and those of remote_publish. */
 MUST_CHECK int fence_publish(struct remote *r, struct bytes note, size_t fewest_nodes, struct err *err);
-/* After remote_publish: has a node refused the note because of a higher number? */
+/* After remote_publish: has this node, or any node, withheld its acknowledgement because of a higher number? Its code
+ * is then ERR_BUSY if it has copied the note from another node, and otherwise ERR_STALE. */
+bool fence_was_hit_at(const struct remote_node *node);
 bool fence_was_hit(const struct remote *r);
 /* Changes the error's code to ERR_BUSY, and returns that. */
 int fence_retry(struct err *err);

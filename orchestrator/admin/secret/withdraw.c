@@ -11,7 +11,7 @@
 
 /* clang-format off */
 #define UNDO_HELP \
-    "`enfilade secret restore NAME` undoes this for 30 days, or for the policy's `recovery_window`. Then the nodes\n" \
+    "`enfilade secret restore NAME` undoes this for 30 days, or for the policy's `recovery_window_s`. Then the nodes\n" \
     "delete the versions. In a network below level 4, the signer service enters the withdrawal into the status, and\n" \
     "only the root role can lift it. A workload that has already read a value still knows it.\n"
 #define YES_HELP "  --yes            Do not ask for confirmation. It is required without a terminal.\n"
