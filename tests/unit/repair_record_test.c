@@ -362,17 +362,26 @@ static void a_new_envelope_is_stored_without_forged_records(void **state)
     free(note);
 }
 
+/* A node refuses a changed log key when it is offered, but an earlier release may have stored one. */
+static void restore_roster(struct shelf *s)
+{
+    enum shelf_outcome outcome;
+    const struct document *d = NULL;
+    assert_int_equal(shelf_restore(s, c.roster->note, "store", &outcome, &d, NULL), 0);
+    update(s);
+}
+
 static void records_of_a_false_roster_end_with_it(void **state)
 {
     (void)state;
     const struct note_key real = c.nodes[4].log;
     ed25519_key_public(c.log_keys[0], c.nodes[4].log.public);
     repair_case_roster(&c, FIRST_NINE);
-    update(shelf);
+    restore_roster(shelf);
     assert_int_equal(add(PLAN(VAULT, N4_TO(7), .members = NODE(4) | NODE(5), .impostors = NODE(4))), 1);
     c.nodes[4].log = real;
     repair_case_roster(&c, FIRST_NINE);
-    update(shelf);
+    restore_roster(shelf);
     assert_members(ORIGINAL);
 }
 
@@ -449,15 +458,13 @@ static void foreign_lines_leave_room_for_records(void **state)
 static void a_changed_log_key_is_refused_only_where_it_is_new(void **state)
 {
     (void)state;
-    enum shelf_outcome outcome;
-    const struct document *d = NULL;
     struct shelf *workload = new_shelf(false), *restarted = new_shelf(true);
     update(workload);
     update(restarted);
     c.nodes[2].log.public[0] ^= 1;
     repair_case_roster(&c, FIRST_NINE);
     assert_int_equal(offer_to(workload, c.roster->note), ERR_EQUIVOCATION);
-    assert_int_equal(shelf_restore(restarted, c.roster->note, "store", &outcome, &d, NULL), 0);
+    restore_roster(restarted);
     repair_case_roster(&c, FIRST_NINE & ~NODE(2));
     assert_int_equal(offer_to(shelf, c.roster->note), ERR_EQUIVOCATION);
     assert_int_equal(offer_to(workload, c.roster->note), 1);
