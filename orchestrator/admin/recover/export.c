@@ -149,10 +149,6 @@ static int save(struct exporting *x, const struct document *d, struct err *err)
 static int on_envelope(void *arg, struct document *d, struct err *err)
 {
     struct exporting *x = arg;
-    uint64_t least = 0;
-    TRY(named_least_version(x->remote, d->envelope.owner, d->envelope.id, &least, err));
-    if (d->version < least)
-        return 0;
     if (d->envelope.payload.len > 0)
         return save(x, d, err);
     if (x->detached_count == x->list.count)

@@ -54,11 +54,11 @@ static bool is_late_anywhere(const struct remote *r)
 }
 
 /* Returns the highest number that this node is known to have given away, or UINT64_MAX if it would grant none. */
-static uint64_t highest_at(const struct remote_node *n, uint64_t asked)
+static uint64_t highest_at(const struct remote_node *n, uint64_t asked, uint64_t gap_max)
 {
     int code = n->answer != NULL ? remote_code(n->answer->reserved.code) : ERR_UNAVAILABLE;
     uint64_t highest = code == ERR_STALE ? n->answer->reserved.highest : asked;
-    if ((code != 0 && code != ERR_STALE) || (highest > asked && highest - asked > GAP_MAX))
+    if ((code != 0 && code != ERR_STALE) || (highest > asked && highest - asked > gap_max))
         return UINT64_MAX;
     return highest > asked ? highest : asked;
 }
@@ -80,14 +80,14 @@ static uint64_t confirmed_number(const struct remote *r, uint64_t asked)
 }
 
 /* Returns the lowest number that a majority would grant, or 0 if there is none. */
-static uint64_t next_number(const struct remote *r, uint64_t asked)
+static uint64_t next_number(const struct remote *r, uint64_t asked, uint64_t gap_max)
 {
     uint64_t best = UINT64_MAX;
     for (size_t i = 0; i < r->count; i++) {
-        uint64_t candidate = highest_at(r->nodes[i], asked);
+        uint64_t candidate = highest_at(r->nodes[i], asked, gap_max);
         size_t count = 0;
         for (size_t k = 0; candidate < best && k < r->count; k++)
-            count += highest_at(r->nodes[k], asked) <= candidate;
+            count += highest_at(r->nodes[k], asked, gap_max) <= candidate;
         if (count >= r->majority)
             best = candidate;
     }
@@ -127,8 +127,13 @@ static int reserve(struct remote *r, struct msg_reserve request, bool gives_way,
             *ret_version = request.version;
             return 0;
         }
-        uint64_t next = next_number(r, confirmed_number(r, request.version));
-        if (next == 0 && !(attempt < HASTY_ATTEMPTS && is_late_anywhere(r)))
+        uint64_t next = next_number(r, confirmed_number(r, request.version), GAP_MAX);
+        const bool may_wait = attempt < HASTY_ATTEMPTS && is_late_anywhere(r);
+        /* A stolen owner key could block a secret with a high number at half of the nodes. From level 4 on, the nodes
+         * keep the numbers of a secret from being used up, so any gap is safe. */
+        if (next == 0 && !may_wait && request.owner.len > 0 && shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS)
+            next = next_number(r, request.version, UINT64_MAX);
+        if (next == 0 && !may_wait)
             break;
         if (next != 0 && gives_way) {
             p->reservation.type = 0;
@@ -176,7 +181,7 @@ int remote_reserve_peek(struct remote *r, const uint8_t *owner, const uint8_t *i
     r->private->reservation = (struct message){.type = MESSAGE_RESERVE, .reserve = request};
     for (unsigned attempt = 0; attempt < 2 && next == 0; attempt++) {
         v = ask(r, attempt == 0);
-        next = next_number(r, confirmed_number(r, request.version));
+        next = next_number(r, confirmed_number(r, request.version), GAP_MAX);
     }
     r->private->reservation.type = 0;
     if (next == 0)

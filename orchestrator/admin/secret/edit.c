@@ -167,8 +167,12 @@ int edit_apply(const struct edit *e, const struct remote_secret *s, struct docum
         TRY(destroy(e, s, next, err));
         break;
     }
+    const size_t closed_before = count_closed(s, s->state.bounds), closed_after = count_closed(s, next->record.bounds);
+    if (s->record != NULL && s->record->record.destroys && closed_after < closed_before)
+        return err_set(err, ERR_NOT_FOUND,
+                       "the removed versions of '%s' were destroyed, and the nodes are deleting them", e->name);
     /* A restore undoes the last record that closed something, so any other record passes that on. */
-    if (s->record != NULL && count_closed(s, next->record.bounds) <= count_closed(s, s->state.bounds))
+    if (s->record != NULL && closed_after <= closed_before)
         next->record.undo = s->record->record.undo;
     secret_state_lock(next, s->envelopes, s->count);
     return 0;

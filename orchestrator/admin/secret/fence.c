@@ -10,6 +10,7 @@
 #define POLITE_ATTEMPTS 6u
 #define PAUSE_FIRST_MS 100u
 #define PAUSE_DOUBLINGS_MAX 4u
+#define COPY_MS 500 /* for a node that has refused a note to copy it from the majority */
 
 void fence_init(struct fence *f, enum reserve_fence kind, uint64_t timeout_ms)
 {
@@ -77,15 +78,27 @@ bool fence_was_hit(const struct remote *r)
     return false;
 }
 
+static size_t count_lacking(const struct remote *r)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        const struct remote_node *node = r->nodes[i];
+        const bool has_note = node->err.code == 0 || (node->answer != NULL && node->err.code == ERR_BUSY);
+        count += node->is_voter && (node->roles & NODE_HSM) != 0 && !has_note;
+    }
+    return count;
+}
+
 int fence_publish(struct remote *r, struct bytes note, size_t fewest_nodes, struct err *err)
 {
     const struct remote_batch batch = {.notes = &note, .count = 1, .wait = REMOTE_WAIT_ALL};
     struct remote_outcome outcome = {0};
-    size_t lacking = 0;
     int rc = remote_publish(r, &batch, &outcome, err);
-    for (size_t i = 0; i < r->count; i++)
-        lacking += r->nodes[i]->is_voter && r->nodes[i]->err.code != 0 && (r->nodes[i]->roles & NODE_HSM) != 0;
-    if (rc == 0 || (outcome.has_majority && lacking < fewest_nodes))
+    if (outcome.has_majority && count_lacking(r) >= fewest_nodes && fence_was_hit(r)) {
+        (void)poll(NULL, 0, COPY_MS);
+        rc = remote_publish(r, &batch, NULL, err);
+    }
+    if (outcome.has_majority && count_lacking(r) < fewest_nodes)
         return 0;
     return fence_was_hit(r) ? fence_retry(err) : rc;
 }

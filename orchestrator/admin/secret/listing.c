@@ -281,6 +281,8 @@ static void write_closed(const struct listing *l, struct buf *out)
         buf_printf(out, "Version %" PRIu64 " of %s is %s", row->version, row->name, state_of(l, row));
         if (row->access == SECRET_BLOCKED)
             buf_str(out, " by a withdrawal in the status, which only the root role can lift.\n");
+        else if (row->delete_ms != 0 && row->delete_ms <= now_ms())
+            buf_str(out, ", and the nodes are deleting it.\n");
         else
             buf_printf(out, ". It can be restored until %s.\n", row->delete_ms != 0 ? until : "it is destroyed");
     }

@@ -1,6 +1,5 @@
 /* named: what the subcommands of `enfilade secret` share. */
 #include "orchestrator/admin/secret/named.h"
-#include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -55,18 +54,6 @@ int named_find(const struct remote *r, const char *name, struct named *ret, stru
     if (owner == NULL)
         return named_own(r, name, ret, err);
     *ret = make(r, name, owner->key.public);
-    return 0;
-}
-
-int named_least_version(const struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t *ret, struct err *err)
-{
-    uint64_t highest = 1;
-    for (size_t i = 0; i < r->status_count; i++) {
-        uint64_t least = 0;
-        TRY(revoked_least_generation(r->statuses[i], owner, id, &least, err));
-        highest = least > highest ? least : highest;
-    }
-    *ret = highest;
     return 0;
 }
 

@@ -37,9 +37,6 @@ MUST_CHECK int named_own(const struct remote *r, const char *name, struct named 
 /* The secret of this name that belongs to the owner in the root, or else to the remote's key. */
 MUST_CHECK int named_find(const struct remote *r, const char *name, struct named *ret, struct err *err);
 
-/* The oldest version that is not withdrawn by any of the nodes' statuses; at least 1. */
-MUST_CHECK int named_least_version(const struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t *ret,
-                                   struct err *err);
 /* Returns the highest number up to which all versions are removed or withdrawn, or 0. */
 uint64_t named_withdrawn_up_to(const struct secret_state *state);
 /* For a secret without a current version. Returns ERR_NOT_FOUND, with a message that says whether it was removed or

@@ -9,6 +9,7 @@ import subprocess
 import unittest
 
 import connected
+import logins
 import named_network
 import testnet
 from testnet import stage, templates
@@ -181,6 +182,17 @@ class Level4(Races, unittest.TestCase):
         with self.slow_put() as put:
             self.put(b"conditional", "--if-version", 1)
         self.assertEqual((put.returncode, put.result.get("stored"), self.get()), (4, "no", b"conditional"))
+
+    def test_high_reservations_at_some_nodes_do_not_block_the_owner(self):
+        id_, key = bytes.fromhex(self.put(b"value")["envelope"]), logins.key_of(self.w, "owner-dba")
+        for node, verb, expected in (("n1", ["rm", "--yes"], "not-found"), ("n2", ["restore"], b"value")):
+            with logins.Line(self.w, node) as line:
+                line.log_in(key)
+                request = {"owner": logins.public(key), "id": id_, "version": 1 << 50, "attempt": os.urandom(16), "fence": 2,
+                           "root_version": 1 << 20, "roster_version": 1 << 20}
+                self.assertFalse(line.get("Reserve", request, "Reserved").get("code"))
+            self.secret(*verb)
+            self.assertEqual(self.get(), expected)
 
     def test_restoring_weaker_rules_needs_the_policy_role(self):
         self.put(b"weak")

@@ -114,8 +114,8 @@ class Undo(unittest.TestCase):
             self.assertIn("needs 1 more", self.w.on("grace", "change", "sign", change).out)
         self.assertEqual(self.history(), {2: "current", 1: "withdrawn"})
         self.assertEqual(json.loads(self.w.on("ivan", "change", "sign", change, "--json").out)["state"], "applied")
-        until(lambda: self.history() == {2: "current"}, 30, "the nodes delete version 1")
         self.secret("restore", "--from", 1, code=2)
+        until(lambda: self.history() == {2: "current"}, 30, "the nodes delete version 1")
         self.assertEqual((self.get(), self.w.on("ivan", "change", "list").out), ("two", "No change is pending.\n"))
 
 
