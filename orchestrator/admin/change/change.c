@@ -7,6 +7,7 @@
 #include "common/documents/write.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_restore.h"
+#include "orchestrator/admin/document/renew.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -18,8 +19,8 @@
 #define STEP_PARTS_MAX (PARTS_MAX + 1u) /* with the index */
 #define ATTESTATIONS_MAX 1000u          /* the nodes of a roster */
 
-static const char *const edit_keys[CHANGE_EDIT_KINDS] = {"revoke-node", "revoke-device", "halt-policy", "lift-halt",
-                                                         "lift-revocation"};
+static const char *const edit_keys[CHANGE_EDIT_KINDS] = {"revoke-node", "revoke-device",   "halt-policy",
+                                                         "lift-halt",   "lift-revocation", "lift-withdrawal"};
 
 const char *change_edit_key(enum change_edit_kind kind)
 {
@@ -64,6 +65,14 @@ bool change_has_halt(const struct document *status, const char *name)
     return false;
 }
 
+const struct withdrawal *change_find_withdrawal(const struct document *status, const char *what)
+{
+    for (size_t i = 0; strcmp(what, "*") != 0 && i < status->status.withdrawal_count; i++)
+        if (renew_names_withdrawal(status->network, what, &status->status.withdrawals[i]))
+            return &status->status.withdrawals[i];
+    return NULL;
+}
+
 static bool is_lifted(const struct change_edit *lifts, size_t count, enum change_edit_kind kind, const char *name)
 {
     for (size_t i = 0; i < count; i++)
@@ -75,7 +84,12 @@ static bool is_lifted(const struct change_edit *lifts, size_t count, enum change
 static void keep_unlifted(const struct status *from, const struct change_edit *lifts, size_t count, struct status *to)
 {
     char name[NAME_MAX_LEN + 8];
-    to->halt_count = to->revocation_count = 0;
+    to->halt_count = to->revocation_count = to->withdrawal_count = 0;
+    for (size_t i = 0; i < from->withdrawal_count; i++) {
+        hex_encode(BYTES_OF(from->withdrawals[i].envelope), name);
+        if (!is_lifted(lifts, count, CHANGE_LIFT_WITHDRAWAL, name))
+            to->withdrawals[to->withdrawal_count++] = from->withdrawals[i];
+    }
     for (size_t i = 0; i < from->halt_count; i++) {
         change_halt_name(&from->halts[i], name);
         if (!is_lifted(lifts, count, CHANGE_LIFT_HALT, name))
@@ -87,28 +101,42 @@ static void keep_unlifted(const struct status *from, const struct change_edit *l
             to->revocations[to->revocation_count++] = from->revocations[i];
 }
 
+static int check_liftable(const struct document *status, const struct change_edit *lift, struct err *err)
+{
+    const char *what = "halt";
+    bool is_there = lift->kind == CHANGE_LIFT_HALT && change_has_halt(status, lift->name);
+    if (lift->kind == CHANGE_LIFT_REVOCATION) {
+        what = "revoked node";
+        is_there = status_revokes(status, REVOKED_NODE, bytes_str(lift->name));
+    } else if (lift->kind == CHANGE_LIFT_WITHDRAWAL) {
+        what = "withdrawal";
+        is_there = change_find_withdrawal(status, lift->name) != NULL;
+    }
+    if (!is_there)
+        return err_set(err, ERR_NOT_FOUND, "status %" PRIu64 " has no %s '%s'", status->version, what, lift->name);
+    return 0;
+}
+
 int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
                           struct buf *ret_text, struct err *err)
 {
     struct document next = *status;
-    for (size_t i = 0; i < count; i++) {
-        const bool is_revocation = lifts[i].kind == CHANGE_LIFT_REVOCATION;
-        if (is_revocation ? !status_revokes(status, REVOKED_NODE, bytes_str(lifts[i].name))
-                          : lifts[i].kind != CHANGE_LIFT_HALT || !change_has_halt(status, lifts[i].name))
-            return err_set(err, ERR_NOT_FOUND, "status %" PRIu64 " has no %s '%s'", status->version,
-                           is_revocation ? "revoked node" : "halt", lifts[i].name);
-    }
+    for (size_t i = 0; i < count; i++)
+        TRY(check_liftable(status, &lifts[i], err));
     next.version += CHANGE_LIFT_GAP;
     next.expires_ms = status->issued_ms - CLOCK_SKEW_MS;
     next.issued_ms = next.expires_ms - 1000;
     next.status.halts = calloc(status->status.halt_count + 1, sizeof(*next.status.halts));
     next.status.revocations = calloc(status->status.revocation_count + 1, sizeof(*next.status.revocations));
-    const bool has_memory = next.status.halts != NULL && next.status.revocations != NULL;
+    next.status.withdrawals = calloc(status->status.withdrawal_count + 1, sizeof(*next.status.withdrawals));
+    const bool has_memory =
+        next.status.halts != NULL && next.status.revocations != NULL && next.status.withdrawals != NULL;
     if (has_memory)
         keep_unlifted(&status->status, lifts, count, &next.status);
     int rc = has_memory ? document_write(&next, ret_text, err) : err_set(err, ERR_NOMEM, "out of memory");
     free(next.status.halts);
     free(next.status.revocations);
+    free(next.status.withdrawals);
     return rc;
 }
 
@@ -313,7 +341,7 @@ static int check_lift(const struct change *c, const struct change_step *step, st
     for (size_t i = 0; i < step->document_count; i++)
         lifts = lifts || step->documents[i].next->type == DOCUMENT_STATUS;
     for (size_t i = 0; i < step->edit_count; i++)
-        lifts = lifts || step->edits[i].kind == CHANGE_LIFT_HALT || step->edits[i].kind == CHANGE_LIFT_REVOCATION;
+        lifts = lifts || step->edits[i].kind >= CHANGE_LIFT_HALT;
     if (!lifts && !change_lifts_halts(c))
         return 0;
     /* Nothing pins the base's earlier roots, so anybody could have made a status that only those verify. */

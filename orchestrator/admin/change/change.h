@@ -42,8 +42,9 @@ enum change_edit_kind {
     CHANGE_REVOKE_NODE,
     CHANGE_REVOKE_DEVICE,
     CHANGE_HALT_POLICY,
-    CHANGE_LIFT_HALT,       /* the name is "network", "node/NAME" or "policy/NAME" */
+    CHANGE_LIFT_HALT,       /* the name is "network", "node/NAME" or "policy/NAME"; all later kinds lift too */
     CHANGE_LIFT_REVOCATION, /* of a node; it is signed and published like a lifted halt */
+    CHANGE_LIFT_WITHDRAWAL, /* likewise; the name is an envelope's id */
     CHANGE_EDIT_KINDS
 };
 struct change_edit {
@@ -113,6 +114,8 @@ const char *change_edit_key(enum change_edit_kind kind); /* "revoke-node" */
 bool change_halt_parse(const char *name, struct halt *ret);
 void change_halt_name(const struct halt *h, char ret[NAME_MAX_LEN + 8]);
 bool change_has_halt(const struct document *status, const char *name);
+/* Finds a withdrawal in the status's text by the secret's name or id, or returns NULL. */
+const struct withdrawal *change_find_withdrawal(const struct document *status, const char *what);
 /* Initialises ret_text with the status that lifts these halts and revocations of `status`. ERR_NOT_FOUND: it lacks one.
  */
 MUST_CHECK int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,

@@ -87,6 +87,8 @@ static int collect_edits(const struct change_step *step, struct renew_changes *c
             c->halt_policies[c->halt_policy_count++] = e->name;
         else if (e->kind == CHANGE_LIFT_REVOCATION)
             c->lifted_nodes[c->lifted_node_count++] = e->name;
+        else if (e->kind == CHANGE_LIFT_WITHDRAWAL)
+            c->lifted_withdrawals[c->lifted_withdrawal_count++] = e->name;
         else if (!change_halt_parse(e->name, &lifted[c->lifted_count++]))
             return err_set(err, ERR_FORMAT, "%s has a malformed name", change_edit_key(e->kind));
     }

@@ -242,8 +242,12 @@ static void mention_document(struct summary *s, const struct change_document *d)
 
 void change_pending_write_summary(const struct pending_change *p, struct buf *out)
 {
-    static const char *const verbs[CHANGE_EDIT_KINDS] = {"revoke node", "revoke workload", "halt policy",
-                                                         "lift the halt of", "lift the revocation of node"};
+    static const char *const verbs[CHANGE_EDIT_KINDS] = {"revoke node",
+                                                         "revoke workload",
+                                                         "halt policy",
+                                                         "lift the halt of",
+                                                         "lift the revocation of node",
+                                                         "lift the withdrawal of envelope"};
     const struct change *c = p->change;
     struct summary s = {.out = out};
     for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++) {

@@ -201,6 +201,11 @@ static void describe_edit(const struct change *c, const struct change_edit *e, s
         change_words_add(w, WORDS_WEAKER,
                          "Whoever has the keys of %s can use its shares again while a roster lists it.", e->name);
     }
+    if (e->kind == CHANGE_LIFT_WITHDRAWAL) {
+        change_words_add(w, WORDS_CHANGES, "Lift the withdrawal of envelope %s in the status.", e->name);
+        change_words_add(w, WORDS_WEAKER,
+                         "All versions of envelope %s that only the status withdraws can be opened again.", e->name);
+    }
     if (e->kind != CHANGE_LIFT_HALT)
         return;
     clock_text(c->base_status->issued_ms, issued);

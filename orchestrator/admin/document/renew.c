@@ -1,6 +1,7 @@
 /* renew: the next status. */
 #include "orchestrator/admin/document/renew.h"
 #include "common/documents/devices.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/write.h"
 #include "common/factors/leaves.h"
@@ -301,7 +302,8 @@ struct revoking {
     const struct filling *f;
     const struct renew_changes *changes;
     const struct document *inventory;
-    struct row_set ids; /* of its parts */
+    struct row_set ids;  /* of its parts */
+    size_t lifted_count; /* withdrawals */
     struct next_revocations next;
     struct buf hash_ids; /* name_text each: the revocations by hash that go into parts */
 };
@@ -319,12 +321,33 @@ static bool drops_device(void *arg, const char *id)
     return r->changes->lift_revocations || (!is_enrolled(r, id) && !revoked_is_hash_id(id));
 }
 
+bool renew_names_withdrawal(const char *network, const char *what, const struct withdrawal *w)
+{
+    uint8_t named[ENVELOPE_ID_LEN];
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(w->envelope), id);
+    secret_name_id(network, w->owner, what, named);
+    return strcmp(what, "*") == 0 || strcmp(what, id) == 0 || memcmp(named, w->envelope, sizeof(named)) == 0;
+}
+
+static bool lifts_withdrawal(struct revoking *r, const struct withdrawal *w)
+{
+    const char *network = shelf_find(r->f->shelf, DOCUMENT_ROOT, BYTES_NONE)->network;
+    for (size_t i = 0; i < r->changes->lifted_withdrawal_count; i++)
+        if (renew_names_withdrawal(network, r->changes->lifted_withdrawals[i], w)) {
+            r->lifted_count++;
+            return true;
+        }
+    return false;
+}
+
 /* No node opens an envelope that has expired. */
 static bool drops_withdrawal(void *arg, const struct withdrawal *w)
 {
     static const struct issued_archive nothing;
     const struct renew_changes *c = ((const struct revoking *)arg)->changes;
-    return c->compacts && issued_archive_generations_expired(c->expired != NULL ? c->expired : &nothing, w);
+    return lifts_withdrawal(arg, w) ||
+           (c->compacts && issued_archive_generations_expired(c->expired != NULL ? c->expired : &nothing, w));
 }
 
 static int check_compacting(const struct revoking *r, struct err *err)
@@ -355,6 +378,8 @@ static int withdraw(void *arg, const struct withdrawal *w)
 {
     struct revoking *r = arg;
     struct withdrawal highest = *w;
+    if (lifts_withdrawal(r, w))
+        return 0;
     for (size_t i = 0; i < r->changes->merged_count; i++) {
         uint64_t least = 0;
         TRY(revoked_least_generation(r->changes->merged[i], w->owner, w->envelope, &least, r->next.err));
@@ -421,7 +446,8 @@ static void take_out_hashes(struct revoking *r, const struct document *last, str
 static int revoke_all(struct revoking *r, const struct document *last, struct document *d, struct err *err)
 {
     const struct renew_changes *c = r->changes;
-    const struct revoked_drops drops = {drops_device, drops_withdrawal, r, .moves = c->compacts};
+    const bool drops_devices = c->compacts || c->lift_revocations;
+    const struct revoked_drops drops = {drops_devices ? drops_device : NULL, drops_withdrawal, r, .moves = c->compacts};
     struct bytes rows = c->revoke_rows;
     struct device one;
     if (c->compacts)
@@ -431,7 +457,8 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
     take_out_hashes(r, last, &d->status);
     if (!buf_ok(&r->hash_ids))
         return err_set(err, ERR_NOMEM, "out of memory");
-    TRY(next_revocations_init(&r->next, last, c->compacts || c->lift_revocations ? &drops : NULL, &d->status, err));
+    TRY(next_revocations_init(&r->next, last, drops_devices || c->lifted_withdrawal_count > 0 ? &drops : NULL,
+                              &d->status, err));
     for (size_t at = 0; at < r->hash_ids.len; at += sizeof(name_text))
         TRY(next_revocations_device(&r->next, (const char *)r->hash_ids.p + at));
     for (size_t i = 0; i < c->merged_count; i++)
@@ -447,7 +474,10 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
     }
     if (c->withdraw_older)
         TRY(envelope_index_each_of(r->f->documents, has_older, withdraw_older, r, err));
-    return next_revocations_parts(&r->next, &d->parts);
+    TRY(next_revocations_parts(&r->next, &d->parts));
+    if (c->lifted_withdrawal_count > 0 && r->lifted_count == 0)
+        return err_set(err, ERR_NOT_FOUND, "the status has no withdrawal of '%s'", c->lifted_withdrawals[0]);
+    return 0;
 }
 
 static int add_revoked(const struct filling *f, const struct renew_changes *changes, const struct document *last,

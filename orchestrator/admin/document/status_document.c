@@ -42,10 +42,12 @@ static const char help[] =
     "  --revoke-devices TABLE   revoke any number of devices: one id per line, or rows of `enfilade device list`\n"
     "  --revoke-approver NAME, --revoke-standing HASH   repeatable; `enfilade approve show` prints the "
     "hash\n" BUILD_REVOKE_HELP "  --halt-network           stop all releases\n"
-    "  --withdraw-older         permanently withdraw the earlier generations of each envelope that is stored here.\n"
+    "  --withdraw-older         stop the earlier generations of each envelope here from opening; none is deleted.\n"
     "                           The command lists them, and warns if there are none\n"
     "  --lift-halts, --lift-revocations    remove all halts or revocations. The root threshold must also sign: give\n"
     "                           --root-key, or use `document sign` afterwards. With --network it always signs\n"
+    "  --lift-withdrawal NAME   let the withdrawn versions of this secret open again (repeatable). NAME may be an\n"
+    "                           envelope's id, or '*' for all. The root threshold must also sign\n"
     "  --compact                drop the revocations of devices that are no longer in the inventory (see `enfilade\n"
     "                           device compact`), and from level 2 on move a long text into parts. The root\n"
     "                           threshold must also sign\n"
@@ -374,6 +376,7 @@ int document_status(int argc, char **argv)
     struct given g = {.expires = "3d", .builds = {.add = revoke_hash, .arg = &g.changes}};
     struct renew_changes *c = &g.changes;
     struct cli_list words = {.count = 0}, nodes = words, devices = words, halt_nodes = words, halt_policies = words;
+    struct cli_list lifted = words;
     const struct cli_option options[] = {{"network", .value = &g.network},
                                          {"config", .value = &g.config},
                                          {"key", .value = &g.key},
@@ -400,6 +403,7 @@ int document_status(int argc, char **argv)
                                          {"withdraw-older", .flag = &c->withdraw_older},
                                          {"lift-halts", .flag = &c->lift_halts},
                                          {"lift-revocations", .flag = &c->lift_revocations},
+                                         {"lift-withdrawal", .list = &lifted},
                                          {GUARD_OPTION, .flag = &c->allows_outage},
                                          {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
                                          {"first", .flag = &c->first}};
@@ -417,6 +421,7 @@ int document_status(int argc, char **argv)
     c->revoke_device_count = copy_list(c->revoke_devices, &devices);
     c->halt_node_count = copy_list(c->halt_nodes, &halt_nodes);
     c->halt_policy_count = copy_list(c->halt_policies, &halt_policies);
+    c->lifted_withdrawal_count = copy_list(c->lifted_withdrawals, &lifted);
     struct err err = {0};
     uint64_t span_ms, level = 0;
     int rc = secret_setup(&err);

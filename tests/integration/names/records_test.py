@@ -49,6 +49,11 @@ class Records(unittest.TestCase):
     def get(self, name, *options, programs=BIN, config=None):
         return execute([programs / "enfilade", "secret", "get", name, "--config", config or self.config, *options], self.w.env, LONG_S)
 
+    def workload_with(self, label, envelope, **changes):
+        """Returns a workload that can start a walk for this envelope without asking a server."""
+        documents = [self.net.document("n1", type_) for type_ in ("roster", "inventory", "status")] + [self.net.document("n1", "policy", "plain")]
+        return named_network.workload(self.w, label, [*documents, envelope], **changes)
+
     def assert_value(self, name, value, *options, **how):
         done = self.get(name, *options, **how)
         self.assertEqual((done.code, done.out), (0, value), done.err)
@@ -173,7 +178,7 @@ class Records(unittest.TestCase):
             wants = [{"type": "envelope", "name": self.secret(name)["id"].hex() + suffix} for suffix in ("", "-1")]
             wants.append({"type": "envelope", "hash": self.listed("n1", name)["versions"][0]["hash"]})
             self.assertEqual(line.get("GetDocuments", {"wants": wants}, "Documents")["notes"], [])
-        warm = named_network.workload(self.w, "warm", [envelope])
+        warm = self.workload_with("warm", envelope)
         self.assertEqual(self.get(name, config=warm).code, 2)
         done = self.get(name, config=warm, programs=releases.programs(RELEASE_03))
         self.assertEqual((done.code, done.out), (3, ""))
@@ -247,7 +252,7 @@ class Records(unittest.TestCase):
         envelope, record = w.served / f"envelope-{w.secrets['unlock'].id}.note", w.served / "record-unlock.note"
         w.seal(to=["gate:1:n1,n2"], policy=w.served / "policy-plain.note")
         until(lambda: w.enfilade("open", "unlock").code == 0, 20, "it opens")
-        w.run("document", "record", envelope, "--key", w.key_file("status"), "--out", record, "--remove", code=3)
+        w.run("document", "record", envelope, "--key", w.key_file("status"), "--out", record, "--remove", code=5)
         for option, code in (("--remove", 3), ("--restore", 0)):
             w.run("document", "record", envelope, "--key", w.owner_key, "--out", record, option)
             until(lambda: w.enfilade("open", "unlock").code == code, 20, f"{option} has taken effect")
@@ -295,13 +300,12 @@ class Records(unittest.TestCase):
         for value in ("one", "two"):
             self.put(name, value)
         self.await_stored(name, [1, 2], 0)
-        warm = named_network.workload(self.w, "rolled", [self.envelope(name, 2)])
-        alone = named_network.workload(self.w, "alone", [self.envelope(name, 2), *(path.read_text() for path in self.w.served.glob("[ripst]*.note"))],
-                                       config_servers=[])
+        warm = self.workload_with("rolled", self.envelope(name, 2))
+        alone = self.workload_with("alone", self.envelope(name, 2), config_servers=[])
         new_agent, old_agent, seen = self.agent_config("agent", name), self.agent_config("old-agent", name), self.w.dir / "seen"
         seen.touch()
-        watch = ["run", name, "--config", self.config, "--on-change", "restart", "--check-every", "1s", "--",
-                 "sh", "-c", f"cat <&3 >>{seen}; exec sleep 600"]
+        watch = ["run", "--file", f"VALUE={name}", "--config", self.config, "--on-change", "restart", "--check-every", "1s", "--",
+                 "sh", "-c", f"cat $VALUE >>{seen}; exec sleep 600"]
         with self.running(BIN, "agent", "--config", new_agent), self.running(old, "agent", "--config", old_agent), self.running(BIN, *watch):
             for agent in (new_agent, old_agent):
                 until(lambda: self.from_agent(agent, name) == "two", 20, "the agent answers")
@@ -334,7 +338,7 @@ class Records(unittest.TestCase):
         stale = self.resigned(stale.replace("\nissued: ", "\n# value-of: 1\nissued: "))
         self.assertEqual(self.publish(stale), "ok")
         self.await_stored(name, [1, 2, 3], 0)
-        warm = named_network.workload(self.w, "late", [stale])
+        warm = self.workload_with("late", stale)
         for config in (self.config, warm):
             self.assert_value(name, "two", config=config)
         self.assert_value(name, "one", "--version", "3")
