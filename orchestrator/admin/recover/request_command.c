@@ -14,7 +14,7 @@
 static const char request_help[] =
     "enfilade recover request SOURCE... --out DIR --reason TEXT: ask the holders of recovery keys for secrets\n"
     "\n"
-    "A SOURCE is an envelope, or a directory such as `recover export` writes. The newest version of each secret is\n"
+    "A SOURCE is an envelope, or a directory such as `recover export` writes. The current version of each secret is\n"
     "requested. Send DIR/" RECOVER_REQUEST_FILE " to the holders, and tell them its fingerprint over another channel.\n"
     "DIR/" RECOVER_REQUEST_KEY " decrypts their contributions, and stays on this machine.\n"
     "\n"

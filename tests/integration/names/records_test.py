@@ -27,6 +27,8 @@ def network():
     w = testnet.Network("records", level=4, mirrors=False, sealed_to=(), limits={"store_gib": 1}, rules=testnet.stages(stage("gate")))
     w.publish(w.sign_policy("recovery_window_s: 2\n" + testnet.stages(stage("gate")), "brief"))
     w.publish(w.sign_policy(templates(routine=[stage("gate")], guarded=[stage("gate"), stage("vault")]), "tiers"))
+    holder = w.run("recover", "key", "rita", "--new", "--key", "rita.pem", "--no-passphrase").out
+    w.publish(w.sign_policy(testnet.stages(stage("gate")) + f"recovery:\n  need: 1\n  keys:\n{holder}", "recoverable"))
     w.new_status()
     return connected.Connected(network=w)
 
@@ -259,7 +261,7 @@ class Records(unittest.TestCase):
         moved = shutil.move(record, w.dir)
         said = w.run("document", "record", envelope, "--key", w.owner_key, "--out", moved, "--remove", "--destroy").out
         self.assertIn("The policy role must sign it too", said)
-        self.assertIn("policy role", self.owner.run("network", "publish", moved, code=3).err)
+        self.assertIn("policy role", self.owner.run("network", "publish", moved, code=5).err)
         w.sign(moved, "policy")
         self.owner.run("network", "publish", moved)
         wanted = {"owner": logins.public(self.key), "id": bytes.fromhex(w.secrets["unlock"].id), "all_versions": 1}
@@ -347,13 +349,16 @@ class Records(unittest.TestCase):
 
     def test_an_export_follows_the_records(self):
         name, directory = "shop/exported", self.w.dir / "export"
-        self.put(name, "one")
-        self.put(name, "two")
+        for value in ("one", "two"):
+            self.put(name, value, policy="recoverable")
         self.owner.run("recover", "export", directory, code=None)
         self.owner.run("secret", "rollback", name, "1")
         self.owner.run("recover", "export", directory, code=None)
-        kept = sorted(path.read_text().split("/")[0] for path in directory.glob(f"{named_network.id_of(self.w, name)}-*.note"))
-        self.assertEqual(kept, ["enfilade: envelope"] * 2 + ["enfilade: record"])
+        self.owner.run("recover", "request", directory, "--secret", name, "--reason", "a drill", "--out", "request")
+        self.assertRegex((self.owner.home / "request/request.txt").read_text(), r"generation: 1\n")
+        self.owner.run("secret", "rm", name, "--yes")
+        self.owner.run("recover", "export", directory, code=None)
+        self.owner.run("recover", "request", directory, "--secret", name, "--reason", "a drill", "--out", "second", code=2)
 
 
 if __name__ == "__main__":
