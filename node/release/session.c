@@ -228,7 +228,6 @@ static bool is_certificate_stale(const struct session *s)
 /* Returns true if the peer may not send m, and closes its connection. If m is NULL, it checks a waiting subscriber. */
 static bool refuse_if_revoked(struct session *s, const struct message *m)
 {
-    const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(ERR_REVOKED)}};
     struct err why = {.code = 0};
     if (is_certificate_stale(s)) { /* it may have a new one for its next connection */
         subscriber_leave(&s->subscriber);
@@ -241,8 +240,8 @@ static bool refuse_if_revoked(struct session *s, const struct message *m)
     subscriber_leave(&s->subscriber);
     if (log_throttle_allows(&s->host->log_throttle, why.text))
         log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
-    visit_stats_add_denial(&s->host->visits->stats, ERR_REVOKED);
-    send_message(s, &no);
+    visit_stats_add_denial(&s->host->visits->stats, why.code);
+    send_message(s, &(struct message){.type = MESSAGE_DENY, .deny = {.code = err_wire(why.code)}});
     s->closing = true;
     conn_close(s->conn);
     return true;
@@ -542,6 +541,7 @@ static void on_ready(struct conn *c, void *arg)
     _Static_assert(sizeof(s->peer.uri) == sizeof(peer.uri), "both hold the same URIs");
     memcpy(s->peer.uri, peer.uri, sizeof(s->peer.uri));
     s->peer.not_after_ms = peer.not_after_ms;
+    s->peer.needs_inventory = peer.needs_inventory;
     s->is_device = peer_has_device_ca(shelf_find(s->host->visits->node->shelf, DOCUMENT_ROOT, BYTES_NONE), &s->peer);
     if (s->host->expiry_monitor != NULL && !peer.is_guest)
         expiry_monitor_add_peer(s->host->expiry_monitor, s->host->visits->node, &peer);

@@ -298,6 +298,20 @@ static void two_quotas_and_a_secret(void **state)
     explained(&w2, 1, "at most 1 in 3600 s per secret", "used up until 2026-11-18T13:00:00Z");
 }
 
+static void a_certificate_may_need_the_inventory(void **state)
+{
+    (void)state;
+    open_with("      network: {cidrs: [\"127.0.0.0/8\"]}\n");
+    w1.peer.needs_inventory = true;
+    assert_int_equal(guest_walk(&w1), MESSAGE_RELEASE);
+    w2.peer.key_hash[0] ^= 0xff; /* which the inventory does not list */
+    w2.peer.needs_inventory = true;
+    assert_int_equal(guest_walk(&w2), MESSAGE_DENY);
+    assert_int_equal(w2.code, ERR_DEVICE);
+    w2.peer.needs_inventory = false;
+    assert_int_equal(guest_walk(&w2), MESSAGE_RELEASE);
+}
+
 static void a_grant_that_was_not_written_takes_no_unit(void **state)
 {
     (void)state;
@@ -371,6 +385,7 @@ int main(void)
         STORY(two_quotas_and_a_secret),
         STORY(a_grant_that_was_not_written_takes_no_unit),
         STORY(a_grant_is_kept_for_minutes),
+        STORY(a_certificate_may_need_the_inventory),
         STORY(the_last_places_are_for_devices_that_have_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -42,9 +42,10 @@ static int check_listed(const struct enrollee *e, const struct shelf *s, struct 
     struct device listed;
     if (revoked_check_device(status, bytes_str(e->row.id), err) == ERR_REVOKED) /* such a device gets no inventory */
         return ERR_REVOKED;
-    TRY(shelf_fresh(s, now_ms(), err));
-    if (!is_named_by(status, inventory) || devices_by_key(inventory, e->row.key_hash, &listed, err) != 0 ||
-        strcmp(listed.id, e->row.id) != 0)
+    if (inventory != NULL) /* nor does one that it does not list */
+        TRY(shelf_fresh(s, now_ms(), err));
+    if (inventory == NULL || !is_named_by(status, inventory) ||
+        devices_by_key(inventory, e->row.key_hash, &listed, err) != 0 || strcmp(listed.id, e->row.id) != 0)
         return err_set(err, ERR_DEVICE, "the inventory does not list it yet");
     if (e->options->tpm.tcti != NULL && memcmp(listed.ak_hash, e->row.ak_hash, HASH_LEN) != 0)
         return err_set(err, ERR_DEVICE, "the inventory does not list this TPM yet");

@@ -6,8 +6,10 @@ import unittest
 
 import yaml
 from cryptography import x509
+from cryptography.hazmat.primitives import serialization
 
 import founded
+import logins
 from founded import Founded
 from world import until
 
@@ -65,6 +67,23 @@ class Enroll(unittest.TestCase):
         w.sign("alice", "bob")
         w.settle()
         self.assertEqual(len(self.config("web-3")["owners"]), 2)
+
+    def test_3b_a_cancelled_change_leaves_no_usable_certificate(self):
+        w = self.w
+        w.enroll("web-x", tpm=False)
+        w.plan("dave", "--renew")  # so that erin's signature is not the last
+        w.sign("erin")
+        until((w.etc("web-x") / "device.pem").exists, 10, "web-x has its certificate")
+        w.on("dave", "change", "cancel", w.planned)
+        w.interrupt("web-x")
+        w.describe("workloads", "web-x")
+
+        def ask_for_policy(host):
+            certificate = x509.load_pem_x509_certificate((w.etc(host) / "device.pem").read_bytes())
+            key = serialization.load_pem_private_key((w.etc(host) / "device.key").read_bytes(), None)
+            with logins.Line(w, "c1", certificate=(certificate, key)) as line:
+                return line.ask("GetDocuments", {"wants": [{"type": "policy", "name": founded.OWNER}]})[0]
+        self.assertEqual([ask_for_policy(host) for host in ("web-1", "web-x")], ["Documents", "device"])
 
     def waiting_reason(self, host):
         """Interrupts the waiting command, asks for its reason, and starts it again."""
