@@ -40,11 +40,24 @@ struct job {
 
 /* ---- on the store thread */
 
+/* Any owner can invite a key, which could otherwise take all the numbers that a new status key may reserve. */
+static int check_next_root(const struct job *j, struct store_txn *t)
+{
+    const struct reservation *r = &j->reservation;
+    struct item_account account;
+    if (r->kind != RESERVATION_NEXT_ROOT || r->version <= r->held + RESERVATION_NEXT_ROOT_WINDOW / 2)
+        return 0;
+    TRY(item_store_find_account(t, j->who, &account));
+    return account.pool >= ITEM_POOL_ROLES ? 0 : ERR_FULL;
+}
+
 static int execute(struct job *j, struct store_txn *t)
 {
     const struct message *m = j->request;
-    if (m->type == MESSAGE_RESERVE)
+    if (m->type == MESSAGE_RESERVE) {
+        TRY(check_next_root(j, t));
         return reservation_grant(t, &j->reservation, &j->highest, &j->err);
+    }
     if (j->has_expired_items)
         TRY(item_store_delete_expired(t, j->now_ms));
     if (m->type == MESSAGE_ITEMS_GET)

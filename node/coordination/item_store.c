@@ -98,7 +98,7 @@ static bool find_host(void *arg, const struct row *r)
 }
 
 /* Guests use the quota of the key that invited them, so inviting many keys gains no space. */
-static int find_account(struct store_txn *t, const struct caller *who, struct item_account *ret)
+int item_store_find_account(struct store_txn *t, const struct caller *who, struct item_account *ret)
 {
     struct host_search s = {who->key, item_rights_account(who)};
     if (item_rights_is_guest(who))
@@ -226,7 +226,7 @@ int item_store_put(struct store_txn *t, const struct caller *who, const struct m
 {
     uint8_t hash[HASH_LEN], key[ROW_KEY_MAX];
     struct row r = {.author = author_of(who, item), .body = item->body, .expires_ms = item->expires_ms};
-    TRY(find_account(t, who, &r.account));
+    TRY(item_store_find_account(t, who, &r.account));
     int rc = item_rights_check_put(who, r.account.pool, item->topic);
     if (rc != 0)
         return err_set(err, rc, rc == ERR_FORMAT ? "the topic is not valid" : "this sender may not write that topic");

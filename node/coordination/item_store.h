@@ -9,6 +9,8 @@
 
 #include "node/coordination/item_rights.h"
 
+/* Finds whose quota the caller uses. For a guest, that is the most trusted key that has invited it. ERR_STORAGE. */
+MUST_CHECK int item_store_find_account(struct store_txn *t, const struct caller *who, struct item_account *ret);
 /* An item that is already stored is a success. Errors: ERR_FORMAT, ERR_IDENTITY, ERR_TOO_LONG, ERR_EXPIRED, ERR_QUOTA
  * (the sender's quota), ERR_FULL (the pool's), ERR_STORAGE. */
 MUST_CHECK int item_store_put(struct store_txn *t, const struct caller *who, const struct msg_item *item,

@@ -134,6 +134,17 @@ class Items(Case):
         line = self.guest_line("n2", guest)  # only a copy has invited it here
         self.assertEqual([self.put(line, f"change/big-{number}", bytes(3 << 20)) for number in range(3)], ["ok", "ok", "quota"])
 
+    def test_an_owner_leaves_numbers_for_the_key_that_replaces_a_status_key(self):
+        def reserve(role, number):
+            guest = ed25519.Ed25519PrivateKey.generate()
+            self.assertEqual(self.put(self.line("n2", role), f"change/{role}", os.urandom(8), readers=[guest]), "ok")
+            request = {"version": number, "attempt": os.urandom(16), "root_version": 99, "roster_version": 99}
+            return error_name(self.guest_line("n2", guest).get("Reserve", request, "Reserved")["code"])
+        with self.signer_stopped():
+            current = int(signers.field(self.net.held("status", "n2"), "version"))
+            self.assertEqual([reserve(GREEDY, current + ahead) for ahead in (32, 64)], ["ok", "full"])
+            self.assertEqual(reserve("roster", current + 33), "ok")
+
     def test_an_owner_cannot_take_over_a_request_to_join(self):
         with logins.Line(self.w, "n1") as stranger:
             stranger.get("Introduce", {"root_hash": bytes.fromhex(self.w.root_hash)}, "Documents")
