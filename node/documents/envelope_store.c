@@ -249,14 +249,24 @@ int envelope_store_layout(struct store_txn *t, const struct envelope_record *c, 
     return get(t, key_of("outline/", BYTES_OF(c->layout)), ret);
 }
 
-int envelope_store_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
+static int read_number(struct store_txn *t, struct key k, uint64_t *ret)
 {
     struct cursor c = {BYTES_NONE};
-    int rc = get(t, bytes_key(owner), &c.left);
+    int rc = get(t, k, &c.left);
     *ret = 0;
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     return cursor_u64be(&c, ret) == 0 ? 0 : ERR_STORAGE;
+}
+
+int envelope_store_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
+{
+    return read_number(t, bytes_key(owner), ret);
+}
+
+int envelope_store_owned(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], uint64_t *ret)
+{
+    return read_number(t, key_of("count/", BYTES(owner, ED25519_PUBLIC_LEN)), ret);
 }
 
 /* ---- writing */
@@ -280,18 +290,22 @@ static int mark_feed_complete(struct store_txn *t, struct err *err)
     return store_put(t, STORE_FEED, bytes_str(INDEXED_KEY), BYTES_OF(value), false, err);
 }
 
+static int change_number(struct store_txn *t, struct key k, size_t more, size_t less, struct err *err)
+{
+    uint64_t number = 0;
+    uint8_t value[8];
+    TRY(read_number(t, k, &number));
+    u64be_put(number + more > less ? number + more - less : 0, value);
+    return put(t, k, BYTES_OF(value), err);
+}
+
 int envelope_store_count(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], size_t more, size_t less,
                          struct err *err)
 {
-    const uint8_t *accounts[] = {owner, NULL};
     bool was_complete = is_feed_complete(t);
-    for (size_t i = 0; i < 2; i++) {
-        uint64_t bytes = 0;
-        uint8_t value[8];
-        TRY(envelope_store_bytes(t, accounts[i], &bytes));
-        u64be_put(bytes + more > less ? bytes + more - less : 0, value);
-        TRY(put(t, bytes_key(accounts[i]), BYTES_OF(value), err));
-    }
+    TRY(change_number(t, bytes_key(owner), more, less, err));
+    TRY(change_number(t, bytes_key(NULL), more, less, err));
+    TRY(change_number(t, key_of("count/", BYTES(owner, ED25519_PUBLIC_LEN)), more > 0, less > 0, err));
     return was_complete ? mark_feed_complete(t, err) : 0;
 }
 

@@ -7,8 +7,8 @@
  *   "hash/" hash                                     id
  *   "card/" id ‖ owner ‖ ~generation ‖ ~issued       the record: hash ‖ u64be expires ‖ layout's hash ‖ operation
  *   "outline/" hash                                  a layout (envelope_layout.h)
- *   "bytes/", "bytes/" owner                         u64be: total size of all envelopes and records, and of that
- * owner's
+ *   "bytes/", "bytes/" owner                         u64be: size of all envelopes and records, and of that owner's
+ *   "count/" owner                                   u64be: their number, without those that release 0.3 stored
  *
  *   table STORE_FEED
  *   "indexed"                                        the value of "bytes/" when this release last wrote it
@@ -71,11 +71,13 @@ MUST_CHECK int envelope_store_each(struct store_txn *t, struct envelope_store_cu
 MUST_CHECK int envelope_store_each_of(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
                                       const uint8_t id[ENVELOPE_ID_LEN],
                                       bool (*visit)(void *arg, const struct envelope_record *c), void *arg);
-/* Changes the total sizes. */
+/* Counts a note of `more` bytes that replaces one of `less` bytes. 0 stands for no note. */
 MUST_CHECK int envelope_store_count(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], size_t more,
                                     size_t less, struct err *err);
 /* Returns the total size of an owner's envelopes, or of all envelopes if owner is NULL. */
 MUST_CHECK int envelope_store_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret);
+/* Returns how many envelopes and records an owner has. */
+MUST_CHECK int envelope_store_owned(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], uint64_t *ret);
 
 struct envelope_record envelope_record_of(const struct document *envelope); /* leaves layout and operation empty */
 struct secret_version envelope_record_version(const struct envelope_record *c);

@@ -5,13 +5,24 @@
 #include "node/documents/record_store.h"
 #include <inttypes.h>
 
+static int check_owned(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], uint64_t max, struct err *err)
+{
+    uint64_t count = 0;
+    TRY(envelope_store_owned(t, owner, &count));
+    if (count >= max)
+        return err_set(
+            err, ERR_FULL,
+            "its owner has %" PRIu64 " envelopes and records; destroy old versions, or use another owner key", count);
+    return 0;
+}
+
 static int check_record(struct store_txn *t, const struct document *record, struct err *err)
 {
     struct stored_state stored;
     TRY(record_store_state(t, record->record.owner, record->record.id, &stored));
     if (record->version < stored.state.number)
         return err_set(err, ERR_STALE, "the node has record %" PRIu64 " of this secret", stored.state.number);
-    return 0;
+    return stored.state.number == 0 ? check_owned(t, record->record.owner, UINT64_C(2) * PUBLISH_OWNED_MAX, err) : 0;
 }
 
 /* Programs of release 0.3 do not know that such a secret must never change. */
@@ -40,6 +51,8 @@ int publish_check_before(const struct node *n, const struct document *d, struct 
     int rc = store_begin(n->store, false, &t, NULL);
     if (rc == 0)
         rc = d->type == DOCUMENT_RECORD ? check_record(t, d, err) : check_bridge_key(t, d, err);
+    if (rc == 0 && d->type == DOCUMENT_ENVELOPE && !envelope_store_has(t, d->hash))
+        rc = check_owned(t, d->envelope.owner, PUBLISH_OWNED_MAX, err);
     if (rc == 0)
         rc = fence_check(t, d, err);
     store_abort(t);

@@ -9,11 +9,14 @@
 
 #include "common/documents/devices.h"
 #include "common/documents/parts_build.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/lazy_load.h"
 #include "node/operator/envelope_monitor.h"
+#include "node/operator/publish_check.h"
+#include "node/payloads/payload_scan.h"
 #include "tests/lib/papers_case.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,6 +68,75 @@ static void an_owner_who_sends_too_much_shuts_out_nobody_else(void **state)
     assert_int_equal(told.accepted, 1);
     free(policy);
     free(others);
+}
+
+static void start_with_policy(void)
+{
+    struct err err;
+    visit_world_start(&world);
+    assert_int_equal(case_load(&err), 0);
+    case_offer(net->roster_text, KEY_BIT(KEY_ROSTER));
+    case_offer(world.policy_text, KEY_BIT(KEY_POLICY));
+}
+
+static void an_owner_cannot_reach_the_limit_of_a_listing(void **state)
+{
+    (void)state;
+    uint8_t key[6 + ED25519_PUBLIC_LEN] = {'c', 'o', 'u', 'n', 't', '/'}, count[8];
+    struct document next = *world.envelope;
+    next.hash[0] ^= 1;
+    next.version++;
+    start_with_policy();
+    memcpy(key + 6, net->vkey[KEY_OWNER].public, ED25519_PUBLIC_LEN);
+    u64be_put(PUBLISH_OWNED_MAX - 1, count);
+    store_record(BYTES_OF(key), BYTES_OF(count));
+    assert_int_equal(publish_check_before(&world.node, &next, &(struct err){0}), 0);
+    case_offer(world.envelope_text, KEY_BIT(KEY_OWNER));
+    case_flush();
+    assert_int_equal(publish_check_before(&world.node, &next, &(struct err){0}), ERR_FULL);
+    assert_int_equal(publish_check_before(&world.node, world.envelope, &(struct err){0}), 0); /* it is stored already */
+    memcpy(next.envelope.owner, net->vkey[KEY_OTHER].public, ED25519_PUBLIC_LEN);
+    assert_int_equal(publish_check_before(&world.node, &next, &(struct err){0}), 0);
+}
+
+static void store_large_secret(uint8_t ret_hash[HASH_LEN])
+{
+    struct document d = *world.envelope;
+    struct buf text;
+    buf_init(&text, DOCUMENT_MAX);
+    strcpy(d.envelope.secret_name, "large");
+    secret_name_id(d.network, d.envelope.owner, "large", d.envelope.id);
+    d.envelope.payload = BYTES_NONE;
+    assert_int_equal(document_write(&d, &text, NULL), 0);
+    sha256(buf_view(&text), ret_hash);
+    case_offer(buf_cstr(&text), KEY_BIT(KEY_OWNER));
+    assert_string_equal(told.text, "");
+    case_flush();
+    buf_done(&text);
+}
+
+/* Storing so many envelopes would take minutes, so the scan starts as if it had read them. They sort first. */
+static void an_owner_cannot_keep_other_payloads_from_being_copied(void **state)
+{
+    (void)state;
+    struct payload_reference greedy = {.id.len = 1};
+    struct payload_scan scan = {.node = &world.node, .roster = net->roster, .status = net->status};
+    start_with_policy();
+    store_large_secret(greedy.envelope_hash);
+    world.config.state = folder;
+    assert_int_equal(payload_files_new(&world.node, &scan.files), 0);
+    scan.count = scan.size = PAYLOAD_SCAN_REFERENCES_MAX;
+    scan.references = calloc(scan.size, sizeof(greedy));
+    assert_non_null(scan.references);
+    memcpy(greedy.id.hash, world.envelope->envelope.payload_hash, HASH_LEN);
+    for (size_t i = 0; i < scan.count; i++)
+        scan.references[i] = greedy;
+    payload_scan_step(&scan);
+    assert_int_equal(scan.missing_count, PAYLOAD_SCAN_OWNER_MISSING_MAX + 1);
+    assert_memory_equal(scan.missing[PAYLOAD_SCAN_OWNER_MISSING_MAX].id.owner, net->vkey[KEY_OWNER].public,
+                        ED25519_PUBLIC_LEN);
+    payload_scan_done(&scan);
+    payload_files_free(scan.files);
 }
 
 static void scan_envelopes(void)
@@ -262,6 +334,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(an_owner_who_sends_too_much_shuts_out_nobody_else),
+        STORY(an_owner_cannot_reach_the_limit_of_a_listing),
+        STORY(an_owner_cannot_keep_other_payloads_from_being_copied),
         STORY(an_old_store_is_indexed_and_pruned),
         STORY(older_policies_come_back_by_hash),
         STORY(the_newest_policy_is_found_behind_any_number_of_others),
