@@ -45,6 +45,8 @@ struct survey_node {
     const struct roster_node *entry;
     bool is_reachable;
     struct message *view, *status, *health, *audit, *endings, *exposures; /* NULL where it did not answer */
+    struct message *payloads;                                             /* likewise; its lists are sorted */
+    bool ignores_payload_requests;
     enum survey_node_state state;
     char why[SURVEY_TEXT_MAX]; /* for a state other than SURVEY_SERVING */
     enum survey_documents documents;
@@ -61,8 +63,10 @@ struct survey_secret {
     char owner[NOTE_NAME_MAX + 1];
     int bears; /* further node failures that it tolerates; negative if it cannot be opened */
     size_t lost_count;
-    bool has_two_values;       /* the nodes hold different envelopes under its current version */
-    char why[SURVEY_TEXT_MAX]; /* what limits it */
+    bool is_large;                            /* the nodes store its value apart from the envelope */
+    unsigned copy_count, intended_copy_count; /* of such a value */
+    bool has_two_values;                      /* the nodes hold different envelopes under its current version */
+    char why[SURVEY_TEXT_MAX];                /* what limits it */
 };
 
 struct survey_expiry {

@@ -8,6 +8,7 @@
 #include "orchestrator/admin/network/exposure_report.h"
 #include "orchestrator/admin/network/health_report.h"
 #include "orchestrator/admin/network/survey_nodes.h"
+#include "orchestrator/admin/network/survey_payloads.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include <inttypes.h>
 #include <stdarg.h>
@@ -215,6 +216,19 @@ static void find_waiting_repairs(struct survey *s)
     remote_rosters_done(&rosters);
 }
 
+static void find_payload_faults(struct survey *s)
+{
+    const struct survey_payloads_summary sum = survey_payloads_summarize(s);
+    if (sum.lost_count > 0)
+        add(s, SURVEY_OUTAGE, NULL,
+            "%zu large value%s no copy on a reachable node; start the nodes that are down, or restore a backup",
+            sum.lost_count, sum.lost_count == 1 ? " has" : "s have");
+    if (sum.incomplete_count > 0)
+        add(s, SURVEY_WARNING, NULL,
+            "%zu large value%s lost a copy; the nodes that should have one fetch it when they run",
+            sum.incomplete_count, sum.incomplete_count == 1 ? " has" : "s have");
+}
+
 /* ---- documents */
 
 /* Returns the secret whose envelope expires, or NULL. */
@@ -320,6 +334,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     if (s->findings == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     find_secret_faults(s);
+    find_payload_faults(s);
     for (size_t i = 0; i < s->node_count; i++)
         find_node_faults(s, &s->nodes[i]);
     find_document_faults(s);

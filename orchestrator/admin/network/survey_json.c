@@ -79,6 +79,9 @@ static void put_secrets(const struct survey *s, const char *key, struct json *j)
         json_text(j, "reason", secret->why);
         json_flag(j, "at_risk", survey_secrets_is_at_risk(secret));
         json_flag(j, "exposed", exposure_report_has(&exposed, BYTES_OF(e->owner), BYTES_OF(e->id)));
+        json_flag(j, "large", secret->is_large);
+        if (secret->is_large)
+            json_number(j, "copies", secret->copy_count);
         put_lost(s, secret, j);
         put_unverified(secret->sharing, j);
         json_close(j, '}');

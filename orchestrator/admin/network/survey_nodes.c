@@ -51,7 +51,8 @@ void survey_nodes_done(struct survey *s)
 {
     for (size_t i = 0; i < s->node_count; i++) {
         const struct survey_node *n = &s->nodes[i];
-        struct message *const answers[] = {n->view, n->status, n->health, n->audit, n->endings, n->exposures};
+        struct message *const answers[] = {n->view,    n->status,    n->health,  n->audit,
+                                           n->endings, n->exposures, n->payloads};
         for (size_t k = 0; k < sizeof(answers) / sizeof(answers[0]); k++)
             message_free(answers[k]);
     }

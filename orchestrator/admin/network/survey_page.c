@@ -3,6 +3,7 @@
 #include "orchestrator/admin/audit/assets.h"
 #include "orchestrator/admin/audit/html.h"
 #include "orchestrator/admin/network/survey_findings.h"
+#include "orchestrator/admin/network/survey_payloads.h"
 #include "orchestrator/admin/network/survey_picture.h"
 #include "orchestrator/admin/network/survey_secrets.h"
 #include "orchestrator/admin/network/survey_text.h"
@@ -71,6 +72,12 @@ static void put_totals(const struct survey *s, struct buf *out)
     if (s->secret_count > 0)
         put_total(survey_picture_margin_class(least), true, least > 0 ? (size_t)least : 0,
                   least == 1 ? "more failure tolerated" : "more failures tolerated", out);
+    const struct survey_payloads_summary large = survey_payloads_summarize(s);
+    if (large.count > 0)
+        put_total(survey_picture_margin_class((int)large.least_copy_count - 1), true, large.least_copy_count,
+                  large.least_copy_count == 1 ? "copy of the scarcest large value"
+                                              : "copies of the scarcest large value",
+                  out);
     put_total("", s->changes_error.code == 0, count_open_changes(s),
               count_open_changes(s) == 1 ? "pending change" : "pending changes", out);
     if (s->signer[0] != '\0')

@@ -5,11 +5,14 @@
 #include "common/admission/tolerance.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/network/survey_nodes.h"
+#include "orchestrator/admin/network/survey_payloads.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/base/words.h"
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define SCARCE_MAX (SURVEY_SECRETS_MAX / 4)
 
 /* ---- one stage */
 
@@ -100,6 +103,20 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
     return secret->envelope->expires_ms <= s->now_ms ? err_set(err, ERR_EXPIRED, "its envelope has expired") : 0;
 }
 
+static void evaluate_copies(struct survey_secret *secret)
+{
+    const unsigned count = secret->copy_count;
+    if (!secret->is_large || (count > 0 && (int)count > secret->bears))
+        return;
+    if (count == 0) {
+        secret->bears = secret->bears < 0 ? secret->bears : -1;
+        words_copy(secret->why, sizeof(secret->why), "no reachable node has a copy of its large value");
+        return;
+    }
+    secret->bears = (int)count - 1;
+    (void)snprintf(secret->why, sizeof(secret->why), "its large value has %u cop%s", count, count == 1 ? "y" : "ies");
+}
+
 static void evaluate(const struct survey *s, struct survey_secret *secret)
 {
     const struct envelope *e = &secret->envelope->envelope;
@@ -144,7 +161,8 @@ static void set_names(const struct survey *s, struct survey_secret *secret)
 
 bool survey_secrets_is_at_risk(const struct survey_secret *secret)
 {
-    return secret->bears <= 0 || secret->lost_count > 0 || holders_have_unverified(&secret->envelope->envelope);
+    return secret->bears <= 0 || secret->lost_count > 0 || secret->copy_count < secret->intended_copy_count ||
+           holders_have_unverified(&secret->envelope->envelope);
 }
 
 /* ---- choosing and fetching the envelopes */
@@ -243,6 +261,18 @@ static int add_envelope(void *arg, struct document *d, struct err *err)
     return 0;
 }
 
+/* The nodes rank the secrets only by their members, so this adds some whose large values have so many copies. */
+static void fetch_scarce(struct survey *s, const struct remote_envelopes *list, int copy_count)
+{
+    struct remote_envelope chosen[SCARCE_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < list->count && count < SCARCE_MAX; i++)
+        if (survey_payloads_count_listed(s, list->at[i].hash) == copy_count)
+            chosen[count++] = list->at[i];
+    if (count > 0)
+        (void)!remote_envelopes_fetch(s->remote, chosen, count, add_envelope, s, &s->secrets_error);
+}
+
 static void fetch(struct survey *s)
 {
     struct remote_envelopes list = {0};
@@ -250,8 +280,11 @@ static void fetch(struct survey *s)
     size_t listed = 0;
     for (size_t i = 0; i < list.count; i++)
         listed += i == 0 || !is_same_secret(&list.at[i - 1], &list.at[i]);
-    if (listed > SURVEY_SECRETS_MAX)
+    if (listed > SURVEY_SECRETS_MAX) {
+        fetch_scarce(s, &list, 0);
+        fetch_scarce(s, &list, 1);
         keep_worst(s, &list);
+    }
     if (list.count > 0)
         (void)!remote_envelopes_fetch(s->remote, list.at, list.count, add_envelope, s, &s->secrets_error);
     s->secret_total = listed > SURVEY_SECRETS_MAX ? listed : s->secret_count;
@@ -278,9 +311,14 @@ int survey_secrets_take(struct survey *s, struct err *err)
         (void)err_set(&s->secrets_error, ERR_STATUS, "there is no valid status");
         return 0;
     }
+    if (survey_payloads_take(s) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
     fetch(s);
     for (size_t i = 0; i < s->secret_count; i++) {
+        if (survey_payloads_count(s, &s->secrets[i]) != 0)
+            return err_set(err, ERR_NOMEM, "out of memory");
         evaluate(s, &s->secrets[i]);
+        evaluate_copies(&s->secrets[i]);
         set_names(s, &s->secrets[i]);
     }
     qsort(s->secrets, s->secret_count, sizeof(*s->secrets), worst_first);

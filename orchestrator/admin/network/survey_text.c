@@ -4,6 +4,7 @@
 #include "orchestrator/admin/network/health_report.h"
 #include "orchestrator/admin/network/survey_findings.h"
 #include "orchestrator/admin/network/survey_nodes.h"
+#include "orchestrator/admin/network/survey_payloads.h"
 #include "orchestrator/admin/network/survey_secrets.h"
 #include <inttypes.h>
 #include <string.h>
@@ -194,6 +195,14 @@ static void put_backup(const struct survey *s, struct buf *out)
     buf_printf(out, " ago, on %s\n", node);
 }
 
+static void put_payloads(const struct survey *s, struct buf *out)
+{
+    const struct survey_payloads_summary sum = survey_payloads_summarize(s);
+    if (sum.count > 0)
+        buf_printf(out, "Large values: %s%zu; fewest copies: %u\n",
+                   s->secret_total > s->secret_count ? "at least " : "", sum.count, sum.least_copy_count);
+}
+
 void survey_text_write(const struct survey *s, size_t secret_max, struct buf *out)
 {
     char time[CLOCK_TEXT_LEN + 1];
@@ -204,6 +213,7 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     buf_printable(out, bytes_str(s->signer[0] != '\0' ? s->signer : s->sync_error.code != 0 ? "unknown" : "none"));
     buf_str(out, "\n");
     put_backup(s, out);
+    put_payloads(s, out);
     put_changes(s, out);
     put_expiries(s, out);
     put_secrets_at_risk(s, secret_max, out);

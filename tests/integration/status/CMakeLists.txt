@@ -1,6 +1,7 @@
 enf_test(status.init PYTHON init_test.py LABELS integration quick TIMEOUT 120)
 enf_test(status.auditor PYTHON auditor_test.py LABELS integration quick TIMEOUT 180)
 enf_test(status.dev PYTHON dev_test.py LABELS integration quick TIMEOUT 300)
+enf_test(status.large PYTHON large_test.py LABELS integration TIMEOUT 300)
 if(NOT SANITIZE)
   enf_test(status.healthy PYTHON survey_test.py ARGS Healthy LABELS integration quick TIMEOUT 300)
   enf_test(status.partitioned PYTHON survey_test.py ARGS Partitioned TIMEOUT 300)

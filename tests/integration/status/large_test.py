@@ -1,0 +1,78 @@
+#!/usr/bin/python3
+# large_test: `network status` counts the copies of large values, and calls a secret closed when none is left.
+"""The cases share one network and run in the order of their names."""
+import json
+import os
+import unittest
+
+import logins
+import many_envelopes
+import testnet
+from connected import Connected
+from world import until
+
+EXAMINED_MAX = 1024
+
+
+class Large(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.net = cls.enterClassContext(Connected("copies", 3, mirrors=False, rules=testnet.stages(testnet.stage("gate")), sealed_to=["gate:1:n1"]))
+        cls.w, cls.owner = cls.net.w, cls.net.person("owner-dba")
+        cls.owner.run("secret", "put", "db/large", stdin=os.urandom(300000))
+
+    def status(self, *options):
+        return self.owner.run("network", "status", *options, code=None, seconds=180)
+
+    def report(self, *options):
+        report = json.loads(self.status("--json", *options).out)
+        return report, next((row for row in report["secrets"] if row["name"] == "db/large"), None)
+
+    def copies(self):
+        return {node: path for node in self.net.nodes for path in (self.w.state(node) / "payloads").glob("*")}
+
+    def page(self):
+        self.status("--html", "page.html")
+        return (self.owner.home / "page.html").read_text()
+
+    def test_1_the_copies_are_counted(self):
+        report, secret = self.report()
+        self.assertEqual((secret["large"], secret["copies"], secret["at_risk"]), (True, len(self.copies()), False))
+        self.assertEqual([row["large"] for row in report["secrets"] if row is not secret], [False])
+        self.assertIn("Large values: 1; fewest copies: 3\n", self.status().out)
+        self.assertIn(">3</b>copies of the scarcest large value", self.page())
+
+    def test_2_the_last_copy_limits_the_margin(self):
+        holder = min(set(self.copies()) - {"c1"})
+        report, secret = self.report("--without", "c1", "--without", holder)
+        self.assertEqual((secret["copies"], secret["bears"], secret["reason"]), (1, 0, "its large value has 1 copy"))
+        self.assertTrue(any("1 large value has lost a copy" in finding["text"] for finding in report["findings"]))
+
+    def test_3_without_a_copy_the_secret_is_closed(self):
+        def delete_all():
+            for path in self.copies().values():
+                path.unlink(missing_ok=True)
+            return not self.copies()
+        until(delete_all, 10, "no node has a copy")
+        report, secret = self.report()
+        self.assertEqual(report["state"], "outage")
+        self.assertEqual((secret["copies"], secret["lacks"]), (0, 1))
+        self.assertIn("1 of 2 secrets cannot be opened", self.status().out)
+        self.assertIn("no reachable node has a copy of its large value", self.page())
+
+    def test_4_it_is_found_among_more_secrets_than_are_examined(self):
+        """The others have one member each, so the nodes rank them as worse."""
+        copies = many_envelopes.Copies(self.w)
+        notes = [copies.sign(many_envelopes.with_fields(copies.text, id=many_envelopes.name_of(number))) for number in range(EXAMINED_MAX)]
+        with logins.Line(self.w, "n1") as line:
+            line.log_in(logins.key_of(self.w, "owner-dba"))
+            self.assertEqual(set(line.publish(*notes)), {"ok"})
+        until(lambda: all(self.net.ask(node, "SecretsGet", {}, "Secrets")["next"] for node in self.net.nodes), 60, "the nodes have them")
+        report, secret = self.report()
+        self.assertGreater(report["secret_count"], EXAMINED_MAX)
+        self.assertEqual(report["state"], "outage")
+        self.assertEqual(secret["copies"], 0)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
