@@ -1,6 +1,9 @@
 /* change_leaving: compares the roster with the last roster of each complete change. */
 #include "orchestrator/admin/change/change_leaving.h"
+#include "common/admission/impact.h"
 #include "orchestrator/admin/change/change_pending.h"
+#include <stdlib.h>
+#include <string.h>
 
 static void mark_removed(const struct change *c, const struct document *roster, bool *is_leaving)
 {
@@ -24,4 +27,40 @@ int change_leaving_find(struct remote *r, const struct document *roster, bool *r
     }
     change_pending_done(&pending);
     return rc;
+}
+
+/* Two syncs that give the same sum have seen the same pending items. */
+static uint64_t sum_of_item_digests(const struct remote *r)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        const struct message *view = r->nodes[i]->view;
+        uint64_t head = 0;
+        if (view != NULL && view->view.items_digest.len >= sizeof(head))
+            memcpy(&head, view->view.items_digest.p, sizeof(head));
+        sum += head;
+    }
+    return sum;
+}
+
+/* The envelope is stored in any case, so nodes that do not answer now are no reason to fail. */
+int change_leaving_check(struct remote *r, const struct document *roster, const struct document *envelope,
+                         struct err *err)
+{
+    const uint64_t items = sum_of_item_digests(r), change_count = r->change_count;
+    if (remote_sync(r, NULL) != 0 || (r->change_count == change_count && sum_of_item_digests(r) == items))
+        return 0;
+    bool *is_leaving = calloc(roster->roster.count + 1, sizeof(*is_leaving));
+    struct impact_node *nodes = calloc(roster->roster.count + 1, sizeof(*nodes));
+    bool stays_open = true;
+    if (is_leaving != NULL && nodes != NULL && change_leaving_find(r, roster, is_leaving, NULL) == 0) {
+        for (size_t i = 0; i < roster->roster.count; i++)
+            nodes[i].serves = remote_find(r, roster->roster.nodes[i].name) != NULL && !is_leaving[i];
+        stays_open = impact_bears(&(struct impact_state){roster, shelf_last_status(r->shelf), nodes}, envelope) >= 0;
+    }
+    free(is_leaving);
+    free(nodes);
+    if (stays_open)
+        return 0;
+    return err_set(err, ERR_STALE, "it is stored, but needs a node that a change has begun to remove; put it again");
 }

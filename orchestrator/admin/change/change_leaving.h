@@ -10,4 +10,10 @@
 MUST_CHECK int change_leaving_find(struct remote *r, const struct document *roster, bool *ret_is_leaving,
                                    struct err *err);
 
+/* Call this after publishing an envelope that was sealed for `roster`, with the earlier result of change_leaving_find.
+ * A change may have been signed in between, and the signer may have checked the secrets before this one arrived.
+ * ERR_STALE: the envelope needs a node that has left since, or that is now leaving. */
+MUST_CHECK int change_leaving_check(struct remote *r, const struct document *roster, const struct document *envelope,
+                                    struct err *err);
+
 #endif

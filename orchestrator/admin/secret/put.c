@@ -2,6 +2,7 @@
 #include "common/admission/tolerance.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/attestation/attestation_source.h"
+#include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
 #include "orchestrator/admin/remote/remote_payload.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -209,7 +210,7 @@ static int publish(struct put *p, struct err *err)
         return err_set(err, ERR_UNAVAILABLE,
                        "version %" PRIu64 " is stored, but cannot be opened until more nodes are up: %s", p->version,
                        p->tolerance.why);
-    return 0;
+    return change_leaving_check(p->remote, p->plan.roster, p->envelope, err);
 }
 
 /* ERR_BUSY: another command was in the way. */
