@@ -163,13 +163,8 @@ static void check_lift(const struct change *c, const struct loader *live, struct
     buf_done(&text);
 }
 
-int change_impact(const struct change *c, const struct loader *live, struct change_words *w, struct err *err)
-{
-    return change_impact_from(c, 0, live, w, NULL, err);
-}
-
-int change_impact_from(const struct change *c, size_t steps_done, const struct loader *live, struct change_words *w,
-                       struct buf *list, struct err *err)
+int change_impact(const struct change *c, size_t steps_done, const struct loader *live, struct change_words *w,
+                  struct buf *list, struct err *err)
 {
     if (change_lifts_halts(c))
         check_lift(c, live, w);
@@ -181,7 +176,7 @@ int change_impact_from(const struct change *c, size_t steps_done, const struct l
         return 0;
     }
     const size_t repair_step = change_repair_step(c);
-    struct describing k = {.change = c, .words = w, .list = list, .repairs.change = c};
+    struct describing k = {.change = c, .words = w, .list = list, .repairs = {.change = c, .remote = live->remote}};
     const struct guard_question q = {.documents = live,
                                      .counts_stops = true,
                                      .predict_repair = predict_repair,

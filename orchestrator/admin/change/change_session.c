@@ -216,8 +216,8 @@ int change_session_show(struct change_session *s, struct err *err)
     change_words_init(&s->words);
     s->has_words = true;
     TRY(describe_change(p->change, &s->words, err));
-    if (p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY)
-        TRY(change_impact(p->change, &s->loader, &s->words, err));
+    if (change_pending_is_open(p))
+        TRY(change_impact(p->change, p->progress.steps_done, &s->loader, &s->words, NULL, err));
     else
         change_words_add(&s->words, WORDS_SECRETS, "They are checked only before a change is applied.");
     if (s->json)

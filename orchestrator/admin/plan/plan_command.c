@@ -93,7 +93,7 @@ static int list_closing(const struct loader *live, struct change **c, struct err
     struct buf list;
     change_words_init(&words);
     change_guard_list_init(&list);
-    int rc = change_impact_from(*c, 0, live, &words, &list, err);
+    int rc = change_impact(*c, 0, live, &words, &list, err);
     if (rc == 0 && list.len > 0 && shelf_level(live->shelf) < LEVEL_CLOSES)
         (void)fprintf(stderr,
                       "enfilade: warning: this change may close any version that is stored now. Raise the network to "
