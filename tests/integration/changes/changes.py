@@ -10,6 +10,16 @@ from founded import Founded
 VALUE = "open sesame"
 
 
+def add_narrow_policy(w):
+    """Gives the first stage to n1 and n2 and the second to n3 and n4, and adds the policy `narrow`, whose first stage has only n1."""
+    directory = w.home("c1") / "policies"
+    policy = yaml.safe_load((directory / "frank.yaml").read_text())
+    first, second = policy["stages"]
+    for name, regions in (("frank", ["r1", "r2"]), ("narrow", ["r1"])):
+        stages = [first | {"regions": regions}, second | {"regions": ["r3", "r4"]}]
+        (directory / f"{name}.yaml").write_text(yaml.safe_dump(policy | {"name": name, "stages": stages}, sort_keys=False))
+
+
 class Case(unittest.TestCase):
     """One founded network with the secret shop/db, shared by the cases of a class. They run in the order of their names."""
 
