@@ -1,4 +1,5 @@
 /* shelf: which documents are in force, and how they are found. */
+#include "common/documents/payload_holders.h"
 #include "common/documents/shelf_inside.h"
 #include "common/documents/shelf_records.h"
 #include "common/documents/succession.h"
@@ -187,6 +188,13 @@ void shelf_drop_superseded(struct shelf *s, const struct document *envelope)
             memcmp(d->envelope.id, e->id, ENVELOPE_ID_LEN) == 0 && is_newer(envelope, d))
             shelf_row_remove(&s->envelopes, i);
     }
+}
+
+void shelf_drop_large_envelopes(struct shelf *s)
+{
+    for (size_t i = s->envelopes.count; i-- > 0;)
+        if (payload_is_on_nodes(&s->envelopes.at[i]->envelope))
+            shelf_row_remove(&s->envelopes, i);
 }
 
 static void each_row(const struct row *r, void (*visit)(void *arg, struct document *d), void *arg)

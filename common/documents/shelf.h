@@ -75,6 +75,8 @@ struct document *shelf_find_generation(const struct shelf *s, const uint8_t owne
 /* Drops the envelopes that this one, which shelf_find_envelope gave, has superseded. For a workload, which opens no
  * others; a node keeps them for workloads that lag behind. */
 void shelf_drop_superseded(struct shelf *s, const struct document *envelope);
+/* Drops the envelopes whose payload is on the nodes. They are fetched for each use anyway. */
+void shelf_drop_large_envelopes(struct shelf *s);
 /* The newest status ever accepted, even if its signers have lost their role since, or NULL: the next one may not take
  * back what it says. */
 const struct document *shelf_last_status(const struct shelf *s);

@@ -2,6 +2,8 @@
 #include "orchestrator/documents/depot.h"
 #include "common/base/clock.h"
 #include "common/documents/folder.h"
+#include "common/documents/payload_holders.h"
+#include "common/documents/restore_floor.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/shelf_roots.h"
@@ -75,6 +77,15 @@ static bool share(const struct depot *d, const struct document *doc)
     return shared_notes_put(&d->shared, d->shelf, doc);
 }
 
+/* A restore from backups may have lost the newest large values. Their envelopes would hide those that the nodes have.
+ */
+static void forget_large_values(struct depot *d)
+{
+    shelf_drop_large_envelopes(d->shelf);
+    d->envelope.len = 0;
+    d->fetched = (struct secret_version){0};
+}
+
 /* A document counts, whether it can be saved or not. */
 static int accept_note(struct depot *d, struct bytes note, const char *source, uint64_t at_ms, bool save,
                        struct err *err)
@@ -82,6 +93,8 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
     enum shelf_outcome outcome;
     const struct document *doc = NULL;
     TRY(deferred_policies_load(&d->deferred, note, load_deferred, d, err));
+    const struct document *root = shelf_find(d->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    const uint64_t floor = root != NULL ? restore_floor_of(root->version) : 0;
     int rc = shelf_offer(d->shelf, note, source, at_ms, &outcome, &doc, err);
     if (rc == ERR_STALE)
         return 0;
@@ -90,6 +103,8 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
     if (rc != 0)
         return rc;
     d->accepted_count += outcome == SHELF_ACCEPTED;
+    if (doc->type == DOCUMENT_ROOT && restore_floor_of(doc->version) > floor)
+        forget_large_values(d);
     if (doc->type == DOCUMENT_RECORD) /* not saved, because an older release may read the state directory */
         return 0;
     see_time(d, doc);
@@ -570,6 +585,9 @@ static void take_shared(void *arg, enum document_type type, const uint8_t *hash,
     const struct document *held = shelf_find_hash(d->shelf, type, hash);
     if (held == NULL || !bytes_equal(held->note, note))
         (void)offer_timeless(d, note, "another thread of this handle", false, NULL);
+    held = type == DOCUMENT_ENVELOPE ? shelf_find_hash(d->shelf, type, hash) : NULL;
+    if (held != NULL && held->version < restore_floor(d->shelf) && payload_is_on_nodes(&held->envelope))
+        forget_large_values(d);
 }
 
 static void share_held(void *arg, struct document *doc)

@@ -1,13 +1,16 @@
 #!/usr/bin/python3
 # backups_test: backups hold the network's data, and bring it back after the loss of a majority.
 """Each class has one network, and its cases run in the order of their names."""
+import ctypes
 import json
 import os
+import re
 import shutil
 import subprocess
 import unittest
 
 import founded
+import libenfilade
 import releases
 import world
 from founded import Founded
@@ -15,7 +18,7 @@ from world import until
 
 NODES = ("c1", "n1", "n2", "n3", "n4")
 SIGNERS = ("alice", "bob", "dave", "erin")
-LARGE = os.urandom(600000).hex()
+LARGE = os.urandom(350000).hex()
 DAY_S = 86400
 
 
@@ -33,6 +36,14 @@ class Case(unittest.TestCase):
 
     def get(self, name):
         return self.w.on("web-1", "secret", "get", name, code=None).out
+
+    def get_by(self, handle, name):
+        request = libenfilade.Request(handle, name, "unseal")
+        self.addCleanup(request.free)
+        with open(self.w.dir / "output", "wb") as output:
+            request.set("output", ctypes.c_int(output.fileno()))
+            self.assertEqual(request.perform(), "ok", request.result.text)
+        return (self.w.dir / "output").read_text()
 
     def save_data(self, node):
         return json.loads(self.w.node(node, "backup", "--data-only", self.shared, "--json").out)
@@ -111,13 +122,16 @@ class Backups(Case):
         w = self.w
         self.put("shop/removed", LARGE[::-1])
         self.put("shop/destroyed", "destroyed")
-        self.save_data("c1")
-        for name in ("shop/removed", "shop/destroyed"):
+        bridge = world.execute([world.BIN / "enfilade-bridge", "key", "shop/vault"], w.env_of("frank"))
+        self.assertEqual(bridge.code, 0, bridge.err)
+        self.save_data("c1")  # this backup has what is destroyed next
+        for name in ("shop/removed", "shop/destroyed", "shop/vault"):
             w.on("frank", "secret", "rm", name, "--yes")
+        asked = w.on("frank", "secret", "destroy", "shop/destroyed", "--yes", code=3)
+        w.sign("grace", change=re.search(r"change sign ([0-9a-f]+)", asked.out + asked.err)[1])
         self.put("shop/db", "two")  # only the survivors have this
-        until(lambda: len(json.loads(w.on("frank", "network", "status", "--json", code=None).out)["secrets"]) == 2, 10, "it is listed")
         self.assertEqual(self.get("shop/db"), "two")
-        until(lambda: json.loads(w.node("n3", "backup", "--data-only", w.dir / "probe", "--json").out)["envelopes"] == 3, 10, "n3 has it")
+        until(lambda: w.on("carol", "network", "status", code=None).code == 0, 10, "all nodes have it")
         w.on("carol", "audit", "verify")
         self.lose("c1", "n1", "n2")
         self.assertIn("enfilade network restore", w.node("n1", "restore", w.dir / "keys-n1", code=4).err)
@@ -134,6 +148,12 @@ class Backups(Case):
         self.assertEqual({result["state"] for result in self.finish_restore(["bob"])}, {"serving"})
 
         self.assertEqual((self.get("shop/db"), self.get("shop/large")), ("two", LARGE))
+        self.assertEqual(self.get("shop/removed"), "")
+        for name in ("shop/removed", "shop/vault"):
+            w.on("frank", "secret", "restore", name)
+        self.assertEqual(self.get("shop/removed"), LARGE[::-1])
+        w.on("web-1", "secret", "get", "shop/vault")
+        w.on("frank", "secret", "restore", "shop/destroyed", "--from", "1", code=2)
         self.assertTrue(list(w.state("n3").glob("before-restore-*/store/data.mdb")))
         self.assertIn("has finished the restore", w.on("n3", "network", "restore", self.shared, "--dir", w.etc("n3"), code=2).err)
         self.put("shop/db", "three")
@@ -149,7 +169,7 @@ class Backups(Case):
         w.on("carol", "audit", "verify")
 
     def test_7_newer_documents_in_caches(self):
-        """A policy and a revocation come after the last backup. The workload has both, and no holder has the revocation."""
+        """A policy, a revocation and a large value come after the last backup. A running workload has all of them."""
         w = self.w
         self.change.unlink()
         for node in NODES:
@@ -168,12 +188,17 @@ class Backups(Case):
 
         change_policy("repair: allowed\n")
         w.on("c1", "document", "status", "--revoke-standing", "ab" * 32)
+        self.put("shop/large", LARGE.upper())
+        running = libenfilade.Handle(w.etc("web-1") / "client.yaml")
+        self.addCleanup(running.close)
+        self.assertEqual(self.get_by(running, "shop/large"), LARGE.upper())
         self.assertEqual(self.get("shop/db"), "three")
         self.lose(*NODES)
         self.begin_restore(lost=NODES)
         w.on("c1", "plan", "--restore", self.shared, "--sign", "--yes")
         self.assertIn("copy its cache", w.on("frank", "change", "sign", self.change, code=2).err)
         self.finish_restore()  # without that cache
+        self.assertEqual(self.get_by(running, "shop/large"), LARGE)
         self.assertEqual(self.get("shop/db"), "three")
         for who in ("grace", "frank"):
             w.on(who, "network", "status", code=None)
