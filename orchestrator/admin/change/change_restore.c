@@ -1,9 +1,7 @@
-/* change_restore: checks and describes the change that restores a network. */
+/* change_restore: compares the documents of a restore with its base. */
 #include "orchestrator/admin/change/change_restore.h"
-#include "common/base/clock.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/succession.h"
-#include <inttypes.h>
 
 static bool has_right_versions(const struct change *c)
 {
@@ -39,23 +37,4 @@ bool change_restore_covers(const struct change *c, const struct shelf *s)
     const struct document *last = shelf_last_status(s), *next = c->documents[CHANGE_RESTORE_STATUS].next;
     const struct root *root = &c->base_root->root;
     return last->version < next->version && succession_status(last, next, root, root, NULL) == 0;
-}
-
-void change_restore_describe(const struct change *c, struct change_words *w)
-{
-    const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
-    char since[CLOCK_TEXT_LEN + 1];
-    clock_text(c->restore_since_ms, since);
-    change_words_add(w, WORDS_CHANGES, "Restore the network from backups. New versions start above %" PRIu64 ".",
-                     c->documents[CHANGE_RESTORE_ROOT].next->version);
-    if (status->status.level != c->base_status->status.level)
-        change_words_add(w, WORDS_CHANGES, "Raise the network's level to %u.", status->status.level);
-    change_words_add(
-        w, WORDS_WEAKER,
-        "Revocations, halts, changes and removals of secrets since %s may be missing. Find out which there "
-        "were, and repeat them as soon as the nodes serve.",
-        since);
-    change_words_add(w, WORDS_WEAKER,
-                     "Every log continues after a gap, without its earlier entries. Quotas start again at zero.");
-    change_words_add(w, WORDS_SECRETS, "Versions that were stored since %s may be missing.", since);
 }

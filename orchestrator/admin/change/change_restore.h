@@ -8,7 +8,6 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_RESTORE_H
 
 #include "orchestrator/admin/change/change.h"
-#include "orchestrator/admin/change/change_words.h"
 
 enum change_restore_document { /* the positions in change.documents */
                                CHANGE_RESTORE_ROOT,
@@ -22,7 +21,5 @@ enum change_restore_document { /* the positions in change.documents */
 MUST_CHECK int change_restore_check(const struct change *c, struct err *err);
 /* Returns true if the change's status keeps every revocation, halt and withdrawal of the last status on this shelf. */
 bool change_restore_covers(const struct change *c, const struct shelf *s);
-/* Says what the restore may have missed, and what else it loses. */
-void change_restore_describe(const struct change *c, struct change_words *w);
 
 #endif

@@ -214,10 +214,29 @@ static void describe_edit(const struct change *c, const struct change_edit *e, s
     change_words_add(w, WORDS_WEAKER, "Secrets that the halt of %s has closed can be opened again.", e->name);
 }
 
+static void describe_restore(const struct change *c, struct change_words *w)
+{
+    const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
+    char since[CLOCK_TEXT_LEN + 1];
+    clock_text(c->restore_since_ms, since);
+    change_words_add(w, WORDS_CHANGES, "Restore the network from backups. New versions start above %" PRIu64 ".",
+                     c->documents[CHANGE_RESTORE_ROOT].next->version);
+    if (status->status.level != c->base_status->status.level)
+        change_words_add(w, WORDS_CHANGES, "Raise the network's level to %u.", status->status.level);
+    change_words_add(
+        w, WORDS_WEAKER,
+        "Revocations, halts, changes and removals of secrets since %s may be missing. Find out which there "
+        "were, and repeat them as soon as the nodes serve.",
+        since);
+    change_words_add(w, WORDS_WEAKER,
+                     "Every log continues after a gap, without its earlier entries. Quotas start again at zero.");
+    change_words_add(w, WORDS_SECRETS, "Versions that were stored since %s may be missing.", since);
+}
+
 int describe_change(const struct change *c, struct change_words *w, struct err *err)
 {
     if (c->restore_since_ms != 0)
-        change_restore_describe(c, w);
+        describe_restore(c, w);
     for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++) {
         if (c->step_count > 1)
             change_words_add(w, WORDS_CHANGES, "Step %td of %zu:", step - c->steps + 1, c->step_count);
