@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/documents/devices.h"
+#include "common/documents/owner_record.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_archive.h"
@@ -150,7 +151,7 @@ static void scan_envelopes(void)
 }
 
 /* Release 0.1 stored the notes alone, here more than a shelf holds. */
-static void an_old_store_is_indexed_and_pruned(void **state)
+static void an_old_store_is_indexed(void **state)
 {
     (void)state;
     struct err err;
@@ -183,10 +184,118 @@ static void an_old_store_is_indexed_and_pruned(void **state)
     case_flush();
     assert_int_equal(case_load(&err), 0);
     scan_envelopes();
-    assert_int_equal(bytes_of_owner(), 0);
+    assert_int_equal(bytes_of_owner(), strlen(note)); /* the status deletes nothing */
     assert_int_equal(case_find("envelope", id, notes), 0);
     free(status);
     free(note);
+}
+
+/* ---- records */
+
+static void start_at_level_4(void)
+{
+    struct err err;
+    char *status = NULL;
+    world.config.store_gib = 1;
+    visit_world_start(&world);
+    assert_int_equal(case_load(&err), 0);
+    assert_true(asprintf(&status, "%s# network-level: 4\n", world.status_text) > 0);
+    case_offer(net->roster_text, KEY_BIT(KEY_ROSTER));
+    case_offer(world.policy_text, KEY_BIT(KEY_POLICY));
+    case_offer(status, KEY_BIT(KEY_STATUS));
+    case_offer(world.envelope_text, KEY_BIT(KEY_OWNER));
+    assert_int_equal(told.accepted, 1);
+    case_flush();
+    free(status);
+}
+
+static void offer_record(uint64_t number, uint64_t removed_below, uint64_t current)
+{
+    const struct ed25519_signer owner = ed25519_key_signer(net->key[KEY_OWNER]);
+    struct document record;
+    struct intake *intake = NULL;
+    struct buf note;
+    owner_record_begin(NETWORK_NAME, owner.public, net->envelope->envelope.id, NULL, NULL, number, NETWORK_NOW_MS,
+                       &record);
+    record.record.bounds.removed_below = removed_below;
+    record.record.current = current;
+    record.record.as_of = current > 0 ? number : 0;
+    assert_int_equal(owner_record_sign(&record, &owner, &note, NULL), 0);
+    told = (struct told){.count = 0};
+    case_offer_note(buf_cstr(&note), &told, &intake);
+    world_until_count(&world.log, &told.count, 1);
+    assert_int_equal(told.accepted, 1);
+    case_flush();
+    buf_done(&note);
+}
+
+static int offer_generation(const char *line)
+{
+    char *text = network_replace(world.envelope_text, "generation: 1", line);
+    case_offer(text, KEY_BIT(KEY_OWNER));
+    case_flush();
+    free(text);
+    return told.code;
+}
+
+static size_t delete_due_at(uint64_t now_ms)
+{
+    static struct removal_pass pass;
+    struct store_txn *t = NULL;
+    pass = (struct removal_pass){.now_ms = now_ms};
+    removals_read_windows(world.node.shelf, &pass.windows);
+    assert_int_equal(store_begin(world.log.store, true, &t, NULL), 0);
+    assert_int_equal(removals_delete_due(t, &pass, NULL), 0);
+    assert_int_equal(store_commit(t, NULL), 0);
+    assert_true(pass.is_done);
+    return pass.deleted_count;
+}
+
+static void leave_room(uint64_t len)
+{
+    struct store_txn *t = NULL;
+    const uint64_t more = (1u << 30) / STORE_DIVISOR_PER_OWNER - len - bytes_of_owner();
+    assert_int_equal(store_begin(world.log.store, true, &t, NULL), 0);
+    assert_int_equal(envelope_store_count(t, net->vkey[KEY_OWNER].public, more, 0, NULL), 0);
+    assert_int_equal(store_commit(t, NULL), 0);
+}
+
+static void removed_envelopes_have_their_own_quota_and_stay_for_the_window(void **state)
+{
+    (void)state;
+    const uint64_t day_ms = 86400000;
+    start_at_level_4();
+    assert_int_equal(offer_generation("generation: 2"), 0);
+    leave_room(10);
+    assert_int_equal(offer_generation("generation: 4"), ERR_FULL);
+    offer_record(3, 3, 0); /* a full quota does not prevent it */
+    assert_int_equal(offer_generation("generation: 4"), 0);
+    offer_record(5, 0, 0); /* nor a restore that exceeds the quota */
+    assert_int_equal(delete_due_at(NETWORK_NOW_MS + 90 * day_ms), 0);
+
+    world.log.now_ms += 1000;
+    offer_record(6, 2, 0);
+    world.log.now_ms += 1000;
+    offer_record(7, 3, 0);
+    assert_int_equal(delete_due_at(NETWORK_NOW_MS + 30 * day_ms + 999), 0);
+    assert_int_equal(delete_due_at(NETWORK_NOW_MS + 30 * day_ms + 1000), 1); /* each version has its own window */
+    assert_int_equal(delete_due_at(NETWORK_NOW_MS + 90 * day_ms), 1);
+}
+
+static void a_rollback_holds_when_the_shelf_is_partial(void **state)
+{
+    (void)state;
+    struct err err;
+    struct msg_note notes[PAPERS_REPLY_MAX];
+    start_at_level_4();
+    assert_int_equal(offer_generation("generation: 2"), 0);
+    offer_record(3, 0, 1);
+    case_store_many("envelope", "damaged");
+    assert_int_equal(case_load(&err), 0);
+    assert_true(shelf_is_partial(world.node.shelf, DOCUMENT_ENVELOPE));
+    assert_int_equal(case_find("envelope", net->envelope->name, notes), 1);
+    assert_memory_equal(notes[0].text.p, world.envelope_text, strlen(world.envelope_text));
+    assert_int_equal(case_find("record", net->envelope->name, notes), 1);
 }
 
 static void older_policies_come_back_by_hash(void **state)
@@ -336,7 +445,9 @@ int main(void)
         STORY(an_owner_who_sends_too_much_shuts_out_nobody_else),
         STORY(an_owner_cannot_reach_the_limit_of_a_listing),
         STORY(an_owner_cannot_keep_other_payloads_from_being_copied),
-        STORY(an_old_store_is_indexed_and_pruned),
+        STORY(an_old_store_is_indexed),
+        STORY(removed_envelopes_have_their_own_quota_and_stay_for_the_window),
+        STORY(a_rollback_holds_when_the_shelf_is_partial),
         STORY(older_policies_come_back_by_hash),
         STORY(the_newest_policy_is_found_behind_any_number_of_others),
         STORY(the_store_has_the_parts_of_the_newest_and_its_step),

@@ -33,6 +33,7 @@ static const char help[] =
     "  --restore DIR      Write the change for the hosts that wait in `enfilade network restore DIR`, without a FILE.\n"
     "  --without NODE     With --restore, remove and revoke a node that does not come back. Can be repeated.\n"
     "  --status-key VKEY  With --restore, give the status role to this public key, because the old keys are lost.\n"
+    "  --lift-withdrawal NAME   Let the versions of a secret that the status withdraws open again. Can be repeated.\n"
     "  --export           Write FILE and a directory of policies for the network as it is. Without FILE, print it.\n"
     "  --" LOADER_OFFLINE_OPTION "          Use the documents that were fetched last, and contact no node.\n" //
     CHANGE_SESSION_HELP "\nWith --sign:\n" CHANGE_SIGNING_HELP "\n" USER_KEY_HELP;
@@ -42,12 +43,24 @@ struct command {
     struct change_signing signing;
     struct plan_options plan;
     struct restore_plan_options restore;
-    struct cli_list lifts, returning;
+    struct cli_list lifts, returning, reopened;
     const char *out;
     bool signs, exports, allows_outage, may_lose_log, is_offline;
 };
 
 /* ---- making the change */
+
+/* A change does not carry the parts of a status. */
+static int name_withdrawal(const struct document *status, const char *name, struct change_edit *edit, struct err *err)
+{
+    const struct withdrawal *w = change_find_withdrawal(status, name);
+    const char *advice =
+        status->parts != NULL ? "; for one in its parts, use `enfilade document status --lift-withdrawal`" : "";
+    if (w == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the status lists no withdrawal of '%s'%s", name, advice);
+    hex_encode(BYTES_OF(w->envelope), edit->name);
+    return 0;
+}
 
 static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, struct change_draft *d, struct err *err)
 {
@@ -62,6 +75,8 @@ static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, s
             return err_set(err, ERR_USAGE, "--lift-halt: give network, node/NAME or policy/NAME");
         edits[i].kind = kind;
         words_copy(edits[i].name, sizeof(edits[i].name), lifts->at[i]);
+        if (kind == CHANGE_LIFT_WITHDRAWAL)
+            TRY(name_withdrawal(status, lifts->at[i], &edits[i], err));
     }
     int rc = change_lifting_status(status, edits, lifts->count, &text, err);
     change_draft_document(d, buf_view(&text));
@@ -74,11 +89,16 @@ static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, s
 static int make_change(const struct command *o, struct change **ret, struct err *err)
 {
     struct change_draft draft;
-    if (o->lifts.count + o->returning.count == 0)
+    if (o->lifts.count + o->returning.count + o->reopened.count == 0)
         return plan_make(&o->session.loader, &o->plan, ret, err);
     change_draft_init(&draft, o->session.loader.shelf);
-    int rc = o->lifts.count > 0 ? add_lifts(&o->lifts, CHANGE_LIFT_HALT, &draft, err)
-                                : add_lifts(&o->returning, CHANGE_LIFT_REVOCATION, &draft, err);
+    int rc = 0;
+    if (o->lifts.count > 0)
+        rc = add_lifts(&o->lifts, CHANGE_LIFT_HALT, &draft, err);
+    else if (o->returning.count > 0)
+        rc = add_lifts(&o->returning, CHANGE_LIFT_REVOCATION, &draft, err);
+    else
+        rc = add_lifts(&o->reopened, CHANGE_LIFT_WITHDRAWAL, &draft, err);
     if (rc == 0)
         rc = change_draft_finish(&draft, cli_now_s_ms(), ret, err);
     change_draft_done(&draft);
@@ -261,6 +281,9 @@ static const char *misuse(const struct command *o)
         return "--restore is a change of its own, and takes only --without, --status-key and --sign";
     if (o->restore.backups == NULL && (o->restore.without.count > 0 || o->restore.status_key != NULL))
         return "--without and --status-key need --restore";
+    if (o->reopened.count > 0 &&
+        (o->plan.path != NULL || o->plan.renews || o->exports || o->lifts.count + o->returning.count > 0))
+        return "--lift-withdrawal is a change of its own, without FILE, --renew, --export and other lifts";
     if (o->plan.is_dry_run && (o->signs || o->out != NULL))
         return "--dry-run neither signs nor writes a change";
     if (o->plan.skips_policies && !o->plan.renews)
@@ -281,6 +304,7 @@ int verb_plan(int argc, char **argv)
                                          {"skip-policies", .flag = &o.plan.skips_policies},
                                          {"lift-halt", .list = &o.lifts},
                                          {"lift-revocation", .list = &o.returning},
+                                         {"lift-withdrawal", .list = &o.reopened},
                                          {"lose-log", .flag = &o.may_lose_log},
                                          {"restore", .value = &o.restore.backups},
                                          {"without", .list = &o.restore.without},
