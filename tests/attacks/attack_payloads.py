@@ -165,7 +165,7 @@ class Payloads(unittest.TestCase):
         until(lambda: self.having(payload) == wanted, 30, "the server has copied it again")
         self.assertEqual(self.file("c1", payload).read_bytes(), payload)
 
-    def test_withdrawn_and_unreferenced_payloads_are_deleted(self):
+    def test_unreferenced_payloads_are_deleted_and_withdrawn_ones_are_not(self):
         w, value = self.w, os.urandom(200000).hex()
         old_hash, old = self.store("shop/withdrawn", os.urandom(300000), nodes=["n4"])
         until(lambda: self.having(old) == {"n4", *self.holders(old)}, 15, "the holders have read the envelope")
@@ -181,7 +181,8 @@ class Payloads(unittest.TestCase):
         text = re.sub(r"(?m)^withdrawn:.*\n", "", many_devices.next_version_text((w.served / "status.note").read_text())) + row
         self.assertEqual(self.line("c1").publish(many_devices.sign(w, "status", text)), ["ok"])
         self.assertEqual(self.device_line("c1").ask("PayloadGet", {"envelope_hash": old_hash, "length": 1})[0], "not-found")
-        until(lambda: not self.having(old) and not self.having(abandoned), 15, "they are deleted")
+        until(lambda: not self.having(abandoned), 15, "it is deleted")
+        self.assertEqual(self.having(old), {"n4", *self.holders(old)}, "the status key deletes nothing")
         self.assertEqual((self.having(new), self.having(recent)), (set(self.holders(new)), {"c1"}))
         self.assertEqual(self.open("shop/withdrawn").out, value)
 

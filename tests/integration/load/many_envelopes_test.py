@@ -185,12 +185,12 @@ class Envelopes(unittest.TestCase):
         self.assertEqual({walk.get("operation") for walk in report if walk["outcome"] == "granted"}, {"unlock"})
 
     def check_withdrawal(self):
-        """Of more than one commit deletes; and of the two that have a second generation already."""
+        """The status stops the older generations from being served, and deletes none."""
         self.publish("resealed-2", self.copy(RESEALED, 2))
         for i in range(WITHDRAWN):
             self.publish(f"next-{i}", self.copy(f"a{i:031x}", 2))
         self.w.run("document", "status", "--network", self.w.net, "--withdraw-older")
-        self.logged(rf"deleted {WITHDRAWN + 2} withdrawn or renewed envelopes", 20)
+        world.until(lambda: self.served("c1", RESEALED + "-1") == [], 20, "the first generation is withdrawn")
         self.assertEqual(self.served("c1", RESEALED), [self.copy(RESEALED, 2)])
         self.assertEqual(self.served("c1", f"a{WITHDRAWN:031x}"), [(self.bulk / f"e{WITHDRAWN}.note").read_text()])
         self.opens()
@@ -202,7 +202,7 @@ class Envelopes(unittest.TestCase):
         for node in FILLED:
             world.until(lambda node=node: self.served(node, name) == [renewed], 20, f"{node} has the renewed one")
         self.w.jump(testnet.DAY)
-        self.logged("deleted 1 withdrawn or renewed envelopes", 20)
+        self.logged("deleted 1 renewed envelopes", 20)
         self.assertEqual(self.served("c1", name), [renewed])
         world.until(lambda: f"{BRIEF - 5} more envelopes have expired" in self.w.enfilade("network", "status").out, 10, "the others are over")
 
