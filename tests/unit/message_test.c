@@ -293,7 +293,7 @@ static void packing_keeps_the_limits(void **state)
     assert_int_equal(pack(&e, &err), ERR_FORMAT);
     e.entry.type = (uint64_t)1 << 32 | ENTRY_GRANT;
     assert_int_equal(pack(&e, &err), ERR_FORMAT);
-    struct message none = {.type = (enum message_type)0x7f};
+    struct message none = {.type = (enum message_type)0xff};
     assert_int_equal(message_max(none.type), 0);
     assert_int_equal(pack(&none, &err), ERR_FORMAT);
 }
