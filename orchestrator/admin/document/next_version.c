@@ -2,6 +2,7 @@
 #include "orchestrator/admin/document/next_version.h"
 #include "common/base/clock.h"
 #include "common/documents/restore_floor.h"
+#include "common/documents/secret_kind.h"
 #include "orchestrator/admin/time_zones.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -144,6 +145,10 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
     if (d->type == DOCUMENT_ENVELOPE && next.issued_ms <= d->issued_ms) /* within a generation, the later date wins */
         next.issued_ms = d->issued_ms + 1000;
     next.expires_ms = next.issued_ms + (span_ms != 0 ? span_ms : d->expires_ms - d->issued_ms) / 1000 * 1000;
+    if (next.expires_ms > SECRET_KIND_NEVER_MS)
+        next.expires_ms = SECRET_KIND_NEVER_MS;
+    if (d->type == DOCUMENT_ENVELOPE)
+        next.expires_ms = secret_kind_expiry_ms(&d->envelope, next.expires_ms);
     struct change changes[] = {{.key = "issued"}, {.key = "expires"}, {.key = "version"}};
     clock_text(next.issued_ms, changes[0].value);
     clock_text(next.expires_ms, changes[1].value);

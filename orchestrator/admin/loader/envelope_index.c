@@ -326,6 +326,15 @@ static size_t count_passed_over(const struct envelope_index_entry *items, size_t
     return count;
 }
 
+/* Older programs believe the expiry that the bridge's key states, so it must become due for renewal by that. */
+static struct envelope_header opened_header(const struct opened *t, const struct envelope_index_entry *item)
+{
+    struct envelope_header header = header_of(t->envelope.document);
+    if (header.issued_ms == item->header.issued_ms)
+        header.expires_ms = item->header.expires_ms;
+    return header;
+}
+
 /* items are the files of one secret. Only opening them shows which is the newest genuine one. */
 static int visit_secret(struct envelope_index *p, const struct envelope_index_entry *items, size_t count,
                         const struct iteration *s, struct err *err)
@@ -343,7 +352,7 @@ static int visit_secret(struct envelope_index *p, const struct envelope_index_en
         is_visited = why.code == 0;
         if (!is_visited)
             rc = skip_file(p, items[i].is_named, &why, err);
-        else if (is_wanted(s, header_of(t.envelope.document)))
+        else if (is_wanted(s, opened_header(&t, &items[i])))
             rc = s->visit(s->arg, &t.envelope, err);
         opened_done(&t);
     }

@@ -11,13 +11,6 @@ static bool has_kind(const struct document *d, enum secret_kind kind)
     return d != NULL && secret_kind_of(&d->envelope) == kind;
 }
 
-/* Returns the current version, or else the one that was current before the removal, or NULL. */
-static const struct document *last_current(const struct remote_secret *s)
-{
-    const struct secret_state unremoved = {.current = s->state.current, .as_of = s->state.as_of};
-    return s->current != NULL ? s->current : secret_state_current(&unremoved, s->envelopes, s->count);
-}
-
 static bool is_copy_of(const char *copy_name, const char *name)
 {
     const char *id = secret_kind_id_in(copy_name);
@@ -66,7 +59,22 @@ static int is_encrypting(struct remote *r, const struct document *d, bool *ret, 
     return rc;
 }
 
-static int check_rotation(struct remote *r, const char *copy_name, struct err *err)
+/* Nobody could check that a second value with the same id is the same key. */
+static int check_id_is_new(struct remote *r, const char *name, const char *id, struct err *err)
+{
+    struct remote_secret all = {0};
+    int rc = get_by_name(r, r->key->signer.public, name, &all, err);
+    for (size_t i = 0; rc == 0 && i < all.count; i++)
+        if (strcmp(all.envelopes[i]->envelope.bridge_key, id) == 0)
+            rc = err_set(err, ERR_USAGE,
+                         "'%s' has had this key of enfilade-bridge before, so nothing was stored. `enfilade secret "
+                         "rollback` makes an earlier key current",
+                         name);
+    remote_secret_done(&all);
+    return rc;
+}
+
+static int check_copy_exists(struct remote *r, const char *copy_name, struct err *err)
 {
     struct remote_secret copy = {0};
     int rc = get_by_name(r, r->key->signer.public, copy_name, &copy, err);
@@ -83,7 +91,7 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
                           struct bridge_keys_put *ret, struct err *err)
 {
     char copy_name[SECRET_NAME_MAX + 1];
-    const struct document *previous = last_current(held);
+    const struct document *previous = held->latest;
     const bool is_key = secret_kind_read_value(value, copy_name);
     const bool has_marks = shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS;
     bool was_encrypting = false;
@@ -92,7 +100,8 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
                        "'%s' is a key of enfilade-bridge, and data may depend on it, so nothing was stored%s", name,
                        held->current == NULL ? ". It is removed, and `enfilade secret restore` brings it back" : "");
     if (is_key && is_copy_of(copy_name, name)) {
-        TRY(check_rotation(r, copy_name, err));
+        TRY(check_id_is_new(r, name, secret_kind_id_in(copy_name), err));
+        TRY(check_copy_exists(r, copy_name, err));
         *ret = (struct bridge_keys_put){.is_key = true};
         if (has_marks)
             memcpy(ret->mark, secret_kind_id_in(copy_name), SECRET_KIND_ID_LEN);
@@ -129,7 +138,7 @@ static const struct envelope *find_last_copy(const struct remote_secret *held)
 static int check_not_current(const char *copy_name, const char *name, const struct remote_secret *encrypting,
                              struct err *err)
 {
-    const struct document *d = last_current(encrypting);
+    const struct document *d = encrypting->latest;
     if (has_kind(d, SECRET_KIND_MAYBE_ENCRYPTING))
         return err_set(
             err, ERR_USAGE,

@@ -14,7 +14,7 @@ struct bridge_keys_put {
 };
 
 /* Checks a value that the remote's key wants to store. ERR_USAGE if it would replace a key, even a removed one. The
- * exception is a rotation: NAME may get another key whose NAME/ID is readable. */
+ * exception is a rotation: NAME may get a new key whose NAME/ID is readable. */
 MUST_CHECK int bridge_keys_check_put(struct remote *r, const char *name, const struct remote_secret *held,
                                      struct bytes value, struct bridge_keys_put *ret, struct err *err);
 
