@@ -21,7 +21,7 @@
 struct command {
     const char *name, *config, *owner_key, *policy, *operation, *weakest, *expires;
     bool json, is_rotation;
-    json_t *listing;
+    json_t *rows; /* the current versions, and then the removed ones, newest first */
     struct wrapping_key_id id;
     struct secret *value;
 };
@@ -105,17 +105,22 @@ static const char *text_of(const json_t *row, const char *member)
     return text != NULL ? text : "";
 }
 
-static int list(struct command *c, struct err *err)
+/* Appends the rows of `secret list` to c->rows. */
+static int list(struct command *c, bool is_of_removed, struct err *err)
 {
     struct words w = {{"enfilade", "secret", "list", c->name, "--json"}, 5};
     struct buf output;
+    json_t *listing = NULL;
+    if (is_of_removed)
+        w.at[w.count++] = "--removed";
     buf_init(&output, OUTPUT_MAX);
     int rc = run(c, &w, BYTES_NONE, &output, err);
     if (rc == 0 && output.len > 0)
-        c->listing = json_loadb((const char *)output.p, output.len, 0, NULL);
+        listing = json_loadb((const char *)output.p, output.len, 0, NULL);
+    if (rc == 0 && json_array_extend(c->rows, json_object_get(listing, is_of_removed ? "removed" : "secrets")) != 0)
+        rc = err_set(err, ERR_CONFIG, "`enfilade secret list` printed no list: install the same release of both");
     buf_done(&output);
-    if (rc == 0 && !json_is_array(json_object_get(c->listing, "secrets")))
-        return err_set(err, ERR_CONFIG, "`enfilade secret list` printed no list: install the same release of both");
+    json_decref(listing);
     return rc;
 }
 
@@ -134,27 +139,34 @@ static int inherit(struct command *c, const json_t *previous, struct err *err)
     return 0;
 }
 
-/* An owner usually cannot open the secret, so a key is recognised by its length and by a secret NAME/ID. */
+/* An owner usually cannot open the secret, so a key is recognised by its mark, or by its length and a secret NAME/ID.
+ */
 static int examine(struct command *c, struct err *err)
 {
-    const json_t *rows = json_object_get(c->listing, "secrets"), *previous = NULL;
+    const json_t *previous = NULL;
     struct wrapping_key_id id;
-    bool has_copy = false;
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const char *name = text_of(json_array_get(rows, i), "name");
-        if (strcmp(name, c->name) == 0)
-            previous = json_array_get(rows, i);
+    bool has_copy = false, is_removed = false;
+    TRY(list(c, false, err));
+    const size_t current_count = json_array_size(c->rows);
+    TRY(list(c, true, err));
+    for (size_t i = 0; i < json_array_size(c->rows); i++) {
+        const char *name = text_of(json_array_get(c->rows, i), "name");
+        if (previous == NULL && strcmp(name, c->name) == 0) {
+            previous = json_array_get(c->rows, i);
+            is_removed = i >= current_count;
+        }
         has_copy = has_copy || wrapping_key_parse_full_name(bytes_str(name), c->name, &id) == 0;
     }
-    c->is_rotation = previous != NULL;
     if (previous == NULL)
         return 0;
-    if (!has_copy ||
-        json_integer_value(json_object_get(previous, "size")) != (json_int_t)secret_kind_value_len(strlen(c->name)))
-        return err_set(err, ERR_USAGE,
-                       "the secret '%s' exists and is not a key, so nothing was stored. Choose another name, or remove "
-                       "it with `enfilade secret rm`",
-                       c->name);
+    const uint64_t size = (uint64_t)json_integer_value(json_object_get(previous, "size"));
+    c->is_rotation = text_of(previous, "bridge_key")[0] != '\0' || (has_copy && secret_kind_has_key_len(c->name, size));
+    if (!c->is_rotation && !is_removed)
+        return err_set(
+            err, ERR_USAGE,
+            "the secret '%s' exists and is not a key with a secret %s/ID, so nothing was stored. Choose "
+            "another name. If a program has used it as a key, keep it, and see \"Keys\" in the manual's bridge.md",
+            c->name, c->name);
     return inherit(c, previous, err);
 }
 
@@ -175,13 +187,18 @@ static int put(const struct command *c, const char *name, struct err *err)
     if (rc == 0 && !c->json && output.len > 0)
         (void)fwrite(output.p, 1, output.len, stdout);
     buf_done(&output);
-    return rc;
+    if (rc <= EXIT_INTEGRITY)
+        return rc;
+    /* The higher codes of `secret put` say that the value is stored, or may be. */
+    if (!c->json && strcmp(name, c->name) == 0)
+        (void)fprintf(stderr,
+                      "enfilade-bridge: the new key may be current, so keep it. You can run this command again\n");
+    return EXIT_UNAVAILABLE;
 }
 
 static int store(struct command *c, struct err *err)
 {
     char full_name[SECRET_NAME_MAX + 1];
-    TRY(list(c, err));
     TRY(examine(c, err));
     TRY(secret_setup(err));
     int rc = wrapping_key_generate(c->name, clock_system_now_ms(), &c->id, &c->value);
@@ -196,6 +213,9 @@ static int store(struct command *c, struct err *err)
     else
         (void)printf("%s the key %s. Keep the secret %s as long as any data is encrypted with it.\n",
                      c->is_rotation ? "Rotated" : "Created", c->name, full_name);
+    if (c->is_rotation && !c->json)
+        (void)puts("Existing data still needs the earlier keys. \"Rotate a key\" in the manual's bridge.md has the "
+                   "next steps.");
     return fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "the key is stored, but stdout cannot be written");
 }
 
@@ -214,8 +234,9 @@ int key_command(int argc, char **argv, struct err *err)
         return err_set(err, ERR_USAGE, "give the name of one key, such as shop/vault");
     c.name = operands.at[0];
     TRY(wrapping_key_check_name(c.name, err));
-    int rc = store(&c, err);
+    c.rows = json_array();
+    int rc = c.rows != NULL ? store(&c, err) : err_set(err, ERR_NOMEM, "out of memory");
     secret_free(c.value);
-    json_decref(c.listing);
+    json_decref(c.rows);
     return rc;
 }

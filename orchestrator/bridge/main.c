@@ -42,10 +42,11 @@ static const char help[] =
     "enfilade-bridge key NAME: as the owner, make this key, or rotate it\n"
     "  --policy NAME, --operation NAME, --weakest TEMPLATE, --expires SPAN, --config FILE, --key KEY\n"
     "                        As for `enfilade secret put`. A rotation keeps the policy, operation and template.\n"
+    "                        --expires ends only encryption (default: never). The key can always decrypt.\n"
     "  --json                Print the result and errors as JSON.\n"
     "\n"
     "Exit codes: 0 done, or stopped by SIGTERM or SIGINT, 1 internal, 2 usage or configuration, 3 denied,\n"
-    "4 unavailable, 5 integrity.\n";
+    "4 unavailable, 5 integrity. After 4, the new key of `key` may still become current.\n";
 
 static bool has_word(int argc, char **argv, const char *word)
 {
