@@ -15,6 +15,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import textwrap
 
 import connected
 import testnet
@@ -24,12 +25,13 @@ import yaml
 PROGRAM = world.BIN / "enfilade-bridge"
 MEASURED = testnet.all_of(testnet.ENROLLED, testnet.pcr(14, "00" * 32))
 WAIT_S = 180
+NOTICE_S = 60  # the manual's promise for a rotation or removal
 
 
 class Site:
-    def __init__(self, name, nodes=1, rules=None, **options):
+    def __init__(self, name, nodes=1, rules=None, level=3, **options):
         rules = rules or testnet.stages(testnet.stage("gate", MEASURED))
-        self.w = w = testnet.Network(name, nodes, level=3, mirrors=False, tpm=True, rules=rules, sealed_to=(), **options)
+        self.w = w = testnet.Network(name, nodes, level=level, mirrors=False, tpm=True, rules=rules, sealed_to=(), **options)
         w.make_patient()
         self.net = connected.Connected(network=w)
         self.owner, self.close = self.net.person("owner-dba"), self.net.close
@@ -45,7 +47,7 @@ class Site:
         self.env = w.env | {"HOME": str(self.home), "ENFILADE_CONFIG": str(self.config)}
 
     def key_command(self, *arguments):
-        return world.execute([PROGRAM, "key", *arguments], self.owner.env, cwd=self.owner.home)
+        return world.execute([world.BIN / PROGRAM.name, "key", *arguments], self.owner.env, cwd=self.owner.home)
 
     def new_key(self, name, *options):
         """Returns the key's id once every node has the key."""
@@ -60,6 +62,10 @@ class Site:
 
     def secrets(self, prefix):
         return json.loads(self.owner.run("secret", "list", prefix, "--json").out)["secrets"]
+
+    def removed(self):
+        """The names that have versions which can be restored."""
+        return {row["name"] for row in json.loads(self.owner.run("secret", "list", "--removed", "--json").out)["removed"]}
 
     def wait_for_secrets(self, prefix):
         for row in self.secrets(prefix):
@@ -80,9 +86,16 @@ class Site:
     def revoke_machine(self):
         self.new_status("--revoke-device", "web-1")
 
-    def start(self, *arguments):
+    def approve_destruction(self, output):
+        """The policy role runs the commands that `secret destroy` has printed."""
+        changes = set(re.findall(r"enfilade change sign (\w+)", output))
+        assert changes, output
+        for change in changes:
+            self.net.person("policy").run("change", "sign", change, "--yes")
+
+    def start(self, *arguments, programs=None):
         self.started += 1
-        bridge = Bridge([str(word) for word in arguments], self.env, self.home / f"bridge-{self.started}.log")
+        bridge = Bridge([(programs or world.BIN) / PROGRAM.name, *map(str, arguments)], self.env, self.home / f"bridge-{self.started}.log")
         self.w.cleanups.callback(bridge.kill)
         return bridge
 
@@ -90,10 +103,13 @@ class Site:
 class Recipe:
     """The code blocks of one section of the manual's page, moved to the site's directories and to an address of its subnet."""
 
-    def __init__(self, site, heading):
+    def __init__(self, site, heading, **words):
+        """`words` replace the section's placeholders, such as OLD."""
         self.site = site
-        text = (world.TOP / "deploy/manual/bridge.md").read_text().partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
-        self.blocks = re.findall(r"(?ms)^```[^\n]*\n(.*?)^```$", self.moved(text))
+        text = (world.TOP / "deploy/manual/bridge.md").read_text().partition(f"## {heading}\n")[2].partition("\n##")[0]
+        for placeholder, word in words.items():
+            text = re.sub(rf"{placeholder}\b", str(word), text)
+        self.blocks = [textwrap.dedent(block) for block in re.findall(r"(?ms)^ *```[^\n]*\n(.*?)^ *```$", self.moved(text))]
 
     def moved(self, text):
         text = re.sub(r"/run/enfilade-bridge/(\w+)/socket", rf"{self.site.home}/\1.sock", text)
@@ -109,6 +125,15 @@ class Recipe:
         self.site.wait_for_secrets("shop/")
         return done.out
 
+    def destroy(self, name, old):
+        """Follows "Destroy a key". Each `destroy` exits with 3 until the policy role has signed."""
+        block = Recipe(self.site, "Destroy a key", OLD=old, N=self.site.secrets(name)[0]["version"]).block("destroy")
+        for line in block.replace("shop/vault", name).splitlines():
+            done = self.site.owner.run(*shlex.split(line)[1:], code=3 if " destroy " in line else 0)
+            if done.code != 0:
+                self.site.approve_destruction(done.out + done.err)
+        world.until(lambda: not self.site.removed() & {name, f"{name}/{old}"}, 60, "the nodes delete the old key")
+
     def start_bridge(self, *more):
         arguments = self.block("ARGUMENTS=").removeprefix("ARGUMENTS=").replace("--user vault", "--user nobody")
         return self.site.start(*shlex.split(arguments), *more)
@@ -118,7 +143,7 @@ class Bridge:
     def __init__(self, arguments, env, log_file):
         self.log_file, self.token = log_file, None
         with open(log_file, "wb") as log:
-            self.process = subprocess.Popen([PROGRAM, *arguments], env=env, cwd=env["HOME"], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(arguments, env=env, cwd=env["HOME"], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         world.until(lambda: "ready on" in self.log() or self.process.poll() is not None, 15, "the bridge is ready")
         assert self.process.poll() is None, self.log()
         self.address = re.search(r"ready on (\S+)", self.log())[1]
@@ -128,6 +153,16 @@ class Bridge:
 
     def walks(self, name):
         return self.log().count(f"opened '{name}'")
+
+    def drops(self, name):
+        return self.log().count(f"dropped '{name}' from memory")
+
+    @contextlib.contextmanager
+    def noticing(self, name):
+        """After the block, waits until the bridge has dropped that key by itself. This stands for the manual's "wait a minute"."""
+        before = self.drops(name)
+        yield
+        world.within(lambda: self.drops(name) > before, world.promised(NOTICE_S), f"the bridge drops {name}")
 
     def forget(self):
         before = self.log().count("dropped all")

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # kubernetes_test: the real kube-apiserver encrypts its secrets through the bridge, set up as the manual says.
 import base64
+import json
+import time
 import unittest
 
 import bridges
@@ -18,7 +20,7 @@ VALUE = b"a value that must not be in etcd"
 
 class Kubernetes(unittest.TestCase):
     def setUp(self):
-        self.site = site = bridges.Site("bridge-kube")
+        self.site = site = bridges.Site("bridge-kube", level=4)
         self.addCleanup(site.close)
         self.recipe = bridges.Recipe(site, "Kubernetes")
         self.cluster = kube.Cluster(site.home / "cluster")
@@ -45,6 +47,42 @@ class Kubernetes(unittest.TestCase):
         pod = document["spec"].get("template", document)["spec"]
         return pod.get("initContainers", pod["containers"])[0]["args"]
 
+    def steps(self, old):
+        return bridges.Recipe(self.site, "Rotate the key of Kubernetes", OLD=old.rpartition("/")[2])
+
+    def keys_in_use(self, steps):
+        return steps.run("etcdctl", self.env | {"ETCDCTL_ENDPOINTS": self.cluster.etcd_url}).split()[1::2]
+
+    def password(self):
+        status, answer = self.cluster.request("GET", SECRETS + "/db")
+        return base64.b64decode(json.loads(answer)["data"]["password"]) if status == 200 else None
+
+    def remove_too_early(self, bridge, old):
+        steps, owner = self.steps(old), self.site.owner.env
+        with bridge.noticing("shop/kubernetes"):
+            steps.run("enfilade-bridge key", owner)
+            self.assertEqual(self.keys_in_use(steps), [old])
+            steps.run("secret rm", owner)
+            self.cluster.stop_api()
+        self.cluster.start(*self.flags, wait=False)
+        world.until(lambda: f"could not open '{old}'" in bridge.log(), 60, "the API server asks for the removed key")
+        self.assertIsNone(self.password())
+        steps.run("secret restore", owner)
+        self.cluster.wait_until_ready()
+        self.assertEqual(self.password(), VALUE)
+
+    def rotate_and_remove(self, old):
+        """The API server keeps running, so it must learn of the new key by itself."""
+        steps, owner = self.steps(old), self.site.owner.env
+        steps.run("enfilade-bridge key", owner)
+        new = f"shop/kubernetes/{self.site.secrets('shop/kubernetes')[0]['bridge_key']}"
+        end = time.monotonic() + world.promised(180)
+        while self.keys_in_use(steps) != [new]:
+            self.assertLess(time.monotonic(), end, "the secrets move to the new key within three minutes")
+            time.sleep(10)  # kubectl is too costly to ask more often
+            steps.run("kubectl replace", self.env)
+        steps.run("secret rm", owner)
+
     def test_restart_rotation_and_refusal(self):
         self.recipe.run("enfilade-bridge key", self.site.owner.env)
         first = self.site.secrets("shop/kubernetes/")[0]["name"]
@@ -56,15 +94,17 @@ class Kubernetes(unittest.TestCase):
         self.assertNotIn(VALUE.decode(), self.stored())
         self.assertEqual(bridge.log().count("opened"), 1)
 
+        self.remove_too_early(bridge, first)
+        self.rotate_and_remove(first)
+
         self.cluster.stop_api()
         bridge.stop()
-        second = self.site.new_key("shop/kubernetes")
+        self.recipe.destroy(*first.rsplit("/", 1))
         self.site.start(*self.bridge_arguments("vault.yaml")).stop()
         bridge = self.site.start(*self.bridge_arguments("kms.yaml"))
         self.cluster.start(*self.flags)
-        self.assertEqual(base64.b64decode(self.cluster.must("GET", SECRETS + "/db")["data"]["password"]), VALUE)
-        self.recipe.run("kubectl replace", self.env)
-        self.assertIn(f"shop/kubernetes/{second}", self.stored())
+        self.assertRegex(self.steps(first).run("kubectl get secrets --all-namespaces\n", self.env), "default +db")
+        self.assertEqual(self.password(), VALUE)
 
         self.cluster.stop_api()
         bridge.stop()

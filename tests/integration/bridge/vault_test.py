@@ -16,7 +16,7 @@ DENIAL = "denial [0-9a-f]{32}"
 class Vault(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.site = site = bridges.Site("bridge-vault")
+        cls.site = site = bridges.Site("bridge-vault", level=4)
         cls.addClassCleanup(site.close)
         cls.address = f"{site.w.subnet}.201:8200"
         cls.env = {"HOME": str(site.home), "PATH": f"{installed.CONDA}/bin:{site.env['PATH']}", "CHECKPOINT_DISABLE": "1",
@@ -25,8 +25,8 @@ class Vault(unittest.TestCase):
         cls.bridges = {}
 
     def ask(self, method, path, body=None, token=""):
-        request = urllib.request.Request(f"http://{self.address}/v1/{path}", body and json.dumps(body).encode(), {"X-Vault-Token": token},
-                                         method=method)
+        request = urllib.request.Request(f"http://{self.address}/v1/{path}", None if body is None else json.dumps(body).encode(),
+                                         {"X-Vault-Token": token}, method=method)
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=bridges.WAIT_S) as answer:
             return json.loads(answer.read() or "null")
 
@@ -61,30 +61,56 @@ class Vault(unittest.TestCase):
         self.assertEqual(process.wait(bridges.WAIT_S), 1)
         self.assertRegex(log.read_text(), why)
 
-    def decrypt_with_sops(self, *arguments):
+    def decrypt_with_sops(self):
         self.bridges["sops"].forget()
         env = self.env | {"VAULT_TOKEN": (self.site.home / "sops.token").read_text().strip()}
-        return world.execute([SOPS, *(arguments or ["decrypt"]), "secret.yaml"], env, cwd=self.site.home)
+        return world.execute([SOPS, "decrypt", "secret.yaml"], env, cwd=self.site.home)
 
-    def test_1_vault_unseals_itself_before_and_after_a_rotation(self):
-        self.seal.run("enfilade-bridge key", self.site.owner.env)
+    def restart_vault(self, process):
+        self.stop_vault(process)
+        process, log = self.start_vault()
+        self.wait_until_unsealed()
+        return process, log
+
+    def test_1_vault_unseals_itself_through_a_rotation(self):
+        owner = self.site.owner.env
+        self.seal.run("enfilade-bridge key", owner)
         self.bridges["vault"] = bridge = self.seal.start_bridge()
         process, _ = self.start_vault()
-        token = self.ask("PUT", "sys/init", {"recovery_shares": 1, "recovery_threshold": 1})["root_token"]
+        initialised = self.ask("PUT", "sys/init", {"recovery_shares": 1, "recovery_threshold": 1})
+        token = initialised["root_token"]
         self.wait_until_unsealed()
         self.ask("PUT", "cubbyhole/test", {"value": "kept"}, token)
+        process, _ = self.restart_vault(process)
         self.assertEqual(bridge.log().count("opened"), 1)
-        first = self.site.secrets("shop/vault/")[0]["name"]
-        for is_rotating in (False, True):
-            self.stop_vault(process)
-            if is_rotating:
-                self.seal.run("enfilade-bridge key", self.site.owner.env)
-            bridge.stop()
-            self.bridges["vault"] = bridge = self.seal.start_bridge()
-            process, _ = self.start_vault()
-            self.wait_until_unsealed()
-            self.assertEqual(self.ask("GET", "cubbyhole/test", token=token)["data"], {"value": "kept"})
-            self.assertEqual((bridge.walks("shop/vault"), bridge.walks(first)), (1, int(is_rotating)))
+        old = self.site.secrets("shop/vault/")[0]["name"]
+        steps = bridges.Recipe(self.site, "Rotate Vault's key", OLD=old.rpartition("/")[2])
+        with bridge.noticing("shop/vault"):
+            steps.run("enfilade-bridge key", owner)
+
+        steps.run("secret rm", owner)  # too early, because Vault has not restarted
+        self.stop_vault(process)
+        process, log = self.start_vault()
+        world.until(lambda: f"'{old}' was removed" in log.read_text(), 30, "Vault reports the missing key")
+        self.assertTrue(self.answers("sys/seal-status")["sealed"])
+        steps.run("secret restore", owner)
+        self.wait_until_unsealed()
+        world.until(lambda: "upgrading stored keys" in log.read_text(), 15, "Vault moves to the new key")
+
+        with bridge.noticing(old):
+            steps.run("secret rm", owner)
+        process, _ = self.restart_vault(process)
+        status = world.execute([VAULT, "status"], self.env | {"VAULT_ADDR": f"http://{self.address}"})
+        self.assertRegex(status.out, "Sealed +false", status.err)
+
+        steps.destroy(*old.rsplit("/", 1))
+        bridge.stop()
+        self.bridges["vault"] = self.seal.start_bridge()
+        self.restart_vault(process)
+        self.assertEqual(self.ask("GET", "cubbyhole/test", token=token)["data"], {"value": "kept"})
+        attempt = self.ask("PUT", "sys/generate-root/attempt", {}, token)
+        recovered = self.ask("PUT", "sys/generate-root/update", {"nonce": attempt["nonce"], "key": initialised["recovery_keys"][0]}, token)
+        self.assertTrue(recovered["complete"], "the recovery key has moved too")
 
     def test_2_kv_get(self):
         self.site.put("shop/db", b'{"user": "shop", "password": "hunter2"}')
@@ -105,7 +131,8 @@ class Vault(unittest.TestCase):
         bridge.stop()
         self.bridges["sops"] = self.sops.start_bridge()
         self.assertEqual(self.decrypt_with_sops().out, plain)
-        self.assertEqual(self.decrypt_with_sops("rotate", "-i").code, 0)
+        token = {"VAULT_TOKEN": (self.site.home / "sops.token").read_text().strip()}
+        bridges.Recipe(self.site, "Rotate the key of SOPS").run("sops rotate", self.env | token)
         self.assertIn(f"vault:v{second}:", secret.read_text())
         self.assertEqual(self.decrypt_with_sops().out, plain)
 
