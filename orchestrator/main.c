@@ -36,13 +36,13 @@ static const struct {
 
     {"approve", verb_approve, "List pending requests, and approve or refuse them", "For approvers"},
 
-    {"network", verb_network, "found | init | status | publish: create a network, check it and publish documents",
-     "For operators"},
+    {"network", verb_network,
+     "found | restore | init | status | publish: create a network, check it and publish documents", "For operators"},
     {"plan", verb_plan, "Compare a network file with the network, and propose the difference as a change", NULL},
     {"change", verb_change, "list | show | sign | send | cancel | apply: review and sign changes", NULL},
     {"signer", verb_signer, "Run the service that signs the status and applies changes", NULL},
     {"node", verb_node,
-     "join | attest | admit | start | stop | wait | remove | rotate | backup | move | restore | consent | "
+     "join | attest | admit | start | stop | wait | remove | rotate | backup | import | move | restore | consent | "
      "retire-keys | destroy-keys | post-quantum: manage nodes",
      NULL},
     {"repair", verb_repair, "Give the shares of lost, leaving or rotated nodes to their successors", NULL},

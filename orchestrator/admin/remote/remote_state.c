@@ -5,6 +5,7 @@
  * current one covers it, it is kept so that the next status merges it. */
 #include "orchestrator/admin/remote/remote_state.h"
 #include "common/documents/parts_files.h"
+#include "common/documents/restore_floor.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/path.h"
@@ -274,11 +275,14 @@ static bool is_named(const struct remote_state *s, const struct remote_candidate
     return false;
 }
 
-/* A cached policy stays as long as the network uses it, or may have lost it. */
+/* A cached policy stays as long as the network uses it, or may have lost it. One that a restore from backups
+ * has left out is dropped, or every change would seem outdated on this machine. */
 static bool is_needed(const struct building *b, const struct remote_candidate *c)
 {
     if (b->rules->majority == 0 || c->is_new || c->holder_count > 0 || is_named(b->state, c))
         return true;
+    if (c->claim.version < restore_floor(b->state->shelf))
+        return false;
     for (const struct remote_candidate *o = c + 1; o < b->candidates->at + b->candidates->count; o++)
         if (o->claim.type == DOCUMENT_POLICY && strcmp(o->claim.name, c->claim.name) == 0 && !o->is_new &&
             o->claim.version > c->claim.version)
