@@ -140,7 +140,7 @@ static bool can_serve(const void *arg, const char *name)
     const struct put *p = arg;
     const struct remote_node *node = remote_find(p->remote, name);
     const struct roster_node *entry = roster_find(p->plan.roster, bytes_str(name));
-    return node != NULL && node->is_voter && (node->err.code == 0 || node->err.code == ERR_STALE) && entry != NULL &&
+    return node != NULL && node->is_voter && (node->err.code == 0 || fence_was_hit_at(node)) && entry != NULL &&
            !p->plan.has_failed_token[entry - p->plan.roster->roster.nodes];
 }
 
@@ -150,7 +150,7 @@ static bool has_slow_member(const struct put *p)
     for (const struct seal_stage *s = p->plan.stages; s < p->plan.stages + p->plan.stage_count; s++)
         for (size_t i = 0; i < s->count; i++) {
             const struct remote_node *node = remote_find(p->remote, s->nodes[i]);
-            if (node != NULL && node->view != NULL && node->err.code != 0 && node->err.code != ERR_STALE)
+            if (node != NULL && node->view != NULL && node->err.code != 0 && !fence_was_hit_at(node))
                 return true;
         }
     return false;
@@ -184,9 +184,11 @@ static void count_tolerance(struct put *p)
 
 static bool is_refused_by_all(const struct remote *r)
 {
-    for (size_t i = 0; i < r->count; i++)
-        if (r->nodes[i]->is_voter && (r->nodes[i]->answer == NULL || r->nodes[i]->err.code == 0))
+    for (size_t i = 0; i < r->count; i++) {
+        const struct remote_node *node = r->nodes[i];
+        if (node->is_voter && (node->answer == NULL || node->err.code == 0 || node->err.code == ERR_BUSY))
             return false;
+    }
     return true;
 }
 
