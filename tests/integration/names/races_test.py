@@ -13,7 +13,7 @@ import logins
 import named_network
 import testnet
 from testnet import stage, templates
-from world import BIN, LONG_S
+from world import BIN, LONG_S, until
 
 LARGE = os.urandom(1 << 20)
 
@@ -205,6 +205,13 @@ class Level4(Races, unittest.TestCase):
         self.assertRegex(signed.out, r"Version 1 \(.*weakest template routine\) becomes readable again")
         self.assertEqual(self.get(), b"weak")
         self.assertIn("a later one had others", self.secret("put", stdin=b"next").err)
+
+    def test_a_put_warns_if_the_rules_of_the_removed_version_are_gone(self):
+        self.put(b"old", "--weakest", "guarded")
+        self.secret("rm", "--yes")
+        self.net.person("policy").run("change", "sign", json.loads(self.secret("destroy", "--yes", "--json", code=3).err)["change"])
+        until(lambda: not self.history(), 30, "the nodes delete the version")
+        self.assertIn("opens under every template", self.secret("put", stdin=b"new").err)
 
     def test_exit_codes_tell_unknown_from_not_stored(self):
         self.put(b"first")
