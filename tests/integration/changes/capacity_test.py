@@ -93,6 +93,10 @@ class Capacity(Case):
         self.assertEqual(self.warnings(), "")
         self.assert_opens()
 
+        self.edit_status(lambda text: text.replace("revocations:\n", "revocations:\n  - kind: node\n    id: gone\n"))
+        self.lift("gone", option="--lift-revocation")
+        self.assertNotIn("id: gone", newest(w, "n1", "status"))
+
     def test_3_the_last_halt_is_kept_for_the_network(self):
         rows = "".join(f"  - node: gone-{i}\n" for i in range(1023))
         self.edit_status(lambda text: text.replace("halts: []\n", f"halts:\n{rows}"))
@@ -100,18 +104,15 @@ class Capacity(Case):
         self.assertIn("--halt-network", self.status("--halt-node", "n1", code=None).err)
         self.status("--halt-network")
         self.lift("network", "node/gone-0")
-        self.status("--halt-node", "n1")
-        self.lift("node/n1")
         self.assert_opens()
 
-    def lift(self, *halts):
-        self.w.on("c1", "plan", *(word for halt in halts for word in ("--lift-halt", halt)))
+    def lift(self, *names, option="--lift-halt"):
+        self.w.on("c1", "plan", *(word for name in names for word in (option, name)))
         self.w.sign("alice", "bob", change=json.loads(self.w.on("c1", "change", "list", "--json").out)["changes"][0]["id"])
         self.w.settle()
 
     def test_4_the_name_of_a_halted_policy_is_used_again(self):
         w, draft = self.w, self.w.home("c1") / "policies/frank.yaml"
-        self.lift(*(f"node/gone-{i}" for i in range(1, 9)))
         self.status("--halt-policy", "frank")
         self.edit_policy(lambda policy: policy.update(chain_lifetime_s=7777))
         w.change("grace", "frank")

@@ -100,7 +100,8 @@ class ManyRoots(Case):
 
     def test_4_every_node_recognises_every_old_invitation(self):
         for node in ("c1", "n2", "n4", "n5"):
-            until(lambda node=node: all(self.knows(node, version) for version in (self.first, 3, 300, 499, 700, 950)), 60, f"{node} has the old roots")
+            versions = (self.first, 3, 300, 499, 700, 950)
+            until(lambda node=node: all(self.knows(node, version) for version in versions), 60, f"{node} has the old roots")
 
     def test_5_an_invitation_gives_pages_of_roots_and_nothing_else(self):
         with logins.Line(self.w, "n1") as line:

@@ -72,9 +72,8 @@ class StuckAt64(unittest.TestCase):
         w, config = self.w, self.w.etc("web-1") / "client.yaml"
         self.assertIn("which is the limit", self.old_workload().err)
         pinned = config.read_text()
-        (w.etc("web-1") / "newer.note").write_text(self.chain.notes[40])
-        newer = re.sub(r"(?m)^root_hash: .*", f"root_hash: {hash_of(self.chain.notes[40])}", pinned)
-        config.write_text(re.sub(r"(?m)^root: .*", "root: newer.note", newer))
+        with mock.patch.object(founded, "BIN", self.old):
+            w.on("web-1", "enroll", w.invitation, "--name", "web-1", "--dir", w.etc("web-1"))
         self.assertEqual(self.old_workload().out, VALUE)
 
         config.write_text(pinned)
