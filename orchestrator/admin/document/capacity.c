@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #define REUSE_POLICY "give a new policy the name of a halted one, and then run `enfilade plan --lift-halt policy/NAME`"
-#define LIFT_NODES "run `enfilade plan --lift-revocation NAME` for nodes that left long ago"
+#define LIFT_NODES "run `enfilade plan --lift-revocation NAME --lose-log` for nodes that left long ago"
 
 bool capacity_is_low(uint64_t count, uint64_t limit)
 {

@@ -94,7 +94,7 @@ class Capacity(Case):
         self.assert_opens()
 
         self.edit_status(lambda text: text.replace("revocations:\n", "revocations:\n  - kind: node\n    id: gone\n"))
-        self.lift("gone", option="--lift-revocation")
+        self.lift("--lift-revocation", "gone", "--lose-log")
         self.assertNotIn("id: gone", newest(w, "n1", "status"))
 
     def test_3_the_last_halt_is_kept_for_the_network(self):
@@ -103,11 +103,11 @@ class Capacity(Case):
         self.assertRegex(self.warnings(), "1023 of at most 1024 halts.*--lift-halt")
         self.assertIn("--halt-network", self.status("--halt-node", "n1", code=None).err)
         self.status("--halt-network")
-        self.lift("network", "node/gone-0")
+        self.lift("--lift-halt", "network", "--lift-halt", "node/gone-0")
         self.assert_opens()
 
-    def lift(self, *names, option="--lift-halt"):
-        self.w.on("c1", "plan", *(word for name in names for word in (option, name)))
+    def lift(self, *options):
+        self.w.on("c1", "plan", *options)
         self.w.sign("alice", "bob", change=json.loads(self.w.on("c1", "change", "list", "--json").out)["changes"][0]["id"])
         self.w.settle()
 
@@ -116,7 +116,7 @@ class Capacity(Case):
         self.status("--halt-policy", "frank")
         self.edit_policy(lambda policy: policy.update(chain_lifetime_s=7777))
         w.change("grace", "frank")
-        self.lift("policy/frank")
+        self.lift("--lift-halt", "policy/frank")
         w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
         self.assert_opens()
 

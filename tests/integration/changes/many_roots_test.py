@@ -64,7 +64,7 @@ class ManyRoots(Case):
 
         # The roster does not verify under these roots, so whoever stops between two pages cannot ask for the next.
         chain.set_role("roster", f"{DOMAIN}/nobody", ed25519.Ed25519PrivateKey.generate())
-        chain.rotate(400)
+        chain.rotate(260)  # more than one page
         chain.set_role("roster", f"{DOMAIN}/dave", key_of(w, "dave"))
         chain.hand_over(f"{DOMAIN}/rita", key_of(w, "rita"))
         chain.renew(1000 - chain.version)
