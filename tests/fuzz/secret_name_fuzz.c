@@ -1,5 +1,6 @@
 /* secret_name_fuzz: an envelope carries only the name that gives its id, and a request for a generation has one
  * spelling. */
+#include "common/documents/secret_kind.h"
 #include "common/documents/secret_name.h"
 #include "tests/lib/network.h"
 #include <stdlib.h>
@@ -18,6 +19,13 @@ static void try_want(struct bytes data)
         return;
     secret_name_want(id, generation, written);
     if (generation == 0 || !bytes_is(data, written))
+        abort();
+}
+
+static void try_key(struct bytes value)
+{
+    char name[SECRET_NAME_MAX + 1];
+    if (secret_kind_read_value(value, name) && !secret_kind_has_key_len(name, value.len))
         abort();
 }
 
@@ -42,6 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct document *d = NULL;
     struct buf text;
     try_want(BYTES(data, size));
+    try_key(BYTES(data, size));
     buf_init(&text, DOCUMENT_MAX);
     buf_str(&text, envelope_text());
     buf_str(&text, SECRET_NAME_LINE);

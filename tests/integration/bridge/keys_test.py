@@ -88,7 +88,16 @@ class Keys(unittest.TestCase):
         world.until(is_gone, 15, "the bridge cannot decrypt")
         self.check_all()
 
-    def test_6_a_repaired_share_opens_the_key(self):
+    def test_6_a_rotation_is_noticed_while_the_configuration_server_hangs(self):
+        w = self.site.w
+        before = self.encrypt_once_more()
+        w.freeze([w.pid("c1")])
+        self.addCleanup(w.thaw, [w.pid("c1")])
+        with self.bridge.noticing(KEY):
+            self.assertEqual(self.site.key_command(KEY).code, 0)
+        self.assertNotIn(before, self.bridge.encrypt(KEY, b"text"))
+
+    def test_7_a_repaired_share_opens_the_key(self):
         w, (plain, ciphertext) = self.site.w, next(iter(self.ciphertexts.items()))
         row = self.site.secrets(f"{KEY}/{ciphertext.split(':')[1][1:]}")[0]
         members = sorted(set(re.findall(r"node: (n\d)", self.site.net.document("c1", "envelope", row["envelope"]))))

@@ -472,7 +472,7 @@ def check_secret_name(envelope):
     origins, keys = envelope.comments("value-of"), envelope.comments("bridge-key")
     need(len(origins) <= 1 and all(re.fullmatch(r"[1-9][0-9]*", one) and int(one) <= envelope["generation"] for one in origins), "format",
          "value-of: not one generation up to the envelope's")
-    need(len(keys) <= 1 and all(re.fullmatch(r"[0-9]{19}", one) for one in keys), "format", "bridge-key: not one id")
+    need(len(keys) <= 1 and all(re.fullmatch(r"[0-9]{19}|none", one) for one in keys), "format", "bridge-key: not one id")
 
 
 def role_keys(root, role):
