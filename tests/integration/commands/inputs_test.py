@@ -152,7 +152,8 @@ class Drafts(Desk):
 
     @unittest.skipUnless(SHARED.is_dir(), "no shared examples")
     def test_shared_examples(self):
-        examples = list(SHARED.glob("policy-*.yaml"))
+        """Drafts without a version are for `plan`, which adds it."""
+        examples = [path for path in SHARED.glob("policy-*.yaml") if "version" in yaml.safe_load(path.read_text())]
         self.assertTrue(examples)
         for example in examples:
             with self.subTest(example.name):

@@ -48,7 +48,8 @@ class Client:
         done = self.owner.run(*arguments, code=None, stdin=stdin)
         operation.end, operation.said = self.history.now(), done.err.strip()[-300:]
         assert 0 <= done.code and done.code != 1, f"{operation}: exit code {done.code}"
-        operation.outcome = {0: OK, **dict.fromkeys(NOT_DONE_CODES, NOT_DONE)}.get(done.code, UNKNOWN)
+        is_not_done = done.code in NOT_DONE_CODES or re.search(r'"stored": ?"no"', done.err)
+        operation.outcome = OK if done.code == 0 else NOT_DONE if is_not_done else UNKNOWN
         return done
 
     def begin(self, kind, name, **fields):
