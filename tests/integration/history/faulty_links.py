@@ -5,12 +5,27 @@ import os
 import pathlib
 import re
 import socket
+import struct
 import threading
 
 from node_relay import BEHIND, NodeRelay
 from world import PORT
 
 LONG_UPLOAD = 40000  # bytes that a caller has sent on one connection
+NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST, ALL = 4, 20, 1, 0xffffffff
+
+
+def inode_of_peer(near):
+    """Asks the kernel for the socket at the other end, as sock_diag(7) describes. Reading /proc/net/tcp takes seconds on a busy machine."""
+    with contextlib.suppress(OSError), socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as kernel:
+        (source, source_port), (target, target_port) = near.getpeername(), near.getsockname()
+        request = struct.pack("BBxxI", socket.AF_INET, socket.IPPROTO_TCP, ALL)
+        request += struct.pack("!HH16s16sIII", source_port, target_port, socket.inet_aton(source), socket.inet_aton(target), 0, ALL, ALL)
+        kernel.send(struct.pack("IHHII", 16 + len(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST, 0, 0) + request)
+        answer = kernel.recv(4096)
+        if struct.unpack_from("H", answer, 4)[0] == SOCK_DIAG_BY_FAMILY:
+            return struct.unpack_from("I", answer, 16 + 68)[0]
+    return None  # the caller has left
 
 
 class FaultyLinks:
@@ -35,22 +50,21 @@ class FaultyLinks:
     def heal(self):
         self.cut_node, self.broken_uploads = None, ()
 
-    def node_that_calls(self, port):
+    def node_that_calls(self, near):
         """All callers have the same address, so this looks for the process that has the socket. It returns None for a client."""
-        rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()]
-        names = {f"socket:[{row[9]}]" for row in rows if row[1].endswith(f":{port:04X}") and row[2].endswith(f":{PORT:04X}")}
+        name = f"socket:[{inode_of_peer(near)}]"
         for node in self.w.entries:
             with contextlib.suppress(OSError, ValueError):  # the node is down
-                for descriptor in os.scandir(f"/proc/{self.w.pid(node)}/fd"):
+                for descriptor in pathlib.Path(f"/proc/{self.w.pid(node)}/fd").iterdir():
                     with contextlib.suppress(OSError):
-                        if os.readlink(descriptor) in names:
+                        if os.readlink(descriptor) == name:
                             return node
         return None
 
-    def admits(self, node, port):
+    def admits(self, node, near):
         if self.cut_node is None:
             return True
-        caller = self.node_that_calls(port)
+        caller = self.node_that_calls(near)
         if node == self.cut_node:
             return caller is None and not self.is_cut_from_clients
         return caller != self.cut_node
@@ -58,13 +72,13 @@ class FaultyLinks:
     def serve(self, node, listener):
         with contextlib.suppress(OSError):  # the listener was closed
             while True:
-                near, (_, port) = listener.accept()
-                threading.Thread(target=self.connect, args=(node, near, port), daemon=True).start()
+                near, _ = listener.accept()
+                threading.Thread(target=self.connect, args=(node, near), daemon=True).start()
 
-    def connect(self, node, near, port):
+    def connect(self, node, near):
         with near, socket.socket() as far:
             with self.lock:
-                if not self.admits(node, port):
+                if not self.admits(node, near):
                     return
                 self.sockets.add(near)
             if far.connect_ex((self.w.address(node), BEHIND)) == 0:

@@ -24,6 +24,7 @@ from testnet import stage, stages
 SEED, ROUNDS = int(os.environ.get("ENFILADE_SEED", "1")), int(os.environ.get("ENFILADE_ROUNDS", "1"))
 CLIENTS, COMMANDS_PER_CLIENT = 3, 10
 FAULTS = ("killed", "paused", "cut_off", "emptied", "restored")
+LIMITS = {"begins_per_minute": 1000000, "connections_per_address": 512}  # all connections come from one address
 
 
 class Run:
@@ -33,7 +34,7 @@ class Run:
         self.random, self.history = random.Random(SEED), History()
         self.w = w = cleanups.enter_context(testnet.Network("history", 4, level=level, mirrors=False, sealed_to=(),
                                                             rules=stages(stage("gate"), stage("final")),
-                                                            limits={"begins_per_minute": 1000000}))
+                                                            limits=LIMITS))
         self.links = FaultyLinks(w)
         self.net = connected.Connected(network=w)
         signer = cleanups.enter_context(subprocess.Popen([world.BIN / "enfilade", "signer"], env=self.net.person("status").env,
