@@ -27,7 +27,8 @@
  *       the evidence format `jwt`, and SPIFFE ids in `device_name`;
  *       a policy's `builds` and `pcr11_keys`, Attest.pcr_signatures, Entry.builds, collateral of the format `build`,
  *       a status's lines `# revoked-build` and `# revoked-pcr11`
- *   4   release 0.4: a status's device ids that begin with `revoked.`
+ *   4   release 0.4: a status's device ids that begin with `revoked.`;
+ *       PayloadsGet and Payloads
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H

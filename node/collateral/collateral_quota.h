@@ -4,7 +4,8 @@
  *   "collateral-quota/" owner   u64be names ‖ u64be bytes that this owner has added
  *   "collateral-quota/"         the same for all owners
  *
- * A node never forgets an item's name, so the counts only grow. Renewing an item costs only what it has grown by. */
+ * The counts only grow, because a node does not record who sent an item. Renewing an item costs only what it has grown
+ * by. */
 #ifndef ENFILADE_NODE_COLLATERAL_COLLATERAL_QUOTA_H
 #define ENFILADE_NODE_COLLATERAL_COLLATERAL_QUOTA_H
 

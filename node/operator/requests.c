@@ -275,8 +275,8 @@ static void on_imported(void *arg, const struct msg_collateral_taken *taken)
     free(c);
 }
 
-/* A node never forgets an item's name, and anybody can make items under a root of their own (snp_keys.c). So a signer
- * may send only the kinds of items whose number is limited for each signer, and an owner has a quota. */
+/* A node keeps an item at least until it expires, and anybody can make items under a root of their own (snp_keys.c). So
+ * a signer may send only the kinds of items whose number is limited for each signer, and an owner has a quota. */
 static bool may_import(const struct call *c)
 {
     const struct msg_collateral *m = &c->m->collateral;
