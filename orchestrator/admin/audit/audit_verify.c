@@ -1,5 +1,6 @@
 /* audit_verify: enfilade audit verify: exported ledgers recomputed, and the nodes' own logs before their copies. */
 #include "common/base/clock.h"
+#include "common/documents/restore_floor.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/ledger_export.h"
 #include "orchestrator/admin/audit/node_access.h"
@@ -183,6 +184,13 @@ static void verify_node(struct verifying *v, const struct client_node *n)
     cli_remove_folder(folder);
 }
 
+/* Such a log has no tiles, and is verified through its copies alone. */
+static bool continues_after_gap(const struct verifying *v, const struct message *status)
+{
+    const uint64_t index = restore_floor_log_index(restore_floor_of(v->roster->version));
+    return index > 0 && status != NULL && status->status.tree_size > index;
+}
+
 static void verify_logs(struct verifying *v, const struct client_config *config)
 {
     for (size_t i = 0; i < config->node_count; i++) {
@@ -191,6 +199,8 @@ static void verify_logs(struct verifying *v, const struct client_config *config)
         bool is_listed = roster_find(v->roster, bytes_str(config->nodes[i].node)) != NULL;
         if (log != NULL ? log->author == NULL : is_listed || status != NULL)
             continue; /* it has no log, or its key is missing, which is reported as a gap */
+        if (continues_after_gap(v, status))
+            continue;
         if (!verify_long(v, &config->nodes[i], log != NULL ? log->author : NULL))
             verify_node(v, &config->nodes[i]);
     }

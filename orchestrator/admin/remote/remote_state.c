@@ -279,10 +279,12 @@ static bool is_named(const struct remote_state *s, const struct remote_candidate
  * has left out is dropped, or every change would seem outdated on this machine. */
 static bool is_needed(const struct building *b, const struct remote_candidate *c)
 {
-    if (b->rules->majority == 0 || c->is_new || c->holder_count > 0 || is_named(b->state, c))
+    if (c->is_new || c->holder_count > 0 || is_named(b->state, c))
         return true;
     if (c->claim.version < restore_floor(b->state->shelf))
         return false;
+    if (b->rules->majority == 0)
+        return true;
     for (const struct remote_candidate *o = c + 1; o < b->candidates->at + b->candidates->count; o++)
         if (o->claim.type == DOCUMENT_POLICY && strcmp(o->claim.name, c->claim.name) == 0 && !o->is_new &&
             o->claim.version > c->claim.version)
