@@ -182,21 +182,27 @@ int key_dependents_list(const struct host *h, const uint8_t seal[EC_POINT_LEN], 
     return 0;
 }
 
-void key_dependents_json(const void *dependents, struct json *j)
+static void write_list(const struct key_dependents *all, const char *key, bool of_removed, struct json *j)
 {
-    const struct key_dependents *all = dependents;
-    json_open(j, "envelopes", '[');
+    json_open(j, key, '[');
     for (size_t i = 0; i < all->count; i++) {
         const struct key_dependent *d = &all->at[i];
+        if (d->is_removed != of_removed)
+            continue;
         json_open(j, NULL, '{');
         json_hex(j, "id", BYTES_OF(d->id));
         json_hex(j, "owner", BYTES_OF(d->owner));
         json_text(j, "operation", d->operation);
         json_number(j, "generation", d->generation);
         json_flag(j, "closes", d->closes);
-        json_flag(j, "removed", d->is_removed);
         json_number(j, "tolerates", d->bears);
         json_close(j, '}');
     }
     json_close(j, ']');
+}
+
+void key_dependents_json(const void *dependents, struct json *j)
+{
+    write_list(dependents, "envelopes", false, j);
+    write_list(dependents, "removed", true, j);
 }

@@ -16,7 +16,7 @@ struct key_dependents {       /* zero it, and free `at` in any case */
  * ERR_UNAVAILABLE: the host's node does not answer, or has an older roster than its host. */
 MUST_CHECK int key_dependents_list(const struct host *h, const uint8_t seal[EC_POINT_LEN], struct key_dependents *ret,
                                    struct err *err);
-/* Adds the key `envelopes` to a JSON object. `dependents` is a struct key_dependents. */
+/* Adds the keys `envelopes` and `removed` to a JSON object. `dependents` is a struct key_dependents. */
 void key_dependents_json(const void *dependents, struct json *j);
 
 #endif
