@@ -52,9 +52,10 @@ def step(w, node, *words):
 
 
 def reseal(w):
-    """Publishes the next generation of each envelope that has a share under an old key."""
+    """Publishes the next generation of each envelope that has a share under an old key, and withdraws the older ones."""
     w.run("reseal", w.served, "--owner-key", w.owner_key, "--out", w.dir / "resealed", config="client")
     w.publish(*(w.dir / "resealed").glob("*.note"))
+    w.new_status("--withdraw-older")
     spread(w)
 
 

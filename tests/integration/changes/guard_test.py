@@ -58,6 +58,18 @@ class Guard(Case):
             list(pool.map(lambda node: self.w.node(node, "start"), nodes))
         until(lambda: all(self.node_states()[node] == "serving" for node in nodes), 60, "the nodes serve")
 
+    def test_0_a_new_key_and_an_edited_policy_are_separate_steps(self):
+        w = self.w
+        w.connect("judy")
+        w.described["roles"]["policy"]["holders"] = ["judy"]
+        w.describe("holders", "grace")
+        self.edit_policy(lambda draft: draft["operations"].append("other"))
+        first, second = "\n".join(self.planned()["changes"]).split("Step 2 of 2:")
+        self.assertIn("The policy role signs the unchanged policy frank again.", first)
+        self.assertIn("version 3 of policy frank", second)
+        w.sign("alice", "bob", "judy", "frank")
+        self.assert_unchanged()
+
     def test_1_plan_counts_an_older_version(self):
         change = self.without_n1("--dry-run")
         self.assertRegex("\n".join(change["secrets"]), r"Secret shop/db of frank closes: .* \(version 1\)")

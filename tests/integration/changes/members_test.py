@@ -92,6 +92,7 @@ class Members(Case):
     def test_6_a_running_node_is_removed(self):
         w = self.w
         w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
+        w.on("frank", "secret", "withdraw", "shop/db", "--before", "2")  # n1 may be all that is left of one of its stages
         w.describe("nodes", "n1")
         w.change("dave")
         self.assert_opens()

@@ -94,6 +94,7 @@ class Files(unittest.TestCase):
             self.assertIn(re.search(rf"# next-keys: {node} \S+ (\S+)", rotation.roster_text(w))[1],
                           "".join(path.read_text() for path in w.served.glob("envelope-*.note")))
             world.until(lambda: rotation.result(w, node, "retire-keys")["envelopes"] == [], 10, f"{node} has the new generation")
+            self.assertEqual([row["generation"] for row in rotation.result(w, node, "retire-keys")["removed"]], [1])
 
     def test_5_a_walk_spans_the_change_of_both_peer_keys(self):
         w, spanning, interrupted = self.w, self.session(), self.session()
