@@ -39,8 +39,8 @@ static const char help[] =
     "Example: enfilade secret put shop/db --if-version 4 < password\n"
     "\n"
     "Exit codes: 0 stored. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, or --if-version does\n"
-    "not match, 4 too few nodes answer, 5 integrity. 6 stored, but too few nodes are up to open it. 7 unknown: too\n"
-    "few nodes confirmed it, but it may take effect.\n"
+    "not match, 4 too few nodes answer, 5 integrity. 6 stored, but too few nodes are up to open it, or a change\n"
+    "removes nodes that it needs. 7 unknown: too few nodes confirmed it, but it may take effect.\n"
     "\n" USER_KEY_HELP;
 
 enum stored { STORED_NO, STORED_YES, STORED_UNKNOWN };
