@@ -205,6 +205,7 @@ def a_dead_node_is_replaced(f):
     for _ in range(2):
         f.do(f.signer("admit", "n4.entry", "--replace", "n3"), "admitted")
     assert b"name: n3" not in f.signed()["roster.note"]
+    assert b"# successor:" not in f.signed()["roster.note"]  # below level 4
     f.refuses(f.signer("admit", "n3.entry"), 2, "new name")
     f.start("n4")
     f.holds()
@@ -228,6 +229,7 @@ def one_of_four_is_replaced_in_two_rosters(f):
     f.do(f.join("n5", 15), "pending")
     f.admit("n5")
     f.settle()
+    f.w.new_status("--level", 4)
     f.stop("n5", "kill")
     f.do(f.join("n6", 15), "pending")
     admitted = f.do(["node", "admit", "n6.entry", "--replace", "n5", "--network", f.w.net], "admitted")
@@ -235,6 +237,7 @@ def one_of_four_is_replaced_in_two_rosters(f):
     f.start("n6")
     f.settle()
     f.do(["node", "remove", "n5", "--network", f.w.net], "removed")
+    assert "# successor: n5 n6\n" in (f.w.served / "roster.note").read_text()
     f.spread()
     f.seal(2, "n4", "n6")
 

@@ -14,6 +14,7 @@ SECRETS = {f"shop/{name}": f"the value of {name}" for name in ("db", "api", "mai
 # A node that is removed in a hurry is still running, but its shares are repaired like those of a dead one.
 REPLACEMENTS = (("n1", "n6", "living"), ("n2", "n7", "dead"), ("n3", "n8", "hurried"), ("n4", "n9", "dead"), ("n5", "n10", "living"))
 STAGES = """repair: allowed
+apart: [{stages: [gate, vault], by: operator}]
 stages:
   - {name: gate, need: 1, audit: confirmed, factors: {device: enrolled}}
   - {name: vault, need: 2, audit: confirmed, min_operators: 2, factors: {device: enrolled}}
