@@ -112,23 +112,24 @@ static int save_token(const struct host *h, const char *to, struct err *err)
     return rc;
 }
 
-/* The keys are worth saving in any case, so incomplete data is only a warning here. */
-static int save_data(const struct host *h, const char *config, const char *to, struct err *err)
+/* The keys are worth saving even if the documents or the store are damaged, so this only warns. */
+static void save_data(struct host *h, const char *config, const char *to)
 {
     struct data_saved saved;
-    TRY(data_save(h, config, path_in(to, BACKUP_DATA).text, &saved, err));
-    if (saved.incomplete.code != 0)
-        (void)fprintf(stderr, "enfilade: warning: the backup may lack secrets: %s\n", saved.incomplete.text);
-    return 0;
+    struct err why = {0};
+    if (host_read_documents(h, &why) == 0 && data_save(h, config, path_in(to, BACKUP_DATA).text, &saved, &why) == 0)
+        why = saved.incomplete;
+    if (why.code != 0)
+        (void)fprintf(stderr, "enfilade: warning: the backup has the keys, but may lack secrets: %s\n", why.text);
 }
 
-static int save(const struct host *h, const char *config, const char *to, struct err *err)
+static int save(struct host *h, const char *config, const char *to, struct err *err)
 {
     node_command_progress(h->command, "copying %s to %s", h->name, to);
     TRY(path_copy(path_in(h->etc.text, config).text, path_in(to, "node.yaml").text, err));
     TRY(path_copy(h->identity.text, path_in(to, "identity.pem").text, err));
     TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
-    TRY(save_data(h, config, to, err));
+    save_data(h, config, to);
     if (h->is_connected)
         TRY(file_write(path_in(to, BACKUP_CONNECTED).text, bytes_str(""), 0600, err));
     if (h->is_connected && host_has(h, HOST_STATUS_KEY))
@@ -190,8 +191,8 @@ int backup_run(struct host *h, struct err *err)
     if (h->command->is_data_only)
         return backup_data_only(h, err);
     TRY(begin(to, err));
-    /* A restore finds the other nodes by the roster in the backup. */
-    TRY(h->is_connected ? host_network_import(h, err) : host_read_documents(h, err));
+    if (h->is_connected) /* a restore finds the other nodes by the roster in the backup */
+        TRY(host_network_import(h, err));
     TRY(save(h, "node.yaml", to, err));
     TRY(finish(to, err));
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
@@ -213,7 +214,8 @@ int backup_move(struct host *h, struct err *err)
     const char *to = h->command->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
     TRY(host_config_read(h, config, err));
     TRY(begin(to, err));
-    TRY(h->is_connected && !host_has(h, HOST_MOVED) ? host_network_import(h, err) : host_read_documents(h, err));
+    if (h->is_connected && !host_has(h, HOST_MOVED))
+        TRY(host_network_import(h, err));
     TRY(host_units_stop_all(h, err));
     TRY(save(h, config, to, err));
     if (path_exists(h->state.text, "store"))

@@ -9,6 +9,8 @@ import shutil
 import subprocess
 import unittest
 
+import yaml
+
 import founded
 import libenfilade
 import releases
@@ -31,8 +33,8 @@ class Case(unittest.TestCase):
         cls.shared.mkdir()
         cls.change = cls.shared / "restore.change"
 
-    def put(self, name, value):
-        self.w.on("frank", "secret", "put", name, stdin=value.encode())
+    def put(self, name, value, *options):
+        self.w.on("frank", "secret", "put", name, *options, stdin=value.encode())
 
     def get(self, name):
         return self.w.on("web-1", "secret", "get", name, code=None).out
@@ -145,7 +147,12 @@ class Backups(Case):
         w.on("c1", "plan", "--restore", self.shared, "--sign", "--yes")
         w.sign("alice", "dave", "erin", change=self.change)
         self.assertEqual([node for node in NODES if w.running(node)], [], "one signature of the root role is missing")
-        self.assertEqual({result["state"] for result in self.finish_restore(["bob"])}, {"serving"})
+        w.interrupt("c1")  # it comes back only after the others have started
+        w.sign("bob", change=self.change)
+        self.assertEqual(json.loads(world.read_line(w.waiting["n4"], 60))["state"], "imported")
+        w.interrupt("n4")
+        self.begin_restore(lost=("c1",), survivors=("n4",))
+        self.assertEqual({result["state"] for result in self.finish_restore(())}, {"serving"})
 
         self.assertEqual((self.get("shop/db"), self.get("shop/large")), ("two", LARGE))
         self.assertEqual(self.get("shop/removed"), "")
@@ -227,6 +234,38 @@ class Backups(Case):
         self.assertEqual(sorted(self.shared.glob("n1/*/*")), before)
 
 
+class LargeDocuments(Case):
+    def test_parts_and_build_statements_are_restored(self):
+        self.build()
+        w = self.w
+        signer = w.on("grace", "document", "key", "--name", "ci", "ci.pem").out.strip()
+        factor = {"evidence": {"format": "snp", "builds": {"name": "web", "signers": [signer], "threshold": 1, "least_version": 1,
+                                                           "measures": ["measurement"]}}}
+        (w.home("frank") / "factor.yaml").write_text(yaml.safe_dump(factor))
+        policy = w.on("frank", "policy", "new", "--defaults", "--guests", "--evidence", "factor.yaml", "--network", w.domain,
+                      "--owners", w.described["holders"][-1]["key"], "--name", "web", "--operations", "web")
+        (w.home("c1") / "policies/web.yaml").write_text(policy.out)
+        w.change("grace", "frank")
+        w.on("grace", "build", "sign", "web", "7", "--format", "snp", "--value", "measurement=" + "ab" * 48, "--key", "ci.pem")
+        self.put("shop/db", "one", "--policy", "frank")
+        ids = [f"host-{number}" for number in range(4200)]
+        (w.dir / "devices").write_text("".join(f"{name} {os.urandom(96).hex(' ', 32)}\n" for name in ids))
+        (w.dir / "revoked").write_text("\n".join(ids))
+        w.on("erin", "device", "enroll", "many", w.dir / "devices")
+        w.on("c1", "document", "status", "--revoke-devices", w.dir / "revoked")
+        for node in NODES:
+            w.node(node, "backup", w.dir / f"keys-{node}")
+        self.assertTrue(list((w.dir / "keys-c1/data/parts").iterdir()))
+
+        self.lose(*NODES)
+        self.begin_restore(lost=NODES)
+        w.on("c1", "plan", "--restore", self.shared, "--sign", "--yes")
+        self.finish_restore()
+        self.assertEqual(self.get("shop/db"), "one")
+        self.assertRegex(w.on("grace", "build", "list").out, r"web\W+7")
+        self.assertRegex(w.on("erin", "device", "list").out, r"host-4199 .*revoked")
+
+
 class Release03(Case):
     def test_backups_of_that_release_restore(self):
         """Release 0.3 builds the network and makes the backups. The host with the status key has none, and two nodes survive."""
@@ -259,6 +298,8 @@ class Release03(Case):
             finally:
                 signer.terminate()
         self.assertEqual(self.get("shop/db"), "two")
+        self.put("shop/db", "three")
+        self.assertEqual(world.execute([old / "enfilade", "secret", "get", "shop/db"], w.env_of("web-1")).out, "three")
 
 
 if __name__ == "__main__":
