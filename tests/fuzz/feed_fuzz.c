@@ -77,7 +77,8 @@ static void try_feed(const struct msg_feed *feed)
     struct feed_items items;
     if (feed_items_read(feed, world.node.shelf, &items) != 0)
         return;
-    require(items.current_count <= items.count && items.count <= feed->current.count + feed->envelopes.count);
+    require(items.current_count <= items.count &&
+            items.count <= feed->current.count + feed->envelopes.count + feed->records.count);
     for (size_t i = 0; i < items.count; i++) {
         enum document_type type = items.at[i].row.type;
         require(type != DOCUMENT_NONE && type != DOCUMENT_CHAIN && type != DOCUMENT_APPROVAL);

@@ -3,7 +3,6 @@
 #include "common/admission/holders.h"
 #include "common/admission/rules.h"
 #include "common/admission/tolerance.h"
-#include "common/documents/revoked.h"
 #include "orchestrator/admin/network/survey_nodes.h"
 #include "orchestrator/admin/network/survey_payloads.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
@@ -238,8 +237,6 @@ static int add_envelope(void *arg, struct document *d, struct err *err)
     struct survey *s = arg;
     struct survey_secret *secret = s->secrets, *end = s->secrets + s->secret_count;
     (void)err;
-    if (revoked_is_withdrawn(s->status, d->envelope.owner, d->envelope.id, d->envelope.generation))
-        return 0;
     while (secret < end && (strcmp(secret->envelope->name, d->name) != 0 ||
                             memcmp(secret->envelope->envelope.owner, d->envelope.owner, ED25519_PUBLIC_LEN) != 0))
         secret++;

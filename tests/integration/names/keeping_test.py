@@ -3,13 +3,14 @@
 import json
 import os
 import shutil
+import subprocess
 import unittest
 
 import connected
 import logins
 import named_network
 import replicas
-from world import until
+from world import BIN, until
 
 
 class Keeping(unittest.TestCase):
@@ -52,8 +53,11 @@ class Keeping(unittest.TestCase):
         status.run("document", "status", "--lift-withdrawal", "shop/db", code=2)
         self.net.person("root-a").run("plan", "--lift-withdrawal", "shop/other", code=2)
         change = json.loads(self.net.person("root-a").run("plan", "--lift-withdrawal", "shop/db", "--sign", "--json").out)
-        self.net.person("root-b").run("change", "sign", change["id"], "--yes")
-        status.run("change", "apply", change["id"])
+        with subprocess.Popen([BIN / "enfilade", "signer"], env=status.env, stderr=subprocess.DEVNULL) as signer:
+            try:
+                self.net.person("root-b").run("change", "sign", change["id"], "--yes")
+            finally:
+                signer.terminate()
         status.run("document", "status")  # it must not merge the withdrawal back in
         self.assertEqual(self.get("shop/db", 1).out, value)
 
