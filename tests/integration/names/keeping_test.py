@@ -34,7 +34,8 @@ class Keeping(unittest.TestCase):
         """Returns the envelope of version 1, which the status withdraws."""
         for each in (value, b"newer"):
             self.owner.run("secret", "put", name, stdin=each)
-        (first,) = self.r.fetch("n1", "envelope", name=named_network.id_of(self.w, name) + "-1")
+        (first,) = until(lambda: self.r.fetch("n1", "envelope", name=named_network.id_of(self.w, name) + "-1"), 20, "n1 has it")
+        self.r.await_everywhere(first)
         self.net.person("status").run("document", "status", "--withdraw-older")
         self.assertEqual(self.get(name, 1).code, 3)
         return first
