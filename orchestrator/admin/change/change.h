@@ -3,7 +3,7 @@
  *   enfilade: change/v1
  *   network: example.net
  *   created: 2026-11-24T19:00:00Z
- *   restore-since: TIME      only in a restore (change_restore.h)
+ *   restore-since: TIME      only in a restore; see below
  *   base: LENGTH             a signed note: the roots, then the newest roster, inventory, policies and status
  *   base-part: LENGTH        an index or part of that inventory which the change replaces
  *   step: 1
@@ -74,6 +74,18 @@ struct change_step {
     const struct document *root; /* the root that is current after this step */
 };
 
+/* The change that restores a network from backups has one step with these documents. The first three have the floor
+ * (restore_floor.h) as their version, and the status has already expired. The root role signs all four, so a workload
+ * accepts their successors even if it has seen revocations or devices that the backups lack. Nodes do not publish this
+ * change. Each host reads it from a file. */
+enum change_restore_document {
+    CHANGE_RESTORE_ROOT,
+    CHANGE_RESTORE_ROSTER,
+    CHANGE_RESTORE_INVENTORY,
+    CHANGE_RESTORE_STATUS,
+    CHANGE_RESTORE_DOCUMENTS
+};
+
 struct change { /* immutable; it owns everything that it points to */
     struct bytes text;
     uint8_t hash[HASH_LEN];
@@ -109,6 +121,8 @@ bool change_is_superseded(struct bytes text, uint64_t root_version);
 /* Returns the version that is current after the first `steps` steps, or NULL. `name` is "" except for a policy. */
 const struct document *change_find(const struct change *c, size_t steps, enum document_type type, const char *name);
 bool change_lifts_halts(const struct change *c);
+/* Returns true if the status of a restore keeps every revocation, halt and withdrawal of this shelf's last status. */
+bool change_restore_covers(const struct change *c, const struct shelf *s);
 const char *change_edit_key(enum change_edit_kind kind); /* "revoke-node" */
 /* Converts between a halt and the name in a CHANGE_LIFT_HALT. Returns false if the name is malformed. */
 bool change_halt_parse(const char *name, struct halt *ret);

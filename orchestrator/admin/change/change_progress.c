@@ -1,7 +1,6 @@
 /* change_progress: a change has no state of its own, so its progress follows from the documents alone. */
 #include "orchestrator/admin/change/change_progress.h"
 #include "common/documents/revoked.h"
-#include "orchestrator/admin/change/change_restore.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -5,7 +5,6 @@
 #include "common/documents/roster_keys.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/change/change_devices.h"
-#include "orchestrator/admin/change/change_restore.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/node/roster_entry.h"

@@ -2,7 +2,6 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/change/change_restore.h"
 #include "orchestrator/admin/control.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/node/host_config.h"

@@ -6,7 +6,6 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/documents/data_export.h"
-#include "orchestrator/admin/change/change_restore.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/node/data_import.h"

@@ -10,7 +10,6 @@
 #include "common/documents/write.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/change/change_draft.h"
-#include "orchestrator/admin/change/change_restore.h"
 #include "orchestrator/admin/document/renew.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/network_precheck.h"

@@ -1,4 +1,4 @@
-/* restore_plan: makes the change that restores a network (change/change_restore.h) from a directory of backups. */
+/* restore_plan: makes the change that restores a network (change/change.h) from a directory of backups. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_RESTORE_RESTORE_PLAN_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_RESTORE_RESTORE_PLAN_H
 
