@@ -27,8 +27,12 @@
  *       the evidence format `jwt`, and SPIFFE ids in `device_name`;
  *       a policy's `builds` and `pcr11_keys`, Attest.pcr_signatures, Entry.builds, collateral of the format `build`,
  *       a status's lines `# revoked-build` and `# revoked-pcr11`
- *   4   release 0.4: a status's device ids that begin with `revoked.`;
- *       PayloadsGet and Payloads
+ *   4   release 0.4: the document `record`, a policy's `recovery_window_s`, an envelope's lines `# value-of` and `#
+ * bridge-key`; SecretsGet.all_versions, SecretVersion.origin and .delete_ms, Secrets.records, Reserve.fence;
+ *       FeedGet.reservations_after, Feed.records and .reservations; PayloadsGet, Payloads;
+ *       a roster's lines `# successor`, the repair step CONSENTS, RepairAnswer.consents, TokenRepaired.consents;
+ *       a change's `may-close`, `restore-since` and `lift-withdrawal`; versions and log indexes that a restore has
+ * raised; a status's device ids that begin with `revoked.`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -39,8 +43,8 @@
 #define LEVEL_NEWEST 4u
 
 /* A START entry names its release. */
-/* The first level that has each feature. LEVEL_COLLATERAL and LEVEL_ONE_FLIGHT are a connection's level, and
- * all others are the network's. */
+/* The first level that has each feature. LEVEL_COLLATERAL, LEVEL_ONE_FLIGHT and LEVEL_PAYLOAD_LISTS are a
+ * connection's level, and all others are the network's. */
 #define LEVEL_ENTRY_RELEASE 2u
 #define LEVEL_EVIDENCE 2u     /* policies may ask for any evidence format */
 #define LEVEL_SHARES 2u       /* profile 4 and a policy's `shares` */
@@ -68,6 +72,7 @@
 #define LEVEL_OWNER_RECORDS 4u /* owners remove, restore and roll back their secrets with signed records */
 #define LEVEL_RESTORE 4u       /* a network can be restored from backups after the loss of a majority */
 #define LEVEL_REVOKED_ROWS 4u  /* revocations by hash may be stored like those of devices */
+#define LEVEL_PAYLOAD_LISTS 4u /* a node lists the large values that it holds */
 #define LEVEL_SUCCESSORS 4u    /* the roster names the successor of a replaced node */
 #define LEVEL_CLOSES 4u        /* a change lists the secrets that it may close */
 

@@ -2,10 +2,9 @@
 #include "orchestrator/admin/network/survey_payloads.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/network/survey_nodes.h"
+#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
-
-#define LIST_LEVEL 4u /* the first level of a connection that has PayloadsGet */
 
 static bool can_deliver(const struct survey_node *n)
 {
@@ -53,7 +52,8 @@ int survey_payloads_take(struct survey *s)
     if (questions == NULL)
         return ERR_NOMEM;
     for (size_t i = 0; i < s->node_count; i++)
-        questions[i] = can_deliver(&s->nodes[i]) && s->remote->nodes[i]->level >= LIST_LEVEL ? &question : NULL;
+        questions[i] =
+            can_deliver(&s->nodes[i]) && s->remote->nodes[i]->level >= LEVEL_PAYLOAD_LISTS ? &question : NULL;
     (void)remote_ask_each(s->remote, questions, MESSAGE_PAYLOADS, REMOTE_WAIT_ALL);
     for (size_t i = 0; i < s->node_count; i++) {
         struct message *answer = s->remote->nodes[i]->answer;
