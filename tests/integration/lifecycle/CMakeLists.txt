@@ -10,4 +10,7 @@ foreach(case Replacing Policies Statuses RostersAndRoots)
 endforeach()
 enf_test(integration.replace PYTHON replace_test.py TIMEOUT 180 ENV ${SHIFT})
 enf_test(integration.reseal PYTHON reseal_test.py LABELS integration quick TIMEOUT 360 ENV ${SHIFT})
-enf_test(integration.upgrade PYTHON upgrade_test.py TIMEOUT 1500 ENV TMPDIR=/tmp) # needs a real disk
+foreach(release 01 02)
+  enf_test(integration.upgrade_${release} PYTHON upgrade_test.py ARGS FromRelease${release} TIMEOUT 1500 ENV TMPDIR=/tmp) # needs a real disk
+endforeach()
+enf_test(lifecycle.level4 PYTHON level4_test.py TIMEOUT 1800) # may have to build release 0.3
