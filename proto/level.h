@@ -27,12 +27,13 @@
  *       the evidence format `jwt`, and SPIFFE ids in `device_name`;
  *       a policy's `builds` and `pcr11_keys`, Attest.pcr_signatures, Entry.builds, collateral of the format `build`,
  *       a status's lines `# revoked-build` and `# revoked-pcr11`
- *   4   release 0.4: the document `record`, a policy's `recovery_window_s`, an envelope's lines `# value-of` and `#
- * bridge-key`; SecretsGet.all_versions, SecretVersion.origin and .delete_ms, Secrets.records, Reserve.fence;
+ *   4   release 0.4: the document `record`, a policy's `recovery_window_s`, Reserve.fence;
+ *       an envelope's lines `# value-of` and `# bridge-key`;
+ *       SecretsGet.all_versions, SecretVersion.origin and .delete_ms, Secrets.records;
  *       FeedGet.reservations_after, Feed.records and .reservations; PayloadsGet, Payloads;
  *       a roster's lines `# successor`, the repair step CONSENTS, RepairAnswer.consents, TokenRepaired.consents;
- *       a change's `may-close`, `restore-since` and `lift-withdrawal`; versions and log indexes that a restore has
- * raised; a status's device ids that begin with `revoked.`
+ *       a change's `may-close`, `restore-since` and `lift-withdrawal`;
+ *       versions and log indexes that a restore has raised; a status's device ids that begin with `revoked.`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
