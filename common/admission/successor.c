@@ -287,10 +287,11 @@ static bool is_possible(const struct candidate *c, const struct successor_pair *
     return false;
 }
 
-static int check_pair(const struct candidate *c, const struct successor_pair *pair, struct err *err)
+/* Within one stage, the members themselves remember whom they have given a share, so only the roster reserves there. */
+static int check_pair(const struct candidate *c, const struct successor_pair *pair, bool is_named, struct err *err)
 {
     size_t stage = 0;
-    if (!is_possible(c, pair, &stage))
+    if (!is_possible(c, pair, &stage) || (stage == c->stage && !is_named))
         return 0;
     if (strcmp(pair->successor, c->node->name) == 0)
         return err_set(err, ERR_CHAIN, "stage %s: node %s is reserved for the share of %s; add another node",
@@ -308,7 +309,7 @@ static int check_pairs(const struct candidate *c, struct err *err)
             i < named_count ? &roster->successors[i] : &c->request->planned[i - named_count];
         if (strcmp(pair->replaced, c->holder->node) == 0 && strcmp(pair->successor, c->node->name) == 0)
             break;
-        TRY(check_pair(c, pair, err));
+        TRY(check_pair(c, pair, i < named_count, err));
     }
     return 0;
 }

@@ -35,8 +35,8 @@ MUST_CHECK int successor_check_envelope(const struct chain_world *w, uint64_t no
  *   - The successor's operator is eligible, and the successor never held another slot of the template.
  *   - The policy's diversity rules hold with the successor. `apart` and `distinct` also hold between it and everybody
  *     who once held a slot of another stage, except for the properties that it shares with the present holder.
- *   - A successor that is named or planned for another slot, and could take it, counts as a holder of that slot. Of
- *     two such pairs that conflict, the first one counts.
+ *   - A successor that is named for another slot, or planned for another stage, and could take that slot, counts as
+ *     its holder. Of two such pairs that conflict, the first one counts.
  *   - The waiting time has passed. This is checked last.
  *
  * For `hsm_keys: attested` it only checks that the roster names an attestation, as chain_check does.

@@ -109,8 +109,14 @@ class Rules(unittest.TestCase):
         self.assertIn("consented to give shares of n1 to n7", self.owner.run("network", "status", code=None).out)
 
     def test_05_a_consent_from_an_earlier_run_keeps_its_successor(self):
+        """n1 has no share of the other secret, but a consent for that one would cover the first too."""
+        other = self.w.dir / "other.note"
+        self.w.seal(id_="cd" * 16, to=("gate:1:n5", "vault:2:n2,n3"), out=other)
+        self.owner.run("network", "publish", other)
         self.assertEqual(self.asked("n2")[0], {("n2", "n6")})
-        self.assertEqual(self.asked("n2=n7")[0], set())
+        pairs, reasons = self.asked("n2=n7")
+        self.assertEqual(pairs, set())
+        self.assertIn("n7 is to get the shares of n1", reasons)
 
     def test_06_an_operator_who_has_given_a_stage_away_gets_no_other(self):
         self.assertEqual(self.repair("--replace", "n1=n7", code=0)["repaired"], 1)
@@ -149,7 +155,7 @@ class Rules(unittest.TestCase):
         self.owner.run("network", "publish", second)
         self.net.person("status").run("document", "status", "--withdraw-older")
         repairs.consent(self.w, *self.repair("--replace", "n2=n6")["consents"])
-        self.assertEqual(self.repair("--replace", "n2=n6", code=0)["repaired"], 1)
+        self.assertEqual(self.repair("--replace", "n2=n6", code=0)["repaired"], 2)  # with the other secret
 
     def test_10_an_owner_cannot_lower_need_by_editing_the_envelope(self):
         edited = self.envelope.replace("need: 2", "need: 1").replace(self.w.secrets["unlock"].id, "ab" * 16)
