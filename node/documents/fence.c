@@ -70,8 +70,9 @@ int fence_check(struct store_txn *t, const struct document *d, struct err *err)
     const bool is_record = d->type == DOCUMENT_RECORD;
     struct fence fence;
     struct feed_row stored;
-    TRY(is_record ? fence_read(t, d->record.owner, d->record.id, &fence)
-                  : fence_read(t, d->envelope.owner, d->envelope.id, &fence));
+    const struct fence_key key =
+        is_record ? fence_key(d->record.owner, d->record.id) : fence_key(d->envelope.owner, d->envelope.id);
+    TRY(fence_read(t, key.owner, key.id, &fence));
     const uint64_t below = is_record ? fence.records_below : fence.values_below;
     if (d->version >= below || feed_store_find(t, d->hash, &stored) == 0 || (!is_record && !adds_value(t, d)))
         return 0;
