@@ -9,7 +9,7 @@
 #define STATE_PREFIX "state/"
 #define SLOT_NEWEST 'n'
 #define SLOT_APPROVED 'a'
-#define STATE_NUMBERS 6u
+#define STATE_NUMBERS 8u
 
 /* These structs have only byte arrays, so they are their own encoding. */
 struct note_row_key {
@@ -50,7 +50,9 @@ static uint64_t *state_number(struct stored_state *s, size_t index)
                                               &s->state.bounds.removed_below,
                                               &s->state.current,
                                               &s->state.as_of,
-                                              &s->deleted_below};
+                                              &s->deleted_below,
+                                              &s->destroyed.withdrawn_below,
+                                              &s->destroyed.removed_below};
     return numbers[index];
 }
 
@@ -185,6 +187,8 @@ int record_store_put(struct store_txn *t, const struct document *record, struct 
     TRY(put_slot(t, record, SLOT_NEWEST, err));
     TRY(secret_state_read(NULL, record, o->owner, o->id, &s.state, err));
     memcpy(s.hash, record->hash, HASH_LEN);
+    if (o->destroys && o->is_approved)
+        s.destroyed = o->bounds;
     TRY(put_state(t, o->owner, o->id, &s, err));
 
     memcpy(row.hash, record->hash, HASH_LEN);
@@ -250,6 +254,7 @@ bool record_store_was_deleted(struct store_txn *t, const uint8_t owner[ED25519_P
                               const uint8_t id[ENVELOPE_ID_LEN], struct secret_version v)
 {
     struct stored_state s;
-    return record_store_state(t, owner, id, &s) == 0 && v.generation < s.deleted_below &&
-           secret_state_is_closed(&s.state, v);
+    if (record_store_state(t, owner, id, &s) != 0 || !secret_state_is_closed(&s.state, v))
+        return false;
+    return v.generation < s.deleted_below || secret_state_is_closed(&(struct secret_state){.bounds = s.destroyed}, v);
 }

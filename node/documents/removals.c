@@ -192,8 +192,6 @@ int removals_apply_record(struct store_txn *t, const struct document *record, ui
     TRY(record_store_state(t, o->owner, o->id, &stored));
     if (memcmp(stored.hash, record->hash, HASH_LEN) != 0)
         return 0;
-    if (destroys)
-        TRY(record_store_raise_deleted(t, o->owner, o->id, record->version, err));
     buf_init(&versions, VERSIONS_LEN_MAX);
     int rc = envelope_store_each_of(t, o->owner, o->id, collect_version, &versions);
     if (rc == 0 && !buf_ok(&versions))
