@@ -3,7 +3,6 @@
 #include "common/base/mutant.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/objection.h"
-#include "common/documents/owner_record.h"
 #include "common/documents/parts.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/schema.h"
@@ -232,9 +231,21 @@ static int check_envelope(struct document *d, struct document_trust trust, struc
     return rc;
 }
 
-static int check_record(struct document *d, struct document_trust trust, struct err *err)
+static int check_record(struct document *record, struct document_trust trust, struct err *err)
 {
-    return owner_record_verify(d, trust.root, err);
+    struct note_key owner;
+    struct bytes text;
+    bool has_signed = false;
+    if (note_key_make(OWNER_RECORD_KEY_NAME, record->record.owner, &owner) != 0)
+        return err_set(err, ERR_FORMAT, "owner: this is not a public key");
+    TRY(note_verify(record->note, &owner, 1, &has_signed, &text, err));
+    if (!has_signed)
+        return err_set(err, ERR_SIGNATURE, "the record is not signed by the secret's owner");
+    record->record.is_approved =
+        trust.root != NULL && document_check_role(record->note, &trust.root->root, ROLE_POLICY, NULL) == 0;
+    if (record->note.len > OWNER_RECORD_APPROVED_MAX)
+        return err_set(err, ERR_TOO_LONG, "a record has at most %u bytes", OWNER_RECORD_APPROVED_MAX);
+    return 0;
 }
 
 /* Who must have signed a document before its text is parsed, and what is checked with the parsed one. */

@@ -8,6 +8,12 @@
 
 #include "common/documents/types.h"
 
+/* Nodes store a removal even if its owner's quota is used up, so a record that only the owner has signed is short. */
+#define OWNER_RECORD_MAX 1280u
+#define OWNER_RECORD_APPROVED_MAX 16384u
+/* In the owner's signature line of a record, because policies may have different names for the key. */
+#define OWNER_RECORD_KEY_NAME "owner"
+
 /* The keys that judge a document. */
 struct document_trust {
     const struct document *root;   /* for a root: the one before it, or NULL when this root is pinned by its hash */

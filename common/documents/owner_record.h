@@ -9,10 +9,6 @@
 
 #include "common/documents/document.h"
 
-/* Nodes store a removal even if its owner's quota is used up, so a note that only the owner has signed is short. */
-#define OWNER_RECORD_MAX 1280u
-#define OWNER_RECORD_APPROVED_MAX 16384u
-
 /* Starts the record that follows `previous`, which may be NULL. It has the same state, and `undo` holds the previous
  * bounds. The caller changes it, and then calls secret_state_lock and owner_record_sign. *ret needs no cleanup. name
  * may be NULL or "" for an envelope without a name. */
@@ -23,8 +19,6 @@ void owner_record_begin(const char *network, const uint8_t owner[ED25519_PUBLIC_
  * initialises ret_note. Errors: document_write's, ERR_SIGNATURE for another key, and the signer's. */
 MUST_CHECK int owner_record_sign(const struct document *record, const struct ed25519_signer *signer,
                                  struct buf *ret_note, struct err *err);
-/* For document_open. root may be NULL. ERR_SIGNATURE, ERR_TOO_LONG, ERR_FORMAT. */
-MUST_CHECK int owner_record_verify(struct document *record, const struct document *root, struct err *err);
 
 bool owner_record_is_for(const struct document *record, const uint8_t owner[ED25519_PUBLIC_LEN],
                          const uint8_t id[ENVELOPE_ID_LEN]);

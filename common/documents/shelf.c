@@ -1,7 +1,6 @@
 /* shelf: which documents are in force, and how they are found. */
 #include "common/documents/payload_holders.h"
 #include "common/documents/shelf_inside.h"
-#include "common/documents/shelf_records.h"
 #include "common/documents/succession.h"
 #include "proto/level.h"
 #include <stdlib.h>

@@ -8,8 +8,6 @@
 #include "common/documents/secret_state.h"
 #include "common/documents/shelf.h"
 
-#define SHELF_RECORDS_MAX 1024
-
 struct shelf_secret {
     struct secret_state state;
     struct secret_version best; /* the best candidate for the current version (secret_state_prefers), or zero */
