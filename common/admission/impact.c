@@ -166,8 +166,8 @@ int impact_opens(const struct impact_state *s, const struct document *policy, co
     return rc;
 }
 
-static int opens_in(const struct impact_state *s, const struct document *policy, const struct document *envelope,
-                    struct err *err)
+int impact_opens_repaired(const struct impact_state *s, const struct document *policy, const struct document *envelope,
+                          struct err *err)
 {
     struct document *effective = NULL;
     if (envelope->envelope.repairs.count == 0 || s->roster == NULL)
@@ -206,9 +206,9 @@ static bool risks_unverified(const struct impact_state states[2], const struct d
 static bool closes(const struct impact_state *before, const struct impact_state *after, struct impact_policies p,
                    const struct document *envelope, struct err *ret_why)
 {
-    if (opens_in(after, p.after, envelope, ret_why) == 0)
+    if (impact_opens_repaired(after, p.after, envelope, ret_why) == 0)
         return false;
-    int rc = opens_in(before, p.before, envelope, NULL);
+    int rc = impact_opens_repaired(before, p.before, envelope, NULL);
     return rc == 0 || rc == ERR_NOMEM;
 }
 

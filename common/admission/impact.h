@@ -34,6 +34,9 @@ unsigned impact_broken_quorum(const struct impact_state *before, const struct im
  * could not be answered. */
 MUST_CHECK int impact_opens(const struct impact_state *s, const struct document *policy,
                             const struct document *envelope, struct err *err);
+/* The same, after applying the envelope's repair records for this state. */
+MUST_CHECK int impact_opens_repaired(const struct impact_state *s, const struct document *policy,
+                                     const struct document *envelope, struct err *err);
 
 /* Returns how many more node failures an effective envelope tolerates, or a negative number if members are missing. */
 int impact_bears(const struct impact_state *s, const struct document *envelope);

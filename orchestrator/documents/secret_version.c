@@ -79,7 +79,8 @@ static int explain_absence(struct depot *d, const struct client_operation *wante
     if (is_closed(d, wanted, secret))
         return explain_closed(d, wanted, &secret->state, err);
     if (wanted->generation > 0)
-        return err_set(err, ERR_NOT_FOUND, "the secret '%s' has no version %" PRIu64 "%s", name, wanted->generation,
+        return err_set(err, ERR_NOT_FOUND, "the secret '%s' has no version %" PRIu64 "%s%s", name, wanted->generation,
+                       secret->state.bounds.removed_below > 0 ? ", or that is a resealed copy of a removed value" : "",
                        guest);
     if (least > 1)
         return err_set(err, ERR_NOT_FOUND,
@@ -99,7 +100,9 @@ int secret_version_select(struct depot *d, const struct client_operation *wanted
     struct shelf_secret secret;
     TRY(shelf_secret_read(depot_shelf(d), wanted->owner.public, wanted->envelope, &secret, err));
     if (wanted->generation > 0 && wanted->generation < secret.state.blocked_below)
-        return err_set(err, ERR_REVOKED, "the owner has withdrawn version %" PRIu64 " of the secret '%s'",
+        return err_set(err, ERR_REVOKED,
+                       "the status has withdrawn version %" PRIu64
+                       " of the secret '%s'. The root role can lift that with `enfilade plan --lift-withdrawal`",
                        wanted->generation, config_secret_name(wanted));
     if (secret_version_find(d, wanted) == NULL && fetched.generation > 0 &&
         secret_state_access(&secret.state, fetched) == SECRET_READABLE) {

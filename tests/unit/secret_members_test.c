@@ -44,7 +44,7 @@ static void set_up(size_t node_count, unsigned first_need, unsigned second_need)
 static int choose(uint8_t secret, size_t weakest)
 {
     const uint8_t id[ENVELOPE_ID_LEN] = {secret};
-    const struct members_request request = {&policy, &roster, &status, weakest, id, is_up, is_attested};
+    const struct members_request request = {&policy, &roster, &status, weakest, id, is_up, NULL, is_attested};
     return members_choose(&request, stages, &stage_count, &err);
 }
 

@@ -49,6 +49,22 @@ struct secret_state edit_state(const struct remote_secret *s, const struct docum
 
 /* ---- closing */
 
+/* A value that was stored before `first` may have a resealed copy with a higher generation. If `first` is a resealed
+ * version itself, the owner withdraws old shares rather than old values, and the copies stay. */
+static bool has_copy_of_older_value(const struct remote_secret *s, uint64_t first)
+{
+    bool has_copy = false;
+    for (size_t i = 0; i < s->count; i++) {
+        const struct secret_version v = secret_version_of(s->envelopes[i]);
+        if (v.generation >= first && v.origin < first) {
+            if (v.generation == first || s->envelopes[i] == s->current)
+                return false;
+            has_copy = true;
+        }
+    }
+    return has_copy;
+}
+
 /* The record names the current value, because an unconfirmed put could otherwise turn up below the new bound. It would
  * be the newest value and withdrawn, and nothing would open. */
 static int withdraw(const struct edit *e, const struct remote_secret *s, struct document *next, struct err *err)
@@ -62,6 +78,8 @@ static int withdraw(const struct edit *e, const struct remote_secret *s, struct 
                        e->name, s->current->version);
     if (e->version > o->bounds.withdrawn_below)
         o->bounds.withdrawn_below = e->version;
+    if (e->version > o->bounds.removed_below && has_copy_of_older_value(s, e->version))
+        o->bounds.removed_below = e->version;
     o->current = s->current->envelope.origin;
     o->as_of = next->version;
     return 0;

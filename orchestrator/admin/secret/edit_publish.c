@@ -69,7 +69,10 @@ int edit_publish_prepare(struct edit_job *j, struct err *err)
     /* A record that only a minority has comes from a command that failed, so its repetition must do the work again. */
     if (held->record == NULL || held->list.record_holder_count >= j->remote->majority)
         TRY(edit_check_effect(&j->edit, held, err));
-    return draft(j, held->highest + 1, &next, err);
+    TRY(draft(j, held->highest + 1, &next, err));
+    if (has_records(j))
+        j->state = edit_state(held, &next);
+    return 0;
 }
 
 /* ---- below level 4 */

@@ -21,7 +21,7 @@ struct edit_job { /* zero it, and then set the first three */
     struct remote *remote;
     struct named secret;
     struct remote_secret held;         /* all versions, as they were before the edit */
-    struct secret_state state;         /* after the edit */
+    struct secret_state state;         /* after the edit; edit_publish_prepare predicts it */
     bool may_have_effect;              /* some nodes may have a record of this job */
     char change_id[CHANGE_ID_LEN + 1]; /* if the record waits for the policy role; otherwise "" */
 };

@@ -165,7 +165,7 @@ static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *
     if (rc == 0)
         rc = begin_rows(l, &held, err);
     if (rc == 0)
-        rc = remote_envelopes_fetch(l->remote, held.at, held.count, add_row, l, err);
+        rc = remote_batches_fetch(l->remote, held.at, held.count, add_row, l, err);
     remote_envelopes_done(&held);
     l->list = NULL;
     return rc;
@@ -332,10 +332,15 @@ static void write_table(const struct listing *l, struct buf *out)
                    state_of(l, row), row->size, issued, row->sealing, row->policy);
     }
     write_values_to_change(l, out);
-    for (size_t i = 0; i < l->count; i++)
-        if (l->rows[i].is_unverified)
+    for (size_t i = 0; i < l->count; i++) {
+        const struct row *row = &l->rows[i];
+        if (l->name != NULL && row->origin != row->version)
+            buf_printf(out, "Version %" PRIu64 " of %s has the value of version %" PRIu64 ".\n", row->version,
+                       row->name, row->origin);
+        if (row->is_unverified)
             buf_printf(out, "Version %" PRIu64 " of %s has a rebuilt share. Open it once to verify that share.\n",
-                       l->rows[i].version, l->rows[i].name);
+                       row->version, row->name);
+    }
     write_recovery(l, out);
     const uint64_t last = named_withdrawn_up_to(&l->secret.state);
     if (last > 0)

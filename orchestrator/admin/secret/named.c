@@ -69,14 +69,17 @@ uint64_t named_withdrawn_up_to(const struct secret_state *state)
 
 int named_absent(const char *name, const struct remote_secret *s, struct err *err)
 {
-    char advice[SECRET_NAME_MAX + 64] = "";
+    char advice[SECRET_NAME_MAX + 96] = "";
     const uint64_t last = named_withdrawn_up_to(&s->state);
     if (last == 0)
         return err_set(err, ERR_NOT_FOUND, "there is no secret '%s'; `enfilade secret list` shows the names", name);
-    if (s->latest != NULL && secret_state_is_closed(&s->state, secret_version_of(s->latest)))
+    if (s->record != NULL && s->record->record.destroys && s->state.blocked_below == 0)
+        (void)snprintf(advice, sizeof(advice), " and destroyed");
+    else if (s->latest != NULL && secret_state_is_closed(&s->state, secret_version_of(s->latest)))
         (void)snprintf(advice, sizeof(advice), ". `enfilade secret restore %s` undoes that", name);
     else if (s->latest != NULL)
-        (void)snprintf(advice, sizeof(advice), " in the status. Only the root role can lift that");
+        (void)snprintf(advice, sizeof(advice),
+                       " in the status. Only the root role can lift that (`enfilade plan --lift-withdrawal`)");
     return err_set(err, ERR_NOT_FOUND, "the secret '%s' was removed: all versions up to %" PRIu64 " are withdrawn%s",
                    name, last, advice);
 }

@@ -1,4 +1,5 @@
 /* restore: `enfilade secret restore` and `rollback`, which bring earlier versions of a secret back. */
+#include "common/admission/impact.h"
 #include "orchestrator/admin/secret/edit_publish.h"
 #include "orchestrator/admin/secret/verbs.h"
 #include <inttypes.h>
@@ -11,7 +12,7 @@
     "prints an id, and the holders of that role run `enfilade change sign ID` on their own machines.\n"
 #define EXIT_HELP \
     "\nExit codes: 0 done, 1 internal, 2 usage, no such version or nothing to undo, 3 it waits for the policy role\n" \
-    "(error `approvals`) or was refused, 4 too few nodes answer.\n\n" USER_KEY_HELP
+    "(error `approvals`), was refused, or the version cannot be opened any more, 4 too few nodes answer.\n\n" USER_KEY_HELP
 
 static const char restore_help[] =
     "enfilade secret restore NAME: undo the last removal or withdrawal of a secret\n"
@@ -37,6 +38,28 @@ static const char rollback_help[] =
     EXIT_HELP;
 /* clang-format on */
 
+/* Removed versions do not hold back a change, so the members of this one may have left since. */
+static int check_opens(const struct edit_job *j, const struct document *envelope, struct err *err)
+{
+    const struct shelf *shelf = j->remote->shelf;
+    const struct impact_state now = {shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(shelf), NULL};
+    const struct document *policy = shelf_policy_in_force(shelf, bytes_str(envelope->envelope.policy_name));
+    struct err why = {0};
+    int rc = impact_opens_repaired(&now, policy, envelope, &why);
+    if (rc == 0)
+        return 0;
+    return err_set(err, rc == ERR_NOMEM ? rc : ERR_POLICY,
+                   "version %" PRIu64 " of '%s' cannot be opened with today's nodes and policy: %.300s",
+                   envelope->version, j->edit.name, why.text);
+}
+
+static int check_rollback(const struct edit_job *j, struct err *err)
+{
+    const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
+    int rc = current != NULL ? check_opens(j, current, err) : 0;
+    return rc == 0 ? 0 : err_wrap(err, rc, "nothing was rolled back");
+}
+
 static int write_result(const struct edit_job *j, struct buf *out, struct err *err)
 {
     const char *name = j->edit.name;
@@ -51,6 +74,9 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
                        "the nodes have deleted the value of '%s' that was current; choose another with `enfilade "
                        "secret rollback`",
                        name);
+    int rc = check_opens(j, current, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "the nodes keep '%s' now, but you must store a new value or roll back", name);
     if (!j->options.json) {
         named_report_missing(j->remote, "the change", NULL);
         buf_printf(out, "%s %s. Version %" PRIu64 " is current.\n",
@@ -78,6 +104,8 @@ static int run(struct edit_job *j, const char *version, const char *what)
         rc = cli_value(text_u64(version, what, 1, INT64_MAX, &j->edit.version, &err), &err);
     if (rc == 0)
         rc = edit_publish_prepare(j, &err);
+    if (rc == 0 && j->edit.kind == EDIT_ROLLBACK)
+        rc = check_rollback(j, &err);
     if (rc == 0)
         rc = edit_publish(j, &err);
     if (rc == 0)

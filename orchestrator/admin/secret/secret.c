@@ -17,7 +17,8 @@ static const char help[] =
     "A NAME such as shop/db has up to 128 of the characters a-z 0-9 . _ - and /. Names are not secret.\n"
     "Except for `get`, the commands need the configuration that `enfilade connect` writes.\n"
     "\n"
-    "Exit codes: 0 done, 1 internal, 2 usage or no such secret, 3 denied, 4 unavailable, 5 integrity.\n";
+    "Exit codes: 0 done, 1 internal, 2 usage or no such secret, 3 denied, 4 unavailable, 5 integrity.\n"
+    "`secret put --help` explains that command's codes 6 and 7.\n";
 
 static const char get_help[] =
     "enfilade secret get NAME: open the current version of a secret and write it to stdout\n"

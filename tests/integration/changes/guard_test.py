@@ -188,6 +188,12 @@ class Guard(Case):
         self.assertNotIn("n1", self.node_states())
         self.assertTrue(self.opens(name="shop/pair"))
 
+        refused = self.w.on("frank", "secret", "rollback", "shop/db", "1", "--restore", code=3)
+        self.assertRegex(refused.err, "nothing was rolled back.*version 1 of 'shop/db' cannot be opened")
+        self.assertTrue(self.opens(name="shop/db"))
+        self.w.on("frank", "secret", "rm", "shop/accepted", "--yes")
+        self.assertIn("cannot be opened", self.w.on("frank", "secret", "restore", "shop/accepted", code=3).err)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -341,6 +341,13 @@ class Records(unittest.TestCase):
         self.assert_value(name, "two", programs=old)
         self.assertEqual(self.get(name, programs=old, config=warm).out, "")
 
+        self.assertIn(f"Version 3 of {name} has the value of version 1.", self.owner.run("secret", "history", name).out)
+        self.owner.run("secret", "withdraw", name, "--before", "2")
+        self.assertIn("resealed copy of a removed value", self.get(name, "--version", "3").err)
+        self.assert_value(name, "two")
+        self.owner.run("secret", "restore", name)
+        self.assert_value(name, "one", "--version", "3")
+
     def test_an_export_follows_the_records(self):
         name, directory = "shop/exported", self.w.dir / "export"
         for value in ("one", "two"):
