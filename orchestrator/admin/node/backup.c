@@ -181,7 +181,7 @@ int backup_import(struct host *h, struct err *err)
         return err_set(err, ERR_NOT_FOUND, "%s has no envelope that %s accepts: name the directory of its backups",
                        h->command->word, h->name);
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "imported"}, err,
-                               "see `enfilade network status`; %zu files were skipped", imported.skipped_count);
+                               "see `enfilade network status`; skipped files: %zu", imported.skipped_count);
 }
 
 int backup_run(struct host *h, struct err *err)

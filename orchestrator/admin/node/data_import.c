@@ -108,9 +108,13 @@ static int take_outcome(const struct importing *m, size_t i, const struct msg_po
     if (code == ERR_STORAGE || code == ERR_FULL || code == ERR_QUOTA || code == ERR_BUSY || code == ERR_NOMEM)
         return err_set(err, ERR_UNAVAILABLE, "%s cannot store %s: %.*s. Fix that, and run this command again",
                        m->host->name, m->paths[i].text, (int)outcome->text.len, (const char *)outcome->text.p);
-    if (code != 0 && code != ERR_STALE && code != ERR_EXPIRED)
+    const struct bytes note = buf_view(&m->notes[i]);
+    const bool is_envelope = loader_has_type(note, DOCUMENT_ENVELOPE);
+    /* Backups also have documents whose signers were replaced long ago. An envelope that needs one is reported. */
+    const bool is_superseded = code == ERR_THRESHOLD && !is_envelope && !loader_has_type(note, DOCUMENT_RECORD);
+    if (code != 0 && code != ERR_STALE && code != ERR_EXPIRED && !is_superseded)
         skip(m, m->paths[i].text, outcome->text);
-    if (code != 0 || !loader_has_type(buf_view(&m->notes[i]), DOCUMENT_ENVELOPE))
+    if (code != 0 || !is_envelope)
         return 0;
     m->result->envelope_count++;
     return import_payload(m, i, err);

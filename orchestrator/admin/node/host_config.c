@@ -151,30 +151,52 @@ int host_config_check_listen(const struct node_command *o, struct err *err)
                    "a node cannot listen on '%s': give a numeric address, such as --listen 0.0.0.0:7600", listen_of(o));
 }
 
-int host_config_try_listen(const struct node_command *o, struct err *err)
+/* Returns 0 or an errno. */
+static int try_bind(const struct sockaddr_storage *address)
 {
     static const int yes = 1;
+    int fd = socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool is_bound = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) == 0 &&
+                    bind(fd, (const struct sockaddr *)address, sizeof(*address)) == 0;
+    int error = is_bound ? 0 : errno;
+    if (fd >= 0)
+        (void)close(fd);
+    return error;
+}
+
+int host_config_try_listen(const struct node_command *o, struct err *err)
+{
     struct sockaddr_storage address;
     if (listen_of(o) == NULL || address_parse(listen_of(o), &address) != 0)
         return host_config_check_listen(o, err);
-    int fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool is_bound = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) == 0 &&
-                    bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0;
-    int error = errno;
-    if (fd >= 0)
-        (void)close(fd);
-    if (is_bound)
+    int error = try_bind(&address);
+    if (error == 0)
         return 0;
     return err_set(err, ERR_USAGE, "this host cannot listen on %s: %s. Correct the address, or give --listen",
                    listen_of(o), strerror(error));
 }
 
-static void set_listen(const struct host *h, struct buf *text)
+/* A backup may be older than the node's last change of address. That shows when the roster's address is a free one of
+ * this host, and the configuration has neither that address nor one that stands for all. */
+static bool lacks_own_address(const struct host *h, struct bytes config)
+{
+    const char *const covering[] = {h->me.node.addresses[0], "0.0.0.0:", "[::]:"};
+    struct sockaddr_storage address;
+    for (size_t i = 0; i < sizeof(covering) / sizeof(covering[0]); i++)
+        if (config.len > 0 && memmem(config.p, config.len, covering[i], strlen(covering[i])) != NULL)
+            return false;
+    return address_parse(h->me.node.addresses[0], &address) == 0 && try_bind(&address) == 0;
+}
+
+static void set_listen(const struct host *h, bool is_from_backup, struct buf *text)
 {
     const char *listen = h->command->listen, *port = strrchr(h->me.node.gossip, ':');
-    if (listen_of(h->command) == NULL)
+    const char *address = listen_of(h->command);
+    if (address == NULL && is_from_backup && lacks_own_address(h, buf_view(text)))
+        address = h->me.node.addresses[0];
+    if (address == NULL)
         return;
-    config_edit_set(text, "listen", "[\"%s\"]", listen_of(h->command));
+    config_edit_set(text, "listen", "[\"%s\"]", address);
     config_edit_drop(text, "gossip_listen");
     if (listen != NULL && port != NULL)
         config_edit_set(text, "gossip_listen", "\"%.*s%s\"", (int)(strrchr(listen, ':') - listen), listen, port);
@@ -274,7 +296,7 @@ int host_config_write(const struct host *h, const char *from, struct err *err)
                    h->is_hsm ? "hsm" : "config");
     }
     set_path(h, &text, "state", h->state);
-    set_listen(h, &text);
+    set_listen(h, from != NULL && strcmp(from, h->etc.text) != 0, &text);
     set_trust(h, &text);
     set_path(h, &text, "identity", h->identity);
     if (!h->is_hsm)

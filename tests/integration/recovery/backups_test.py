@@ -74,6 +74,10 @@ class Backups(Case):
     def payloads(self, node):
         return list((self.w.state(node) / "payloads").glob("*"))
 
+    def destroy(self, name):
+        asked = self.w.on("frank", "secret", "destroy", name, "--yes", code=3)
+        self.w.sign("grace", change=re.search(r"change sign ([0-9a-f]+)", asked.out + asked.err)[1])
+
     def test_1_a_backup_with_keys_holds_the_data(self):
         self.assertIn("Last backup: none", self.w.on("carol", "network", "status", code=None).out)
         self.put("shop/db", "one")
@@ -122,15 +126,17 @@ class Backups(Case):
 
     def test_5_a_majority_is_lost(self):
         w = self.w
+        self.put("shop/removed", "its first version is destroyed")
         self.put("shop/removed", LARGE[::-1])
+        w.on("frank", "secret", "withdraw", "shop/removed", "--before", "2")
+        self.destroy("shop/removed")
         self.put("shop/destroyed", "destroyed")
         bridge = world.execute([world.BIN / "enfilade-bridge", "key", "shop/vault"], w.env_of("frank"))
         self.assertEqual(bridge.code, 0, bridge.err)
         self.save_data("c1")  # this backup has what is destroyed next
         for name in ("shop/removed", "shop/destroyed", "shop/vault"):
             w.on("frank", "secret", "rm", name, "--yes")
-        asked = w.on("frank", "secret", "destroy", "shop/destroyed", "--yes", code=3)
-        w.sign("grace", change=re.search(r"change sign ([0-9a-f]+)", asked.out + asked.err)[1])
+        self.destroy("shop/destroyed")
         self.put("shop/db", "two")  # only the survivors have this
         self.assertEqual(self.get("shop/db"), "two")
         until(lambda: w.on("carol", "network", "status", code=None).code == 0, 10, "all nodes have it")
@@ -140,6 +146,9 @@ class Backups(Case):
 
         self.begin_restore(lost=("c1", "n1"), survivors=("n3", "n4"))
         self.assertIn("--without n2", w.on("c1", "plan", "--restore", self.shared, code=2).err)
+        closing = w.on("c1", "plan", "--restore", self.shared, *(f"--without=n{n}" for n in (1, 2, 3)), code=None).err
+        self.assertRegex(closing, "generation 2 of secret shop/db .* would close")
+        self.change.unlink(missing_ok=True)
         self.begin_restore(lost=("n2",))
         for node in ("n1", "n3"):
             w.interrupt(node)
@@ -268,7 +277,8 @@ class LargeDocuments(Case):
 
 class Release03(Case):
     def test_backups_of_that_release_restore(self):
-        """Release 0.3 builds the network and makes the backups. The host with the status key has none, and two nodes survive."""
+        """Release 0.3 builds the network and makes the backups. The host with the status key has none, and two nodes survive.
+        The backup of n1 has an address that the node has left since."""
         old = releases.programs("33929de")
         founded.BIN = old
         try:
@@ -282,7 +292,7 @@ class Release03(Case):
             founded.BIN = world.BIN
         w = self.w
         self.lose("n1")
-        w.describe_node(w.begin("n1", "node", "restore", w.dir / "keys-n1"))
+        w.describe_node(w.begin("n1", "node", "restore", w.dir / "keys-n1", "--address", f"{w.address('n21')}:{world.PORT}"))
         w.change("dave", planner="dave")
 
         self.lose("c1", "n1", "n2")
