@@ -218,7 +218,7 @@ static void describe_restore(const struct change *c, struct change_words *w)
     const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
     char since[CLOCK_TEXT_LEN + 1];
     clock_text(c->restore_since_ms, since);
-    change_words_add(w, WORDS_CHANGES, "Restore the network from backups. New versions start above %" PRIu64 ".",
+    change_words_add(w, WORDS_CHANGES, "Restore the network from backups. New versions start at %" PRIu64 ".",
                      c->documents[CHANGE_RESTORE_ROOT].next->version);
     if (status->status.level != c->base_status->status.level)
         change_words_add(w, WORDS_CHANGES, "Raise the network's level to %u.", status->status.level);

@@ -174,9 +174,11 @@ static int check_deliverable(const struct command *o, struct err *err)
                        "nothing was proposed, because the secrets could not be checked; --dry-run says why, and "
                        "--" GUARD_OPTION " proposes the change anyway");
     if (s->words.outage_count > 0)
-        return err_set(err, ERR_USAGE,
-                       "nothing was proposed, because secrets would close; --dry-run names them, and --" GUARD_OPTION
-                       " proposes the change anyway");
+        return err_set(
+            err, ERR_USAGE,
+            "nothing was proposed, because secrets would close; --dry-run names them. Have their owners store them on "
+            "other nodes (`secret put`, or `reseal --replace NODE`) and withdraw the old versions. --" GUARD_OPTION
+            " proposes the change anyway");
     return 0;
 }
 
