@@ -82,7 +82,7 @@ static int each_listed(const struct guard_versions *v, const struct remote_envel
     for (size_t first = 0; rc == 0 && first < list->count; first += PORTION_MAX) {
         const size_t count = list->count - first < PORTION_MAX ? list->count - first : PORTION_MAX;
         struct portion p = {.count = 0};
-        rc = remote_envelopes_fetch(v->documents->remote, list->at + first, count, keep, &p, err);
+        rc = remote_batches_fetch(v->documents->remote, list->at + first, count, keep, &p, err);
         qsort((void *)p.at, p.count, sizeof(struct document *), by_renewal);
         for (size_t i = 0; rc == 0 && i < p.count; i++)
             if (i == 0 || by_version(p.at[i - 1], p.at[i]) != 0)

@@ -16,7 +16,7 @@ struct guard_versions {
 };
 
 /* Fails unless it has seen all that a majority of the nodes stores. Errors: those of `visit`,
- * remote_envelopes_list_all, remote_envelopes_fetch and envelope_index_add. */
+ * remote_envelopes_list_all, remote_batches_fetch and envelope_index_add. */
 MUST_CHECK int guard_versions_each(const struct guard_versions *v, struct err *err);
 
 #endif

@@ -267,7 +267,7 @@ static void fetch_scarce(struct survey *s, const struct remote_envelopes *list, 
         if (survey_payloads_count_listed(s, list->at[i].hash) == copy_count)
             chosen[count++] = list->at[i];
     if (count > 0)
-        (void)!remote_envelopes_fetch(s->remote, chosen, count, add_envelope, s, &s->secrets_error);
+        (void)!remote_batches_fetch(s->remote, chosen, count, add_envelope, s, &s->secrets_error);
 }
 
 static void fetch(struct survey *s)
@@ -283,7 +283,7 @@ static void fetch(struct survey *s)
         keep_worst(s, &list);
     }
     if (list.count > 0)
-        (void)!remote_envelopes_fetch(s->remote, list.at, list.count, add_envelope, s, &s->secrets_error);
+        (void)!remote_batches_fetch(s->remote, list.at, list.count, add_envelope, s, &s->secrets_error);
     s->secret_total = listed > SURVEY_SECRETS_MAX ? listed : s->secret_count;
     remote_envelopes_done(&list);
 }

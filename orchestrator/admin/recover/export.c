@@ -145,7 +145,7 @@ static int save(struct exporting *x, const struct document *d, struct err *err)
     return 0;
 }
 
-/* It must send no request, because that would free the answers that remote_envelopes_fetch is reading. */
+/* It must send no request, because that would free the answers that remote_batches_fetch is reading. */
 static int on_envelope(void *arg, struct document *d, struct err *err)
 {
     struct exporting *x = arg;
@@ -178,7 +178,7 @@ static int copy_all(struct exporting *x, struct err *err)
     x->detached = (struct document **)calloc(x->list.count + 1, sizeof(struct document *));
     if (x->detached == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = remote_envelopes_fetch(x->remote, x->list.at, x->list.count, on_envelope, x, err);
+    int rc = remote_batches_fetch(x->remote, x->list.at, x->list.count, on_envelope, x, err);
     for (size_t i = 0; i < x->detached_count; i++) {
         if (rc == 0)
             rc = save(x, x->detached[i], err);

@@ -53,7 +53,7 @@ static int is_encrypting(struct remote *r, const struct document *d, bool *ret, 
     struct remote_envelopes all = {0};
     int rc = remote_envelopes_list_all(r, d->envelope.owner, NULL, &all, NULL, err);
     if (rc == 0)
-        rc = remote_envelopes_fetch(r, all.at, all.count, look_for_copy, &search, err);
+        rc = remote_batches_fetch(r, all.at, all.count, look_for_copy, &search, err);
     remote_envelopes_done(&all);
     *ret = search.is_found;
     return rc;

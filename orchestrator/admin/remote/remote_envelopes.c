@@ -1,12 +1,11 @@
-/* remote_envelopes: spreads the fetching of envelopes over the nodes that hold them. */
+/* remote_envelopes: merges the nodes' lists of envelopes, applies the owners' records, and caches the result. */
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "common/base/file.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/repair.h"
+#include "common/documents/revoked.h"
 #include "orchestrator/admin/path.h"
-#include "orchestrator/admin/remote/remote_connection.h"
-#include "orchestrator/admin/remote/remote_listing.h"
-#include "orchestrator/base/loop.h"
+#include "orchestrator/admin/remote/remote_pages.h"
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -15,239 +14,289 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define BATCH_MAX 16u            /* a node reads no more envelopes from its store for one request */
-#define NOTES_PER_ANSWER_MAX 64u /* several owners may have records with one id */
-#define STRIKES_MAX 2u           /* fruitless requests for what only that node has listed */
-#define PROGRESS_MS 2000u
 #define FILE_SUFFIX ".note"
 
-/* ---- verifying */
+/* ---- reading */
 
-struct policy_search {
-    struct bytes note;
-    const char *policy;
-    struct document *envelope;
+struct listing {
+    const struct msg_secrets_get *request;
+    size_t *counts;     /* for each node */
+    struct buf entries; /* an array of struct remote_envelope, with the node's index in holder_count */
 };
 
-static void try_policy(void *arg, struct document *d)
+static bool is_as_requested(const struct msg_secrets_get *request, const struct msg_secret_version *v)
 {
-    struct policy_search *v = arg;
-    if (v->envelope == NULL && d->type == DOCUMENT_POLICY && strcmp(d->name, v->policy) == 0)
-        (void)!document_open(v->note, (struct document_trust){.policy = d}, "the network", &v->envelope, NULL);
+    return v->owner.len == ED25519_PUBLIC_LEN && v->id.len == ENVELOPE_ID_LEN && v->hash.len == HASH_LEN &&
+           (request->owner.len == 0 || bytes_equal(request->owner, v->owner)) &&
+           (request->id.len == 0 || bytes_equal(request->id, v->id));
 }
 
-/* A record is requested by its id, because a node keeps only the newest, which may have changed since its list. */
-static struct document *verify_record(const struct remote *r, struct bytes note, const struct remote_envelope *wanted)
+static int take_entry(struct listing *l, size_t node, const struct msg_secret_version *v, bool is_record,
+                      struct err *err)
 {
-    const struct document_trust trust = {.root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)};
-    struct document_claim claim;
-    struct document *d = NULL;
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(wanted->id), id);
-    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_RECORD || strcmp(claim.name, id) != 0 ||
-        claim.version < wanted->generation || document_open(note, trust, "the network", &d, NULL) != 0)
-        return NULL;
-    if (owner_record_is_for(d, wanted->owner, wanted->id))
-        return d;
-    document_unref(d);
-    return NULL;
-}
-
-/* Returns a new reference, or NULL. */
-static struct document *verify(const struct remote *r, struct bytes note, const struct remote_envelope *wanted)
-{
-    struct document_claim claim;
-    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_ENVELOPE)
-        return NULL;
-    struct policy_search v = {.note = note, .policy = claim.policy};
-    shelf_each(r->shelf, try_policy, &v);
-    const struct document *d = v.envelope;
-    struct document *effective = NULL;
-    bool has_origin = d != NULL && wanted->origin == d->envelope.origin;
-    if (has_origin && d->version == wanted->generation && memcmp(d->envelope.id, wanted->id, ENVELOPE_ID_LEN) == 0 &&
-        memcmp(d->envelope.owner, wanted->owner, ED25519_PUBLIC_LEN) == 0)
-        (void)!repair_apply(d, shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(r->shelf),
-                            &effective);
-    document_unref(v.envelope);
-    return effective;
-}
-
-/* ---- fetching */
-
-struct progress {     /* of one wanted envelope */
-    uint64_t tried;   /* bits of the nodes that have answered without it */
-    unsigned denials; /* their number */
-    bool is_assigned, is_done;
-};
-
-struct source { /* one node */
-    struct message question;
-    struct msg_document_want wants[BATCH_MAX];
-    char names[BATCH_MAX][2 * ENVELOPE_ID_LEN + 1];
-    size_t indexes[BATCH_MAX];
-    size_t next; /* everything before it is settled as far as this node is concerned */
-    unsigned strikes;
-    bool has_failed;
-};
-
-struct fetching {
-    struct remote *remote;
-    const struct remote_envelope *wanted;
-    size_t count, done_count;
-    remote_envelope_visit visit;
-    void *arg;
-    struct progress *progress;
-    struct source *sources;
-    const struct message **questions;
-};
-
-/* Two nodes that answer without an envelope show that it was withdrawn meanwhile, or that it no longer verifies. */
-static bool is_settled(const struct fetching *f, size_t i)
-{
-    const struct progress *p = &f->progress[i];
-    return p->is_done || p->denials >= 2 || p->denials >= f->wanted[i].holder_count;
-}
-
-static bool is_for_node(const struct fetching *f, size_t i, size_t node)
-{
-    return !is_settled(f, i) && (f->wanted[i].holders & ~f->progress[i].tried & remote_listing_bit(node)) != 0 &&
-           (f->wanted[i].holder_count > 1 || f->sources[node].strikes < STRIKES_MAX);
-}
-
-static bool assign(struct fetching *f, size_t node)
-{
-    struct source *s = &f->sources[node];
-    size_t count = 0;
-    while (s->next < f->count && !is_for_node(f, s->next, node))
-        s->next++;
-    for (size_t i = s->next; i < f->count && count < BATCH_MAX; i++) {
-        if (f->progress[i].is_assigned || !is_for_node(f, i, node))
-            continue;
-        f->progress[i].is_assigned = true;
-        hex_encode(BYTES_OF(f->wanted[i].id), s->names[count]);
-        s->wants[count] = (struct msg_document_want){bytes_str(document_type_name(DOCUMENT_ENVELOPE)),
-                                                     bytes_str(s->names[count]), BYTES_OF(f->wanted[i].hash)};
-        if (f->wanted[i].is_record)
-            s->wants[count] = (struct msg_document_want){.type = bytes_str(document_type_name(DOCUMENT_RECORD)),
-                                                         .name = bytes_str(s->names[count])};
-        s->indexes[count++] = i;
-    }
-    s->question = (struct message){.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {s->wants, count}};
-    return count > 0;
-}
-
-static int take_note(struct fetching *f, const struct source *s, struct bytes note, struct err *err)
-{
-    struct bytes text;
-    uint8_t hash[HASH_LEN];
-    if (note_text(note, &text, NULL) != 0)
-        return 0;
-    sha256(text, hash);
-    for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
-        const size_t i = s->indexes[k];
-        const struct remote_envelope *wanted = &f->wanted[i];
-        if (f->progress[i].is_done || (!wanted->is_record && memcmp(hash, wanted->hash, HASH_LEN) != 0))
-            continue;
-        struct document *d = (wanted->is_record ? verify_record : verify)(f->remote, note, wanted);
-        if (d == NULL)
-            continue;
-        f->progress[i].is_done = true;
-        f->done_count++;
-        int rc = f->visit(f->arg, d, err);
-        document_unref(d);
-        TRY(rc);
-    }
+    struct remote_envelope e = {.generation = v->generation,
+                                .origin = v->origin != 0 ? v->origin : v->generation,
+                                .delete_ms = v->delete_ms,
+                                .holder_count = node,
+                                .is_record = is_record};
+    if (++l->counts[node] > REMOTE_ENVELOPES_PER_NODE_MAX)
+        return err_set(err, ERR_FULL, "it lists too many secrets");
+    if (!is_as_requested(l->request, v))
+        return err_set(err, ERR_FORMAT, "its list does not match the request");
+    memcpy(e.owner, v->owner.p, sizeof(e.owner));
+    memcpy(e.id, v->id.p, sizeof(e.id));
+    memcpy(e.hash, v->hash.p, sizeof(e.hash));
+    if (v->repairs.len == HASH_LEN)
+        memcpy(e.repairs, v->repairs.p, sizeof(e.repairs));
+    buf_put(&l->entries, BYTES(&e, sizeof(e)));
     return 0;
 }
 
-/* An answer is limited in size, so an envelope counts as denied only if the answer has brought none at all. */
-static int take_answer(struct fetching *f, size_t node, const struct message *answer, struct err *err)
+static int take_page(void *listing, size_t node, const struct message *page, struct err *err)
 {
-    struct source *s = &f->sources[node];
-    const size_t done_before = f->done_count;
-    bool has_sole_claim = false;
-    s->has_failed = answer == NULL;
-    for (size_t i = 0; answer != NULL && i < answer->documents.notes.count && i < NOTES_PER_ANSWER_MAX; i++)
-        TRY(take_note(f, s, answer->documents.notes.at[i].text, err));
-    for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
-        struct progress *p = &f->progress[s->indexes[k]];
-        p->is_assigned = false;
-        if (answer == NULL || f->done_count > done_before)
-            continue;
-        p->tried |= remote_listing_bit(node);
-        p->denials++;
-        has_sole_claim = has_sole_claim || f->wanted[s->indexes[k]].holder_count == 1;
-    }
-    s->strikes += has_sole_claim;
+    for (size_t i = 0; i < page->secrets.versions.count; i++)
+        TRY(take_entry(listing, node, &page->secrets.versions.at[i], false, err));
+    for (size_t i = 0; i < page->secrets.records.count; i++)
+        TRY(take_entry(listing, node, &page->secrets.records.at[i], true, err));
     return 0;
 }
 
-static int fetch_round(struct fetching *f, bool is_patient, size_t *ret_asked, struct err *err)
+/* ---- merging */
+
+static int compare_secrets(const struct remote_envelope *a, const struct remote_envelope *b)
 {
-    struct remote *r = f->remote;
-    size_t asked = 0;
-    for (size_t i = 0; i < r->count; i++) {
-        bool is_asked = r->nodes[i]->is_voter && !f->sources[i].has_failed && assign(f, i);
-        f->questions[i] = is_asked ? &f->sources[i].question : NULL;
-        asked += is_asked;
-    }
-    *ret_asked = asked;
-    if (asked == 0)
-        return 0;
-    const struct remote_round round = {.questions = f->questions,
-                                       .expected = MESSAGE_DOCUMENTS,
-                                       .need = is_patient ? asked : asked - 1,
-                                       .waits_for_all = true,
-                                       .grace_ms = REMOTE_FETCH_GRACE_MS};
-    (void)remote_round_run(r, &round);
-    for (size_t i = 0; i < r->count; i++)
-        if (f->questions[i] != NULL)
-            TRY(take_answer(f, i, r->nodes[i]->answer, err));
-    return 0;
+    int order = memcmp(a->owner, b->owner, sizeof(a->owner));
+    return order != 0 ? order : memcmp(a->id, b->id, sizeof(a->id));
 }
 
-static bool lacks_any(const struct fetching *f)
+/* A secret's records come before its envelopes. */
+static int compare_versions(const struct remote_envelope *a, const struct remote_envelope *b)
 {
-    for (size_t i = 0; i < f->count; i++)
-        if (!is_settled(f, i) && f->wanted[i].holder_count > 1)
+    int order = compare_secrets(a, b);
+    if (order == 0 && a->is_record != b->is_record)
+        return a->is_record ? -1 : 1;
+    if (order == 0 && a->origin != b->origin)
+        return a->origin > b->origin ? -1 : 1;
+    if (order == 0 && a->generation != b->generation)
+        return a->generation > b->generation ? -1 : 1;
+    return order != 0 ? order : memcmp(a->hash, b->hash, HASH_LEN);
+}
+
+static int compare_entries(const void *x, const void *y)
+{
+    const struct remote_envelope *a = x, *b = y;
+    int order = compare_versions(a, b);
+    if (order == 0)
+        order = memcmp(a->repairs, b->repairs, HASH_LEN);
+    return order != 0 ? order : (a->holder_count > b->holder_count) - (a->holder_count < b->holder_count);
+}
+
+/* Merges the entries from *next on that have the same envelope and the same records. */
+static struct remote_envelope merge_copies(const struct remote_envelope *all, size_t count, size_t *next)
+{
+    struct remote_envelope e = all[*next];
+    size_t previous = SIZE_MAX;
+    e.holder_count = 0;
+    for (; *next < count && compare_versions(&e, &all[*next]) == 0 &&
+           memcmp(e.repairs, all[*next].repairs, HASH_LEN) == 0;
+         (*next)++) {
+        e.holder_count += all[*next].holder_count != previous;
+        previous = all[*next].holder_count;
+        e.holders |= remote_batches_bit(previous);
+        if (all[*next].delete_ms != 0 && (e.delete_ms == 0 || all[*next].delete_ms < e.delete_ms))
+            e.delete_ms = all[*next].delete_ms;
+    }
+    return e;
+}
+
+/* New records are published at a majority, so the copy that most nodes have is the newest. */
+static size_t merge(struct remote_envelope *all, size_t count)
+{
+    size_t merged = 0;
+    if (count > 0)
+        qsort(all, count, sizeof(*all), compare_entries);
+    for (size_t i = 0; i < count;) {
+        const struct remote_envelope e = merge_copies(all, count, &i);
+        if (merged == 0 || compare_versions(&all[merged - 1], &e) != 0)
+            all[merged++] = e;
+        else if (e.holder_count >= all[merged - 1].holder_count)
+            all[merged - 1] = e;
+    }
+    return merged;
+}
+
+static int read_lists(struct remote *r, const struct msg_secrets_get *request, struct remote_envelopes *ret,
+                      bool *ret_complete, struct err *err)
+{
+    struct listing l = {.request = request, .counts = calloc(r->count, sizeof(*l.counts))};
+    const struct remote_pages pages = {.question = {.type = MESSAGE_SECRETS_GET, .secrets_get = *request},
+                                       .what = "no majority of the nodes sent its list of secrets",
+                                       .take = take_page,
+                                       .arg = &l};
+    *ret = (struct remote_envelopes){.count = 0};
+    if (l.counts == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    buf_init(&l.entries, (size_t)8 * REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(struct remote_envelope));
+    int rc = remote_pages_read(r, &pages, ret_complete, err);
+    free(l.counts);
+    ret->at = (struct remote_envelope *)(void *)l.entries.p;
+    ret->count = merge(ret->at, l.entries.len / sizeof(*ret->at));
+    return buf_ok(&l.entries) ? rc : err_set(err, ERR_NOMEM, "the nodes' lists of secrets do not fit into memory");
+}
+
+/* ---- records */
+
+/* A node lists only what its own record leaves current. So a record can change the list only if a node that has it
+ * leaves out a version that another node lists. */
+static bool is_disputed(const struct remote_envelopes *list, size_t record)
+{
+    const struct remote_envelope *claim = &list->at[record];
+    for (size_t i = record + 1; i < list->count && compare_secrets(claim, &list->at[i]) == 0; i++)
+        if (!list->at[i].is_record && (claim->holders & ~list->at[i].holders) != 0)
             return true;
     return false;
 }
 
-/* The first pass drops a node that is slow. If that leaves something out, a second pass waits for all. */
-static int fetch_all(struct fetching *f, struct err *err)
+static int compare_record(const void *secret, const void *record)
 {
-    const struct remote_private *p = f->remote->private;
-    uint64_t progress_ms = loop_now_ms(p->loop) + PROGRESS_MS;
-    for (unsigned pass = 0; pass < 2; pass++) {
-        for (size_t asked = 1; asked > 0;) {
-            TRY(fetch_round(f, pass > 0, &asked, err));
-            if (p->is_quiet || f->count <= BATCH_MAX || loop_now_ms(p->loop) < progress_ms)
-                continue;
-            progress_ms = loop_now_ms(p->loop) + PROGRESS_MS;
-            (void)fprintf(stderr, "enfilade: fetched %zu of %zu envelopes\n", f->done_count, f->count);
-        }
-        if (!lacks_any(f))
-            return 0;
-        for (size_t i = 0; i < f->remote->count; i++)
-            f->sources[i].has_failed = false;
-    }
-    return err_set(err, ERR_UNAVAILABLE, "the nodes did not send every envelope that they list; try again");
+    const struct owner_record *a = secret, *b = &(*(struct document *const *)record)->record;
+    int order = memcmp(a->owner, b->owner, sizeof(a->owner));
+    return order != 0 ? order : memcmp(a->id, b->id, sizeof(a->id));
 }
 
-int remote_envelopes_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
-                           remote_envelope_visit visit, void *arg, struct err *err)
+static int compare_records(const void *x, const void *y)
 {
-    struct fetching f = {.remote = r, .wanted = wanted, .count = count, .visit = visit, .arg = arg};
-    f.progress = calloc(count + 1, sizeof(*f.progress));
-    f.sources = calloc(r->count, sizeof(*f.sources));
-    f.questions = calloc(r->count, sizeof(*f.questions));
-    bool has_memory = f.progress != NULL && f.sources != NULL && f.questions != NULL;
-    int rc = has_memory ? fetch_all(&f, err) : err_set(err, ERR_NOMEM, "out of memory");
-    free(f.progress);
-    free(f.sources);
-    free(f.questions);
+    return compare_record(&(*(struct document *const *)x)->record, y);
+}
+
+static int add_record(void *arg, struct document *record, struct err *err)
+{
+    struct remote_envelopes *list = arg;
+    (void)err;
+    list->records[list->record_count++] = document_ref(record);
+    return 0;
+}
+
+static void keep_newest_records(struct remote_envelopes *list)
+{
+    size_t kept = 0;
+    qsort(list->records, list->record_count, sizeof(struct document *), compare_records);
+    for (size_t i = 0; i < list->record_count; i++) {
+        struct document *d = list->records[i];
+        if (kept == 0 || compare_record(&d->record, &list->records[kept - 1]) != 0) {
+            list->records[kept++] = d;
+        } else if (owner_record_replaces(d, list->records[kept - 1])) {
+            document_unref(list->records[kept - 1]);
+            list->records[kept - 1] = d;
+        } else {
+            document_unref(d);
+        }
+    }
+    list->record_count = kept;
+}
+
+static int fetch_records(struct remote *r, struct remote_envelopes *list, bool wants_all, struct err *err)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < list->count; i++)
+        count += list->at[i].is_record;
+    if (count == 0)
+        return 0;
+    struct remote_envelope *wanted = calloc(count, sizeof(*wanted));
+    list->records = calloc(count, sizeof(struct document *));
+    if (wanted == NULL || list->records == NULL) {
+        free(wanted);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
+    count = 0;
+    for (size_t i = 0; i < list->count; i++)
+        if (list->at[i].is_record && (wants_all || is_disputed(list, i)))
+            wanted[count++] = list->at[i];
+    int rc = remote_batches_fetch(r, wanted, count, add_record, list, err);
+    free(wanted);
+    keep_newest_records(list);
     return rc;
+}
+
+struct document *remote_envelopes_record(const struct remote_envelopes *list, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                         const uint8_t id[ENVELOPE_ID_LEN])
+{
+    struct owner_record secret;
+    if (list->record_count == 0)
+        return NULL;
+    memcpy(secret.owner, owner, sizeof(secret.owner));
+    memcpy(secret.id, id, sizeof(secret.id));
+    struct document **found =
+        bsearch(&secret, list->records, list->record_count, sizeof(struct document *), compare_record);
+    return found != NULL ? *found : NULL;
+}
+
+int remote_envelopes_state(const struct remote *r, const struct remote_envelopes *list,
+                           const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                           struct secret_state *ret, struct err *err)
+{
+    TRY(secret_state_read(NULL, remote_envelopes_record(list, owner, id), owner, id, ret, err));
+    for (size_t i = 0; i < r->status_count; i++) {
+        uint64_t least = 0;
+        TRY(revoked_least_generation(r->statuses[i], owner, id, &least, err));
+        ret->blocked_below = least > ret->blocked_below ? least : ret->blocked_below;
+    }
+    return 0;
+}
+
+/* ---- the list */
+
+/* A missing part of the status only leaves a withdrawal unknown here. The nodes have all parts. */
+static void apply_records(const struct remote *r, const struct msg_secrets_get *request, struct remote_envelopes *list)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        struct remote_envelope *e = &list->at[i];
+        const struct secret_version v = {e->generation, e->origin};
+        struct secret_state state;
+        (void)!remote_envelopes_state(r, list, e->owner, e->id, &state, NULL);
+        if (e->is_record && e->generation == state.number && e->holder_count > list->record_holder_count)
+            list->record_holder_count = e->holder_count;
+        e->access = secret_state_access(&state, v);
+        bool may_be_current = secret_state_prefers(&state, v, (struct secret_version){0});
+        bool is_wanted = e->access == SECRET_READABLE && (request->id.len > 0 || may_be_current);
+        if (!e->is_record && (is_wanted || request->all_versions != 0))
+            list->at[kept++] = *e;
+    }
+    list->count = kept;
+}
+
+static int list_secrets(struct remote *r, const uint8_t *owner, const uint8_t *id, bool wants_all,
+                        struct remote_envelopes *ret, bool *ret_complete, struct err *err)
+{
+    const struct msg_secrets_get request = {.owner = BYTES(owner, owner != NULL ? ED25519_PUBLIC_LEN : 0),
+                                            .id = BYTES(id, id != NULL ? ENVELOPE_ID_LEN : 0),
+                                            .all_versions = wants_all};
+    int rc = read_lists(r, &request, ret, ret_complete, err);
+    int fetch_rc = fetch_records(r, ret, wants_all || id != NULL, rc == 0 ? err : &(struct err){0});
+    apply_records(r, &request, ret);
+    return rc != 0 ? rc : fetch_rc;
+}
+
+int remote_envelopes_list(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret,
+                          struct err *err)
+{
+    return list_secrets(r, owner, id, false, ret, NULL, err);
+}
+
+int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret,
+                              bool *ret_complete, struct err *err)
+{
+    return list_secrets(r, owner, id, true, ret, ret_complete, err);
+}
+
+void remote_envelopes_done(struct remote_envelopes *list)
+{
+    for (size_t i = 0; i < list->record_count; i++)
+        document_unref(list->records[i]);
+    free(list->records);
+    free(list->at);
+    *list = (struct remote_envelopes){.count = 0};
 }
 
 /* ---- the cache. Each file is named by its hash, combined with the digest of its repair records. */
@@ -333,7 +382,7 @@ int remote_envelopes_sync(struct remote *r, struct err *err)
         if (!is_cached(directory.text, &list.at[i]))
             list.at[missing++] = list.at[i];
     if (rc == 0)
-        rc = remote_envelopes_fetch(r, list.at, missing, save_envelope, directory.text, err);
+        rc = remote_batches_fetch(r, list.at, missing, save_envelope, directory.text, err);
     remote_envelopes_done(&list);
     return rc;
 }

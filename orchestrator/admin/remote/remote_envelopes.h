@@ -2,21 +2,9 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_ENVELOPES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_ENVELOPES_H
 
-#include "common/documents/secret_state.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/admin/remote/remote_batches.h"
 
 #define REMOTE_ENVELOPES_PER_NODE_MAX 4000000u
-
-struct remote_envelope { /* only a claim, until it was fetched */
-    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN], hash[HASH_LEN];
-    uint8_t repairs[HASH_LEN]; /* the digest of its repair records that most nodes list; zero if there are none */
-    uint64_t generation, origin;
-    uint64_t delete_ms;        /* the earliest time at which a node deletes it, or 0 if all keep it */
-    enum secret_access access; /* by the verified record and the statuses */
-    size_t holder_count;       /* the nodes that listed it */
-    uint64_t holders;          /* private to this directory */
-    bool is_record;            /* likewise */
-};
 
 struct remote_envelopes {
     struct remote_envelope *at; /* sorted by owner and id, and then by origin and generation, highest first */
@@ -45,13 +33,6 @@ MUST_CHECK int remote_envelopes_state(const struct remote *r, const struct remot
                                       struct secret_state *ret, struct err *err);
 void remote_envelopes_done(struct remote_envelopes *list);
 
-/* Gets a verified, effective envelope: it has the listed hash, owner, id and generation, and the owner's signature. It
- * may have expired or be withdrawn. A result other than 0 stops the iteration. */
-typedef int (*remote_envelope_visit)(void *arg, struct document *envelope, struct err *err);
-/* Fetches these envelopes in batches, and visits them in no particular order. One that no node delivers is skipped if
- * only one node listed it, because that node may have invented it. Otherwise that is ERR_UNAVAILABLE. */
-MUST_CHECK int remote_envelopes_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
-                                      remote_envelope_visit visit, void *arg, struct err *err);
 /* Fetches one readable version of a secret, or with generation 0 the current one. *ret is a new reference.
  * ERR_NOT_FOUND. */
 MUST_CHECK int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],

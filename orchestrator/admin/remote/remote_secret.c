@@ -54,7 +54,7 @@ int remote_secret_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
                       struct remote_secret *ret, bool *ret_complete, struct err *err)
 {
     TRY(list_secret(r, owner, id, ret, ret_complete, err));
-    TRY(remote_envelopes_fetch(r, ret->list.at, ret->list.count, add_envelope, ret, err));
+    TRY(remote_batches_fetch(r, ret->list.at, ret->list.count, add_envelope, ret, err));
     conclude(ret);
     return 0;
 }
@@ -119,7 +119,7 @@ static int fetch_best(struct remote *r, struct remote_secret *s, struct secret_s
     }
     for (size_t first = 0, end; rc == 0 && s->count == count_before && first < wanted.count; first = end) {
         end = end_of_group(&wanted, first);
-        rc = remote_envelopes_fetch(r, wanted.at + first, end - first, add_envelope, s, err);
+        rc = remote_batches_fetch(r, wanted.at + first, end - first, add_envelope, s, err);
     }
     free(wanted.at);
     return rc;

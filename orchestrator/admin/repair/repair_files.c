@@ -59,7 +59,7 @@ static int update(struct remote *r, struct files *f, struct err *err)
             listed.at[count++] = listed.at[i];
     }
     if (rc == 0)
-        rc = remote_envelopes_fetch(r, listed.at, count, write_file, f, err);
+        rc = remote_batches_fetch(r, listed.at, count, write_file, f, err);
     remote_envelopes_done(&listed);
     return rc;
 }

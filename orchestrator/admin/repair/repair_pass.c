@@ -139,7 +139,7 @@ static void show_progress(struct pass *p)
 
 static int run_portion(struct pass *p, const struct remote_envelope *wanted, size_t count, struct err *err)
 {
-    TRY(remote_envelopes_fetch(p->remote, wanted, count, on_envelope, p, err));
+    TRY(remote_batches_fetch(p->remote, wanted, count, on_envelope, p, err));
     p->routing.report->envelope_count += p->task_count;
     TRY(advance_all(p, err));
     while (p->task_count > 0) {

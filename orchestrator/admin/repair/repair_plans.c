@@ -101,7 +101,7 @@ static int find_conflicts(struct repair_plans *p, const char *replaced, uint32_t
     remote_rosters_fetch(&p->rosters);
     int rc = remote_envelopes_list_all(p->remote, NULL, NULL, &all, NULL, err);
     if (rc == 0)
-        rc = remote_envelopes_fetch(p->remote, all.at, all.count, mark_envelope, &search, err);
+        rc = remote_batches_fetch(p->remote, all.at, all.count, mark_envelope, &search, err);
     remote_envelopes_done(&all);
     words_copy(p->searched[place], sizeof(name_text), rc == 0 ? replaced : "");
     *ret_bit = search.bit;

@@ -1,0 +1,243 @@
+/* remote_batches: spreads the fetching of envelopes over the nodes that hold them. */
+#include "orchestrator/admin/remote/remote_batches.h"
+#include "common/documents/owner_record.h"
+#include "common/documents/repair.h"
+#include "orchestrator/admin/remote/remote_connection.h"
+#include "orchestrator/base/loop.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BATCH_MAX 16u            /* a node reads no more envelopes from its store for one request */
+#define NOTES_PER_ANSWER_MAX 64u /* several owners may have records with one id */
+#define STRIKES_MAX 2u           /* fruitless requests for what only that node has listed */
+#define PROGRESS_MS 2000u
+
+/* ---- verifying */
+
+struct policy_search {
+    struct bytes note;
+    const char *policy;
+    struct document *envelope;
+};
+
+static void try_policy(void *arg, struct document *d)
+{
+    struct policy_search *v = arg;
+    if (v->envelope == NULL && d->type == DOCUMENT_POLICY && strcmp(d->name, v->policy) == 0)
+        (void)!document_open(v->note, (struct document_trust){.policy = d}, "the network", &v->envelope, NULL);
+}
+
+/* A record is requested by its id, because a node keeps only the newest, which may have changed since its list. */
+static struct document *verify_record(const struct remote *r, struct bytes note, const struct remote_envelope *wanted)
+{
+    const struct document_trust trust = {.root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)};
+    struct document_claim claim;
+    struct document *d = NULL;
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(wanted->id), id);
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_RECORD || strcmp(claim.name, id) != 0 ||
+        claim.version < wanted->generation || document_open(note, trust, "the network", &d, NULL) != 0)
+        return NULL;
+    if (owner_record_is_for(d, wanted->owner, wanted->id))
+        return d;
+    document_unref(d);
+    return NULL;
+}
+
+/* Returns a new reference, or NULL. */
+static struct document *verify(const struct remote *r, struct bytes note, const struct remote_envelope *wanted)
+{
+    struct document_claim claim;
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_ENVELOPE)
+        return NULL;
+    struct policy_search v = {.note = note, .policy = claim.policy};
+    shelf_each(r->shelf, try_policy, &v);
+    const struct document *d = v.envelope;
+    struct document *effective = NULL;
+    bool has_origin = d != NULL && wanted->origin == d->envelope.origin;
+    if (has_origin && d->version == wanted->generation && memcmp(d->envelope.id, wanted->id, ENVELOPE_ID_LEN) == 0 &&
+        memcmp(d->envelope.owner, wanted->owner, ED25519_PUBLIC_LEN) == 0)
+        (void)!repair_apply(d, shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(r->shelf),
+                            &effective);
+    document_unref(v.envelope);
+    return effective;
+}
+
+/* ---- fetching */
+
+struct progress {     /* of one wanted envelope */
+    uint64_t tried;   /* bits of the nodes that have answered without it */
+    unsigned denials; /* their number */
+    bool is_assigned, is_done;
+};
+
+struct source { /* one node */
+    struct message question;
+    struct msg_document_want wants[BATCH_MAX];
+    char names[BATCH_MAX][2 * ENVELOPE_ID_LEN + 1];
+    size_t indexes[BATCH_MAX];
+    size_t next; /* everything before it is settled as far as this node is concerned */
+    unsigned strikes;
+    bool has_failed;
+};
+
+struct fetching {
+    struct remote *remote;
+    const struct remote_envelope *wanted;
+    size_t count, done_count;
+    remote_envelope_visit visit;
+    void *arg;
+    struct progress *progress;
+    struct source *sources;
+    const struct message **questions;
+};
+
+/* Two nodes that answer without an envelope show that it was withdrawn meanwhile, or that it no longer verifies. */
+static bool is_settled(const struct fetching *f, size_t i)
+{
+    const struct progress *p = &f->progress[i];
+    return p->is_done || p->denials >= 2 || p->denials >= f->wanted[i].holder_count;
+}
+
+static bool is_for_node(const struct fetching *f, size_t i, size_t node)
+{
+    return !is_settled(f, i) && (f->wanted[i].holders & ~f->progress[i].tried & remote_batches_bit(node)) != 0 &&
+           (f->wanted[i].holder_count > 1 || f->sources[node].strikes < STRIKES_MAX);
+}
+
+static bool assign(struct fetching *f, size_t node)
+{
+    struct source *s = &f->sources[node];
+    size_t count = 0;
+    while (s->next < f->count && !is_for_node(f, s->next, node))
+        s->next++;
+    for (size_t i = s->next; i < f->count && count < BATCH_MAX; i++) {
+        if (f->progress[i].is_assigned || !is_for_node(f, i, node))
+            continue;
+        f->progress[i].is_assigned = true;
+        hex_encode(BYTES_OF(f->wanted[i].id), s->names[count]);
+        s->wants[count] = (struct msg_document_want){bytes_str(document_type_name(DOCUMENT_ENVELOPE)),
+                                                     bytes_str(s->names[count]), BYTES_OF(f->wanted[i].hash)};
+        if (f->wanted[i].is_record)
+            s->wants[count] = (struct msg_document_want){.type = bytes_str(document_type_name(DOCUMENT_RECORD)),
+                                                         .name = bytes_str(s->names[count])};
+        s->indexes[count++] = i;
+    }
+    s->question = (struct message){.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {s->wants, count}};
+    return count > 0;
+}
+
+static int take_note(struct fetching *f, const struct source *s, struct bytes note, struct err *err)
+{
+    struct bytes text;
+    uint8_t hash[HASH_LEN];
+    if (note_text(note, &text, NULL) != 0)
+        return 0;
+    sha256(text, hash);
+    for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
+        const size_t i = s->indexes[k];
+        const struct remote_envelope *wanted = &f->wanted[i];
+        if (f->progress[i].is_done || (!wanted->is_record && memcmp(hash, wanted->hash, HASH_LEN) != 0))
+            continue;
+        struct document *d = (wanted->is_record ? verify_record : verify)(f->remote, note, wanted);
+        if (d == NULL)
+            continue;
+        f->progress[i].is_done = true;
+        f->done_count++;
+        int rc = f->visit(f->arg, d, err);
+        document_unref(d);
+        TRY(rc);
+    }
+    return 0;
+}
+
+/* An answer is limited in size, so an envelope counts as denied only if the answer has brought none at all. */
+static int take_answer(struct fetching *f, size_t node, const struct message *answer, struct err *err)
+{
+    struct source *s = &f->sources[node];
+    const size_t done_before = f->done_count;
+    bool has_sole_claim = false;
+    s->has_failed = answer == NULL;
+    for (size_t i = 0; answer != NULL && i < answer->documents.notes.count && i < NOTES_PER_ANSWER_MAX; i++)
+        TRY(take_note(f, s, answer->documents.notes.at[i].text, err));
+    for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
+        struct progress *p = &f->progress[s->indexes[k]];
+        p->is_assigned = false;
+        if (answer == NULL || f->done_count > done_before)
+            continue;
+        p->tried |= remote_batches_bit(node);
+        p->denials++;
+        has_sole_claim = has_sole_claim || f->wanted[s->indexes[k]].holder_count == 1;
+    }
+    s->strikes += has_sole_claim;
+    return 0;
+}
+
+static int fetch_round(struct fetching *f, bool is_patient, size_t *ret_asked, struct err *err)
+{
+    struct remote *r = f->remote;
+    size_t asked = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        bool is_asked = r->nodes[i]->is_voter && !f->sources[i].has_failed && assign(f, i);
+        f->questions[i] = is_asked ? &f->sources[i].question : NULL;
+        asked += is_asked;
+    }
+    *ret_asked = asked;
+    if (asked == 0)
+        return 0;
+    const struct remote_round round = {.questions = f->questions,
+                                       .expected = MESSAGE_DOCUMENTS,
+                                       .need = is_patient ? asked : asked - 1,
+                                       .waits_for_all = true,
+                                       .grace_ms = REMOTE_FETCH_GRACE_MS};
+    (void)remote_round_run(r, &round);
+    for (size_t i = 0; i < r->count; i++)
+        if (f->questions[i] != NULL)
+            TRY(take_answer(f, i, r->nodes[i]->answer, err));
+    return 0;
+}
+
+static bool lacks_any(const struct fetching *f)
+{
+    for (size_t i = 0; i < f->count; i++)
+        if (!is_settled(f, i) && f->wanted[i].holder_count > 1)
+            return true;
+    return false;
+}
+
+/* The first pass drops a node that is slow. If that leaves something out, a second pass waits for all. */
+static int fetch_all(struct fetching *f, struct err *err)
+{
+    const struct remote_private *p = f->remote->private;
+    uint64_t progress_ms = loop_now_ms(p->loop) + PROGRESS_MS;
+    for (unsigned pass = 0; pass < 2; pass++) {
+        for (size_t asked = 1; asked > 0;) {
+            TRY(fetch_round(f, pass > 0, &asked, err));
+            if (p->is_quiet || f->count <= BATCH_MAX || loop_now_ms(p->loop) < progress_ms)
+                continue;
+            progress_ms = loop_now_ms(p->loop) + PROGRESS_MS;
+            (void)fprintf(stderr, "enfilade: fetched %zu of %zu envelopes\n", f->done_count, f->count);
+        }
+        if (!lacks_any(f))
+            return 0;
+        for (size_t i = 0; i < f->remote->count; i++)
+            f->sources[i].has_failed = false;
+    }
+    return err_set(err, ERR_UNAVAILABLE, "the nodes did not send every envelope that they list; try again");
+}
+
+int remote_batches_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
+                         remote_envelope_visit visit, void *arg, struct err *err)
+{
+    struct fetching f = {.remote = r, .wanted = wanted, .count = count, .visit = visit, .arg = arg};
+    f.progress = calloc(count + 1, sizeof(*f.progress));
+    f.sources = calloc(r->count, sizeof(*f.sources));
+    f.questions = calloc(r->count, sizeof(*f.questions));
+    bool has_memory = f.progress != NULL && f.sources != NULL && f.questions != NULL;
+    int rc = has_memory ? fetch_all(&f, err) : err_set(err, ERR_NOMEM, "out of memory");
+    free(f.progress);
+    free(f.sources);
+    free(f.questions);
+    return rc;
+}

@@ -1,0 +1,34 @@
+/* remote_batches: fetches and verifies the envelopes that the nodes have listed (remote_envelopes.h). */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_BATCHES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_BATCHES_H
+
+#include "common/documents/secret_state.h"
+#include "orchestrator/admin/remote/remote.h"
+
+struct remote_envelope { /* only a claim, until it was fetched */
+    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN], hash[HASH_LEN];
+    uint8_t repairs[HASH_LEN]; /* the digest of its repair records that most nodes list; zero if there are none */
+    uint64_t generation, origin;
+    uint64_t delete_ms;        /* the earliest time at which a node deletes it, or 0 if all keep it */
+    enum secret_access access; /* by the verified record and the statuses */
+    size_t holder_count;       /* the nodes that listed it */
+    uint64_t holders;          /* private to this directory */
+    bool is_record;            /* likewise */
+};
+
+/* A node's bit in remote_envelope.holders. In a roster of more than 64 nodes, several share a bit, and are asked in
+ * turn. */
+static inline uint64_t remote_batches_bit(size_t node)
+{
+    return UINT64_C(1) << (node % 64);
+}
+
+/* Gets a verified, effective envelope: it has the listed hash, owner, id and generation, and the owner's signature. It
+ * may have expired or be withdrawn. A result other than 0 stops the iteration. */
+typedef int (*remote_envelope_visit)(void *arg, struct document *envelope, struct err *err);
+/* Fetches these envelopes in batches, and visits them in no particular order. One that no node delivers is skipped if
+ * only one node listed it, because that node may have invented it. Otherwise that is ERR_UNAVAILABLE. */
+MUST_CHECK int remote_batches_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
+                                    remote_envelope_visit visit, void *arg, struct err *err);
+
+#endif
