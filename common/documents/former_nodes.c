@@ -1,5 +1,6 @@
 /* former_nodes: reads, writes and carries over the roster's lines for nodes that have left. */
 #include "common/documents/former_nodes.h"
+#include "common/documents/schema.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -91,43 +92,4 @@ bool former_nodes_has_log_key(const struct roster *roster, const char *node, con
             memcmp(roster->former[i].log_key, key, ED25519_PUBLIC_LEN) == 0)
             return true;
     return false;
-}
-
-/* ---- a name keeps its log key */
-
-static bool has_other_log_key(const struct roster *roster, const char *node, const uint8_t key[ED25519_PUBLIC_LEN])
-{
-    const struct roster_node *present = former_nodes_find_hsm(roster, node);
-    bool has_other = present != NULL && memcmp(present->log.public, key, ED25519_PUBLIC_LEN) != 0;
-    for (size_t i = 0; i < roster->former_count && !has_other; i++)
-        has_other = strcmp(roster->former[i].name, node) == 0 &&
-                    memcmp(roster->former[i].log_key, key, ED25519_PUBLIC_LEN) != 0;
-    return has_other;
-}
-
-/* A key that counts in `last` always passes, because earlier releases have accepted changed keys. */
-static int check_log_key(const struct roster *last, const struct roster *next, const struct past_nodes *past,
-                         const char *node, const uint8_t key[ED25519_PUBLIC_LEN], struct err *err)
-{
-    if (former_nodes_has_log_key(last, node, key))
-        return 0;
-    int rc = ERR_EQUIVOCATION;
-    if (!has_other_log_key(last, node, key) && !has_other_log_key(next, node, key))
-        rc = past_nodes_check_log_key(past, node, key);
-    if (rc == ERR_EQUIVOCATION)
-        return err_set(
-            err, rc, "the roster changes the log key of node %s: restore that node's backup, or join under a new name",
-            node);
-    return rc != 0 ? err_set(err, rc, "the past rosters cannot be read: %s", err_advice_text(rc)) : 0;
-}
-
-int former_nodes_check_log_keys(const struct roster *last, const struct roster *next, const struct past_nodes *past,
-                                struct err *err)
-{
-    for (size_t i = 0; i < next->count; i++)
-        if ((next->nodes[i].roles & NODE_HSM) != 0)
-            TRY(check_log_key(last, next, past, next->nodes[i].name, next->nodes[i].log.public, err));
-    for (size_t i = 0; i < next->former_count; i++)
-        TRY(check_log_key(last, next, past, next->former[i].name, next->former[i].log_key, err));
-    return 0;
 }

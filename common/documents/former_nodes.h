@@ -8,7 +8,9 @@
 #ifndef ENFILADE_DOCUMENTS_FORMER_NODES_H
 #define ENFILADE_DOCUMENTS_FORMER_NODES_H
 
-#include "common/documents/past_nodes.h"
+#include "common/documents/types.h"
+
+struct reader;
 
 #define FORMER_NODES_MAX 2048u
 
@@ -23,11 +25,5 @@ MUST_CHECK int former_nodes_inherit(const struct roster *last, struct roster *ne
 /* Is this the node's log key? For an HSM node of the roster, only its present key counts. */
 bool former_nodes_has_log_key(const struct roster *roster, const char *node, const uint8_t key[ED25519_PUBLIC_LEN]);
 const struct roster_node *former_nodes_find_hsm(const struct roster *roster, const char *name); /* or NULL */
-
-/* A name keeps its log key for good, because receipts and repair records are verified with it. This compares each HSM
- * node and each line of `next` with `last`, which may be any earlier version, and with the past rosters. `past` may be
- * NULL. Errors: ERR_EQUIVOCATION, ERR_STORAGE. */
-MUST_CHECK int former_nodes_check_log_keys(const struct roster *last, const struct roster *next,
-                                           const struct past_nodes *past, struct err *err);
 
 #endif

@@ -1,12 +1,13 @@
 /* past_nodes: searches the rosters' texts for the name of a node's log key, and parses only those that have it. */
 #include "common/documents/past_nodes.h"
+#include "common/documents/former_nodes.h"
 #include <stdio.h>
 #include <string.h>
 
 struct search {
     const struct past_nodes *past;
     const char *name;
-    const uint8_t *key; /* for past_nodes_check_log_key */
+    const uint8_t *key; /* for compare_with_past */
     bool has_other_key;
     struct buf newest; /* for past_nodes_find */
     uint64_t newest_version;
@@ -92,10 +93,50 @@ static bool compare_key(void *arg, struct bytes note)
     return !s->has_other_key;
 }
 
-int past_nodes_check_log_key(const struct past_nodes *past, const char *name, const uint8_t key[ED25519_PUBLIC_LEN])
+/* Returns 0 if every past roster that lists this HSM node has this log key, or if `past` is NULL. */
+static int compare_with_past(const struct past_nodes *past, const char *name, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     struct search s = {.past = past, .name = name, .key = key};
     if (past != NULL && past->each_roster != NULL)
         TRY(past->each_roster(past->source, compare_key, &s));
     return s.has_other_key ? ERR_EQUIVOCATION : 0;
+}
+
+/* ---- a name keeps its log key */
+
+static bool has_other_log_key(const struct roster *roster, const char *node, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    const struct roster_node *present = former_nodes_find_hsm(roster, node);
+    bool has_other = present != NULL && memcmp(present->log.public, key, ED25519_PUBLIC_LEN) != 0;
+    for (size_t i = 0; i < roster->former_count && !has_other; i++)
+        has_other = strcmp(roster->former[i].name, node) == 0 &&
+                    memcmp(roster->former[i].log_key, key, ED25519_PUBLIC_LEN) != 0;
+    return has_other;
+}
+
+/* A key that counts in `last` always passes, because earlier releases have accepted changed keys. */
+static int check_log_key(const struct roster *last, const struct roster *next, const struct past_nodes *past,
+                         const char *node, const uint8_t key[ED25519_PUBLIC_LEN], struct err *err)
+{
+    if (former_nodes_has_log_key(last, node, key))
+        return 0;
+    int rc = ERR_EQUIVOCATION;
+    if (!has_other_log_key(last, node, key) && !has_other_log_key(next, node, key))
+        rc = compare_with_past(past, node, key);
+    if (rc == ERR_EQUIVOCATION)
+        return err_set(
+            err, rc, "the roster changes the log key of node %s: restore that node's backup, or join under a new name",
+            node);
+    return rc != 0 ? err_set(err, rc, "the past rosters cannot be read: %s", err_advice_text(rc)) : 0;
+}
+
+int past_nodes_check_log_keys(const struct roster *last, const struct roster *next, const struct past_nodes *past,
+                              struct err *err)
+{
+    for (size_t i = 0; i < next->count; i++)
+        if ((next->nodes[i].roles & NODE_HSM) != 0)
+            TRY(check_log_key(last, next, past, next->nodes[i].name, next->nodes[i].log.public, err));
+    for (size_t i = 0; i < next->former_count; i++)
+        TRY(check_log_key(last, next, past, next->former[i].name, next->former[i].log_key, err));
+    return 0;
 }

@@ -31,9 +31,11 @@ struct past_nodes shelf_past_nodes(const struct shelf *s); /* from its archive; 
 /* Returns the HSM node as the newest past roster lists it, or NULL if none does or `past` is NULL. The result is
  * valid until the next call. */
 const struct past_node *past_nodes_find(struct past_nodes *past, const char *name);
-/* Returns 0 if every past roster that lists this HSM node has this log key, or if `past` is NULL. Errors:
- * ERR_EQUIVOCATION, and those of each_roster. */
-MUST_CHECK int past_nodes_check_log_key(const struct past_nodes *past, const char *name,
-                                        const uint8_t key[ED25519_PUBLIC_LEN]);
+
+/* A name keeps its log key for good, because receipts and repair records are verified with it. This compares each HSM
+ * node and each line of `next` with `last`, which may be any earlier version, and with the past rosters. `past` may be
+ * NULL. Errors: ERR_EQUIVOCATION, ERR_STORAGE. */
+MUST_CHECK int past_nodes_check_log_keys(const struct roster *last, const struct roster *next,
+                                         const struct past_nodes *past, struct err *err);
 
 #endif

@@ -11,8 +11,8 @@
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
-#include "common/documents/former_nodes.h"
 #include "common/documents/merge.h"
+#include "common/documents/past_nodes.h"
 #include "common/documents/revoked.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_inside.h"
@@ -236,7 +236,7 @@ static int check_log_keys(const struct offer *o, const struct document *d, struc
     const struct past_nodes past = shelf_past_nodes(o->s);
     if (last == NULL || o->restore || (!shelf_has_store(o->s) && d->version != last->version + 1))
         return 0;
-    int rc = former_nodes_check_log_keys(&last->roster, &d->roster, &past, err);
+    int rc = past_nodes_check_log_keys(&last->roster, &d->roster, &past, err);
     return rc == ERR_EQUIVOCATION && is_signed_by_root(o->s, d) ? 0 : rc;
 }
 

@@ -1,6 +1,6 @@
 /* remote_rosters: joins the histories of a few nodes, because any single one may leave a roster out. */
 #include "orchestrator/admin/remote/remote_rosters.h"
-#include "common/documents/former_nodes.h"
+#include "common/documents/past_nodes.h"
 #include <string.h>
 
 #define SOURCES_MAX 3u
@@ -105,7 +105,7 @@ int remote_rosters_check_log_keys(struct remote *r, const struct document *last,
                                   struct err *err)
 {
     struct remote_rosters rosters = {.first = NULL};
-    int rc = former_nodes_check_log_keys(&last->roster, &next->roster, remote_rosters_past(&rosters, r), err);
+    int rc = past_nodes_check_log_keys(&last->roster, &next->roster, remote_rosters_past(&rosters, r), err);
     remote_rosters_done(&rosters);
     return rc;
 }

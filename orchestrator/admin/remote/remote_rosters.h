@@ -20,7 +20,7 @@ struct past_nodes *remote_rosters_past(struct remote_rosters *rosters, struct re
 void remote_rosters_fetch(struct remote_rosters *rosters);
 void remote_rosters_done(struct remote_rosters *rosters);
 
-/* Applies former_nodes_check_log_keys to the next roster before it is signed. Without a remote, it compares only with
+/* Applies past_nodes_check_log_keys to the next roster before it is signed. Without a remote, it compares only with
  * `last`. */
 MUST_CHECK int remote_rosters_check_log_keys(struct remote *r, const struct document *last, const struct document *next,
                                              struct err *err);
