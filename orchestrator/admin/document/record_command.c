@@ -47,7 +47,9 @@ static int read_document(const char *path, enum document_type type, struct docum
 {
     struct buf file = {0};
     int rc = file_read(path, NOTE_MAX, &file, err);
-    if (rc == 0)
+    if (rc == 0 && type == DOCUMENT_RECORD) /* it has its owner's key */
+        rc = document_open(buf_view(&file), (struct document_trust){0}, path, ret, err);
+    else if (rc == 0)
         rc = document_parse_note(buf_view(&file), path, ret, err);
     buf_done(&file);
     if (rc == 0 && (*ret)->type != type)
@@ -76,7 +78,7 @@ static int read_files(struct job *j, const struct cli_list *paths, struct err *e
     TRY(read_document(j->out, DOCUMENT_RECORD, &j->previous, err));
     if (!owner_record_is_for(j->previous, j->envelopes[0]->envelope.owner, j->envelopes[0]->envelope.id))
         return err_set(err, ERR_USAGE, "%s: is the record of another secret; choose another --out", j->out);
-    return owner_record_verify(j->previous, NULL, err);
+    return 0;
 }
 
 static void raise_to(uint64_t *bound, uint64_t value)
