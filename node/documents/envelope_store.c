@@ -1,7 +1,7 @@
 /* envelope_store: maintains the envelopes' rows and their indexes. */
 #include "node/documents/envelope_store.h"
 #include "node/documents/envelope_layout.h"
-#include "node/documents/fence.h"
+#include "node/documents/late_arrivals.h"
 #include "node/documents/secret_index.h"
 #include <string.h>
 
@@ -377,7 +377,7 @@ static int delete_record(struct store_txn *t, const struct envelope_record *c, s
     struct bytes note = BYTES_NONE;
     struct feed_row row = row_of(c);
     TRY(feed_store_delete(t, c->hash));
-    TRY(fence_forget(t, c->hash));
+    TRY(late_arrivals_forget(t, c->hash));
     TRY(secret_index_delete(t, &row, c->issued_ms));
     if (envelope_store_note(t, c->hash, &note) == 0)
         TRY(envelope_store_count(t, c->owner, 0, note.len, err));

@@ -2,15 +2,13 @@
 #include "node/documents/fence.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
+#include "node/documents/late_arrivals.h"
 #include <inttypes.h>
 #include <string.h>
 
-/* These structs have only byte arrays, so they are their own encoding. */
+/* It has only byte arrays, so it is its own encoding. */
 struct fence_key {
     uint8_t kind, owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
-};
-struct late_key {
-    uint8_t kind, hash[HASH_LEN];
 };
 #define VIEW(value) BYTES(&(value), sizeof(value))
 
@@ -19,13 +17,6 @@ static struct fence_key fence_key(const uint8_t *owner, const uint8_t *id)
     struct fence_key k = {.kind = 'f'};
     memcpy(k.owner, owner, sizeof(k.owner));
     memcpy(k.id, id, sizeof(k.id));
-    return k;
-}
-
-static struct late_key late_key(const uint8_t hash[HASH_LEN])
-{
-    struct late_key k = {.kind = 'l'};
-    memcpy(k.hash, hash, HASH_LEN);
     return k;
 }
 
@@ -81,21 +72,6 @@ int fence_check(struct store_txn *t, const struct document *d, struct err *err)
 
 int fence_note_arrival(struct store_txn *t, const struct document *d, struct err *err)
 {
-    const struct late_key key = late_key(d->hash);
     int rc = fence_check(t, d, NULL);
-    return rc == ERR_STALE ? store_put(t, STORE_RESERVATIONS, VIEW(key), bytes_str(""), false, err) : rc;
-}
-
-int fence_forget(struct store_txn *t, const uint8_t hash[HASH_LEN])
-{
-    const struct late_key key = late_key(hash);
-    int rc = store_delete(t, STORE_RESERVATIONS, VIEW(key));
-    return rc == ERR_NOT_FOUND ? 0 : rc;
-}
-
-bool fence_is_late(struct store_txn *t, const uint8_t hash[HASH_LEN])
-{
-    const struct late_key key = late_key(hash);
-    struct bytes value;
-    return store_get(t, STORE_RESERVATIONS, VIEW(key), &value) != ERR_NOT_FOUND;
+    return rc == ERR_STALE ? late_arrivals_add(t, d->hash, err) : rc;
 }

@@ -6,7 +6,6 @@
  *
  *   table STORE_RESERVATIONS
  *   'f' ‖ owner ‖ id   struct fence, as two u64be
- *   'l' ‖ hash         empty: this envelope or record was stored behind a fence, for example from another node's feed
  */
 #ifndef ENFILADE_NODE_DOCUMENTS_FENCE_H
 #define ENFILADE_NODE_DOCUMENTS_FENCE_H
@@ -26,9 +25,7 @@ MUST_CHECK int fence_raise(struct store_txn *t, const uint8_t owner[ED25519_PUBL
 
 /* Returns ERR_STALE if this envelope or record is not stored, and a fence is above its number. */
 MUST_CHECK int fence_check(struct store_txn *t, const struct document *d, struct err *err);
-/* Call this just before an envelope or record is stored, and fence_forget when it is deleted. */
+/* Call this just before an envelope or record is stored. It adds to late_arrivals.h. */
 MUST_CHECK int fence_note_arrival(struct store_txn *t, const struct document *d, struct err *err);
-MUST_CHECK int fence_forget(struct store_txn *t, const uint8_t hash[HASH_LEN]);
-bool fence_is_late(struct store_txn *t, const uint8_t hash[HASH_LEN]); /* also true after an error */
 
 #endif

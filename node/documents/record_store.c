@@ -2,6 +2,7 @@
 #include "node/documents/record_store.h"
 #include "common/documents/owner_record.h"
 #include "node/documents/fence.h"
+#include "node/documents/late_arrivals.h"
 #include "node/documents/secret_index.h"
 #include <string.h>
 
@@ -169,7 +170,7 @@ static int put_slot(struct store_txn *t, const struct document *record, uint8_t 
     TRY(store_put(t, STORE_DOCUMENTS, VIEW(key), record->note, false, err));
     if (old.len == 0 || record_store_note(t, old_hash, &kept) != ERR_NOT_FOUND)
         return 0;
-    TRY(fence_forget(t, old_hash));
+    TRY(late_arrivals_forget(t, old_hash));
     return feed_store_delete(t, old_hash);
 }
 

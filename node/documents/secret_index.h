@@ -1,4 +1,4 @@
-/* secret_index: lists the stored envelopes by owner, for SecretsGet.
+/* secret_index: sorts the stored envelopes by owner, for secret_listing.h.
  *
  * The functions run on any thread, in the caller's transaction. envelope_store keeps the index up to date.
  *
@@ -10,18 +10,12 @@
 #define ENFILADE_NODE_DOCUMENTS_SECRET_INDEX_H
 
 #include "node/documents/feed_store.h"
-#include "node/documents/removals.h"
-#include "proto/message.h"
 
-#define SECRET_INDEX_PAGE 1024u /* rows that are read for one answer */
-#define SECRET_INDEX_POSITION_LEN (ED25519_PUBLIC_LEN + ENVELOPE_ID_LEN + 16u)
+#define SECRET_INDEX_PREFIX "owned/"
+#define SECRET_INDEX_RECORD UINT64_MAX /* in the key of a record's row */
 
-struct secret_page { /* `message` points into the other members */
-    struct message message;
-    struct msg_secret_version versions[SECRET_INDEX_PAGE], records[SECRET_INDEX_PAGE];
-    struct feed_row rows[SECRET_INDEX_PAGE], record_rows[SECRET_INDEX_PAGE];
-    struct removal_windows windows; /* the caller sets this, for SecretVersion.delete_ms */
-    uint8_t next[SECRET_INDEX_POSITION_LEN];
+struct secret_index_key { /* It has only byte arrays, so it is its own encoding. */
+    uint8_t prefix[sizeof(SECRET_INDEX_PREFIX) - 1], owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN], numbers[16];
 };
 
 MUST_CHECK int secret_index_put(struct store_txn *t, const struct feed_row *envelope, uint64_t issued_ms,
@@ -29,13 +23,5 @@ MUST_CHECK int secret_index_put(struct store_txn *t, const struct feed_row *enve
 MUST_CHECK int secret_index_put_record(struct store_txn *t, const struct feed_row *record, struct err *err);
 /* A missing row is no error. */
 MUST_CHECK int secret_index_delete(struct store_txn *t, const struct feed_row *envelope, uint64_t issued_ms);
-/* Fills ret->message with the answer, sorted by owner and id. Unless all versions are wanted, it leaves out those that
- * a record or `status` (which may be NULL) closes. It also leaves out those for which `is_stored` returns false, so a
- * page may be empty although another follows. Errors: ERR_FORMAT for a field of the wrong length or an id without an
- * owner, ERR_STORAGE. */
-MUST_CHECK int secret_index_list(struct store_txn *t, const struct msg_secrets_get *request,
-                                 const struct document *status,
-                                 bool (*is_stored)(struct store_txn *t, const uint8_t hash[HASH_LEN]),
-                                 struct secret_page *ret);
 
 #endif

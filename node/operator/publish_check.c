@@ -2,6 +2,7 @@
 #include "node/operator/publish_check.h"
 #include "common/documents/secret_kind.h"
 #include "node/documents/fence.h"
+#include "node/documents/late_arrivals.h"
 #include "node/documents/record_store.h"
 #include <inttypes.h>
 
@@ -64,7 +65,7 @@ int publish_check_after(const struct node *n, const struct document *d, struct e
     struct store_txn *t = NULL;
     if (d->type == DOCUMENT_ENVELOPE && d->envelope.repairs.count > 0)
         return 0;
-    bool is_late = store_begin(n->store, false, &t, NULL) != 0 || fence_is_late(t, d->hash);
+    bool is_late = store_begin(n->store, false, &t, NULL) != 0 || late_arrivals_has(t, d->hash);
     store_abort(t);
     if (is_late)
         return err_set(err, ERR_BUSY, "the node stored it only after another command had reserved a higher version");

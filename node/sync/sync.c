@@ -3,7 +3,7 @@
 #include "common/base/log.h"
 #include "node/base/state_file.h"
 #include "node/documents/envelope_store.h"
-#include "node/documents/secret_index.h"
+#include "node/documents/secret_listing.h"
 #include "node/sync/feed_server.h"
 #include "node/sync/follower.h"
 #include <stdio.h>
@@ -422,7 +422,7 @@ int sync_answer_secrets(struct node *n, const struct caller *who, const struct m
     if (rc == 0)
         removals_read_windows(n->shelf, &page->windows);
     if (rc == 0)
-        rc = secret_index_list(t, &m->secrets_get, shelf_last_status(n->shelf), envelope_store_has, page);
+        rc = secret_listing_read(t, &m->secrets_get, shelf_last_status(n->shelf), envelope_store_has, page);
     store_abort(t);
     if (rc == 0)
         reply(arg, &page->message, NULL);

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "node/documents/envelope_store.h"
-#include "node/documents/secret_index.h"
+#include "node/documents/secret_listing.h"
 #include "node/sync/feed_items.h"
 #include "node/sync/feed_server.h"
 #include "tests/lib/papers_case.h"
@@ -95,7 +95,7 @@ static void try_secrets_get(const struct msg_secrets_get *request)
     static struct secret_page page;
     struct store_txn *t = NULL;
     require(store_begin(world.node.store, false, &t, NULL) == 0);
-    int rc = secret_index_list(t, request, NULL, envelope_store_has, &page);
+    int rc = secret_listing_read(t, request, NULL, envelope_store_has, &page);
     store_abort(t);
     require(rc == 0 || rc == ERR_FORMAT);
     if (rc != 0)

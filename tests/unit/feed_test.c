@@ -9,7 +9,7 @@
 
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_store.h"
-#include "node/documents/secret_index.h"
+#include "node/documents/secret_listing.h"
 #include "node/operator/envelope_monitor.h"
 #include "tests/lib/papers_case.h"
 #include <string.h>
@@ -60,12 +60,12 @@ static size_t rows_after(struct feed_position *at)
 
 static size_t listed_secrets(void)
 {
-    uint8_t after[SECRET_INDEX_POSITION_LEN];
+    uint8_t after[SECRET_LISTING_POSITION_LEN];
     struct msg_secrets_get request = {.after = BYTES_NONE};
     size_t count = 0;
     struct store_txn *t = begin(false);
     do {
-        assert_int_equal(secret_index_list(t, &request, NULL, envelope_store_has, &page), 0);
+        assert_int_equal(secret_listing_read(t, &request, NULL, envelope_store_has, &page), 0);
         count += page.message.secrets.versions.count;
         memcpy(after, page.next, sizeof(after));
         request.after = BYTES(after, page.message.secrets.next.len);
@@ -123,13 +123,13 @@ static void a_store_of_release_0_2_is_indexed_once(void **state)
     case_offer(net->roster_text, KEY_BIT(KEY_ROSTER));
     case_offer(world.policy_text, KEY_BIT(KEY_POLICY));
     case_flush();
-    store_envelopes(0, SECRET_INDEX_PAGE + 10);
+    store_envelopes(0, SECRET_LISTING_PAGE + 10);
     drop_feed_table();
     store_envelopes(5000, 1); /* must not mark the index as complete */
     assert_int_equal(listed_secrets(), 1);
     assert_int_equal(case_load(&err), 0);
-    assert_int_equal(listed_secrets(), SECRET_INDEX_PAGE + 11);
-    assert_int_equal(rows_after(&at), SECRET_INDEX_PAGE + 11 + 2);
+    assert_int_equal(listed_secrets(), SECRET_LISTING_PAGE + 11);
+    assert_int_equal(rows_after(&at), SECRET_LISTING_PAGE + 11 + 2);
     assert_int_equal(case_load(&err), 0);
     assert_int_equal(rows_after(&at), 0);
 }
