@@ -75,7 +75,8 @@ static bool is_same_network(const struct connecting *c, const struct client_conf
     struct remote *r = NULL;
     if (strcmp(existing->network, c->invitation.network) != 0)
         return false;
-    if (shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, existing->root_hash) != NULL || follows_pinned_root(c, existing))
+    if (shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, existing->root_hash) != NULL ||
+        follows_pinned_root(c, existing))
         return true;
     memcpy(pinned.root_hash, existing->root_hash, HASH_LEN);
     const struct document *newest = shelf_find(c->remote->shelf, DOCUMENT_ROOT, BYTES_NONE);
