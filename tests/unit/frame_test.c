@@ -95,7 +95,7 @@ static void bad_frames_kill_the_stream(void **state)
     } rows[] = {
         {"0000000004", ERR_FORMAT},                                   /* no room for a type */
         {"0000000100", ERR_FORMAT},                                   /* type 0 */
-        {"000000017f", ERR_FORMAT},                                   /* not in the table */
+        {"00000001ff", ERR_FORMAT},                                   /* not in the table */
         {"0000000182", ERR_FORMAT},                                   /* an Entry is never framed */
         {"0000000120", ERR_ORDER},                                    /* StatusGet is not allowed now */
         {"0040000105", ERR_ORDER},                                    /* nor Documents, whatever its length */
