@@ -319,17 +319,20 @@ static void write_recovery(const struct listing *l, struct buf *out)
 static void write_table(const struct listing *l, struct buf *out)
 {
     char issued[CLOCK_TEXT_LEN + 1];
-    int width = (int)strlen("NAME");
-    for (size_t i = 0; i < l->count; i++)
+    int width = (int)strlen("NAME"), version_width = (int)strlen("VERSION");
+    for (size_t i = 0; i < l->count; i++) {
+        const int digits = snprintf(NULL, 0, "%" PRIu64, l->rows[i].version);
         width = (int)strlen(l->rows[i].name) > width ? (int)strlen(l->rows[i].name) : width;
+        version_width = digits > version_width ? digits : version_width;
+    }
     if (l->count > 0)
-        buf_printf(out, "%-*s  %7s  %-7s  %9s  %-20s  %-14s  %s\n", width, "NAME", "VERSION", "STATE", "BYTES",
-                   "ISSUED", "SEALING", "POLICY");
+        buf_printf(out, "%-*s  %*s  %-7s  %9s  %-20s  %-14s  %s\n", width, "NAME", version_width, "VERSION", "STATE",
+                   "BYTES", "ISSUED", "SEALING", "POLICY");
     for (size_t i = 0; i < l->count; i++) {
         const struct row *row = &l->rows[i];
         clock_text(row->issued_ms, issued);
-        buf_printf(out, "%-*s  %7" PRIu64 "  %-7s  %9" PRIu64 "  %-20s  %-14s  %s\n", width, row->name, row->version,
-                   state_of(l, row), row->size, issued, row->sealing, row->policy);
+        buf_printf(out, "%-*s  %*" PRIu64 "  %-7s  %9" PRIu64 "  %-20s  %-14s  %s\n", width, row->name, version_width,
+                   row->version, state_of(l, row), row->size, issued, row->sealing, row->policy);
     }
     write_values_to_change(l, out);
     for (size_t i = 0; i < l->count; i++) {
