@@ -1,5 +1,6 @@
 /* revoked: searches a status's text first, and then its parts. */
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -182,4 +183,13 @@ int revoked_each_in_parts(const struct document *status, const struct document *
 {
     struct revoked_visits visits = *v;
     return status != NULL ? parts_each(status->parts, other != NULL ? other->parts : NULL, visit_row, &visits, err) : 0;
+}
+
+bool revoked_names_withdrawal(const char *network, const char *what, const struct withdrawal *w)
+{
+    uint8_t named[ENVELOPE_ID_LEN];
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(w->envelope), id);
+    secret_name_id(network, w->owner, what, named);
+    return strcmp(what, "*") == 0 || strcmp(what, id) == 0 || memcmp(named, w->envelope, sizeof(named)) == 0;
 }

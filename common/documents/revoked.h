@@ -23,6 +23,8 @@ MUST_CHECK int revoked_least_generation(const struct document *status, const uin
  * Access decisions must use the function above. */
 bool revoked_is_withdrawn(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
                           const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation);
+/* Returns true if `what` is the name or the id of the withdrawn secret, or "*". */
+bool revoked_names_withdrawal(const char *network, const char *what, const struct withdrawal *w);
 /* Returns whether the text itself has this revocation. */
 bool revoked_is_listed(const struct status *s, enum revoked_kind kind, struct bytes id_or_hash);
 /* The id is "revoked." and the first 56 hex digits of the SHA-256 of the kind's name, a space and the hash. */

@@ -3,11 +3,11 @@
 #include "common/base/clock.h"
 #include "common/documents/parts.h"
 #include "common/documents/restore_floor.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/succession.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/change/change_lines.h"
-#include "orchestrator/admin/document/renew.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -68,7 +68,7 @@ bool change_has_halt(const struct document *status, const char *name)
 const struct withdrawal *change_find_withdrawal(const struct document *status, const char *what)
 {
     for (size_t i = 0; strcmp(what, "*") != 0 && i < status->status.withdrawal_count; i++)
-        if (renew_names_withdrawal(status->network, what, &status->status.withdrawals[i]))
+        if (revoked_names_withdrawal(status->network, what, &status->status.withdrawals[i]))
             return &status->status.withdrawals[i];
     return NULL;
 }

@@ -1,7 +1,6 @@
 /* renew: the next status. */
 #include "orchestrator/admin/document/renew.h"
 #include "common/documents/devices.h"
-#include "common/documents/secret_name.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/write.h"
 #include "common/factors/leaves.h"
@@ -321,20 +320,11 @@ static bool drops_device(void *arg, const char *id)
     return r->changes->lift_revocations || (!is_enrolled(r, id) && !revoked_is_hash_id(id));
 }
 
-bool renew_names_withdrawal(const char *network, const char *what, const struct withdrawal *w)
-{
-    uint8_t named[ENVELOPE_ID_LEN];
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(w->envelope), id);
-    secret_name_id(network, w->owner, what, named);
-    return strcmp(what, "*") == 0 || strcmp(what, id) == 0 || memcmp(named, w->envelope, sizeof(named)) == 0;
-}
-
 static bool lifts_withdrawal(struct revoking *r, const struct withdrawal *w)
 {
     const char *network = shelf_find(r->f->shelf, DOCUMENT_ROOT, BYTES_NONE)->network;
     for (size_t i = 0; i < r->changes->lifted_withdrawal_count; i++)
-        if (renew_names_withdrawal(network, r->changes->lifted_withdrawals[i], w)) {
+        if (revoked_names_withdrawal(network, r->changes->lifted_withdrawals[i], w)) {
             r->lifted_count++;
             return true;
         }

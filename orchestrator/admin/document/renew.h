@@ -28,7 +28,7 @@ struct renew_changes {
     size_t lifted_count;
     const char *lifted_nodes[RENEW_CHANGES_MAX]; /* likewise, the revocations of these nodes */
     size_t lifted_node_count;
-    const char *lifted_withdrawals[RENEW_CHANGES_MAX]; /* likewise; see renew_names_withdrawal */
+    const char *lifted_withdrawals[RENEW_CHANGES_MAX]; /* likewise; see revoked_names_withdrawal */
     size_t lifted_withdrawal_count;
     /* Drops the revocations of devices that the inventory does not list, and the withdrawals of what `expired` (or
      * NULL) has; moves a long text into parts. Needs the root threshold too. */
@@ -58,8 +58,5 @@ struct renew_changes {
  * another document under a version that is named now. */
 MUST_CHECK int renew_status(const struct loader *l, const struct renew_changes *changes, uint64_t now_ms,
                             uint64_t span_ms, struct buf *ret_text, struct err *err);
-
-/* Returns true if `what` is the name or the id of the withdrawn secret, or "*". */
-bool renew_names_withdrawal(const char *network, const char *what, const struct withdrawal *w);
 
 #endif
