@@ -5,7 +5,7 @@ import re
 import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
-UNITS = {"": 1, "%": 1, "days": 1, "ms": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
+UNITS = {"": 1, "%": 1, "bytes": 1, "days": 1, "ms": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 # How a row begins: for each of its numbers an expression. A name that several files define has its file before it.
 ROWS = {
     "nodes in a roster": "roster.c:NODES_MAX",
@@ -41,6 +41,9 @@ ROWS = {
     "past rosters": "ROSTER_HISTORY_MAX",
     "the same, if the store": "RETENTION_SHORT_PERCENT; RETENTION_SHORT_DAYS",
     "envelopes' part of the store": "STORE_DIVISOR_PER_OWNER; STORE_DIVISOR_ALL_OWNERS",
+    "envelopes and records of one owner": "PUBLISH_OWNED_MAX",
+    "removed envelopes' part": "STORE_DIVISOR_REMOVED_PER_OWNER; STORE_DIVISOR_REMOVED_ALL_OWNERS",
+    "size of an owner's [record]": "OWNER_RECORD_MAX",
     "visits at a time": "QUEUE_ADMITTED_MAX",
     "visits of one owner at a time": "QUEUE_FLOOD_VISITS",
     "live grants": "GRANT_MAX",

@@ -134,6 +134,7 @@ quotes: per_stage
 repair: allowed
 repair_operators: [one]
 repair_wait_s: 600
+recovery_window_s: 7000
 hsm_keys: attested
 hsm_roots: [{B}]
 approvers:
@@ -181,7 +182,7 @@ WEAKER = (  # what stands there, what takes its place, the remark's code
     ("[west, east]", "[west, east, north]", "region"), ("        operators: [one, two]\n", "", "operator"), ("[v, w]", "[x, v, w]", "vendor"),
     *((f"min_{trait}: 2", f"min_{trait}: 1", f"min_{trait}") for trait in ("regions", "operators", "vendors")),
     ("[one]", "[one, two]", "repair_operators"), ("repair_operators: [one]\n", "", "repair_operators"),
-    ("repair_wait_s: 600", "repair_wait_s: 599", "repair_wait_s"),
+    ("repair_wait_s: 600", "repair_wait_s: 599", "repair_wait_s"), ("recovery_window_s: 7000", "recovery_window_s: 6999", "recovery_window_s"),
     ("per_stage", "per_walk", "quotes"), ("hsm_keys: attested\n", "", "hsm_keys"), ("hsm_roots: [", f"hsm_roots: [{A}, ", "hsm_roots"),
     ("confirmed", "majority", "audit"), ("in_turn", "at_once", "order"), ("confirmed", "local", "audit"), ("count: 5", "count: 6", "quota"),
     ("            - quota: {count: 5, window_s: 3600, per: device}\n", "", "quota"), ("within_s: 60", "within_s: 61", "within_s"),
