@@ -59,7 +59,8 @@ void shelf_roots_prune(struct shelf *s)
         return;
     for (size_t i = 1; i + SHELF_ROOTS_RECENT < roots->count;) {
         const struct document *before = roots->at[i - 1], *d = roots->at[i];
-        if (&d->root != named && has_same_role(before, d, ROLE_ROOT) && has_same_role(before, d, ROLE_ROSTER))
+        const bool is_named = named != NULL && named == &d->root;
+        if (!is_named && has_same_role(before, d, ROLE_ROOT) && has_same_role(before, d, ROLE_ROSTER))
             shelf_row_remove(roots, i);
         else
             i++;
