@@ -2,6 +2,7 @@
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/remote/node_probe.h"
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -110,6 +111,7 @@ int guard_nodes_ask(const struct guard_question *q, struct guard_nodes *ret, str
 {
     const struct document *last = q->step_count > 0 ? q->after[q->step_count - 1].roster : q->before.roster;
     const struct document *first = q->before.roster != NULL ? q->before.roster : last;
+    assert(last != NULL);
     const size_t most = first->roster.count + last->roster.count + 1;
     bool has_answer = false;
     *ret = (struct guard_nodes){.at = calloc(most, sizeof(*ret->at))};
