@@ -41,9 +41,9 @@ class Commands(unittest.TestCase):
     def with_templates(self, number, *nodes):
         """One template for each node, which is its only member."""
         head, _, stages = self.copied.text_of(number).partition("stages:\n")
-        member = re.search(r"(?s)      - slot: 1\n        node: n1\n.*?commitment: \w+\n", stages)[0]
+        member = {node: re.search(rf"(?s)        node: {node}\n.*?commitment: \w+\n", stages)[0] for node in nodes}
         templates = "".join(f"  - name: t{i}\n    key: {'A' * 54}==\n" for i in range(len(nodes)))
-        stages = "".join(f"  - name: gate\n    template: t{i}\n    need: 1\n    members:\n" + member.replace("n1", node, 1)
+        stages = "".join(f"  - name: gate\n    template: t{i}\n    need: 1\n    members:\n      - slot: 1\n" + member[node]
                          for i, node in enumerate(nodes))
         return self.copied.sign(f"{head}templates:\n{templates}stages:\n{stages}")
 
