@@ -79,8 +79,15 @@ static int each_row(struct store_txn *t, struct bytes from, bool (*visit)(void *
 
 struct host_search {
     const uint8_t *reader;
-    struct item_account account; /* anonymous until a host is found */
+    struct item_account account;      /* anonymous until a host is found */
+    const struct item_account *after; /* if set, only the hosts that follow this one in its pool count */
 };
+
+/* Hosts are sorted by their pool, the most trusted first, and then by their id. */
+static bool precedes(const struct item_account *a, const struct item_account *b)
+{
+    return a->pool != b->pool ? a->pool > b->pool : memcmp(a->id, b->id, KEY_LEN) < 0;
+}
 
 /* The guests that a copy names use its author's quota, and not the signer's. */
 static bool find_host(void *arg, const struct row *r)
@@ -91,8 +98,10 @@ static bool find_host(void *arg, const struct row *r)
         host.pool = ITEM_POOL_OWNERS;
         memcpy(host.id, r->author.p, KEY_LEN);
     }
+    if (s->after != NULL && (host.pool != s->after->pool || !precedes(s->after, &host)))
+        return true;
     for (size_t at = 0; at < r->readers.len; at += KEY_LEN)
-        if (memcmp(r->readers.p + at, s->reader, KEY_LEN) == 0 && host.pool > s->account.pool)
+        if (memcmp(r->readers.p + at, s->reader, KEY_LEN) == 0 && precedes(&host, &s->account))
             s->account = host;
     return true;
 }
@@ -100,7 +109,7 @@ static bool find_host(void *arg, const struct row *r)
 /* Guests use the quota of the key that invited them, so inviting many keys gains no space. */
 int item_store_find_account(struct store_txn *t, const struct caller *who, struct item_account *ret)
 {
-    struct host_search s = {who->key, item_rights_account(who)};
+    struct host_search s = {.reader = who->key, .account = item_rights_account(who)};
     if (item_rights_is_guest(who))
         TRY(each_row(t, BYTES_NONE, find_host, &s));
     *ret = s.account;
@@ -202,6 +211,21 @@ static int put_row(struct store_txn *t, const struct row *r, struct err *err)
     return write_row(t, r, err);
 }
 
+/* Any owner can name any key as a guest, so a host whose quota is used up must not block the guests of others. */
+static int put_guest_row(struct store_txn *t, const struct caller *who, struct row *r, struct err *err)
+{
+    int rc = put_row(t, r, err);
+    while (rc == ERR_QUOTA) {
+        struct host_search s = {.reader = who->key, .account.pool = ITEM_POOL_ANONYMOUS, .after = &r->account};
+        TRY(each_row(t, BYTES_NONE, find_host, &s));
+        if (s.account.pool == ITEM_POOL_ANONYMOUS)
+            break;
+        r->account = s.account;
+        rc = put_row(t, r, err);
+    }
+    return rc;
+}
+
 /* The signer service keeps the author of the items that it copies to other nodes. */
 static struct bytes author_of(const struct caller *who, const struct msg_item *item)
 {
@@ -246,7 +270,7 @@ int item_store_put(struct store_txn *t, const struct caller *who, const struct m
         rc = pack_readers(item, &readers, err);
     r.readers = buf_view(&readers);
     if (rc == 0)
-        rc = put_row(t, &r, err);
+        rc = item_rights_is_guest(who) ? put_guest_row(t, who, &r, err) : put_row(t, &r, err);
     buf_done(&readers);
     return rc;
 }

@@ -246,6 +246,17 @@ class Coordination(unittest.TestCase):
         self.assertEqual({self.delete(status, one["topic"], one["body"]) for one in found}, {"ok"})
         self.assertNotEqual(status.get("ViewGet", {}, "View")["items_digest"], digest)
 
+    def test_an_owner_with_a_full_quota_does_not_block_the_guest_of_another(self):
+        status = self.line("status")
+        for full, other in (("owner-shop", "owner-dba"), ("owner-dba", "owner-shop")):
+            guest = key()
+            self.assertEqual(self.put(self.line(full), "change/two-hosts/a", readers=[guest]), "ok")
+            self.assertEqual(self.fill(self.line(full), "change/two-hosts/fill")[1], "quota")
+            self.assertEqual(self.put(self.line(other), "change/two-hosts/b", readers=[guest]), "ok")
+            signed = self.put(self.line(guest), "change/two-hosts/b/signatures")
+            self.assertEqual({self.delete(status, one["topic"], one["body"]) for one in self.items(status, "change/two-hosts/")}, {"ok"})
+            self.assertEqual(signed, "ok")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
