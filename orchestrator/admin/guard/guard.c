@@ -1,4 +1,4 @@
-/* guard: works out the network's state at each step, and judges every version in each of them. */
+/* guard: works out the network's state at each step, and checks every version in each of them. */
 #include "orchestrator/admin/guard/guard.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/repair.h"

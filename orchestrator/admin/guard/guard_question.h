@@ -38,13 +38,13 @@ struct guard_question {             /* all borrowed; unused members are zero */
     const char *const *down; /* nodes that are known to be down */
     size_t down_count;
     const char *replaced; /* a node that is assumed to be down if none answers */
-    const uint8_t *seal;  /* only versions that have a share under this seal key are judged */
+    const uint8_t *seal;  /* only versions that have a share under this seal key are checked */
 
     /* Predicts the envelope after the repairs that follow the first `repair_step` steps. `w` has the documents then. */
     int (*predict_repair)(void *arg, const struct guard_version *v, const struct chain_world *w,
                           const struct document **ret, struct err *err);
     size_t repair_step;
-    /* Gets every version that was judged, whether it closes or not. */
+    /* Gets every version that was checked, whether it closes or not. */
     void (*on_version)(void *arg, const struct guard_version *v);
     void *arg;
 };
