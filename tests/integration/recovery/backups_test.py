@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import unittest
 
@@ -296,7 +297,8 @@ class Release03(Case):
         w.change("dave", planner="dave")
 
         self.lose("c1", "n1", "n2")
-        self.begin_restore(lost=("n1", "n2"), survivors=("n3", "n4"))
+        self.begin_restore(survivors=("n3", "n4"))  # only they have the roster with the new address
+        self.begin_restore(lost=("n1", "n2"))
         key = w.on("carol", "document", "key", "--name", "example.net/interim", "status.pem").out.strip()
         w.on("carol", "plan", "--restore", self.shared, "--without", "c1", "--status-key", key, "--key", "status.pem", "--sign", "--yes")
         w.sign(*SIGNERS, change=self.change)
@@ -307,6 +309,8 @@ class Release03(Case):
                 self.finish_restore(())
             finally:
                 signer.terminate()
+        with socket.socket() as probe:
+            self.assertEqual(probe.connect_ex((w.address("n21"), world.PORT)), 0, "n1 does not listen on its address in the roster")
         self.assertEqual(self.get("shop/db"), "two")
         self.put("shop/db", "three")
         self.assertEqual(world.execute([old / "enfilade", "secret", "get", "shop/db"], w.env_of("web-1")).out, "three")
