@@ -3,6 +3,7 @@
 session (E, nonce, chain), as it may; sometimes a client loses one on purpose. Everything that was received, and how often
 was asked, is written down for tests/lib/books.py. A client kills a process of the node that it has just sent an Attest to when
 `aim` has asked for it: no random moment is as bad as these few milliseconds."""
+import contextlib
 import json
 import os
 import pickle
@@ -209,7 +210,8 @@ class Worker:
         pid, delay_s = (self.aims / f"{node}.taken").read_text().split()
         time.sleep(float(delay_s))
         if worlds.is_alive(int(pid)):
-            os.kill(int(pid), signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # the killer may have been faster
+                os.kill(int(pid), signal.SIGKILL)
 
     def note(self, session, node, stage, slot, seen, release):
         link = release["link"]

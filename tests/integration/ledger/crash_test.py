@@ -7,6 +7,7 @@ of the work would be that there is no quorum: a third of the walks.
 Also checked: identical answers, one unit of quota, no gap, and no size signed twice, by every
 note in receipts, copies and the pages of all stores.
 Negative controls: altered logs, copies, notes and receipts; a log cut short."""
+import contextlib
 import copy
 import os
 import random
@@ -79,7 +80,8 @@ class Killer(threading.Thread):
         killed = (self.aimed(program) if kind != program else None) or self.at_random(program)
         pids = [pid for found in killed.values() for pid in found]
         for pid in filter(world.is_alive, pids):
-            os.kill(pid, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # a client that aimed at it may have killed it just now
+                os.kill(pid, signal.SIGKILL)
         world.until(lambda: not any(map(world.is_alive, pids)), 10, f"{program} of {' and '.join(killed)} ended")
         for node in killed:
             self.listen(node)

@@ -1,4 +1,5 @@
 # enclaves_test: the pages for Nitro Enclaves, NitroTPM and SGX, with the built-in attesters on imitated devices.
+import contextlib
 import hashlib
 import json
 import os
@@ -52,7 +53,7 @@ class Enclaves(PageTest):
             pid = int(path.read_text())
             path.unlink()
             for one in (*world.children(pid), pid):
-                if world.is_alive(one):
+                with contextlib.suppress(ProcessLookupError):  # it has ended by itself
                     os.kill(one, signal.SIGKILL)
             world.until(lambda: not world.is_alive(pid), 10, f"{name} has ended")
 
