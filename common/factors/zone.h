@@ -1,7 +1,7 @@
 /* zone: holds the UTC offsets that a policy lists for its time zones.
  *
  * The offsets are signed with the policy, so all nodes reach the same decision whatever tzdata they have. The signing
- * tools copy them from the signer's tzdata (orchestrator/admin/time_zones.h). */
+ * tools copy them from the signer's tzdata (orchestrator/admin/base/time_zones.h). */
 #ifndef ENFILADE_FACTORS_ZONE_H
 #define ENFILADE_FACTORS_ZONE_H
 

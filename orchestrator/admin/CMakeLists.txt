@@ -1,5 +1,9 @@
-# The commands of enfilade that operators, owners, approvers and auditors use.
-target_sources(enfilade PRIVATE admin.c consent_list.c control.c network_precheck.c boot_log.c platform.c path.c policy_location.c precheck.c spec.c template.c time_zones.c)
-foreach(family approve attestation audit builds change collateral connect dev device document evidence guard issuer join key loader network node plan policy recover remote repair reseal restore seal secret signer)
-  add_subdirectory(${family})
+# enf_admin: the libraries of the administration commands; enfilade-admin: the commands.
+add_library(enf_admin STATIC)
+target_link_libraries(enf_admin PUBLIC enf_cli enf_collateral enf_evidence_file enf_key_attestation)
+add_executable(enfilade-admin main.c ../cli/legacy.c)
+target_link_libraries(enfilade-admin PRIVATE enf_admin enf_api)
+foreach(directory analysis base change commands guard host join key loader publish remote)
+  add_subdirectory(${directory})
 endforeach()
+install(TARGETS enfilade-admin RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

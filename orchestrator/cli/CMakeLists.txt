@@ -1,5 +1,9 @@
-# The commands of enfilade that a workload uses, and what all commands share.
-target_sources(enfilade PRIVATE archive.c transfer_progress.c
-    cli.c json.c list.c open.c dry_run.c description.c diagnostics.c sign_decrypt.c walk_call.c walk_report.c)
+# enf_cli: what the commands of both programs share.
+add_library(enf_cli STATIC archive.c cli.c command_rows.c description.c diagnostics.c dispatch.c help.c json.c own_program.c
+            transfer_progress.c)
+target_link_libraries(enf_cli PUBLIC enf_orchestrator PkgConfig::JANSSON)
+
+# The commands that a workload uses.
+target_sources(enfilade PRIVATE dry_run.c legacy.c list.c open.c sign_decrypt.c walk_call.c walk_report.c)
 add_subdirectory(agent)
 add_subdirectory(run)

@@ -4,13 +4,13 @@
 
 #include "common/base/bytes.h"
 #include "common/base/options.h"
+#include "orchestrator/cli/command.h"
 #include "orchestrator/walk/open.h"
 #include <stdio.h>
 
 /* Each verb gets the arguments after its own name and returns an exit code. These are the verbs that
  * a workload runs. The administration tools declare theirs in their own directory. */
 typedef int (*cli_verb)(int argc, char **argv);
-int verb_open(int argc, char **argv);
 int verb_run(int argc, char **argv);
 int verb_list(int argc, char **argv);
 int verb_agent(int argc, char **argv);

@@ -1,20 +1,11 @@
 /* open: enfilade open: walk the chain of an operation, write the secret to a descriptor. */
-#include "orchestrator/cli/open.h"
 #include "common/base/io.h"
 #include "orchestrator/cli/archive.h"
+#include "orchestrator/cli/walk_call.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
-
-static const char help[] =
-    "enfilade open NAME: open a secret and write it to stdout\n"
-    "\n"
-    "NAME is the name that the owner gave to `enfilade secret put`, or a name under `operations` in client.yaml. The\n"
-    "command visits the HSM nodes of the secret's chain stage by stage and attests to each of them. This is called a\n"
-    "walk.\n"
-    "\n" OPEN_COMMAND_HELP "\n"
-    "Exit codes: 0 done, 1 internal, 2 usage or configuration, 3 denied, 4 unavailable, 5 integrity.\n";
 
 struct output {
     int fd;
@@ -50,12 +41,10 @@ static int unpack_piece(void *arg, struct bytes piece)
     return u->left_len == 0 ? archive_finish(u->archive, &u->call->refused) : 0;
 }
 
-static int open_directory(struct walk_call *call, const char *name, const char *directory)
+static int open_directory(struct walk_call *call, const char *name, const char *directory, struct err *err)
 {
     struct unpacking u = {.call = call};
-    struct err err = {0};
-    if (archive_unpack(directory, &u.archive, &err) != 0)
-        return cli_fail(&err, call->json);
+    TRY(archive_unpack(directory, &u.archive, err));
     int exit_code = walk_call_run(call, name, begin_unpacking, unpack_piece, &u);
     archive_free(u.archive);
     return exit_code;
@@ -74,31 +63,57 @@ static int choose_output(const char *given, int *ret_fd, struct err *err)
     return 0;
 }
 
-int open_command(int argc, char **argv, const char *verb, const char *help_text)
+struct arguments {
+    struct walk_call call;
+    const char *out_fd, *directory;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    const char *out = NULL, *directory = NULL;
-    struct walk_call call = {0};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        WALK_CALL_OPTIONS(call), {"out-fd", .value = &out}, {"to", .value = &directory}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help_text, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1)
-        return cli_usage("%s: name exactly one secret", verb);
-    if (out != NULL && directory != NULL)
-        return cli_usage("%s: give either --out-fd or --to", verb);
-    call.needs_report = true;
-    if (directory != NULL)
-        return open_directory(&call, words.at[0], directory);
-    struct err err = {0};
-    struct output to = {.call = &call};
-    if (choose_output(out, &to.fd, &err) != 0)
-        return cli_usage("%s: %s", verb, err.text);
-    return walk_call_run(&call, words.at[0], NULL, write_piece, &to);
+    struct arguments *a = arguments;
+    if (a->out_fd != NULL && a->directory != NULL)
+        return err_set(err, ERR_USAGE, "give either --out-fd or --to");
+    a->call.needs_report = true;
+    if (a->directory != NULL)
+        return open_directory(&a->call, operands.at[0], a->directory, err);
+    struct output to = {.call = &a->call};
+    TRY(cli_value(choose_output(a->out_fd, &to.fd, err), err));
+    return walk_call_run(&a->call, operands.at[0], NULL, write_piece, &to);
 }
 
-int verb_open(int argc, char **argv)
-{
-    return open_command(argc, argv, "open", help);
-}
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, out_fd, "out-fd", "N", "Write the secret to descriptor N instead of stdout."),
+    OPTION_TEXT(struct arguments, directory, "to", "DIR",
+                "Unpack a secret that is a directory into this new directory."),
+    WALK_CALL_ROWS(struct arguments, call),
+};
+
+static const char description[] =
+    "NAME is the name that the owner gave to `enfilade secret put`, or a name under `operations` in client.yaml. The "
+    "command visits the secret's nodes stage by stage and attests to each of them, which is called a walk. It "
+    "therefore works only on a workload that the secret's policy admits. The value is written byte for byte, and no "
+    "newline is added.";
+static const char exit_codes[] = "0 done, 1 internal, 2 usage, or the secret or version does not exist or was removed, "
+                                 "3 denied, or the version is withdrawn, 4 unavailable, 5 integrity.";
+
+const struct command command_secret_get = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = description,
+    .example = "enfilade secret get shop/db --wait=2m",
+    .exit_codes = exit_codes,
+    .run = run,
+};
+
+const struct command command_open = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = description,
+    .example = "enfilade open unlock --config client.yaml --table",
+    .exit_codes = exit_codes,
+    .run = run,
+};

@@ -38,6 +38,24 @@ struct walk_call {
     "  --table          Print the visits as a table on stderr.\n" \
     CLI_ALLOW_SWAP_HELP \
     "  --json           Print errors as JSON on stderr.\n"
+
+#define WALK_CALL_ROWS(type, c) \
+    OPTION_TEXT(type, c.version, "version", "N", "Use this version of the secret, not the current one."), \
+    OPTION_TEXT(type, c.chain, "chain", "FILE", "Use this chain. By default the chain comes from the configuration " \
+                "server, or else the command generates one that the policy allows."), \
+    OPTION_LIST(type, c.needs, "need", "KEY=VALUE", "A requirement for the chain. Can be repeated: class=NAME, " \
+                "regions=A,B, avoid_regions=A,B, near=REGION, min_regions=N, min_operators=N, min_vendors=N, " \
+                "latency_ms=N"), \
+    OPTION_FLAG(type, c.explain, "explain", "Print on stderr why this chain was chosen."), \
+    OPTION_TEXT(type, c.wait, "wait", "SPAN", "Retry while the network, clock, TPM or nodes are not ready, either " \
+                "forever or for a duration such as 90s, 10m or 2h.", .implied = "forever"), \
+    OPTION_TEXT(type, c.reason, "reason", "TEXT", "Your reason for the request, which approvers see."), \
+    OPTION_TEXT(type, c.approval_wait, "wait-for-approval", "SPAN", "How long each stage waits for approvers " \
+                "(default: as long as the policy allows). With 0, no approver is asked."), \
+    OPTION_TEXT(type, c.report, "report", "FILE", "Write a JSON report with the session, each visit's link, log " \
+                "entry and receipt, and failures."), \
+    OPTION_FLAG(type, c.table, "table", "Print the visits as a table on stderr."), \
+    OPTION_ALLOW_SWAP(type, c.allows_swap), OPTION_CONFIG(type, c.config), OPTION_JSON(type, c.json)
 /* clang-format on */
 
 /* Converts the options that apply to every walk. *ret_wait_ms is that of --wait. ERR_USAGE, ERR_FORMAT. */

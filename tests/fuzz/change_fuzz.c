@@ -1,7 +1,7 @@
 /* change_fuzz: a change is ready only with the signatures of its exact text, and no network file breaks its parser. */
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_progress.h"
-#include "orchestrator/admin/plan/network_file.h"
+#include "orchestrator/admin/commands/plan/network_file.h"
 #include <stdlib.h>
 #include <string.h>
 

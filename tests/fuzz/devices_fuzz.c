@@ -1,7 +1,7 @@
 /* devices_fuzz: parses any table of devices. An accepted one must have as many rows as it reports, and each must fit in
  * a part. */
 #include "common/documents/parts_build.h"
-#include "orchestrator/admin/document/device_table.h"
+#include "orchestrator/admin/publish/device_table.h"
 #include <stdlib.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

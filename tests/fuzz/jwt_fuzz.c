@@ -7,7 +7,7 @@
 #include "common/evidence/kit/field.h"
 #include "common/evidence/match.h"
 #include "common/evidence/suggest.h"
-#include "orchestrator/admin/issuer/jwks.h"
+#include "orchestrator/admin/commands/policy/issuer/jwks.h"
 #include <assert.h>
 #include <openssl/evp.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* recovery_fuzz: requests, contributions, and the recovery lines of an envelope. */
-#include "orchestrator/admin/recover/contribution.h"
+#include "orchestrator/admin/commands/secret/recover/contribution.h"
 #include <stdlib.h>
 #include <string.h>
 

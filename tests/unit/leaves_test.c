@@ -1,6 +1,6 @@
 /* leaves_test: more leaf hashes than a day of a busy log has are kept and found again, and a folder that cannot have
  * them is said. */
-#include "orchestrator/admin/audit/leaves.h"
+#include "orchestrator/admin/commands/audit/leaves.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

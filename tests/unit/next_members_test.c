@@ -1,7 +1,7 @@
 /* next_members_test: tests which node replaces a lost member. The envelope needs 2 of n0, n1 and n2; n3 and n4 are
  * spare. */
 #include "common/walk/derive.h"
-#include "orchestrator/admin/reseal/next_members.h"
+#include "orchestrator/admin/commands/secret/reseal/next_members.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>

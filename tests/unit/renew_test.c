@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "orchestrator/admin/document/renew.h"
+#include "orchestrator/admin/publish/renew.h"
 #include "tests/lib/network.h"
 #include <stdlib.h>
 #include <string.h>

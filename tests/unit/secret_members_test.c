@@ -1,6 +1,6 @@
 /* secret_members_test: tests which nodes `secret put` chooses. Node i is in region i % 3, and has its own operator. */
 #include "common/admission/member_set.h"
-#include "orchestrator/admin/secret/members.h"
+#include "orchestrator/admin/commands/secret/members.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
-#include "orchestrator/admin/signer/signer_quota.h"
+#include "orchestrator/admin/commands/plan/signer/signer_quota.h"
 #include <string.h>
 
 static const uint8_t greedy[ED25519_PUBLIC_LEN] = {1}, other[ED25519_PUBLIC_LEN] = {2};

@@ -3,8 +3,8 @@
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
-#include "orchestrator/admin/document/signing.h"
-#include "orchestrator/admin/document/status_publish.h"
+#include "orchestrator/admin/publish/signing.h"
+#include "orchestrator/admin/publish/status_publish.h"
 #include <stdlib.h>
 #include <string.h>
 

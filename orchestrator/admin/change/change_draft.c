@@ -2,7 +2,7 @@
 #include "orchestrator/admin/change/change_draft.h"
 #include "common/base/clock.h"
 #include "common/documents/shelf_roots.h"
-#include "orchestrator/admin/document/next_version.h"
+#include "orchestrator/admin/publish/next_version.h"
 #include <string.h>
 
 void change_draft_init(struct change_draft *d, const struct shelf *base)

@@ -6,9 +6,9 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_REPAIR_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_REPAIR_H
 
+#include "orchestrator/admin/base/consent_list.h"
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/change/change_words.h"
-#include "orchestrator/admin/consent_list.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 
 /* Returns the added node that takes the place of this one (roster_successors_pair), or the first added one if there are

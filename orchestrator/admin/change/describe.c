@@ -7,7 +7,7 @@
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/join/join_request.h"
-#include "orchestrator/admin/node/roster_entry.h"
+#include "orchestrator/admin/join/roster_entry.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* describe_attestation: verifies the key attestations that a change adds, and says what they show. */
-#include "orchestrator/admin/attestation/attestation_source.h"
 #include "orchestrator/admin/change/describe_inside.h"
+#include "orchestrator/admin/join/attestation_source.h"
 
 static int verify(const struct change *c, const struct roster_node *n, struct key_statement *ret, struct err *err)
 {

@@ -1,8 +1,8 @@
 /* describe_policy: reports what the next version of a policy allows, and which of its lines differ. */
 #include "common/admission/impact.h"
+#include "orchestrator/admin/analysis/diff.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/change/describe_inside.h"
-#include "orchestrator/admin/policy/diff.h"
-#include "orchestrator/admin/policy/policy_body.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

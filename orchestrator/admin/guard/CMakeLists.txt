@@ -1,2 +1,7 @@
-# The library that finds out which versions of secrets a change would close.
-target_sources(enfilade PRIVATE guard.c guard_nodes.c guard_report.c guard_root.c guard_versions.c)
+target_sources(enf_admin PRIVATE
+  guard.c
+  guard_nodes.c
+  guard_report.c
+  guard_root.c
+  guard_versions.c
+)

@@ -1,3 +1,19 @@
-# The requests of new nodes and workloads, `enfilade enroll` and `enfilade device certify`.
-target_sources(enfilade PRIVATE certify_command.c config_edit.c enroll_command.c enrollee.c enrollee_config.c join_ca.c
-    join_device.c join_fetch.c join_items.c join_link.c join_request.c join_workload.c)
+target_sources(enf_admin PRIVATE
+  attestation_files.c
+  attestation_source.c
+  chip_option.c
+  config_edit.c
+  enroll.c
+  enroll_file.c
+  fork_guard.c
+  join_ca.c
+  join_device.c
+  join_fetch.c
+  join_items.c
+  join_link.c
+  join_request.c
+  join_workload.c
+  node_command.c
+  roster_entry.c
+  tpm_proof.c
+)

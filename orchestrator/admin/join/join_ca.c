@@ -4,9 +4,9 @@
 #include "common/base/file.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/device/enroll.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/join/join_items.h"
-#include "orchestrator/admin/path.h"
 #include <stdio.h>
 
 #define LIFETIME_MS (UINT64_C(20) * 365 * 24 * 3600 * 1000) /* twice that of the certificates that it issues */

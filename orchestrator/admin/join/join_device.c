@@ -3,12 +3,12 @@
 #include "common/base/clock.h"
 #include "common/documents/parts_files.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/device/enroll.h"
-#include "orchestrator/admin/device/tpm_proof.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/join/join_ca.h"
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/join_workload.h"
-#include "orchestrator/admin/path.h"
+#include "orchestrator/admin/join/tpm_proof.h"
 #include <string.h>
 #include <unistd.h>
 

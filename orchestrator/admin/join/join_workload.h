@@ -16,7 +16,7 @@
 
 #include "common/base/secret.h"
 #include "common/evidence/device.h"
-#include "orchestrator/admin/device/enroll_file.h"
+#include "orchestrator/admin/join/enroll_file.h"
 
 #define JOIN_WORKLOAD_MAX 32768u /* bytes of a body */
 #define JOIN_WORKLOAD_PCR_COUNT 24u

@@ -1,2 +1,7 @@
-# The one loader of documents for all commands.
-target_sources(enfilade PRIVATE active_versions.c backup_directory.c envelope_index.c host_node.c loader.c)
+target_sources(enf_admin PRIVATE
+  active_versions.c
+  backup_directory.c
+  envelope_index.c
+  host_node.c
+  loader.c
+)

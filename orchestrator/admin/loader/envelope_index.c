@@ -9,7 +9,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_records.h"
 #include "common/documents/user_text.h"
-#include "orchestrator/admin/path.h"
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include <assert.h>
 #include <stdio.h>

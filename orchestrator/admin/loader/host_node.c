@@ -6,8 +6,8 @@
 #include "common/documents/folder.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_parts.h"
-#include "orchestrator/admin/control.h"
-#include "orchestrator/admin/path.h"
+#include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/base/path.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include "common/base/file.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts_files.h"
-#include "orchestrator/admin/path.h"
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_roots.h"
 #include "orchestrator/documents/depot.h"

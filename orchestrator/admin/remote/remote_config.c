@@ -4,7 +4,7 @@
 #include "common/base/file.h"
 #include "common/base/normalize.h"
 #include "common/documents/parts_files.h"
-#include "orchestrator/admin/path.h"
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include <inttypes.h>
 #include <stdio.h>

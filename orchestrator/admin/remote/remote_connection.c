@@ -7,7 +7,7 @@
  * A round may end before a slow node has answered. Its connection stays open, and the late answer is discarded. */
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/control.h"
+#include "orchestrator/admin/base/control.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/depot.h"
 #include "proto/level.h"

@@ -4,7 +4,7 @@
 #include "common/documents/owner_record.h"
 #include "common/documents/repair.h"
 #include "common/documents/revoked.h"
-#include "orchestrator/admin/path.h"
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_pages.h"
 #include <dirent.h>
 #include <errno.h>

@@ -8,7 +8,7 @@
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
-#include "orchestrator/admin/path.h"
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/documents/depot.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,0 +1,106 @@
+/* lint_evidence: warns about evidence factors that prove less than they seem to. */
+#include "common/admission/guest.h"
+#include "common/documents/devices.h"
+#include "common/evidence/boot_pcrs.h"
+#include "common/evidence/chip.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
+#include "common/factors/vouched.h"
+#include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/cli/description.h"
+
+static void warn(void *remarks, const char *code, const char *subject, const char *text)
+{
+    diagnostics_warn(remarks, TOPIC_FACTORS, code, subject, "%s", text);
+}
+
+void lint_evidence(const struct reference *want, struct diagnostics *r)
+{
+    for (const struct caveat *const *c = want->known->allowable; c != NULL && *c != NULL; c++)
+        if (reference_allows(want, *c))
+            diagnostics_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
+                             (*c)->words);
+    boot_pcrs_check(want, warn, r);
+}
+
+/* Other factors than evidence count as met, because none of them shows which software a guest runs. */
+static bool is_met_by_other_software(const struct factor *leaf, const void *arg)
+{
+    const struct evidence_format *f = evidence_of(leaf);
+    (void)arg;
+    return f == NULL || f->subject == OF_ACCESSORY || boot_pcrs_firmware_only(leaf->terms) != NULL;
+}
+
+void lint_guests(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
+{
+    if (guest_check_policy(s->policy, NULL) != 0 || !lint_template_is_passable(t, is_met_by_other_software, NULL))
+        return;
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    size_t count = factors_leaves(&t->stages[0].factors, leaves);
+    for (size_t i = 0; i < count; i++) {
+        const char *why = evidence_of(leaves[i]) != NULL ? boot_pcrs_firmware_only(leaves[i]->terms) : NULL;
+        if (why != NULL)
+            diagnostics_warn(r, TOPIC_WEAKEST, "firmware-only", evidence_asked(leaves[i]),
+                             "a stranger may pass as a guest: %s", why);
+    }
+}
+
+struct chips {
+    size_t untied, impossible;
+    struct description names; /* of the impossible ones */
+};
+
+static int count_chip(void *chips, const struct device *d)
+{
+    struct chips *c = chips;
+    c->untied += d->chip_id_len == 0;
+    if (d->chip_id_len > 0 && !chip_is_possible(d->chip_id_len) && c->impossible++ < 3)
+        description_add(&c->names, ", ", "%s", d->id);
+    return 0;
+}
+
+static bool is_not_tied_by_chip(const struct factor *leaf, const void *arg)
+{
+    (void)arg;
+    return evidence_of(leaf) == NULL || evidence_of(leaf)->chips == NULL || reference_needs_enrolment(leaf->terms);
+}
+
+static bool compares_chips(const struct policy *p)
+{
+    for (size_t s = 0; s < p->stage_count; s++) {
+        const struct factor *leaves[FACTOR_LEAVES_MAX];
+        size_t count = factors_leaves(&p->stages[s].factors, leaves);
+        for (size_t i = 0; i < count; i++)
+            if (!is_not_tied_by_chip(leaves[i], NULL))
+                return true;
+    }
+    return false;
+}
+
+static bool asks_vouchers(const struct policy *p)
+{
+    for (size_t s = 0; s < p->stage_count; s++)
+        if (vouched_is_asked(&p->stages[s].factors))
+            return true;
+    return false;
+}
+
+void lint_chips(const struct policy_context *s, struct diagnostics *r)
+{
+    struct chips c = {.untied = 0};
+    if (s->inventory == NULL || !compares_chips(&s->policy->policy))
+        return;
+    if (devices_each(s->inventory, count_chip, &c, NULL) != 0)
+        diagnostics_note(r, TOPIC_FACTORS, "chips-unknown", "",
+                         "a part of the inventory is missing, so its chips were not checked");
+    if (c.untied > 0) /* the person who enrolled such a device could keep its key and use its vouchers */
+        (asks_vouchers(&s->policy->policy) ? diagnostics_warn : diagnostics_note)(
+            r, TOPIC_FACTORS, "no-chip", "",
+            "devices without a `chip` in the inventory: %zu. Their keys pass with another machine's evidence",
+            c.untied);
+    if (c.impossible > 0)
+        diagnostics_warn(r, TOPIC_FACTORS, "impossible-chip", "",
+                         "devices whose `chip` is not valid in any evidence format: %zu (%s). It is ignored below "
+                         "level 3, and from level 3 on nodes refuse their evidence: enrol them again with --chip",
+                         c.impossible, c.names.text);
+}

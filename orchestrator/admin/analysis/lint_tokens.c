@@ -1,0 +1,123 @@
+/* lint_tokens: reports what a policy's signed tokens and SPIFFE ids do not prove, and who could forge them. */
+#include "common/evidence/issuer_signers.h"
+#include "common/evidence/token_rules.h"
+#include "common/factors/device.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
+#include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/cli/description.h"
+#include <ctype.h>
+#include <string.h>
+
+#define CONFIDENTIAL_SPACE "https://confidentialcomputing.googleapis.com"
+#define GITHUB_ACTIONS "https://token.actions.githubusercontent.com"
+
+static bool lists_issuer(const struct reference *want, const char *prefix)
+{
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
+        for (size_t j = 0; strcmp(want->known->rules[i].key, "issuer") == 0 && j < want->terms[i].lists->count; j++)
+            if (strncmp(want->terms[i].lists->texts[j], prefix, strlen(prefix)) == 0)
+                return true;
+    return false;
+}
+
+static bool restricts(const struct reference *want, const char *const *path)
+{
+    return token_rules_find(want->token, path) != NULL;
+}
+
+static void report_missing_claims(const struct reference *want, struct diagnostics *r)
+{
+    if (lists_issuer(want, CONFIDENTIAL_SPACE) &&
+        (!restricts(want, LIST_OF("swname")) || !restricts(want, LIST_OF("dbgstat")) ||
+         !(restricts(want, LIST_OF("submods", "container", "image_digest")) ||
+           restricts(want, LIST_OF("submods", "container", "image_signatures", "key_id")))))
+        diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "confidential-space",
+                         "any container or debug VM in the project passes: add `claims` for swname, dbgstat and the "
+                         "container's image_digest");
+    if (lists_issuer(want, GITHUB_ACTIONS) && !restricts(want, LIST_OF("repository_id")) &&
+        !restricts(want, LIST_OF("repository_owner_id")))
+        diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "github",
+                         "a stranger can register the name of a deleted or renamed GitHub account: add `claims` for "
+                         "repository_id");
+    if (restricts(want, LIST_OF("x-ms-sevsnpvm-hostdata")) && !restricts(want, LIST_OF("x-ms-sevsnpvm-is-debuggable")))
+        diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "azure",
+                         "a VM that its host can debug passes: add `claims` for x-ms-sevsnpvm-is-debuggable");
+}
+
+static void report_subjects(const struct token_rule *subject, struct diagnostics *r)
+{
+    for (size_t i = 0; i < subject->patterns.count; i++) {
+        const char *pattern = subject->patterns.at[i], *star = strchr(pattern, '*');
+        size_t separators = 0;
+        for (const char *c = pattern; star != NULL && c < star; c++)
+            separators += *c == ':' || *c == '/';
+        bool is_in_a_word = star != NULL && isalnum((unsigned char)star[-1]); /* no subject begins with a star */
+        if (star != NULL && (is_in_a_word || separators < 2 || strncmp(pattern, "system:serviceaccount:*", 23) == 0))
+            diagnostics_warn(r, TOPIC_FACTORS, "token-subject", pattern,
+                             "the subject %s also matches other owners: write the whole account, namespace or "
+                             "project and its separator before the *",
+                             pattern);
+    }
+}
+
+static void report_signers(const struct issuer_signers *s, const struct document *status, struct diagnostics *r)
+{
+    struct description names = {""};
+    for (size_t i = 0; i < s->count; i++)
+        description_add(&names, ", ", "%s", s->signers[i].name);
+    (s->threshold > 1 ? diagnostics_note : diagnostics_warn)(
+        r, TOPIC_FACTORS, "issuer-signers", s->name,
+        "%u of the signers of the issuer keys %s can publish a key of their own, and then forge any token: %s",
+        s->threshold, s->name, names.text);
+    for (size_t i = 0; status != NULL && i < s->count; i++)
+        if (status_revokes(status, REVOKED_APPROVER, BYTES_OF(s->signers[i].public)))
+            diagnostics_warn(r, TOPIC_FACTORS, "revoked", s->signers[i].name,
+                             "%s is revoked, and no longer counts as a signer of the issuer keys %s",
+                             s->signers[i].name, s->name);
+}
+
+static void report_token(const struct reference *want, const struct document *status, struct diagnostics *r)
+{
+    report_missing_claims(want, r);
+    report_subjects(&want->token->at[0], r);
+    if (want->issuer != NULL)
+        report_signers(want->issuer, status, r);
+}
+
+static bool needs_no_hardware(const struct factor *leaf, const void *arg)
+{
+    (void)arg;
+    return evidence_of(leaf) == NULL || evidence_of(leaf)->subject == OF_CALLER;
+}
+
+static bool is_not_a_ca(const struct factor *leaf, const void *arg)
+{
+    (void)arg;
+    return leaf->type != &device_ca_factor;
+}
+
+void lint_tokens(const struct policy_template *t, const struct document *status, struct diagnostics *r)
+{
+    bool has_token = false;
+    for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
+        const struct factor *leaves[FACTOR_LEAVES_MAX];
+        size_t count = factors_leaves(&r->stage->factors, leaves);
+        bool has_spiffe = false;
+        for (size_t i = 0; i < count; i++) {
+            has_spiffe |= device_name_is_spiffe(leaves[i]);
+            if (evidence_of(leaves[i]) == NULL || evidence_of(leaves[i])->subject != OF_CALLER)
+                continue;
+            has_token = true;
+            report_token(leaves[i]->terms, status, r);
+        }
+        if (has_spiffe && lint_stage_is_passable(r->stage, is_not_a_ca, NULL))
+            diagnostics_warn(r, TOPIC_FACTORS, "spiffe-ca", "",
+                             "every device CA can issue a certificate with any SPIFFE id: add `device_ca`");
+    }
+    r->stage = NULL;
+    if (has_token && lint_template_is_passable(t, needs_no_hardware, NULL))
+        diagnostics_warn(r, TOPIC_WEAKEST, "token-only", "",
+                         "a signed token proves no TEE: nodes rely on its issuer, and on everybody who can ask the "
+                         "issuer for a token with that subject");
+}

@@ -1,0 +1,13 @@
+/* policy_body: separates a policy's rules from the keys that change with every version. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_BODY_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_BODY_H
+
+#include "common/documents/draft.h"
+
+/* Appends the text without the keys version, issued, expires and zones. */
+void policy_body_write(struct bytes text, struct buf *out);
+/* The same after draft_convert, so that comments and layout make no difference. ret->places still gives the source of
+ * each line. Call draft_done(ret) after a failure too. Errors: those of draft_convert. */
+MUST_CHECK int policy_body_convert(struct bytes text, struct draft *ret, struct err *err);
+
+#endif

@@ -1,0 +1,307 @@
+/* policy_context: reads policies and drafts; collects roster, root, inventory, status and envelopes. */
+#include "orchestrator/admin/analysis/policy_context.h"
+#include "common/base/clock.h"
+#include "common/base/normalize.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/spec.h"
+#include "orchestrator/admin/base/template.h"
+#include "orchestrator/base/words.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define DRAFT_NETWORK "draft.example"
+#define DRAFT_LIFE_MS (UINT64_C(90) * 86400000)
+
+/* ---- drafts */
+
+struct draft {
+    struct template_values values;
+    struct arena memory; /* of their texts */
+};
+
+static int add_value(struct draft *d, struct bytes name, struct bytes value, struct err *err)
+{
+    char *both = arena_alloc(&d->memory, 1, name.len + value.len + 2);
+    if (both == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    memcpy(both, name.p, name.len);
+    memcpy(both + name.len + 1, value.p, value.len);
+    return template_add(&d->values, both, both + name.len + 1, err);
+}
+
+/* Adds a placeholder key for each @owner:NAME@ or @approver:NAME@. No one has its private half. */
+static int add_placeholder_keys(struct draft *d, const char *text, const char *begin, struct err *err)
+{
+    for (const char *at = text; (at = strstr(at, begin)) != NULL; at++) {
+        const char *name = at + strlen(begin);
+        struct bytes whole = BYTES(at + 1, strcspn(at + 1, "@\n"));
+        struct note_key key = {.name = ""};
+        struct buf vkey;
+        (void)snprintf(key.name, sizeof(name_text), "%.*s", (int)strcspn(name, "@\n"), name);
+        sha256(whole, key.public);
+        buf_init(&vkey, 1024);
+        note_key_text(&key, &vkey);
+        int rc = buf_ok(&vkey) ? add_value(d, whole, buf_view(&vkey), err) : err_set(err, ERR_NOMEM, "out of memory");
+        buf_done(&vkey);
+        TRY(rc);
+    }
+    return 0;
+}
+
+static int add_values(struct draft *d, const struct policy_context *s, const char *text, struct err *err)
+{
+    char time[CLOCK_TEXT_LEN + 1];
+    for (size_t i = 0; i < s->set.count; i++) { /* the first value of a name counts */
+        const char *given = s->set.at[i], *equals = strchr(given, '=');
+        if (equals == NULL)
+            return err_set(err, ERR_USAGE, "--set: '%s' is not NAME=VALUE", given);
+        TRY(add_value(d, BYTES(given, (size_t)(equals - given)), bytes_str(equals + 1), err));
+    }
+    TRY(template_add(&d->values, "network", DRAFT_NETWORK, err));
+    clock_text(s->now_ms, time);
+    TRY(add_value(d, bytes_str("issued"), bytes_str(time), err));
+    clock_text(s->now_ms + DRAFT_LIFE_MS, time);
+    TRY(add_value(d, bytes_str("expires"), bytes_str(time), err));
+    TRY(add_placeholder_keys(d, text, "@owner:", err));
+    return add_placeholder_keys(d, text, "@approver:", err);
+}
+
+/* A text that nodes could parse unchanged is not a draft, even if its comments contain placeholders. */
+static bool is_draft(const char *text)
+{
+    struct buf file;
+    struct document *d = NULL;
+    char said[USER_TEXT_NOTICE_MAX];
+    if (text == NULL || (strstr(text, "@network@") == NULL && strstr(text, "@issued@") == NULL))
+        return false;
+    int rc = user_text_parse(bytes_str(text), "", &file, said, &d, &(struct err){.code = 0});
+    document_unref(d);
+    buf_done(&file);
+    return rc != 0;
+}
+
+/* Other files stay as they are. */
+static int fill_draft(const struct policy_context *s, struct buf *file, struct err *err)
+{
+    struct draft d = {.values.count = 0};
+    struct buf plain;
+    const char *text = normalize_text(buf_view(file), &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
+    int rc = 0;
+    if (is_draft(text)) {
+        file->len = 0;
+        rc = add_values(&d, s, text, err);
+        if (rc == 0)
+            rc = template_fill(buf_view(&plain), &d.values, file, err);
+    }
+    arena_done(&d.memory);
+    buf_done(&plain);
+    return rc;
+}
+
+int policy_context_read_policy(struct policy_context *s, const char *path, struct buf *ret_file, struct document **ret,
+                               struct err *err)
+{
+    struct buf file, text = {.p = NULL};
+    struct document *d = NULL;
+    char said[USER_TEXT_NOTICE_MAX];
+    if (s->now_ms == 0)
+        s->now_ms = cli_now_s_ms();
+    int rc = file_read(path, NOTE_MAX, &file, err);
+    if (rc == 0 && fill_draft(s, &file, err) != 0)
+        rc = err_wrap(err, err->code, "%s", path);
+    if (rc == 0)
+        rc = precheck_read(buf_view(&file), path, &text, said, &d, err);
+    if (rc == 0 && d->type != DOCUMENT_POLICY)
+        rc = err_set(err, ERR_USAGE, "%s is not a policy: its type is %s", path, document_type_name(d->type));
+    buf_done(&file);
+    if (ret_file != NULL)
+        *ret_file = text;
+    else
+        buf_done(&text);
+    if (rc == 0)
+        *ret = d;
+    else
+        document_unref(d);
+    return rc;
+}
+
+/* ---- the network */
+
+static bool is_wanted(const struct policy_context *s, const char *network)
+{
+    return strcmp(network, s->policy->network) == 0 || strcmp(s->policy->network, DRAFT_NETWORK) == 0;
+}
+
+static void keep_newer(struct document **place, struct document *d)
+{
+    if (*place != NULL && (*place)->version >= d->version)
+        return;
+    document_unref(*place);
+    *place = document_ref(d);
+}
+
+static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
+{
+    struct buf words;
+    buf_init(&words, DOCUMENT_MAX);
+    buf_printf(&words, "%s %d%d%d ", e->operation, e->is_hybrid, e->was_classical, (int)e->key.use);
+    buf_put(&words, BYTES_OF(e->owner));
+    buf_put(&words, BYTES_OF(e->policy_hash));
+    buf_printf(&words, "%d %zu ", e->key.use != KEY_USE_NONE, e->recovery.count);
+    for (size_t i = 0; i < e->stage_count; i++) {
+        const struct envelope_stage *stage = &e->stages[i];
+        buf_printf(&words, "%s/%s %u %zu ", envelope_template_of(e, i), stage->name, stage->need, stage->count);
+        for (const struct envelope_member *m = stage->members; m < stage->members + stage->count; m++) {
+            buf_printf(&words, "%s ", m->node);
+            buf_u64be(&words, m->profile);
+            buf_put(&words, BYTES_OF(m->seal));
+        }
+    }
+    sha256(buf_ok(&words) ? buf_view(&words) : BYTES_OF(e->id), ret); /* without memory it is like no other */
+    buf_done(&words);
+}
+
+static int of_other_network(const struct policy_context *s, const char *path, const char *network, struct err *err)
+{
+    return err_set(err, ERR_USAGE, "%s belongs to network %s, but the policy belongs to %s", path, network,
+                   s->policy->network);
+}
+
+static int keep_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct policy_context *s = arg;
+    struct envelope_group own = {.count = 1};
+    if (e->path != NULL && !is_wanted(s, e->document->network))
+        return of_other_network(s, e->path, e->document->network, err);
+    shape_of(&e->document->envelope, own.shape);
+    size_t i = s->group_count < POLICY_CONTEXT_GROUPS_MAX / 4 ? s->group_count : 0;
+    while (i < s->group_count && memcmp(s->groups[i].shape, own.shape, HASH_LEN) != 0)
+        i++;
+    if (i == POLICY_CONTEXT_GROUPS_MAX) {
+        s->unchecked_count++;
+        return 0;
+    }
+    s->envelope_count++;
+    if (i < s->group_count) {
+        s->groups[i].count++;
+        return 0;
+    }
+    own.envelope = document_ref(e->document);
+    s->groups[s->group_count++] = own;
+    return 0;
+}
+
+static void keep(void *arg, struct document *d)
+{
+    struct policy_context *s = arg;
+    struct document **const places[DOCUMENT_TYPE_COUNT] = {[DOCUMENT_ROOT] = &s->root,
+                                                           [DOCUMENT_ROSTER] = &s->roster_document,
+                                                           [DOCUMENT_INVENTORY] = &s->inventory,
+                                                           [DOCUMENT_STATUS] = &s->status};
+    if (places[d->type] != NULL)
+        keep_newer(places[d->type], d);
+}
+
+static int add_config(struct policy_context *s, struct err *err)
+{
+    struct loader shelf;
+    const char *path = cli_config(s->config);
+    TRY(loader_open(&(struct loader_source){.config = path, .accepts_minority = true}, &shelf, err));
+    int rc = is_wanted(s, shelf.config->network) ? 0 : of_other_network(s, path, shelf.config->network, err);
+    if (rc == 0)
+        rc = envelope_index_add(&s->envelopes, &shelf, ENVELOPE_INDEX_SHELF, err);
+    if (rc == 0)
+        shelf_each(shelf.shelf, keep, s);
+    loader_close(&shelf);
+    return rc;
+}
+
+static int add_file(struct policy_context *s, const struct folder_file *file, struct err *err)
+{
+    struct document *d = NULL;
+    if (file->claim.type == DOCUMENT_CHAIN || file->claim.type == DOCUMENT_POLICY)
+        return 0;
+    if (!is_wanted(s, file->claim.network))
+        return of_other_network(s, file->path, file->claim.network, err);
+    TRY(loader_parse(file, &d, err));
+    keep(s, d);
+    document_unref(d);
+    return 0;
+}
+
+static int add_documents(struct policy_context *s, struct err *err)
+{
+    const struct loader_source source = {
+        .mode = LOADER_UNVERIFIED, .paths = s->documents.at, .path_count = s->documents.count};
+    struct loader named;
+    int rc = loader_open(&source, &named, err);
+    for (size_t i = 0; rc == 0 && i < s->documents.count; i++)
+        rc = envelope_index_add_path(&s->envelopes, s->documents.at[i], err);
+    for (size_t i = 0; rc == 0 && i < named.files.count; i++)
+        rc = add_file(s, named.files.at[i], err);
+    loader_close(&named);
+    return rc;
+}
+
+static int add_spec(struct policy_context *s, struct err *err)
+{
+    struct spec *spec = calloc(1, sizeof(*spec));
+    s->planned.nodes = calloc(SPEC_NODES_MAX, sizeof(*s->planned.nodes));
+    int rc = spec != NULL && s->planned.nodes != NULL ? spec_load(s->spec, spec, err)
+                                                      : err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; rc == 0 && i < spec->node_count; i++) {
+        const struct spec_node *from = &spec->nodes[i];
+        struct roster_node *n = &s->planned.nodes[s->planned.count++];
+        words_copy(n->name, sizeof(n->name), from->name);
+        words_copy(n->region, sizeof(n->region), from->region);
+        words_copy(n->operator_, sizeof(n->operator_), from->operator_);
+        words_copy(n->vendor, sizeof(n->vendor), from->vendor[0] != '\0' ? from->vendor : "softhsm");
+        n->roles = (from->hsm ? NODE_HSM : NODE_CONFIG) | (from->mirror ? NODE_MIRROR : 0);
+        n->profile = from->hsm;
+        sha256(bytes_str(n->name), n->seal); /* nodes are told apart by their keys too */
+    }
+    free(spec);
+    return rc;
+}
+
+int policy_context_load(struct policy_context *s, const struct document *policy, struct err *err)
+{
+    s->policy = policy;
+    s->envelopes = (struct envelope_index){.policy = policy->name, .is_quiet = s->json};
+    s->groups = calloc(POLICY_CONTEXT_GROUPS_MAX, sizeof(*s->groups));
+    if (s->groups == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (s->config != NULL)
+        TRY(add_config(s, err));
+    else if (s->spec == NULL && s->documents.count == 0)
+        (void)!add_config(s, &(struct err){.code = 0});
+    TRY(add_documents(s, err));
+    TRY(envelope_index_each(&s->envelopes, NULL, NULL, keep_envelope, s, err));
+    if (s->spec != NULL)
+        TRY(add_spec(s, err));
+    s->roster = s->spec != NULL ? &s->planned : s->roster_document != NULL ? &s->roster_document->roster : NULL;
+    return 0;
+}
+
+void policy_context_warn_unchecked(const struct policy_context *s, enum topic topic, struct diagnostics *r)
+{
+    if (s->unchecked_count > 0)
+        diagnostics_warn(r, topic, "unjudged", "",
+                         "%zu envelopes were not checked, because the policy's envelopes are sealed in more than %u "
+                         "different ways; check them in batches with --documents",
+                         s->unchecked_count, POLICY_CONTEXT_GROUPS_MAX);
+}
+
+void policy_context_done(struct policy_context *s)
+{
+    document_unref(s->root);
+    document_unref(s->inventory);
+    document_unref(s->status);
+    document_unref(s->roster_document);
+    while (s->group_count > 0)
+        document_unref(s->groups[--s->group_count].envelope);
+    free(s->groups);
+    envelope_index_done(&s->envelopes);
+    free(s->planned.nodes);
+}

@@ -1,0 +1,63 @@
+/* policy_context: the policy that the user names, and what is known about its network.
+ *
+ * The policy tools only give advice, so the signatures of files that the user names are not verified. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_CONTEXT_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_CONTEXT_H
+
+#include "common/documents/folder.h"
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/diagnostics.h"
+
+#define POLICY_CONTEXT_GROUPS_MAX 4096u
+
+#define POLICY_CONTEXT_HELP                                                                                            \
+    "  --config FILE      Use the network's documents that this client.yaml names.\n"                                  \
+    "  --documents PATH   A file or directory with more documents, such as envelopes. Can be repeated.\n"              \
+    "  --spec FILE        Or use the nodes of a network that `network init` would create from this "                   \
+    "file.\n" POLICY_CONTEXT_SET_HELP
+#define POLICY_CONTEXT_SET_HELP "  --set NAME=VALUE   The value for @NAME@ in a draft. Can be repeated.\n"
+#define POLICY_CONTEXT_OPTIONS(s_)                                                                                     \
+    {"config", .value = &(s_)->config}, {"documents", .list = &(s_)->documents}, {"spec", .value = &(s_)->spec},       \
+    {                                                                                                                  \
+        "set", .list = &(s_)->set                                                                                      \
+    }
+
+/* Envelopes that are analysed together. Each of the first POLICY_CONTEXT_GROUPS_MAX / 4 envelopes has its own group.
+ * A later one joins a group if it equals the group's envelope in everything that a policy checks. */
+struct envelope_group {
+    struct document *envelope;
+    size_t count; /* including `envelope` */
+    uint8_t shape[HASH_LEN];
+};
+
+struct policy_context { /* zero it, and then set the options */
+    const char *config, *spec;
+    struct cli_list documents, set;
+    bool json;
+
+    uint64_t now_ms;             /* the issue time of drafts */
+    const struct roster *roster; /* this and the next three are NULL if unknown */
+    struct document *root, *inventory, *status;
+    struct envelope_group *groups; /* of this policy's envelopes; the newest generation of each */
+    size_t group_count, envelope_count;
+    size_t unchecked_count; /* envelopes that were skipped because there are too many groups */
+
+    const struct document *policy;
+    struct document *roster_document;
+    struct roster planned;
+    struct envelope_index envelopes;
+};
+
+/* Reads a signed policy, an unsigned one, or a draft for `network init`, whose dates and keys get placeholder
+ * values. If ret_file is not NULL, it receives the text, and the caller calls buf_done on it, also after an error. */
+MUST_CHECK int policy_context_read_policy(struct policy_context *s, const char *path, struct buf *ret_file,
+                                          struct document **ret, struct err *err);
+/* Loads the network's documents. Without options it uses the default client.yaml, if that belongs to the policy's
+ * network. */
+MUST_CHECK int policy_context_load(struct policy_context *s, const struct document *policy, struct err *err);
+void policy_context_warn_unchecked(const struct policy_context *s, enum topic topic,
+                                   struct diagnostics *r); /* if there are any */
+void policy_context_done(struct policy_context *s);
+
+#endif

@@ -1,0 +1,28 @@
+target_sources(enf_admin PRIVATE
+  admin.c
+  boot_log.c
+  consent_list.c
+  control.c
+  html_text.c
+  network_precheck.c
+  path.c
+  platform.c
+  policy_location.c
+  precheck.c
+  spec.c
+  template.c
+  time_zones.c
+)
+
+# web/NAME.EXT becomes asset_NAME_EXT() of assets.h.
+set(assets "#include \"orchestrator/admin/base/assets.h\"\n")
+foreach(name index.html page.css page.js report.css status.css tlog.js)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS web/${name})
+  file(READ web/${name} hex HEX)
+  string(REGEX REPLACE "(..)" "0x\\1," numbers "${hex}")
+  string(MAKE_C_IDENTIFIER ${name} word)
+  string(APPEND assets "struct bytes asset_${word}(void)\n"
+                       "{\n    static const uint8_t data[] = {${numbers}};\n    return BYTES_OF(data);\n}\n")
+endforeach()
+file(CONFIGURE OUTPUT assets.c CONTENT "${assets}" @ONLY)
+target_sources(enf_admin PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/assets.c)

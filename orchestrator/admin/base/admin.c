@@ -1,0 +1,68 @@
+/* admin: helpers that the administration commands share. */
+#include "orchestrator/admin/base/admin.h"
+#include "common/documents/user_text.h"
+#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/base/words.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+int cli_run_program(char *const argv[], struct err *err)
+{
+    int status = 0;
+    pid_t child = fork();
+    if (child == 0) {
+        int null = open("/dev/null", O_WRONLY);
+        if (null >= 0 && dup2(null, STDOUT_FILENO) >= 0)
+            execvp(argv[0], argv);
+        dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", argv[0], strerror(errno));
+        _exit(127);
+    }
+    while (child > 0 && waitpid(child, &status, 0) < 0) {
+        if (errno != EINTR)
+            child = -1;
+    }
+    if (child < 0)
+        return err_set(err, ERR_INTERNAL, "cannot run %s: %s", argv[0], strerror(errno));
+    if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
+        return err_set(err, ERR_INTERNAL, "%s %s failed with exit code %d", argv[0], argv[1],
+                       WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+    return 0;
+}
+
+static int remove_one(const char *path, const struct stat *st, int flag, struct FTW *ftw)
+{
+    (void)st;
+    (void)flag;
+    (void)ftw;
+    return remove(path);
+}
+
+void cli_remove_folder(const char *path)
+{
+    (void)nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+}
+
+int cli_read_note(const char *path, struct buf *ret, struct err *err)
+{
+    TRY(file_read(path, NOTE_MAX, ret, err));
+    return user_text_check(buf_view(ret), path, err);
+}
+
+int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret, struct err *err)
+{
+    struct buf file;
+    char said[USER_TEXT_NOTICE_MAX];
+    buf_init(ret_file, NOTE_MAX);
+    int rc = file_read(path, NOTE_MAX, &file, err);
+    if (rc == 0)
+        rc = precheck_read(buf_view(&file), path, ret_file, said, ret, err);
+    if (rc == 0 && said[0] != '\0')
+        fprintf(stderr, "enfilade: %s: %s\n", path, said);
+    buf_done(&file);
+    return rc;
+}

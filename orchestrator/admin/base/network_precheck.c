@@ -1,0 +1,44 @@
+/* network_precheck: validates node addresses and device CAs. */
+#include "orchestrator/admin/base/network_precheck.h"
+#include "common/net/address.h"
+#include "common/net/certificate.h"
+
+static int check_address(const char *address, const char *node, const char *field, struct err *err)
+{
+    struct address a;
+    struct err why = {.code = 0};
+    if (address_read(address, &a, &why) == 0)
+        return 0;
+    return err_set(err, ERR_CONFIG, "node %s: %s: %s", node, field, why.text);
+}
+
+static int check_node(const struct roster_node *n, struct err *err)
+{
+    for (size_t i = 0; i < n->address_count; i++)
+        TRY(check_address(n->addresses[i], n->name, "addresses", err));
+    return n->gossip[0] != '\0' ? check_address(n->gossip, n->name, "gossip", err) : 0;
+}
+
+int network_precheck(const struct document *d, uint64_t now_ms, struct err *err)
+{
+    for (size_t i = 0; d->type == DOCUMENT_ROSTER && i < d->roster.count; i++)
+        TRY(check_node(&d->roster.nodes[i], err));
+    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.device_ca_count; i++) {
+        const struct certificate *ca = &d->root.device_cas[i];
+        int rc = certificate_check_ca(BYTES(ca->der, ca->len), now_ms, d->expires_ms, err);
+        if (rc != 0)
+            return err_wrap(err, rc, "device_cas[%zu]", i);
+    }
+    return 0;
+}
+
+int network_precheck_text(struct bytes text, uint64_t now_ms, struct err *err)
+{
+    struct document *d = NULL;
+    TRY(document_parse(text, "the next version", &d, err));
+    int rc = network_precheck(d, now_ms, err);
+    if (rc != 0)
+        (void)err_wrap(err, rc, "the next %s", document_type_name(d->type));
+    document_unref(d);
+    return rc;
+}

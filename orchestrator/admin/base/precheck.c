@@ -1,0 +1,212 @@
+/* precheck: finds policies that no workload can meet, and unknown names in policies. */
+#include "orchestrator/admin/base/precheck.h"
+#include "common/admission/rules.h"
+#include "common/base/clock.h"
+#include "common/crypto/mlkem.h"
+#include "common/documents/draft.h"
+#include "common/factors/device.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
+#include "orchestrator/admin/base/network_precheck.h"
+#include "orchestrator/admin/base/policy_location.h"
+#include "orchestrator/admin/base/time_zones.h"
+#include <stdio.h>
+#include <string.h>
+
+int precheck_read(struct bytes file, const char *source, struct buf *ret_file, char ret_said[USER_TEXT_NOTICE_MAX],
+                  struct document **ret, struct err *err)
+{
+    struct document *d = NULL;
+    int rc = user_text_parse(file, source, ret_file, ret_said, &d, err);
+    if (rc != 0) {
+        struct bytes text = buf_view(ret_file), signed_text;
+        yaml_add_column(rc == ERR_FORMAT && note_text(text, &signed_text, NULL) == 0 ? signed_text : text, err);
+        return rc;
+    }
+    if (d->type != DOCUMENT_POLICY || d->text.len != ret_file->len) {
+        *ret = d;
+        return 0;
+    }
+    rc = time_zones_write(ret_file, source, NULL, err);
+    if (rc == 0)
+        rc = document_parse(buf_view(ret_file), source, ret, err);
+    if (rc != 0)
+        draft_locate(d->draft_positions, err);
+    else if ((rc = draft_attach(*ret, d->draft_positions, err)) != 0) {
+        document_unref(*ret);
+        *ret = NULL;
+    }
+    document_unref(d);
+    return rc;
+}
+
+struct trait_filter precheck_filter(const struct policy_stage *s, enum trait trait)
+{
+    const struct trait_filter all[TRAIT_COUNT] = {
+        {s->regions, s->region_count}, {s->operators, s->operator_count}, {s->vendors, s->vendor_count}};
+    return all[trait];
+}
+
+bool precheck_filter_allows(struct trait_filter f, const char *name)
+{
+    for (size_t i = 0; i < f.count; i++)
+        if (strcmp(f.names[i], name) == 0)
+            return true;
+    return f.count == 0;
+}
+
+/* ---- can it be met? */
+
+int precheck_evidence(const struct document *d, struct err *err)
+{
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
+        const struct policy_stage *s = &d->policy.stages[i];
+        if (evidence_check_usable(&s->factors, err) != 0)
+            return err_wrap(err, ERR_CONFIG, "policy %s: stage %s", d->name, s->name);
+    }
+    return 0;
+}
+
+static int check_usable(void *arg, const struct policy_location *at, struct err *err)
+{
+    struct err why = {.code = 0};
+    (void)arg;
+    return evidence_check_usable(at->factor, &why) == 0 ? 0 : policy_location_fail(at, NULL, err, "%s", why.text);
+}
+
+/* Reports the smallest subtree that cannot be met. */
+static int check_tree(struct policy_location at, struct span when, struct err *err)
+{
+    const struct factor *f = at.factor;
+    if (solver_can_meet(f, NULL, when) != ANSWER_NO)
+        return 0;
+    if (f->kind == FACTOR_LEAF)
+        return policy_location_fail(&at, NULL, err, "no workload can meet this %s while the policy is valid",
+                                    f->type->name);
+    for (size_t i = 0; f->kind == FACTOR_ALL && i < f->child_count; i++) {
+        TRY(check_tree((struct policy_location){at.policy, at.source, at.stage, &f->children[i]}, when, err));
+        for (size_t j = 0; j < i; j++) {
+            at.factor = &f->children[i];
+            if (solver_can_meet(&f->children[j], at.factor, when) == ANSWER_NO)
+                return policy_location_fail(&at, NULL, err,
+                                            "no workload can meet this together with all[%zu]; did you mean `any`?", j);
+        }
+    }
+    at.factor = f;
+    return policy_location_fail(&at, NULL, err, "no workload can meet %zu of these factors at once", factors_need(f));
+}
+
+bool precheck_keeps_apart(const struct policy_template *t, size_t a, size_t b, enum trait trait)
+{
+    for (size_t i = 0; i < t->apart_count; i++) {
+        const struct policy_apart *p = &t->apart[i];
+        if (p->by == trait && ((p->stage[0] == a && p->stage[1] == b) || (p->stage[0] == b && p->stage[1] == a)))
+            return true;
+    }
+    return (t->distinct & 1u << trait) != 0;
+}
+
+/* Returns how many different values of the trait the stage's members must have. */
+static size_t distinct_needed(const struct policy_template *t, size_t stage, enum trait trait)
+{
+    size_t members = (t->distinct & 1u << trait) != 0 ? t->stages[stage].need : 1;
+    size_t least = rules_min_distinct(&t->stages[stage], trait);
+    return least > members ? least : members;
+}
+
+static int check_filter(const struct policy_location *at, const struct policy_template *t, enum trait trait,
+                        struct err *err)
+{
+    size_t stage = (size_t)(at->stage - t->stages), wanted = distinct_needed(t, stage, trait);
+    struct trait_filter own = precheck_filter(at->stage, trait);
+    char key[16];
+    (void)snprintf(key, sizeof(key), "%ss", trait_name(trait));
+    if (own.count > 0 && own.count < wanted)
+        return policy_location_fail(at, key, err, "its members must have %zu different %s, but it allows only %zu",
+                                    wanted, key, own.count);
+    for (size_t i = 0; own.count > 0 && i < stage; i++) {
+        struct trait_filter other = precheck_filter(&t->stages[i], trait);
+        size_t both = other.count, needed = wanted + distinct_needed(t, i, trait);
+        for (size_t j = 0; j < own.count; j++)
+            both += !precheck_filter_allows(other, own.names[j]);
+        if (other.count > 0 && precheck_keeps_apart(t, i, stage, trait) && both < needed)
+            return policy_location_fail(at, key, err,
+                                        "it and stage %s must have %zu different %s, but they allow only %zu",
+                                        t->stages[i].name, needed, key, both);
+    }
+    return 0;
+}
+
+int precheck_document(const struct document *d, const char *source, struct err *err)
+{
+    if (d->type != DOCUMENT_POLICY) {
+
+        int rc = network_precheck(d, clock_system_now_ms(), err);
+        return rc == 0 ? 0 : err_wrap(err, rc, "%s", source);
+    }
+    if (d->policy.post_quantum != POST_QUANTUM_UNSET && mlkem_require(err) != 0)
+        return err_wrap(err, ERR_CONFIG, "%s: post_quantum", source);
+    TRY(policy_location_each_leaf(d, source, check_usable, NULL, err));
+    TRY(time_zones_check(d, source, err));
+    for (size_t i = 0; i < d->policy.template_count; i++) {
+        const struct policy_template *t = &d->policy.templates[i];
+        for (const struct policy_stage *s = t->stages; s < t->stages + t->stage_count; s++) {
+            TRY(check_tree((struct policy_location){d, source, s, &s->factors}, time_zones_span(d), err));
+            for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
+                TRY(check_filter(&(struct policy_location){d, source, s, NULL}, t, trait, err));
+        }
+    }
+    return 0;
+}
+
+/* ---- do its names exist? */
+
+static bool has_ca(const struct root *root, const uint8_t wanted[HASH_LEN])
+{
+    for (size_t i = 0; i < root->device_ca_count; i++) {
+        uint8_t hash[HASH_LEN];
+        sha256(BYTES(root->device_cas[i].der, root->device_cas[i].len), hash);
+        if (memcmp(hash, wanted, HASH_LEN) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int check_cas(void *arg, const struct policy_location *at, struct err *err)
+{
+    const struct root *const *root = arg;
+    const struct device_ca_terms *t = at->factor->terms;
+    for (size_t i = 0; at->factor->type == &device_ca_factor && i < t->count; i++) {
+        char key[48];
+        (void)snprintf(key, sizeof(key), "device_ca.sha256[%zu]", i);
+        if (!has_ca(*root, t->hashes[i]))
+            return policy_location_fail(at, key, err, "none of the root's device_cas has this SHA-256");
+    }
+    return 0;
+}
+
+static int check_traits(const struct policy_location *at, const struct roster *roster, enum trait trait,
+                        struct err *err)
+{
+    struct trait_filter f = precheck_filter(at->stage, trait);
+    for (size_t i = 0; i < f.count; i++) {
+        char key[48];
+        bool exists = false;
+        for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
+            exists |= (n->roles & NODE_HSM) != 0 && strcmp(rules_trait(n, trait), f.names[i]) == 0;
+        (void)snprintf(key, sizeof(key), "%ss[%zu]", trait_name(trait), i);
+        if (!exists)
+            return policy_location_fail(at, key, err, "no HSM node has the %s %s", trait_name(trait), f.names[i]);
+    }
+    return 0;
+}
+
+int precheck_names(const struct document *policy, const char *source, const struct roster *roster,
+                   const struct root *root, struct err *err)
+{
+    for (size_t i = 0; roster != NULL && i < policy->policy.stage_count; i++)
+        for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
+            TRY(check_traits(&(struct policy_location){policy, source, &policy->policy.stages[i], NULL}, roster, trait,
+                             err));
+    return root != NULL ? policy_location_each_leaf(policy, source, check_cas, &root, err) : 0;
+}

@@ -1,0 +1,314 @@
+/* restore_plan: writes the next root, roster, inventory and status from the newest ones in the backups. */
+#include "orchestrator/admin/change/restore_plan.h"
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "common/documents/former_nodes.h"
+#include "common/documents/parts_files.h"
+#include "common/documents/restore_floor.h"
+#include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_roots.h"
+#include "common/documents/write.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/network_precheck.h"
+#include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/change/restore_merge.h"
+#include "orchestrator/admin/guard/guard.h"
+#include "orchestrator/admin/join/roster_entry.h"
+#include "orchestrator/admin/loader/backup_directory.h"
+#include "orchestrator/admin/publish/renew.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FIRST_HOUR_MS UINT64_C(1767225600000) /* 2026-01-01 */
+#define HOUR_MS UINT64_C(3600000)
+#define STATUS_FACTOR 1000u /* each lifted halt uses up CHANGE_LIFT_GAP versions of the status */
+
+struct planning {
+    const struct restore_plan_options *options;
+    struct restore_merged merged;
+    struct loader documents; /* the same, as files */
+    uint64_t now_ms, floor;
+    struct change_draft draft;
+    struct status_entry named[CHANGE_RESTORE_STATUS]; /* the documents in the draft */
+    size_t named_count;
+    struct renew_changes status;
+    struct arena memory;
+};
+
+static const struct document *newest(const struct planning *p, enum document_type type)
+{
+    return shelf_find(p->documents.shelf, type, BYTES_NONE);
+}
+
+/* The floor grows by one step each hour. */
+static uint64_t choose_floor(const struct planning *p)
+{
+    uint64_t floor = p->now_ms > FIRST_HOUR_MS ? (p->now_ms - FIRST_HOUR_MS) / HOUR_MS * RESTORE_FLOOR_STEP : 0;
+    for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_INVENTORY; type++) {
+        const uint64_t above = restore_floor_of(newest(p, type)->version) + RESTORE_FLOOR_STEP;
+        floor = above > floor ? above : floor;
+    }
+    return floor;
+}
+
+/* ---- root, roster and inventory */
+
+static int add_document(struct planning *p, struct document next, struct err *err)
+{
+    struct status_entry *e = &p->named[p->named_count++];
+    struct buf text = {0};
+    next.version = p->floor;
+    next.issued_ms = p->now_ms;
+    next.expires_ms = p->now_ms + CHANGE_LIFETIME_MS;
+    int rc = next.type == DOCUMENT_ROSTER ? network_precheck(&next, p->now_ms, err) : 0;
+    if (rc == 0)
+        rc = document_write(&next, &text, err);
+    *e = (struct status_entry){.type = next.type, .version = next.version};
+    sha256(buf_view(&text), e->hash);
+    change_draft_document(&p->draft, buf_view(&text));
+    buf_done(&text);
+    return rc == 0 ? 0 : err_wrap(err, rc, "the next %s", document_type_name(next.type));
+}
+
+static int add_root(struct planning *p, struct err *err)
+{
+    struct document next = *newest(p, DOCUMENT_ROOT);
+    struct note_key key;
+    if (p->options->status_key != NULL) {
+        if (note_key_parse(p->options->status_key, &key, NULL) != 0)
+            return err_set(err, ERR_USAGE, "--status-key: give a public key as `enfilade document key` prints it");
+        next.root.role[ROLE_STATUS] = (struct role_keys){.threshold = 1, .keys = &key, .count = 1};
+    }
+    return add_document(p, next, err);
+}
+
+static bool is_left_out(const struct planning *p, const char *name)
+{
+    for (size_t i = 0; i < p->options->without.count; i++)
+        if (strcmp(p->options->without.at[i], name) == 0)
+            return true;
+    return false;
+}
+
+static int read_entry(struct planning *p, const char *name, struct roster_node *ret, struct err *err)
+{
+    char file[NAME_MAX_LEN + sizeof(RESTORE_ENTRY_SUFFIX)];
+    struct roster_entry *entry = arena_alloc(&p->memory, 1, sizeof(*entry));
+    (void)snprintf(file, sizeof(file), "%s" RESTORE_ENTRY_SUFFIX, name);
+    const struct path path = path_in(p->options->backups, file);
+    if (entry == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (!path_is_file(path.text))
+        return err_set(err, ERR_USAGE,
+                       "%s is missing: run `enfilade network restore` on the host of %s. If that node has neither "
+                       "survived nor a backup of its keys, add --without %s",
+                       path.text, name, name);
+    TRY(roster_entry_read(path.text, newest(p, DOCUMENT_ROOT)->network, entry, err));
+    if (strcmp(entry->node.name, name) != 0)
+        return err_set(err, ERR_CONFIG, "%s is the entry of %s", path.text, entry->node.name);
+    TRY(roster_entry_check_name(p->documents.shelf, &entry->node, err));
+    *ret = entry->node;
+    return 0;
+}
+
+static bool is_revoked(const struct planning *p, const char *name)
+{
+    for (size_t i = 0; i < p->merged.state.status_count; i++)
+        if (status_revokes(p->merged.state.statuses[i], REVOKED_NODE, bytes_str(name)))
+            return true;
+    return false;
+}
+
+/* The import reports the files that cannot be read. */
+static int copy_envelope(void *directory, const char *path, const char *name, struct err *err)
+{
+    struct buf note = {0};
+    int rc = 0;
+    if (!path_exists(directory, name) && file_read(path, NOTE_MAX, &note, NULL) == 0)
+        rc = file_write(path_in(directory, name).text, buf_view(&note), 0644, err);
+    buf_done(&note);
+    return rc;
+}
+
+static int copy_envelopes(void *directory, const char *backup, const char *name, struct err *err)
+{
+    (void)name;
+    return backup_directory_each_file(path_in(backup, BACKUP_ENVELOPES).text, copy_envelope, directory, err);
+}
+
+/* This only warns, because the nodes that are left out are lost already. */
+static int warn_of_closed_versions(const struct planning *p, const struct document *roster, struct err *err)
+{
+    struct path envelopes = path_in(p->documents.directory, BACKUP_ENVELOPES);
+    const struct document *status = shelf_last_status(p->documents.shelf);
+    const struct guard_question question = {.documents = &p->documents,
+                                            .before = {.roster = newest(p, DOCUMENT_ROSTER), .status = status},
+                                            .after = &(struct guard_state){.roster = roster, .status = status},
+                                            .step_count = 1,
+                                            .is_untrusted = true};
+    struct guard_report report;
+    TRY(backup_directory_make(envelopes.text, err));
+    TRY(backup_directory_each_backup(p->options->backups, copy_envelopes, envelopes.text, err));
+    int rc = guard_check(&question, &report, err);
+    if (rc == 0 && report.count > 0) {
+        (void)fprintf(stderr, "enfilade: warning: without those nodes:\n");
+        guard_report_print(&report);
+    }
+    guard_report_done(&report);
+    return rc;
+}
+
+/* Every node that stays has taken part, so none of them keeps a log from before the gap. */
+static int add_roster(struct planning *p, struct err *err)
+{
+    const struct document *before = newest(p, DOCUMENT_ROSTER);
+    const struct cli_list *without = &p->options->without;
+    struct document next = *before;
+    for (size_t i = 0; i < without->count; i++) {
+        if (roster_find(before, bytes_str(without->at[i])) == NULL)
+            return err_set(err, ERR_USAGE, "--without: the newest roster has no node %.80s", without->at[i]);
+        p->status.revoke_nodes[p->status.revoke_node_count++] = without->at[i];
+    }
+    next.roster.count = 0;
+    next.roster.nodes = arena_alloc(&p->memory, before->roster.count, sizeof(*next.roster.nodes));
+    if (next.roster.nodes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (const struct roster_node *n = before->roster.nodes; n < before->roster.nodes + before->roster.count; n++)
+        if (!is_left_out(p, n->name) && !is_revoked(p, n->name))
+            TRY(read_entry(p, n->name, &next.roster.nodes[next.roster.count++], err));
+    TRY(former_nodes_inherit(&before->roster, &next.roster, &p->memory, err));
+    if (without->count > 0)
+        TRY(warn_of_closed_versions(p, &next, err));
+    return add_document(p, next, err);
+}
+
+/* ---- the status */
+
+_Static_assert(CLI_LIST_MAX <= RENEW_CHANGES_MAX, "the nodes of --without fit one status");
+
+static uint64_t status_version(const struct planning *p)
+{
+    uint64_t version = p->floor * STATUS_FACTOR;
+    for (size_t i = 0; i < p->merged.state.status_count; i++) {
+        const uint64_t above = p->merged.state.statuses[i]->version + RESTORE_FLOOR_STEP * STATUS_FACTOR;
+        version = above > version ? above : version;
+    }
+    return version;
+}
+
+/* If merging has changed the status's parts, the hosts find them among the backups. */
+static int add_renamed_status(struct planning *p, struct document *status, struct err *err)
+{
+    struct buf text = {0};
+    for (size_t i = 0; i < status->status.document_count; i++)
+        for (size_t k = 0; k < p->named_count; k++)
+            if (status->status.documents[i].type == p->named[k].type)
+                status->status.documents[i] = p->named[k];
+    if (status->parts != NULL) {
+        const struct path directory = path_in(p->options->backups, "restore.status");
+        shelf_share_parts(p->documents.shelf, status->parts);
+        TRY(backup_directory_make(directory.text, err));
+        TRY(parts_save(status->parts, directory.text, p->now_ms, err));
+    }
+    int rc = document_write(status, &text, err);
+    change_draft_document(&p->draft, buf_view(&text));
+    buf_done(&text);
+    return rc;
+}
+
+static int add_status(struct planning *p, struct err *err)
+{
+    const uint64_t span_ms = 1000, issued_ms = p->now_ms - CLOCK_SKEW_MS - 2 * span_ms;
+    struct document *status = NULL;
+    struct buf text = {0};
+    p->status.version = status_version(p);
+    p->status.level = LEVEL_RESTORE;
+    p->status.is_renewal = true;
+    p->status.merged = p->merged.state.statuses;
+    p->status.merged_count = p->merged.state.status_count;
+    int rc = renew_status(&p->documents, &p->status, issued_ms, span_ms, &text, err);
+    if (rc == 0)
+        rc = document_parse(buf_view(&text), "the next status", &status, err);
+    if (rc == 0)
+        rc = add_renamed_status(p, status, err);
+    document_unref(status);
+    buf_done(&text);
+    return rc;
+}
+
+/* ---- the whole change */
+
+/* A holder's machine may know only a root from before the one that the planner pins, and cannot ask a node now. */
+static void add_older_roots(struct planning *p)
+{
+    const struct remote_candidates *all = &p->merged.candidates;
+    const struct shelf *shelf = p->documents.shelf;
+    size_t count = 0;
+    while (count < all->count && all->at[count].claim.type == DOCUMENT_ROOT &&
+           all->at[count].claim.version < p->documents.pinned_root->version)
+        count++;
+    const size_t room = shelf_roots_count(shelf) < SHELF_ROOTS_TAIL ? SHELF_ROOTS_TAIL - shelf_roots_count(shelf) : 0;
+    for (size_t i = count > room ? count - room : 0; i < count; i++)
+        change_draft_older_root(&p->draft, all->at[i].note);
+}
+
+static int write_change(struct planning *p, const char *file, struct err *err)
+{
+    struct change *c = NULL;
+    p->floor = choose_floor(p);
+    add_older_roots(p);
+    TRY(add_root(p, err));
+    TRY(add_roster(p, err));
+    TRY(add_document(p, *newest(p, DOCUMENT_INVENTORY), err));
+    TRY(add_status(p, err));
+    TRY(change_draft_finish(&p->draft, p->now_ms, &c, err));
+    int rc = backup_directory_write(file, c->text, err);
+    change_free(c);
+    return rc;
+}
+
+static int plan(struct planning *p, const struct client_config *config, const char *scratch, const char *file,
+                struct err *err)
+{
+    const struct restore_merge merge = {p->options->backups, config->documents, config->network, config->root_hash,
+                                        scratch};
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
+                                         .directory = scratch,
+                                         .root_hash = config->root_hash,
+                                         .requires_pinned_root = true};
+    if (!config->is_connected)
+        return err_set(err, ERR_USAGE,
+                       "%s is not connected to the nodes: plan on a holder's machine or a restored host",
+                       p->options->config);
+    TRY(restore_merge(&merge, &p->merged, err));
+    if (p->merged.state.status_count == 0 || shelf_find(p->merged.state.shelf, DOCUMENT_INVENTORY, BYTES_NONE) == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the backups in %s lack a status or an inventory: add a holder's cache",
+                       p->options->backups);
+    TRY(loader_open(&source, &p->documents, err));
+    change_draft_init(&p->draft, p->documents.shelf);
+    p->draft.restore_since_ms = p->merged.since_ms;
+    int rc = write_change(p, file, err);
+    change_draft_done(&p->draft);
+    return rc;
+}
+
+int restore_plan(const struct restore_plan_options *o, struct path *ret_file, struct err *err)
+{
+    struct planning p = {.options = o, .now_ms = cli_now_s_ms()};
+    struct client_config *config = NULL;
+    const char *temporary = getenv("TMPDIR");
+    struct path scratch = path_in(temporary != NULL ? temporary : "/tmp", "enfilade-restore-XXXXXX");
+    *ret_file = path_in(o->backups, RESTORE_CHANGE_FILE);
+    if (mkdtemp(scratch.text) == NULL)
+        return file_fault(scratch.text, errno, "created", err);
+    int rc = config_load(o->config, &config, err);
+    if (rc == 0)
+        rc = plan(&p, config, scratch.text, ret_file->text, err);
+    loader_close(&p.documents);
+    restore_merge_done(&p.merged);
+    arena_done(&p.memory);
+    config_free(config);
+    cli_remove_folder(scratch.text);
+    return rc;
+}

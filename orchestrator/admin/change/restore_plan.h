@@ -1,0 +1,19 @@
+/* restore_plan: makes the change that restores a network (change/change.h) from a directory of backups. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_RESTORE_PLAN_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_RESTORE_PLAN_H
+
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/cli/cli.h"
+
+struct restore_plan_options {
+    const char *backups;     /* the directory of backups, into which each host has written its entry */
+    const char *config;      /* a client.yaml, which pins the root */
+    struct cli_list without; /* nodes that do not come back, and are removed and revoked */
+    const char *status_key;  /* the only status key from now on, as a vkey; or NULL */
+};
+
+/* Writes the unsigned change into the directory, and returns its path. It contacts no node. ERR_USAGE if a node has
+ * neither an entry nor is in `without`. Other errors are those of restore_merge and change_draft_finish. */
+MUST_CHECK int restore_plan(const struct restore_plan_options *o, struct path *ret_file, struct err *err);
+
+#endif

@@ -1,0 +1,8 @@
+target_sources(enfilade-admin PRIVATE
+  answer.c
+  approve.c
+  board_client.c
+  display.c
+  inbox.c
+  standing.c
+)

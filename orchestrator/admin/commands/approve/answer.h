@@ -1,0 +1,15 @@
+/* answer: signs an approver's answer to one inbox item and sends it to the members of the stage. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_APPROVE_ANSWER_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_APPROVE_ANSWER_H
+
+#include "orchestrator/admin/commands/approve/inbox.h"
+
+/* Builds the approval that answer_submit would sign. For a standing approval, yes signs the approval's own text and
+ * no signs its withdrawal. comment is text that unicode_line_encode has produced, or NULL. */
+void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, struct approval *ret);
+/* Signs and sends the answer, and prints on stdout which nodes stored it. If too few stored it for it to take
+ * effect, returns ERR_UNAVAILABLE or a member's error code. Also returns the errors of user_key_sign. */
+MUST_CHECK int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_yes, const char *comment,
+                             bool as_json, struct err *err);
+
+#endif

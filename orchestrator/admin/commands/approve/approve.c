@@ -1,0 +1,457 @@
+/* approve: `enfilade approve`, with which an approver lists, answers and watches requests. */
+#include "common/base/unicode_line.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/approve/answer.h"
+#include "orchestrator/admin/commands/approve/display.h"
+#include "orchestrator/admin/commands/approve/standing.h"
+#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/base/loop.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define CLOSE_MS 500u
+#define JSON_MAX ((size_t)16 * 1024 * 1024)
+
+static const char help[] =
+    "enfilade approve [--watch]               List the requests that wait for you, and the standing approvals.\n"
+    "                                         --watch keeps running and shows each new request. On a terminal\n"
+    "                                         it also asks for your answer.\n"
+    "enfilade approve yes ID                  Approve a request, or add your signature to a standing approval.\n"
+    "enfilade approve no ID --comment TEXT    Refuse a request. Its walk fails at once and shows your comment.\n"
+    "enfilade approve show ID                 Print the exact text that an approval would sign.\n"
+    "enfilade approve standing --operation OP --uses N --until TIME --comment TEXT\n"
+    "                                         Approve up to N future requests. TIME is a date such as\n"
+    "                                         2027-01-08T17:00:00Z, or a duration such as 4d.\n"
+    "enfilade approve withdraw ID             Withdraw a standing approval.\n"
+    "enfilade approve key --name NAME         Print your public key in the form that a policy's `approvers` needs.\n"
+    "\n"
+    "  --key FILE               Your Ed25519 key, in PEM or OpenSSH format, with or without a passphrase. If\n"
+    "                           FILE is a .pub file, your ssh-agent signs. Default: $ENFILADE_APPROVER_KEY,\n"
+    "                           or else the key of `enfilade connect`.\n"
+    "  --module FILE            Use a PKCS#11 token through this library instead. If there are several tokens\n"
+    "                           or keys, add --token LABEL and --key-label LABEL. The command asks for the\n"
+    "                           PIN, or reads it from --pin-file FILE.\n"
+    "  --config FILE            A client.yaml. It does not need to name a device or operations.\n"
+    "  --comment TEXT           Your comment, in any language. It is signed together with the answer.\n"
+    "  --json                   Print JSON. With --watch, print one object per line.\n"
+    "Only for standing approvals:\n"
+    "  --device ID              Limit the approval to this device. Can be repeated.\n"
+    "  --secret NAME            Select the secret by its name or id, if the operation has several.\n"
+    "  --stage NAME             Select the stage, if several allow standing approvals.\n"
+    "  --node NAME              A member that counts the uses. Can be repeated.\n"
+    "\n"
+    "On a terminal, the command shows what you sign and asks you to confirm it, and a prefix of an ID is enough.\n"
+    "Without a terminal, give the full ID. It is a hash of the session, the device and the reason.\n";
+
+struct approve_run { /* one run */
+    const char *config_path, *name, *id;
+    bool as_json, watches;
+    struct user_key_source key_source;
+    struct standing_options options; /* its comment applies to every kind of answer */
+    approval_string comment;         /* encoded for signing */
+    struct user_key user_key;
+    struct client_config *config;
+    struct board_client client;
+    struct inbox inbox;
+};
+
+static bool is_interactive(const struct approve_run *d)
+{
+    return terminal_is_there() && !d->as_json;
+}
+
+/* ---- listing */
+
+static int refresh(struct approve_run *d, bool respects_backoff, struct err *err)
+{
+    TRY(board_client_update(&d->client, respects_backoff, err));
+    return inbox_fill(&d->inbox, &d->client, err);
+}
+
+/* Describes why the list may be incomplete. */
+static void write_warnings(const struct approve_run *d, struct buf *out)
+{
+    for (size_t i = 0; i < d->client.count; i++)
+        if (d->client.nodes[i]->board == NULL)
+            buf_printf(out, "enfilade: %s: %s\n", d->client.nodes[i]->node, d->client.nodes[i]->why.text);
+    if (d->inbox.skipped.code != 0)
+        buf_printf(out, "enfilade: %s\n", d->inbox.skipped.text);
+}
+
+static void print_warnings(const struct approve_run *d)
+{
+    struct buf warnings;
+    buf_init(&warnings, JSON_MAX);
+    write_warnings(d, &warnings);
+    if (warnings.len > 0)
+        (void)fwrite(warnings.p, 1, warnings.len, stderr);
+    buf_done(&warnings);
+}
+
+static void print_json(struct inbox_item *const *items, size_t count, bool as_list)
+{
+    struct buf out;
+    struct json j;
+    buf_init(&out, JSON_MAX);
+    json_start(&j, &out);
+    if (as_list)
+        json_open(&j, NULL, '[');
+    for (size_t i = 0; i < count; i++)
+        display_json(items[i], &j);
+    if (as_list)
+        json_close(&j, ']');
+    buf_str(&out, "\n");
+    (void)cli_print(&out);
+}
+
+static int do_list(struct approve_run *d, struct err *err)
+{
+    size_t mine = 0;
+    (void)err;
+    print_warnings(d);
+    if (d->as_json) {
+        print_json(d->inbox.items, d->inbox.count, true);
+        return 0;
+    }
+    for (size_t i = 0; i < d->inbox.count; i++) {
+        display_print(d->inbox.items[i]);
+        (void)puts("");
+        mine += d->inbox.items[i]->obstacle == NULL;
+    }
+    (void)puts(mine == 0 ? "No request is waiting for you."
+                         : "Answer with `enfilade approve yes ID`, or `enfilade approve no ID --comment TEXT`.");
+    return 0;
+}
+
+/* If a value is encoded in the signed text, adds a comment line with its readable form. */
+static void put_decoded(const char *key, const char *words, struct buf *out)
+{
+    unicode_line_text text;
+    if (strcmp(unicode_line_show(words, text), words) != 0)
+        buf_printf(out, "# the %s reads: %s\n", key, text);
+}
+
+static int do_show(struct approve_run *d, struct err *err)
+{
+    struct inbox_item *m = NULL;
+    struct approval a;
+    struct buf text;
+    char hash[2 * HASH_LEN + 1];
+    TRY(inbox_find(&d->inbox, d->id, &m, err));
+    if (d->as_json) {
+        print_json(&m, 1, false);
+        return 0;
+    }
+    answer_draft(m, true, d->options.comment, &a);
+    buf_init(&text, (size_t)2 * APPROVAL_MAX);
+    approval_text(&a, &text);
+    hex_encode(BYTES_OF(a.subject), hash);
+    if (inbox_item_is_standing(m))
+        buf_printf(&text, "\n# hash %s\n", hash);
+    put_decoded("text", a.text, &text);
+    put_decoded("reason", a.reason, &text);
+    put_decoded("comment", a.comment, &text);
+    (void)cli_print(&text);
+    return 0;
+}
+
+/* ---- answering */
+
+static int confirm_and_submit(struct approve_run *d, const struct inbox_item *m, bool is_yes, struct err *err)
+{
+    char line[16];
+    if (is_interactive(d)) {
+        display_print(m);
+        const char *question = is_yes                      ? "Approve it? [y/N] "
+                               : inbox_item_is_standing(m) ? "Withdraw it? [y/N] "
+                                                           : "Refuse it? [y/N] ";
+        if (!terminal_ask(question, line, sizeof(line)) || (strcmp(line, "y") != 0 && strcmp(line, "yes") != 0))
+            return err_set(err, ERR_CANCELLED, "nothing was signed");
+    }
+    return answer_submit(&d->client, m, is_yes, d->options.comment, d->as_json, err);
+}
+
+static int find_mine(struct approve_run *d, struct inbox_item **ret, struct err *err)
+{
+    if (!is_interactive(d) && strlen(d->id) != APPROVAL_SHORT_ID_LEN)
+        return err_set(err, ERR_USAGE, "without a terminal, give the full id of %u characters", APPROVAL_SHORT_ID_LEN);
+    int rc = inbox_find(&d->inbox, d->id, ret, err);
+    if (rc != 0 && !d->as_json)
+        print_warnings(d);
+    TRY(rc);
+    return (*ret)->me != NULL ? 0 : err_set(err, ERR_APPROVALS, "%s: %s", (*ret)->id, (*ret)->obstacle);
+}
+
+static bool has_signed(const struct inbox_item *m)
+{
+    for (size_t i = 0; i < m->tally.count; i++)
+        if (strcmp(m->tally.yes[i]->signer.name, m->me->key.name) == 0)
+            return true;
+    return false;
+}
+
+/* An approval may be repeated, to reach a member that missed it. */
+static int do_yes(struct approve_run *d, struct err *err)
+{
+    struct inbox_item *m = NULL;
+    TRY(find_mine(d, &m, err));
+    if (m->obstacle != NULL && (m->tally.no != NULL || !has_signed(m)))
+        return err_set(err, m->tally.no != NULL ? ERR_REFUSED : ERR_APPROVALS, "%s: %s", m->id, m->obstacle);
+    return confirm_and_submit(d, m, true, err);
+}
+
+static int do_no(struct approve_run *d, struct err *err)
+{
+    struct inbox_item *m = NULL;
+    TRY(find_mine(d, &m, err));
+    return confirm_and_submit(d, m, false, err);
+}
+
+static int do_withdraw(struct approve_run *d, struct err *err)
+{
+    struct inbox_item *m = NULL;
+    TRY(find_mine(d, &m, err));
+    if (!inbox_item_is_standing(m))
+        return err_set(err, ERR_USAGE, "%s is a request: refuse it with `enfilade approve no`", m->id);
+    return confirm_and_submit(d, m, false, err);
+}
+
+static int do_standing(struct approve_run *d, struct err *err)
+{
+    struct inbox_item m;
+    TRY(standing_draft(&d->options, &d->client, &m, err));
+    TRY(confirm_and_submit(d, &m, true, err));
+    if (m.c.terms->count > 1 && !d->as_json)
+        (void)printf("It becomes valid when %u more of %s have run `enfilade approve yes %s`.\n", m.c.terms->count - 1,
+                     m.c.terms->of, m.id);
+    return 0;
+}
+
+/* ---- watching */
+
+struct seen { /* the ids that were displayed, in a ring buffer */
+    char id[2 * INBOX_MAX][APPROVAL_SHORT_ID_LEN + 1];
+    size_t count;
+    uint8_t warnings[HASH_LEN]; /* hash of the last warnings that were printed */
+};
+
+static struct inbox_item *next_unseen(const struct inbox *inbox, struct seen *seen)
+{
+    const size_t max = sizeof(seen->id) / sizeof(seen->id[0]);
+    for (size_t i = 0; i < inbox->count; i++) {
+        struct inbox_item *m = inbox->items[i];
+        bool is_new = m->obstacle == NULL && m->is_awaited;
+        for (size_t k = 0; is_new && k < seen->count && k < max; k++)
+            is_new = strcmp(seen->id[k], m->id) != 0;
+        if (is_new) {
+            memcpy(seen->id[seen->count++ % max], m->id, sizeof(m->id));
+            return m;
+        }
+    }
+    return NULL;
+}
+
+/* Returns false at the end of the input. */
+static bool ask_for_comment(approval_string ret)
+{
+    unicode_line_text typed;
+    while (terminal_ask("Why not? One line, which the requester will read: ", typed, sizeof(typed))) {
+        struct err err = {0};
+        if (unicode_line_encode(bytes_str(typed), ret, &err) != 0)
+            (void)cli_fail(&err, false);
+        else if (ret[0] != '\0')
+            return true;
+    }
+    return false;
+}
+
+/* Returns false at the end of the input. */
+static bool ask_about(struct approve_run *d, const struct inbox_item *m)
+{
+    struct err err = {0};
+    char line[16];
+    approval_string words = "";
+    if (!terminal_ask("Approve it? [y]es, [n]o, Enter to leave it to others: ", line, sizeof(line)))
+        return false;
+    bool is_yes = strcmp(line, "y") == 0 || strcmp(line, "yes") == 0;
+    if (!is_yes && strcmp(line, "n") != 0 && strcmp(line, "no") != 0)
+        return true;
+    if (!is_yes && !ask_for_comment(words))
+        return false;
+    if (m->until_ms <= now_ms())
+        err_set(&err, ERR_EXPIRED, "the request expired before you answered");
+    if (err.code != 0 || answer_submit(&d->client, m, is_yes, is_yes ? d->options.comment : words, false, &err) != 0)
+        (void)cli_fail(&err, false);
+    return true;
+}
+
+static void print_new_warnings(const struct approve_run *d, const struct err *failure, struct seen *seen)
+{
+    struct buf warnings;
+    uint8_t hash[HASH_LEN];
+    buf_init(&warnings, JSON_MAX);
+    write_warnings(d, &warnings);
+    if (failure->code != 0)
+        buf_printf(&warnings, "enfilade: %s; still trying\n", failure->text);
+    sha256(buf_view(&warnings), hash);
+    if (warnings.len > 0 && memcmp(hash, seen->warnings, HASH_LEN) != 0)
+        (void)fwrite(warnings.p, 1, warnings.len, stderr);
+    memcpy(seen->warnings, hash, HASH_LEN);
+    buf_done(&warnings);
+}
+
+/* Returns false if stdout or the terminal has been closed. */
+static bool present(struct approve_run *d, struct inbox_item *m)
+{
+    if (d->as_json) {
+        print_json(&m, 1, false);
+    } else {
+        (void)printf("%s\n", is_interactive(d) ? "\a" : "");
+        display_print(m);
+    }
+    return fflush(stdout) == 0 && ferror(stdout) == 0 && (!is_interactive(d) || ask_about(d, m));
+}
+
+/* Reconnects to unreachable nodes. It stops only if every node refuses the user's key. */
+static int do_watch(struct approve_run *d, struct err *err)
+{
+    static struct seen seen;
+    struct err failure = {0};
+    (void)fputs("enfilade: watching for requests; press Ctrl-C to stop\n", stderr);
+    while (failure.code != ERR_APPROVALS && failure.code != ERR_REVOKED && err_exit(failure.code) != EXIT_USAGE) {
+        struct inbox_item *m = failure.code == 0 ? next_unseen(&d->inbox, &seen) : NULL;
+        print_new_warnings(d, &failure, &seen);
+        if (m == NULL)
+            board_client_wait(&d->client);
+        else if (!present(d, m))
+            return 0;
+        failure = (struct err){0};
+        (void)!refresh(d, m == NULL, &failure);
+    }
+    return err_set(err, failure.code, "%s", failure.text);
+}
+
+/* ---- the command */
+
+static int do_key(struct approve_run *d, struct err *err)
+{
+    struct note_key key;
+    struct buf out;
+    if (strlen(d->name) > NAME_MAX_LEN || note_key_make(d->name, d->user_key.signer.public, &key) != 0)
+        return err_set(err, ERR_USAGE, "--name: at most %d ASCII characters, without spaces and '+'", NAME_MAX_LEN);
+    buf_init(&out, APPROVAL_MAX);
+    note_key_text(&key, &out);
+    buf_str(&out, "\n");
+    (void)cli_print(&out);
+    return 0;
+}
+
+typedef int (*action)(struct approve_run *d, struct err *err);
+
+static int run(struct approve_run *d, action act, struct err *err)
+{
+    struct board_client *r = &d->client;
+    TRY(secret_setup(err));
+    if (act != do_key)
+        TRY(config_load(cli_config(d->config_path), &d->config, err));
+    if (act != do_key && d->key_source.key == NULL && d->key_source.module == NULL)
+        d->key_source.key = d->config->key;
+    TRY(user_key_open_source(&d->key_source, &d->user_key, err));
+    if (act == do_key)
+        return act(d, err);
+    r->config = d->config;
+    r->user_key = &d->user_key;
+    if (loop_new(&r->loop) != 0)
+        return err_set(err, ERR_NOMEM, "no event loop");
+    TRY(depot_open(d->config, r->loop, true, &r->depot, err));
+    depot_save_no_envelopes(r->depot);
+    d->inbox.is_for_draft = act == do_standing;
+    TRY(refresh(d, false, err));
+    return act(d, err);
+}
+
+/* Returns NULL if the operands are wrong, and then *ret_why is the correct usage. */
+static action choose(struct approve_run *d, const struct cli_list *words, const char **ret_why)
+{
+    const struct standing_options *w = &d->options;
+    const struct {
+        const char *word, *usage;
+        action act;
+        size_t count;
+        bool is_complete;
+    } actions[] = {
+        {"yes", "yes ID", do_yes, 2, true},
+        {"no", "no ID --comment TEXT", do_no, 2, w->comment != NULL},
+        {"show", "show ID", do_show, 2, true},
+        {"withdraw", "withdraw ID", do_withdraw, 2, true},
+        {"key", "key --name NAME", do_key, 1, d->name != NULL},
+        {"standing", "standing --operation OP --uses N --until TIME --comment TEXT", do_standing, 1,
+         w->operation != NULL && w->uses != NULL && w->until != NULL && w->comment != NULL},
+    };
+    if (words->count == 0)
+        return d->watches ? do_watch : do_list;
+    *ret_why = "[yes | no | show | standing | withdraw | key]";
+    for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
+        if (strcmp(words->at[0], actions[i].word) != 0)
+            continue;
+        *ret_why = actions[i].usage;
+        d->id = words->at[words->count - 1];
+        return words->count == actions[i].count && actions[i].is_complete && !d->watches ? actions[i].act : NULL;
+    }
+    return NULL;
+}
+
+static int parse_and_run(struct approve_run *d, int argc, char **argv)
+{
+    struct standing_options *w = &d->options;
+    struct cli_list words = {.count = 0};
+    struct err err = {0};
+    const char *usage = "";
+    const struct cli_option options[] = {{"config", .value = &d->config_path},
+                                         {"key", .value = &d->key_source.key},
+                                         {"module", .value = &d->key_source.module},
+                                         {"token", .value = &d->key_source.token},
+                                         {"key-label", .value = &d->key_source.label},
+                                         {"pin-file", .value = &d->key_source.pin_file},
+                                         {"name", .value = &d->name},
+                                         {"comment", .value = &w->comment},
+                                         {"operation", .value = &w->operation},
+                                         {"secret", .value = &w->secret},
+                                         {"stage", .value = &w->stage},
+                                         {"uses", .value = &w->uses},
+                                         {"until", .value = &w->until},
+                                         {"device", .list = &w->devices},
+                                         {"node", .list = &w->nodes},
+                                         {"watch", .flag = &d->watches},
+                                         {"json", .flag = &d->as_json}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    action act = choose(d, &words, &usage);
+    if (act == NULL)
+        return cli_usage("usage: enfilade approve %s", usage);
+    if (act != do_standing && (w->operation != NULL || w->secret != NULL || w->stage != NULL || w->uses != NULL ||
+                               w->until != NULL || w->devices.count + w->nodes.count > 0))
+        return cli_usage("--operation, --secret, --stage, --uses, --until, --device and --node are only valid with "
+                         "`approve standing`");
+    if (unicode_line_encode(bytes_str(w->comment), d->comment, &err) != 0)
+        return cli_usage("--comment: %s", err.text);
+    w->comment = w->comment != NULL ? d->comment : NULL;
+    if (d->key_source.key == NULL && d->key_source.module == NULL)
+        d->key_source.key = getenv("ENFILADE_APPROVER_KEY");
+    return run(d, act, &err) == 0 ? EXIT_DONE : cli_fail(&err, d->as_json);
+}
+
+int verb_approve(int argc, char **argv)
+{
+    static struct approve_run d;
+    int exit_code = parse_and_run(&d, argc, argv);
+    inbox_done(&d.inbox);
+    board_client_close(&d.client);
+    if (d.client.depot != NULL)
+        depot_close(d.client.depot);
+    loop_free(d.client.loop, CLOSE_MS);
+    config_free(d.config);
+    user_key_close(&d.user_key);
+    return exit_code;
+}

@@ -1,0 +1,239 @@
+/* display: prints one request or standing approval as text or JSON. */
+#include "orchestrator/admin/commands/approve/display.h"
+#include "common/base/clock.h"
+#include "common/base/unicode_line.h"
+#include <inttypes.h>
+#include <locale.h>
+#include <stdio.h>
+#include <string.h>
+#include <wchar.h>
+
+#define QUOTE_WIDTH 56u
+
+const char *display_source_address(const struct inbox_item *m)
+{
+    const char *best = "";
+    size_t most = 0;
+    for (size_t i = 0; i < m->member_count; i++) {
+        size_t same = 0;
+        for (size_t k = 0; k < m->member_count; k++)
+            same += m->members[k].shows && strcmp(m->members[k].from, m->members[i].from) == 0;
+        best = same > most ? m->members[i].from : best;
+        most = same > most ? same : most;
+    }
+    return best;
+}
+
+static void label(const char *name)
+{
+    (void)printf("  %-9s ", name);
+}
+
+/* The width of a character in terminal columns. If libc does not know it, assume the maximum. */
+static size_t width_of(uint32_t c)
+{
+    static locale_t utf8;
+    if (utf8 == (locale_t)0)
+        utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+    locale_t before = uselocale(utf8);
+    int width = wcwidth((wchar_t)c);
+    (void)uselocale(before);
+    return width >= 0 ? (size_t)width : 2;
+}
+
+/* The length of the first line in bytes. The line ends after a space if its second half has one. */
+static size_t line_len(struct bytes text)
+{
+    struct cursor c = {text};
+    size_t len = 0, width = 0, after_space = 0;
+    uint32_t point = 0;
+    while (c.left.len > 0 && cursor_utf8(&c, &point) == 0) {
+        width += width_of(point);
+        if (width > QUOTE_WIDTH)
+            return after_space > 0 ? after_space : len;
+        len = text.len - c.left.len;
+        if (point == ' ' && width >= QUOTE_WIDTH / 2)
+            after_space = len;
+    }
+    return text.len;
+}
+
+/* Prints untrusted text in short lines behind a bar, so that it cannot pass for our own output. */
+static void print_quote(const char *name, const char *words)
+{
+    unicode_line_text text;
+    for (struct bytes left = bytes_str(unicode_line_decode(words, text)); left.len > 0; name = "") {
+        size_t len = line_len(left);
+        struct buf line;
+        buf_init(&line, sizeof(text));
+        unicode_line_isolate(BYTES(left.p, len), &line);
+        label(name);
+        (void)printf("| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : words);
+        buf_done(&line);
+        left = BYTES(left.p + len, left.len - len);
+    }
+}
+
+static void print_until(uint64_t until_ms)
+{
+    char text[CLOCK_TEXT_LEN + 1];
+    uint64_t now = now_ms(), s = until_ms > now ? (until_ms - now + 500) / 1000 : 0;
+    uint64_t unit = s < 120 ? 1 : s < 7200 ? 60 : s < 172800 ? 3600 : 86400;
+    clock_text(until_ms, text);
+    label("until");
+    (void)printf("%s, in %" PRIu64 " %s\n", text, (s + unit / 2) / unit,
+                 unit == 1      ? "s"
+                 : unit == 60   ? "min"
+                 : unit == 3600 ? "h"
+                                : "days");
+}
+
+static void print_request(const struct inbox_item *m)
+{
+    const struct approval *a = &m->c.asked;
+    print_quote("its key", a->input);
+    label("who");
+    (void)printf("%s%s\n", a->device[0] != '\0' ? "device " : "a workload that is not enrolled", a->device);
+    label("from");
+    (void)printf("%s\n", display_source_address(m));
+    for (size_t i = 0; i < m->member_count; i++)
+        if (m->members[i].shows && strcmp(m->members[i].from, display_source_address(m)) != 0) {
+            label("");
+            (void)printf("but %s sees it at %s\n", m->members[i].node, m->members[i].from);
+        }
+    print_quote("it says", a->reason);
+    label("shown by");
+    for (size_t i = 0; i < m->member_count; i++)
+        if (m->members[i].shows)
+            (void)printf("%s ", m->members[i].node);
+    (void)printf("(%zu of the stage's %zu)\n", inbox_item_reporter_count(m), m->member_count);
+    if (!m->is_awaited) {
+        label("");
+        (void)puts("its workload is not connected at the moment");
+    }
+}
+
+static void print_standing(const struct inbox_item *m)
+{
+    const struct approval *a = &m->c.asked;
+    label("who");
+    for (size_t i = 0; i < a->device_count; i++)
+        (void)printf("%s%s", i == 0 ? "device " : ", ", a->devices[i]);
+    (void)puts(a->device_count == 0 ? "any workload that meets the policy" : "");
+    print_quote("for", a->comment);
+    label("uses");
+    (void)printf("at most %" PRIu64, a->uses);
+    for (size_t i = 0; i < m->member_count; i++)
+        if (m->members[i].shows)
+            (void)printf("; %s has granted %" PRIu64 " of %" PRIu64, m->members[i].node, m->members[i].used,
+                         a->shares[i].uses);
+        else
+            (void)printf("; %s may grant %" PRIu64, m->members[i].node, a->shares[i].uses);
+    (void)puts("");
+}
+
+void display_print(const struct inbox_item *m)
+{
+    const struct approval *a = &m->c.asked;
+    char secret[2 * ENVELOPE_ID_LEN + 1];
+    unicode_line_text text;
+    hex_encode(BYTES_OF(a->secret), secret);
+    (void)printf("%s %s\n", inbox_item_is_standing(m) ? "standing approval" : "request", m->id);
+    label("what");
+    (void)printf("%s\n", unicode_line_show(a->text, text));
+    label("");
+    (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
+    label("");
+    (void)printf("secret %s in %s\n", secret, a->network);
+    if (m->secret_name[0] != '\0') {
+        label("name");
+        (void)puts(m->secret_name);
+    }
+    (inbox_item_is_standing(m) ? print_standing : print_request)(m);
+    print_until(m->until_ms);
+    label("approved");
+    (void)printf("%u of %u from %s", m->tally.count, m->c.terms->count, m->c.terms->of);
+    for (size_t i = 0; i < m->tally.count; i++)
+        (void)printf("%s%s", i == 0 ? ": " : ", ", m->tally.yes[i]->signer.name);
+    (void)puts("");
+    if (m->tally.no != NULL) {
+        label(inbox_item_is_standing(m) ? "withdrawn" : "refused");
+        (void)printf("by %s\n", m->tally.no->signer.name);
+        print_quote("", m->tally.no->comment);
+    } else if (m->obstacle != NULL) {
+        label("");
+        (void)puts(m->obstacle);
+    }
+}
+
+static void json_decoded(struct json *j, const char *key, const char *words)
+{
+    unicode_line_text text;
+    json_text(j, key, unicode_line_decode(words, text));
+}
+
+static void json_members(const struct inbox_item *m, struct json *j)
+{
+    json_open(j, "members", '[');
+    for (size_t i = 0; i < m->member_count; i++) {
+        json_open(j, NULL, '{');
+        json_text(j, "node", m->members[i].node);
+        json_flag(j, "shows", m->members[i].shows);
+        if (inbox_item_is_standing(m)) {
+            json_number(j, "uses", m->c.asked.shares[i].uses);
+            json_number(j, "used", m->members[i].used);
+        } else if (m->members[i].shows)
+            json_text(j, "from", m->members[i].from);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+static void json_kind(const struct inbox_item *m, struct json *j)
+{
+    const struct approval *a = &m->c.asked;
+    json_text(j, "kind", inbox_item_is_standing(m) ? "standing" : "request");
+    json_hex(j, inbox_item_is_standing(m) ? "hash" : "session", BYTES_OF(a->subject));
+    if (!inbox_item_is_standing(m)) {
+        json_text(j, "input", a->input);
+        json_text(j, "device", a->device);
+        json_text(j, "from", display_source_address(m));
+        json_decoded(j, "reason", a->reason);
+        json_flag(j, "awaited", m->is_awaited);
+        return;
+    }
+    json_decoded(j, "comment", a->comment);
+    json_number(j, "uses", a->uses);
+    json_open(j, "devices", '[');
+    for (size_t i = 0; i < a->device_count; i++)
+        json_text(j, NULL, a->devices[i]);
+    json_close(j, ']');
+}
+
+void display_json(const struct inbox_item *m, struct json *j)
+{
+    const struct approval *a = &m->c.asked;
+    char until[CLOCK_TEXT_LEN + 1];
+    clock_text(m->until_ms, until);
+    json_open(j, NULL, '{');
+    json_text(j, "id", m->id);
+    json_kind(m, j);
+    json_decoded(j, "text", a->text);
+    json_text(j, "operation", a->operation);
+    json_hex(j, "secret", BYTES_OF(a->secret));
+    if (m->secret_name[0] != '\0')
+        json_text(j, "secret_name", m->secret_name);
+    json_text(j, "policy", a->policy);
+    json_text(j, "stage", a->stage);
+    json_text(j, "until", until);
+    json_number(j, "need", m->c.terms->count);
+    json_open(j, "approved_by", '[');
+    for (size_t i = 0; i < m->tally.count; i++)
+        json_text(j, NULL, m->tally.yes[i]->signer.name);
+    json_close(j, ']');
+    if (m->tally.no != NULL)
+        json_text(j, "ended_by", m->tally.no->signer.name);
+    json_flag(j, "waits_for_you", m->obstacle == NULL);
+    json_members(m, j);
+    json_close(j, '}');
+}

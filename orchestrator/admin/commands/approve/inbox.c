@@ -1,0 +1,393 @@
+/* inbox: fetches documents, verifies notes and requests, and merges what the members report. */
+#include "orchestrator/admin/commands/approve/inbox.h"
+#include "common/base/mutant.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
+#include "orchestrator/base/loop.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SOURCES 3u /* ask this many nodes for the network's documents, because one may withhold a revocation */
+#define REFETCH_MS 60000u
+#define FETCHES_MAX 4u /* at one node for one Board */
+
+static struct shelf *shelf_of(const struct board_client *r)
+{
+    return depot_shelf(r->depot);
+}
+
+/* ---- documents */
+
+struct missing {
+    struct msg_document_want at[FETCH_WANTS_MAX];
+    uint8_t hash[FETCH_WANTS_MAX][HASH_LEN];
+    size_t count;
+};
+
+static void want(struct missing *w, const struct shelf *shelf, enum document_type type, const uint8_t hash[HASH_LEN])
+{
+    for (size_t i = 0; i < w->count; i++)
+        if (memcmp(w->hash[i], hash, HASH_LEN) == 0)
+            return;
+    if (w->count == FETCH_WANTS_MAX || shelf_find_hash(shelf, type, hash) != NULL)
+        return;
+    memcpy(w->hash[w->count], hash, HASH_LEN);
+    w->at[w->count] =
+        (struct msg_document_want){.type = bytes_str(document_type_name(type)), .hash = BYTES_OF(w->hash[w->count])};
+    w->count++;
+}
+
+/* Lists the missing documents among the active policies and those that this node's requests name. */
+static void find_missing(const struct board_node *s, struct missing *ret)
+{
+    const struct shelf *shelf = shelf_of(s->client);
+    const struct document *status = shelf_last_status(shelf);
+    ret->count = 0;
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+        want(ret, shelf, status->status.documents[i].type, status->status.documents[i].hash);
+    for (size_t i = 0; i < s->board->board.requests.count; i++) {
+        struct document *chain = NULL;
+        if (document_parse(s->board->board.requests.at[i].chain, "chain", &chain, NULL) == 0 &&
+            chain->type == DOCUMENT_CHAIN) {
+            want(ret, shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+            want(ret, shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash);
+        }
+        document_unref(chain);
+    }
+}
+
+/* Fetches the parts of the inventory and status that would list or revoke the request's device, or withdraw its
+ * envelope. */
+static void fetch_parts(struct board_node *s, const struct msg_request *request)
+{
+    struct depot_parts needs = {.needs_device = true};
+    struct document *chain = NULL;
+    if (request->device_key.len != HASH_LEN || document_parse(request->chain, "chain", &chain, NULL) != 0)
+        return;
+    const struct document *envelope =
+        chain->type == DOCUMENT_CHAIN
+            ? shelf_find_hash(shelf_of(s->client), DOCUMENT_ENVELOPE, chain->chain.envelope_hash)
+            : NULL;
+    document_unref(chain);
+    memcpy(needs.device_key, request->device_key.p, HASH_LEN);
+    if (envelope != NULL)
+        depot_parts_add_envelope(&needs, envelope->envelope.id);
+    board_client_fetch_parts(s, &needs);
+}
+
+static void fetch(struct board_node *s, bool with_network)
+{
+    struct msg_document_want network[] = {
+        {.type = bytes_str("root")},      {.type = bytes_str("roster")},
+        {.type = bytes_str("inventory")}, {.type = bytes_str("inventory"), .name = bytes_str(SHELF_STEP)},
+        {.type = bytes_str("status")},    {.type = bytes_str("status"), .name = bytes_str(SHELF_STEP)}};
+    struct missing w;
+    find_missing(s, &w);
+    if (with_network || w.count > 0)
+        board_client_fetch(s, network, sizeof(network) / sizeof(network[0]));
+    for (size_t i = 0; i < FETCHES_MAX && (find_missing(s, &w), w.count > 0); i++)
+        board_client_fetch(s, w.at, w.count);
+    for (size_t i = 0; i < s->board->board.requests.count; i++)
+        fetch_parts(s, &s->board->board.requests.at[i]);
+}
+
+/* ---- notes */
+
+static int open_under(const struct document *policy, struct bytes note, struct approval *ret)
+{
+    for (size_t i = 0; policy != NULL && i < policy->policy.approver_set_count; i++)
+        if (approval_open_in(note, &policy->policy.approver_sets[i], ret, NULL) == 0 &&
+            strcmp(ret->policy, policy->name) == 0 && strcmp(ret->network, policy->network) == 0)
+            return 0;
+    return ERR_SIGNATURE;
+}
+
+/* Returns false unless an approver of an active policy has signed the note, and it has not expired. */
+static bool open_note(const struct shelf *shelf, struct bytes note, struct approval *ret)
+{
+    const struct document *status = shelf_last_status(shelf);
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+        if (open_under(shelf_policy_in_force(shelf, bytes_str(status->status.documents[i].name)), note, ret) == 0)
+            return ret->expires_ms > now_ms();
+    return false;
+}
+
+static const struct approval *add_note(struct inbox *d, const struct shelf *shelf, struct bytes note)
+{
+    struct approval a;
+    if (!open_note(shelf, note, &a))
+        return NULL;
+    for (size_t i = 0; i < d->note_count; i++)
+        if (memcmp(d->notes[i]->signature, a.signature, sizeof(a.signature)) == 0)
+            return d->notes[i];
+    if (d->note_count == INBOX_NOTES_MAX || (d->notes[d->note_count] = malloc(sizeof(a))) == NULL)
+        return NULL;
+    *d->notes[d->note_count] = a;
+    return d->notes[d->note_count++];
+}
+
+/* ---- names of secrets */
+
+void inbox_item_set_secret_name(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope)
+{
+    const struct root *root = &shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
+    if (envelope == NULL || envelope->envelope.secret_name[0] == '\0')
+        return;
+    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, envelope->envelope.secret_name);
+    if (owner != NULL && memcmp(owner->key.public, envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
+        (void)snprintf(m->secret_name, sizeof(m->secret_name), "%s", envelope->envelope.secret_name);
+}
+
+/* Returns NULL if it has not been fetched. */
+static const struct document *envelope_of(const struct shelf *shelf, const struct approval *standing)
+{
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(standing->secret), id);
+    return shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(id));
+}
+
+/* A standing approval has only the id of its secret. */
+static void fetch_envelopes_of_standing(struct board_node *s)
+{
+    struct msg_document_want wants[FETCH_WANTS_MAX];
+    char ids[FETCH_WANTS_MAX][2 * ENVELOPE_ID_LEN + 1];
+    size_t count = 0;
+    for (size_t i = 0; s->board != NULL && i < s->board->board.notes.count && count < FETCH_WANTS_MAX; i++) {
+        struct approval a;
+        if (!open_note(shelf_of(s->client), s->board->board.notes.at[i].text, &a) || a.kind != APPROVAL_STANDING ||
+            envelope_of(shelf_of(s->client), &a) != NULL)
+            continue;
+        hex_encode(BYTES_OF(a.secret), ids[count]);
+        wants[count] = (struct msg_document_want){.type = bytes_str("envelope"), .name = bytes_str(ids[count])};
+        count++;
+    }
+    board_client_fetch(s, wants, count);
+}
+
+/* ---- items */
+
+bool inbox_item_is_standing(const struct inbox_item *m)
+{
+    return m->c.asked.kind == APPROVAL_STANDING;
+}
+
+size_t inbox_item_reporter_count(const struct inbox_item *m)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < m->member_count; i++)
+        count += m->members[i].shows;
+    return count;
+}
+
+static struct inbox_member *member_of(struct inbox_item *m, const char *node)
+{
+    for (size_t i = 0; i < m->member_count; i++)
+        if (strcmp(m->members[i].node, node) == 0)
+            return &m->members[i];
+    return NULL;
+}
+
+/* Returns the existing item that equals `new`, or adds a copy. Returns NULL if the inbox is full or the node is not
+ * a member. */
+static struct inbox_item *find_or_add(struct inbox *d, struct inbox_item *new, const char *node)
+{
+    if (member_of(new, node) == NULL)
+        return NULL;
+    approval_short_id(&new->c.asked, new->id);
+    for (size_t i = 0; i < d->count; i++) {
+        const struct approval *a = &d->items[i]->c.asked, *b = &new->c.asked;
+        if (strcmp(d->items[i]->id, new->id) == 0 && memcmp(a->subject, b->subject, HASH_LEN) == 0 &&
+            strcmp(a->reason, b->reason) == 0)
+            return member_of(d->items[i], node) != NULL ? d->items[i] : NULL;
+    }
+    if (d->count == INBOX_MAX || (d->items[d->count] = malloc(sizeof(*new))) == NULL)
+        return NULL;
+    *d->items[d->count] = *new;
+    document_ref(new->policy);
+    return d->items[d->count++];
+}
+
+static int check_request(const struct shelf *shelf, const struct msg_request *request, const struct document *chain,
+                         const struct inbox_item *m, struct err *err)
+{
+    const struct chain_world world = {.policy = m->policy,
+                                      .envelope = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash),
+                                      .roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                      .status = shelf_last_status(shelf)};
+    const struct document *inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    struct device device = {.id = ""};
+    TRY(chain_check(&world, chain, now_ms(), err));
+    int rc = devices_by_key(inventory, request->device_key.p, &device, err);
+    if (rc == ERR_DOCUMENTS)
+        return rc;
+    if (inventory == NULL || strcmp(m->c.asked.device, device.id) != 0)
+        return err_set(err, ERR_DEVICE, "the inventory does not list its key as device '%s'", m->c.asked.device);
+    return rc == 0 ? revoked_check_device(world.status, bytes_str(device.id), err) : 0;
+}
+
+static int read_request(const struct shelf *shelf, const struct msg_request *request, struct inbox_item *ret,
+                        struct err *err)
+{
+    struct document *chain = NULL;
+    int rc = approval_context_from_request(shelf, request, &chain, &ret->c);
+    if (rc != 0)
+        err_set(err, rc, "%s", rc == ERR_DOCUMENTS ? "its policy or envelope is not available" : "it is malformed");
+    else {
+        const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
+        ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+        inbox_item_set_secret_name(ret, shelf, shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash));
+        ret->until_ms = request->until_ms < chain->expires_ms ? request->until_ms : chain->expires_ms;
+        for (; ret->member_count < stage->count; ret->member_count++)
+            memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
+        rc = mutant("DOCKET") ? 0 : check_request(shelf, request, chain, ret, err);
+    }
+    document_unref(chain);
+    return rc;
+}
+
+static void add_request(struct inbox *d, const struct board_node *s, const struct msg_request *request)
+{
+    struct inbox_item new = {.member_count = 0}, *m = NULL;
+    struct err why = {0};
+    if (read_request(shelf_of(s->client), request, &new, &why) == 0 && (m = find_or_add(d, &new, s->node)) == NULL)
+        err_set(&why, ERR_STAGE, "that node is not a member of its stage, or there are too many requests");
+    if (m == NULL) {
+        err_set(&d->skipped, why.code, "skipped a request from %s: %s", s->node, why.text);
+        return;
+    }
+    struct inbox_member *member = member_of(m, s->node);
+    member->shows = true;
+    (void)snprintf(member->from, sizeof(member->from), "%.*s", (int)request->from.len,
+                   request->from.len > 0 ? (const char *)request->from.p : "");
+    /* Take the latest, so that one member cannot make it expire. */
+    m->until_ms = new.until_ms > m->until_ms ? new.until_ms : m->until_ms;
+    m->is_awaited = m->is_awaited || request->is_awaited != 0;
+}
+
+static void add_standing(struct inbox *d, const struct board_node *s, const struct approval *a)
+{
+    struct inbox_item new = {.c.asked = *a, .until_ms = a->expires_ms, .is_awaited = true};
+    new.policy = shelf_policy_in_force(shelf_of(s->client), bytes_str(a->policy));
+    inbox_item_set_secret_name(&new, shelf_of(s->client), envelope_of(shelf_of(s->client), a));
+    for (size_t i = 0; i < new.policy->policy.stage_count &&new.c.terms == NULL; i++) {
+        const struct policy_stage *stage = &new.policy->policy.stages[i];
+        const struct approvals_terms *terms = approvals_in(&stage->factors);
+        if (terms != NULL && terms->standing_uses > 0 && strcmp(stage->name, a->stage) == 0 &&
+            strcmp(terms->text, a->text) == 0)
+            new.c.terms = terms;
+    }
+    for (; new.member_count < a->share_count; new.member_count++)
+        memcpy(new.members[new.member_count].node, a->shares[new.member_count].node, sizeof(name_text));
+    struct inbox_item *m = new.c.terms != NULL ? find_or_add(d, &new, s->node) : NULL;
+    if (m == NULL)
+        return;
+    struct inbox_member *member = member_of(m, s->node);
+    member->shows = true;
+    for (size_t i = 0; i < s->board->board.uses.count; i++)
+        if (bytes_equal(s->board->board.uses.at[i].standing, BYTES_OF(a->hash)))
+            member->used = s->board->board.uses.at[i].count % (STANDING_USES_MAX + 1);
+}
+
+/* Self-approval cannot be checked here, because the requester is known only when the approval is used. */
+static void add_to_standing(struct inbox_item *m, const struct document *status, const struct approval *a)
+{
+    if (memcmp(a->subject, m->c.asked.subject, HASH_LEN) != 0 || strcmp(a->policy, m->c.asked.policy) != 0)
+        return;
+    if (a->kind == APPROVAL_WITHDRAWAL)
+        m->tally.no = a;
+    else if (a->kind == APPROVAL_STANDING && m->tally.count < APPROVALS_COUNT_MAX &&
+             approver_by_key(m->c.terms->set, a->signer.public) != NULL &&
+             !status_revokes(status, REVOKED_APPROVER, BYTES_OF(a->signer.public)))
+        m->tally.yes[m->tally.count++] = a;
+}
+
+static const char *find_obstacle(const struct inbox_item *m, const struct document *status)
+{
+    if (m->me == NULL)
+        return "you are not one of its approvers";
+    if (m->tally.no != NULL)
+        return inbox_item_is_standing(m) ? "it has been withdrawn" : "it has been refused";
+    if (inbox_item_is_standing(m) && status_revokes(status, REVOKED_STANDING, BYTES_OF(m->c.asked.hash)))
+        return "the status document revokes it";
+    for (size_t i = 0; i < m->tally.count; i++)
+        if (strcmp(m->tally.yes[i]->signer.name, m->me->key.name) == 0)
+            return "you have approved it";
+    if (m->tally.count >= m->c.terms->count)
+        return "it has all its approvals";
+    if (!inbox_item_is_standing(m) && approver_is_requester(m->c.terms->set, m->me, m->c.asked.device))
+        return "it comes from one of your own devices, so others must approve it";
+    return NULL;
+}
+
+static void count_approvals(const struct inbox *d, const struct board_client *r, struct inbox_item *m)
+{
+    const struct document *status = shelf_last_status(shelf_of(r));
+    for (size_t i = 0; i < d->note_count; i++)
+        if (inbox_item_is_standing(m))
+            add_to_standing(m, status, d->notes[i]);
+        else if (d->notes[i]->kind != APPROVAL_STANDING)
+            approval_tally_add(&m->c, status, now_ms(), d->notes[i], &m->tally);
+    m->me = approver_by_key(m->c.terms->set, r->user_key->signer.public);
+    m->obstacle = find_obstacle(m, status);
+}
+
+static void add_board(struct inbox *d, const struct board_node *s)
+{
+    const struct msg_board *board = &s->board->board;
+    for (size_t i = 0; i < board->requests.count; i++)
+        add_request(d, s, &board->requests.at[i]);
+    for (size_t i = 0; i < board->notes.count; i++) {
+        const struct approval *a = add_note(d, shelf_of(s->client), board->notes.at[i].text);
+        if (a != NULL && a->kind == APPROVAL_STANDING)
+            add_standing(d, s, a);
+    }
+}
+
+int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
+{
+    uint64_t now = loop_now_ms(r->loop);
+    bool is_due = d->fetched_ms == 0 || now - d->fetched_ms > REFETCH_MS || d->skipped.code != 0;
+    size_t asked = 0;
+    inbox_done(d);
+    d->fetched_ms = is_due ? now : d->fetched_ms;
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->board != NULL)
+            fetch(r->nodes[i], (is_due && asked++ < SOURCES) || shelf_fresh(shelf_of(r), now_ms(), NULL) != 0);
+    for (size_t i = 0; i < r->count && !d->is_for_draft; i++)
+        fetch_envelopes_of_standing(r->nodes[i]);
+    TRY(shelf_fresh(shelf_of(r), now_ms(), err));
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->board != NULL)
+            add_board(d, r->nodes[i]);
+    for (size_t i = 0; i < d->count; i++)
+        count_approvals(d, r, d->items[i]);
+    return 0;
+}
+
+void inbox_done(struct inbox *d)
+{
+    for (size_t i = 0; i < d->count; i++) {
+        document_unref(d->items[i]->policy);
+        free(d->items[i]);
+    }
+    for (size_t i = 0; i < d->note_count; i++)
+        free(d->notes[i]);
+    d->count = d->note_count = 0;
+    d->skipped = (struct err){0};
+}
+
+int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, struct err *err)
+{
+    size_t found = 0;
+    for (size_t i = 0; id[0] != '\0' && i < d->count; i++)
+        if (strncmp(d->items[i]->id, id, strlen(id)) == 0 && found++ == 0)
+            *ret = d->items[i];
+    if (found == 0)
+        return err_set(err, ERR_NOT_FOUND,
+                       "no request with the id %.32s is waiting for you: it may have expired; `enfilade approve` lists "
+                       "the current ones",
+                       id);
+    return found == 1 ? 0 : err_set(err, ERR_USAGE, "%zu ids begin with %s: give a longer prefix", found, id);
+}

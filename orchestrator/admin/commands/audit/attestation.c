@@ -1,0 +1,242 @@
+/* attestation: `enfilade attestation verify` checks an HSM's statements, and `list` checks those of all nodes. */
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/join/attestation_files.h"
+#include "orchestrator/admin/join/attestation_source.h"
+#include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/cli/json.h"
+#include <string.h>
+
+#define OUTPUT_MAX ((size_t)4 * 1024 * 1024)
+
+static const char help[] =
+    "enfilade attestation COMMAND: check that keys were generated in an HSM and cannot leave it\n"
+    "\n"
+    "  verify FILE…   verify the statements of a YubiHSM 2, a Luna or a Securosys Primus\n"
+    "  list           fetch and verify the key attestations of all nodes\n"
+    "\n"
+    "Each command has its own --help. `enfilade node attest` gives a node its attestation.\n";
+
+static const char verify_help[] =
+    "enfilade attestation verify FILE…: verify an HSM's statements, and print the keys that they are about\n"
+    "\n"
+    "Give the files of the vendor's tool in any order, with the certificates up to the vendor's root, or a node's\n"
+    "key attestation. Each statement must say that its key was generated in the device and cannot be exported.\n"
+    "\n"
+    "  --root HEX   also trust the root certificate with this SHA-256 (repeatable)\n"
+    "  --json       print the result as JSON\n"
+    "\n"
+    "Exit codes: 0 verified, 2 usage or an unknown kind of file, 3 the root is not trusted, 5 a statement is false.\n";
+
+static const char list_help[] =
+    "enfilade attestation list: verify the key attestation of each HSM node in the roster\n"
+    "\n"
+    "It trusts the vendors' roots and the hsm_roots of the network's policies. With a connected configuration it\n"
+    "fetches the attestations and keeps them, so that `enfilade seal --offline` has them.\n"
+    "\n"
+    "  --config FILE   the client.yaml that provides the roster\n"
+    "  --out DIR       also write each one as NODE.attestation, for `enfilade seal --attestation`\n"
+    "  --offline       " LOADER_OFFLINE_HELP "\n"
+    "  --json          print the result as JSON\n"
+    "\n"
+    "Exit codes: 0 all that the roster names are verified, 3 one is missing or has an unknown root, 5 one is false.\n";
+
+static void write_device_json(const struct key_statement *s, struct json *j)
+{
+    json_text(j, "device", s->device);
+    json_hex(j, "root", BYTES_OF(s->root));
+    json_flag(j, "vendor_root", s->is_vendor_root);
+}
+
+/* ---- verify */
+
+static void write_statements_json(const struct key_statements *all, struct buf *out)
+{
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_open(&j, "statements", '[');
+    for (const struct key_statement *s = all->at; s < all->at + all->count; s++) {
+        struct buf point;
+        buf_init(&point, (size_t)2 * EC_POINT_LEN);
+        buf_base64(&point, BYTES_OF(s->point));
+        json_open(&j, NULL, '{');
+        json_text(&j, "vendor", s->vendor);
+        write_device_json(s, &j);
+        json_hex(&j, "key_sha256", BYTES_OF(s->key_hash));
+        if (s->point[0] != 0)
+            json_bytes(&j, "point", buf_view(&point));
+        json_close(&j, '}');
+        out->failed |= !buf_ok(&point);
+        buf_done(&point);
+    }
+    json_close(&j, ']');
+    json_close(&j, '}');
+    buf_str(out, "\n");
+}
+
+static void write_statements(const struct key_statements *all, struct buf *out)
+{
+    for (const struct key_statement *s = all->at; s < all->at + all->count; s++) {
+        buf_printf(out, "%sThis key was generated in %s %s, and cannot be exported.\n  SHA-256  ",
+                   s > all->at ? "\n" : "", s->vendor, s->device);
+        buf_hex(out, BYTES_OF(s->key_hash));
+        if (s->point[0] != 0) {
+            buf_str(out, "\n  P-256    ");
+            buf_base64(out, BYTES_OF(s->point));
+        }
+        buf_str(out, "\n  root     ");
+        buf_hex(out, BYTES_OF(s->root));
+        buf_str(out, s->is_vendor_root ? " (the vendor's)\n" : " (from --root)\n");
+    }
+}
+
+static int verify_files(const struct cli_list *files, const struct cli_list *given, struct key_statements *ret,
+                        struct err *err)
+{
+    uint8_t roots[CLI_LIST_MAX][HASH_LEN];
+    struct buf text;
+    for (size_t i = 0; i < given->count; i++)
+        TRY(cli_value(text_hex(given->at[i], "--root", roots[i], HASH_LEN, err), err));
+    int rc = attestation_files_read(files, ret, &text, err);
+    buf_done(&text);
+    for (size_t i = 0; rc == 0 && i < ret->count; i++)
+        if (key_attestation_check_root(&ret->at[i], BYTES(roots, given->count * HASH_LEN), err) != 0)
+            rc = err_wrap(err, ERR_POLICY, "without --root, a statement is not trusted");
+    return rc;
+}
+
+static int verb_verify(int argc, char **argv)
+{
+    struct cli_list files = {.count = 0}, roots = {.count = 0};
+    struct key_statements statements = {.count = 0};
+    struct err err = {0};
+    struct buf out;
+    bool json = false;
+    const struct cli_option options[] = {{"root", .list = &roots}, {"json", .flag = &json}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), verify_help, &files);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (files.count == 0)
+        return cli_usage("attestation verify needs at least one FILE");
+    if (verify_files(&files, &roots, &statements, &err) != 0)
+        return cli_fail(&err, json);
+    buf_init(&out, OUTPUT_MAX);
+    (json ? write_statements_json : write_statements)(&statements, &out);
+    exit_code = cli_print(&out);
+    buf_done(&out);
+    return exit_code;
+}
+
+/* ---- list */
+
+struct listing {
+    const char *directory;
+    bool json;
+    struct attestation_source source;
+    struct buf roots, out;
+    struct json j;
+    struct err worst; /* a false attestation takes precedence over a missing one */
+};
+
+static int verify_node(const struct listing *l, const struct roster_node *n, struct key_statement *ret, struct err *err)
+{
+    char name[sizeof(n->name) + 16];
+    struct buf text;
+    (void)snprintf(name, sizeof(name), "%s.attestation", n->name);
+    int rc = attestation_source_find(&l->source, n, &text, err);
+    if (rc == 0 && l->directory != NULL)
+        rc = file_write(path_in(l->directory, name).text, buf_view(&text), 0644, err);
+    if (rc == 0)
+        rc = key_attestation_verify(buf_view(&text), n, buf_view(&l->roots), ret, err);
+    buf_done(&text);
+    return rc;
+}
+
+static void list_node(struct listing *l, const struct roster_node *n)
+{
+    struct key_statement s = {.vendor = NULL};
+    struct err why = {0};
+    int rc = roster_attestation_exists(n) ? verify_node(l, n, &s, &why) : 0;
+    const char *state = rc != 0 ? "unverified" : s.vendor != NULL ? "verified" : "none";
+    if (rc != 0 && (l->worst.code == 0 || l->worst.code == ERR_DOCUMENTS || l->worst.code == ERR_POLICY))
+        l->worst = why;
+    if (!l->json) {
+        buf_printf(&l->out, "%-16s %-12s %-12s %s%s%s%s\n", n->name, n->vendor,
+                   roster_attestation_exists(n) ? n->attestation.device : "-", state, rc != 0 ? ": " : "", why.text,
+                   s.vendor != NULL && !s.is_vendor_root ? ", under a root that a policy names" : "");
+        return;
+    }
+    json_open(&l->j, NULL, '{');
+    json_text(&l->j, "node", n->name);
+    json_text(&l->j, "vendor", n->vendor);
+    json_text(&l->j, "attestation", state);
+    if (rc != 0)
+        json_text(&l->j, "reason", why.text);
+    else if (s.vendor != NULL)
+        write_device_json(&s, &l->j);
+    json_close(&l->j, '}');
+}
+
+static int list_nodes(struct listing *l, const struct loader *loaded, struct err *err)
+{
+    const struct document *roster = shelf_find(loaded->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    if (roster == NULL)
+        return err_set(err, ERR_DOCUMENTS, "no roster among the documents");
+    if (l->directory != NULL)
+        TRY(path_make_directories(l->directory, 0755, err));
+    l->source = (struct attestation_source){.config = loaded->config, .remote = loaded->remote};
+    attestation_source_roots(loaded->shelf, &l->roots);
+    json_start(&l->j, &l->out);
+    if (l->json) {
+        json_open(&l->j, NULL, '{');
+        json_open(&l->j, "nodes", '[');
+    } else {
+        buf_printf(&l->out, "%-16s %-12s %-12s ATTESTATION\n", "NODE", "VENDOR", "DEVICE");
+    }
+    for (size_t i = 0; i < roster->roster.count; i++)
+        if ((roster->roster.nodes[i].roles & NODE_HSM) != 0)
+            list_node(l, &roster->roster.nodes[i]);
+    if (l->json) {
+        json_close(&l->j, ']');
+        json_close(&l->j, '}');
+        buf_str(&l->out, "\n");
+    }
+    return 0;
+}
+
+static int verb_list_nodes(int argc, char **argv)
+{
+    struct listing l = {.json = false};
+    struct loader_source source = {.accepts_minority = true};
+    struct loader loaded = {0};
+    struct cli_list words = {.count = 0};
+    struct err err = {0};
+    const struct cli_option options[] = {{"config", .value = &source.config},
+                                         {"out", .value = &l.directory},
+                                         {LOADER_OFFLINE_OPTION, .flag = &source.is_offline},
+                                         {"json", .flag = &l.json}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count > 0)
+        return cli_usage("attestation list takes only options");
+    source.config = cli_config(source.config);
+    buf_init(&l.out, OUTPUT_MAX);
+    int rc = secret_setup(&err);
+    if (rc == 0)
+        rc = loader_open(&source, &loaded, &err);
+    if (rc == 0)
+        rc = list_nodes(&l, &loaded, &err);
+    exit_code = rc == 0 ? cli_print(&l.out) : cli_fail(&err, l.json);
+    loader_close(&loaded);
+    buf_done(&l.roots);
+    buf_done(&l.out);
+    return exit_code == EXIT_DONE && l.worst.code != 0 ? cli_fail(&l.worst, l.json) : exit_code;
+}
+
+int verb_attestation(int argc, char **argv)
+{
+    static const struct cli_sub subs[] = {{"verify", verb_verify}, {"list", verb_list_nodes}};
+    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
+}

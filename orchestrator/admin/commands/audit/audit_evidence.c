@@ -1,0 +1,197 @@
+/* audit_evidence: enfilade audit evidence: proofs that a node showed two logs, verified and said in words. */
+#include "common/base/file.h"
+#include "common/ledger/fork.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/audit_trust.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+
+struct known { /* the same fork comes from every node: told once */
+    uint8_t hash[128][HASH_LEN];
+    size_t count;
+};
+
+struct telling {
+    const struct audit_trust *trust;
+    const struct audit_given *given;
+    struct json *json;
+    struct known known;
+    size_t told;
+    int exit_code;
+};
+
+static bool is_new(struct known *k, const uint8_t hash[HASH_LEN])
+{
+    for (size_t i = 0; i < k->count; i++)
+        if (memcmp(k->hash[i], hash, HASH_LEN) == 0)
+            return false;
+    if (k->count < 128)
+        memcpy(k->hash[k->count++], hash, HASH_LEN);
+    return true;
+}
+
+static void print_fork(const struct fork_seen *f, const char *id)
+{
+    char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(f->a.root), a);
+    hex_encode(BYTES_OF(f->b.root), b);
+    printf("evidence %s: %.*s showed two logs\n", id, AUDIT_STR(f->author));
+    printf("  it signed %" PRIu64 " entries with root %s\n  and       %" PRIu64 " entries with root %s\n", f->a.size, a,
+           f->b.size, b);
+    if (f->same_size) {
+        printf("  The sizes are equal but the roots are not, so the logs differ. Both checkpoints are signed by %s.\n",
+               f->a.origin);
+    } else {
+        hex_encode(f->owner->fork.leaf_a, a);
+        hex_encode(f->owner->fork.leaf_b, b);
+        printf("  Entry %" PRIu64 " differs between them. Its leaf hash is proven to be %s in the first\n"
+               "  and %s in the second. Both checkpoints are signed by %s.\n",
+               f->index, a, b, f->a.origin);
+    }
+    printf("  Anyone with the log's public key can verify this proof. The node can rejoin only under a new name.\n");
+}
+
+static void put_fork(struct json *j, const struct fork_seen *f, const char *id)
+{
+    json_open(j, NULL, '{');
+    json_text(j, "evidence", id);
+    json_text(j, "result", "ok");
+    json_bytes(j, "node", f->author);
+    json_number(j, "size_a", f->a.size);
+    json_hex(j, "root_a", BYTES_OF(f->a.root));
+    json_number(j, "size_b", f->b.size);
+    json_hex(j, "root_b", BYTES_OF(f->b.root));
+    json_flag(j, "same_size", f->same_size);
+    if (!f->same_size) {
+        json_number(j, "index", f->index);
+        json_hex(j, "leaf_a", f->owner->fork.leaf_a);
+        json_hex(j, "leaf_b", f->owner->fork.leaf_b);
+    }
+    json_bytes(j, "note_a", f->note_a);
+    json_bytes(j, "note_b", f->note_b);
+    json_close(j, '}');
+}
+
+static int keep(const struct telling *t, struct bytes fork, const char *id, struct err *err)
+{
+    char path[PATH_MAX];
+    if (t->given->out == NULL)
+        return 0;
+    TRY(file_make_folder(t->given->out, 0755, err));
+    if (snprintf(path, sizeof(path), "%s/%.16s.fork", t->given->out, id) >= (int)sizeof(path))
+        return err_set(err, ERR_USAGE, "--out: path too long");
+    return file_write(path, fork, 0644, err);
+}
+
+static int verify(const struct telling *t, struct bytes fork, struct fork_seen *ret, struct err *err)
+{
+    char author[NAME_MAX_LEN + 1];
+    const struct audit_log *log = NULL;
+    TRY(fork_author(fork, author, sizeof(author), err));
+    TRY(audit_trust_node(t->trust, author, &log, err));
+    return fork_verify(fork, &log->log, ret, err);
+}
+
+static void tell_nothing(struct telling *t, const char *source, const struct err *why)
+{
+    t->exit_code = EXIT_INTEGRITY;
+    if (t->json == NULL) {
+        printf("NO EVIDENCE: %s: %s\n", source, why->text);
+        return;
+    }
+    json_open(t->json, NULL, '{');
+    json_text(t->json, "evidence", source);
+    json_text(t->json, "result", err_name(why->code));
+    json_text(t->json, "text", why->text);
+    json_close(t->json, '}');
+}
+
+/* A proof that does not hold is a verdict; one that cannot be kept is an error of this command. */
+static int tell(struct telling *t, struct bytes fork, const char *source, struct err *err)
+{
+    char id[2 * HASH_LEN + 1];
+    uint8_t hash[HASH_LEN];
+    struct fork_seen f;
+    struct err why = {0};
+    sha256(fork, hash);
+    hex_encode(BYTES_OF(hash), id);
+    if (!is_new(&t->known, hash))
+        return 0;
+    if (verify(t, fork, &f, &why) != 0) {
+        tell_nothing(t, source, &why);
+        return 0;
+    }
+    t->told++;
+    if (t->json != NULL)
+        put_fork(t->json, &f, id);
+    else
+        print_fork(&f, id);
+    message_free(f.owner);
+    return keep(t, fork, id, err);
+}
+
+static int tell_files(struct telling *t, struct err *err)
+{
+    for (size_t i = 0; i < t->given->words.count; i++) {
+        struct buf b;
+        buf_init(&b, FORK_MAX);
+        int rc = file_read(t->given->words.at[i], FORK_MAX, &b, err);
+        if (rc == 0)
+            rc = tell(t, buf_view(&b), t->given->words.at[i], err);
+        buf_done(&b);
+        TRY(rc);
+    }
+    return 0;
+}
+
+static int tell_nodes(struct telling *t, const struct client_config *c, struct err *err)
+{
+    size_t asked = 0;
+    for (size_t i = 0; i < c->node_count; i++) {
+        const struct client_node *n = &c->nodes[i];
+        struct message question = {.type = MESSAGE_FORKS_GET}, *answer = NULL;
+        struct err why = {0};
+        if (!node_access_exists(n) || node_access_ask(n, &question, MESSAGE_FORKS, &answer, &why) != 0)
+            continue;
+        asked++;
+        int rc = 0;
+        for (size_t k = 0; rc == 0 && k < answer->forks.forks.count; k++)
+            rc = tell(t, answer->forks.forks.at[k].fork, n->node, err);
+        message_free(answer);
+        TRY(rc);
+    }
+    if (asked == 0)
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "no HSM node on this host answers; name files with evidence, or run this on the host of a running node");
+    if (t->told == 0 && t->json == NULL && t->exit_code == EXIT_DONE)
+        printf("no evidence: none of %zu nodes knows of a fork\n", asked);
+    return 0;
+}
+
+static int evidence_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
+                         struct err *err)
+{
+    struct audit_trust trust;
+    struct history history;
+    struct telling t = {.given = g, .json = j};
+    if (g->policies.count > 0 && g->words.count == 0)
+        return err_set(err, ERR_USAGE, "audit evidence: with --policy, name the files");
+    TRY(audit_trust_gather(g, shelf, &history, &trust, err));
+    t.trust = &trust;
+    int rc = g->words.count > 0 ? tell_files(&t, err) : tell_nodes(&t, shelf->config, err);
+    audit_trust_done(&trust);
+    history_done(&history);
+    *ret_exit = t.exit_code;
+    return rc;
+}
+
+int audit_evidence(int argc, char **argv)
+{
+    static const struct audit_frame frame = {
+        0,    CLI_LIST_MAX, "audit evidence: name files, or nothing", AUDIT_policies | AUDIT_out, true,
+        true, evidence_work};
+    return audit_run(argc, argv, &frame);
+}

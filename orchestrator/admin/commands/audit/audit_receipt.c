@@ -1,0 +1,226 @@
+/* audit_receipt: enfilade audit receipt: receipts checked by whoever holds them, offline. */
+#include "common/ledger/entry.h"
+#include "common/ledger/receipt.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/audit_trust.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define REPORT_MAX (16u * 1024u * 1024u)
+
+/* ---- one receipt */
+
+struct seen {
+    char node[NOTE_NAME_MAX + 1]; /* origin of the log */
+    uint64_t index, size;
+    unsigned cosigned, quorum, mirrors;
+    bool is_confirmed, has_majority;
+};
+
+/* Entries of other kinds of logs are just bytes. */
+static int check_index(const struct checkpoint *c, struct bytes entry, uint64_t index, struct err *err)
+{
+    struct bytes network, node;
+    struct message *e = NULL;
+    if (!checkpoint_origin_split(bytes_str(c->origin), &network, &node) || entry_parse(entry, &e, NULL) != 0)
+        return 0;
+    bool same = e->entry.index == index;
+    message_free(e);
+    return same ? 0 : err_set(err, ERR_PROOF, "the entry and the receipt have different indexes");
+}
+
+static int check(const struct audit_log *log, struct bytes entry, struct bytes receipt, struct seen *ret,
+                 struct err *err)
+{
+    struct receipt r;
+    struct checkpoint c;
+    struct err why = {0};
+    TRY(receipt_parse(receipt, &r, err));
+    TRY(checkpoint_open_any(r.checkpoint, &log->log, log->log.name, &c, err));
+    TRY(receipt_includes(&r, entry, &c, err));
+    ret->index = r.index;
+    TRY(check_index(&c, entry, r.index, err));
+    memcpy(ret->node, c.origin, sizeof(ret->node));
+    ret->size = c.size;
+    ret->mirrors = (unsigned)log->quorum.witness_count;
+    ret->quorum = quorum_least(&log->quorum);
+    int rc = quorum_verify(&log->quorum, r.checkpoint, &ret->cosigned, &why);
+    ret->is_confirmed = rc == 0 && ret->quorum > 0;
+    ret->has_majority = ret->cosigned > ret->mirrors / 2;
+    if (rc != 0 && (rc != ERR_QUORUM || log->demanded))
+        return err_set(err, rc, "%s", why.text);
+    if (log->demanded && ret->quorum == 0)
+        return err_set(err, ERR_QUORUM,
+                       "the policy requires no cosignatures (quorum none), so it cannot confirm a receipt");
+    return 0;
+}
+
+static void tell(struct json *j, const char *name, const struct seen *s, const struct err *err)
+{
+    if (j != NULL) {
+        json_open(j, NULL, '{');
+        json_text(j, "receipt", name);
+        json_text(j, "result", enf_error_name(err->code));
+        if (err->code != 0)
+            json_text(j, "text", err->text);
+        json_text(j, "log", s->node);
+        json_number(j, "index", s->index);
+        json_number(j, "size", s->size);
+        json_number(j, "cosignatures", s->cosigned);
+        json_number(j, "quorum", s->quorum);
+        json_number(j, "mirrors", s->mirrors);
+        json_flag(j, "majority", s->has_majority);
+        json_close(j, '}');
+    } else if (err->code != 0) {
+        printf("%s: DOES NOT HOLD: %s: %s\n", name, err_name(err->code), err->text);
+    } else {
+        printf("%s: holds: entry %" PRIu64 " of %s, under the checkpoint of %" PRIu64 " entries; cosigned by %u of %u "
+               "mirrors: %s\n",
+               name, s->index, s->node, s->size, s->cosigned, s->mirrors,
+               s->is_confirmed   ? "confirmed"
+               : s->has_majority ? "a majority, but not confirmed"
+                                 : "not confirmed");
+    }
+}
+
+/* ---- the visits of a walk's report */
+
+struct visit_bytes {
+    struct buf body, entry;
+};
+
+static int hex_bytes(const struct json_value *v, const char *key, struct buf *ret, struct err *err)
+{
+    struct bytes text = json_view(json_get(v, key));
+    uint8_t raw[ENTRY_MAX];
+    if (text.len == 0 || text.len % 2 != 0 || text.len / 2 > sizeof(raw) || hex_decode(text, raw, text.len / 2) != 0)
+        return err_set(err, ERR_FORMAT, "a visit has no %s in hex", key);
+    buf_put(ret, BYTES(raw, text.len / 2));
+    return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static int check_link(struct bytes body, struct bytes entry, struct err *err)
+{
+    struct message *e = NULL;
+    uint8_t hash[HASH_LEN];
+    TRY(entry_parse(entry, &e, err));
+    sha256(body, hash);
+    bool right = e->entry.type == ENTRY_GRANT && bytes_equal(e->entry.link_hash, BYTES_OF(hash));
+    message_free(e);
+    return right ? 0 : err_set(err, ERR_LINK, "the entry is not the grant of this link");
+}
+
+static int check_visit(const struct audit_trust *t, const struct json_value *v, const char *node, struct visit_bytes *b,
+                       struct seen *ret, struct err *err)
+{
+    const struct audit_log *log = NULL;
+    TRY(hex_bytes(v, "link_body", &b->body, err));
+    TRY(hex_bytes(v, "entry", &b->entry, err));
+    TRY(audit_trust_node(t, node, &log, err));
+    TRY(check_link(buf_view(&b->body), buf_view(&b->entry), err));
+    return check(log, buf_view(&b->entry), json_view(json_get(v, "receipt")), ret, err);
+}
+
+static int check_report(const struct audit_trust *t, const char *path, struct bytes text, struct json *j, int *ret_exit,
+                        struct err *err)
+{
+    struct json_value *report = NULL;
+    TRY(json_parse(text, path, &report, err));
+    const struct json_value *visits = json_get(json_get(report, "walk"), "visits"), *v;
+    size_t granted = 0;
+    for (size_t i = 0; (v = json_at(visits, i)) != NULL; i++) {
+        struct bytes name = json_view(json_get(v, "node"));
+        struct visit_bytes b;
+        struct seen s = {.index = 0};
+        struct err why = {0};
+        char node[NAME_MAX_LEN + 1];
+        if (json_get(v, "receipt") == NULL)
+            continue; /* a denial */
+        granted++;
+        (void)snprintf(node, sizeof(node), "%.*s", AUDIT_STR(name));
+        buf_init(&b.body, 8192);
+        buf_init(&b.entry, ENTRY_MAX);
+        if (check_visit(t, v, node, &b, &s, &why) != 0)
+            *ret_exit = EXIT_INTEGRITY;
+        buf_done(&b.body);
+        buf_done(&b.entry);
+        tell(j, node, &s, &why);
+    }
+    json_release(report);
+    return granted > 0 ? 0 : err_set(err, ERR_NOT_FOUND, "%s: the report has no visit with a receipt", path);
+}
+
+/* ---- a receipt and its entry as two files */
+
+/* Nobody signed `extra`; if it is not the entry, the proof fails. */
+static int read_entry(const struct audit_given *g, struct bytes extra, struct buf *ret, struct err *err)
+{
+    struct buf text;
+    *ret = (struct buf){0};
+    if (g->entry != NULL)
+        return file_read(g->entry, RECEIPT_ANY_MAX, ret, err);
+    if (extra.len == 0)
+        return err_set(err, ERR_USAGE, "audit receipt: a receipt needs the bytes of its entry: --entry FILE");
+    buf_init(&text, RECEIPT_ANY_MAX);
+    buf_put(&text, extra);
+    int rc = text_base64(buf_cstr(&text), "extra", RECEIPT_ANY_MAX, ret, err);
+    buf_done(&text);
+    return rc;
+}
+
+/* Whatever is wrong with the receipt is the answer; an error is only what keeps it from being judged: no entry, no key.
+ */
+static int check_files(const struct audit_trust *t, const struct audit_given *g, struct bytes receipt, struct json *j,
+                       int *ret_exit, struct err *err)
+{
+    struct buf entry;
+    const struct audit_log *log = NULL;
+    struct seen s = {.index = 0};
+    struct err why = {0};
+    struct receipt r;
+    struct checkpoint c;
+    int rc = receipt_parse(receipt, &r, &why);
+    if (rc == 0)
+        rc = checkpoint_peek(r.checkpoint, &c, &why);
+    int fault = read_entry(g, r.extra, &entry, err);
+    if (fault == 0 && rc == 0)
+        fault = audit_trust_find(t, c.origin, &log, err);
+    if (fault == 0 && rc == 0)
+        rc = check(log, buf_view(&entry), receipt, &s, &why);
+    buf_done(&entry);
+    TRY(fault);
+    if (rc != 0)
+        *ret_exit = EXIT_INTEGRITY;
+    tell(j, g->words.at[0], &s, &why);
+    return 0;
+}
+
+static int receipt_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
+                        struct err *err)
+{
+    struct audit_trust t;
+    struct buf file;
+    TRY(audit_trust_in_force(g, shelf, &t, err));
+    int rc = file_read(g->words.at[0], REPORT_MAX, &file, err);
+    struct bytes bytes = buf_view(&file);
+    if (rc == 0 && bytes.len > 0 && bytes.p[0] == '{')
+        rc = check_report(&t, g->words.at[0], bytes, j, ret_exit, err);
+    else if (rc == 0)
+        rc = check_files(&t, g, bytes, j, ret_exit, err);
+    buf_done(&file);
+    audit_trust_done(&t);
+    return rc;
+}
+
+int audit_receipt(int argc, char **argv)
+{
+    static const struct audit_frame frame = {1,
+                                             1,
+                                             "audit receipt: name one file: a walk's report, or a receipt",
+                                             AUDIT_entry | AUDIT_policies,
+                                             true,
+                                             true,
+                                             receipt_work};
+    return audit_run(argc, argv, &frame);
+}

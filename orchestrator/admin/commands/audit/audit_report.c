@@ -1,0 +1,368 @@
+/* audit_report: enfilade audit report: the walks that the nodes' ledgers tell of, as a page or as JSON. */
+#include "orchestrator/admin/commands/audit/audit_report.h"
+#include "common/base/clock.h"
+#include "common/ledger/entry.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/html.h"
+#include "orchestrator/admin/commands/audit/key_input.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define PAGE_MAX ((size_t)256 * 1024 * 1024)
+#define LISTED_DEFAULT 20000u
+#define LISTED_MAX 100000u
+#define DAY_LEN 10 /* 2026-12-24 */
+
+/* ---- options */
+
+/* A day is all of it: is_end says which of its ends is meant. */
+static int read_moment(const char *text, const char *option, bool is_end, uint64_t *ret_ms, struct err *err)
+{
+    char moment[CLOCK_TEXT_LEN + 1];
+    uint64_t span_ms = 0, now_ms = cli_now_s_ms();
+    if (text == NULL || clock_parse(text, ret_ms) == 0)
+        return 0;
+    (void)snprintf(moment, sizeof(moment), "%.10sT00:00:00Z", text);
+    if (strlen(text) == DAY_LEN && clock_parse(moment, ret_ms) == 0) {
+        *ret_ms += is_end ? DAY_MS : 0;
+        return 0;
+    }
+    if (cli_span(text, option, &span_ms, err) != 0)
+        return err_set(
+            err, ERR_USAGE,
+            "%s: '%s' is not a time; write it like 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago", option,
+            text);
+    *ret_ms = span_ms < now_ms ? now_ms - span_ms : 0;
+    return 0;
+}
+
+static int read_filter(const struct audit_given *g, struct walk_history_filter *ret, struct err *err)
+{
+    *ret = (struct walk_history_filter){0,          UINT64_MAX,
+                                        g->device,  g->operation,
+                                        g->node,    OUTCOME_COUNT,
+                                        g->use,     ret->digest,
+                                        ret->point, {ret->longer[0], ret->longer[1]}};
+    if (g->use != NULL && strcmp(g->use, "open") != 0 && strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0)
+        return err_set(err, ERR_USAGE, "--use: '%s' is not open, sign or decrypt", g->use);
+    TRY(read_moment(g->since, "--since", false, &ret->since_ms, err));
+    TRY(read_moment(g->until, "--until", true, &ret->until_ms, err));
+    if (ret->since_ms >= ret->until_ms)
+        return err_set(err, ERR_USAGE, "audit report: --since must be earlier than --until");
+    for (enum outcome o = 0; g->outcome != NULL && o < OUTCOME_COUNT; o++)
+        if (strcmp(g->outcome, walk_history_outcome_name(o)) == 0)
+            ret->outcome = o;
+    if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT)
+        return err_set(err, ERR_USAGE, "--outcome: '%s' is not granted, refused or unfinished", g->outcome);
+    return 0;
+}
+
+/* ---- JSON */
+
+static void put_known(struct json *j, const char *key, const char *text)
+{
+    if (text != NULL)
+        json_text(j, key, text);
+}
+
+static void put_passage(struct json *j, const struct walk_history *c, const struct walk_record *p)
+{
+    json_open(j, NULL, '{');
+    json_hex(j, "walk", p->events[0]->has_walk ? BYTES_OF(p->events[0]->walk_id) : BYTES_NONE);
+    json_number(j, "time_ms", p->events[0]->time_ms);
+    json_text(j, "outcome", walk_history_outcome_name(p->outcome));
+    put_known(j, "device", p->device);
+    put_known(j, "operation", p->operation);
+    if (p->envelope != NULL && p->envelope->envelope.secret_name[0] != '\0')
+        json_text(j, "secret", p->envelope->envelope.secret_name);
+    put_known(j, "use", walk_history_use_name(p));
+    if (p->input.use != KEY_USE_NONE)
+        json_hex(j, "input", key_input_bytes(&p->input));
+    if (p->has_false_input)
+        json_flag(j, "false_input", true);
+    put_known(j, "text", p->message);
+    put_known(j, "address", p->address);
+    put_known(j, "reason", p->reason);
+    if (p->builds != NULL)
+        json_open(j, "builds", '[');
+    for (const struct walk_build *b = p->builds; b != NULL; b = b->next) {
+        json_open(j, NULL, '{');
+        json_text(j, "type", b->version > 0 ? "build" : "pcr11");
+        json_text(j, "name", b->name);
+        json_number(j, "version", b->version);
+        json_hex(j, "hash", BYTES_OF(b->hash));
+        json_close(j, '}');
+    }
+    if (p->builds != NULL)
+        json_close(j, ']');
+    json_open(j, "approvers", '[');
+    for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
+        json_open(j, NULL, '{');
+        json_text(j, "name", a->name);
+        json_flag(j, "approved", !a->has_refused);
+        json_text(j, "signature", a->is_invalid ? "wrong" : a->is_checked ? "ok" : "unchecked");
+        put_known(j, "comment", a->comment);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    json_open(j, "entries", '[');
+    for (size_t i = 0; i < p->event_count; i++) {
+        const struct log_event *e = p->events[i];
+        json_open(j, NULL, '{');
+        json_text(j, "node", walk_history_node(c, e));
+        json_number(j, "index", e->index);
+        json_text(j, "type", entry_type_name(e->type));
+        json_text(j, "code", e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "ok");
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+void report_put_gap(struct json *j, const struct gap *gap)
+{
+    json_open(j, NULL, '{');
+    json_text(j, "walk", "");
+    json_number(j, "time_ms", 0);
+    json_text(j, "outcome", "missing");
+    put_known(j, "node", gap->node);
+    json_text(j, "text", gap->text);
+    json_open(j, "approvers", '[');
+    json_close(j, ']');
+    json_open(j, "entries", '[');
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+/* ---- gaps: those of the logs, and then the report's own */
+
+static bool next_gap(const struct walk_history *c, size_t *place, struct gap *ret)
+{
+    const size_t first_own = c->coverage.count + 1;
+    if (*place < first_own && coverage_next_gap(&c->coverage, place, ret))
+        return true;
+    *ret = (struct gap){.is_missing = true};
+    if (*place == first_own && c->history.newer_inventory.code != 0) {
+        *place = first_own + 1;
+        (void)snprintf(ret->text, sizeof(ret->text), "Names of devices may be missing. %s.",
+                       c->history.newer_inventory.text);
+        return true;
+    }
+    if (*place <= first_own + 1 && c->filter.use != NULL && c->stats.unknown_use_count > 0) {
+        *place = first_own + 2;
+        (void)snprintf(ret->text, sizeof(ret->text),
+                       "The use of %" PRIu64 " granted walks is not known here, so --use omits them. Run this on the "
+                       "host of the key's node with --node NAME.",
+                       c->stats.unknown_use_count);
+        return true;
+    }
+    if (*place <= first_own + 2 && node_access_was_refused()) {
+        *place = first_own + 3;
+        *ret = (struct gap){.text = "Some names are not known, because " NODE_ACCESS_REFUSED "."};
+        return true;
+    }
+    return false;
+}
+
+/* ---- the page */
+
+static void put_filter(const struct audit_given *g, const struct walk_history_filter *f, struct buf *out)
+{
+    const char *const given[][2] = {{"device", g->device},
+                                    {"operation", g->operation},
+                                    {"node", g->node},
+                                    {"outcome", g->outcome},
+                                    {"use", g->use}};
+    const char *lead = "<p class=\"filter\">Only walks";
+    size_t before = out->len;
+    for (int is_end = 0; is_end <= 1; is_end++)
+        if ((is_end ? g->until : g->since) != NULL) {
+            buf_printf(out, "%s %s <b>", out->len == before ? lead : ",", is_end ? "before" : "since");
+            html_time(out, HTML_DATE_TIME, is_end ? f->until_ms : f->since_ms);
+            buf_str(out, "</b>");
+        }
+    for (size_t i = 0; i < sizeof(given) / sizeof(given[0]); i++)
+        if (given[i][1] != NULL) {
+            buf_printf(out, "%s with %s <b>", out->len == before ? lead : ",", given[i][0]);
+            html_text(out, given[i][1]);
+            buf_str(out, "</b>");
+        }
+    if (out->len > before)
+        buf_str(out, ".</p>\n");
+}
+
+static void put_gaps(const struct walk_history *c, struct buf *out)
+{
+    struct gap gap;
+    bool is_incomplete = false;
+    for (size_t place = 0; next_gap(c, &place, &gap);) {
+        if (!gap.is_missing)
+            continue;
+        buf_str(out, is_incomplete ? "<li>" : "<div class=\"alarm\">This report is INCOMPLETE.<ul><li>");
+        html_text(out, gap.text);
+        buf_str(out, "</li>\n");
+        is_incomplete = true;
+    }
+    buf_str(out, is_incomplete ? "</ul></div>\n" : "");
+}
+
+/* Is there one? */
+static bool put_notes(const struct walk_history *c, struct buf *out)
+{
+    struct gap gap;
+    size_t before = out->len;
+    for (size_t place = 0; next_gap(c, &place, &gap);) {
+        if (gap.is_missing)
+            continue;
+        buf_str(out, "<p class=\"note\">");
+        html_text(out, gap.text);
+        buf_str(out, "</p>\n");
+    }
+    return out->len > before;
+}
+
+/* What nobody should have to scroll for. */
+static void put_verdict(const struct walk_history *c, size_t fork_count, struct buf *out)
+{
+    uint64_t entry_count = 0;
+    size_t before = out->len;
+    put_gaps(c, out);
+    for (size_t i = 0; i < c->coverage.keyed_count; i++) {
+        entry_count += c->source[i].read_count;
+        if (walk_history_is_altered(&c->source[i]))
+            buf_printf(out, "<p class=\"alarm\">A copy of the log of %s was altered: see Nodes, below.</p>\n",
+                       c->coverage.logs[i].name);
+    }
+    if (c->stats.false_input_count > 0)
+        buf_str(out, "<p class=\"alarm\">A node has stored an input for a key that does not match its log. Search this "
+                     "page for FALSE INPUT.</p>\n");
+    if (c->stats.invalid_approval_count > 0)
+        buf_str(out, "<p class=\"alarm\">An entry names an approver whose signature does not verify. Search this page "
+                     "for INVALID SIGNATURE.</p>\n");
+    if (fork_count > 0)
+        buf_str(out, "<p class=\"alarm\">A node has forked its log: see Evidence of forks, below.</p>\n");
+    bool has_alarm = out->len > before, has_note = put_notes(c, out);
+    if (has_alarm)
+        return;
+    buf_str(out, has_note ? "<p>The " : "<p class=\"good\">&check; All ");
+    html_number(out, entry_count);
+    buf_str(out, has_note ? " entries that were read" : " entries");
+    buf_str(out, " were verified against the checkpoints that their nodes signed.</p>\n");
+}
+
+static void put_head(const struct walk_history *c, struct buf *out)
+{
+    html_head(out, "audit", "Audit", c->shelf->config->network, BYTES_NONE);
+    buf_str(out, "<p class=\"dim\">Generated ");
+    html_time(out, HTML_DATE_TIME, cli_now_s_ms());
+    buf_str(out, " from the nodes' logs. All times are UTC.</p>\n");
+}
+
+static int write_page(const struct audit_given *g, const struct walk_history *c, struct err *err)
+{
+    struct audit_trust trust;
+    struct buf out, nodes;
+    TRY(audit_trust_history(&c->history, &trust, err));
+    buf_init(&out, PAGE_MAX);
+    buf_init(&nodes, PAGE_MAX);
+    size_t fork_count = html_nodes(c, &trust, &nodes);
+    put_head(c, &out);
+    put_verdict(c, fork_count, &out);
+    put_filter(g, &c->filter, &out);
+    html_stats(c, &out);
+    int rc = html_walks(c, &out, err);
+    buf_put(&out, buf_view(&nodes));
+    buf_str(&out, "</body></html>\n");
+    if (rc == 0)
+        rc = buf_ok(&out) && buf_ok(&nodes)
+                 ? file_write(g->out, buf_view(&out), 0600, err) /* it names devices and people */
+                 : err_set(err, ERR_USAGE, "the page would be larger than %zu MiB: lower --count", PAGE_MAX >> 20);
+    buf_done(&nodes);
+    buf_done(&out);
+    audit_trust_done(&trust);
+    return rc;
+}
+
+/* ---- the command */
+
+static int tell_gaps(const struct walk_history *c, struct json *j)
+{
+    struct gap gap;
+    int exit_code = EXIT_DONE;
+    for (size_t place = 0; next_gap(c, &place, &gap);) {
+        (void)fprintf(stderr, "enfilade: %s: %s\n", gap.is_missing ? "MISSING" : "note", gap.text);
+        exit_code = gap.is_missing ? EXIT_UNAVAILABLE : exit_code;
+        if (gap.is_missing && j != NULL)
+            report_put_gap(j, &gap);
+    }
+    return exit_code;
+}
+
+/* What is wrong with a log, and a list that is cut, is said on stderr. */
+static int judge_logs(const struct walk_history *c, int exit_code)
+{
+    for (size_t i = 0; i < c->coverage.keyed_count; i++) {
+        const struct log_source *s = &c->source[i];
+        if (walk_history_is_altered(s) || (s->holder == NULL && s->err.code != ERR_NOT_FOUND && s->err.code != 0))
+            (void)fprintf(stderr, "enfilade: the log of %s: %s %s\n", c->coverage.logs[i].name,
+                          walk_history_is_altered(s) ? "ALTERED" : "NOT READ", s->err.text);
+        exit_code = walk_history_is_altered(s) ? EXIT_INTEGRITY : exit_code;
+    }
+    if (c->stats.false_input_count > 0) {
+        (void)fprintf(stderr, "enfilade: a node has stored an input for a key that its log entry does not commit to\n");
+        exit_code = EXIT_INTEGRITY;
+    }
+    if (c->stats.invalid_approval_count > 0) {
+        (void)fprintf(stderr, "enfilade: an entry names an approver whose signature does not verify\n");
+        exit_code = EXIT_INTEGRITY;
+    }
+    if (c->stats.total.all > c->most)
+        (void)fprintf(stderr, "enfilade: the newest %zu of %" PRIu64 " walks are listed; see --count\n", c->most,
+                      c->stats.total.all);
+    return exit_code;
+}
+
+int report_gather(const struct audit_given *g, struct loader *shelf, struct walk_history *c, struct json *j,
+                  int *ret_exit, struct err *err)
+{
+    uint64_t most = LISTED_DEFAULT;
+    if (g->count != NULL)
+        TRY(cli_value(text_u64(g->count, "--count", 1, LISTED_MAX, &most, err), err));
+    TRY(read_filter(g, &c->filter, err));
+    c->most = (size_t)most;
+    c->shelf = shelf;
+    TRY(history_load(shelf, &c->history, err));
+    history_load_names(&c->history);
+    TRY(coverage_init(&c->coverage, &c->history, &g->without, err));
+    TRY(walk_history_read(c, err));
+    TRY(walk_history_build(c, err));
+    *ret_exit = judge_logs(c, tell_gaps(c, j));
+    for (size_t i = 0; j != NULL && i < c->walk_record_count; i++)
+        put_passage(j, c, &c->walk_records[i]);
+    return 0;
+}
+
+static int report_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
+                       struct err *err)
+{
+    struct walk_history c = {.shelf = NULL};
+    if (g->out == NULL && j == NULL)
+        return err_set(err, ERR_USAGE, "audit report: give --out FILE to write the page, or --json to print the walks");
+    int rc = report_gather(g, shelf, &c, j, ret_exit, err);
+    if (rc == 0 && g->out != NULL)
+        rc = write_page(g, &c, err);
+    walk_history_done(&c);
+    return rc;
+}
+
+int audit_report(int argc, char **argv)
+{
+    static const struct audit_frame frame = {.usage = "audit report: takes no names",
+                                             .options = AUDIT_out | AUDIT_since | AUDIT_until | AUDIT_device |
+                                                        AUDIT_operation | AUDIT_node | AUDIT_outcome | AUDIT_count |
+                                                        AUDIT_use | AUDIT_without,
+                                             .documents = true,
+                                             .work = report_work};
+    return audit_run(argc, argv, &frame);
+}

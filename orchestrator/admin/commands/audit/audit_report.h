@@ -1,0 +1,17 @@
+/* audit_report: the steps that `audit report` and `audit lookup` share. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_AUDIT_REPORT_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_AUDIT_REPORT_H
+
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/walk_history.h"
+#include "orchestrator/admin/loader/loader.h"
+
+/* Reads the logs, and lists the walks that match the options and the digest or point in c->filter. The rest of *c
+ * must be zeroed. Missing and altered logs are reported on stderr and in *ret_exit. If j is not NULL, it receives
+ * the gaps and then the walks. Call walk_history_done afterwards, also after an error. */
+MUST_CHECK int report_gather(const struct audit_given *g, struct loader *shelf, struct walk_history *c, struct json *j,
+                             int *ret_exit, struct err *err);
+/* Writes a gap with all the keys that a walk has, so that scripts need no special case for it. */
+void report_put_gap(struct json *j, const struct gap *gap);
+
+#endif

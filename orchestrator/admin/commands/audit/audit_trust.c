@@ -1,0 +1,157 @@
+/* audit_trust: logs, mirrors and quorums out of policies or the roster. */
+#include "orchestrator/admin/commands/audit/audit_trust.h"
+#include "common/base/normalize.h"
+#include "orchestrator/admin/base/admin.h"
+#include <stdlib.h>
+#include <string.h>
+
+int audit_trust_read(const char *path, struct buf *ret_text, struct policy_file *ret, struct err *err)
+{
+    struct buf file;
+    *ret_text = (struct buf){0};
+    int rc = file_read(path, POLICY_FILE_MAX, &file, err);
+    if (rc == 0)
+        rc = normalize_text(buf_view(&file), ret_text, NULL, err);
+    if (rc == 0 && ret_text->len > 0 && ret_text->p[ret_text->len - 1] != '\n')
+        buf_str(ret_text, "\n");
+    if (rc == 0)
+        rc = policy_file_parse(buf_view(ret_text), ret, err);
+    rc = cli_value(rc, err);
+    buf_done(&file);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+}
+
+static int make_room(struct audit_trust *t, size_t more, struct err *err)
+{
+    struct audit_log *grown = realloc(t->logs, (t->count + more + 1) * sizeof(*grown));
+    if (grown == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    t->logs = grown;
+    return 0;
+}
+
+static int add_policy(struct audit_trust *t, const char *path, struct err *err)
+{
+    struct policy_file file = {.log_count = 0};
+    struct buf text;
+    const struct audit_log *known = NULL;
+    int rc = audit_trust_read(path, &text, &file, err);
+    buf_done(&text);
+    TRY(rc);
+    TRY(make_room(t, file.log_count, err));
+    for (size_t i = 0; i < file.log_count; i++) {
+        if (audit_trust_find(t, file.log[i].name, &known, NULL) == 0) /* which of the two should judge? */
+            return err_set(err, ERR_USAGE,
+                           "%s: this is a second policy for %s; give only the one that applied at the time in question",
+                           path, file.log[i].name);
+        t->logs[t->count++] = (struct audit_log){file.log[i], file.quorum, true};
+    }
+    return 0;
+}
+
+/* The logs that t does not have yet. */
+static int add_roster(struct audit_trust *t, const struct document *roster, struct err *err)
+{
+    TRY(make_room(t, roster->roster.count, err));
+    for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
+        struct mirrors mirrors;
+        const struct audit_log *known = NULL;
+        if ((n->roles & NODE_HSM) == 0 || audit_trust_find(t, n->log.name, &known, NULL) == 0)
+            continue;
+        mirrors.count = roster_mirrors(roster, bytes_str(n->name), mirrors.key);
+        t->logs[t->count] = (struct audit_log){.log = n->log};
+        quorum_of_mirrors(&mirrors, &t->logs[t->count++].quorum);
+    }
+    return 0;
+}
+
+int audit_trust_roster(const struct document *roster, const char *node, enum audit_level level, struct buf *ret,
+                       struct err *err)
+{
+    const struct roster_node *n = roster_find(roster, bytes_str(node));
+    unsigned long long version = roster->version;
+    struct mirrors mirrors;
+    if (n == NULL || (n->roles & NODE_HSM) == 0)
+        return err_set(err, ERR_NOT_FOUND, "roster version %llu has no log of %s", version, node);
+    mirrors.count = roster_mirrors(roster, bytes_str(node), mirrors.key);
+    mirrors_policy_for(&n->log, &mirrors, level, ret);
+    if (!buf_ok(ret))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return mirrors.count > 0 ? 0 : err_set(err, ERR_QUORUM, "roster version %llu has no mirrors for %s", version, node);
+}
+
+static int load(const struct audit_given *g, const struct loader *shelf, struct audit_trust *ret, struct err *err)
+{
+    const struct document *roster = g->policies.count == 0 ? audit_roster(shelf, err) : NULL;
+    *ret = (struct audit_trust){.count = 0};
+    if (g->policies.count == 0 && roster == NULL)
+        return err->code;
+    int rc = roster != NULL ? add_roster(ret, roster, err) : 0;
+    for (size_t i = 0; rc == 0 && i < g->policies.count; i++)
+        rc = add_policy(ret, g->policies.at[i], err);
+    if (rc != 0)
+        audit_trust_done(ret);
+    return rc;
+}
+
+int audit_trust_in_force(const struct audit_given *g, struct loader *shelf, struct audit_trust *ret, struct err *err)
+{
+    struct history h = {.shelf = NULL};
+    int rc = g->policies.count == 0 ? history_load(shelf, &h, err) : 0;
+    if (rc == 0 && h.newer_roster.code != 0)
+        (void)fprintf(stderr, "enfilade: this is checked against an outdated roster: %s\n", h.newer_roster.text);
+    history_done(&h);
+    return rc == 0 ? load(g, shelf, ret, err) : rc;
+}
+
+int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err)
+{
+    *ret = (struct audit_trust){.count = 0};
+    int rc = add_roster(ret, h->roster, err);
+    for (size_t i = h->rosters.count; rc == 0 && i-- > 0;)
+        rc = add_roster(ret, h->rosters.at[i], err);
+    if (rc != 0)
+        audit_trust_done(ret);
+    return rc;
+}
+
+int audit_trust_gather(const struct audit_given *g, struct loader *shelf, struct history *ret_history,
+                       struct audit_trust *ret, struct err *err)
+{
+    *ret_history = (struct history){.shelf = NULL};
+    if (g->policies.count > 0)
+        return load(g, shelf, ret, err);
+    int rc = history_load(shelf, ret_history, err);
+    if (rc == 0)
+        rc = audit_trust_history(ret_history, ret, err);
+    if (rc != 0)
+        history_done(ret_history);
+    return rc;
+}
+
+void audit_trust_done(struct audit_trust *t)
+{
+    free(t->logs);
+    t->logs = NULL;
+}
+
+int audit_trust_find(const struct audit_trust *t, const char *origin, const struct audit_log **ret, struct err *err)
+{
+    for (size_t i = 0; i < t->count; i++)
+        if (strcmp(t->logs[i].log.name, origin) == 0) {
+            *ret = &t->logs[i];
+            return 0;
+        }
+    return err_set(err, ERR_NOT_FOUND, "none of the given policies or rosters has the log %s", origin);
+}
+
+int audit_trust_node(const struct audit_trust *t, const char *node, const struct audit_log **ret, struct err *err)
+{
+    struct bytes network, its_node;
+    for (size_t i = 0; i < t->count; i++)
+        if (checkpoint_origin_split(bytes_str(t->logs[i].log.name), &network, &its_node) && bytes_is(its_node, node)) {
+            *ret = &t->logs[i];
+            return 0;
+        }
+    return err_set(err, ERR_NOT_FOUND, "none of the given policies or rosters has a log of %s", node);
+}

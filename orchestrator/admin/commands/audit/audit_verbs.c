@@ -1,0 +1,292 @@
+/* audit_verbs: the table of `enfilade audit`; show, tail and explain; the others have files of their own. */
+#include "common/base/clock.h"
+#include "common/base/unicode_line.h"
+#include "common/ledger/entry.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/boot_log.h"
+#include "orchestrator/admin/commands/audit/audit.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+#define DENIAL_ID_LEN 16
+#define MESSAGE_TEXT_MAX 4096u
+#define FOLLOW_NS 200000000L
+
+/* ---- show, tail */
+
+struct showing {
+    struct json *json;
+    uint64_t next, left;
+};
+
+static int show_one(void *arg, uint64_t index, struct bytes entry, struct err *err)
+{
+    struct showing *s = arg;
+    struct message *e = NULL;
+    TRY(entry_parse(entry, &e, err));
+    if (s->json != NULL)
+        audit_put_entry(s->json, &e->entry);
+    else
+        audit_print_entry(&e->entry);
+    message_free(e);
+    s->next = index + 1;
+    s->left--;
+    return 0;
+}
+
+/* One answer's worth from s->next on; *ret_count: how many entries came. */
+static int show_some(const struct client_node *n, const char *author, struct showing *s, size_t *ret_count,
+                     struct err *err)
+{
+    struct message question = {.type = MESSAGE_LOG_GET,
+                               .log_get = {.author = bytes_str(author), .from = s->next, .count = s->left}};
+    struct message *answer = NULL;
+    int rc = node_access_ask(n, &question, MESSAGE_ENTRIES, &answer, err);
+    if (rc == ERR_NOT_FOUND)
+        return err_set(err, rc,
+                       "%s does not hold these entries of the log of %s; `audit status --pairs` lists what it holds",
+                       n->node, author);
+    TRY(rc);
+    *ret_count = answer->entries.entries.count;
+    for (size_t i = 0; rc == 0 && i < *ret_count && s->left > 0; i++)
+        rc = show_one(s, answer->entries.from + i, answer->entries.entries.at[i].entry, err);
+    message_free(answer);
+    return rc;
+}
+
+static int with_socket(const struct loader *shelf, const char *name, const struct client_node **ret, struct err *err)
+{
+    *ret = audit_node(shelf->config, name);
+    if (*ret == NULL || !node_access_exists((*ret)))
+        return err_set(
+            err, ERR_NOT_FOUND,
+            node_access_is_connected()
+                ? "the network has no node '%s'; `audit show NODE --author %s` shows the copy that NODE holds"
+                : "no control socket of '%s' is configured; `audit show NODE --author %s` shows the copy "
+                  "that a configured NODE holds",
+            name, name);
+    return 0;
+}
+
+static int show_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
+{
+    const struct client_node *n = NULL;
+    struct showing s = {.json = j, .left = 20};
+    size_t count = 1;
+    (void)ret_exit;
+    TRY(with_socket(shelf, g->words.at[0], &n, err));
+    if (g->from != NULL)
+        TRY(cli_value(text_u64(g->from, "--from", 0, UINT64_MAX, &s.next, err), err));
+    if (g->count != NULL)
+        TRY(cli_value(text_u64(g->count, "--count", 1, 10000, &s.left, err), err));
+    while (s.left > 0 && count > 0)
+        TRY(show_some(n, g->author != NULL ? g->author : n->node, &s, &count, err));
+    return 0;
+}
+
+static int audit_show(int argc, char **argv)
+{
+    static const struct audit_frame frame = {
+        1, 1, "audit show: name one node", AUDIT_author | AUDIT_from | AUDIT_count, false, false, show_work};
+    return audit_run(argc, argv, &frame);
+}
+
+static int tail_size(const struct client_node *n, uint64_t *ret, struct err *err)
+{
+    struct message question = {.type = MESSAGE_STATUS_GET}, *answer = NULL;
+    TRY(node_access_ask(n, &question, MESSAGE_STATUS, &answer, err));
+    *ret = answer->status.tree_size;
+    message_free(answer);
+    return 0;
+}
+
+static int tail_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
+{
+    const struct client_node *n = NULL;
+    const struct timespec pause = {.tv_nsec = FOLLOW_NS};
+    struct showing s = {.left = UINT64_MAX};
+    uint64_t size = 0, last = 10;
+    size_t count = 0;
+    (void)ret_exit;
+    if (j != NULL)
+        return err_set(err, ERR_USAGE,
+                       "audit tail: does not support --json, because its output never ends; use audit show");
+    TRY(with_socket(shelf, g->words.at[0], &n, err));
+    if (g->count != NULL)
+        TRY(cli_value(text_u64(g->count, "--count", 1, 10000, &last, err), err));
+    TRY(tail_size(n, &size, err));
+    s.next = size > last ? size - last : 0;
+    for (;;) {
+        s.left = 1000;
+        TRY(show_some(n, n->node, &s, &count, err));
+        if (fflush(stdout) != 0)
+            return 0; /* nobody reads any more */
+        if (count == 0)
+            (void)nanosleep(&pause, NULL);
+    }
+}
+
+static int audit_tail(int argc, char **argv)
+{
+    static const struct audit_frame frame = {1, 1, "audit tail: name one node", AUDIT_count, false, false, tail_work};
+    return audit_run(argc, argv, &frame);
+}
+
+/* ---- explain */
+
+/* A node's message may quote an approver in any language. */
+static void print_message(struct bytes message)
+{
+    struct buf text;
+    buf_init(&text, MESSAGE_TEXT_MAX);
+    unicode_line_message(message, true, &text);
+    printf("%.*s", AUDIT_STR(buf_ok(&text) && text.len > 0 ? buf_view(&text) : message));
+    buf_done(&text);
+}
+
+static void put_message(struct json *j, const char *key, struct bytes message)
+{
+    struct buf text;
+    buf_init(&text, MESSAGE_TEXT_MAX);
+    unicode_line_message(message, false, &text);
+    json_bytes(j, key, buf_ok(&text) && text.len > 0 ? buf_view(&text) : message);
+    buf_done(&text);
+}
+
+/* Returns one line for each component that the event logs hold responsible for the factor's failure. */
+static int find_components(const struct audit_given *g, const struct msg_factor_result *f, const char *indent,
+                           struct buf *ret, struct err *err)
+{
+    buf_init(ret, EVENT_LOG_MAX);
+    return boot_log_explain(g->event_logs.at, f->met != 0 ? 0 : g->event_logs.count, f->expected, f->actual, indent,
+                            ret, err);
+}
+
+static int print_components(const struct audit_given *g, const struct msg_factor_result *f, struct err *err)
+{
+    struct buf lines;
+    int rc = find_components(g, f, "    ", &lines, err);
+    if (lines.len > 0)
+        printf("%.*s", AUDIT_STR(buf_view(&lines)));
+    buf_done(&lines);
+    return rc;
+}
+
+static int put_components(struct json *j, const struct audit_given *g, const struct msg_factor_result *f,
+                          struct err *err)
+{
+    struct buf lines;
+    struct bytes line;
+    int rc = find_components(g, f, "", &lines, err);
+    if (lines.len > 0) {
+        json_open(j, "components", '[');
+        for (struct cursor c = {buf_view(&lines)}; cursor_line(&c, &line) == 0;)
+            json_bytes(j, NULL, line);
+        json_close(j, ']');
+    }
+    buf_done(&lines);
+    return rc;
+}
+
+static int print_explain(const struct audit_given *g, const char *node, const struct msg_explain *x, struct err *err)
+{
+    char time[CLOCK_TEXT_LEN + 1];
+    clock_text(x->time_ms, time);
+    printf("%s denied at %s, entry %" PRIu64 ": %s\n  ", node, time, x->entry_index,
+           err_name(err_from_wire((unsigned)x->code)));
+    print_message(x->text);
+    printf("\n  device %.*s, from %.*s, stage %" PRIu64 " slot %" PRIu64 "\n", AUDIT_STR(x->device),
+           AUDIT_STR(x->address), x->stage, x->slot);
+    for (size_t i = 0; i < x->factors.count; i++) {
+        const struct msg_factor_result *f = &x->factors.at[i];
+        printf("  factor %.*s: %s; expected %.*s, got ", AUDIT_STR(f->name), f->met != 0 ? "met" : "NOT MET",
+               AUDIT_STR(f->expected));
+        print_message(f->actual);
+        printf("\n");
+        TRY(print_components(g, f, err));
+    }
+    return 0;
+}
+
+static int put_explain(struct json *j, const struct audit_given *g, const char *node, const struct msg_explain *x,
+                       struct err *err)
+{
+    int rc = 0;
+    json_open(j, NULL, '{');
+    json_text(j, "node", node);
+    json_hex(j, "denial_id", x->denial_id);
+    json_number(j, "time_ms", x->time_ms);
+    json_text(j, "code", err_name(err_from_wire((unsigned)x->code)));
+    put_message(j, "text", x->text);
+    json_bytes(j, "device", x->device);
+    json_bytes(j, "address", x->address);
+    json_number(j, "stage", x->stage);
+    json_number(j, "slot", x->slot);
+    json_number(j, "entry_index", x->entry_index);
+    json_open(j, "factors", '[');
+    for (size_t i = 0; i < x->factors.count; i++) {
+        json_open(j, NULL, '{');
+        json_bytes(j, "name", x->factors.at[i].name);
+        json_flag(j, "met", x->factors.at[i].met != 0);
+        json_bytes(j, "expected", x->factors.at[i].expected);
+        put_message(j, "actual", x->factors.at[i].actual);
+        rc = rc != 0 ? rc : put_components(j, g, &x->factors.at[i], err);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    json_close(j, '}');
+    return rc;
+}
+
+static int explain_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
+                        struct err *err)
+{
+    const struct client_config *c = shelf->config;
+    uint8_t id[DENIAL_ID_LEN];
+    bool found = false, asked = false;
+    (void)ret_exit;
+    TRY(cli_value(text_hex(g->words.at[0], "ID", id, sizeof(id), err), err));
+    for (size_t i = 0; i < c->node_count; i++) {
+        const struct client_node *n = &c->nodes[i];
+        struct message question = {.type = MESSAGE_EXPLAIN_GET, .explain_get = {.denial_id = BYTES_OF(id)}};
+        struct message *answer = NULL;
+        if (!node_access_exists(n) || (g->node != NULL && strcmp(g->node, n->node) != 0))
+            continue;
+        int rc = node_access_ask(n, &question, MESSAGE_EXPLAIN, &answer, err);
+        asked = asked || rc == 0 || rc == ERR_NOT_FOUND;
+        if (rc != 0)
+            continue;
+        found = true;
+        rc = j != NULL ? put_explain(j, g, n->node, &answer->explain, err)
+                       : print_explain(g, n->node, &answer->explain, err);
+        message_free(answer);
+        TRY(rc);
+    }
+    if (found)
+        return 0;
+    if (node_access_was_refused())
+        return err_set(err, ERR_REFUSED, NODE_ACCESS_REFUSED);
+    if (node_access_is_connected())
+        return err_set(err, asked ? ERR_NOT_FOUND : ERR_UNAVAILABLE, "%s",
+                       asked ? "no node that answers has a record of that denial" : "no node answers");
+    return err_set(err, asked ? ERR_NOT_FOUND : ERR_UNAVAILABLE, "%s",
+                   asked ? "no node on this host has a record of that denial" : "no node on this host answers");
+}
+
+static int audit_explain(int argc, char **argv)
+{
+    static const struct audit_frame frame = {
+        1, 1, "audit explain: give one denial id", AUDIT_node | AUDIT_event_logs, false, false, explain_work};
+    return audit_run(argc, argv, &frame);
+}
+
+int verb_audit(int argc, char **argv)
+{
+    static const struct cli_sub subs[] = {
+        {"status", audit_status},   {"verify", audit_verify},   {"show", audit_show},     {"tail", audit_tail},
+        {"explain", audit_explain}, {"receipt", audit_receipt}, {"policy", audit_policy}, {"evidence", audit_evidence},
+        {"report", audit_report},   {"export", audit_export},   {"lookup", audit_lookup}};
+    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), audit_help);
+}

@@ -1,0 +1,300 @@
+/* audit_verify: enfilade audit verify: exported ledgers recomputed, and the nodes' own logs before their copies. */
+#include "common/base/clock.h"
+#include "common/documents/restore_floor.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/ledger_export.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/commands/audit/progress.h"
+#include "orchestrator/admin/commands/audit/verifying.h"
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* ---- one exported ledger */
+
+/* Whose log a folder holds: its checkpoint's origin. buf_done(ret_note), also after an error. */
+static int log_owner(const struct verifying *v, const char *folder, struct buf *ret_note, const struct audit_log **ret,
+                     struct err *err)
+{
+    char path[PATH_MAX];
+    struct checkpoint c;
+    int n = snprintf(path, sizeof(path), "%s/checkpoint", folder);
+    if (n < 0 || (size_t)n >= sizeof(path))
+        return err_set(err, ERR_USAGE, "path too long");
+    TRY(file_read(path, NOTE_MAX, ret_note, err)); /* longer than any checkpoint: an altered one is judged */
+    TRY(checkpoint_peek(buf_view(ret_note), &c, err));
+    if (audit_trust_find(&v->trust, c.origin, ret, NULL) == 0)
+        return 0;
+    return err_set(err, ERR_NOT_FOUND, "%s: no %s has the log %s", folder,
+                   v->roster != NULL ? "roster known here" : "policy given here", c.origin);
+}
+
+/* The folder may have been exported anew between the two readings of its checkpoint. */
+static int check_same(struct bytes note, const struct checkpoint *verified, struct err *err)
+{
+    struct checkpoint c;
+    TRY(checkpoint_peek(note, &c, err));
+    if (c.size != verified->size || memcmp(c.root, verified->root, HASH_LEN) != 0)
+        return err_set(err, ERR_IO, "its checkpoint changed during verification; verify it again");
+    return 0;
+}
+
+static void tell_verdict(struct verifying *v, const char *node, const struct tiles_report *r, const struct err *err)
+{
+    char stored[2 * HASH_LEN + 1], recomputed[2 * HASH_LEN + 1];
+    const struct tiles_difference *d = &r->difference;
+    hex_encode(BYTES_OF(d->stored), stored);
+    hex_encode(BYTES_OF(d->recomputed), recomputed);
+    if (v->json != NULL) {
+        json_open(v->json, NULL, '{');
+        json_text(v->json, "node", node);
+        json_text(v->json, "result", enf_error_name(err->code));
+        json_number(v->json, "entries", r->checkpoint.size);
+        json_number(v->json, "minimum", r->minimum);
+        json_hex(v->json, "root", BYTES_OF(r->checkpoint.root));
+        if (r->resumed > 0)
+            json_number(v->json, "resumed", r->resumed);
+        if (err->code != 0)
+            json_text(v->json, "text", err->text);
+        if (r->is_difference) {
+            json_number(v->json, "level", d->level);
+            json_number(v->json, "index", d->index);
+            json_text(v->json, "stored", stored);
+            json_text(v->json, "recomputed", recomputed);
+        }
+        json_close(v->json, '}');
+    } else if (err->code == 0) {
+        (void)fprintf(v->out, "%s: ok, ", node);
+        verifying_print_count(v->out, r->checkpoint.size, r->minimum);
+    } else if (r->is_difference) {
+        (void)fprintf(v->out, "%s: ALTERED: %s %" PRIu64 ": stored hash %s, recomputed %s\n", node,
+                      d->is_root      ? "root at size"
+                      : d->level == 0 ? "entry"
+                                      : "tree node",
+                      d->is_root ? r->checkpoint.size : d->index, stored, recomputed);
+    } else {
+        (void)fprintf(v->out, "%s: %s: %s\n", node, err->code == ERR_QUORUM ? "NOT CONFIRMED" : "BROKEN", err->text);
+    }
+}
+
+struct following {
+    struct verify_resume resumed;
+    const struct tiles_report *report;
+    const char *name;
+};
+
+static void on_place(void *arg, const struct tiles_place *place, bool is_first)
+{
+    struct following *f = arg;
+    if (is_first)
+        verify_resume_begin(&f->resumed, place, f->report->minimum);
+    else
+        verify_resume_step(&f->resumed, place, f->report->checkpoint.size);
+    progress_report("verifying", f->name, place->range.size, f->report->checkpoint.size);
+}
+
+/* is_kept false: the folder is gone after this run. */
+static int verify_tiles(struct verifying *v, const char *folder, bool is_kept, const struct audit_log *log,
+                        struct bytes note, struct tiles_report *ret, struct err *err)
+{
+    char path[PATH_MAX];
+    struct verify_state nothing = {.skipped = 0};
+    struct following f = {.report = ret, .name = is_kept ? folder : log->log.name};
+    struct tiles_place from;
+    is_kept = is_kept && realpath(folder, path) != NULL;
+    verify_resume_open(&f.resumed, is_kept ? &v->verified : &nothing, &log->log, is_kept ? path : "", &from);
+    int rc = tiles_resume(folder, &log->log, &from, on_place, &f, ret, err);
+    if (rc == 0 && (log->demanded || verify_state_is_enabled(f.resumed.verified)))
+        rc = check_same(note, &ret->checkpoint, err);
+    if (rc == 0)
+        rc = verify_resume_finish(&f.resumed, note, ret->minimum, err);
+    if (rc != 0)
+        verify_resume_forget(&f.resumed);
+    return rc;
+}
+
+static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
+{
+    const struct audit_log *log = NULL;
+    struct tiles_report *r = calloc(1, sizeof(*r));
+    struct buf note = {0};
+    struct bytes network, node;
+    struct err err = {0};
+    char name[NOTE_NAME_MAX + 1];
+    unsigned cosigned = 0;
+    if (r == NULL) {
+        verifying_worse(v, EXIT_INTERNAL);
+        return;
+    }
+    int rc = log_owner(v, folder, &note, &log, &err);
+    if (rc == 0)
+        rc = verify_tiles(v, folder, is_kept, log, buf_view(&note), r, &err);
+    if (rc == 0 && log->demanded)
+        rc = quorum_verify(&log->quorum, buf_view(&note), &cosigned, &err);
+    buf_done(&note);
+    if (rc != 0 && err.code == 0)
+        err_set(&err, rc, "%s", err_advice_text(rc));
+    node = bytes_str(log != NULL ? log->log.name : "");
+    (void)checkpoint_origin_split(node, &network, &node);
+    (void)snprintf(name, sizeof(name), "%.*s", AUDIT_STR(node));
+    tell_verdict(v, log != NULL ? name : folder, r, &err);
+    if (rc == 0)
+        coverage_mark_read(&v->coverage, name, r->checkpoint.size);
+    if (rc != 0)
+        verifying_worse(v,
+                        rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG ? (int)err_exit(rc) : EXIT_INTEGRITY);
+    free(r);
+}
+
+/* An export cannot be resumed, so a long log is read from its running node. If that finds anything amiss, the export
+ * follows: it names the entry. */
+static bool verify_long(struct verifying *v, const struct client_node *n, const struct roster_node *author)
+{
+    const struct err none = {0};
+    struct tiles_report report;
+    if (author == NULL || !node_access_exists(n) || !verify_state_is_enabled(&v->verified) || v->verified.rereads_all)
+        return false;
+    struct message *status = node_access_get(n, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
+    bool is_long = status != NULL && status->status.tree_size >= VERIFY_STATE_LONG;
+    message_free(status);
+    if (!is_long || !verify_running(v, n, author, &report))
+        return false;
+    tell_verdict(v, n->node, &report, &none);
+    return true;
+}
+
+static void verify_node(struct verifying *v, const struct client_node *n)
+{
+    const char *tmp = getenv("TMPDIR");
+    char folder[PATH_MAX];
+    struct err err = {0};
+    snprintf(folder, sizeof(folder), "%.4000s/enfilade-audit-XXXXXX", tmp != NULL ? tmp : "/tmp");
+    if (mkdtemp(folder) == NULL) {
+        fprintf(stderr, "enfilade: cannot create a temporary directory for the export of %s\n", n->node);
+        verifying_worse(v, EXIT_INTERNAL);
+        return;
+    }
+    if (ledger_export(n, folder, "signed", &err) == 0) {
+        verify_folder(v, folder, false);
+    } else if (err.code != ERR_NOT_FOUND || n->config != NULL) { /* pruned: its copy is read below */
+        struct tiles_report none = {.is_difference = false};
+        tell_verdict(v, n->node, &none, &err);
+        verifying_worse(v, (int)err_exit(err.code));
+    }
+    cli_remove_folder(folder);
+}
+
+/* Such a log has no tiles, and is verified through its copies alone. */
+static bool continues_after_gap(const struct verifying *v, const struct message *status)
+{
+    const uint64_t index = restore_floor_log_index(restore_floor_of(v->roster->version));
+    return index > 0 && status != NULL && status->status.tree_size > index;
+}
+
+static void verify_logs(struct verifying *v, const struct client_config *config)
+{
+    for (size_t i = 0; i < config->node_count; i++) {
+        const struct covered_log *log = coverage_find(&v->coverage, bytes_str(config->nodes[i].node));
+        const struct message *status = v->coverage.history->nodes[i].status;
+        bool is_listed = roster_find(v->roster, bytes_str(config->nodes[i].node)) != NULL;
+        if (log != NULL ? log->author == NULL : is_listed || status != NULL)
+            continue; /* it has no log, or its key is missing, which is reported as a gap */
+        if (continues_after_gap(v, status))
+            continue;
+        if (!verify_long(v, &config->nodes[i], log != NULL ? log->author : NULL))
+            verify_node(v, &config->nodes[i]);
+    }
+    for (size_t i = 0; i < v->coverage.keyed_count; i++)
+        verify_copies(v, config, v->coverage.logs[i].author);
+}
+
+static void tell_gaps(struct verifying *v)
+{
+    struct gap gap;
+    for (size_t place = 0; coverage_next_gap(&v->coverage, &place, &gap);) {
+        if (gap.is_missing)
+            verifying_worse(v, EXIT_UNAVAILABLE);
+        if (v->json == NULL) {
+            printf("%s: %s\n", gap.is_missing ? "MISSING" : "note", gap.text);
+        } else if (gap.is_missing) {
+            json_open(v->json, NULL, '{');
+            json_text(v->json, "node", gap.node != NULL ? gap.node : "");
+            json_text(v->json, "result", "missing");
+            json_text(v->json, "text", gap.text);
+            json_close(v->json, '}');
+        } else {
+            (void)fprintf(stderr, "enfilade: note: %s\n", gap.text);
+        }
+    }
+}
+
+/* The lines about the copies wait in memory, because what is missing is known last and printed first. */
+static int verify_nodes(struct verifying *v, const struct history *h, const struct cli_list *without, struct err *err)
+{
+    char *lines = NULL;
+    size_t len = 0;
+    v->silent = calloc(h->shelf->config->node_count + 1, sizeof(*v->silent));
+    v->out = open_memstream(&lines, &len);
+    int rc = v->silent != NULL && v->out != NULL ? coverage_init(&v->coverage, h, without, err)
+                                                 : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0) {
+        verify_logs(v, h->shelf->config);
+        tell_gaps(v);
+    }
+    if (v->out != NULL && fclose(v->out) != 0)
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        (void)fwrite(lines, 1, len, stdout);
+    coverage_done(&v->coverage);
+    free(lines);
+    free(v->silent);
+    return rc;
+}
+
+static void tell_skipped(const struct verify_state *v)
+{
+    char since[CLOCK_TEXT_LEN + 1];
+    if (v->skipped == 0)
+        return;
+    clock_text(v->oldest_ms, since);
+    printf("resumed: %" PRIu64 " entries were skipped because earlier runs have verified them, the first at %s.\n"
+           "  The checkpoints are consistent with them, but later changes to their stored copies are not detected. Use "
+           "--all to read everything.\n",
+           v->skipped, since);
+}
+
+static int verify_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
+                       struct err *err)
+{
+    struct verifying v = {.json = j, .out = stdout};
+    struct history history;
+    if (g->policies.count > 0 && g->words.count == 0)
+        return err_set(err, ERR_USAGE, "audit verify: --policy applies to exported directories; name one");
+    if (g->without.count > 0 && g->words.count > 0)
+        return err_set(err, ERR_USAGE, "audit verify: --without does not apply to exported directories");
+    TRY(audit_trust_gather(g, shelf, &history, &v.trust, err));
+    v.roster = history.roster;
+    const char *state = g->state != NULL || shelf->config == NULL ? g->state : shelf->config->state;
+    verify_state_open(&v.verified, state, g->all);
+    for (size_t i = 0; i < g->words.count; i++)
+        verify_folder(&v, g->words.at[i], true);
+    int rc = g->words.count == 0 && v.roster != NULL ? verify_nodes(&v, &history, &g->without, err) : 0;
+    if (j == NULL)
+        tell_skipped(&v.verified);
+    audit_trust_done(&v.trust);
+    history_done(&history);
+    *ret_exit = v.exit_code;
+    return rc;
+}
+
+int audit_verify(int argc, char **argv)
+{
+    static const struct audit_frame frame = {0,
+                                             CLI_LIST_MAX,
+                                             "audit verify: name exported directories, or nothing",
+                                             AUDIT_policies | AUDIT_all | AUDIT_state | AUDIT_without,
+                                             true,
+                                             true,
+                                             verify_work};
+    return audit_run(argc, argv, &frame);
+}

@@ -1,0 +1,206 @@
+/* candidates: searches one list of devices and one of secrets, and falls back to the directory `envelopes`. */
+#include "orchestrator/admin/commands/audit/candidates.h"
+#include "common/base/arena.h"
+#include "common/documents/devices.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/base/config.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define CANDIDATES_MAX 8192u /* secrets; the devices are as many as the inventory has */
+
+struct candidate_list {
+    const char *label;
+    struct candidate *at;
+    size_t count;
+};
+
+struct candidates {
+    struct candidate_list devices, secrets;
+    size_t device_max;
+    struct arena memory;
+    const struct loader *shelf;
+    size_t envelope_count; /* on the shelf */
+    struct envelope_index bulk;
+    bool has_bulk; /* the index is built when a secret is first not found */
+};
+
+static const char *copy_bytes(struct candidates *c, struct bytes text)
+{
+    char *copy = text.len > 0 ? arena_alloc(&c->memory, text.len + 1, 1) : NULL;
+    return copy != NULL ? memcpy(copy, text.p, text.len) : NULL;
+}
+
+static void add_secret(struct candidates *c, struct bytes owner, struct bytes id, struct bytes operation)
+{
+    struct candidate_list *all = &c->secrets;
+    for (size_t i = 0; i < all->count; i++)
+        if (bytes_equal(all->at[i].b, id) && bytes_equal(all->at[i].a, owner))
+            return;
+    if (all->count == CANDIDATES_MAX || owner.len != ED25519_PUBLIC_LEN || id.len != ENVELOPE_ID_LEN)
+        return;
+    struct candidate one = {BYTES(copy_bytes(c, owner), owner.len), BYTES(copy_bytes(c, id), id.len),
+                            copy_bytes(c, operation)};
+    if (one.a.p != NULL && one.b.p != NULL)
+        all->at[all->count++] = one;
+}
+
+static void add_document(void *arg, struct document *d)
+{
+    struct candidates *c = arg;
+    c->envelope_count += d->type == DOCUMENT_ENVELOPE;
+    if (d->type == DOCUMENT_ENVELOPE)
+        add_secret(c, BYTES_OF(d->envelope.owner), BYTES_OF(d->envelope.id), bytes_str(d->envelope.operation));
+}
+
+/* The first pass only counts. */
+static int add_device(void *arg, const struct device *d)
+{
+    struct candidates *c = arg;
+    if (c->devices.at != NULL) {
+        const char *id = copy_bytes(c, bytes_str(d->id)), *key = copy_bytes(c, BYTES_OF(d->key_hash));
+        if (id == NULL || key == NULL)
+            return ERR_NOMEM;
+        c->devices.at[c->devices.count] = (struct candidate){bytes_str(id), BYTES(key, HASH_LEN), id};
+    }
+    return ++c->devices.count == c->device_max ? ERR_FULL : 0;
+}
+
+/* Skips the parts that an inventory shares with the one before it. */
+static int each_device(struct candidates *c, const struct history *h, struct err *err)
+{
+    int rc = 0;
+    for (size_t i = 0; i < h->inventory_count; i++) {
+        int one = devices_each_changed(h->inventories[i], i > 0 ? h->inventories[i - 1] : NULL, add_device, c, err);
+        if (one == ERR_FULL || one == ERR_NOMEM)
+            return one;
+        rc = one != 0 ? one : rc;
+    }
+    return rc;
+}
+
+static bool add_devices(struct candidates *c, const struct history *h)
+{
+    struct err why = {.code = 0};
+    if (each_device(c, h, &why) != 0)
+        (void)fprintf(stderr, "enfilade: some devices cannot be identified: %s\n", why.text);
+    c->device_max = c->devices.count;
+    c->devices.at = arena_alloc(&c->memory, c->device_max + 1, sizeof(*c->devices.at));
+    c->devices.count = 0;
+    return c->devices.at != NULL && (c->device_max == 0 || each_device(c, h, NULL) != ERR_NOMEM);
+}
+
+void candidates_ask(struct candidates *c, const struct client_node *node)
+{
+    struct message *m = node_access_get(node, MESSAGE_MARGINS_GET, MESSAGE_MARGINS, NULL);
+    for (size_t i = 0; m != NULL && i < m->margins.margins.count; i++) {
+        const struct msg_margin *one = &m->margins.margins.at[i];
+        add_secret(c, one->owner, one->id, one->operation);
+    }
+    message_free(m);
+}
+
+static bool matches(const char *label, struct bytes salt, struct bytes a, struct bytes b, const uint8_t hash[HASH_LEN])
+{
+    uint8_t tried[HASH_LEN];
+    struct th *t = th_begin(label);
+    th_add(t, salt);
+    th_add(t, a);
+    th_add(t, b);
+    th_finish(t, tried);
+    return memcmp(tried, hash, HASH_LEN) == 0;
+}
+
+/* A match moves to the front, because the same device or secret is likely to appear again. */
+static const struct candidate *find_match(struct candidate_list *all, struct bytes salt, const uint8_t hash[HASH_LEN])
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const struct candidate one = all->at[i];
+        if (!matches(all->label, salt, one.a, one.b, hash))
+            continue;
+        memmove(&all->at[1], &all->at[0], i * sizeof(one));
+        all->at[0] = one;
+        return &all->at[0];
+    }
+    return NULL;
+}
+
+const struct candidate *candidates_device(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN])
+{
+    return find_match(&c->devices, salt, hash);
+}
+
+struct trial {
+    struct candidates *candidates;
+    struct bytes salt;
+    const uint8_t *hash;
+};
+
+static bool header_matches(void *arg, const struct envelope_header *header)
+{
+    const struct trial *t = arg;
+    return matches(t->candidates->secrets.label, t->salt, BYTES_OF(header->owner), BYTES_OF(header->id), t->hash);
+}
+
+/* Walks point to envelopes on the shelf, so the shelf must never get full enough to evict one. */
+static int add_found(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct candidates *c = ((const struct trial *)arg)->candidates;
+    const struct envelope *found = &e->document->envelope;
+    enum shelf_outcome outcome;
+    const struct document *held = NULL;
+    (void)err;
+    c->secrets.count -= c->secrets.count == CANDIDATES_MAX; /* drops the least recently used one */
+    add_secret(c, BYTES_OF(found->owner), BYTES_OF(found->id), bytes_str(found->operation));
+    if (c->envelope_count < SHELF_ENVELOPES_MAX)
+        c->envelope_count += shelf_restore(c->shelf->shelf, e->note, e->path, &outcome, &held, NULL) == 0;
+    return 1;
+}
+
+const struct candidate *candidates_secret(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN])
+{
+    const struct candidate *known = find_match(&c->secrets, salt, hash);
+    struct trial trial = {c, salt, hash};
+    struct err why = {.code = 0};
+    if (known != NULL)
+        return known;
+    if (!c->has_bulk && envelope_index_add(&c->bulk, c->shelf, 0, &why) != 0)
+        (void)fprintf(stderr, "enfilade: some secrets cannot be identified: %s\n", why.text);
+    c->has_bulk = c->bulk.is_quiet = true; /* the report prints its own progress */
+    bool is_found = envelope_index_each(&c->bulk, NULL, header_matches, add_found, &trial, &why) > 0;
+    return is_found ? find_match(&c->secrets, salt, hash) : NULL;
+}
+
+struct candidates *candidates_new(const struct history *h)
+{
+    const struct loader *shelf = h->shelf;
+    const struct client_config *config = shelf->config;
+    struct candidates *c = calloc(1, sizeof(*c));
+    if (c == NULL)
+        return NULL;
+    c->shelf = shelf;
+    c->devices.label = "commit-subject";
+    c->secrets.label = "commit-secret";
+    c->secrets.at = arena_alloc(&c->memory, CANDIDATES_MAX, sizeof(*c->secrets.at));
+    if (c->secrets.at == NULL || !add_devices(c, h)) {
+        candidates_free(c);
+        return NULL;
+    }
+    shelf_each(shelf->shelf, add_document, c);
+    for (size_t i = 0; i < config->operation_count; i++) {
+        const struct client_operation *o = &config->operations[i];
+        add_secret(c, BYTES_OF(o->owner.public), BYTES_OF(o->envelope), bytes_str(o->name));
+    }
+    return c;
+}
+
+void candidates_free(struct candidates *c)
+{
+    if (c == NULL)
+        return;
+    envelope_index_done(&c->bulk);
+    arena_done(&c->memory);
+    free(c);
+}

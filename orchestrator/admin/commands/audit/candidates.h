@@ -1,0 +1,26 @@
+/* candidates: finds the device and the secret behind a log entry's commitments by trying all known ones. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_CANDIDATES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_CANDIDATES_H
+
+#include "orchestrator/admin/commands/audit/history.h"
+
+/* A possible value of a commitment TH(label, salt, a, b); see node/store/salts.h. The views and the name are valid
+ * until candidates_free. */
+struct candidate {
+    struct bytes a, b; /* a device's id and key hash; a secret's owner and id */
+    const char *name;  /* the device's, or the secret's operation */
+};
+
+struct candidates;
+/* Collects candidates from the history's inventories, the shelf, the directory `envelopes` and client.yaml. Returns
+ * NULL if memory runs out. */
+struct candidates *candidates_new(const struct history *h);
+/* Adds the secrets that the node at this control socket holds. */
+void candidates_ask(struct candidates *c, const struct client_node *node);
+void candidates_free(struct candidates *c);
+
+/* These return NULL if no candidate matches. A result is valid until the next call of the same function. */
+const struct candidate *candidates_device(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN]);
+const struct candidate *candidates_secret(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN]);
+
+#endif

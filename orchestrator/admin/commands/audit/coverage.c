@@ -1,0 +1,251 @@
+/* coverage: keeps the list of logs, and writes the messages about missing ones. */
+#include "orchestrator/admin/commands/audit/coverage.h"
+#include "common/ledger/entry.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define DAY_MS UINT64_C(86400000)
+#define REPLICATION_MS 120000u /* an entry that another node held this long ago must have reached this host too */
+
+struct covered_log *coverage_find(const struct coverage *c, struct bytes name)
+{
+    for (size_t i = 0; i < c->count; i++)
+        if (bytes_is(name, c->logs[i].name))
+            return &c->logs[i];
+    return NULL;
+}
+
+/* Returns NULL if the name is invalid or the list is full. */
+static struct covered_log *add(struct coverage *c, struct bytes name)
+{
+    struct covered_log *log = coverage_find(c, name);
+    if (log != NULL || !name_ok(name))
+        return log;
+    if (c->count == COVERAGE_LOGS_MAX) {
+        c->is_full = true;
+        return NULL;
+    }
+    log = &c->logs[c->count++];
+    memcpy(log->name, name.p, name.len);
+    log->left_ms = c->unlisted_left_ms;
+    return log;
+}
+
+/* ---- names */
+
+static void add_roster(struct coverage *c, const struct document *roster, uint64_t left_ms)
+{
+    for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
+        struct covered_log *log = (n->roles & NODE_HSM) != 0 ? add(c, bytes_str(n->name)) : NULL;
+        if (log != NULL && log->author == NULL) {
+            log->author = n;
+            log->left_ms = left_ms;
+        } else if (log != NULL && roster_find(c->history->roster, bytes_str(n->name)) != log->author) {
+            log->has_two_keys |= memcmp(log->author->log.public, n->log.public, sizeof(n->log.public)) != 0;
+        }
+    }
+}
+
+/* A node that appears in no known roster must have been in a missing one. Returns the time by which it had left, or
+ * 0 if no roster is missing. */
+static uint64_t find_unlisted_left_ms(const struct history *h)
+{
+    if (h->newer_roster.code != 0)
+        return UINT64_MAX;
+    for (size_t i = h->rosters.count; i-- > 0;)
+        if (h->rosters.at[i]->version != (i > 0 ? h->rosters.at[i - 1]->version : 0) + 1)
+            return h->rosters.at[i]->issued_ms;
+    return 0;
+}
+
+static bool is_in_any_roster(const struct history *h, const char *name)
+{
+    for (size_t i = 0; i < h->rosters.count; i++)
+        if (roster_find(h->rosters.at[i], bytes_str(name)) != NULL)
+            return true;
+    return false;
+}
+
+/* `node remove` revokes a name permanently, so the status also lists nodes that left before this host's first
+ * roster. */
+static void add_revoked(struct coverage *c)
+{
+    const struct document *status = c->history->status;
+    for (size_t i = 0; status != NULL && i < status->status.revocation_count; i++) {
+        const struct revocation *r = &status->status.revocations[i];
+        if (r->kind == REVOKED_NODE && !is_in_any_roster(c->history, r->id))
+            (void)add(c, bytes_str(r->id));
+    }
+}
+
+static void add_held(struct coverage *c, struct bytes name)
+{
+    struct covered_log *log = add(c, name);
+    if (log != NULL)
+        log->is_held = true;
+}
+
+static void add_known_to(struct coverage *c, const struct client_node *n, const struct history_node *reported)
+{
+    if (reported->status == NULL)
+        return;
+    c->may_hold_more = c->may_hold_more || reported->held == NULL;
+    if (bytes_is(reported->status->status.role, "hsm"))
+        add_held(c, reported->status->status.node);
+    for (size_t i = 0; reported->held != NULL && i < reported->held->history.logs.count; i++)
+        add_held(c, reported->held->history.logs.at[i].node);
+    struct message *m = node_access_get(n, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, NULL);
+    for (size_t i = 0; m != NULL && i < m->audit.peers.count; i++) {
+        const struct msg_audit_peer *peer = &m->audit.peers.at[i];
+        struct covered_log *log = add(c, peer->node);
+        if (log != NULL && (bytes_is(peer->state, "lost") || bytes_is(peer->state, "unseen")))
+            log->disconnected_from = n->node;
+    }
+    message_free(m);
+}
+
+int coverage_init(struct coverage *c, const struct history *h, const struct cli_list *without, struct err *err)
+{
+    const struct client_config *config = h->shelf->config;
+    *c = (struct coverage){.history = h, .without = without, .now_ms = cli_now_s_ms()};
+    c->logs = calloc(COVERAGE_LOGS_MAX, sizeof(*c->logs));
+    if (c->logs == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    add_roster(c, h->roster, UINT64_MAX);
+    for (size_t i = h->rosters.count; i-- > 0;)
+        add_roster(c, h->rosters.at[i], i + 1 < h->rosters.count ? h->rosters.at[i + 1]->issued_ms : UINT64_MAX);
+    c->keyed_count = c->count;
+    c->unlisted_left_ms = find_unlisted_left_ms(h);
+    if (c->unlisted_left_ms != 0)
+        add_revoked(c);
+    else
+        c->unlisted_left_ms = UINT64_MAX;
+    for (size_t i = 0; i < config->node_count; i++)
+        add_known_to(c, &config->nodes[i], &h->nodes[i]);
+    /* An author that answers on this host supplies its newest entries itself. */
+    for (size_t i = 0; i < config->node_count; i++) {
+        struct covered_log *log = coverage_find(c, bytes_str(config->nodes[i].node));
+        if (log != NULL && h->nodes[i].status != NULL)
+            log->disconnected_from = NULL;
+    }
+    return 0;
+}
+
+void coverage_done(struct coverage *c)
+{
+    free(c->logs);
+    c->logs = NULL;
+}
+
+/* ---- reading */
+
+void coverage_add_entry(struct coverage *c, struct bytes entry)
+{
+    struct message *m = NULL;
+    /* The first field of an entry is its type, so other entries need not be parsed. */
+    if (entry.len < 2 || entry.p[0] != 0x08 || entry.p[1] != ENTRY_FRONTIER || entry_parse(entry, &m, NULL) != 0)
+        return;
+    for (size_t i = 0; i < m->entry.items.count; i++) {
+        const struct msg_frontier_item *item = &m->entry.items.at[i];
+        struct covered_log *log = add(c, item->node);
+        if (log != NULL && item->size > log->recorded_size &&
+            (log->left_ms != UINT64_MAX || m->entry.time_ms + REPLICATION_MS < c->now_ms))
+            log->recorded_size = item->size;
+    }
+    message_free(m);
+}
+
+void coverage_mark_read(struct coverage *c, const char *node, uint64_t size)
+{
+    struct covered_log *log = coverage_find(c, bytes_str(node));
+    if (log == NULL)
+        return;
+    log->is_read = true;
+    log->read_size = size > log->read_size ? size : log->read_size;
+}
+
+/* ---- gaps */
+
+static bool is_excluded(const struct coverage *c, const struct covered_log *log)
+{
+    for (size_t i = 0; i < c->without->count; i++)
+        if (strcmp(c->without->at[i], log->name) == 0)
+            return true;
+    return false;
+}
+
+static bool is_past_retention(const struct coverage *c, const struct covered_log *log)
+{
+    uint64_t days = c->history->roster->roster.retention_days;
+    return days > 0 && log->left_ms < c->now_ms && (c->now_ms - log->left_ms) / DAY_MS >= days;
+}
+
+static bool find_missing(const struct coverage *c, const struct covered_log *log, struct gap *ret)
+{
+    const struct err *newer = &c->history->newer_roster;
+    const char *name = log->name;
+    if (log->author == NULL && (log->is_held || c->may_hold_more))
+        (void)snprintf(ret->text, sizeof(ret->text), "The log of %s was not read: no roster here has its key. %s.",
+                       name,
+                       newer->code != 0 ? newer->text : "Put a roster that lists it into the documents directory");
+    else if (log->has_two_keys)
+        (void)snprintf(ret->text, sizeof(ret->text),
+                       "The log of %s cannot be verified: signed rosters give it different keys.", name);
+    else if (!log->is_read && node_access_is_connected())
+        (void)snprintf(ret->text, sizeof(ret->text),
+                       "The log of %s was not read: no node returned an intact copy. Try again when more nodes "
+                       "answer, or accept the gap with --without %s.",
+                       name, name);
+    else if (!log->is_read)
+        (void)snprintf(
+            ret->text, sizeof(ret->text),
+            "The log of %s was not read: no node on this host returned an intact copy. Run this on the host of "
+            "an HSM node that %s, or accept the gap with --without %s.",
+            name, log->left_ms == UINT64_MAX ? "mirrors it" : "mirrored it before it was removed", name);
+    else if (log->read_size < log->recorded_size)
+        (void)snprintf(ret->text, sizeof(ret->text),
+                       "The end of the log of %s was not read: it has %" PRIu64
+                       " entries here, but another log records "
+                       "%" PRIu64 ". Run this on the host of another HSM node.",
+                       name, log->read_size, log->recorded_size);
+    else
+        return false;
+    return true;
+}
+
+static bool find_gap(const struct coverage *c, const struct covered_log *log, struct gap *ret)
+{
+    ret->node = log->name;
+    ret->is_missing = false;
+    if (!find_missing(c, log, ret)) {
+        if (log->disconnected_from != NULL)
+            (void)snprintf(ret->text, sizeof(ret->text),
+                           "%s is not connected to %s, so %s may have entries beyond the %" PRIu64 " that were read.",
+                           log->disconnected_from, log->name, log->name, log->read_size);
+        return log->disconnected_from != NULL;
+    }
+    if (is_excluded(c, log))
+        (void)snprintf(ret->text, sizeof(ret->text), "The log of %s is not covered, as --without allows.", log->name);
+    else if (!log->is_read && is_past_retention(c, log))
+        (void)snprintf(ret->text, sizeof(ret->text),
+                       "The log of %s is not covered: that node left the roster more than retention_days ago.",
+                       log->name);
+    else
+        ret->is_missing = true;
+    return true;
+}
+
+bool coverage_next_gap(const struct coverage *c, size_t *position, struct gap *ret)
+{
+    while (*position < c->count)
+        if (find_gap(c, &c->logs[(*position)++], ret))
+            return true;
+    if ((*position)++ > c->count || !c->is_full)
+        return false;
+    *ret = (struct gap){.is_missing = true};
+    (void)snprintf(ret->text, sizeof(ret->text), "More than %u logs are named; the others were not read.",
+                   COVERAGE_LOGS_MAX);
+    return true;
+}

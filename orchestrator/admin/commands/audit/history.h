@@ -1,0 +1,46 @@
+/* history: the network's current and past documents, from the local directories and from the configured nodes.
+ *
+ * The documents directory on a node's host is often as old as the node, while the node's store has newer documents
+ * and all past rosters. Everything that a node returns is verified, starting from the root that client.yaml pins,
+ * and is ignored if that fails. Expiry is not checked. Nothing is written to the state directory. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_HISTORY_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_HISTORY_H
+
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/loader/loader.h"
+#include "proto/message.h"
+
+#define HISTORY_INVENTORIES_MAX 16u
+
+struct history_node {       /* One node of client.yaml. A member is NULL if the node did not answer that request. */
+    struct message *status; /* Status */
+    struct message *held;   /* History; nodes of 0.1 and 0.2 do not know it */
+};
+
+struct rosters {
+    struct document **at; /* without duplicates */
+    size_t count;
+};
+
+struct history {
+    struct loader *shelf;
+    struct shelf *first_roots; /* the chain from the root that client.yaml pinned first, if it pins a newer one now */
+    const struct document *roster; /* the current one */
+    struct rosters rosters;        /* all, oldest first */
+    struct document *status;       /* the newest, or NULL */
+    struct document *inventories[HISTORY_INVENTORIES_MAX];
+    size_t inventory_count;
+    struct history_node *nodes;
+    struct err newer_roster, newer_inventory; /* set if a node has a newer one that could not be fetched or verified */
+};
+
+/* Also puts newer roots and the newest roster on the shelf. Call history_done afterwards, also after an error.
+ * Returns ERR_DOCUMENTS if no roster is found. A local roster that no root verifies is an error too. */
+MUST_CHECK int history_load(struct loader *shelf, struct history *ret, struct err *err);
+/* Loads what a report needs to identify devices and secrets: the inventories, and the nodes' policies and envelopes. */
+void history_load_names(struct history *h);
+/* Returns the newest roster in which this node has a log, or NULL. */
+const struct document *history_roster_of(const struct history *h, const char *node);
+void history_done(struct history *h);
+
+#endif

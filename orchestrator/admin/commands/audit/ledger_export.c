@@ -1,0 +1,167 @@
+/* ledger_export: by program, or entry by entry over the control socket. */
+#include "orchestrator/admin/commands/audit/ledger_export.h"
+#include "common/ledger/checkpoint_set.h"
+#include "common/ledger/entry.h"
+#include "common/ledger/tiles.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/leaves.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/commands/audit/progress.h"
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FETCH_COUNT 1000
+#define TILE_LEVELS 8u
+
+/* tiles_write asks for all entries in order, and then for the hashes of every eighth level. */
+struct fetching {
+    const struct client_node *node;
+    uint64_t size;
+    struct message *page;
+    struct merkle_range range;
+    struct leaves level[TILE_LEVELS];
+    struct err err; /* the first */
+};
+
+static void on_node(void *arg, unsigned level, uint64_t index, const uint8_t hash[HASH_LEN])
+{
+    struct fetching *f = arg;
+    struct leaves *l = &f->level[level / 8];
+    if (level % 8 == 0 && f->err.code == 0 && leaves_reserve(l, index + 1, &f->err) == 0)
+        memcpy(l->at[index], hash, HASH_LEN);
+}
+
+static int read_node(void *arg, unsigned level, uint64_t index, uint8_t ret[HASH_LEN])
+{
+    const struct fetching *f = arg;
+    if (level % 8 != 0 || level / 8 >= TILE_LEVELS || index >= f->range.size >> level)
+        return ERR_NOT_FOUND;
+    memcpy(ret, f->level[level / 8].at[index], HASH_LEN);
+    return 0;
+}
+
+static int fetch_page(struct fetching *f, uint64_t from)
+{
+    struct message question = {.type = MESSAGE_ENTRIES_GET, .entries_get = {.from = from, .count = FETCH_COUNT}};
+    message_free(f->page);
+    f->page = NULL;
+    TRY(node_access_ask(f->node, &question, MESSAGE_ENTRIES, &f->page, &f->err));
+    if (f->page->entries.from != from || f->page->entries.entries.count == 0)
+        return err_set(&f->err, ERR_INTEGRITY, "the node did not return entry %llu", (unsigned long long)from);
+    return 0;
+}
+
+static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
+{
+    struct fetching *f = arg;
+    uint8_t leaf[HASH_LEN];
+    assert(index == f->range.size);
+    if (f->page == NULL || index - f->page->entries.from >= f->page->entries.entries.count)
+        TRY(fetch_page(f, index));
+    *ret_view = f->page->entries.entries.at[index - f->page->entries.from].entry;
+    merkle_leaf(*ret_view, leaf);
+    merkle_range_append(&f->range, leaf, on_node, f);
+    progress_report("exporting", f->node->node, index, f->size);
+    return f->err.code;
+}
+
+/* A node of release 0.1 knows no HeadsGet: it gives its newest signed checkpoint with its entries. */
+static int fetch_newest(void *arg, struct checkpoint_set *ret, struct err *err)
+{
+    const struct client_node *node = *(const struct client_node **)arg;
+    struct message question = {.type = MESSAGE_ENTRIES_GET, .entries_get = {.from = 0, .count = 1}};
+    struct message *answer = NULL;
+    TRY(node_access_ask(node, &question, MESSAGE_ENTRIES, &answer, err));
+    uint64_t minimum = answer->entries.from;
+    struct message *heads = node_access_get(node, MESSAGE_HEADS_GET, MESSAGE_HEADS, NULL);
+    buf_put(&ret->note[CHECKPOINT_SET_SIGNED], answer->entries.checkpoint);
+    if (heads != NULL) {
+        buf_put(&ret->note[CHECKPOINT_SET_CONFIRMED], heads->heads.confirmed);
+        buf_put(&ret->note[CHECKPOINT_SET_WITNESSED], heads->heads.witnessed);
+        buf_put(&ret->witnesses, heads->heads.witnesses);
+    }
+    message_free(heads);
+    message_free(answer);
+    if (minimum > 0)
+        return err_set(err, ERR_NOT_FOUND,
+                       "the log is pruned below entry %llu: only enfilade-node export can export it; name the node's "
+                       "node.yaml in client.yaml",
+                       (unsigned long long)minimum);
+    return 0;
+}
+
+/* The checkpoint decides how much is exported: entries that come later do not matter. */
+static int export_running(const struct client_node *node, const char *folder, enum checkpoint_set_kind until,
+                          struct err *err)
+{
+    const struct checkpoint_source source = {fetch_newest, (void *)&node, true};
+    struct fetching f = {.node = node};
+    const struct tiles_source tiles = {read_node, read_entry, &f, 0};
+    struct checkpoint_set newest;
+    struct checkpoint head = {.size = 0};
+    struct bytes note = BYTES_NONE;
+    checkpoint_set_init(&newest);
+    int rc = checkpoint_set_choose(&source, until, &newest, &note, &head, err);
+    f.size = head.size;
+    if (rc == 0)
+        rc = tiles_write(folder, &tiles, head.size, note, err);
+    if (f.err.code != 0)
+        rc = err_set(err, f.err.code, "%s", f.err.text);
+    if (rc == 0)
+        rc = checkpoint_set_write(&newest, folder, head.size, err);
+    for (unsigned i = 0; i < TILE_LEVELS; i++)
+        leaves_done(&f.level[i]);
+    message_free(f.page);
+    checkpoint_set_done(&newest);
+    return rc;
+}
+
+static int export_stored(const char *config, const char *folder, const char *until, struct err *err)
+{
+    char program[CLI_PROGRAM_MAX];
+    const char *words[] = {
+        cli_program("enfilade-node", program), "export", "--config", config, "--out", folder, "--until", until};
+    size_t count = until != NULL ? 8 : 6;
+    char *argv[9] = {NULL};
+    int rc = 0;
+    for (size_t i = 0; i < count; i++) {
+        argv[i] = strdup(words[i]);
+        rc = argv[i] == NULL ? err_set(err, ERR_NOMEM, "out of memory") : rc;
+    }
+    if (rc == 0)
+        rc = cli_run_program(argv, err);
+    for (size_t i = 0; i < count; i++)
+        free(argv[i]);
+    return rc;
+}
+
+/* Then it alone may open its store, not even root. */
+static bool runs_as_another(const struct client_node *node)
+{
+    struct stat st;
+    return node->control != NULL && stat(node->control, &st) == 0 && st.st_uid != geteuid();
+}
+
+int ledger_export(const struct client_node *node, const char *folder, const char *until, struct err *err)
+{
+    struct err stored = {0}, running = {0};
+    enum checkpoint_set_kind kind = CHECKPOINT_SET_BEST;
+    TRY(checkpoint_set_kind(until, &kind, err));
+    if (node->config == NULL && !node_access_exists(node))
+        return err_set(err, ERR_CONFIG, "client.yaml names neither a control socket nor a node.yaml for %s",
+                       node->node);
+    TRY(tiles_make_folder(folder, err));
+    if (runs_as_another(node) && export_running(node, folder, kind, NULL) == 0)
+        return 0;
+    if (node->config != NULL && export_stored(node->config, folder, until, &stored) == 0)
+        return 0;
+    if (node_access_exists(node) && export_running(node, folder, kind, &running) == 0)
+        return 0;
+    if (running.code == ERR_INTEGRITY || (running.code == ERR_NOT_FOUND && node->config == NULL))
+        return err_set(err, running.code, "%s", running.text);
+    return err_set(err, ERR_UNAVAILABLE, "%s: %s%s%s", node->node, stored.text,
+                   stored.code != 0 && running.code != 0 ? "; " : "", running.text);
+}

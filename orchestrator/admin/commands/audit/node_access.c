@@ -1,0 +1,96 @@
+/* node_access: remembers which nodes are down, because each further attempt could take seconds. */
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/base/control.h"
+#include <stdlib.h>
+#include <string.h>
+
+static struct {
+    struct remote *remote;
+    const struct client_config *config;
+    struct err *failures; /* indexed like config->nodes */
+    bool was_refused;
+} session;
+
+static bool is_listed(const struct client_config *c, const struct cli_list *without, const char *node)
+{
+    for (size_t i = 0; i < c->node_count; i++)
+        if (strcmp(c->nodes[i].node, node) == 0)
+            return true;
+    for (size_t i = 0; i < without->count; i++)
+        if (strcmp(without->at[i], node) == 0)
+            return true;
+    return false;
+}
+
+int node_access_open(struct loader *l, const struct cli_list *without, struct err *err)
+{
+    struct remote *r = l->remote;
+    struct client_config *c = l->config;
+    if (r == NULL)
+        return 0;
+    if (l->sync_error.code == ERR_REFUSED)
+        return err_set(err, ERR_REFUSED, "%s", l->sync_error.text);
+    const size_t most = c->node_count + r->count + 1;
+    struct client_node *nodes = realloc(c->nodes, most * sizeof(*nodes));
+    if (nodes != NULL) {
+        c->nodes = nodes;
+        session.failures = calloc(most, sizeof(*session.failures));
+    }
+    if (session.failures == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < r->count; i++) {
+        if (!r->nodes[i]->is_voter || is_listed(c, without, r->nodes[i]->name))
+            continue;
+        struct client_node *n = &c->nodes[c->node_count++];
+        *n = (struct client_node){.control = NULL};
+        memcpy(n->node, r->nodes[i]->name, sizeof(n->node));
+    }
+    session.remote = r;
+    session.config = c;
+    return 0;
+}
+
+void node_access_close(void)
+{
+    free(session.failures);
+    memset(&session, 0, sizeof(session));
+}
+
+bool node_access_is_connected(void)
+{
+    return session.remote != NULL;
+}
+
+bool node_access_exists(const struct client_node *n)
+{
+    return n->control != NULL || (session.remote != NULL && remote_find(session.remote, n->node) != NULL);
+}
+
+bool node_access_was_refused(void)
+{
+    return session.was_refused;
+}
+
+int node_access_ask(const struct client_node *n, const struct message *question, enum message_type expected,
+                    struct message **ret_answer, struct err *err)
+{
+    if (n->control != NULL)
+        return control_ask(n->control, question, expected, ret_answer, err);
+    if (!node_access_exists(n))
+        return err_set(err, ERR_CONFIG, "no control socket of '%s' is configured", n->node);
+    struct err *failure = &session.failures[n - session.config->nodes], why = *failure;
+    int rc = why.code;
+    if (rc == 0)
+        rc = remote_ask(session.remote, remote_find(session.remote, n->node), question, expected, ret_answer, &why);
+    if (rc == ERR_UNAVAILABLE || rc == ERR_DEADLINE)
+        *failure = why;
+    session.was_refused = session.was_refused || rc == ERR_REFUSED;
+    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+}
+
+struct message *node_access_get(const struct client_node *n, enum message_type type, enum message_type expected,
+                                struct err *err)
+{
+    struct message question = {.type = type}, *answer = NULL;
+    return node_access_ask(n, &question, expected, &answer, err) == 0 ? answer : NULL;
+}

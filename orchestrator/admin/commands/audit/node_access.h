@@ -1,0 +1,31 @@
+/* node_access: sends an auditor's request to a node, over its control socket or over the network.
+ *
+ * A node that has a control socket in client.yaml is asked there. With a connected configuration, every other node of
+ * the roster is asked through the loader's remote. A process runs one command, so that remote is kept here. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_NODE_ACCESS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_NODE_ACCESS_H
+
+#include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/cli/cli.h"
+
+/* If l has a remote, this adds the roster's nodes to l->config->nodes, except revoked ones and those in `without`. Call
+ * node_access_close before loader_close, also after a failure. Errors: ERR_NOMEM, and the reason why no node lets this
+ * user in. */
+MUST_CHECK int node_access_open(struct loader *l, const struct cli_list *without, struct err *err);
+void node_access_close(void);
+
+bool node_access_is_connected(void);
+bool node_access_exists(const struct client_node *n); /* is there a way to ask it? */
+/* Returns true once a node has refused a request because the key is not an auditor's. */
+bool node_access_was_refused(void);
+
+/* As control_ask and control_get. A node that could not be reached over the network is not tried again. */
+MUST_CHECK int node_access_ask(const struct client_node *n, const struct message *question, enum message_type expected,
+                               struct message **ret_answer, struct err *err);
+struct message *node_access_get(const struct client_node *n, enum message_type type, enum message_type expected,
+                                struct err *err);
+
+#define NODE_ACCESS_REFUSED                                                                                            \
+    "the nodes show devices, secrets and the reasons for denials only to an auditor or a holder of a root key"
+
+#endif

@@ -1,0 +1,43 @@
+/* verifying: the state of one run of `audit verify`, which audit_verify.c and verify_copies.c share. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_VERIFYING_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_VERIFYING_H
+
+#include "orchestrator/admin/commands/audit/audit_trust.h"
+#include "orchestrator/admin/commands/audit/coverage.h"
+#include "orchestrator/admin/commands/audit/verify_state.h"
+#include <inttypes.h>
+
+struct verifying {
+    const struct document *roster; /* NULL if policy files are used instead */
+    struct audit_trust trust;
+    struct coverage coverage; /* empty when exported directories are verified */
+    struct verify_state verified;
+    FILE *out;         /* for plain text */
+    struct json *json; /* NULL for plain text */
+    int exit_code;
+    bool *silent; /* For each configured node, whether it failed to answer. It is reported once and not asked again. */
+};
+
+/* Keeps the first failure's exit code, except that an altered log overrides any other. */
+static inline void verifying_worse(struct verifying *v, int exit_code)
+{
+    if (v->exit_code == EXIT_DONE || exit_code == EXIT_INTEGRITY)
+        v->exit_code = exit_code;
+}
+
+/* Prints the number of entries, and where a pruned log begins. */
+static inline void verifying_print_count(FILE *out, uint64_t size, uint64_t minimum)
+{
+    if (minimum == 0)
+        (void)fprintf(out, "%" PRIu64 " entries\n", size);
+    else
+        (void)fprintf(out, "%" PRIu64 " entries, from entry %" PRIu64 " on\n", size, minimum);
+}
+
+/* Verifies and reports every copy of this log that a configured node holds. */
+void verify_copies(struct verifying *v, const struct client_config *config, const struct roster_node *author);
+/* Reads a running node's own log over its control socket, and returns true if it verifies. It prints no result. */
+bool verify_running(struct verifying *v, const struct client_node *node, const struct roster_node *author,
+                    struct tiles_report *ret);
+
+#endif

@@ -1,0 +1,172 @@
+/* walk_history: reads each log from the first node that has a complete copy, and saves its entries as events. */
+#include "orchestrator/admin/commands/audit/walk_history.h"
+#include "common/ledger/entry.h"
+#include "orchestrator/admin/commands/audit/candidates.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/commands/audit/progress.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct reading {
+    struct walk_history *walks;
+    size_t node;
+    struct audit_copy copy;
+    struct merkle_range range;
+    struct time_span span;
+    bool has_local_error; /* a local error, which another copy of the log would not fix */
+};
+
+const char *walk_history_node(const struct walk_history *c, const struct log_event *e)
+{
+    return c->coverage.logs[e->node].name;
+}
+
+/* Includes one more day on each side, so that no walk is cut in two. */
+static bool is_wanted(const struct walk_history *c, const struct msg_entry *e)
+{
+    return e->type != ENTRY_FRONTIER && e->time_ms + DAY_MS >= c->filter.since_ms &&
+           (e->time_ms < DAY_MS || e->time_ms - DAY_MS < c->filter.until_ms);
+}
+
+static void widen(struct time_span *s, uint64_t from_ms, uint64_t to_ms)
+{
+    s->from_ms = from_ms < s->from_ms ? from_ms : s->from_ms;
+    s->to_ms = to_ms > s->to_ms ? to_ms : s->to_ms;
+}
+
+static int add_event(struct reading *r, uint64_t index, const struct msg_entry *e, struct bytes entry, struct err *err)
+{
+    struct walk_history *c = r->walks;
+    struct log_event v;
+    memset(&v, 0, sizeof(v)); /* its padding is written to the file too */
+    v.node = r->node;
+    v.index = index;
+    v.time_ms = e->time_ms;
+    v.type = e->type;
+    v.code = e->code;
+    v.count = e->count > 0 ? e->count : 1;
+    v.has_walk = e->walk_id.len == WALK_ID_LEN;
+    if (v.has_walk)
+        memcpy(v.walk_id, e->walk_id.p, WALK_ID_LEN);
+    if (e->policy_hash.len == HASH_LEN)
+        v.policy = shelf_find_hash(c->shelf->shelf, DOCUMENT_POLICY, e->policy_hash.p);
+    if (e->subject.len == HASH_LEN && e->secret.len == HASH_LEN) {
+        memcpy(v.subject, e->subject.p, HASH_LEN);
+        memcpy(v.secret, e->secret.p, HASH_LEN);
+    }
+    if (e->link_hash.len == HASH_LEN)
+        memcpy(v.link_hash, e->link_hash.p, HASH_LEN);
+    if (v.time_ms >= c->filter.since_ms && v.time_ms < c->filter.until_ms)
+        widen(&r->span, v.time_ms, v.time_ms);
+    if (e->approvers.count > 0 || e->builds.count > 0) {
+        v.entry_at = c->entries.len;
+        v.entry_len = entry.len;
+        TRY(temp_file_append(&c->entries, entry, err));
+    }
+    return temp_file_append(&c->event_file, BYTES(&v, sizeof(v)), err);
+}
+
+static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *err)
+{
+    struct reading *r = arg;
+    uint8_t leaf[HASH_LEN];
+    struct message *m = NULL;
+    merkle_leaf(entry, leaf);
+    merkle_range_append(&r->range, leaf, NULL, NULL);
+    progress_report("reading the log of", r->walks->coverage.logs[r->node].name, index, r->copy.size);
+    coverage_add_entry(&r->walks->coverage, entry);
+    TRY(entry_parse(entry, &m, err));
+    int rc = is_wanted(r->walks, &m->entry) ? add_event(r, index, &m->entry, entry, err) : 0;
+    r->has_local_error = rc != 0;
+    message_free(m);
+    return rc;
+}
+
+static bool is_altered(int code)
+{
+    return code == ERR_INTEGRITY || code == ERR_SIGNATURE || code == ERR_FORMAT;
+}
+
+/* Checks that the copy is complete and matches a checkpoint that its author signed. */
+static int verify_log(const struct reading *r, struct bytes note, struct err *err)
+{
+    const struct roster_node *author = r->walks->coverage.logs[r->node].author;
+    struct checkpoint c;
+    uint8_t root[HASH_LEN];
+    if (note.len == 0)
+        return err_set(err, ERR_UNAVAILABLE, "that node has no signed checkpoint of it");
+    TRY(checkpoint_open(note, &author->log, &c, err));
+    if (r->range.size < c.size) /* a mirror's checkpoint can be ahead of its entries */
+        return err_set(err, ERR_UNAVAILABLE, "incomplete: %" PRIu64 " of %" PRIu64 " entries", r->range.size, c.size);
+    merkle_range_root(&r->range, root);
+    return memcmp(root, c.root, HASH_LEN) == 0
+               ? 0
+               : err_set(err, ERR_INTEGRITY, "its entries do not match the root that %s signed", author->name);
+}
+
+bool walk_history_is_altered(const struct log_source *s)
+{
+    return is_altered(s->err.code);
+}
+
+/* Reads the whole log from one node, or keeps nothing of it. Only a local failure is returned as an error. */
+static int read_log(struct walk_history *c, size_t node, const struct client_node *holder, struct err *err)
+{
+    struct log_source *s = &c->source[node];
+    struct reading r = {.walks = c, .node = node, .copy.range = &r.range, .span = {UINT64_MAX, 0}};
+    struct err why = {0};
+    if (s->holder != NULL || holder == NULL || !node_access_exists(holder))
+        return 0;
+    s->at = c->event_file.len;
+    int rc = audit_read(holder, c->coverage.logs[node].name, on_entry, &r, &r.copy, &why);
+    if (rc == 0)
+        rc = verify_log(&r, buf_view(&r.copy.note), &why);
+    buf_done(&r.copy.note);
+    if (rc == 0) {
+        s->holder = holder->node;
+        s->size = r.range.size;
+        coverage_mark_read(&c->coverage, c->coverage.logs[node].name, s->size);
+        s->read_count = r.range.size - r.copy.minimum;
+        s->count = (c->event_file.len - s->at) / sizeof(struct log_event);
+        widen(&c->span, r.span.from_ms, r.span.to_ms);
+        return 0;
+    }
+    if (r.has_local_error)
+        return err_set(err, rc, "%s", why.text);
+    temp_file_truncate(&c->event_file, s->at);
+    if (s->err.code == 0 || (is_altered(rc) && !is_altered(s->err.code))) {
+        s->err = why;
+        (void)err_wrap(&s->err, rc, "at %s", holder->node);
+    }
+    return 0;
+}
+
+int walk_history_read(struct walk_history *c, struct err *err)
+{
+    const struct client_config *config = c->shelf->config;
+    c->span = (struct time_span){UINT64_MAX, 0};
+    c->source = arena_alloc(&c->memory, c->coverage.keyed_count + 1, sizeof(*c->source));
+    if (c->source == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < c->coverage.keyed_count; i++) {
+        const struct client_node *own = audit_node(config, c->coverage.logs[i].name);
+        TRY(read_log(c, i, own, err));
+        for (size_t k = 0; k < config->node_count; k++)
+            if (&config->nodes[k] != own)
+                TRY(read_log(c, i, &config->nodes[k], err));
+    }
+    return 0;
+}
+
+void walk_history_done(struct walk_history *c)
+{
+    free(c->walk_records);
+    temp_file_done(&c->event_file);
+    temp_file_done(&c->entries);
+    candidates_free(c->candidates);
+    arena_done(&c->batch_memory);
+    arena_done(&c->memory);
+    coverage_done(&c->coverage);
+    history_done(&c->history);
+}

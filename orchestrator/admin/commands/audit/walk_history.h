@@ -1,0 +1,181 @@
+/* walk_history: reconstructs walks, with their devices, secrets and outcomes, from the nodes' verified logs.
+ *
+ * Times, walk ids and decisions come from signed entries. The device and operation of a grant are found by trying
+ * the known ones against the entry's commitments, with the salt that its node has stored. The text of a denial comes
+ * from its node's own record, which is not signed.
+ *
+ * Memory use does not grow with the logs. Their events are written to a temporary file and processed in batches, and
+ * only the statistics and the listed walks are kept. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_WALK_HISTORY_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_WALK_HISTORY_H
+
+#include "common/base/arena.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/audit.h"
+#include "orchestrator/admin/commands/audit/coverage.h"
+#include "orchestrator/admin/commands/audit/temp_file.h"
+#include "orchestrator/admin/loader/loader.h"
+
+#define WALK_HISTORY_BATCH ((size_t)131072) /* events */
+#define DAY_MS UINT64_C(86400000)
+#define WEEK_MS (7 * DAY_MS)
+
+enum outcome {
+    OUTCOME_GRANTED,
+    OUTCOME_REFUSED,
+    OUTCOME_UNFINISHED, /* no node refused, but it has too few grants for its envelope or policy */
+    OUTCOME_COUNT
+};
+const char *walk_history_outcome_name(enum outcome outcome);
+
+struct log_event { /* one log entry, of any type except FRONTIER */
+    size_t node;   /* the index of its log in the coverage */
+    uint64_t index, time_ms, type, code, count;
+    uint8_t walk_id[WALK_ID_LEN], subject[HASH_LEN], secret[HASH_LEN], link_hash[HASH_LEN];
+    bool has_walk;
+    const struct document *policy;   /* the policy that the node applied, if it is on the shelf */
+    uint64_t entry_at, entry_len;    /* its position in the file `entries`; only if it names approvers or builds */
+    struct walk_record *walk_record; /* while it is in a batch */
+};
+
+struct walk_approver {
+    const char *name, *comment; /* comment: may be NULL */
+    bool has_refused;
+    /* The key is checked against the policy, and the signature against the text that the node stored. */
+    bool is_checked, is_invalid;
+    struct walk_approver *next;
+};
+
+struct walk_build { /* a statement, or a signed PCR 11, by which a node admitted the walk */
+    name_text name; /* "" for a PCR */
+    uint64_t version;
+    uint8_t hash[HASH_LEN];
+    struct walk_build *next;
+};
+
+struct walk_record {           /* a walk, or a denial that belongs to no walk */
+    struct log_event **events; /* by time */
+    size_t event_count;
+    enum outcome outcome;
+    const struct log_event *denial;                     /* the last one, or NULL */
+    const char *device, *operation, *address, *message; /* NULL if unknown. address and message describe the denial. */
+    const char *reason;                                 /* the reason that the workload gave to the approvers */
+    const struct document *envelope;                    /* of its secret, if that is on the shelf */
+    struct walk_approver *approvers;
+    struct walk_build *builds;
+    struct chain_input input; /* the input to the envelope's token key, checked against an entry */
+    bool has_input, has_false_input;
+    bool is_deferred; /* to the next batch */
+    bool is_wanted;   /* it is processed in this batch, and may match the filter */
+    bool wants_names;
+    bool is_opened; /* one of its salts has identified its device or secret */
+};
+
+#define TIMELINE_SLOTS 300u
+enum mark { MARK_GRANT, MARK_DENY, MARK_OTHER, MARK_COUNT };
+
+struct time_span { /* empty if from_ms > to_ms */
+    uint64_t from_ms, to_ms;
+};
+
+struct log_source {                       /* where a log was read */
+    const char *holder;                   /* NULL if no node had it */
+    uint64_t size, read_count;            /* read_count is smaller if the log is pruned */
+    uint64_t at, count;                   /* its events in event_file */
+    bool has[MARK_COUNT][TIMELINE_SLOTS]; /* which kinds of entries fall into each slot of the history's span */
+    bool is_asked;                        /* its node has been asked which secrets it holds */
+    struct err err;                       /* from a node that lacked the log or had an altered copy */
+};
+
+/* ---- statistics over all walks that match the filter */
+
+#define TIME_STEP_COUNT 10u
+#define COLUMNS_MAX 120u
+#define WEEKS_MAX 2048u
+#define CODES_MAX 256u
+
+struct time_step {
+    uint64_t ms;
+    const char *name;
+};
+extern const struct time_step walk_history_steps[TIME_STEP_COUNT]; /* the timeline's resolutions, finest first */
+uint64_t walk_history_slot(uint64_t ms, uint64_t step_ms);         /* weeks begin on Mondays */
+uint64_t walk_history_slot_begin(uint64_t slot, uint64_t step_ms);
+
+struct outcome_counts {
+    uint64_t slot, count[OUTCOME_COUNT], all;
+};
+struct denial_stats {
+    uint64_t count, last_ms;
+};
+struct walk_stats {
+    struct outcome_counts total;
+    uint64_t from_ms, to_ms; /* when the first and the last walk began */
+    struct outcome_counts column[TIME_STEP_COUNT][COLUMNS_MAX], week[WEEKS_MAX]; /* ring buffers of the newest slots */
+    struct denial_stats reason[CODES_MAX];                                       /* of denials, by code */
+    uint64_t invalid_approval_count, false_input_count;
+    uint64_t unknown_use_count; /* granted walks that a filter by use or input could not decide */
+};
+struct outcome_counts walk_history_counts_at(const struct outcome_counts *ring, size_t len, uint64_t slot);
+
+/* ---- the history */
+
+struct walk_history_filter {
+    uint64_t since_ms, until_ms;           /* limits on a walk's start; until_ms is exclusive */
+    const char *device, *operation, *node; /* shell patterns, or NULL */
+    enum outcome outcome;                  /* OUTCOME_COUNT: any */
+    const char *use;                       /* as walk_history_use_name gives it, or NULL */
+    struct bytes digest, point;            /* the key's input must be one of these, unless digest is empty */
+    struct bytes longer[2];                /* or the start of one of these: the same file's SHA-384 and SHA-512 */
+};
+
+struct walk_history {
+    struct history history;
+    struct coverage coverage;
+    const struct loader *shelf;
+    struct walk_history_filter filter;
+    size_t most;               /* the most walks to list */
+    struct log_source *source; /* one for each log in the coverage that has a key */
+    struct time_span span;     /* of the events within the filter's time */
+    struct temp_file event_file, entries;
+    struct walk_record *walk_records; /* the newest walks that match the filter, newest first */
+    size_t walk_record_count;
+    struct walk_stats stats;
+    struct arena memory;
+    struct candidates *candidates;
+
+    /* the batch */
+    struct log_event *events, **by_walk; /* events: newest first */
+    struct walk_record *found;           /* the batch's walks, newest first */
+    size_t event_count, found_count;
+    struct arena batch_memory;
+};
+
+/* Call these in this order. A node that does not answer is not an error: `source` records it, and some names stay
+ * NULL. ERR_NOMEM, ERR_IO (the temporary files). */
+MUST_CHECK int walk_history_read(struct walk_history *c, struct err *err);  /* walk_history.c */
+MUST_CHECK int walk_history_build(struct walk_history *c, struct err *err); /* walk_history_batches.c */
+void walk_history_done(struct walk_history *c);
+
+bool walk_history_is_altered(const struct log_source *s);
+const char *walk_history_node(const struct walk_history *c, const struct log_event *e);
+
+/* walk_history_outcomes.c */
+/* Returns "open", "sign" or "decrypt", or NULL if the use is unknown. The walk's names must have been resolved. */
+const char *walk_history_use_name(const struct walk_record *p);
+bool walk_history_needs_names(const struct walk_history_filter *f); /* Does the filter need the names of every walk? */
+void walk_history_group(struct walk_history *c);                    /* groups the batch's events into `found` */
+int walk_history_newest_first(const void *a, const void *b);        /* compares walk records, for qsort */
+/* Has it fewer grants than its policy needs? */
+bool walk_history_lacks_grants(const struct walk_history *c, const struct walk_record *p);
+bool walk_history_may_pass(const struct walk_history *c,
+                           const struct walk_record *p); /* Checks the parts of the filter that need no names. */
+/* Sets the walk's outcome, and returns true if it matches the filter. */
+bool walk_history_classify(struct walk_history *c, struct walk_record *p);
+/* walk_history_names.c: resolves the names of walks with wants_names, and the approvers of walks with is_wanted. */
+MUST_CHECK int walk_history_resolve_names(struct walk_history *c, struct err *err);
+/* walk_history_stats.c */
+void walk_history_count(struct walk_stats *f, const struct walk_record *p);
+void walk_history_mark(struct walk_history *c, const struct log_event *e);
+
+#endif

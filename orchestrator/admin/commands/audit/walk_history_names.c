@@ -1,0 +1,273 @@
+/* walk_history_names: resolves devices, secrets, approvers and the reasons for denials from the nodes' salts and
+ * records. */
+#include "common/base/unicode_line.h"
+#include "common/documents/approval.h"
+#include "common/ledger/entry.h"
+#include "orchestrator/admin/commands/audit/candidates.h"
+#include "orchestrator/admin/commands/audit/key_input.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/commands/audit/progress.h"
+#include "orchestrator/admin/commands/audit/walk_history.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define DENIAL_ID_LEN 16
+#define MESSAGE_MAX_LEN 2048u
+
+struct naming { /* at one node */
+    struct walk_history *walks;
+    struct log_event **events; /* this node's events that need resolving, sorted by index */
+    size_t count;
+};
+
+/* Returns NULL if the text is empty or memory runs out. */
+static const char *copy_text(struct walk_history *c, struct bytes text)
+{
+    char *copy = text.len > 0 ? arena_alloc(&c->batch_memory, text.len + 1, 1) : NULL;
+    return copy != NULL ? memcpy(copy, text.p, text.len) : NULL;
+}
+
+/* ---- approvers */
+
+static struct walk_approver *approver_of(struct walk_history *c, const struct log_event *e, struct bytes name)
+{
+    struct walk_approver **at = &e->walk_record->approvers;
+    bool has_refused = e->type == ENTRY_DENY;
+    while (*at != NULL && !(bytes_is(name, (*at)->name) && (*at)->has_refused == has_refused))
+        at = &(*at)->next;
+    if (*at != NULL)
+        return *at;
+    const char *kept = copy_text(c, name);
+    *at = kept != NULL ? arena_alloc(&c->batch_memory, 1, sizeof(**at)) : NULL;
+    if (*at != NULL)
+        **at = (struct walk_approver){.name = kept, .has_refused = has_refused};
+    return *at;
+}
+
+static bool is_approver(const struct policy *policy, const struct msg_approver *named)
+{
+    for (size_t i = 0; i < policy->approver_set_count && named->key.len == ED25519_PUBLIC_LEN; i++) {
+        const struct approver *person = approver_by_key(&policy->approver_sets[i], named->key.p);
+        if (person != NULL && bytes_is(named->name, person->key.name))
+            return true;
+    }
+    return false;
+}
+
+static void add_build(struct walk_history *c, struct walk_record *p, const struct msg_document_version *b)
+{
+    struct walk_build **at = &p->builds;
+    while (*at != NULL && !bytes_equal(b->hash, BYTES_OF((*at)->hash)))
+        at = &(*at)->next;
+    if (*at != NULL || (*at = arena_alloc(&c->batch_memory, 1, sizeof(**at))) == NULL)
+        return;
+    **at = (struct walk_build){.version = b->version};
+    memcpy((*at)->hash, b->hash.p, HASH_LEN);
+    if (b->name.len > 0)
+        memcpy((*at)->name, b->name.p, b->name.len);
+}
+
+/* `notes` holds what the approvers signed, and may be empty. */
+static int name_approvers(struct walk_history *c, const struct log_event *e, struct bytes notes, struct err *err)
+{
+    struct message *m = NULL;
+    uint8_t entry[ENTRY_MAX];
+    if (e->entry_len == 0 || e->entry_len > sizeof(entry))
+        return 0;
+    TRY(temp_file_read(&c->entries, e->entry_at, entry, e->entry_len, err));
+    TRY(entry_parse(BYTES(entry, e->entry_len), &m, err));
+    for (size_t i = 0; i < m->entry.builds.count; i++)
+        add_build(c, e->walk_record, &m->entry.builds.at[i]);
+    for (size_t i = 0; i < m->entry.approvers.count; i++) {
+        struct walk_approver *who = approver_of(c, e, m->entry.approvers.at[i].name);
+        struct approval a;
+        unicode_line_text text;
+        struct err why = {0};
+        if (who == NULL)
+            continue;
+        if ((e->policy != NULL && !is_approver(&e->policy->policy, &m->entry.approvers.at[i])) ||
+            (notes.len > 0 && approval_proves(notes, &m->entry, i, &a, &why) != 0))
+            who->is_invalid = true;
+        if (who->is_invalid || notes.len == 0)
+            continue;
+        who->is_checked = who->is_checked || e->policy != NULL;
+        who->comment =
+            who->comment != NULL ? who->comment : copy_text(c, bytes_str(unicode_line_decode(a.comment, text)));
+        if (e->walk_record->reason == NULL)
+            e->walk_record->reason = copy_text(c, bytes_str(unicode_line_decode(a.reason, text)));
+    }
+    message_free(m);
+    return 0;
+}
+
+/* ---- one node's salts and records */
+
+static int by_index(const void *key, const void *event)
+{
+    uint64_t index = *(const uint64_t *)key, other = (*(struct log_event *const *)event)->index;
+    return index < other ? -1 : index > other;
+}
+
+static struct log_event *event_at(const struct naming *n, uint64_t index)
+{
+    struct log_event **e =
+        (struct log_event **)bsearch(&index, (void *)n->events, n->count, sizeof(struct log_event *), by_index);
+    return e != NULL ? *e : NULL;
+}
+
+static int take_input(const struct log_event *e, struct bytes record, struct err *err)
+{
+    struct walk_record *p = e->walk_record;
+    struct err why = {0};
+    if (record.len == 0 || !p->wants_names)
+        return 0;
+    int rc = key_input_open(record, e->link_hash, e->walk_id, &p->input, &why);
+    if (rc == ERR_NOMEM)
+        return err_set(err, rc, "out of memory");
+    p->has_input = p->has_input || rc == 0;
+    p->has_false_input = p->has_false_input || rc != 0;
+    return 0;
+}
+
+static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *err)
+{
+    const struct log_event *e = event_at(n, salt->index);
+    if (e == NULL)
+        return 0;
+    struct walk_record *p = e->walk_record;
+    TRY(name_approvers(n->walks, e, salt->approvals, err));
+    TRY(take_input(e, salt->input, err));
+    if (!p->wants_names || p->is_opened || salt->salt.len == 0)
+        return 0;
+    const struct candidate *device = candidates_device(n->walks->candidates, salt->salt, e->subject);
+    const struct candidate *secret = candidates_secret(n->walks->candidates, salt->salt, e->secret);
+    p->is_opened = device != NULL || secret != NULL; /* otherwise this salt may be wrong, so another node's is tried */
+    if (device != NULL)
+        p->device = device->name;
+    if (secret != NULL) {
+        p->operation = secret->name;
+        p->envelope = shelf_find_envelope(n->walks->shelf->shelf, secret->a.p, secret->b.p);
+    }
+    progress_report_slow("finding names at", walk_history_node(n->walks, e), e->index, n->walks->source[e->node].size);
+    return 0;
+}
+
+static int read_salts(struct naming *n, const struct client_node *node, bool with_inputs, struct err *err)
+{
+    int rc = 0;
+    for (size_t next = 0, before = SIZE_MAX; rc == 0 && next != before && next < n->count;) {
+        struct message question = {.type = MESSAGE_SALTS_GET, .salts_get = {n->events[next]->index, with_inputs}};
+        struct message *answer = NULL;
+        if (node_access_ask(node, &question, MESSAGE_SALTS, &answer, NULL) != 0)
+            return 0;
+        before = next;
+        for (size_t i = 0; rc == 0 && i < answer->salts.salts.count; i++) {
+            const struct msg_salt *salt = &answer->salts.salts.at[i];
+            rc = take_salt(n, salt, err);
+            while (next < n->count && n->events[next]->index <= salt->index)
+                next++;
+        }
+        message_free(answer);
+    }
+    return rc;
+}
+
+static const char *message_of(struct walk_history *c, const struct msg_explain *x)
+{
+    struct buf message;
+    buf_init(&message, MESSAGE_MAX_LEN);
+    unicode_line_message(x->text, false, &message);
+    for (const struct msg_factor_result *f = x->factors.at; x->text.len == 0 && f < x->factors.at + x->factors.count;
+         f++)
+        if (f->met == 0)
+            buf_printf(&message, "%s%.*s: expected %.*s, got %.*s", message.len > 0 ? "; " : "", AUDIT_STR(f->name),
+                       AUDIT_STR(f->expected), AUDIT_STR(f->actual));
+    const char *kept = copy_text(c, buf_view(&message));
+    buf_done(&message);
+    return kept;
+}
+
+static void take_record(struct naming *n, const struct msg_explain *x)
+{
+    const struct log_event *e = event_at(n, x->entry_index);
+    if (e == NULL || e != e->walk_record->denial || e->code != x->code || e->walk_record->message != NULL)
+        return;
+    struct walk_record *p = e->walk_record;
+    p->message = message_of(n->walks, x);
+    p->address = copy_text(n->walks, x->address);
+    if (p->device == NULL)
+        p->device = copy_text(n->walks, x->device);
+}
+
+/* Returns false after the last page. */
+static bool read_records(struct naming *n, const struct client_node *node, uint8_t after[DENIAL_ID_LEN])
+{
+    struct message question = {.type = MESSAGE_DENIALS_GET, .denials_get = {BYTES(after, DENIAL_ID_LEN)}};
+    struct message *answer = NULL;
+    bool has_moved = false;
+    if (node_access_ask(node, &question, MESSAGE_DENIALS, &answer, NULL) != 0)
+        return false;
+    for (size_t i = 0; i < answer->denials.records.count; i++) {
+        struct message *m = NULL;
+        if (message_unpack(MESSAGE_EXPLAIN, answer->denials.records.at[i].text, &m, NULL) != 0)
+            continue;
+        struct bytes id = m->explain.denial_id;
+        if (id.len == DENIAL_ID_LEN && memcmp(id.p, after, DENIAL_ID_LEN) > 0) {
+            memcpy(after, id.p, DENIAL_ID_LEN);
+            has_moved = true;
+            take_record(n, &m->explain);
+        }
+        message_free(m);
+    }
+    message_free(answer);
+    return has_moved;
+}
+
+static int ask_node(struct naming *n, size_t node, struct err *err)
+{
+    struct walk_history *c = n->walks;
+    const struct client_node *own = audit_node(c->shelf->config, c->coverage.logs[node].name);
+    uint8_t after[DENIAL_ID_LEN] = {0};
+    bool has_denial = false;
+    if (own == NULL || !node_access_exists(own))
+        return 0;
+    if (!c->source[node].is_asked)
+        candidates_ask(c->candidates, own);
+    c->source[node].is_asked = true;
+    /* A node that does not support History runs an older release, which would refuse a request for inputs. */
+    TRY(read_salts(n, own, c->history.nodes[own - c->shelf->config->nodes].held != NULL, err));
+    for (size_t i = 0; i < n->count; i++)
+        has_denial = has_denial || (n->events[i]->type == ENTRY_DENY && n->events[i]->walk_record->wants_names);
+    while (has_denial && read_records(n, own, after))
+        continue;
+    return 0;
+}
+
+static int by_node(const void *a, const void *b)
+{
+    const struct log_event *x = *(struct log_event *const *)a, *y = *(struct log_event *const *)b;
+    return x->node != y->node ? (x->node < y->node ? -1 : 1) : by_index(&x->index, b);
+}
+
+int walk_history_resolve_names(struct walk_history *c, struct err *err)
+{
+    struct log_event **all =
+        (struct log_event **)arena_alloc(&c->batch_memory, c->event_count + 1, sizeof(struct log_event *));
+    size_t count = 0;
+    if (c->candidates == NULL)
+        c->candidates = candidates_new(&c->history);
+    if (all == NULL || c->candidates == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (struct log_event *e = c->events; e < c->events + c->event_count; e++)
+        if (e->walk_record->wants_names || (e->walk_record->is_wanted && e->entry_len > 0))
+            all[count++] = e;
+    qsort((void *)all, count, sizeof(struct log_event *), by_node);
+    for (size_t i = 0; i < count; i++)
+        TRY(name_approvers(c, all[i], BYTES_NONE, err));
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && all[end]->node == all[first]->node)
+            end++;
+        TRY(ask_node(&(struct naming){c, all + first, end - first}, all[first]->node, err));
+    }
+    return 0;
+}

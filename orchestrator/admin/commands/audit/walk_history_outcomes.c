@@ -1,0 +1,230 @@
+/* walk_history_outcomes: groups events by walk id, determines each walk's outcome, and applies the filter. */
+#include "orchestrator/admin/commands/audit/key_input.h"
+#include "orchestrator/admin/commands/audit/walk_history.h"
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+const char *walk_history_outcome_name(enum outcome outcome)
+{
+    static const char *const names[OUTCOME_COUNT] = {"granted", "refused", "unfinished"};
+    return names[outcome];
+}
+
+/* Nodes store an input with every grant for a token key. If there is none, only the envelope shows what the use was. */
+const char *walk_history_use_name(const struct walk_record *p)
+{
+    if (p->has_input)
+        return p->input.use != KEY_USE_NONE ? context_use_name(p->input.use) : "open";
+    return !p->has_false_input && p->envelope != NULL && p->envelope->envelope.key.use == KEY_USE_NONE ? "open" : NULL;
+}
+
+/* ---- grouping */
+
+static int by_time(const struct log_event *x, const struct log_event *y)
+{
+    if (x->time_ms != y->time_ms)
+        return x->time_ms < y->time_ms ? -1 : 1;
+    if (x->node != y->node)
+        return x->node < y->node ? -1 : 1;
+    return x->index < y->index ? -1 : x->index > y->index;
+}
+
+static int by_walk(const void *a, const void *b)
+{
+    const struct log_event *x = *(struct log_event *const *)a, *y = *(struct log_event *const *)b;
+    int order = x->has_walk != y->has_walk ? x->has_walk - y->has_walk : memcmp(x->walk_id, y->walk_id, WALK_ID_LEN);
+    return order != 0 ? order : by_time(x, y);
+}
+
+static bool is_same_walk(const struct log_event *x, const struct log_event *y)
+{
+    return x->has_walk && y->has_walk && memcmp(x->walk_id, y->walk_id, WALK_ID_LEN) == 0;
+}
+
+int walk_history_newest_first(const void *a, const void *b)
+{
+    const struct walk_record *x = a, *y = b;
+    return by_time(y->events[0], x->events[0]);
+}
+
+void walk_history_group(struct walk_history *c)
+{
+    struct log_event **sorted = c->by_walk;
+    for (size_t i = 0; i < c->event_count; i++)
+        sorted[i] = &c->events[i];
+    qsort((void *)sorted, c->event_count, sizeof(struct log_event *), by_walk);
+    c->found_count = 0;
+    for (size_t i = 0; i < c->event_count; i++) {
+        if (i == 0 || !is_same_walk(sorted[i - 1], sorted[i]))
+            c->found[c->found_count++] = (struct walk_record){.events = &sorted[i]};
+        struct walk_record *p = &c->found[c->found_count - 1];
+        p->event_count++;
+        p->denial = sorted[i]->type == ENTRY_DENY ? sorted[i] : p->denial;
+    }
+    qsort(c->found, c->found_count, sizeof(*c->found), walk_history_newest_first);
+    for (struct walk_record *p = c->found; p < c->found + c->found_count; p++)
+        for (size_t i = 0; i < p->event_count; i++)
+            p->events[i]->walk_record = p;
+}
+
+/* ---- outcomes */
+
+static bool has_granted(const struct walk_history *c, const struct walk_record *p, const char *node)
+{
+    for (size_t i = 0; i < p->event_count; i++)
+        if (p->events[i]->type == ENTRY_GRANT && strcmp(walk_history_node(c, p->events[i]), node) == 0)
+            return true;
+    return false;
+}
+
+/* Could a log that was not read contain an entry of this walk? A removed node is assumed to have served for one more
+ * day. */
+static bool may_hide(const struct covered_log *log, const struct walk_record *p)
+{
+    uint64_t began_ms = p->events[0]->time_ms;
+    return log == NULL || (!log->is_read && (began_ms < log->left_ms || began_ms - log->left_ms < DAY_MS));
+}
+
+/* Returns true if every stage of some sharing has enough grants. With counts_unread, a log that was not read counts
+ * as a grant. */
+static bool has_enough(const struct walk_history *c, const struct walk_record *p, const struct envelope *e,
+                       bool counts_unread)
+{
+    for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++) {
+        size_t passed = 0;
+        for (const struct envelope_stage *stage = s->stages; stage < s->stages + s->stage_count; stage++) {
+            unsigned count = 0;
+            for (const struct envelope_member *m = stage->members; m < stage->members + stage->count; m++)
+                count += has_granted(c, p, m->node) ||
+                         (counts_unread && may_hide(coverage_find(&c->coverage, bytes_str(m->node)), p));
+            passed += count >= stage->need;
+        }
+        if (passed == s->stage_count)
+            return true;
+    }
+    return false;
+}
+
+/* For a walk whose envelope is unknown: does it have fewer grants than the policy's smallest template needs? */
+bool walk_history_lacks_grants(const struct walk_history *c, const struct walk_record *p)
+{
+    const struct document *policy = p->events[0]->policy;
+    size_t count = 0;
+    for (size_t i = 0; i < c->coverage.count; i++)
+        count += may_hide(&c->coverage.logs[i], p);
+    for (size_t i = 0; i < p->event_count; i++)
+        count += p->events[i]->type == ENTRY_GRANT;
+    for (size_t i = 0; policy != NULL && i < policy->policy.template_count; i++) {
+        const struct policy_template *t = &policy->policy.templates[i];
+        size_t need = 0;
+        for (size_t k = 0; k < t->stage_count; k++)
+            need += t->stages[k].need;
+        if (count >= need)
+            return false;
+    }
+    return policy != NULL;
+}
+
+struct generations {
+    const struct walk_history *walks;
+    const struct walk_record *walk_record;
+    bool has_enough;
+};
+
+static void try_generation(void *arg, struct document *d)
+{
+    struct generations *g = arg;
+    const struct envelope *newest = &g->walk_record->envelope->envelope;
+    if (d->type == DOCUMENT_ENVELOPE && memcmp(d->envelope.id, newest->id, sizeof(newest->id)) == 0 &&
+        memcmp(d->envelope.owner, newest->owner, sizeof(newest->owner)) == 0)
+        g->has_enough = g->has_enough || has_enough(g->walks, g->walk_record, &d->envelope, false);
+}
+
+/* A workload may open an older generation until it is withdrawn. */
+static bool has_enough_for_any(const struct walk_history *c, const struct walk_record *p)
+{
+    struct generations g = {c, p, has_enough(c, p, &p->envelope->envelope, false)};
+    if (!g.has_enough && p->envelope->envelope.generation > 1)
+        shelf_each(c->shelf->shelf, try_generation, &g);
+    return g.has_enough;
+}
+
+static bool is_member(const struct envelope *e, const char *node)
+{
+    for (const struct envelope_stage *stage = e->stages; stage < e->stages + e->stage_count; stage++)
+        for (const struct envelope_member *m = stage->members; m < stage->members + stage->count; m++)
+            if (strcmp(m->node, node) == 0)
+                return true;
+    return false;
+}
+
+/* Entries do not say which generation was opened, and earlier ones may have had other members. */
+static bool may_be_newest(const struct walk_history *c, const struct walk_record *p)
+{
+    const struct envelope *e = &p->envelope->envelope;
+    for (size_t i = 0; i < p->event_count; i++)
+        if (p->events[i]->type == ENTRY_GRANT && !is_member(e, walk_history_node(c, p->events[i])))
+            return false;
+    return e->generation == 1 || p->envelope->issued_ms <= p->events[0]->time_ms;
+}
+
+static enum outcome outcome_of(const struct walk_history *c, const struct walk_record *p)
+{
+    bool knows_stages = p->envelope != NULL && may_be_newest(c, p);
+    if (knows_stages && has_enough_for_any(c, p))
+        return OUTCOME_GRANTED;
+    if (knows_stages ? !has_enough(c, p, &p->envelope->envelope, true) : walk_history_lacks_grants(c, p))
+        return p->denial != NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED;
+    return p->denial == p->events[p->event_count - 1] ? OUTCOME_REFUSED : OUTCOME_GRANTED;
+}
+
+/* ---- the filter */
+
+static bool matches(const char *pattern, const char *name)
+{
+    return pattern == NULL || (name != NULL && fnmatch(pattern, name, 0) == 0);
+}
+
+bool walk_history_needs_names(const struct walk_history_filter *f)
+{
+    return f->device != NULL || f->operation != NULL || f->use != NULL || f->digest.len > 0;
+}
+
+static bool matches_use(const struct walk_history_filter *f, const struct walk_record *p)
+{
+    const struct bytes input = key_input_bytes(&p->input);
+    for (size_t i = 0; i < 2 && input.len > 0; i++) /* a P-256 key signs the first 32 bytes of a longer digest */
+        if (input.len <= f->longer[i].len && bytes_equal(input, BYTES(f->longer[i].p, input.len)))
+            return true;
+    if (f->digest.len > 0)
+        return input.len > 0 && (bytes_equal(input, f->digest) || bytes_equal(input, f->point));
+    return matches(f->use, walk_history_use_name(p));
+}
+
+bool walk_history_may_pass(const struct walk_history *c, const struct walk_record *p)
+{
+    const struct walk_history_filter *f = &c->filter;
+    bool has_node = false;
+    for (size_t i = 0; i < p->event_count; i++)
+        has_node = has_node || matches(f->node, walk_history_node(c, p->events[i]));
+    return has_node && p->events[0]->time_ms >= f->since_ms && p->events[0]->time_ms < f->until_ms &&
+           f->outcome != (p->denial == NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED);
+}
+
+bool walk_history_classify(struct walk_history *c, struct walk_record *p)
+{
+    const struct walk_history_filter *f = &c->filter;
+    const struct document *policy = p->events[0]->policy;
+    if (p->operation == NULL && policy != NULL && policy->policy.operation_count == 1)
+        p->operation = policy->policy.operations[0];
+    p->outcome = outcome_of(c, p);
+    c->stats.false_input_count +=
+        /* counted regardless of the filter, because it may be the walk that the user is looking for */
+        p->has_false_input;
+    if ((f->use != NULL || f->digest.len > 0) && p->outcome == OUTCOME_GRANTED && walk_history_use_name(p) == NULL)
+        c->stats.unknown_use_count += (p->device == NULL || matches(f->device, p->device)) &&
+                                      (p->operation == NULL || matches(f->operation, p->operation));
+    return matches(f->device, p->device) && matches(f->operation, p->operation) && matches_use(f, p) &&
+           (f->outcome == OUTCOME_COUNT || f->outcome == p->outcome);
+}

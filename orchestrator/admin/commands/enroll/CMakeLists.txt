@@ -1,0 +1,5 @@
+target_sources(enfilade-admin PRIVATE
+  enroll_command.c
+  enrollee.c
+  enrollee_config.c
+)

@@ -1,0 +1,309 @@
+/* enroll_command: `enfilade enroll`, which asks to add this machine as a workload and waits until it is enrolled. */
+#include "common/base/clock.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/enroll/enrollee.h"
+#include "orchestrator/admin/join/enroll.h"
+#include "orchestrator/admin/join/join_items.h"
+#include "orchestrator/admin/join/join_link.h"
+#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/cli/json.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define CHALLENGES_MAX 256u /* that are remembered */
+#define OUTPUT_MAX 16384u
+
+static const char help[] =
+    "enfilade enroll INVITATION --name NAME [--tcti TCTI]: enrol this machine as a workload\n"
+    "\n"
+    "The command posts the machine's keys and boot measurements, and prints a line for the network file. It then\n"
+    "waits, answers the challenge to its TPM, fetches its certificate and writes client.yaml. If you interrupt it, "
+    "run\n"
+    "it again with the same options.\n"
+    "\n"
+    "On an enrolled machine it updates the root, the owners and the servers in client.yaml, and needs no arguments.\n"
+    "\n"
+    "  --name NAME        The workload's name in the inventory.\n"
+    "  --tcti TCTI        Its TPM, such as device:/dev/tpmrm0. Without it, only the device key is enrolled.\n"
+    "  --pcrs LIST        The PCRs to report. Default: 4 and 7, and those of 8, 9 and 11 that hold a measurement.\n"
+    "  --ek-cert FILE     The certificate of the endorsement key, if the TPM does not store it.\n"
+    "  --ek TYPE          One of p256, p384, rsa2048, rsa3072 and uncertified. Default: a certified key.\n"
+    "  --ak KEY           The attestation key: one of these four types, or a handle (0x81...).\n"
+    "  --software-tpm     Allow a software TPM even if TCTI does not identify it as one.\n"
+    "  --wait SPAN        Give up after SPAN (such as 1h), with exit code 4. Default: wait indefinitely.\n"
+    "  --dir DIR          The directory for client.yaml, the key and the certificate. Default: /etc/enfilade\n"
+    "  --json             Print the request and the result as one line of JSON each.\n"
+    "\n"
+    "Exit code 3: the workload is revoked, or its TPM is refused.\n";
+
+struct enrolment {
+    struct enrollee_options options;
+    const char *invitation;
+    uint64_t wait_ms;
+    bool json;
+
+    struct enrollee me;
+    struct join_link link;
+    bool has_posted;
+    uint8_t challenges[CHALLENGES_MAX][HASH_LEN]; /* the hashes of the last ones that were handled */
+    size_t challenge_count;
+    struct err reported; /* the last reason for waiting that was printed */
+};
+
+static void report(struct enrolment *e, const char *text)
+{
+    if (!e->json && strcmp(e->reported.text, text) != 0)
+        (void)fprintf(stderr, "enfilade: %s\n", text);
+    words_copy(e->reported.text, sizeof(e->reported.text), text);
+}
+
+static int print_rows(const struct enrolment *e, const char *const rows[][2], size_t count, const char *more,
+                      struct err *err)
+{
+    struct buf out;
+    struct json j;
+    buf_init(&out, OUTPUT_MAX);
+    json_start(&j, &out);
+    if (e->json) {
+        json_open(&j, NULL, '{');
+        for (size_t i = 0; i < count; i++)
+            json_text(&j, rows[i][0], rows[i][1]);
+        json_close(&j, '}');
+        buf_str(&out, "\n");
+    } else {
+        for (size_t i = 0; i < count; i++)
+            buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
+        buf_str(&out, more);
+    }
+    if (cli_print(&out) == EXIT_DONE && fflush(stdout) == 0)
+        return 0;
+    return err_set(err, ERR_IO, "the result could not be printed");
+}
+
+/* ---- the network */
+
+/* An enrolled machine follows the roots from the one that it pins, and takes only addresses from an invitation. */
+static int choose_invitation(const struct enrolment *e, struct invitation *ret, struct err *err)
+{
+    const struct client_config *c = e->me.config;
+    *ret = (struct invitation){.address_count = 0};
+    if (e->invitation != NULL)
+        TRY(invitation_parse(e->invitation, ret, err));
+    if (c != NULL && e->invitation != NULL && strcmp(c->network, ret->network) != 0)
+        return err_set(err, ERR_USAGE, "%s is for network %s: name another directory with --dir",
+                       e->me.config_path.text, c->network);
+    for (size_t i = 0; c != NULL && i < c->server_count && ret->address_count < INVITATION_ADDRESSES_MAX; i++)
+        if (c->servers[i].address[0] != '\0')
+            memcpy(ret->addresses[ret->address_count++], c->servers[i].address, sizeof(ret->addresses[0]));
+    if (ret->address_count == 0)
+        return err_set(err, ERR_USAGE, "enroll needs an INVITATION, which the network's operator gives you");
+    if (c != NULL) {
+        memcpy(ret->network, c->network, sizeof(ret->network));
+        memcpy(ret->root_hash, c->root_hash, HASH_LEN);
+    }
+    return 0;
+}
+
+static int print_request(const struct enrolment *e, struct bytes body, struct err *err)
+{
+    char fingerprint[JOIN_FINGERPRINT_LEN + 1], key[2 * HASH_LEN + 1], lines[256];
+    hex_encode(BYTES_OF(e->me.row.key_hash), key); /* holders compare it with `enfilade change show` */
+    join_request_fingerprint(body, fingerprint);
+    const char *const rows[][2] = {{"workload", e->me.row.id},
+                                   {"state", "pending"},
+                                   {"fingerprint", fingerprint},
+                                   {"key", key},
+                                   {"next", "have it added to the network file; this command waits for that change"}};
+    (void)snprintf(lines, sizeof(lines), "\nworkloads:\n  - {name: %s, fingerprint: %s}\n", e->me.row.id, fingerprint);
+    return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), lines, err);
+}
+
+static int post_request(struct enrolment *e, struct err *err)
+{
+    struct remote *r = e->link.remote;
+    struct buf body;
+    int rc = join_workload_write(&e->me.workload, r->network, &body, err);
+    if (rc == 0)
+        rc = join_items_put(r, join_items_topic(e->me.row.key_hash, "keys"), buf_view(&body), JOIN_ITEMS_LONG_MS, err);
+    if (rc == 0)
+        rc = join_items_put_request(r, buf_view(&body), err);
+    if (rc == 0 && !e->has_posted)
+        rc = print_request(e, buf_view(&body), err);
+    if (rc == 0) {
+        join_link_posted(&e->link);
+        e->has_posted = true;
+    }
+    buf_done(&body);
+    return rc;
+}
+
+/* ---- challenges */
+
+static int answer(struct enrolment *e, struct bytes credential, struct err *err)
+{
+    struct remote *r = e->link.remote;
+    struct enroll_file challenge;
+    struct secret *secret = NULL;
+    uint8_t proof[HASH_LEN];
+    enroll_file_init(&challenge);
+    buf_put(&challenge.ek, buf_view(&e->me.workload.keys.ek));
+    buf_put(&challenge.blob, credential);
+    int rc = tpm_proof_answer(&e->options.tpm, &challenge, &secret, err);
+    if (rc == 0)
+        rc = join_workload_answer(secret, r->network, &e->me.row, proof, err);
+    if (rc == 0)
+        rc = join_items_put(r, join_items_topic(e->me.row.key_hash, "answer"), BYTES_OF(proof), JOIN_ITEMS_SHORT_MS,
+                            err);
+    secret_free(secret);
+    enroll_file_done(&challenge);
+    return rc;
+}
+
+/* Never accepts, so that every challenge is seen. One that the TPM cannot open is not tried again. */
+static bool handle_challenge(void *arg, struct bytes credential)
+{
+    struct enrolment *e = arg;
+    struct err why = {0};
+    uint8_t hash[HASH_LEN];
+    sha256(credential, hash);
+    for (size_t i = 0; i < e->challenge_count && i < CHALLENGES_MAX; i++)
+        if (memcmp(e->challenges[i], hash, HASH_LEN) == 0)
+            return false;
+    int rc = answer(e, credential, &why);
+    if (rc == 0 || rc == ERR_EVIDENCE || rc == ERR_FORMAT)
+        memcpy(e->challenges[e->challenge_count++ % CHALLENGES_MAX], hash, HASH_LEN);
+    if (rc != 0)
+        (void)err_wrap(&why, rc, "a challenge was not answered");
+    if (!e->json)
+        (void)fprintf(stderr, "enfilade: %s\n", rc == 0 ? "answered a challenge to the TPM" : why.text);
+    return false;
+}
+
+/* ---- waiting */
+
+static const struct document *newest_root(const struct enrolment *e)
+{
+    return shelf_find(e->link.remote->shelf, DOCUMENT_ROOT, BYTES_NONE);
+}
+
+struct certificate_search {
+    const struct enrolment *enrolment;
+    struct err *err;
+    int rc;
+};
+
+static bool take_certificate(void *arg, struct bytes der)
+{
+    struct certificate_search *s = arg;
+    if (!enrollee_accepts_certificate(&s->enrolment->me, newest_root(s->enrolment), der))
+        return false;
+    s->rc = enroll_save_certificate(der, s->enrolment->me.certificate.text, s->err);
+    return true;
+}
+
+/* If the workload is not enrolled, `why` says what is missing. An error ends the command. */
+static int check_enrolled(struct enrolment *e, bool *ret, struct err *why, struct err *err)
+{
+    struct certificate_search s = {e, err, 0};
+    const struct join_topic topic = join_items_topic(e->me.row.key_hash, "certificate");
+    *ret = false;
+    if (!enrollee_has_certificate(&e->me, newest_root(e)) &&
+        join_items_find(e->link.remote, topic, take_certificate, &s, why) != 0) {
+        (void)err_set(why, ERR_DEVICE, "it has no certificate from a device CA of the network yet");
+        return 0;
+    }
+    TRY(s.rc);
+    int rc = enrollee_check_enrolled(&e->me, e->link.remote, why);
+    if (rc == ERR_REVOKED)
+        return err_set(err, rc, "%s is revoked. To enrol this machine under a new name, remove %s and %s", e->me.row.id,
+                       e->me.certificate.text, e->me.key.text);
+    *ret = rc == 0;
+    return 0;
+}
+
+static int await_enrolment(struct enrolment *e, struct err *err)
+{
+    for (;;) {
+        struct err why = {0}, ignored = {0};
+        bool is_enrolled = false;
+        if (join_link_refresh(&e->link, &why) == 0) /* a minority could hide a newer root */
+            TRY(check_enrolled(e, &is_enrolled, &why, err));
+        if (is_enrolled)
+            return 0;
+        if (!e->has_posted)
+            TRY(post_request(e, err));
+        else if (join_link_is_post_due(&e->link))
+            (void)post_request(e, &ignored);
+        if (e->options.tpm.tcti != NULL)
+            (void)!join_items_find(e->link.remote, join_items_topic(e->me.row.key_hash, "challenge"), handle_challenge,
+                                   e, &ignored);
+        if (clock_system_monotonic_ms() - e->link.opened_ms >= e->wait_ms)
+            return err_set(err, ERR_DEADLINE, "%s is not enrolled: %s. Run this command again to continue",
+                           e->me.row.id, why.text);
+        (void)err_wrap(&why, why.code, "waiting for %s to be enrolled", e->me.row.id);
+        report(e, why.text);
+        join_link_pause(&e->link);
+    }
+}
+
+static int print_result(const struct enrolment *e, struct err *err)
+{
+    char hash[2 * HASH_LEN + 1], next[PATH_MAX + 64] = "run `enfilade secret get NAME`";
+    hex_encode(BYTES_OF(newest_root(e)->hash), hash);
+    if (e->options.dir != NULL)
+        (void)snprintf(next, sizeof(next), "run `enfilade secret get NAME --config %s`", e->me.config_path.text);
+    const char *const rows[][2] = {{"workload", e->me.row.id},
+                                   {"state", "enrolled"},
+                                   {"config", e->me.config_path.text},
+                                   {"root_hash", hash},
+                                   {"next", next}};
+    return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), "", err);
+}
+
+static int run(struct enrolment *e, struct err *err)
+{
+    struct invitation invitation;
+    TRY(enrollee_open(&e->options, &e->me, err));
+    TRY(secret_setup(err));
+    TRY(choose_invitation(e, &invitation, err));
+    TRY(enrollee_read_keys(&e->me, err));
+    int rc = join_link_open(&invitation, &e->link, err);
+    if (rc != 0)
+        return e->me.config == NULL ? rc : err_wrap(err, rc, "with the root that %s pins", e->me.config_path.text);
+    TRY(await_enrolment(e, err));
+    TRY(enrollee_write_config(&e->me, e->link.remote, err));
+    return print_result(e, err);
+}
+
+int verb_enroll(int argc, char **argv)
+{
+    struct enrolment e = {.wait_ms = UINT64_MAX};
+    struct enrollee_options *o = &e.options;
+    struct cli_list words = {.count = 0};
+    struct err err = {0};
+    const char *wait = NULL;
+    const struct cli_option options[] = {{"name", .value = &o->name},
+                                         {"tcti", .value = &o->tpm.tcti},
+                                         {"pcrs", .value = &o->pcrs},
+                                         {"ek-cert", .value = &o->tpm.ek_cert},
+                                         {"ek", .value = &o->tpm.ek},
+                                         {"ak", .value = &o->tpm.ak},
+                                         {"software-tpm", .flag = &o->tpm.software},
+                                         {"wait", .value = &wait},
+                                         {"dir", .value = &o->dir},
+                                         {"json", .flag = &e.json}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count > 1)
+        return cli_usage("enroll takes one INVITATION; --name names the workload");
+    if (wait != NULL && cli_span(wait, "wait", &e.wait_ms, &err) != 0)
+        return cli_fail(&err, e.json);
+    e.invitation = words.count == 1 ? words.at[0] : NULL;
+    (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
+    int rc = run(&e, &err);
+    join_link_close(&e.link);
+    enrollee_close(&e.me);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, e.json);
+}

@@ -1,0 +1,192 @@
+/* enrollee: finds the workload's files, and reads its keys and boot measurements. */
+#include "orchestrator/admin/commands/enroll/enrollee.h"
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "common/net/certificate.h"
+#include "common/net/identity.h"
+#include "orchestrator/admin/join/enroll.h"
+#include "orchestrator/attest/tpm.h"
+#include "orchestrator/base/words.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define INSTALLED "/etc/enfilade"
+#define PCR(index) (UINT32_C(1) << (index))
+#define BOOT_PCRS (PCR(4) | PCR(7))             /* the boot loader, and Secure Boot's state */
+#define KERNEL_PCRS (PCR(8) | PCR(9) | PCR(11)) /* GRUB measures into the first two, and systemd-stub into the last */
+
+/* ---- files */
+
+static int read_config(struct enrollee *e, struct err *err)
+{
+    TRY(config_load(e->config_path.text, &e->config, err));
+    const struct client_config *c = e->config;
+    if (c->is_connected)
+        return err_set(err, ERR_USAGE, "%s belongs to a person, not to a workload: name another directory with --dir",
+                       e->config_path.text);
+    if (c->device_key != NULL) {
+        words_copy(e->key.text, PATH_MAX, c->device_key);
+        words_copy(e->certificate.text, PATH_MAX, c->device_certificate);
+    }
+    if (c->documents != NULL)
+        words_copy(e->documents.text, PATH_MAX, c->documents);
+    return 0;
+}
+
+int enrollee_open(const struct enrollee_options *o, struct enrollee *ret, struct err *err)
+{
+    const char *directory = o->dir != NULL ? o->dir : INSTALLED;
+    *ret = (struct enrollee){.options = o, .lock = -1};
+    join_workload_init(&ret->workload);
+    if (o->dir == NULL && getuid() != 0)
+        return err_set(err, ERR_USAGE, "run this as root, or name a directory with --dir");
+    TRY(file_make_folder(directory, o->dir != NULL ? 0700 : 0755, err));
+    if (realpath(directory, ret->directory.text) == NULL)
+        return file_fault(directory, errno, "opened", err);
+    directory = ret->directory.text;
+    ret->config_path = path_in(directory, "client.yaml");
+    ret->key = path_in(directory, "device.key");
+    ret->certificate = path_in(directory, "device.pem");
+    ret->documents = path_in(directory, "client-documents"); /* a node on this host has `documents` */
+    TRY(path_lock(directory, LOCK_EX | LOCK_NB, &ret->lock, err));
+    return path_exists(directory, "client.yaml") ? read_config(ret, err) : 0;
+}
+
+void enrollee_close(struct enrollee *e)
+{
+    config_free(e->config);
+    join_workload_done(&e->workload);
+    if (e->lock >= 0)
+        (void)close(e->lock);
+}
+
+/* ---- keys */
+
+static int choose_name(struct enrollee *e, struct err *err)
+{
+    const char *given = e->options->name;
+    char certified[CERTIFICATE_NAME_MAX + 1] = "";
+    struct buf der = {0};
+    if (identity_cert_load(e->certificate.text, &der, NULL) != 0 || certificate_name(buf_view(&der), certified) != 0)
+        certified[0] = '\0';
+    buf_done(&der);
+    if (given == NULL && certified[0] == '\0')
+        return err_set(err, ERR_USAGE, "give this workload a name with --name");
+    if (given != NULL && certified[0] != '\0' && strcmp(given, certified) != 0)
+        return err_set(err, ERR_USAGE,
+                       "this machine already has a certificate for another name. To enrol it again as %s, remove %s "
+                       "and %s",
+                       given, e->certificate.text, e->key.text);
+    TRY(cli_value(text_name(given != NULL ? given : certified, "--name", err), err));
+    words_copy(e->workload.keys.id, sizeof(e->workload.keys.id), given != NULL ? given : certified);
+    return 0;
+}
+
+static int parse_pcrs(const char *text, uint32_t *ret_mask, struct err *err)
+{
+    for (const char *at = text; *at >= '0' && *at <= '9'; at++) {
+        char *end = NULL;
+        unsigned long index = strtoul(at, &end, 10);
+        if (index >= JOIN_WORKLOAD_PCR_COUNT || (*end != ',' && *end != '\0'))
+            break;
+        *ret_mask |= PCR(index);
+        if (*end == '\0')
+            return 0;
+        at = end;
+    }
+    return err_set(err, ERR_USAGE, "--pcrs: list numbers below %u, such as 4,7,11", JOIN_WORKLOAD_PCR_COUNT);
+}
+
+static int copy_pcrs(const struct tpm_quote *q, uint32_t required, struct buf *out, struct err *err)
+{
+    struct cursor c = {buf_view(&q->pcrs)};
+    for (unsigned i = 0; i < JOIN_WORKLOAD_PCR_COUNT; i++) {
+        struct bytes value;
+        if ((q->registers.bank[0] & PCR(i)) == 0)
+            continue;
+        if (cursor_take(&c, HASH_LEN, &value) != 0)
+            return err_set(err, ERR_EVIDENCE, "the TPM returned too few PCRs");
+        if ((required & PCR(i)) == 0 && bytes_is_zero(value))
+            continue;
+        buf_u8(out, (uint8_t)i);
+        buf_put(out, value);
+    }
+    return 0;
+}
+
+static int read_pcrs(struct enrollee *e, struct err *err)
+{
+    static const uint8_t bind[64] = {0};
+    const struct enrollee_options *o = e->options;
+    struct tpm *tpm = NULL;
+    struct tpm_quote quote;
+    uint32_t required = o->pcrs != NULL ? 0 : BOOT_PCRS;
+    if (o->pcrs != NULL)
+        TRY(parse_pcrs(o->pcrs, &required, err));
+    const struct registers wanted = {.bank = {o->pcrs != NULL ? required : required | KERNEL_PCRS}};
+    TRY(tpm_open(o->tpm.tcti, o->tpm.ak, &tpm, err));
+    int rc = tpm_quote(tpm, bind, wanted, &quote, err);
+    if (rc == 0)
+        rc = copy_pcrs(&quote, required, &e->workload.pcrs, err);
+    tpm_quote_done(&quote);
+    tpm_close(tpm);
+    return rc;
+}
+
+static int read_tpm(struct enrollee *e, struct err *err)
+{
+    const struct tpm_proof_options *o = &e->options->tpm;
+    if (o->tcti == NULL &&
+        (o->ak != NULL || o->ek != NULL || o->ek_cert != NULL || o->software || e->options->pcrs != NULL))
+        return err_set(err, ERR_USAGE, "the TPM options require --tcti");
+    if (o->tcti == NULL)
+        return 0;
+    if (o->tcti[strcspn(o->tcti, "\"\\\n")] != '\0')
+        return err_set(err, ERR_USAGE, "--tcti must not contain quotes, backslashes or line breaks");
+    TRY(read_pcrs(e, err));
+    return tpm_proof_request(o, &e->workload.keys, err);
+}
+
+int enrollee_read_keys(struct enrollee *e, struct err *err)
+{
+    void *key = NULL;
+    TRY(choose_name(e, err));
+    TRY(read_tpm(e, err));
+    TRY(enroll_load_or_make_key(e->key.text, &key, err));
+    int rc = identity_spki(key, &e->workload.keys.spki);
+    identity_key_free(key);
+    if (rc != 0)
+        return err_set(err, rc, "%s", err_advice_text(rc));
+    join_workload_row(&e->workload, &e->row);
+    return 0;
+}
+
+/* ---- the certificate */
+
+bool enrollee_accepts_certificate(const struct enrollee *e, const struct document *root, struct bytes der)
+{
+    char name[CERTIFICATE_NAME_MAX + 1];
+    uint8_t key_hash[HASH_LEN];
+    struct err ignored = {0};
+    if (identity_cert_key_hash(der, key_hash) != 0 || memcmp(key_hash, e->row.key_hash, HASH_LEN) != 0 ||
+        certificate_name(der, name) != 0 || strcmp(name, e->row.id) != 0)
+        return false;
+    for (size_t i = 0; i < root->root.device_ca_count; i++) {
+        const struct certificate *ca = &root->root.device_cas[i];
+        if (certificate_check_device(BYTES(ca->der, ca->len), der, &ignored) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool enrollee_has_certificate(const struct enrollee *e, const struct document *root)
+{
+    struct buf der = {0};
+    bool has = identity_cert_load(e->certificate.text, &der, NULL) == 0 &&
+               enrollee_accepts_certificate(e, root, buf_view(&der));
+    buf_done(&der);
+    return has;
+}

@@ -1,0 +1,41 @@
+/* enrollee: the keys, certificate and configuration of the workload on this machine, as `enfilade enroll` makes them.
+ */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_ENROLL_ENROLLEE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_ENROLL_ENROLLEE_H
+
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/join/join_workload.h"
+#include "orchestrator/admin/join/tpm_proof.h"
+#include "orchestrator/admin/remote/remote.h"
+
+struct enrollee_options { /* each may be NULL */
+    const char *dir, *name, *pcrs;
+    struct tpm_proof_options tpm;
+};
+
+struct enrollee {
+    const struct enrollee_options *options;
+    struct path directory, config_path, key, certificate, documents;
+    struct client_config *config; /* of an earlier enrolment, or NULL */
+    struct join_workload workload;
+    struct device row; /* what the inventory must list */
+    int lock;
+};
+
+/* Locks the directory, and reads client.yaml if it exists. Call enrollee_close also after a failure. */
+MUST_CHECK int enrollee_open(const struct enrollee_options *o, struct enrollee *ret, struct err *err);
+void enrollee_close(struct enrollee *e);
+/* Generates the device key unless it exists, asks the TPM, and fills `workload` and `row`. */
+MUST_CHECK int enrollee_read_keys(struct enrollee *e, struct err *err);
+
+/* Is this a currently valid certificate for the workload's name and key, from a device CA of this root? */
+bool enrollee_accepts_certificate(const struct enrollee *e, const struct document *root, struct bytes der);
+bool enrollee_has_certificate(const struct enrollee *e, const struct document *root);
+
+/* Asks a node for the current documents with the workload's certificate, and looks for the workload in them.
+ * ERR_REVOKED is final. Every other error means that the workload is not enrolled yet. */
+MUST_CHECK int enrollee_check_enrolled(struct enrollee *e, const struct remote *r, struct err *err);
+/* Writes client.yaml, which pins the newest root and its owners. In an existing file, other keys are kept. */
+MUST_CHECK int enrollee_write_config(const struct enrollee *e, const struct remote *r, struct err *err);
+
+#endif

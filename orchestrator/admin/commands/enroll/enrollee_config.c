@@ -1,0 +1,189 @@
+/* enrollee_config: tries the workload's certificate at a node, and writes the client.yaml that uses it. */
+#include "common/base/file.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/commands/enroll/enrollee.h"
+#include "orchestrator/admin/join/config_edit.h"
+#include "orchestrator/base/loop.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/documents/depot.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define INSTALLED_STATE "/var/lib/enfilade-agent" /* the only directory to which the agent's unit may write */
+#define FETCH_MS 5000u
+#define SERVERS_MIN 5u
+
+/* Each root has its own file, so an existing client.yaml stays valid until it is replaced. */
+static int save_root(const struct enrollee *e, const struct document *root, struct path *ret, struct err *err)
+{
+    char name[64], mark[9];
+    hex_encode(BYTES(root->hash, 4), mark);
+    (void)snprintf(name, sizeof(name), "root-%" PRIu64 "-%s.note", root->version, mark);
+    *ret = path_in(e->documents.text, name);
+    TRY(file_make_folder(e->documents.text, 0755, err));
+    return path_is_file(ret->text) ? 0 : file_write(ret->text, root->note, 0644, err);
+}
+
+/* ---- is it enrolled? */
+
+static bool is_named_by(const struct document *status, const struct document *d)
+{
+    for (size_t i = 0; i < status->status.document_count; i++)
+        if (status_entry_names(&status->status.documents[i], d))
+            return true;
+    return false;
+}
+
+static int check_listed(const struct enrollee *e, const struct shelf *s, struct err *err)
+{
+    const struct document *inventory = shelf_find(s, DOCUMENT_INVENTORY, BYTES_NONE);
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    struct device listed;
+    if (revoked_check_device(status, bytes_str(e->row.id), err) == ERR_REVOKED) /* such a device gets no inventory */
+        return ERR_REVOKED;
+    if (inventory != NULL) /* nor does one that it does not list */
+        TRY(shelf_fresh(s, now_ms(), err));
+    if (inventory == NULL || !is_named_by(status, inventory) ||
+        devices_by_key(inventory, e->row.key_hash, &listed, err) != 0 || strcmp(listed.id, e->row.id) != 0)
+        return err_set(err, ERR_DEVICE, "the inventory does not list it yet");
+    if (e->options->tpm.tcti != NULL && memcmp(listed.ak_hash, e->row.ak_hash, HASH_LEN) != 0)
+        return err_set(err, ERR_DEVICE, "the inventory does not list this TPM yet");
+    return 0;
+}
+
+/* client.yaml is written from what `r` holds, which was fetched earlier. The change that enrols the workload may have
+ * brought a new root or roster since then. */
+static int check_up_to_date(const struct remote *r, const struct shelf *s, struct err *err)
+{
+    static const enum document_type types[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER};
+    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+        if (shelf_find(s, types[i], BYTES_NONE)->version > shelf_find(r->shelf, types[i], BYTES_NONE)->version)
+            return err_set(err, ERR_DEVICE, "the network's documents have just changed");
+    return 0;
+}
+
+/* The first node that answers decides. */
+static int ask_nodes(const struct enrollee *e, const struct remote *r, struct depot *d, uv_loop_t *loop,
+                     struct err *err)
+{
+    static const struct fetch_want wants[] = {
+        {.type = DOCUMENT_ROOT}, {.type = DOCUMENT_ROSTER}, {.type = DOCUMENT_INVENTORY}, {.type = DOCUMENT_STATUS}};
+    int rc = err_set(err, ERR_UNAVAILABLE, "no node answers");
+    (void)depot_need_inventory(d);
+    TRY(depot_offer(d, shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE)->note, "the roster", err));
+    for (size_t i = 0; rc != 0 && rc != ERR_REVOKED && i < r->count; i++) {
+        struct client_server at = {.address = ""};
+        if (r->nodes[i]->err.code != 0)
+            continue;
+        words_copy(at.node, sizeof(at.node), r->nodes[i]->name);
+        rc = depot_fetch_now(d, wants, sizeof(wants) / sizeof(wants[0]), &at, loop_now_ms(loop) + FETCH_MS, err);
+        if (rc == 0)
+            rc = check_listed(e, depot_shelf(d), err);
+        if (rc == 0)
+            rc = check_up_to_date(r, depot_shelf(d), err);
+        if (rc == ERR_DEVICE)
+            break;
+    }
+    return rc;
+}
+
+int enrollee_check_enrolled(struct enrollee *e, const struct remote *r, struct err *err)
+{
+    const struct document *root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    struct path root_file;
+    struct client_config c = {.root = root_file.text,
+                              .device_certificate = e->certificate.text,
+                              .device_key = e->key.text,
+                              .proxy = r->proxy};
+    struct depot *d = NULL;
+    uv_loop_t *loop = NULL;
+    words_copy(c.network, sizeof(c.network), r->network);
+    memcpy(c.root_hash, root->hash, HASH_LEN);
+    TRY(save_root(e, root, &root_file, err));
+    if (loop_new(&loop) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = depot_open_workload(&c, loop, NULL, &d, err);
+    if (rc == 0)
+        rc = ask_nodes(e, r, d, loop, err);
+    depot_close(d);
+    loop_free(loop, FETCH_MS);
+    return rc;
+}
+
+/* ---- client.yaml */
+
+static void set_owners(const struct root *root, struct buf *text)
+{
+    config_edit_drop(text, "owners");
+    if (root->owner_count > 0)
+        buf_str(text, "owners:\n");
+    for (size_t i = 0; i < root->owner_count; i++) {
+        buf_str(text, "  - {");
+        if (root->owners[i].prefix[0] != '\0')
+            buf_printf(text, "prefix: \"%s\", ", root->owners[i].prefix);
+        buf_str(text, "owner: \"");
+        note_key_text(&root->owners[i].key, text);
+        buf_str(text, "\"}\n");
+    }
+}
+
+/* Every node has all documents, so a few HSM nodes follow the configuration servers in case those are lost. */
+static void set_servers(const struct roster *roster, struct buf *text)
+{
+    size_t count = 0;
+    config_edit_drop(text, "config_servers");
+    buf_str(text, "config_servers:\n");
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; i < roster->count && count < (pass == 0 ? CONFIG_SERVERS_MAX : SERVERS_MIN); i++) {
+            const struct roster_node *n = &roster->nodes[i];
+            if (((n->roles & NODE_CONFIG) != 0) != (pass == 0))
+                continue;
+            buf_printf(text, "  - {node: %s, address: \"%s\"}\n", n->name, n->addresses[0]);
+            count++;
+        }
+    }
+}
+
+static void set_device(const struct enrollee *e, struct buf *text)
+{
+    const struct client_config *c = e->config;
+    const struct tpm_proof_options *tpm = &e->options->tpm;
+    if (c == NULL || c->documents == NULL)
+        config_edit_set(text, "documents", "%s", path_from(e->directory.text, &e->documents));
+    if (c == NULL)
+        config_edit_set(text, "state", "%s", e->options->dir != NULL ? "client-state" : INSTALLED_STATE);
+    if (c == NULL || c->device_key == NULL)
+        config_edit_set(text, "device", "{certificate: device.pem, key: device.key}");
+    if (tpm->tcti == NULL || (c != NULL && c->attester_count > 0))
+        return;
+    config_edit_set(text, "attester", "{kind: tpm2, device: \"%s\"%s%s}", tpm->tcti, tpm->ak != NULL ? ", key: " : "",
+                    tpm->ak != NULL ? tpm->ak : "");
+}
+
+int enrollee_write_config(const struct enrollee *e, const struct remote *r, struct err *err)
+{
+    const struct document *root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    const struct document *roster = shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    char hash[2 * HASH_LEN + 1];
+    struct path root_file;
+    struct buf text;
+    TRY(save_root(e, root, &root_file, err));
+    TRY(file_write(path_in(e->documents.text, "roster.note").text, roster->note, 0644, err));
+    if (e->config != NULL) {
+        TRY(config_edit_read(e->config_path.text, &text, err));
+    } else {
+        buf_init(&text, CONFIG_EDIT_MAX);
+        buf_printf(&text,
+                   "# `enfilade enroll` wrote this file. Run it again to update root, owners and config_servers.\n"
+                   "enfilade: client/v1\nnetwork: %s\n",
+                   r->network);
+    }
+    set_device(e, &text);
+    hex_encode(BYTES_OF(root->hash), hash);
+    config_edit_set(&text, "root", "\"%s\"", path_from(e->directory.text, &root_file));
+    config_edit_set(&text, "root_hash", "%s", hash);
+    set_owners(&root->root, &text);
+    set_servers(&roster->roster, &text);
+    return config_edit_write(e->config_path.text, &text, err);
+}

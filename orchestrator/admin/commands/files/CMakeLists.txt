@@ -1,0 +1,25 @@
+target_sources(enfilade-admin PRIVATE
+  admit.c
+  admit_attestation.c
+  ceremony.c
+  chain.c
+  connected_signing.c
+  current_inventory.c
+  dev.c
+  dev_files.c
+  dev_process.c
+  device.c
+  device_bulk.c
+  document.c
+  document_renew_command.c
+  network.c
+  network_files.c
+  network_init.c
+  parts_diff.c
+  record_command.c
+  renew_command.c
+  renew_envelopes.c
+  roster_change.c
+  status_document.c
+  withdrawal_report.c
+)

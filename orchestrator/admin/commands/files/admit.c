@@ -1,0 +1,192 @@
+/* admit: `node admit` and `node remove` check a change to the roster and publish it. */
+#include "common/documents/roster_keys.h"
+#include "common/walk/derive.h"
+#include "orchestrator/admin/commands/files/admit_attestation.h"
+#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/join/fork_guard.h"
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "proto/level.h"
+#include <string.h>
+
+#define RESEAL "run `enfilade repair`, or have owners run `enfilade reseal`; see `enfilade network status --envelopes`"
+
+struct sealed_to {
+    const char *node;
+    size_t count;
+};
+
+static const char *distribution(const struct roster_change *a)
+{
+    if (a->configured.remote != NULL)
+        return "";
+    return "copy the documents to the configuration server or, without one, to every node; ";
+}
+
+static bool is_revoked(const struct shelf *s, const char *name)
+{
+    const struct document *status = shelf_last_status(s);
+    return status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(name));
+}
+
+static int count_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct sealed_to *l = arg;
+    const struct envelope *sealed = &e->document->envelope;
+    bool is_member = false;
+    (void)err;
+    for (size_t i = 0; i < sealed->stage_count; i++)
+        for (size_t k = 0; k < sealed->stages[i].count; k++)
+            is_member = is_member || strcmp(sealed->stages[i].members[k].node, l->node) == 0;
+    l->count += is_member;
+    return 0;
+}
+
+static int count_envelopes(const struct roster_change *a, struct sealed_to *l, struct err *err)
+{
+    struct envelope_index envelopes = {.is_quiet = a->command->json};
+    int rc = envelope_index_add(&envelopes, a->documents, ENVELOPE_INDEX_SHELF, err);
+    if (rc == 0)
+        rc = envelope_index_each(&envelopes, a->shelf, NULL, count_envelope, l, err);
+    envelope_index_done(&envelopes);
+    return rc;
+}
+
+/* *ret_removed is the name, or NULL if the node was already removed. */
+static int check_removed(const struct roster_change *a, const char *name, const char **ret_removed, struct err *err)
+{
+    struct sealed_to sealed = {.node = name};
+    *ret_removed = NULL;
+    if (roster_entry_current(a->shelf, name) == NULL)
+        return is_revoked(a->shelf, name) ? 0 : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
+    TRY(count_envelopes(a, &sealed, err));
+    node_command_progress(a->command, "envelopes here that are sealed to %s: %zu", name, sealed.count);
+    *ret_removed = name;
+    return 0;
+}
+
+static int check_address(const struct roster_change *a, const struct roster_node *n, struct err *err)
+{
+    const struct document *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
+        const struct roster_node *other = &roster->roster.nodes[i];
+        if (strcmp(other->name, n->name) == 0 || bytes_is(bytes_str(a->command->replace), other->name))
+            continue;
+        if (strcmp(other->addresses[0], n->addresses[0]) == 0 ||
+            (n->gossip[0] != '\0' && strcmp(other->gossip, n->gossip) == 0))
+            return err_set(err, ERR_USAGE,
+                           "%s has an address of %s: run its join again with another --address or --gossip", n->name,
+                           other->name);
+    }
+    return 0;
+}
+
+/* No status could name such a roster, and older nodes could not read it. */
+static int check_level(const struct roster_change *a, const struct roster_node *n, struct err *err)
+{
+    if (roster_keys_has_next(n) && shelf_level(a->shelf) < LEVEL_ROTATION)
+        return err_set(err, ERR_USAGE,
+                       "%s has next keys: raise the network first, with `enfilade document status --level %u`", n->name,
+                       LEVEL_ROTATION);
+    if (n->profile != DERIVE_PROFILE_HOST || shelf_last_status(a->shelf) == NULL ||
+        shelf_level(a->shelf) >= LEVEL_SHARES)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "%s has profile %u: raise the network first, with `enfilade document status --level %u`", n->name,
+                   (unsigned)n->profile, LEVEL_SHARES);
+}
+
+/* *ret_added is the node, or NULL if the roster already has exactly this entry. */
+static int check_added(const struct roster_change *a, const struct roster_node *n, const struct roster_node **ret_added,
+                       struct err *err)
+{
+    const struct roster_node *listed = roster_entry_current(a->shelf, n->name);
+    char fields[ROSTER_ENTRY_CHANGES_MAX] = " node";
+    *ret_added = NULL;
+    TRY(roster_entry_check_name(a->shelf, n, err));
+    if (listed != NULL && !roster_entry_differs(listed, n, fields))
+        return 0;
+    TRY(check_address(a, n, err));
+    TRY(check_level(a, n, err));
+    TRY(admit_attestation_check(a, n, err));
+    if (listed != NULL && (n->roles & NODE_HSM) != 0 && memcmp(listed->identity_key, n->identity_key, HASH_LEN) != 0)
+        TRY(fork_guard_check_down(a->command, listed, err));
+    node_command_progress(a->command, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name, n->addresses[0],
+                          n->region, n->operator_, n->vendor, fields);
+    *ret_added = n;
+    return 0;
+}
+
+/* The old node is still listed. The new one should catch up first, if it can start without the old one. */
+static int finish_first_half(const struct roster_change *a, struct node_command_result result, struct err *err)
+{
+    const struct node_command *o = a->command;
+    struct note_key mirrors[ROSTER_MIRRORS_MAX];
+    size_t count = roster_mirrors(shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(result.node), mirrors);
+    if (committee_quorum(count) == count)
+        return node_command_finish(o, result, err,
+                                   "first run `enfilade node remove %s` here, or %s would wait for it; then "
+                                   "`enfilade node start` on its host",
+                                   o->replace, result.node);
+    return node_command_finish(o, result, err,
+                               "%srun `enfilade node start` on its host; when it has caught up "
+                               "(`enfilade audit status`), run `enfilade node remove %s` here",
+                               distribution(a), o->replace);
+}
+
+/* If the old and new quorums would not overlap, the change takes two rosters. If the old node is dead, adding the
+ * new one first may raise the quorum above the number of working mirrors. In that case the old node is removed
+ * first. */
+static int replace(struct roster_change *a, const struct roster_node *added, const char *removed, struct err *err)
+{
+    bool interrupts = false;
+    int rc = roster_change_publish(a, added, removed, err);
+    if (rc != ERR_THRESHOLD)
+        return rc;
+    TRY(roster_change_would_interrupt(a, added, NULL, &interrupts, err));
+    if (interrupts) {
+        node_command_progress(a->command, "%s is removed first, so that the quorums hold until %s serves", removed,
+                              added->name);
+        TRY(roster_change_publish(a, NULL, removed, err));
+    }
+    return roster_change_publish(a, added, NULL, err);
+}
+
+int admit_run(struct roster_change *a, struct err *err)
+{
+    const struct node_command *o = a->command;
+    const struct roster_node *added = NULL;
+    const char *removed = NULL;
+    char fingerprint[2 * HASH_LEN + 1];
+    struct roster_entry entry;
+    TRY(roster_entry_read(o->word, a->network, &entry, err));
+    TRY(roster_entry_write(&entry, a->network, NULL, fingerprint, err));
+    if (bytes_is(bytes_str(o->replace), entry.node.name))
+        return err_set(err, ERR_USAGE, "%s cannot replace itself: join under a new name", o->replace);
+    TRY(check_added(a, &entry.node, &added, err));
+    if (o->replace != NULL)
+        TRY(check_removed(a, o->replace, &removed, err));
+    if (added != NULL)
+        TRY(removed != NULL ? replace(a, added, removed, err) : roster_change_publish(a, added, NULL, err));
+    TRY(roster_change_publish_status(a, err));
+    const struct node_command_result result = {
+        .node = entry.node.name, .state = "admitted", .fingerprint = fingerprint};
+    if (shelf_last_status(a->shelf) == NULL)
+        return node_command_finish(o, result, err,
+                                   "sign a status (`enfilade document status`), then run `enfilade node "
+                                   "start` on its host");
+    if (removed != NULL && roster_entry_current(a->shelf, removed) != NULL)
+        return finish_first_half(a, result, err);
+    return node_command_finish(o, result, err, "%srun `enfilade node start` on its host%s", distribution(a),
+                               o->replace != NULL ? "; " RESEAL : "");
+}
+
+int admit_remove(struct roster_change *a, struct err *err)
+{
+    const char *removed = NULL;
+    TRY(check_removed(a, a->command->word, &removed, err));
+    if (removed != NULL)
+        TRY(roster_change_publish(a, NULL, removed, err));
+    TRY(roster_change_publish_status(a, err));
+    return node_command_finish(a->command, (struct node_command_result){.node = a->command->word, .state = "removed"},
+                               err, "%sstop the node; " RESEAL, distribution(a));
+}

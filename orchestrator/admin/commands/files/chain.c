@@ -1,0 +1,277 @@
+/* chain: enfilade chain: show, generate and check attestation chain definitions. */
+#include "common/admission/generate.h"
+#include "common/admission/preference.h"
+#include "common/base/clock.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/base/loop.h"
+#include <stdlib.h>
+#include <string.h>
+
+static const char help[] =
+    "enfilade chain show FILE             print a chain definition\n"
+    "enfilade chain check FILE            check that the current documents allow the chain (exit code 3 if not)\n"
+    "enfilade chain generate              generate a chain that the policy allows, and print it\n"
+    "  --operation NAME                   the operation that the chain is for\n"
+    "  --lifetime SPAN                    default 1h, limited by the policy\n"
+    "  --avoid NODE                       rank this node last (repeatable)\n"
+    "  --need KEY=VALUE                   a requirement of the workload, as for `enfilade open` (repeatable)\n"
+    "  --explain                          explain on stderr why this chain was chosen, or why none was\n"
+    "  --out FILE                         write the chain to this file\n"
+    "\n"
+    "  --config FILE                      the client.yaml that names the documents, state and configuration servers\n"
+    "  --offline                          do not ask a configuration server\n"
+    "  --documents FILE                   an additional policy or envelope (repeatable)\n";
+
+static int load_chain(const char *path, struct document **ret, struct err *err)
+{
+    struct buf text;
+    int rc = cli_read_typed(path, &text, ret, err);
+    buf_done(&text);
+    if (rc == 0 && (*ret)->type != DOCUMENT_CHAIN) {
+        document_unref(*ret);
+        *ret = NULL;
+        rc = err_set(err, ERR_USAGE, "%s is not a chain", path);
+    }
+    return rc;
+}
+
+static void print_chain(const struct document *d)
+{
+    const struct chain *c = &d->chain;
+    char hex[2 * HASH_LEN + 1], until[CLOCK_TEXT_LEN + 1];
+    hex_encode(BYTES_OF(d->hash), hex);
+    clock_text(d->expires_ms, until);
+    printf("chain for %s in %s, until %s\nhash %s\n", c->operation, d->network, until, hex);
+    if (c->template[0] != '\0')
+        printf("template %s%s%s\n", c->template, c->class[0] != '\0' ? ", class " : "", c->class);
+    if (c->lineup == LINEUP_JUDGED)
+        puts("not all of these nodes may be combined: each node checks the ones that were used");
+    if (preference_allows_any_order(d))
+        puts("workloads that get it from a configuration server ask the members of a stage in any order");
+    for (size_t i = 0; i < c->stage_count; i++) {
+        printf("stage %zu %s: %u of", i + 1, c->stages[i].name, c->stages[i].need);
+        for (size_t j = 0; j < c->stages[i].count; j++)
+            printf(" %s(slot %u)%s", c->stages[i].members[j].node, c->stages[i].members[j].slot,
+                   j + 1 == c->stages[i].need && j + 1 < c->stages[i].count ? ", else" : "");
+        putchar('\n');
+    }
+}
+
+static int chain_show(int argc, char **argv)
+{
+    struct cli_list words = {.count = 0};
+    struct err err = {0};
+    struct document *d = NULL;
+    int exit_code = cli_parse(argc, argv, NULL, 0, help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 1)
+        return cli_usage("chain show: name one file");
+    if (load_chain(words.at[0], &d, &err) != 0)
+        return cli_fail(&err, false);
+    print_chain(d);
+    document_unref(d);
+    return EXIT_DONE;
+}
+
+static struct chain_world world(const struct shelf *s, struct document *policy, struct document *envelope)
+{
+    return (struct chain_world){.policy = policy,
+                                .envelope = envelope,
+                                .roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE),
+                                .status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE)};
+}
+
+static int load_documents(const char *config, const struct cli_list *files, struct loader *ret, struct err *err)
+{
+    const struct loader_source source = {
+        .config = cli_config(config), .accepts_minority = true, .paths = files->at, .path_count = files->count};
+    return loader_open(&source, ret, err);
+}
+
+static int chain_judge(int argc, char **argv)
+{
+    const char *config = NULL;
+    struct cli_list words = {.count = 0}, files = {.count = 0};
+    const struct cli_option options[] = {{"config", .value = &config}, {"documents", .list = &files}};
+    int exit_code = cli_parse(argc, argv, options, 2, help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 1)
+        return cli_usage("chain check: name one file");
+    struct err err = {0};
+    struct document *d = NULL;
+    struct loader shelf = {0};
+    int rc = load_chain(words.at[0], &d, &err);
+    if (rc == 0)
+        rc = load_documents(config, &files, &shelf, &err);
+    if (rc == 0) {
+        struct chain_world w = world(shelf.shelf, shelf_find_hash(shelf.shelf, DOCUMENT_POLICY, d->chain.policy_hash),
+                                     shelf_find_hash(shelf.shelf, DOCUMENT_ENVELOPE, d->chain.envelope_hash));
+        rc = w.policy == NULL || w.envelope == NULL || w.roster == NULL || w.status == NULL
+                 ? err_set(&err, ERR_DOCUMENTS, "the policy, envelope, roster or status for this chain is missing")
+                 : chain_check(&w, d, now_ms(), &err);
+    }
+    if (rc == 0)
+        puts("admissible");
+    document_unref(d);
+    loader_close(&shelf);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}
+
+/* The envelope that the configuration expects for the operation; any one for it without a configuration. */
+struct search {
+    const char *operation;
+    const struct client_operation *expected; /* NULL: whichever is the newest */
+    struct document *found;
+};
+
+static void on_document(void *arg, struct document *d)
+{
+    struct search *s = arg;
+    const struct client_operation *e = s->expected;
+    bool expected = d->type == DOCUMENT_ENVELOPE &&
+                    (e == NULL || (memcmp(d->envelope.id, e->envelope, ENVELOPE_ID_LEN) == 0 &&
+                                   memcmp(d->envelope.owner, e->owner.public, ED25519_PUBLIC_LEN) == 0));
+    if (expected && strcmp(d->envelope.operation, s->operation) == 0 &&
+        (s->found == NULL || d->version > s->found->version))
+        s->found = d;
+}
+
+struct request {
+    const char *config, *operation, *lifetime, *out;
+    struct cli_list files, avoid, needs;
+    bool offline, explain;
+    struct buf explanation;
+};
+
+/* Those of client.yaml, changed by the options. */
+static int take_needs(const struct request *r, const struct client_operation *known, struct needs *ret, struct err *err)
+{
+    *ret = known != NULL ? known->needs : (struct needs){.latency_ms = 0};
+    for (size_t i = 0; i < r->needs.count; i++)
+        TRY(needs_parse(ret, r->needs.at[i], err));
+    return 0;
+}
+
+/* Else all workloads that get this chain from a configuration server would ask its first members. */
+static int leave_open(const struct client_config *config, const struct chain_request *wish, struct buf *text)
+{
+    if (preference_is_none(wish) && (config == NULL || !config->keeps_order))
+        buf_put(text, bytes_str(PREFERENCE_SPREAD_LINE));
+    return buf_ok(text) ? 0 : ERR_NOMEM;
+}
+
+static int generate(struct loader *s, struct request *r, struct buf *text, struct err *err)
+{
+    struct chain_hint hints[CLI_LIST_MAX] = {0};
+    const struct cli_list *avoid = &r->avoid;
+    const struct client_operation *known = s->config != NULL ? config_secret(s->config, r->operation) : NULL;
+    const char *operation = known != NULL ? known->name : r->operation;
+    struct search search = {.operation = operation, .expected = known};
+    struct needs needs;
+    struct chain_request wish = {.operation = operation,
+                                 .now_ms = now_ms(),
+                                 .needs = &needs,
+                                 .hints = hints,
+                                 .hint_count = avoid->count,
+                                 .explanation = &r->explanation};
+    TRY(cli_span(r->lifetime != NULL ? r->lifetime : "1h", "lifetime", &wish.lifetime_ms, err));
+    TRY(take_needs(r, known, &needs, err));
+    for (size_t i = 0; i < avoid->count; i++) {
+        TRY(cli_value(text_name(avoid->at[i], "--avoid", err), err));
+        snprintf(hints[i].node, sizeof(hints[i].node), "%s", avoid->at[i]);
+        hints[i].down = true;
+    }
+    shelf_each(s->shelf, on_document, &search);
+    if (search.found == NULL)
+        return err_set(err, ERR_DOCUMENTS, "no envelope for operation '%s' was found", operation);
+    const char *policy = search.found->envelope.policy_name;
+    struct chain_world w = world(s->shelf, shelf_policy_in_force(s->shelf, bytes_str(policy)), search.found);
+    if (w.roster == NULL || w.status == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the roster or the status is missing");
+    if (w.policy == NULL)
+        return err_set(err, ERR_DOCUMENTS, "policy %s is not active, or the version that the status names is missing",
+                       policy);
+    TRY(chain_choose(&w, &wish, text, err));
+    return leave_open(s->config, &wish, text);
+}
+
+static int generate_offline(struct request *r, struct buf *text, struct err *err)
+{
+    struct loader shelf = {0};
+    int rc = load_documents(r->config, &r->files, &shelf, err);
+    if (rc == 0)
+        rc = generate(&shelf, r, text, err);
+    loader_close(&shelf);
+    return rc;
+}
+
+/* With a client configuration and configuration servers: what an opener would get, its chain printed. */
+static int generate_online(struct request *r, struct buf *text, struct err *err)
+{
+    struct enf *e = NULL;
+    struct gather_result p = {0};
+    struct open_order order;
+    struct node_hints health = {.count = 0};
+    TRY(open_new(cli_config(r->config), &e, err));
+    int rc = open_order_init(e, r->operation, &order, err);
+    if (rc == 0)
+        rc = take_needs(r, &order.wanted, &order.needs, err);
+    if (rc == 0) {
+        const struct gather_request s = {.config = e->config,
+                                         .depot = e->depot,
+                                         .loop = e->loop,
+                                         .notices = &e->notices,
+                                         .until_ms = loop_now_ms(e->loop) + order.deadline_ms,
+                                         .wanted = &order.wanted,
+                                         .needs = &order.needs,
+                                         .health = &health,
+                                         .explanation = &r->explanation};
+        rc = gather_documents(&s, order.wanted.name, NULL, &p, err);
+    }
+    if (rc == 0)
+        buf_put(text, p.chain->text);
+    if (rc == 0 && p.is_generated)
+        rc = leave_open(e->config, &(struct chain_request){.needs = &order.needs}, text);
+    gather_result_done(&p);
+    open_free(e);
+    return rc;
+}
+
+static int chain_make(int argc, char **argv)
+{
+    struct request r = {.config = NULL};
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {
+        {"config", .value = &r.config}, {"operation", .value = &r.operation}, {"lifetime", .value = &r.lifetime},
+        {"out", .value = &r.out},       {"documents", .list = &r.files},      {"avoid", .list = &r.avoid},
+        {"need", .list = &r.needs},     {"offline", .flag = &r.offline},      {"explain", .flag = &r.explain}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 0 || r.operation == NULL)
+        return cli_usage("chain generate: --operation is needed");
+    struct err err = {0};
+    struct buf text;
+    buf_init(&text, CHAIN_MAX);
+    buf_init(&r.explanation, CHAIN_MAX);
+    bool online = !r.offline && r.files.count == 0 && r.lifetime == NULL && r.avoid.count == 0;
+    int rc = online ? generate_online(&r, &text, &err) : generate_offline(&r, &text, &err);
+    if (r.explain && r.explanation.len > 0)
+        fprintf(stderr, "%.*s", (int)r.explanation.len, (const char *)r.explanation.p);
+    buf_done(&r.explanation);
+    if (rc == 0 && r.out != NULL)
+        rc = file_write(r.out, buf_view(&text), 0644, &err);
+    if (rc == 0 && r.out == NULL)
+        return cli_print(&text);
+    buf_done(&text);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}
+
+int verb_chain(int argc, char **argv)
+{
+    static const struct cli_sub subs[] = {{"show", chain_show}, {"check", chain_judge}, {"generate", chain_make}};
+    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
+}

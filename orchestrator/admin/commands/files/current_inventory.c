@@ -1,0 +1,59 @@
+/* current_inventory: the inventory's way from the nodes to a `device` command and back. */
+#include "orchestrator/admin/commands/files/current_inventory.h"
+#include "common/documents/shelf_parts.h"
+#include "orchestrator/admin/commands/files/ceremony.h"
+#include "orchestrator/admin/commands/files/connected_signing.h"
+#include "orchestrator/admin/publish/signing.h"
+#include "proto/level.h"
+
+#define CARRY "write it with --out, and have its signers run `enfilade document sign` on that file"
+
+int current_inventory_open(struct loader_source source, struct loader *ret, const char **ret_path, struct err *err)
+{
+    source.mode = LOADER_WITH_EXPIRED;
+    source.skips_bad_envelopes = true;
+    TRY(loader_open(&source, ret, err));
+    const struct document *inventory = shelf_find(ret->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    *ret_path = inventory != NULL ? loader_path_of(ret, inventory, NULL) : NULL;
+    return *ret_path != NULL ? 0 : err_set(err, ERR_DOCUMENTS, "%s has no inventory", ret->directory);
+}
+
+/* A connected network renews its documents once a year, and a shorter inventory would expire before that. */
+uint64_t current_inventory_span_ms(const struct document *inventory, unsigned level)
+{
+    uint64_t own_ms = inventory->expires_ms - inventory->issued_ms;
+    return level >= LEVEL_ONLINE && own_ms > INVENTORY_SPAN_MS ? own_ms : INVENTORY_SPAN_MS;
+}
+
+static int sign_and_publish(struct loader *l, const struct document *old, struct buf *note, struct err *err)
+{
+    const struct user_key *key = NULL;
+    const char *name = NULL;
+    bool lacks_signatures = false;
+    struct err why = {0};
+    TRY(loader_key(l, &key, err));
+    if (connected_signing_name(l->shelf, old, key->signer.public, &name, NULL) != 0)
+        return err_set(err, ERR_USAGE, "your key may not sign the inventory: " CARRY);
+    TRY(signing_add_by(note, &key->signer, name, err));
+    int rc = publication_send(l, &(struct publication_note){buf_view(note), "the next inventory"}, 1,
+                              &(struct publication_options){.ret_lacks_signatures = &lacks_signatures}, &why);
+    if (lacks_signatures)
+        return err_set(err, ERR_USAGE, "%s; nothing was published: " CARRY, why.text);
+    return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+}
+
+int current_inventory_publish(struct loader *l, struct device_changes changes, struct err *err)
+{
+    const struct document *old = shelf_find(l->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    struct parts *parts = NULL;
+    struct buf note;
+    if (l->remote == NULL)
+        return err_set(err, ERR_USAGE, "nothing can be published with --offline: " CARRY);
+    changes.level = shelf_level(l->shelf);
+    TRY(next_inventory(old, &changes, now_ms(), current_inventory_span_ms(old, changes.level), &note, &parts, err));
+    shelf_preload_parts(l->shelf, parts);
+    parts_unref(parts);
+    int rc = sign_and_publish(l, old, &note, err);
+    buf_done(&note);
+    return rc;
+}

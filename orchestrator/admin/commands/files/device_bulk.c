@@ -1,0 +1,344 @@
+/* device_bulk: enfilade device enroll many, device list, device compact. */
+#include "orchestrator/admin/commands/files/device_bulk.h"
+#include "common/documents/folder.h"
+#include "common/documents/parts_build.h"
+#include "common/documents/parts_files.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/commands/files/ceremony.h"
+#include "orchestrator/admin/commands/files/current_inventory.h"
+#include "orchestrator/admin/join/enroll.h"
+#include "orchestrator/admin/publish/device_table.h"
+#include "orchestrator/admin/publish/document_files.h"
+#include "orchestrator/admin/publish/issued_archive.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/json.h"
+#include "proto/level.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define CONNECTED_HELP                                                                                                 \
+    "  --config FILE       Or a connected configuration, which is the default. The inventory comes from the nodes.\n"  \
+    "  --offline           Use the inventory that was fetched last, and contact no node.\n"
+#define WHERE_HELP                                                                                                     \
+    "  --network DIR       A network that `network init` created. The result is signed and published there.\n"         \
+    "  --inventory FILE    Or the current signed inventory, in its directory of documents.\n" CONNECTED_HELP           \
+    "  --out TEXT          The file for the next inventory. Sign it with `enfilade document sign`. Without this\n"     \
+    "                      option, a connected configuration signs the inventory with its key and publishes it.\n"
+
+static const char enroll_help[] =
+    "enfilade device enroll many TABLE: add devices whose keys are known to the inventory\n"
+    "\n" WHERE_HELP "  --new-keys          Allow a new key for a device that has the same ak, ek or chip as before.\n"
+    "\n"
+    "TABLE has one row `ID KEY [AK [EK [CHIP]]]` for each device, with hex values as in the inventory. KEY is the\n"
+    "SHA-256 hash of the certificate's public key (SPKI, DER). Separate the columns with spaces, commas, semicolons\n"
+    "or tabs, and write `-` for a missing value. The first row may name the columns. The table may include devices\n"
+    "that are already enrolled. This command does not verify the keys, so the signer is responsible for them.\n"
+    "\n"
+    "Exit code 3: an id is enrolled with other keys, or two devices share a key. Nothing is written then.\n";
+
+static const char list_help[] =
+    "enfilade device list: list the enrolled devices, in the format that `device enroll many` reads\n"
+    "\n"
+    "  --network DIR       A network that `network init` created.\n"
+    "  --inventory FILE    Or this inventory. Its signatures are not verified.\n" CONNECTED_HELP
+    "  --json              Print one JSON object per line.\n"
+    "\n"
+    "Devices are marked as revoked if the status in the inventory's directory revokes them.\n";
+
+static const char compact_help[] =
+    "enfilade device compact: remove revoked devices whose certificates have all expired\n"
+    "\n" WHERE_HELP
+    "  --issued DIR        A directory with EVERY certificate that was issued to these devices (*.pem, *.crt).\n"
+    "                      With --network, the default is DIR/devices.\n"
+    "\n"
+    "A device that is not in the inventory cannot be revoked, and a valid certificate would still pass the stages\n"
+    "that have no `device` factor. A device therefore stays if DIR has no certificate for it. The id of a removed\n"
+    "device can be used again. At level 2, a long inventory is also split into parts.\n"
+    "The root role must sign the result too. Afterwards, `enfilade document status --compact` drops the\n"
+    "revocations of the removed devices. With --network, this happens automatically.\n";
+
+struct given {
+    const char *network, *inventory, *out, *issued, *config;
+    bool new_keys, json, is_offline, only_reads;
+    struct cli_list words;
+};
+
+/* ---- the current documents */
+
+struct start {
+    struct ceremony ceremony; /* with --network */
+    struct loader connected;  /* with neither --network nor --inventory */
+    const char *path;         /* of the inventory, without --network */
+    struct document *inventory, *status;
+};
+
+/* Returns the newest status in the same directory, or NULL. Like the inventory, it is not verified: the signer of
+ * the next inventory is responsible for that. */
+static struct document *status_beside(const char *path, const char *network)
+{
+    struct loader found;
+    struct document *d = NULL;
+    if (loader_open(&(struct loader_source){.mode = LOADER_UNVERIFIED, .beside = path}, &found, NULL) != 0)
+        return NULL;
+    for (size_t i = found.files.count; d == NULL && i-- > 0;)
+        if (strcmp(found.files.at[i]->claim.network, network) == 0)
+            (void)!loader_parse(found.files.at[i], &d, NULL);
+    loader_close(&found);
+    return d;
+}
+
+static int start_open(const struct given *g, struct start *s, struct err *err)
+{
+    const struct loader_source source = {.config = cli_config(g->config),
+                                         .is_offline = g->is_offline,
+                                         .suggests_offline = true,
+                                         .accepts_minority = g->only_reads};
+    s->path = g->inventory;
+    if (g->network == NULL && g->inventory == NULL)
+        TRY(current_inventory_open(source, &s->connected, &s->path, err));
+    if (g->network == NULL) {
+        TRY(enroll_inventory(s->path, &s->inventory, err));
+        s->status = status_beside(s->path, s->inventory->network);
+        return 0;
+    }
+    TRY(secret_setup(err));
+    TRY(ceremony_open(g->network, &s->ceremony, err));
+    struct document *inventory = shelf_find(s->ceremony.shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    struct document *status = shelf_find(s->ceremony.shelf, DOCUMENT_STATUS, BYTES_NONE);
+    if (inventory == NULL)
+        return err_set(err, ERR_DOCUMENTS, "%s/config has no inventory", g->network);
+    s->inventory = document_ref(inventory);
+    s->status = status != NULL ? document_ref(status) : NULL;
+    return 0;
+}
+
+static void start_close(struct start *s)
+{
+    document_unref(s->inventory);
+    document_unref(s->status);
+    ceremony_close(&s->ceremony);
+    loader_close(&s->connected);
+}
+
+int device_bulk_write_next(const struct document *old, const char *old_path, struct device_changes changes,
+                           const char *out, struct err *err)
+{
+    struct document *status = status_beside(old_path, old->network);
+    struct parts *parts = NULL;
+    struct buf text;
+    changes.level = status != NULL ? status->status.level : LEVEL_FIRST;
+    document_unref(status);
+    TRY(next_inventory(old, &changes, now_ms(), current_inventory_span_ms(old, changes.level), &text, &parts, err));
+    parts_search_near(parts, old_path);
+    int rc = document_files_save_parts(parts, out, err);
+    if (rc == 0)
+        rc = file_write(out, buf_view(&text), 0644, err);
+    parts_unref(parts);
+    buf_done(&text);
+    return rc;
+}
+
+static int make_next(const struct given *g, struct start *s, struct device_changes changes, struct err *err)
+{
+    if (g->network != NULL)
+        return ceremony_inventory(&s->ceremony, changes, err);
+    if (g->out == NULL)
+        return current_inventory_publish(&s->connected, changes, err);
+    return device_bulk_write_next(s->inventory, s->path, changes, g->out, err);
+}
+
+static bool has_one_target(const struct given *g)
+{
+    if (g->network == NULL && g->inventory == NULL)
+        return loader_is_connected(cli_config(g->config), NULL);
+    if (g->config != NULL || g->is_offline)
+        return false;
+    return g->network != NULL ? g->inventory == NULL && g->out == NULL : g->out != NULL || g->only_reads;
+}
+
+/* ---- enroll many */
+
+int device_bulk_enroll(int argc, char **argv)
+{
+    struct given g = {.network = NULL};
+    const struct cli_option options[] = {
+        {"network", .value = &g.network}, {"inventory", .value = &g.inventory},
+        {"config", .value = &g.config},   {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
+        {"out", .value = &g.out},         {"new-keys", .flag = &g.new_keys}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), enroll_help, &g.words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (g.words.count != 1 || !has_one_target(&g))
+        return cli_usage("device enroll many: give TABLE, and either --network or both --inventory and --out");
+    struct start s = {.inventory = NULL};
+    struct err err = {0};
+    struct buf rows;
+    size_t count = 0;
+    int rc = device_table_read(g.words.at[0], true, &rows, &count, &err);
+    if (rc == 0) {
+        fprintf(stderr, "enfilade: enrolling %zu device%s\n", count, count == 1 ? "" : "s");
+        rc = start_open(&g, &s, &err);
+    }
+    if (rc == 0)
+        rc = make_next(&g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g.new_keys}, &err);
+    start_close(&s);
+    buf_done(&rows);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}
+
+/* ---- list */
+
+static int pack(void *arg, const struct device *d)
+{
+    device_pack(d, arg);
+    return 0;
+}
+
+static int by_id(const void *a, const void *b)
+{
+    return bytes_compare(part_row_value(*(const struct part_row *const *)a, DEVICE_ID),
+                         part_row_value(*(const struct part_row *const *)b, DEVICE_ID));
+}
+
+static const struct {
+    const char *name;
+    unsigned column;
+} hashes[] = {{"key", DEVICE_KEY}, {"ak", DEVICE_AK}, {"ek", DEVICE_EK}, {"chip", DEVICE_CHIP}};
+#define HASH_COUNT (sizeof(hashes) / sizeof(hashes[0]))
+
+static void put_json(const struct part_row *row, bool is_revoked, struct buf *out)
+{
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_bytes(&j, "id", part_row_value(row, DEVICE_ID));
+    for (size_t i = 0; i < HASH_COUNT; i++)
+        if (part_row_value(row, hashes[i].column).len > 0)
+            json_hex(&j, hashes[i].name, part_row_value(row, hashes[i].column));
+    json_flag(&j, "revoked", is_revoked);
+    json_close(&j, '}');
+}
+
+static void put_text(const struct part_row *row, bool is_revoked, struct buf *out)
+{
+    buf_put(out, part_row_value(row, DEVICE_ID));
+    for (size_t i = 0; i < HASH_COUNT; i++) {
+        struct bytes value = part_row_value(row, hashes[i].column);
+        buf_str(out, value.len > 0 ? " " : " -");
+        buf_hex(out, value);
+    }
+    buf_str(out, is_revoked ? " # revoked" : "");
+}
+
+static int put_sorted(struct bytes rows, const struct document *status, bool json, struct buf *out, struct err *err)
+{
+    const size_t least_len = HASH_LEN + DEVICE_COLUMNS; /* of a row */
+    const struct part_row **all = calloc(rows.len / least_len + 1, sizeof(*all)), *row;
+    size_t count = 0;
+    if (all == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    while ((row = part_row_next(PART_DEVICES, &rows)) != NULL)
+        all[count++] = row;
+    qsort(all, count, sizeof(*all), by_id);
+    for (size_t i = 0; i < count; i++) {
+        bool is_revoked = revoked_check_device(status, part_row_value(all[i], DEVICE_ID), NULL) != 0;
+        (json ? put_json : put_text)(all[i], is_revoked, out);
+        buf_str(out, "\n");
+    }
+    free(all);
+    return 0;
+}
+
+int device_bulk_list(int argc, char **argv)
+{
+    struct given g = {.only_reads = true};
+    const struct cli_option options[] = {{"network", .value = &g.network},
+                                         {"inventory", .value = &g.inventory},
+                                         {"config", .value = &g.config},
+                                         {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
+                                         {"json", .flag = &g.json}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &g.words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (g.words.count != 0 || !has_one_target(&g))
+        return cli_usage("device list: give either --network or --inventory");
+    struct start s = {.inventory = NULL};
+    struct err err = {0};
+    struct buf rows, out;
+    buf_init(&rows, PARTS_PACKED_MAX);
+    buf_init(&out, 2 * PARTS_PACKED_MAX);
+    int rc = start_open(&g, &s, &err);
+    if (rc == 0 && s.status != NULL)
+        rc = parts_load_all(s.status->parts, &err);
+    if (rc == 0)
+        rc = devices_each(s.inventory, pack, &rows, &err);
+    if (rc == 0)
+        rc = buf_ok(&rows) ? put_sorted(buf_view(&rows), s.status, g.json, &out, &err)
+                           : err_set(&err, ERR_NOMEM, "out of memory");
+    start_close(&s);
+    buf_done(&rows);
+    if (rc == 0)
+        return cli_print(&out);
+    buf_done(&out);
+    return cli_fail(&err, g.json);
+}
+
+/* ---- compact */
+
+struct compaction {
+    const struct document *status;
+    struct issued_archive expired;
+    size_t removed_count, kept_count;
+};
+
+static bool leaves(void *arg, const struct device *d)
+{
+    struct compaction *s = arg;
+    if (revoked_check_device(s->status, bytes_str(d->id), NULL) != ERR_REVOKED)
+        return false;
+    bool is_expired = issued_archive_key_expired(&s->expired, d->key_hash);
+    s->removed_count += is_expired;
+    s->kept_count += !is_expired;
+    return is_expired;
+}
+
+static int compact(const struct given *g, struct start *s, struct compaction *compaction, struct err *err)
+{
+    char own[PATH_MAX];
+    TRY(start_open(g, s, err));
+    if (s->status == NULL)
+        return err_set(err, ERR_USAGE,
+                       "the inventory's directory has no status document, which is needed to know the revoked devices");
+    compaction->status = s->status;
+    TRY(parts_load_all(s->status->parts, err));
+    if (g->issued == NULL && g->network != NULL)
+        TRY(ceremony_path(&s->ceremony, own, err, "devices"));
+    if (g->issued != NULL || g->network != NULL)
+        TRY(issued_archive_read(&compaction->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY, now_ms(),
+                                err));
+    TRY(make_next(g, s, (struct device_changes){.leaves = leaves, .arg = compaction}, err));
+    fprintf(stderr, "enfilade: revoked devices removed: %zu; kept because a certificate may still be valid: %zu\n",
+            compaction->removed_count, compaction->kept_count);
+    return 0;
+}
+
+int device_bulk_compact(int argc, char **argv)
+{
+    struct given g = {.network = NULL};
+    const struct cli_option options[] = {
+        {"network", .value = &g.network}, {"inventory", .value = &g.inventory},
+        {"config", .value = &g.config},   {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
+        {"out", .value = &g.out},         {"issued", .value = &g.issued}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), compact_help, &g.words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (g.words.count != 0 || !has_one_target(&g))
+        return cli_usage("device compact: give --network, or --inventory and --out");
+    struct start s = {.inventory = NULL};
+    struct compaction compaction = {.status = NULL};
+    struct err err = {0};
+    int rc = compact(&g, &s, &compaction, &err);
+    issued_archive_done(&compaction.expired);
+    start_close(&s);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}

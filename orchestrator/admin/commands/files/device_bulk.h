@@ -1,0 +1,16 @@
+/* device_bulk: the commands that work on many devices at once, and writing the next inventory. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_DEVICE_BULK_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_DEVICE_BULK_H
+
+#include "orchestrator/admin/publish/next_inventory.h"
+
+int device_bulk_enroll(int argc, char **argv); /* device enroll many */
+int device_bulk_list(int argc, char **argv);
+int device_bulk_compact(int argc, char **argv);
+
+/* Writes the unsigned successor of the inventory `old` to the file `out`, and its parts into the same directory.
+ * old_path is the file of `old`. The status in that directory determines the network's level. */
+MUST_CHECK int device_bulk_write_next(const struct document *old, const char *old_path, struct device_changes changes,
+                                      const char *out, struct err *err);
+
+#endif

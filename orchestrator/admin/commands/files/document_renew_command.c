@@ -1,0 +1,421 @@
+/* document_renew_command: `enfilade document renew` signs the next version of one document, or of all in a test
+ * network. */
+#include "common/base/clock.h"
+#include "common/documents/repair_record.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/network_precheck.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/commands/files/ceremony.h"
+#include "orchestrator/admin/commands/files/renew_envelopes.h"
+#include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/admin/publish/document_files.h"
+#include "orchestrator/admin/publish/publication.h"
+#include "orchestrator/admin/publish/signing.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/base/words.h"
+#include <stdlib.h>
+#include <string.h>
+
+int document_renew(int argc, char **argv);
+
+static const char help[] =
+    "enfilade document renew FILE --key KEY ...: sign a document again with the next version and new dates\n"
+    "\n"
+    "  --key KEY         a key that must sign it (repeatable). Add --name NAME for each key unless the root document\n"
+    "                    has its name. A root needs its role's threshold. A policy also needs each owner, because\n"
+    "                    a secret sealed under an older version opens only under a version that its owner signed\n"
+    "  --expires SPAN    the new lifetime; default: the same as before\n"
+    "  --out FILE        default: FILE itself, once all signatures are present. A root goes to root-VERSION.note next\n"
+    "                    to FILE, because configurations pin the first one. With --out, a partly signed note is\n"
+    "                    written too, and the other signers complete it with `enfilade document sign`\n"
+    "  --config FILE     a client.yaml to verify FILE with, if FILE is not stored with the network's documents\n"
+    "  --offline         " LOADER_OFFLINE_HELP "\n"
+    "or\n"
+    "  --network DIR     for a network made by `network init`, which has all keys: renew and publish every document\n"
+    "                    that is past half of its lifetime, the status, and config/envelopes. Running nodes pick\n"
+    "                    them up automatically\n"
+    "\n"
+    "With a connected configuration, the default key is yours, and the new version is published once it has all\n"
+    "signatures. In place of FILE, you can then write root, roster, inventory, the name of a policy, or envelope-ID.\n"
+    "An envelope keeps its generation and secret, and only its dates change. A version becomes active when a status\n"
+    "names it, so run `enfilade document status` afterwards. Renew at half of the lifetime to leave time for delays.\n"
+    "\n" USER_KEY_HELP;
+
+struct arguments {
+    const char *file, *network, *out, *config, *expires;
+    struct cli_list keys, names;
+    uint64_t span_ms;
+    bool is_offline;
+    bool is_cached; /* `file` is in the cache of a connected configuration */
+};
+
+static void print_renewed(const struct document *d, const char *path)
+{
+    char time[CLOCK_TEXT_LEN + 1];
+    clock_text(d->expires_ms, time);
+    fprintf(stderr, "enfilade: %s%s%s: %s %llu, until %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
+            d->name, d->type == DOCUMENT_ENVELOPE ? "generation" : "version", (unsigned long long)d->version, time);
+    if (path != NULL)
+        fprintf(stderr, "enfilade: written to %s\n", path);
+}
+
+/* ---- one document */
+
+/* Verifies the file. Its signers may hold the role today, or may have held it under an earlier root. */
+static int open_file(const struct loader *l, const struct folder_file *file, struct document **ret, struct err *err)
+{
+    struct bytes text, note = buf_view(&file->note);
+    uint8_t hash[HASH_LEN];
+    TRY(note_text(note, &text, err));
+    sha256(text, hash);
+    struct document *held = shelf_find_hash(l->shelf, file->claim.type, hash);
+    if (held != NULL) {
+        *ret = document_ref(held);
+        return 0;
+    }
+    if (file->claim.type != DOCUMENT_ENVELOPE && loader_verify(l, note, file->path, ret, NULL) == 0)
+        return 0;
+    enum shelf_outcome outcome;
+    const struct document *none = NULL;
+    TRY(shelf_restore(l->shelf, note, file->path, &outcome, &none, err)); /* explains why it was refused */
+    return err_set(err, ERR_STALE, "%s: a newer version exists: renew that one", file->path);
+}
+
+/* Returns the output path if --out is not given. */
+static int default_out(const struct arguments *g, const struct document *d, char ret[PATH_MAX], struct err *err)
+{
+    const char *slash = strrchr(g->file, '/');
+    int folder = slash != NULL ? (int)(slash - g->file) + 1 : 0;
+    int n = d->type == DOCUMENT_ROOT
+                ? snprintf(ret, PATH_MAX, "%.*sroot-%llu.note", folder, g->file, (unsigned long long)d->version + 1)
+                : snprintf(ret, PATH_MAX, "%s", g->file);
+    return n > 0 && n < PATH_MAX ? 0 : err_set(err, ERR_USAGE, "%s: path too long", g->file);
+}
+
+/* The cache gets the new version from the publication. Any other file is updated as it would be without nodes. */
+static int publish_next(const struct arguments *g, struct loader *l, struct bytes note, const char *out,
+                        struct err *err)
+{
+    TRY(publication_send(l, &(struct publication_note){note, g->file}, 1, &(struct publication_options){0}, err));
+    if (g->out == NULL && g->is_cached)
+        return 0;
+    TRY(document_files_copy_parts(l->shelf, note, g->file, out, err));
+    return file_write(out, note, 0644, err);
+}
+
+static int write_next(const struct arguments *g, struct loader *l, const struct document *d, struct bytes note,
+                      const struct buf *missing, struct err *err)
+{
+    char out[PATH_MAX];
+    const struct document *next;
+    enum shelf_outcome outcome;
+    TRY(default_out(g, d, out, err));
+    if (g->out != NULL)
+        words_copy(out, sizeof(out), g->out);
+    if (missing->len > 0 && g->out == NULL)
+        return err_set(err, ERR_USAGE,
+                       "%s was not changed: the next version also needs the signature of %.*s. Give their --key as "
+                       "well, or write the partly signed note with --out",
+                       g->file, (int)missing->len, (const char *)missing->p);
+    if (missing->len == 0 && l->remote != NULL)
+        return publish_next(g, l, note, out, err);
+    TRY(document_files_copy_parts(l->shelf, note, g->file, out, err));
+    if (missing->len > 0) {
+        fprintf(stderr, "enfilade: %s still needs the signature of %.*s: `enfilade document sign` adds it\n", out,
+                (int)missing->len, (const char *)missing->p);
+        return file_write(out, note, 0644, err);
+    }
+    TRY(shelf_offer(l->shelf, note, out, now_ms(), &outcome, &next, err));
+    if (g->out == NULL)
+        TRY(document_files_keep_step(l->shelf, d->type, l->directory, err));
+    TRY(file_write(out, note, 0644, err));
+    print_renewed(next, out);
+    return 0;
+}
+
+static int renew_opened(const struct arguments *g, struct loader *l, const struct document *d, struct err *err)
+{
+    struct required_signers who;
+    struct buf note, missing;
+    TRY(next_version_signers(l->shelf, d, &who, err));
+    TRY(next_version_text(l->shelf, d, now_ms(), g->span_ms, &note, err));
+    int rc = network_precheck_text(buf_view(&note), now_ms(), err);
+    if (rc == 0)
+        rc = signing_add_all(&note, &g->keys, &g->names, &who, err);
+    if (rc == 0 && d->type == DOCUMENT_ENVELOPE)
+        rc = repair_record_copy_lines(d->note, &note, err);
+    if (rc == 0 && g->is_cached)
+        rc = next_version_check_consent(d, buf_view(&note), err);
+    if (rc == 0)
+        rc = next_version_missing_signers(&who, buf_view(&note), &missing, err);
+    if (rc == 0) {
+        rc = write_next(g, l, d, buf_view(&note), &missing, err);
+        buf_done(&missing);
+    }
+    buf_done(&note);
+    return rc;
+}
+
+static int renew_file(const struct arguments *g, struct err *err)
+{
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED, .beside = g->file, .config = g->config};
+    struct loader documents;
+    struct document *d = NULL;
+    TRY(loader_open(&source, &documents, err));
+    int rc = open_file(&documents, documents.named, &d, err);
+    if (rc == 0)
+        rc = renew_opened(g, &documents, d, err);
+    document_unref(d);
+    loader_close(&documents);
+    return rc;
+}
+
+/* ---- with a connected configuration */
+
+static bool is_in_directory(const char *file, const char *directory)
+{
+    char real_file[PATH_MAX], real[PATH_MAX];
+    return realpath(file, real_file) != NULL && realpath(directory, real) != NULL &&
+           strncmp(real_file, real, strlen(real)) == 0 && real_file[strlen(real)] == '/';
+}
+
+/* Warnings call a document TYPE-NAME.note, as its file would be named. Any other word is the name of a policy. */
+static enum document_type parse_word(const struct shelf *shelf, const char *word, name_text ret_name)
+{
+    static const char suffix[] = ".note";
+    size_t len = strlen(word), type_len = strcspn(word, "-.");
+    if (len > strlen(suffix) && strcmp(word + len - strlen(suffix), suffix) == 0)
+        len -= strlen(suffix);
+    enum document_type type = document_type_from(BYTES(word, type_len));
+    bool is_single = type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_INVENTORY;
+    bool has_name = (type == DOCUMENT_POLICY || type == DOCUMENT_ENVELOPE) && word[type_len] == '-';
+    ret_name[0] = '\0';
+    if (is_single && len == type_len)
+        return type;
+    if (shelf_find(shelf, DOCUMENT_POLICY, bytes_str(word)) == NULL) {
+        if (type == DOCUMENT_ROOT && strspn(word + type_len, "-0123456789") == len - type_len)
+            return type;
+        if (has_name) {
+            (void)snprintf(ret_name, sizeof(name_text), "%.*s", (int)(len - type_len - 1), word + type_len + 1);
+            return type;
+        }
+    }
+    words_copy(ret_name, sizeof(name_text), word);
+    return DOCUMENT_POLICY;
+}
+
+static int fetch_own_envelope(const struct loader *l, const char *hex, struct document **ret, struct err *err)
+{
+    uint8_t id[ENVELOPE_ID_LEN];
+    const struct document *held = NULL;
+    enum shelf_outcome outcome;
+    if (hex_decode(bytes_str(hex), id, sizeof(id)) != 0)
+        return err_set(err, ERR_USAGE, "'%s' is not the id of an envelope", hex);
+    if (l->remote == NULL || l->remote->key == NULL)
+        return err_set(err, ERR_USAGE, "renewing an envelope by its id needs the nodes and its owner's key");
+    int rc = remote_envelopes_get(l->remote, l->remote->key->signer.public, id, 0, ret, err);
+    if (rc == ERR_NOT_FOUND)
+        return err_set(err, rc, "your key owns no envelope %s: its owner must run this command", hex);
+    return rc != 0 ? rc : shelf_restore(l->shelf, (*ret)->note, "the envelope", &outcome, &held, err);
+}
+
+/* `named` has the file that the user gave, if there is one. */
+static int find_document(struct arguments *g, const struct loader *l, const struct folder *named, struct document **ret,
+                         struct err *err)
+{
+    if (named->count > 0) {
+        g->is_cached = is_in_directory(g->file, l->directory);
+        if (named->at[0]->claim.type == DOCUMENT_ENVELOPE) {
+            const struct document *held = NULL;
+            enum shelf_outcome outcome;
+            TRY(shelf_restore(l->shelf, buf_view(&named->at[0]->note), g->file, &outcome, &held, err));
+        }
+        return open_file(l, named->at[0], ret, err);
+    }
+    name_text name;
+    enum document_type type = parse_word(l->shelf, g->file, name);
+    g->is_cached = true;
+    if (type == DOCUMENT_ENVELOPE)
+        return fetch_own_envelope(l, name, ret, err);
+    struct document *d = shelf_find(l->shelf, type, bytes_str(name));
+    const char *path = d != NULL ? loader_path_of(l, d, l->directory) : NULL;
+    if (path == NULL)
+        return err_set(err, ERR_NOT_FOUND, "%s is no file, and the network has no such policy", g->file);
+    g->file = path;
+    *ret = document_ref(d);
+    return 0;
+}
+
+static int renew_connected(struct arguments *g, const struct folder *named, struct err *err)
+{
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
+                                         .config = cli_config(g->config),
+                                         .key = g->keys.count > 0 ? g->keys.at[0] : NULL,
+                                         .is_offline = g->is_offline,
+                                         .suggests_offline = true,
+                                         .skips_bad_envelopes = true};
+    struct loader documents;
+    struct document *d = NULL;
+    TRY(loader_open(&source, &documents, err));
+    if (g->keys.count == 0 && documents.config->key != NULL)
+        g->keys.at[g->keys.count++] = documents.config->key;
+    int rc = find_document(g, &documents, named, &d, err);
+    if (rc == 0)
+        rc = renew_opened(g, &documents, d, err);
+    document_unref(d);
+    loader_close(&documents);
+    return rc;
+}
+
+/* A file of another network is renewed among the documents next to it, as without a connected configuration. */
+static int renew_named(struct arguments *g, struct err *err)
+{
+    const struct loader_source source = {
+        .mode = LOADER_UNVERIFIED, .paths = &g->file, .path_count = path_is_file(g->file), .keeps_envelopes = true};
+    struct loader named;
+    if (!loader_is_connected(cli_config(g->config), NULL))
+        return renew_file(g, err);
+    TRY(loader_open(&source, &named, err));
+    bool is_own =
+        named.files.count == 0 || loader_is_connected(cli_config(g->config), named.files.at[0]->claim.network);
+    int rc = is_own ? renew_connected(g, &named.files, err) : renew_file(g, err);
+    loader_close(&named);
+    return rc;
+}
+
+/* ---- a test network */
+
+#define DUE_MAX (SHELF_POLICIES_MAX + SHELF_ENVELOPES_MAX + 3)
+#define ROLES_MAX 64
+
+struct due {
+    struct document *at[DUE_MAX];
+    size_t count;
+};
+
+static void add_due(void *arg, struct document *d)
+{
+    struct due *due = arg;
+    if (due->count < DUE_MAX)
+        due->at[due->count++] = document_ref(d);
+}
+
+struct roles {
+    char name[ROLES_MAX][NOTE_NAME_MAX + 1];
+    const char *at[ROLES_MAX];
+    size_t count;
+};
+
+/* Adds up to `need` of these keys, if the network's directory has them. */
+static void add_roles(const struct ceremony *c, const struct note_key *keys, size_t count, size_t need, struct roles *r)
+{
+    for (size_t i = 0; i < count && need > 0 && r->count < ROLES_MAX; i++)
+        if (ceremony_role(c, &keys[i], r->name[r->count])) {
+            r->at[r->count] = r->name[r->count];
+            r->count++;
+            need--;
+        }
+}
+
+/* The root role also signs inventories, as in ceremony_inventory. */
+static int renew_one(struct ceremony *c, const struct document *d, struct roles *r, struct err *err)
+{
+    struct required_signers who;
+    struct buf text;
+    const struct role_keys *root = &shelf_find(c->shelf, DOCUMENT_ROOT, BYTES_NONE)->root.role[ROLE_ROOT];
+    TRY(next_version_signers(c->shelf, d, &who, err));
+    r->count = 0;
+    add_roles(c, who.keys, who.count, who.need, r);
+    add_roles(c, who.owners, who.owner_count, who.owner_count, r);
+    if (d->type == DOCUMENT_INVENTORY)
+        add_roles(c, root->keys, root->count, root->threshold, r);
+    TRY(next_version_text(c->shelf, d, now_ms(), 0, &text, err));
+    int rc = network_precheck_text(buf_view(&text), now_ms(), err);
+    if (rc == 0)
+        rc = ceremony_issue(c, buf_view(&text), r->at, r->count, err);
+    buf_done(&text);
+    if (rc == 0)
+        print_renewed(shelf_find(c->shelf, d->type, bytes_str(d->name)), NULL);
+    return rc;
+}
+
+static int renew_due(struct ceremony *c, struct err *err)
+{
+    struct due *due = calloc(1, sizeof(*due));
+    struct roles *roles = calloc(1, sizeof(*roles));
+    int rc = due != NULL && roles != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        next_version_each_due(c->shelf, now_ms(), add_due, due);
+    for (size_t i = 0; due != NULL && i < due->count; i++) {
+        if (rc == 0)
+            rc = renew_one(c, due->at[i], roles, err);
+        document_unref(due->at[i]);
+    }
+    free(due);
+    free(roles);
+    return rc;
+}
+
+static int renew_envelope_directory(struct ceremony *c, struct err *err)
+{
+    char keys[PATH_MAX];
+    struct keyring ring;
+    struct renew_envelopes_counts counts;
+
+    TRY(ceremony_path(c, keys, err, "keys"));
+    if (!renew_envelopes_exist(&c->documents))
+        return 0;
+    TRY(keyring_open(keys, &ring, err));
+    ceremony_unlock(c);
+    int rc = renew_envelopes(&c->documents, &ring, now_ms(), &counts, err);
+    keyring_close(&ring);
+    if (rc == 0 && counts.urgent > 0)
+        rc = err_set(err, counts.urgent_code, "documents that expire soon and could not be renewed: %zu; see above",
+                     counts.urgent);
+    return rc;
+}
+
+static int renew_network(const char *folder, struct err *err)
+{
+    static const struct renew_changes none;
+    struct ceremony c;
+    TRY(ceremony_open(folder, &c, err));
+    int rc = renew_due(&c, err);
+    if (rc == 0)
+        rc = ceremony_status(&c, &none, STATUS_SPAN_MS, err);
+    if (rc == 0) {
+        print_renewed(shelf_find(c.shelf, DOCUMENT_STATUS, BYTES_NONE), NULL);
+        rc = renew_envelope_directory(&c, err);
+    }
+    ceremony_close(&c);
+    return rc;
+}
+
+int document_renew(int argc, char **argv)
+{
+    struct arguments g = {.file = NULL};
+    struct cli_list words = {.count = 0};
+    struct err err = {0};
+    const struct cli_option options[] = {{"network", .value = &g.network},
+                                         {"key", .list = &g.keys},
+                                         {"name", .list = &g.names},
+                                         {"expires", .value = &g.expires},
+                                         {"out", .value = &g.out},
+                                         {"config", .value = &g.config},
+                                         {LOADER_OFFLINE_OPTION, .flag = &g.is_offline}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    bool more =
+        g.keys.count > 0 || g.names.count > 0 || g.expires != NULL || g.out != NULL || g.config != NULL || g.is_offline;
+    bool has_signer = g.keys.count > 0 || g.out != NULL || loader_is_connected(cli_config(g.config), NULL);
+    if (g.network != NULL ? words.count != 0 || more : words.count != 1 || !has_signer)
+        return cli_usage("document renew: give one file and --key, or only --network");
+    g.file = words.at[0];
+    int rc = secret_setup(&err);
+    if (rc == 0 && g.expires != NULL)
+        rc = cli_span(g.expires, "expires", &g.span_ms, &err);
+    if (rc == 0)
+        rc = g.network != NULL ? renew_network(g.network, &err) : renew_named(&g, &err);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}

@@ -1,0 +1,229 @@
+/* network: enfilade network: init, status and publish. */
+#include "common/documents/devices.h"
+#include "common/documents/folder.h"
+#include "common/documents/shelf_parts.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/commands/files/ceremony.h"
+#include "orchestrator/admin/guard/guard.h"
+#include "orchestrator/admin/guard/guard_root.h"
+#include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/admin/publish/publication.h"
+#include <stdlib.h>
+#include <string.h>
+
+static const char help[] =
+    "enfilade network found NETWORK ...      start a new network, with this host as its configuration server\n"
+    "enfilade network restore DIR ...        bring a network back from backups, after the loss of most hosts\n"
+    "enfilade network init DIR ...           create the keys, documents and configuration of a test network\n"
+    "enfilade network status ...             show the state of every node on this host\n"
+    "enfilade network publish FILE...        send signed documents, or those in a directory, to the nodes\n"
+    "  --config FILE, --key KEY              with that form: a connected configuration, and another key to log in "
+    "with\n"
+    "enfilade network publish DIR FILE...    publish signed documents and chains in a network made by `init`\n"
+    "  --allow-outage                        with publish: publish even if that closes a secret or breaks a quorum\n"
+    "\n"
+    "`publish` writes all files or none, and running nodes pick them up automatically.\n"
+    "To replace an envelope, seal it with a higher generation (`seal --generation`). A policy needs a higher version.\n"
+    "When a new root changes a role's keys, publish the re-signed documents in the same command. When it changes the\n"
+    "root role's keys, include the next roster.\n"
+    "A roster may add or remove one node at a time, unless the root role signs it too.\n"
+    "A roster or status that would close a secret or break a quorum is refused, unless the status revokes, halts or\n"
+    "withdraws something.\n";
+
+static int not_newer(const struct document_claim *claim, uint64_t held, struct err *err)
+{
+    bool envelope = claim->type == DOCUMENT_ENVELOPE;
+    if (envelope && claim->version == 1)
+        return err_set(err, ERR_STALE,
+                       "another secret has the id %s already. To keep both, seal it again with --new. Only to "
+                       "overwrite the other one, seal it with --generation %llu",
+                       claim->name, (unsigned long long)held + 1);
+    return err_set(err, ERR_STALE, "%s %llu cannot replace the published %s %llu; %s %llu or higher",
+                   envelope ? "generation" : "version", (unsigned long long)claim->version,
+                   envelope ? "generation" : "version", (unsigned long long)held,
+                   envelope ? "seal it with --generation" : "issue version", (unsigned long long)held + 1);
+}
+
+/* The shelf keeps older policies and envelopes beside newer ones; the folder has one file for all, and a secret is lost
+ * with its envelope. Under one generation it takes the same secret alone, with other dates. */
+static int offer_newer(struct ceremony *c, const struct document_claim *claim, struct bytes note,
+                       const struct document **ret_held, struct err *err)
+{
+    const struct document *there = shelf_find(c->shelf, claim->type, bytes_str(claim->name));
+    bool envelope = claim->type == DOCUMENT_ENVELOPE;
+    uint64_t version = there != NULL && (envelope || claim->type == DOCUMENT_POLICY) ? there->version : 0;
+    if (claim->version < version)
+        return not_newer(claim, version, err);
+    if (envelope && there == NULL && claim->version > 1)
+        fprintf(stderr, "enfilade: warning: envelope %s replaces nothing: no earlier generation was found\n",
+                claim->name);
+    int rc = ceremony_offer(c, note, ret_held, err);
+    bool other =
+        envelope && claim->version == version &&
+        (rc == ERR_EQUIVOCATION || (rc == 0 && shelf_find(c->shelf, claim->type, bytes_str(claim->name)) != *ret_held));
+    return other ? not_newer(claim, version, err) : rc;
+}
+
+/* Signed documents must hold under what is there already; chains are put there as they are. ret: what to publish. */
+static int take_file(struct ceremony *c, const char *path, struct buf *ret, struct err *err)
+{
+    struct document_claim claim;
+    const struct document *held = NULL;
+    int rc = cli_read_note(path, ret, err);
+    if (rc == 0)
+        rc = document_peek(buf_view(ret), &claim, err);
+    if (rc == 0 && (claim.type == DOCUMENT_INVENTORY || claim.type == DOCUMENT_STATUS))
+        shelf_search_parts_near(c->shelf, path);
+    if (rc == 0 && claim.type != DOCUMENT_CHAIN)
+        rc = offer_newer(c, &claim, buf_view(ret), &held, err);
+    if (rc == 0 && held != NULL)
+        rc = held->type == DOCUMENT_INVENTORY ? devices_check_distinct(held, NULL, err)
+                                              : parts_load_all(held->parts, err);
+    if (rc == 0 && held != NULL) {
+        buf_done(ret);
+        buf_init(ret, NOTE_MAX);
+        buf_put(ret, held->note);
+        rc = buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    }
+    return rc != 0 ? err_wrap(err, rc, "%s", path) : 0;
+}
+
+/* A root that gives a role other keys ends what the old ones signed: without its successor nobody could go on. */
+static int check_holds(const struct shelf *shelf, const struct document_claim *d, const char *path, struct err *err)
+{
+    if (d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_CHAIN ||
+        shelf_find(shelf, d->type, bytes_str(d->name)) != NULL)
+        return 0;
+    return err_set(err, ERR_DOCUMENTS,
+                   "%s would become invalid: the new root gives its role to other keys. Sign the next %s with them and "
+                   "publish both in one command, the root first",
+                   path, document_type_name(d->type));
+}
+
+static int check_folder(const struct ceremony *c, struct err *err)
+{
+    struct folder folder = {0};
+    int rc = loader_list(&c->documents, DOCUMENT_NONE, &folder, err);
+    for (size_t i = 0; rc == 0 && i < folder.count; i++)
+        rc = check_holds(c->shelf, &folder.at[i]->claim, folder.at[i]->path, err);
+    folder_done(&folder);
+    return rc;
+}
+
+struct publication {
+    struct ceremony ceremony;
+
+    struct document *roster, *status; /* those before; referenced, or NULL */
+    bool allows_outage;
+};
+
+static int check_outage(const struct publication *p, struct err *err)
+{
+    const struct shelf *s = p->ceremony.shelf;
+    const struct document *status = shelf_last_status(s), *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct guard_question change = {.documents = &p->ceremony.documents,
+                                          .before = {.roster = p->roster, .status = p->status},
+                                          .after = &(struct guard_state){.roster = roster, .status = status},
+                                          .step_count = 1};
+    struct guard_report r;
+    if (p->status == NULL)
+        return 0;
+    const struct status_entry *named = active_versions_entry(&status->status, DOCUMENT_ROSTER, "");
+    bool stops = guard_root_stops_more(s, p->status, status);
+    bool has_other_roster = roster != p->roster && roster != NULL && named != NULL && named->version < roster->version;
+    int rc = guard_check(&change, &r, err);
+    if (rc == 0)
+        rc = guard_report_refuse(&r, p->allows_outage || (stops && !has_other_roster), false, err);
+    if (rc != 0 && stops && ceremony_publish(&p->ceremony, status->note, err) == 0)
+        (void)err_set(err, rc,
+                      "the status was published, because it revokes, halts or withdraws; the other files were not: %s. "
+                      "--" GUARD_OPTION " publishes them anyway",
+                      r.first);
+    guard_report_done(&r);
+    return rc;
+}
+
+/* A policy is not in force before a status names it, so its signatures can be collected here. */
+static void warn_of_unsigned(const struct shelf *s, struct bytes note)
+{
+    struct document_claim claim;
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_POLICY || claim.version == 1)
+        return;
+    const struct document *d = shelf_find(s, DOCUMENT_POLICY, bytes_str(claim.name));
+    for (size_t i = 0; d != NULL && i < d->policy.owner_count; i++)
+        if (!d->policy.owner_signed[i])
+            (void)fprintf(stderr,
+                          "enfilade: owner %s has not signed policy %s yet; no status names it while it would "
+                          "close this owner's secrets\n",
+                          d->policy.owners[i].name, d->name);
+}
+
+/* All of them or none. */
+static int publish_files(struct publication *p, char **files, size_t count, struct buf *notes, struct err *err)
+{
+    struct ceremony *c = &p->ceremony;
+    struct document *roster = shelf_find(c->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    struct document *status = shelf_find(c->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    p->roster = roster != NULL ? document_ref(roster) : NULL;
+    p->status = status != NULL ? document_ref(status) : NULL;
+
+    active_versions_save(&c->documents, status);
+    for (size_t i = 0; i < count; i++)
+        TRY(take_file(c, files[i], &notes[i], err));
+    TRY(check_folder(c, err));
+    for (size_t i = 0; i < count; i++) {
+        struct document_claim claim;
+        TRY(document_peek(buf_view(&notes[i]), &claim, err));
+        TRY(check_holds(c->shelf, &claim, files[i], err));
+    }
+    TRY(check_outage(p, err));
+    for (size_t i = 0; i < count; i++) {
+        TRY(ceremony_publish(c, buf_view(&notes[i]), err));
+        warn_of_unsigned(c->shelf, buf_view(&notes[i]));
+    }
+    return ceremony_serve_named(c, err);
+}
+
+static int network_publish(int argc, char **argv)
+{
+    struct err err = {0};
+    struct publication p = {.roster = NULL};
+    const char *config = NULL, *key = NULL;
+    const struct cli_option options[] = {
+        {GUARD_OPTION, .flag = &p.allows_outage}, {"config", .value = &config}, {"key", .value = &key}};
+    size_t count = 0;
+    /* There may be more files than a cli_list holds, so the operands are moved to the front of argv. */
+    int exit_code = cli_parse_many(argc, argv, options, 3, help, (void *)argv, (size_t)argc, &count);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (count > 0 && !path_exists(argv[0], "config") && loader_is_connected(cli_config(config), NULL)) {
+        const struct publication_options how = {.allows_outage = p.allows_outage};
+        int sent = publication_send_files(cli_config(config), key, (const char *const *)argv, count, &how, &err);
+        return sent == 0 ? EXIT_DONE : cli_fail(&err, false);
+    }
+    if (count < 2 || config != NULL || key != NULL)
+        return cli_usage(
+            "network publish: name the network's directory and the files, or run `enfilade connect` first");
+    struct buf *notes = calloc(count, sizeof(*notes));
+    int rc = notes != NULL ? ceremony_open(argv[0], &p.ceremony, &err) : err_set(&err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = publish_files(&p, argv + 1, count - 1, notes, &err);
+    for (size_t i = 0; notes != NULL && i < count; i++)
+        buf_done(&notes[i]);
+    free(notes);
+    document_unref(p.roster);
+    document_unref(p.status);
+    ceremony_close(&p.ceremony);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}
+
+int verb_network(int argc, char **argv)
+{
+    static const struct cli_sub subs[] = {{"found", network_found},
+                                          {"restore", network_restore},
+                                          {"init", network_init},
+                                          {"status", network_status},
+                                          {"publish", network_publish}};
+    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
+}

@@ -1,0 +1,174 @@
+/* record_command: `enfilade document record`, which signs an owner's record from files. */
+#include "common/base/file.h"
+#include "common/documents/owner_record.h"
+#include "common/documents/secret_state.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/cli/json.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define OUTPUT_MAX 1024u
+
+int document_record(int argc, char **argv); /* for document.c */
+
+static const char help[] =
+    "enfilade document record ENVELOPE... --key KEY --out FILE: remove or restore a secret that is kept in files\n"
+    "\n"
+    "This is `enfilade secret rm`, `withdraw` and `restore` for an envelope without a name, and for a network that is\n"
+    "run with files. The network must be at level 4. Give the envelopes of one secret, including the newest.\n"
+    "\n"
+    "  --remove       Remove all versions.\n"
+    "  --before N     Withdraw the versions that are older than N.\n"
+    "  --restore      Undo the record in FILE.\n"
+    "  --destroy      Have the nodes delete the closed versions at once, and not after the recovery window.\n"
+    "  --key KEY      The owner's key.\n"
+    "  --out FILE     The secret's record. The new one follows the one that is there, so always use the same file.\n"
+    "  --json         Print the result as JSON.\n"
+    "\n"
+    "Put FILE into a configuration server's documents directory, or run `enfilade network publish FILE`. If the\n"
+    "command says that the policy role must sign too, its holders first run `enfilade document sign` on FILE.\n"
+    "\n"
+    "Example: enfilade document record db.note --remove --key owner.pem --out record-db.note\n"
+    "\n" USER_KEY_HELP;
+
+struct job {
+    const char *key, *out, *before;
+    bool removes, restores, destroys, json;
+    struct document *envelopes[CLI_LIST_MAX], *previous;
+    size_t count;
+    struct document next;
+    struct err approval; /* why the policy role must sign; its code is 0 if it need not */
+};
+
+static int read_document(const char *path, enum document_type type, struct document **ret, struct err *err)
+{
+    struct buf file = {0};
+    int rc = file_read(path, NOTE_MAX, &file, err);
+    if (rc == 0 && type == DOCUMENT_RECORD) /* it has its owner's key */
+        rc = document_open(buf_view(&file), (struct document_trust){0}, path, ret, err);
+    else if (rc == 0)
+        rc = document_parse_note(buf_view(&file), path, ret, err);
+    buf_done(&file);
+    if (rc == 0 && (*ret)->type != type)
+        return err_set(err, ERR_USAGE, "%s: this is no %s", path, document_type_name(type));
+    return rc;
+}
+
+static int compare_generations(const void *x, const void *y)
+{
+    const struct document *a = *(struct document *const *)x, *b = *(struct document *const *)y;
+    return (a->version < b->version) - (a->version > b->version);
+}
+
+static int read_files(struct job *j, const struct cli_list *paths, struct err *err)
+{
+    while (j->count < paths->count) {
+        const size_t i = j->count++;
+        TRY(read_document(paths->at[i], DOCUMENT_ENVELOPE, &j->envelopes[i], err));
+        const struct envelope *first = &j->envelopes[0]->envelope, *e = &j->envelopes[i]->envelope;
+        if (memcmp(first->id, e->id, sizeof(e->id)) != 0 || memcmp(first->owner, e->owner, sizeof(e->owner)) != 0)
+            return err_set(err, ERR_USAGE, "%s: belongs to another secret than %s", paths->at[i], paths->at[0]);
+    }
+    qsort(j->envelopes, j->count, sizeof(struct document *), compare_generations);
+    if (access(j->out, F_OK) != 0)
+        return j->restores ? err_set(err, ERR_USAGE, "%s: there is no record to undo", j->out) : 0;
+    TRY(read_document(j->out, DOCUMENT_RECORD, &j->previous, err));
+    if (!owner_record_is_for(j->previous, j->envelopes[0]->envelope.owner, j->envelopes[0]->envelope.id))
+        return err_set(err, ERR_USAGE, "%s: is the record of another secret; choose another --out", j->out);
+    return 0;
+}
+
+static void raise_to(uint64_t *bound, uint64_t value)
+{
+    if (value > *bound)
+        *bound = value;
+}
+
+static int make_record(struct job *j, struct err *err)
+{
+    const struct document *newest = j->envelopes[0];
+    const struct envelope *e = &newest->envelope;
+    struct owner_record *o = &j->next.record;
+    uint64_t number = newest->version + 1, before = 0;
+    if (j->before != NULL)
+        TRY(cli_value(text_u64(j->before, "--before", 1, newest->version, &before, err), err));
+    if (j->previous != NULL)
+        raise_to(&number, j->previous->version + 1);
+    owner_record_begin(newest->network, e->owner, e->id, e->secret_name, j->previous, number, cli_now_s_ms(), &j->next);
+    raise_to(&o->bounds.withdrawn_below, before);
+    raise_to(&o->bounds.removed_below, j->removes ? newest->version + 1 : 0);
+    if (j->restores)
+        o->bounds = j->previous->record.undo;
+    if (j->previous != NULL && (j->restores || memcmp(&o->bounds, &o->undo, sizeof(o->undo)) == 0))
+        o->undo = j->previous->record.undo; /* so that repeating a command changes nothing */
+    o->destroys = j->destroys;
+    secret_state_lock(&j->next, j->envelopes, j->count);
+    (void)!secret_state_check_unapproved(j->previous, &j->next, j->envelopes, j->count, &j->approval);
+    return 0;
+}
+
+static int sign_record(struct job *j, const struct cli_list *paths, struct err *err)
+{
+    struct user_key key = {0};
+    struct buf note = {0};
+    TRY(secret_setup(err));
+    TRY(read_files(j, paths, err));
+    TRY(make_record(j, err));
+    TRY(user_key_open(j->key, &key, err));
+    int rc = owner_record_sign(&j->next, &key.signer, &note, err);
+    user_key_close(&key);
+    if (rc == 0)
+        rc = file_write(j->out, buf_view(&note), 0644, err);
+    buf_done(&note);
+    return rc;
+}
+
+static int print_result(const struct job *j)
+{
+    struct buf out;
+    buf_init(&out, OUTPUT_MAX + ERR_TEXT_MAX);
+    if (j->json) {
+        struct json json;
+        json_start(&json, &out);
+        json_open(&json, NULL, '{');
+        json_number(&json, "number", j->next.version);
+        json_number(&json, "removed_below", j->next.record.bounds.removed_below);
+        json_number(&json, "withdrawn_below", j->next.record.bounds.withdrawn_below);
+        json_flag(&json, "needs_policy_role", j->approval.code != 0);
+        json_close(&json, '}');
+    } else {
+        buf_printf(&out, "Signed record %" PRIu64 ". It takes effect when the nodes have it.\n", j->next.version);
+        if (j->approval.code != 0)
+            buf_printf(&out, "The policy role must sign it too, because %s.\n", j->approval.text);
+    }
+    int exit_code = cli_print(&out);
+    buf_done(&out);
+    return exit_code;
+}
+
+int document_record(int argc, char **argv)
+{
+    struct job j = {.key = NULL};
+    struct cli_list words = {.count = 0};
+    struct err err = {0};
+    const struct cli_option options[] = {{"key", .value = &j.key},         {"out", .value = &j.out},
+                                         {"remove", .flag = &j.removes},   {"before", .value = &j.before},
+                                         {"restore", .flag = &j.restores}, {"destroy", .flag = &j.destroys},
+                                         {"json", .flag = &j.json}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    const bool closes = j.removes || j.before != NULL || j.destroys;
+    if (words.count == 0 || j.key == NULL || j.out == NULL)
+        return cli_usage("document record: ENVELOPE, --key and --out are required");
+    if (closes == j.restores)
+        return cli_usage("document record: give either --restore, or any of --remove, --before and --destroy");
+    exit_code = sign_record(&j, &words, &err) == 0 ? print_result(&j) : cli_fail(&err, j.json);
+    for (size_t i = 0; i < j.count; i++)
+        document_unref(j.envelopes[i]);
+    document_unref(j.previous);
+    return exit_code;
+}

@@ -1,0 +1,123 @@
+/* renew_envelopes: processes one envelope at a time, without putting it on the shelf. */
+#include "orchestrator/admin/commands/files/renew_envelopes.h"
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "common/base/yaml.h"
+#include "common/documents/expiry.h"
+#include "common/documents/repair_record.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/remote/remote_publish.h"
+#include <stdio.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define BATCH_MAX 128u
+#define NAMED_MAX 10u /* failures */
+
+struct renewing {
+    const struct shelf *shelf;
+    const struct keyring *keys;
+    uint64_t now_ms;
+    struct renew_envelopes_counts counts;
+    size_t failed_count;
+
+    struct remote *remote; /* if set, renewed envelopes are published in batches, and no file is written */
+    struct buf batch[BATCH_MAX];
+    size_t batch_count;
+};
+
+static void discard_batch(struct renewing *r)
+{
+    while (r->batch_count > 0)
+        buf_done(&r->batch[--r->batch_count]);
+}
+
+static int publish_batch(struct renewing *r, struct err *err)
+{
+    struct bytes notes[BATCH_MAX];
+    for (size_t i = 0; i < r->batch_count; i++)
+        notes[i] = buf_view(&r->batch[i]);
+    const struct remote_batch batch = {.notes = notes, .count = r->batch_count};
+    int rc = batch.count > 0 ? remote_publish(r->remote, &batch, NULL, err) : 0;
+    discard_batch(r);
+    return rc == 0 ? 0 : err_wrap(err, rc, "a batch of renewed envelopes");
+}
+
+static bool is_due(void *arg, const struct envelope_header *c)
+{
+    const struct renewing *r = arg;
+    return next_version_is_due(&(struct document){.issued_ms = c->issued_ms, .expires_ms = c->expires_ms}, r->now_ms);
+}
+
+static int write_next(struct renewing *r, const struct indexed_envelope *e, struct err *err)
+{
+    struct required_signers who;
+    struct buf note;
+    TRY(next_version_signers(r->shelf, e->document, &who, err));
+    TRY(next_version_text(r->shelf, e->document, r->now_ms, 0, &note, err));
+    size_t unsigned_len = note.len;
+    int rc = keyring_sign(r->keys, &who, &note, err);
+    if (rc == 0 && note.len == unsigned_len)
+        rc = err_set(err, ERR_UNAVAILABLE, "it needs the signature of %s: run `enfilade renew` with that key",
+                     who.keys->name);
+    if (rc == 0 && r->remote == NULL) /* nodes carry the records over themselves */
+        rc = repair_record_copy_lines(e->document->note, &note, err);
+    if (rc == 0 && r->remote != NULL) {
+        r->batch[r->batch_count++] = note;
+        return 0;
+    }
+    if (rc == 0)
+        rc = file_write(e->path, buf_view(&note), 0644, err);
+    buf_done(&note);
+    return rc;
+}
+
+static int renew_one(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct renewing *r = arg;
+    struct err why = {.code = 0};
+    char until[CLOCK_TEXT_LEN + 1];
+    if (e->path == NULL) /* the caller renews those on the shelf */
+        return 0;
+    int rc = write_next(r, e, &why);
+    if (rc == 0) {
+        r->counts.renewed++;
+        return r->batch_count == BATCH_MAX ? publish_batch(r, err) : 0;
+    }
+    clock_text(e->document->expires_ms, until);
+    if (r->failed_count++ < NAMED_MAX)
+        (void)fprintf(stderr, "enfilade: %s expires at %s and cannot be renewed: %s\n", e->path, until, why.text);
+    if (expiry_step(e->document->issued_ms, e->document->expires_ms, r->now_ms) != EXPIRY_FAR) {
+        r->counts.urgent++;
+        r->counts.urgent_code = rc;
+    }
+    return 0;
+}
+
+bool renew_envelopes_exist(const struct loader *l)
+{
+    return l->remote != NULL || path_exists(l->directory, "envelopes");
+}
+
+int renew_envelopes(const struct loader *l, const struct keyring *keys, uint64_t now_ms,
+                    struct renew_envelopes_counts *ret, struct err *err)
+{
+    struct renewing r = {.shelf = l->shelf, .keys = keys, .now_ms = now_ms, .remote = l->remote};
+    const struct path directory = path_in(l->directory, "envelopes");
+    int lock = -1;
+    if (l->remote != NULL)
+        TRY(file_make_folder(directory.text, 0700, err));
+    TRY(path_lock(directory.text, LOCK_EX, &lock, err));
+    int rc = envelope_index_each_of(l, is_due, renew_one, &r, err);
+    if (rc == 0)
+        rc = publish_batch(&r, err);
+    discard_batch(&r);
+    (void)close(lock);
+    TRY(rc);
+    if (r.counts.renewed + r.failed_count > 0)
+        (void)fprintf(stderr, "enfilade: %s: %zu renewed, %zu due but not renewed\n", directory.text, r.counts.renewed,
+                      r.failed_count);
+    *ret = r.counts;
+    return 0;
+}

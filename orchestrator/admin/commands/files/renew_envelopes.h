@@ -1,0 +1,21 @@
+/* renew_envelopes: renews the envelopes in the directory `envelopes` that are due, each in its own file. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_RENEW_ENVELOPES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_RENEW_ENVELOPES_H
+
+#include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/admin/publish/keyring.h"
+
+struct renew_envelopes_counts {
+    size_t renewed;
+    size_t urgent; /* could not be renewed, and expire soon */
+    int urgent_code;
+};
+
+bool renew_envelopes_exist(const struct loader *l);
+/* Renews the envelopes that `keys` can sign. It continues after a failure, and names the first few on stderr. It may
+ * take minutes and locks only that directory, so release other locks first or a revocation would have to wait. It
+ * fails if the directory cannot be locked or read. */
+MUST_CHECK int renew_envelopes(const struct loader *l, const struct keyring *keys, uint64_t now_ms,
+                               struct renew_envelopes_counts *ret, struct err *err);
+
+#endif

@@ -1,0 +1,27 @@
+target_sources(enfilade-admin PRIVATE
+  attest.c
+  backup.c
+  certify_command.c
+  consent.c
+  data_import.c
+  data_save.c
+  describe.c
+  device_evidence.c
+  entry_hand_out.c
+  found.c
+  host_background.c
+  host_network.c
+  host_units.c
+  join.c
+  key_dependents.c
+  node.c
+  older_roots.c
+  post_quantum.c
+  restore.c
+  restore_command.c
+  restore_host.c
+  rotate.c
+  rotate_keys.c
+  start.c
+  vouch.c
+)

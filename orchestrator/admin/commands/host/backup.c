@@ -1,0 +1,230 @@
+/* backup: `node backup` and `node move` save everything that another host needs to become this node.
+ *
+ * Only a move includes the store, because any other copy of it is outdated by the next log entry. */
+#include "common/base/file.h"
+#include "orchestrator/admin/commands/host/data_import.h"
+#include "orchestrator/admin/commands/host/data_save.h"
+#include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/admin/commands/host/host_units.h"
+#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/cli/json.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define UNFINISHED "unfinished" /* marks the directory as this command's, and is renamed to BACKUP_SUMS */
+
+static const char *const files[] = {"node.yaml",     "identity.pem", "identity.key",  "tokend.yaml",
+                                    "pin",           "log-pin",      "softhsm2.conf", "tokens.tar",
+                                    "documents.tar", "store.tar",    "status.pem",    BACKUP_CONNECTED};
+#define FILE_COUNT (sizeof(files) / sizeof(files[0]))
+
+static int begin(const char *to, struct err *err)
+{
+    TRY(file_make_folder(to, 0700, err));
+    if (!path_is_empty_directory(to) && !path_exists(to, UNFINISHED))
+        return err_set(err, ERR_USAGE, "%s %s: name a new directory", to,
+                       path_exists(to, BACKUP_SUMS) ? "holds a finished backup" : "is not empty");
+    for (size_t i = 0; i < FILE_COUNT; i++)
+        (void)remove(path_in(to, files[i]).text);
+    return path_exists(to, UNFINISHED) ? 0 : file_write_private(path_in(to, UNFINISHED).text, bytes_str("\n"), err);
+}
+
+static int finish(const char *to, struct err *err)
+{
+    const struct path sums = path_in(to, UNFINISHED);
+    struct user_command sum = {.words = {"sha256sum"}, .directory = to, .out = sums.text};
+    struct user_command sync = {.words = {"sync", UNFINISHED}, .directory = to};
+    for (size_t i = 0, count = 0; i < FILE_COUNT; i++) {
+        if (!path_exists(to, files[i]))
+            continue;
+        sum.words[1 + count] = sync.words[2 + count] = files[i];
+        count++;
+    }
+    TRY(user_run(USER_SELF, &sum, err));
+    TRY(user_run(USER_SELF, &sync, err));
+    if (rename(sums.text, path_in(to, BACKUP_SUMS).text) != 0)
+        return file_fault(sums.text, errno, "renamed", err);
+    return file_sync_folder(sums.text, err);
+}
+
+static int pack(const struct user *u, const char *directory, const char *what, struct path to, struct err *err)
+{
+    const struct user_command c = {.words = {"tar", "--create", "--file=-", "--sparse", "--dereference", what},
+                                   .directory = directory,
+                                   .out = to.text};
+    return user_run(u, &c, err);
+}
+
+/* Saves softhsm2.conf without the line that names the token directory. */
+static int save_softhsm_conf(const struct host *h, const char *path, const char *to, struct path *ret_tokens,
+                             struct err *err)
+{
+    struct buf text, rest;
+    int rc = user_read(&h->token_user, path, &text, err);
+    buf_init(&rest, text.len + 1);
+    ret_tokens->text[0] = '\0';
+    for (char *left = rc == 0 ? buf_cstr(&text) : NULL; left != NULL;) {
+        const char *line = strsep(&left, "\r\n");
+        if (sscanf(line, " directories.tokendir = %4095[^#]", ret_tokens->text) != 1 && line[0] != '\0')
+            buf_printf(&rest, "%s\n", line);
+    }
+    for (size_t len = strlen(ret_tokens->text); len > 0 && ret_tokens->text[len - 1] == ' ';)
+        ret_tokens->text[--len] = '\0';
+    if (rc == 0 && (ret_tokens->text[0] == '\0' || !buf_ok(&rest)))
+        rc = err_set(err, ERR_CONFIG, "%s names no directories.tokendir", path);
+    if (rc == 0)
+        rc = file_write(path_in(to, "softhsm2.conf").text, buf_view(&rest), 0600, err);
+    buf_done(&text);
+    buf_done(&rest);
+    return rc;
+}
+
+static int save_pins(const struct host *h, const struct host_token *t, const char *to, struct err *err)
+{
+    char next[PATH_MAX + 4];
+    (void)snprintf(next, sizeof(next), "%s.new", t->pin.text);
+    if (host_has(h, next))
+        return err_set(err, ERR_USAGE, "a change of the PIN was interrupted: `enfilade node rotate pin` finishes it");
+    if (t->log_pin.text[0] != '\0')
+        TRY(user_copy_secret(&h->token_user, t->log_pin.text, USER_SELF, path_in(to, "log-pin").text, err));
+    return user_copy_secret(&h->token_user, t->pin.text, USER_SELF, path_in(to, "pin").text, err);
+}
+
+static int save_token(const struct host *h, const char *to, struct err *err)
+{
+    struct host_token token;
+    struct path tokens;
+    int lock = -1; /* enfilade-tokend's lock, so that the PIN and the tokens match */
+    TRY(host_config_read_token(h, h->etc.text, &token, err));
+    TRY(path_copy(path_in(h->etc.text, "tokend.yaml").text, path_in(to, "tokend.yaml").text, err));
+    if (token.softhsm.text[0] == '\0')
+        return save_pins(h, &token, to, err);
+    TRY(save_softhsm_conf(h, token.softhsm.text, to, &tokens, err));
+    TRY(path_lock(tokens.text, LOCK_SH | LOCK_NB, &lock, err));
+    int rc = save_pins(h, &token, to, err);
+    if (rc == 0)
+        rc = pack(&h->token_user, tokens.text, ".", path_in(to, "tokens.tar"), err);
+    (void)close(lock);
+    return rc;
+}
+
+/* The keys are worth saving even if the documents or the store are damaged, so this only warns. */
+static void save_data(struct host *h, const char *config, const char *to)
+{
+    struct data_saved saved;
+    struct err why = {0};
+    if (host_read_documents(h, &why) == 0 && data_save(h, config, path_in(to, BACKUP_DATA).text, &saved, &why) == 0)
+        why = saved.incomplete;
+    if (why.code != 0)
+        (void)fprintf(stderr, "enfilade: warning: the backup has the keys, but may lack secrets: %s\n", why.text);
+}
+
+static int save(struct host *h, const char *config, const char *to, struct err *err)
+{
+    node_command_progress(h->command, "copying %s to %s", h->name, to);
+    TRY(path_copy(path_in(h->etc.text, config).text, path_in(to, "node.yaml").text, err));
+    TRY(path_copy(h->identity.text, path_in(to, "identity.pem").text, err));
+    TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
+    save_data(h, config, to);
+    if (h->is_connected)
+        TRY(file_write(path_in(to, BACKUP_CONNECTED).text, bytes_str(""), 0600, err));
+    if (h->is_connected && host_has(h, HOST_STATUS_KEY))
+        TRY(user_copy_secret(USER_SELF, path_in(h->etc.text, HOST_STATUS_KEY).text, USER_SELF,
+                             path_in(to, "status.pem").text, err));
+    if (h->is_hsm)
+        return save_token(h, to, err);
+    return user_copy_secret(&h->node_user, h->identity_key.text, USER_SELF, path_in(to, "identity.key").text, err);
+}
+
+static const char *hsm_advice(const struct host *h)
+{
+    return h->is_hsm ? ". It includes keys only from SoftHSM: for another HSM, use the vendor's tool" : "";
+}
+
+static void add_counts(const void *arg, struct json *j)
+{
+    const struct data_saved *saved = arg;
+    json_number(j, "envelopes", saved->envelope_count);
+    json_number(j, "large_values", saved->payload_count);
+    json_number(j, "files_written", saved->written_count);
+    json_number(j, "files_deleted", saved->deleted_count);
+}
+
+static int backup_data_only(struct host *h, struct err *err)
+{
+    const struct path to = path_in(h->command->word, h->name);
+    struct data_saved saved;
+    TRY(file_make_folder(h->command->word, 0777, err));
+    TRY(host_read_documents(h, err));
+    TRY(data_save(h, "node.yaml", to.text, &saved, err));
+    if (saved.incomplete.code != 0)
+        return err_set(err, ERR_UNAVAILABLE, "%s may lack secrets: %.700s. Run this command again later", to.text,
+                       saved.incomplete.text);
+    const struct node_command_result result = {
+        .node = h->name, .state = "saved", .file = to.text, .add_json = add_counts, .arg = &saved};
+    return node_command_finish(h->command, result, err,
+                               "run this regularly; the backup has %zu envelopes and %zu large values, and %zu files "
+                               "were new",
+                               saved.envelope_count, saved.payload_count, saved.written_count);
+}
+
+int backup_import(struct host *h, struct err *err)
+{
+    struct data_imported imported;
+    TRY(host_config_read(h, "node.yaml", err));
+    TRY(data_import(h, h->command->word, &imported, err));
+    if (imported.envelope_count == 0)
+        return err_set(err, ERR_NOT_FOUND, "%s has no envelope that %s accepts: name the directory of its backups",
+                       h->command->word, h->name);
+    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "imported"}, err,
+                               "see `enfilade network status`; skipped files: %zu", imported.skipped_count);
+}
+
+int backup_run(struct host *h, struct err *err)
+{
+    const char *to = h->command->word;
+    TRY(host_config_read(h, "node.yaml", err));
+    if (h->command->is_data_only)
+        return backup_data_only(h, err);
+    TRY(begin(to, err));
+    if (h->is_connected) /* a restore finds the other nodes by the roster in the backup */
+        TRY(host_network_import(h, err));
+    TRY(save(h, "node.yaml", to, err));
+    TRY(finish(to, err));
+    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
+                               err, "encrypt the directory and keep it off this host: it holds the node's secrets%s",
+                               hsm_advice(h));
+}
+
+/* Without node.yaml the node cannot start here again, so the saved store has the log's last entry. */
+static int disable_node(const struct host *h, struct err *err)
+{
+    const struct path config = path_in(h->etc.text, "node.yaml");
+    if (rename(config.text, path_in(h->etc.text, HOST_MOVED).text) != 0 && errno != ENOENT)
+        return file_fault(config.text, errno, "renamed", err);
+    return file_sync_folder(config.text, err);
+}
+
+int backup_move(struct host *h, struct err *err)
+{
+    const char *to = h->command->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
+    TRY(host_config_read(h, config, err));
+    TRY(begin(to, err));
+    if (h->is_connected && !host_has(h, HOST_MOVED))
+        TRY(host_network_import(h, err));
+    TRY(host_units_stop_all(h, err));
+    TRY(save(h, config, to, err));
+    if (path_exists(h->state.text, "store"))
+        TRY(pack(&h->node_user, h->state.text, "store", path_in(to, "store.tar"), err));
+    TRY(disable_node(h, err));
+    TRY(finish(to, err));
+    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "moved", .file = to},
+                               err,
+                               "copy the directory, which holds the node's secrets, to the new host and run `enfilade "
+                               "node restore` there; erase this host once the new one serves%s",
+                               hsm_advice(h));
+}

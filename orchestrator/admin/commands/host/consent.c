@@ -1,0 +1,92 @@
+/* consent: `node consent` runs `enfilade-tokend consent` as tokend's user. */
+#include "common/documents/roster_keys.h"
+#include "common/walk/repair_context.h"
+#include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_keys.h"
+#include <assert.h>
+#include <string.h>
+
+static bool lacks_fingerprint(const char *party)
+{
+    return party != NULL && strchr(party, '=') == NULL;
+}
+
+static int show_listed(const struct host *h, const char *name, struct err *err)
+{
+    uint8_t hash[HASH_LEN], fingerprint[PARTY_FINGERPRINT_LEN];
+    char hex[2 * PARTY_FINGERPRINT_LEN + 1];
+    if (!lacks_fingerprint(name))
+        return 0;
+    if (!name_ok(bytes_str(name)))
+        return err_set(err, ERR_USAGE, "--successor and --helper take NAME=FINGERPRINT");
+    const struct roster_node *n = roster_entry_current(h->loaded.shelf, name);
+    if (n == NULL || n->profile == 0) {
+        node_command_progress(h->command, "the roster on this host has no HSM node %s", name);
+        return 0;
+    }
+    sha256(n->mlkem, hash);
+    context_party(bytes_str(h->network), bytes_str(name), roster_keys_newest_seal(n),
+                  n->mlkem.len > 0 ? BYTES_OF(hash) : BYTES_NONE, fingerprint);
+    hex_encode(BYTES_OF(fingerprint), hex);
+    node_command_progress(h->command, "according to the roster: %s=%s", name, hex);
+    return 0;
+}
+
+/* The roster is only its signers' word, so its fingerprints are shown and never used. */
+static int require_fingerprints(struct host *h, struct err *err)
+{
+    const struct cli_list *helpers = &h->command->consent.helpers;
+    bool lacks_any = lacks_fingerprint(h->command->consent.successor);
+    for (size_t i = 0; i < helpers->count; i++)
+        lacks_any |= lacks_fingerprint(helpers->at[i]);
+    if (!lacks_any)
+        return 0;
+    TRY(host_network_is_used(h) ? host_network_fetch(h, err) : host_read_documents(h, err));
+    TRY(show_listed(h, h->command->consent.successor, err));
+    for (size_t i = 0; i < helpers->count; i++)
+        TRY(show_listed(h, helpers->at[i], err));
+    return err_set(err, ERR_USAGE,
+                   "no consent was given. Ask each of those nodes' operators what `enfilade node consent --show` "
+                   "prints, compare it, and repeat this command with NAME=FINGERPRINT");
+}
+
+static size_t add_word(struct user_command *c, size_t count, const char *word)
+{
+    assert(count + 1 < USER_WORDS_MAX);
+    c->words[count] = word;
+    return count + 1;
+}
+
+static size_t add_option(struct user_command *c, size_t count, const char *name, const char *value)
+{
+    return value == NULL ? count : add_word(c, add_word(c, count, name), value);
+}
+
+int consent_run(struct host *h, struct err *err)
+{
+    const struct node_command *o = h->command;
+    const struct path config = path_in(h->etc.text, "tokend.yaml");
+    char program[CLI_PROGRAM_MAX];
+    struct user_command c = {.words = {cli_program("enfilade-tokend", program), "consent"}, .prints = true};
+    TRY(host_config_read(h, "node.yaml", err));
+    if (!h->is_hsm)
+        return err_set(err, ERR_USAGE, "%s is a configuration server, and holds no shares", h->name);
+    TRY(require_fingerprints(h, err));
+    size_t count = add_option(&c, 2, "--config", config.text);
+    count = add_option(&c, count, "--replace", o->replace);
+    count = add_option(&c, count, "--successor", o->consent.successor);
+    count = add_option(&c, count, "--days", o->consent.days);
+    count = add_option(&c, count, "--withdraw", o->consent.withdraw);
+    for (size_t i = 0; i < o->consent.helpers.count; i++)
+        count = add_option(&c, count, "--helper", o->consent.helpers.at[i]);
+    for (size_t i = 0; i < o->consent.in_memory.count; i++)
+        count = add_option(&c, count, "--in-memory", o->consent.in_memory.at[i]);
+    if (o->consent.show)
+        count = add_word(&c, count, "--show");
+    if (o->json)
+        (void)add_word(&c, count, "--json");
+    TRY(host_keys_prepare(h, err));
+    return user_run(&h->token_user, &c, err);
+}

@@ -1,0 +1,20 @@
+/* data_save: brings a backup of the network's data (loader/backup_directory.h) up to date from this host's node. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_DATA_SAVE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_DATA_SAVE_H
+
+#include "orchestrator/admin/host/host.h"
+
+#define DATA_SAVE_KEEP_DAYS 7u /* a file stays this long after the node has deleted its content */
+
+struct data_saved {
+    size_t envelope_count, payload_count; /* in the backup */
+    size_t written_count, deleted_count;  /* files, in this run */
+    struct err incomplete;                /* why the backup may lack something; code 0 if it is complete */
+};
+
+/* The node may be running or stopped. `config` names its configuration in `etc`, and h->loaded has its documents.
+ * Large values that it does not hold are fetched from other nodes. ERR_CONFIG if `to` has another network's backup. */
+MUST_CHECK int data_save(const struct host *h, const char *config, const char *to, struct data_saved *ret,
+                         struct err *err);
+
+#endif

@@ -1,0 +1,296 @@
+/* device_evidence: runs the attesters as a visit would, but without a node, and writes their output to files. */
+#include "orchestrator/admin/commands/host/device_evidence.h"
+#include "common/base/file.h"
+#include "common/base/rng.h"
+#include "orchestrator/admin/base/boot_log.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/base/platform.h"
+#include "orchestrator/attest/attesters.h"
+#include "orchestrator/attest/evidence_dir.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/json.h"
+#include <ctype.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PCR_COUNT 24
+#define REPORT_MAX ((size_t)1 << 20)
+
+static const char help[] =
+    "enfilade device evidence --out DIR: write this machine's evidence to files\n"
+    "\n"
+    "The first piece of each format goes into DIR/FORMAT, further pieces into DIR/FORMAT-2 and so on. The command\n"
+    "prints these directories. Pass them to `enfilade evidence` or `enfilade policy reference`.\n"
+    "It adds the firmware's event log and the name of the cloud from /sys, or from $ENFILADE_SYSFS. Run it as root.\n"
+    "\n"
+    "  --config FILE      Use the attesters of this client.yaml.\n"
+    "  --attester KIND    Or use one of auto (default), tsm, nitro, nitrotpm, gramine, azure, gcp, tpm2 and command.\n"
+    "  --set KEY=VALUE    A setting of that attester. Can be repeated, also once for each item of a list.\n"
+    "  --format FORMAT    Require evidence of this format. Can be repeated. Default: any format.\n"
+    "  --pcrs BANK:LIST   The PCRs that a TPM quotes. Can be repeated. Default: sha256:0-9,11-15\n"
+    "  --boot-age         Have a TPM also sign the time since boot.\n"
+    "  --bind HEX         The 64 bytes that the evidence is bound to. Default: random bytes.\n"
+    "  --json             Print the bound value and the directories as JSON.\n"
+    "\n"
+    "Exit code 4: no evidence could be produced.\n";
+
+struct given {
+    const char *out, *config, *kind, *bind;
+    struct cli_list set, formats, pcrs, words;
+    bool json, boot_age;
+};
+
+/* ---- the order */
+
+static bool take_pcr(const char **text, unsigned long *ret)
+{
+    char *end = NULL;
+    if (!isdigit((unsigned char)**text))
+        return false;
+    *ret = strtoul(*text, &end, 10);
+    *text = end;
+    return *ret < PCR_COUNT;
+}
+
+static bool read_pcr_list(const char *text, uint32_t *mask)
+{
+    for (unsigned long first; take_pcr(&text, &first); text++) {
+        unsigned long last = first;
+        if (*text == '-') {
+            text++;
+            if (!take_pcr(&text, &last) || last < first)
+                return false;
+        }
+        *mask |= (2u << last) - (1u << first);
+        if (*text != ',')
+            return *text == '\0';
+    }
+    return false;
+}
+
+static int read_pcrs(const char *text, struct registers *r, struct err *err)
+{
+    static const char *const banks[BANK_COUNT] = {"sha256:", "sha384:", "sha512:"};
+    for (size_t i = 0; i < BANK_COUNT; i++)
+        if (strncmp(text, banks[i], strlen(banks[i])) == 0 && read_pcr_list(text + strlen(banks[i]), &r->bank[i]))
+            return 0;
+    return err_set(err, ERR_USAGE, "--pcrs %s: must be sha256, sha384 or sha512 with PCRs below %d, like sha256:0-7,14",
+                   text, PCR_COUNT);
+}
+
+static bool is_named(const struct cli_list *list, const char *word)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->at[i], word) == 0)
+            return true;
+    return false;
+}
+
+static int make_order(const struct given *g, struct attest_order *order, struct err *err)
+{
+    struct registers registers = {.boot_age = g->boot_age};
+    struct rng rng = rng_system();
+    if (g->pcrs.count == 0) /* IMA extends PCR 10 all the time */
+        TRY(read_pcrs("sha256:0-9,11-15", &registers, err));
+    for (size_t i = 0; i < g->pcrs.count; i++)
+        TRY(read_pcrs(g->pcrs.at[i], &registers, err));
+    for (size_t i = 0; i < g->formats.count; i++)
+        if (evidence_find(bytes_str(g->formats.at[i])) == NULL)
+            return err_set(err, ERR_USAGE, "--format: there is no format '%s'", g->formats.at[i]);
+    for (size_t i = 0; evidence_formats[i] != NULL && i < ATTEST_WANTS_MAX; i++) {
+        const char *name = evidence_formats[i]->name;
+        if (g->formats.count == 0 || is_named(&g->formats, name))
+            order->wants[order->count++] = (struct attest_want){name, registers};
+    }
+    if (g->bind != NULL)
+        return cli_value(text_hex(g->bind, "--bind", order->bind, ATTEST_BIND_LEN, err), err);
+    int rc = rng.fill(rng.arg, order->bind, ATTEST_BIND_LEN);
+    return rc != 0 ? err_set(err, rc, "cannot generate random bytes") : 0;
+}
+
+/* ---- the attesters */
+
+static int add_configured(const char *path, struct attesters *all, struct err *err)
+{
+    struct client_config *c = NULL;
+    TRY(config_load(path, &c, err));
+    int rc = c->attester_count > 0 ? 0 : err_set(err, ERR_CONFIG, "%s names no attester", path);
+    for (size_t i = 0; rc == 0 && i < c->attester_count; i++)
+        rc = attesters_add(all, (const char *const *)c->attesters[i], err);
+    config_free(c);
+    return rc;
+}
+
+static int add_named(const struct given *g, struct attesters *all, struct err *err)
+{
+    const char *settings[2 * CLI_LIST_MAX + 3] = {"kind", g->kind != NULL ? g->kind : "auto"};
+    name_text keys[CLI_LIST_MAX];
+    for (size_t i = 0; i < g->set.count; i++) {
+        const char *text = g->set.at[i], *equals = strchr(text, '=');
+        if (equals == NULL || strncmp(text, "kind=", 5) == 0)
+            return err_set(err, ERR_USAGE, "--set %s: must be KEY=VALUE; --attester names the kind", text);
+        (void)snprintf(keys[i], sizeof(keys[i]), "%.*s", (int)(equals - text), text);
+        settings[2 * i + 2] = keys[i];
+        settings[2 * i + 3] = equals + 1;
+    }
+    return attesters_add(all, settings, err);
+}
+
+static int check_formats(const struct given *g, const struct attest_result *r, struct err *err)
+{
+    static const char hint[] = "run it with --attester KIND to see why that attester fails";
+    struct cli_list made = {.count = r->count};
+    for (size_t i = 0; i < r->count; i++)
+        made.at[i] = r->at[i].format;
+    for (size_t i = 0; i < g->formats.count; i++)
+        if (!is_named(&made, g->formats.at[i]))
+            return err_set(err, ERR_UNAVAILABLE, "no evidence of format %s was produced: %s", g->formats.at[i], hint);
+    return r->count > 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "no evidence was produced: %s", hint);
+}
+
+static int gather(const struct given *g, const struct attest_order *order, struct attest_result *out, struct err *err)
+{
+    struct attesters *all = NULL;
+    TRY(attesters_new(&all, err));
+    int rc = g->config != NULL ? add_configured(g->config, all, err) : add_named(g, all, err);
+    if (rc == 0)
+        rc = attesters_make(all, order, out, err);
+    attesters_free(all);
+    return rc != 0 ? rc : check_formats(g, out, err);
+}
+
+/* ---- what the kernel knows about the boot; this is never sent to nodes */
+
+static bool read_sysfs(const char *name, size_t max, struct buf *ret)
+{
+    const char *given = getenv("ENFILADE_SYSFS");
+    struct path path = path_in(given != NULL ? given : "/sys", name);
+    struct err why = {0};
+    bool is_read = file_read(path.text, max, ret, &why) == 0;
+    if (!is_read && path_is_file(path.text))
+        (void)fprintf(stderr, "enfilade: left out: %s\n", why.text);
+    return is_read && ret->len > 0;
+}
+
+static int add_event_log(const char *format, const char *folder, struct err *err)
+{
+    bool is_tdx = strcmp(format, "tdx") == 0;
+    struct buf log;
+    if (!is_tdx && strcmp(format, "tpm2") != 0 && strcmp(format, "azure") != 0 && strcmp(format, "nitrotpm") != 0)
+        return 0;
+    const char *name = is_tdx ? "firmware/acpi/tables/data/CCEL" : "kernel/security/tpm0/binary_bios_measurements";
+    int rc = read_sysfs(name, EVENT_LOG_MAX, &log)
+                 ? file_write(path_in(folder, BOOT_LOG_FILE).text, buf_view(&log), 0644, err)
+                 : 0;
+    buf_done(&log);
+    return rc;
+}
+
+static int add_platform(const char *format, const char *folder, struct err *err)
+{
+    struct buf vendor;
+    if (strcmp(format, "snp") != 0 && strcmp(format, "tdx") != 0)
+        return 0;
+    int rc = read_sysfs("class/dmi/id/sys_vendor", 4096, &vendor) ? platform_record(buf_view(&vendor), folder, err) : 0;
+    buf_done(&vendor);
+    return rc;
+}
+
+/* ---- the output */
+
+struct writing {
+    const struct given *g;
+    struct json json; /* without --json, its buffer holds the lines of text */
+    const char *format;
+    unsigned count; /* pieces of that format so far */
+};
+
+static int write_piece(struct writing *w, const struct msg_piece *piece, struct err *err)
+{
+    char folder[PATH_MAX], number[16] = "";
+    if (++w->count > 1)
+        (void)snprintf(number, sizeof(number), "-%u", w->count);
+    if (snprintf(folder, sizeof(folder), "%s/%s%s", w->g->out, w->format, number) >= PATH_MAX)
+        return err_set(err, ERR_USAGE, "--out: the path is too long");
+    TRY(evidence_dir_write(piece, folder, err));
+    TRY(add_event_log(w->format, folder, err));
+    TRY(add_platform(w->format, folder, err));
+    if (!w->g->json) {
+        buf_printf(w->json.out, "%s\n", folder);
+        return 0;
+    }
+    json_open(&w->json, NULL, '{');
+    json_text(&w->json, "format", w->format);
+    json_text(&w->json, "folder", folder);
+    json_close(&w->json, '}');
+    return 0;
+}
+
+static int write_pieces(struct writing *w, const struct attest_result *r, struct err *err)
+{
+    int rc = file_make_folder(w->g->out, 0755, err);
+    for (size_t i = 0; rc == 0 && i < r->count; i++) {
+        struct message *m = NULL;
+        if (w->format != r->at[i].format)
+            w->count = 0;
+        w->format = r->at[i].format;
+        TRY(message_unpack(MESSAGE_PIECES, buf_view(&r->at[i].data), &m, err));
+        for (size_t p = 0; rc == 0 && p < m->pieces.pieces.count; p++)
+            rc = write_piece(w, &m->pieces.pieces.at[p], err);
+        message_free(m);
+    }
+    return rc;
+}
+
+static int report(const struct given *g, struct bytes bind, const struct attest_result *r, struct buf *out,
+                  struct err *err)
+{
+    struct writing w = {.g = g};
+    json_start(&w.json, out);
+    if (!g->json)
+        return write_pieces(&w, r, err);
+    json_open(&w.json, NULL, '{');
+    json_hex(&w.json, "bind", bind);
+    json_open(&w.json, "pieces", '[');
+    int rc = write_pieces(&w, r, err);
+    json_close(&w.json, ']');
+    json_close(&w.json, '}');
+    buf_str(out, "\n");
+    return rc;
+}
+
+static int run(const struct given *g)
+{
+    struct attest_order order = {.bound = true, .as_pieces = true};
+    struct attest_result result = {.count = 0};
+    struct err err = {0};
+    struct buf out;
+    buf_init(&out, REPORT_MAX);
+    int rc = make_order(g, &order, &err);
+    if (rc == 0)
+        rc = gather(g, &order, &result, &err);
+    if (rc == 0)
+        rc = report(g, BYTES_OF(order.bind), &result, &out, &err);
+    int exit_code = rc == 0 ? cli_print(&out) : cli_fail(&err, g->json);
+    attest_result_done(&result);
+    buf_done(&out);
+    return exit_code;
+}
+
+int device_evidence(int argc, char **argv)
+{
+    struct given g = {0};
+    const struct cli_option options[] = {
+        {"out", .value = &g.out},   {"config", .value = &g.config}, {"attester", .value = &g.kind},
+        {"set", .list = &g.set},    {"format", .list = &g.formats}, {"pcrs", .list = &g.pcrs},
+        {"bind", .value = &g.bind}, {"json", .flag = &g.json},      {"boot-age", .flag = &g.boot_age}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g.words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (g.out == NULL || g.words.count != 0)
+        return cli_usage("device evidence: give --out DIR");
+    if (g.config != NULL && (g.kind != NULL || g.set.count > 0))
+        return cli_usage("device evidence: give either --config, or --attester and --set");
+    return run(&g);
+}

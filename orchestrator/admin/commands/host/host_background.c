@@ -1,0 +1,109 @@
+/* host_background: runs the same command lines as the units in deploy/systemd. */
+#include "orchestrator/admin/commands/host/host_background.h"
+#include "common/base/clock.h"
+#include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/host/host_keys.h"
+#include <signal.h>
+#include <unistd.h>
+
+#define POLL_US 100000u
+#define STOP_MS 30000u
+
+static const char *const names[] = {[HOST_TOKEND] = "enfilade-tokend",
+                                    [HOST_NODE] = "enfilade-node",
+                                    [HOST_SIGNER] = "enfilade-signer",
+                                    [HOST_WAITER] = "enfilade-join"};
+
+static struct path file_of(const struct host *h, enum host_program program, const char *installed, const char *suffix)
+{
+    char name[32];
+    (void)snprintf(name, sizeof(name), "%s.%s", names[program], suffix);
+    return path_in(h->is_installed ? installed : h->etc.text, name);
+}
+
+static struct path pid_file(const struct host *h, enum host_program program)
+{
+    return file_of(h, program, "/run", "pid");
+}
+
+static struct path log_file(const struct host *h, enum host_program program)
+{
+    return file_of(h, program, "/var/log", "log");
+}
+
+static bool is_running(const struct host *h, enum host_program program)
+{
+    return user_find_started(pid_file(h, program).text) != 0;
+}
+
+int host_background_start(const struct host *h, enum host_program program, struct err *err)
+{
+    static const char *const configs[] = {"tokend.yaml", "node.yaml", "operator.yaml", ""};
+    char found[CLI_PROGRAM_MAX];
+    const char *file = cli_program(program <= HOST_NODE ? names[program] : "enfilade", found);
+    const struct path config = path_in(h->etc.text, configs[program]), key = path_in(h->etc.text, HOST_STATUS_KEY);
+    const struct path log = log_file(h, program);
+    const struct user *const users[] = {&h->token_user, &h->node_user, USER_SELF, USER_SELF};
+    struct user_command commands[] = {
+        [HOST_TOKEND] = {.words = {file, "run", "--config", config.text}},
+        [HOST_NODE] = {.words = {file, "run", "--config", config.text}},
+        [HOST_SIGNER] = {.words = {file, "signer", "--config", config.text, "--key", key.text}},
+        [HOST_WAITER] = {.words = {file, "node", "wait", h->is_installed ? NULL : "--dir", h->etc.text}}};
+    if (is_running(h, program))
+        return 0;
+    node_command_progress(h->command, "starting %s, which logs to %s", names[program], log.text);
+    commands[program].out = log.text;
+    TRY(host_keys_prepare(h, err));
+    return user_start(users[program], &commands[program], pid_file(h, program).text, err);
+}
+
+int host_background_stop(const struct host *h, enum host_program program, struct err *err)
+{
+    const uint64_t until_ms = clock_system_monotonic_ms() + STOP_MS;
+    pid_t pid = user_find_started(pid_file(h, program).text);
+    if (pid == 0)
+        return 0;
+    node_command_progress(h->command, "stopping %s", names[program]);
+    (void)kill(pid, SIGTERM);
+    while (is_running(h, program)) {
+        if (clock_system_monotonic_ms() >= until_ms)
+            return err_set(err, ERR_DEADLINE, "%s (process %d) does not stop: see %s", names[program], (int)pid,
+                           log_file(h, program).text);
+        (void)usleep(POLL_US);
+    }
+    return 0;
+}
+
+int host_background_check(const struct host *h, enum host_program program, struct err *err)
+{
+    if (is_running(h, program))
+        return 0;
+    return err_set(err, ERR_CONFIG, "%s did not start: %s shows why", names[program], log_file(h, program).text);
+}
+
+/* The control socket answers while an HSM node still waits for its mirrors. */
+static bool is_serving(const struct host *h)
+{
+    struct err ignored = {0};
+    struct message *m =
+        control_get(path_in(h->state.text, "control").text, MESSAGE_STATUS_GET, MESSAGE_STATUS, &ignored);
+    bool serves = m != NULL && (!h->is_hsm || bytes_is(m->status.ledger, "ready"));
+    message_free(m);
+    return serves;
+}
+
+int host_background_await_node(const struct host *h, unsigned timeout_s, struct err *err)
+{
+    const uint64_t until_ms = clock_system_monotonic_ms() + UINT64_C(1000) * timeout_s;
+    while (!is_serving(h)) {
+        if (h->is_hsm)
+            TRY(host_background_check(h, HOST_TOKEND, err));
+        TRY(host_background_check(h, HOST_NODE, err));
+        if (clock_system_monotonic_ms() >= until_ms)
+            return err_set(err, ERR_DEADLINE,
+                           "%s does not serve yet, and keeps trying: %s shows what it is waiting for", h->name,
+                           log_file(h, HOST_NODE).text);
+        (void)usleep(POLL_US);
+    }
+    return 0;
+}

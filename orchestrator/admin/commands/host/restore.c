@@ -1,0 +1,289 @@
+/* restore: `node restore` turns an empty host into the node of a backup.
+ *
+ * An HSM node gets a new identity key. The roster has one identity for each name, mirrors accept no other, and a
+ * node appends nothing before its mirrors have answered. So only one of all existing copies can continue the log. */
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/join/fork_guard.h"
+#include <string.h>
+
+#define CONF_MAX 65536u
+
+static int check_backup(const char *from, struct err *err)
+{
+    const struct user_command c = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
+                                   .directory = from};
+    if (!path_exists(from, BACKUP_SUMS))
+        return err_set(err, ERR_USAGE, "%s is not a complete result of `enfilade node backup` or `move`", from);
+    if (user_run(USER_SELF, &c, NULL) != 0)
+        return err_set(err, ERR_INTEGRITY,
+                       "%s is damaged: `sha256sum --check " BACKUP_SUMS "` in it names the file; copy that again",
+                       from);
+    return 0;
+}
+
+static bool is_begun(const struct host *h, const char *from)
+{
+    struct buf ours, theirs = {0};
+    bool same = user_read(USER_SELF, path_in(h->etc.text, HOST_RESTORED).text, &ours, NULL) == 0 &&
+                user_read(USER_SELF, path_in(from, BACKUP_SUMS).text, &theirs, NULL) == 0 &&
+                bytes_equal(buf_view(&ours), buf_view(&theirs));
+    buf_done(&ours);
+    buf_done(&theirs);
+    return same;
+}
+
+static int check_empty(const struct host *h, struct err *err)
+{
+    const char *const places[][2] = {
+        {h->etc.text, "node.yaml"},         {h->etc.text, "tokend.yaml"}, {h->vault.text, "pin"},
+        {h->vault.text, "log-pin"},         {h->vault.text, "tokens"},    {h->state.text, "store"},
+        {h->etc.text, h->identity_key.text}};
+    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
+        if (path_exists(places[i][0], places[i][1]))
+            return err_set(err, ERR_USAGE, "%s exists, and restore never overwrites a node: move it away",
+                           path_in(places[i][0], places[i][1]).text);
+    return 0;
+}
+
+/* While the roster has the backup's identity, no other copy has run since. */
+static bool has_listed_identity(const char *from, const struct roster_node *listed)
+{
+    struct buf der;
+    bool same = identity_cert_load(path_in(from, "identity.pem").text, &der, NULL) == 0 &&
+                bytes_equal(buf_view(&der), BYTES(listed->identity.der, listed->identity.len));
+    buf_done(&der);
+    return same;
+}
+
+/* Will the new copy know every entry that the old one signed? */
+static int check_log(const struct host *h, const struct roster_node *listed, bool has_store, struct err *err)
+{
+    const struct document *roster = shelf_find(h->loaded.shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    struct note_key mirrors[ROSTER_MIRRORS_MAX];
+    TRY(fork_guard_check_down(h->command, listed, err));
+    if (has_store)
+        return 0;
+    if (roster_mirrors(roster, bytes_str(h->name), mirrors) == 0 && !h->command->lose_log)
+        return err_set(
+            err, ERR_USAGE,
+            "no node mirrors the log of %s, so it would start over and contradict its old receipts. Use `enfilade node "
+            "move` if the old disk can be read. Otherwise add --lose-log, and reseal to a new node",
+            h->name);
+    return fork_guard_check_mirrors(h->command, roster, h->name, err);
+}
+
+/* The newest of the backup's rosters that lists the node has its entry. They are among the loaded files, oldest first.
+ */
+static bool find_removed_entry(const struct host *h, struct roster_entry *ret)
+{
+    bool is_found = false;
+    for (size_t i = h->loaded.files.count; !is_found && i-- > 0;) {
+        const struct folder_file *file = h->loaded.files.at[i];
+        struct document *roster = NULL;
+        if (file->claim.type != DOCUMENT_ROSTER ||
+            loader_verify(&h->loaded, buf_view(&file->note), file->path, &roster, &(struct err){0}) != 0)
+            continue;
+        const struct roster_node *entry = roster_find(roster, bytes_str(h->name));
+        is_found = entry != NULL;
+        if (is_found)
+            roster_entry_init(ret, entry);
+        document_unref(roster);
+    }
+    return is_found;
+}
+
+/* A saved store is not used, because nothing shows that no other copy has run since. `plan` checks that the mirrors
+ * still have the log. */
+static int check_removed(struct host *h, struct err *err)
+{
+    if (!h->command->was_removed || !host_network_is_used(h) || !h->is_hsm)
+        return err_set(
+            err, ERR_USAGE,
+            "%s is not in the roster: join under a new name. To bring back an HSM node's shares in a connected "
+            "network, run `enfilade plan --lift-revocation %s`, and restore with --removed",
+            h->name, h->name);
+    if (!find_removed_entry(h, &h->me))
+        return err_set(err, ERR_USAGE, "no roster in the backup lists %s", h->name);
+    TRY(check_log(h, &h->me.node, false, err));
+    return roster_entry_apply_options(&h->me, h->command, err);
+}
+
+/* Fills h->me. Writes nothing. */
+static int check_network(struct host *h, const char *from, bool *ret_has_store, struct err *err)
+{
+    TRY(host_read_documents(h, err));
+    int rc = host_network_is_used(h) ? 0 : shelf_fresh(h->loaded.shelf, now_ms(), err);
+    if (rc != 0)
+        return err_wrap(err, rc, "--documents must hold the current documents");
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
+    if (listed == NULL)
+        return check_removed(h, err);
+    TRY(roster_entry_check_name(h->loaded.shelf, listed, err));
+    roster_entry_init(&h->me, listed);
+    TRY(roster_entry_apply_options(&h->me, h->command, err));
+    *ret_has_store = path_exists(from, "store.tar") && has_listed_identity(from, listed);
+    return h->is_hsm ? check_log(h, listed, *ret_has_store, err) : 0;
+}
+
+/* Unpacks and syncs an archive. `modes` is an argument for chmod(1). */
+static int unpack(const struct user *u, struct path archive, const char *directory, const char *modes, struct err *err)
+{
+    const struct user_command make = {.words = {"mkdir", "-p", "-m", "0700", directory}};
+    const struct user_command tar = {
+        .words = {"tar", "--extract", "--file=-", "--no-same-owner"}, .directory = directory, .in = archive.text};
+    const struct user_command set_modes = {.words = {"chmod", "-R", modes, directory}};
+    const struct user_command sync = {.words = {"find", directory, "-type", "d,f", "-exec", "sync", "{}", "+"}};
+    TRY(user_run(u, &make, err));
+    TRY(user_run(u, &tar, err));
+    TRY(user_run(u, &set_modes, err));
+    return user_run(u, &sync, err);
+}
+
+int restore_unpack_documents(const char *from, const char *directory, struct err *err)
+{
+    return unpack(USER_SELF, path_in(from, "documents.tar"), directory, "a+rX", err);
+}
+
+static int put_softhsm(const struct host *h, const char *from, const char *conf, struct err *err)
+{
+    const struct path tokens = path_in(h->vault.text, "tokens");
+    struct buf rest, text;
+    user_remove(&h->token_user, tokens.text); /* of an interrupted restore */
+    TRY(unpack(&h->token_user, path_in(from, "tokens.tar"), tokens.text, "go=", err));
+    int rc = user_read(USER_SELF, path_in(from, "softhsm2.conf").text, &rest, err);
+    buf_init(&text, CONF_MAX);
+    buf_printf(&text, "directories.tokendir = %s\n", tokens.text);
+    buf_put(&text, buf_view(&rest));
+    if (rc == 0)
+        rc = buf_ok(&text) ? user_write(&h->token_user, conf, buf_view(&text), err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
+    buf_done(&rest);
+    buf_done(&text);
+    return rc;
+}
+
+/* An existing PIN file is kept, because the HSM's PIN may have changed since the backup. */
+static int put_pin(const struct host *h, struct path from, const char *to, struct err *err)
+{
+    if (to[0] == '\0' || host_has(h, to))
+        return 0;
+    return user_copy_secret(USER_SELF, from.text, &h->token_user, to, err);
+}
+
+static int put_token(struct host *h, const char *from, struct err *err)
+{
+    const struct note_key mirror = h->me.node.mirror;
+    struct host_token token;
+    if (!host_has(h, "tokend.yaml")) /* the operator may have fixed an existing one since the last attempt */
+        TRY(host_config_write_token(h, from, err));
+    TRY(host_config_read_token(h, h->etc.text, &token, err));
+    if (token.softhsm.text[0] != '\0')
+        TRY(put_softhsm(h, from, token.softhsm.text, err));
+    TRY(put_pin(h, path_in(from, "pin"), token.pin.text, err));
+    TRY(put_pin(h, path_in(from, "log-pin"), token.log_pin.text, err));
+    TRY(host_keys_replace(h, "identity", err));
+    bool was_retired = !bytes_equal(BYTES_OF(mirror.public), BYTES_OF(h->me.node.mirror.public));
+    return was_retired ? host_keys_replace(h, "mirror", err) : 0;
+}
+
+/* A configuration server has no log. It keeps its key, by which workloads know it. */
+static int put_server_key(struct host *h, const char *from, struct err *err)
+{
+    if (!has_listed_identity(from, &h->me.node))
+        return host_keys_replace(h, "identity", err);
+    TRY(user_copy_secret(USER_SELF, path_in(from, "identity.key").text, &h->node_user, h->identity_key.text, err));
+    return path_copy(path_in(from, "identity.pem").text, h->identity.text, err);
+}
+
+/* An existing directory is kept, because it may be newer than the backup. */
+static int put_documents(struct host *h, const char *from, struct err *err)
+{
+    const struct path unpacked = path_in(h->etc.text, "documents.new");
+    TRY(restore_unpack_documents(from, unpacked.text, err));
+    if (rename(unpacked.text, h->documents.text) != 0)
+        cli_remove_folder(unpacked.text);
+    return host_network_is_used(h) ? host_network_take(h, err) : host_import_documents(h, err);
+}
+
+/* The backup's documents say where the other nodes are, and which root the node pins. */
+static int fetch_documents(struct host *h, const char *from, struct err *err)
+{
+    h->given = path_in(h->etc.text, HOST_FETCHED);
+    cli_remove_folder(h->given.text);
+    TRY(restore_unpack_documents(from, h->given.text, err));
+    int rc = host_network_fetch(h, err);
+    return rc == 0 ? 0
+                   : err_wrap(err, rc,
+                              "restore needs a current INVITATION or the current --documents. If a majority of the "
+                              "nodes is lost, use `enfilade network restore`");
+}
+
+static int put_status_key(const struct host *h, const char *from, struct err *err)
+{
+    if (!path_exists(from, "status.pem") || host_has(h, HOST_STATUS_KEY))
+        return 0;
+    TRY(user_make_directory(USER_SELF, path_in(h->etc.text, HOST_KEYS).text, 0700, err));
+    return user_copy_secret(USER_SELF, path_in(from, "status.pem").text, USER_SELF,
+                            path_in(h->etc.text, HOST_STATUS_KEY).text, err);
+}
+
+int restore_files(struct host *h, const char *from, bool with_store, struct err *err)
+{
+    node_command_progress(h->command, "restoring %s %s its store", h->name, with_store ? "with" : "without");
+    TRY(path_copy(path_in(from, BACKUP_SUMS).text, path_in(h->etc.text, HOST_RESTORED).text, err));
+    TRY(put_documents(h, from, err));
+    TRY(host_keys_prepare(h, err));
+    TRY(put_status_key(h, from, err));
+    if (with_store)
+        TRY(unpack(&h->node_user, path_in(from, "store.tar"), h->state.text, "go=", err));
+    return h->is_hsm ? put_token(h, from, err) : put_server_key(h, from, err);
+}
+
+static int put_node(struct host *h, const char *from, struct err *err)
+{
+    bool has_store = false;
+    TRY(host_config_identify(h, path_in(from, "node.yaml").text, err));
+    if (host_network_is_used(h))
+        TRY(fetch_documents(h, from, err));
+    TRY(check_network(h, from, &has_store, err));
+    return restore_files(h, from, has_store, err);
+}
+
+/* An earlier run restored everything. Only the addresses may differ this time. */
+static int resume(struct host *h, struct err *err)
+{
+    TRY(host_config_read(h, "node.yaml", err));
+    TRY(host_network_import(h, err));
+    TRY(host_read_entry(h, err));
+    return roster_entry_apply_options(&h->me, h->command, err);
+}
+
+int restore_check_backup(const struct host *h, const char *from, struct err *err)
+{
+    TRY(host_config_check_here(h, err));
+    TRY(host_config_check_listen(h->command, err));
+    TRY(check_backup(from, err));
+    return is_begun(h, from) ? 0 : check_empty(h, err);
+}
+
+int restore_node(struct host *h, struct err *err)
+{
+    const char *from = h->command->word;
+    bool is_in_place = host_has(h, "node.yaml");
+    if (h->command->documents == NULL && h->command->invitation == NULL && !path_exists(from, BACKUP_CONNECTED))
+        return err_set(
+            err, ERR_USAGE,
+            "restore needs the current --documents or an INVITATION, because a backup lacks later revocations");
+    h->is_connected = h->is_connected || h->command->invitation != NULL || path_exists(from, BACKUP_CONNECTED);
+    TRY(restore_check_backup(h, from, err));
+    TRY(is_in_place ? resume(h, err) : put_node(h, from, err));
+    TRY(host_save_entry(h, err));
+    TRY(host_config_write(h, is_in_place ? h->etc.text : from,
+                          err)); /* last, because the node can start once this exists */
+    post_quantum_check_token(h);
+    return start_or_write_entry(h, err);
+}

@@ -1,0 +1,195 @@
+/* restore_command: `enfilade network restore` prepares a host, waits for the signed change, and applies it. */
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/change/restore_merge.h"
+#include "orchestrator/admin/commands/host/restore_host.h"
+#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/admin/remote/invitation.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define POLL_US 500000u
+#define FILE_MAX ((size_t)4 * CHANGE_MAX)
+
+static const char help[] =
+    "enfilade network restore DIR: bring a network back after the loss of all its hosts, or of a majority\n"
+    "\n"
+    "Run this as root on the host of every node, also on those that have survived. DIR holds the backups of the data,\n"
+    "and all hosts share it. The command writes the node's entry there, and waits for DIR/" RESTORE_CHANGE_FILE ".\n"
+    "`enfilade plan --restore DIR` writes that change, and the holders sign it. The command then starts the node, and\n"
+    "imports all backups. It is safe to run again after an interruption.\n"
+    "\n"
+    "  --keys BACKUP      on an empty host: the backup with the node's keys, from `enfilade node backup`\n"
+    "  --address ADDRESS  the HOST:PORT that workloads connect to, if it has changed\n"
+    "  --gossip ADDRESS   the address that other nodes connect to; default: port 7700 of that host\n"
+    "  --listen ADDRESS   a numeric address to listen on; needed if --address is a host name or behind NAT\n"
+    "  --down NAME        continue although something answers at the node's old address\n"
+    "  --wait SPAN        give up after SPAN (such as 1h), with exit code 4\n"
+    "  --dir DIR          use a plain directory in place of /etc/enfilade, its users and its systemd units\n"
+    "  --json             print the result as JSON\n"
+    "\n"
+    "Example: enfilade network restore /mnt/enfilade --keys backup-n1 --address 10.0.0.21:7600\n";
+
+struct restoring {
+    struct host *host;
+    struct path backups, keys;
+    struct change *change;
+    struct change_signatures signatures;
+    uint64_t until_ms;
+    struct err shown; /* the last reason for waiting */
+};
+
+static void forget_change(struct restoring *r)
+{
+    change_signatures_done(&r->signatures);
+    change_free(r->change);
+    r->change = NULL;
+}
+
+/* Returns 0 only for a restore that has all its signatures. */
+static int read_change(struct restoring *r, struct err *err)
+{
+    const struct path path = path_in(r->backups.text, RESTORE_CHANGE_FILE);
+    struct bytes records = BYTES_NONE;
+    struct buf text;
+    forget_change(r);
+    int rc = file_read(path.text, FILE_MAX, &text, err);
+    if (rc == ERR_NOT_FOUND)
+        (void)err_set(err, rc, "waiting for `enfilade plan --restore` to write %s", path.text);
+    if (rc == 0)
+        rc = change_parse(buf_view(&text), path.text, &r->change, &records, err);
+    if (rc == 0)
+        rc = change_signatures_init(&r->signatures, r->change, err);
+    if (rc == 0)
+        rc = change_signatures_add(&r->signatures, records, err);
+    buf_done(&text);
+    TRY(rc);
+    if (r->change->restore_since_ms == 0)
+        return err_set(err, ERR_FORMAT, "%s is not a restore: have it planned with --restore", path.text);
+    if (change_signatures_are_complete(&r->signatures))
+        return 0;
+    buf_init(&text, ERR_TEXT_MAX);
+    change_signatures_write_missing(&r->signatures, &text);
+    (void)err_set(err, ERR_BUSY, "waiting for the signatures of %.*s", (int)text.len, (const char *)text.p);
+    buf_done(&text);
+    return ERR_BUSY;
+}
+
+static int check_change(struct restoring *r, struct err *err)
+{
+    TRY(read_change(r, err));
+    return restore_host_check(r->host, r->change, err);
+}
+
+/* The first status after the restore comes from the signer service, once a majority has caught up. */
+static int check_serving(struct restoring *r, struct err *err)
+{
+    const struct path control = path_in(r->host->state.text, "control");
+    struct message *view = control_get(control.text, MESSAGE_VIEW_GET, MESSAGE_VIEW, err);
+    if (view == NULL)
+        return ERR_UNAVAILABLE;
+    int rc = err_set(err, ERR_BUSY, "waiting for `enfilade signer` to sign the next status");
+    for (size_t i = 0; i < view->view.documents.count; i++) {
+        const struct msg_document_version *d = &view->view.documents.at[i];
+        if (document_type_from(d->type) == DOCUMENT_STATUS &&
+            d->version > r->change->documents[CHANGE_RESTORE_STATUS].next->version)
+            rc = 0;
+    }
+    if (view->view.is_catching_up != 0)
+        rc = err_set(err, ERR_BUSY, "waiting for the other nodes");
+    message_free(view);
+    return rc;
+}
+
+static int await(struct restoring *r, int (*check)(struct restoring *r, struct err *err), struct err *err)
+{
+    for (struct err why = {0}; check(r, &why) != 0; why = (struct err){0}) {
+        if (clock_system_monotonic_ms() >= r->until_ms)
+            return err_set(err, ERR_DEADLINE, "%.800s. Run this command again to continue", why.text);
+        if (strcmp(why.text, r->shown.text) != 0)
+            node_command_progress(r->host->command, "%s", why.text);
+        r->shown = why;
+        (void)usleep(POLL_US);
+    }
+    return 0;
+}
+
+static int print_entry(const struct host *h, struct err *err)
+{
+    char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    struct buf entry;
+    TRY(join_request_of_node(&h->me.node, h->network, &entry, err));
+    join_request_fingerprint(buf_view(&entry), fingerprint);
+    buf_done(&entry);
+    const struct node_command_result result = {.node = h->name, .state = "pending", .fingerprint = fingerprint};
+    return node_command_finish(h->command, result, err,
+                               "tell the holders this fingerprint; this command waits for their change");
+}
+
+/* The invitation names the oldest root that the node has, so that it also suits machines that know no later one. */
+static int print_invitation(const struct host *h, struct err *err)
+{
+    struct invitation invitation;
+    char text[INVITATION_TEXT_MAX];
+    TRY(invitation_from_shelf(h->loaded.shelf, &invitation, err));
+    memcpy(invitation.root_hash, h->root_hash, HASH_LEN);
+    const struct node_command_result result = {
+        .node = h->name, .state = "imported", .invitation = invitation_print(&invitation, text)};
+    return node_command_finish(h->command, result, err, "this command waits for the other nodes and the next status");
+}
+
+static int restore(struct restoring *r, const char *keys, struct err *err)
+{
+    struct host *h = r->host;
+    char since[CLOCK_TEXT_LEN + 1];
+    bool is_applied = false;
+    if (host_has(h, "node.yaml") && read_change(r, &(struct err){0}) == 0) {
+        TRY(host_config_read(h, "node.yaml", err));
+        TRY(host_read_documents(h, err));
+        is_applied = restore_host_has_applied(h, r->change);
+    }
+    if (is_applied && !host_has(h, RESTORE_HOST_BEGUN))
+        return err_set(err, ERR_USAGE,
+                       "%s has finished the restore in %s/" RESTORE_CHANGE_FILE
+                       ", and `enfilade node start` starts it. "
+                       "For another restore, delete that file first",
+                       h->name, r->backups.text);
+    if (!is_applied) {
+        TRY(restore_host_prepare(h, r->backups.text, keys, err));
+        TRY(print_entry(h, err));
+        TRY(await(r, check_change, err));
+    }
+    TRY(restore_host_apply(h, r->backups.text, &r->signatures, err));
+    TRY(print_invitation(h, err));
+    TRY(await(r, check_serving, err));
+    restore_host_finish(h, r->backups.text);
+    clock_text(r->change->restore_since_ms, since);
+    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "serving"}, err,
+                               "repeat all revocations and removals since %s", since);
+}
+
+/* The paths are made absolute, because the programs that copy files run in another directory. */
+static int run(struct host *h, struct err *err)
+{
+    const struct node_command *o = h->command;
+    struct restoring r = {.host = h,
+                          .until_ms = o->wait_ms > 0 ? clock_system_monotonic_ms() + o->wait_ms : UINT64_MAX};
+    if (realpath(o->word, r.backups.text) == NULL)
+        return file_fault(o->word, errno, "opened", err);
+    if (o->keys != NULL && realpath(o->keys, r.keys.text) == NULL)
+        return file_fault(o->keys, errno, "opened", err);
+    int rc = restore(&r, o->keys != NULL ? r.keys.text : NULL, err);
+    forget_change(&r);
+    return rc;
+}
+
+int network_restore(int argc, char **argv)
+{
+    return verbs_run_on_new_host("restore", "DIR", help, run, argc, argv);
+}

@@ -1,0 +1,75 @@
+/* rotate: `node rotate` replaces the PIN, or a key that is not tied to the node's name. */
+#include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/admin/commands/host/host_units.h"
+#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_keys.h"
+#include <string.h>
+
+static const struct {
+    const char *key;
+    const char *tie; /* why it cannot change under the same name; NULL if it can */
+} keys[] = {
+    {"pin", NULL},
+    {"mirror", NULL},
+    {"identity", NULL},
+    {"log", "mirrors and receipts know its log by that key"},
+    {"all", "mirrors and receipts know its log by the key log"},
+};
+
+static int check_key(const struct host *h, const char *key, struct err *err)
+{
+    if (!h->is_hsm && strcmp(key, "identity") != 0)
+        return err_set(err, ERR_USAGE, "a configuration server has one key: identity");
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        if (strcmp(key, keys[i].key) != 0)
+            continue;
+        if (keys[i].tie == NULL)
+            return 0;
+        return err_set(err, ERR_USAGE,
+                       "%s needs a new name for this, since %s. Nothing was changed. Run `enfilade node join` "
+                       "and `admit` for a new node, `enfilade reseal`, then `enfilade node remove %s`",
+                       h->name, keys[i].tie, h->name);
+    }
+    return err_set(err, ERR_USAGE, "there is no key '%s': choose pin, mirror, identity or keys", key);
+}
+
+/* A repeated rotation hands out the same entry again. Any other pending entry is ERR_USAGE. */
+static int check_pending(const struct host *h, const char *key, struct err *err)
+{
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
+    char fields[ROSTER_ENTRY_CHANGES_MAX];
+    if (listed != NULL && roster_entry_differs(listed, &h->me.node, fields) && strstr(fields, key) != NULL)
+        return 0;
+    return err_set(
+        err, ERR_USAGE,
+        "no key was generated, because the last change of %s is not finished: run `enfilade node start` first",
+        h->name);
+}
+
+int rotate_run(struct host *h, struct err *err)
+{
+    const char *key = h->command->word;
+    if (strcmp(key, "keys") == 0 || strcmp(key, "seal") == 0 || strcmp(key, "kem") == 0 || strcmp(key, "peer") == 0)
+        return rotate_keys_begin(h, err);
+    TRY(host_config_read(h, "node.yaml", err));
+    TRY(check_key(h, key, err));
+    if (strcmp(key, "pin") == 0) {
+        TRY(host_keys_change_pin(h, err));
+        return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "rotated"}, err,
+                                   "run `enfilade node backup`, and destroy older backups: they have the old PIN");
+    }
+    TRY(host_network_import(h, err));
+    TRY(host_read_entry(h, err));
+    TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
+    if (host_has(h, HOST_PENDING)) {
+        TRY(check_pending(h, key, err));
+    } else {
+        if (host_network_is_used(h))
+            TRY(host_network_check_spare(h, err));
+        TRY(host_units_stop(h, err));
+        TRY(host_keys_replace(h, key, err));
+        TRY(host_save_entry(h, err));
+    }
+    return start_or_write_entry(h, err);
+}

@@ -1,0 +1,219 @@
+/* start: `node start` and `node wait` start a node once the roster lists its current entry. */
+#include "common/base/clock.h"
+#include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/admin/commands/host/host_units.h"
+#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/host/host_config.h"
+#include <sys/file.h>
+#include <unistd.h>
+
+#define POLL_MS 1000u
+#define CATCH_UP_MS 10000u
+#define CATCH_UP_POLL_MS 100u
+
+static int check_listed(const struct host *h, struct err *err)
+{
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
+    const struct err *skipped = &h->loaded.skipped;
+    char fields[ROSTER_ENTRY_CHANGES_MAX] = " entry";
+    struct roster_node me = h->me.node;
+    if (listed != NULL) /* the node works without its key attestation */
+        me.attestation = listed->attestation;
+    if (listed != NULL && !roster_entry_differs(listed, &me, fields))
+        return 0;
+    return err_set(err, ERR_UNAVAILABLE,
+                   "the roster lacks the new%s of %s: have %s/" HOST_PENDING
+                   " admitted (`enfilade node admit`), and import the result with --documents%s%s",
+                   fields, h->name, h->etc.text, skipped->code != 0 ? ". Skipped: " : "", skipped->text);
+}
+
+/* A directory that is being copied may be unreadable for a moment, so only the last attempt's error counts. */
+static int await_roster(struct host *h, struct err *err)
+{
+    int rc = check_listed(h, err);
+    for (uint64_t ms = 0; rc != 0 && ms < h->command->wait_ms; ms += POLL_MS) {
+        (void)sleep(POLL_MS / 1000);
+        rc = host_import_documents(h, err);
+        if (rc == 0)
+            rc = check_listed(h, err);
+    }
+    return rc;
+}
+
+/* The roster may have passed the name on to another copy of this node. */
+static int check_identity(const struct host *h, struct err *err)
+{
+    struct buf der;
+    int rc = identity_cert_load(h->identity.text, &der, err);
+    if (rc == 0 && !bytes_equal(buf_view(&der), BYTES(h->me.identity, h->me.node.identity.len)))
+        rc = err_set(err, ERR_USAGE,
+                     "the roster has another identity for %s. If it was restored elsewhere, this copy must stay off; "
+                     "if a rotation was interrupted, run it again",
+                     h->name);
+    buf_done(&der);
+    return rc;
+}
+
+static bool has_caught_up(const struct host *h)
+{
+    struct err ignored = {0};
+    struct message *m = control_get(path_in(h->state.text, "control").text, MESSAGE_VIEW_GET, MESSAGE_VIEW, &ignored);
+    bool is_caught_up = m != NULL && m->view.is_catching_up == 0;
+    message_free(m);
+    return is_caught_up;
+}
+
+/* The node needs a majority for that, and other operators may start their nodes much later. So the wait is short. */
+static bool await_catching_up(const struct host *h)
+{
+    const uint64_t start_ms = clock_system_monotonic_ms();
+    for (unsigned i = 1; !has_caught_up(h); i++) {
+        if (clock_system_monotonic_ms() - start_ms >= CATCH_UP_MS)
+            return false;
+        if (i * CATCH_UP_POLL_MS == POLL_MS)
+            node_command_progress(h->command, "waiting for %s to catch up with the other nodes", h->name);
+        (void)usleep(CATCH_UP_POLL_MS * 1000);
+    }
+    return true;
+}
+
+static int start(struct host *h, struct err *err)
+{
+    const char *etc = h->etc.text;
+    struct node_command_result result = {.node = h->name, .state = "ready"};
+    TRY(await_roster(h, err));
+    TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
+    TRY(check_identity(h, err));
+    if (h->loaded.skipped.code != 0)
+        node_command_progress(h->command, "skipped: %s", h->loaded.skipped.text);
+    bool starts = host_units_exist(h) || h->is_connected;
+    bool was_pending = host_has(h, HOST_PENDING);
+    if (host_network_is_used(h)) /* its commands find the nodes by the roster in their cache */
+        TRY(host_config_write_operator(h, err));
+    if (starts)
+        TRY(host_units_start(h, was_pending, err));
+    (void)remove(path_in(etc, HOST_PENDING).text);
+    if (!starts)
+        return node_command_finish(h->command, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
+                                   h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
+    const bool serves = await_catching_up(h);
+    result.state = serves ? "serving" : "catching-up";
+    if (h->command->status_key && !was_pending)
+        return host_network_print_lines(h, result,
+                                        "give its key the status role in the network file, and plan that change", err);
+    return node_command_finish(
+        h->command, result, err, "%ssee `enfilade network status --config %s/operator.yaml`",
+        serves ? "" : "it continues by itself, and needs a majority of the nodes to be running; ", etc);
+}
+
+/* ---- a connected host */
+
+/* Other commands may use the host in the meantime. */
+static int await_change(struct host *h, uint64_t until_ms, struct err *err)
+{
+    cli_remove_folder(path_in(h->etc.text, HOST_FETCHED).text);
+    (void)close(h->lock);
+    h->lock = -1;
+    do {
+        if (clock_system_monotonic_ms() >= until_ms)
+            return err_set(err, ERR_DEADLINE,
+                           "the change that concerns %s is not in force yet: `enfilade node start` continues to wait",
+                           h->name);
+    } while (!host_network_poll(h));
+    return path_lock(h->etc.text, LOCK_EX, &h->lock, err);
+}
+
+static int start_if_admitted(struct host *h, struct err *err)
+{
+    struct err why = {0};
+    TRY(host_read_entry(h, err));
+    TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
+    if (check_listed(h, NULL) == 0)
+        return start(h, err);
+    if (host_network_post_entry(h, &why) != 0) /* the nodes have an earlier copy */
+        node_command_progress(h->command, "%s", why.text);
+    return 0;
+}
+
+/* Ends once the node has started and, with also_first_change, no longer pins a founding root. */
+static int wait_for(struct host *h, bool also_first_change, struct err *err)
+{
+    const uint64_t until_ms = h->command->wait_ms > 0 ? clock_system_monotonic_ms() + h->command->wait_ms : UINT64_MAX;
+    for (;;) {
+        TRY(host_config_read(h, "node.yaml", err));
+        TRY(host_network_import(h, err));
+        if (host_has(h, HOST_PENDING))
+            TRY(start_if_admitted(h, err));
+        if (!host_has(h, HOST_PENDING) && !(also_first_change && h->loaded.pinned_root->root.is_founding))
+            return 0;
+        TRY(await_change(h, until_ms, err));
+    }
+}
+
+static int start_or_post_entry(struct host *h, struct err *err)
+{
+    const struct node_command_result result = {.node = h->name, .state = "pending"};
+    bool waits_here = !h->is_installed || h->command->wait_ms > 0;
+    if (check_listed(h, NULL) == 0) {
+        TRY(start(h, err));
+    } else {
+        TRY(host_network_post_entry(h, err));
+        if (!waits_here)
+            TRY(host_units_start_waiting(h, err));
+        TRY(host_network_print_lines(h, result,
+                                     waits_here
+                                         ? "have it added to the network file; this command waits for that change"
+                                         : "have it added to the network file; it starts when that change is in force",
+                                     err));
+        if (waits_here)
+            TRY(wait_for(h, false, err));
+    }
+    return h->loaded.pinned_root->root.is_founding ? host_units_start_waiting(h, err) : 0;
+}
+
+int start_wait(struct host *h, struct err *err)
+{
+    if (!h->is_connected)
+        return err_set(err, ERR_USAGE, "this host has not joined with an invitation: use `enfilade node start --wait`");
+    TRY(wait_for(h, true, err));
+    host_units_end_waiting(h);
+    return 0;
+}
+
+/* ---- any host */
+
+int start_or_write_entry(struct host *h, struct err *err)
+{
+    const struct node_command *o = h->command;
+    char usual[sizeof(h->name) + 8], fingerprint[2 * HASH_LEN + 1];
+    if (host_network_is_used(h))
+        return start_or_post_entry(h, err);
+    if (check_listed(h, NULL) == 0)
+        return start(h, err);
+    (void)snprintf(usual, sizeof(usual), "%s.entry", h->name);
+    const char *file = o->out != NULL ? o->out : usual;
+    TRY(host_export_entry(h, file, fingerprint, err));
+    TRY(node_command_finish(
+        o, (struct node_command_result){.node = h->name, .state = "pending", .file = file, .fingerprint = fingerprint},
+        err, "where the roster is signed, run `enfilade node admit %s`; then %s", file,
+        o->wait_ms > 0 ? "copy the documents here: this command waits for them"
+                       : "run `enfilade node start --documents DIR` here"));
+    return o->wait_ms > 0 ? start(h, err) : 0;
+}
+
+int start_run(struct host *h, struct err *err)
+{
+    TRY(host_config_read(h, "node.yaml", err));
+    TRY(host_network_import(h, err));
+    TRY(host_read_entry(h, err));
+    return host_network_is_used(h) ? start_or_post_entry(h, err) : start(h, err);
+}
+
+int start_stop(struct host *h, struct err *err)
+{
+    TRY(host_config_read(h, "node.yaml", err));
+    TRY(host_units_stop_all(h, err));
+    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "stopped"}, err,
+                               "`enfilade node start` starts it again");
+}

@@ -1,0 +1,124 @@
+/* vouch: signs a voucher for each row of a device table. */
+#include "orchestrator/admin/commands/host/vouch.h"
+#include "common/base/file.h"
+#include "common/documents/voucher.h"
+#include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/admin/publish/device_table.h"
+#include "orchestrator/cli/cli.h"
+#include <limits.h>
+#include <string.h>
+
+static const char help[] =
+    "enfilade device vouch TABLE --network NAME --key FILE --name KEYNAME --out DIR\n"
+    "\n"
+    "Confirms the keys of devices, for policies with the `vouched` factor. For each row of TABLE it writes\n"
+    "DIR/ID.voucher and prints that path. Append each voucher to the file that the device's client.yaml names as\n"
+    "`device.vouchers`. The command needs no network and no configuration.\n"
+    "\n"
+    "Get the rows by running `enfilade device describe` on the devices themselves. Rows from the inventory, or\n"
+    "from the person who enrols devices, would only confirm the keys that this person chose.\n"
+    "\n"
+    "  --network NAME     The network's name, as in client.yaml.\n"
+    "  --key FILE         Your Ed25519 key, in PEM or OpenSSH format, or the public half of a key in ssh-agent.\n"
+    "  --name KEYNAME     The key's name in the policy, which is the text before the first +.\n"
+    "  --out DIR          The output directory, created if necessary. Earlier vouchers of these devices are replaced.\n"
+    "  --expires SPAN     The lifetime of the vouchers, such as 365d. Default: they never expire.\n"
+    "  --module FILE      Use a key in a PKCS#11 token, through this library.\n"
+    "  --token LABEL, --key-label LABEL, --pin-file FILE   With --module, select the token, the key and the PIN.\n"
+    "\n"
+    "To cancel a voucher, run `enfilade document status ... --revoke-device ID`.\n";
+
+struct signing {
+    const char *table, *network, *name, *out, *expires;
+    struct user_key_source key_source;
+
+    uint64_t expires_ms;
+    struct buf rows;
+    struct user_key user_key;
+    struct note_key signer;
+};
+
+static int write_voucher(const struct signing *s, const struct device *d, struct err *err)
+{
+    char path[PATH_MAX];
+    uint8_t signature[ED25519_SIGNATURE_LEN];
+    struct buf text, note;
+    if (snprintf(path, sizeof(path), "%s/%s.voucher", s->out, d->id) >= PATH_MAX)
+        return err_set(err, ERR_USAGE, "--out: the path is too long");
+    buf_init(&text, VOUCHERS_LEN_MAX);
+    buf_init(&note, VOUCHERS_LEN_MAX);
+    voucher_text(s->network, d, s->expires_ms, &text);
+    int rc = buf_ok(&text) ? user_key_sign(&s->user_key, buf_view(&text), signature, err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = note_add(buf_view(&text), &s->signer, signature, &note, err);
+    if (rc == 0)
+        rc = file_write(path, buf_view(&note), 0644, err);
+    if (rc == 0 && (puts(path) < 0 || fflush(stdout) != 0))
+        rc = err_set(err, ERR_IO, "cannot write to standard output");
+    buf_done(&text);
+    buf_done(&note);
+    return rc;
+}
+
+static int prepare(struct signing *s, struct err *err)
+{
+    size_t count = 0;
+    TRY(cli_value(text_name(s->network, "--network", err), err));
+    if (s->expires != NULL) {
+        TRY(cli_span(s->expires, "expires", &s->expires_ms, err));
+        s->expires_ms += cli_now_s_ms();
+    }
+    TRY(device_table_read(s->table, true, &s->rows, &count, err));
+    TRY(secret_setup(err));
+    TRY(user_key_open_source(&s->key_source, &s->user_key, err));
+    if (note_key_make(s->name, s->user_key.signer.public, &s->signer) != 0)
+        return err_set(err, ERR_USAGE, "--name: give the key's name alone, without + or spaces");
+    return file_make_folder(s->out, 0755, err);
+}
+
+static int sign_all(struct signing *s, struct err *err)
+{
+    size_t keys_only = 0;
+    const struct part_row *row;
+    TRY(prepare(s, err));
+    struct bytes left = buf_view(&s->rows);
+    while ((row = part_row_next(PART_DEVICES, &left)) != NULL) {
+        struct device d;
+        device_unpack(row, &d);
+        TRY(write_voucher(s, &d, err));
+        keys_only += bytes_is_zero(BYTES_OF(d.ak_hash)) && d.chip_id_len == 0;
+    }
+    if (keys_only > 0)
+        (void)fprintf(stderr,
+                      "enfilade: warning: rows without an attestation key or a chip: %zu. Anyone with a copy of such a "
+                      "device's key can use its voucher\n",
+                      keys_only);
+    return 0;
+}
+
+int vouch_sign(int argc, char **argv)
+{
+    struct signing s = {.table = NULL};
+    struct cli_list words = {.count = 0};
+    struct err err = {.code = 0};
+    const struct cli_option options[] = {{"network", .value = &s.network},
+                                         {"name", .value = &s.name},
+                                         {"out", .value = &s.out},
+                                         {"expires", .value = &s.expires},
+                                         {"key", .value = &s.key_source.key},
+                                         {"module", .value = &s.key_source.module},
+                                         {"token", .value = &s.key_source.token},
+                                         {"key-label", .value = &s.key_source.label},
+                                         {"pin-file", .value = &s.key_source.pin_file}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count != 1 || s.network == NULL || s.name == NULL || s.out == NULL)
+        return cli_usage("device vouch: give TABLE, --network, --key, --name and --out");
+    s.table = words.at[0];
+    int rc = sign_all(&s, &err);
+    user_key_close(&s.user_key);
+    buf_done(&s.rows);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}

@@ -1,0 +1,16 @@
+target_sources(enfilade-admin PRIVATE
+  export.c
+  network_file.c
+  plan.c
+  plan_command.c
+  plan_context.c
+  plan_first_policy.c
+  plan_inventory.c
+  plan_policies.c
+  plan_root.c
+  plan_roster.c
+  returning_node.c
+)
+add_subdirectory(change)
+add_subdirectory(connect)
+add_subdirectory(signer)

@@ -1,0 +1,7 @@
+target_sources(enfilade-admin PRIVATE
+  change_apply_verb.c
+  change_command.c
+  change_record_command.c
+  change_session.c
+  change_signing.c
+)

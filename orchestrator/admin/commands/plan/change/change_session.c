@@ -1,0 +1,295 @@
+/* change_session: loads changes from the nodes or from a file, and prints them. */
+#include "orchestrator/admin/commands/plan/change/change_session.h"
+#include "common/base/clock.h"
+#include "common/base/normalize.h"
+#include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/change/change_impact.h"
+#include "orchestrator/admin/change/describe.h"
+#include "orchestrator/cli/diagnostics.h"
+#include <stdarg.h>
+#include <string.h>
+
+#define FILE_MAX ((size_t)4 * CHANGE_MAX) /* with all signatures, and whatever an editor has made of it */
+#define LINE_MAX_LEN ((size_t)1 << 20)
+
+int change_session_open(struct change_session *s, bool is_offline, struct err *err)
+{
+    s->config = cli_config(s->config);
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
+                                         .config = s->config,
+                                         .requires_pinned_root = true,
+                                         .skips_bad_envelopes = true,
+                                         .key = s->key,
+                                         .is_offline = is_offline,
+                                         .accepts_minority = s->accepts_minority};
+    TRY(secret_setup(err));
+    TRY(loader_open(&source, &s->loader, err));
+    if (is_offline || (s->loader.remote == NULL && s->accepts_unconnected))
+        return 0;
+    if (s->loader.remote == NULL)
+        return err_set(err, ERR_USAGE, "%s is not connected to the nodes; `enfilade connect` writes one that is",
+                       s->config);
+    return change_pending_read(s->loader.remote, s->loader.shelf, &s->pending, err);
+}
+
+int change_session_key(struct change_session *s, const struct ed25519_signer **ret, struct err *err)
+{
+    const struct user_key *key = &s->bare_key;
+    if (s->root_hash == NULL)
+        TRY(loader_key(&s->loader, &key, err));
+    else if (s->key == NULL)
+        return err_set(err, ERR_USAGE, "--root-hash needs --key");
+    else if (s->bare_key.signer.sign == NULL)
+        TRY(user_key_open(s->key, &s->bare_key, err));
+    *ret = &key->signer;
+    return 0;
+}
+
+/* ---- choosing */
+
+bool change_session_is_id(const char *word)
+{
+    return strlen(word) == CHANGE_ID_LEN && strspn(word, "0123456789abcdef") == CHANGE_ID_LEN;
+}
+
+int change_session_choose(struct change_session *s, const char *id, struct err *err)
+{
+    for (size_t i = 0; i < s->pending.count; i++)
+        if (strcmp(s->pending.at[i].change->id, id) == 0) {
+            s->chosen = &s->pending.at[i];
+            return 0;
+        }
+    return err_set(err, ERR_NOT_FOUND, "the nodes have no change %.80s; see `enfilade change list`", id);
+}
+
+int change_session_adopt(struct change_session *s, struct change *c, struct err *err)
+{
+    s->own.change = c;
+    TRY(change_signatures_init(&s->own.signatures, c, err));
+    s->own.progress = change_progress_of(&s->own.signatures, s->loader.shelf);
+    s->chosen = &s->own;
+    return 0;
+}
+
+/* ---- files */
+
+static int parse_file(struct pending_change *p, struct bytes text, const char *path, struct err *err)
+{
+    struct bytes records;
+    change_signatures_done(&p->signatures);
+    change_free(p->change);
+    p->change = NULL;
+    TRY(change_parse(text, path, &p->change, &records, err));
+    while (records.len > 1 && records.p[records.len - 2] == '\n' && records.p[records.len - 1] == '\n')
+        records.len--;
+    int rc = change_signatures_init(&p->signatures, p->change, err);
+    if (rc == 0 && !bytes_is(records, "\n"))
+        rc = change_signatures_add(&p->signatures, records, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+}
+
+/* Mail programs and editors change line ends. The signatures still cover the exact text that is restored here. */
+static int read_file(struct pending_change *p, const char *path, struct err *err)
+{
+    struct buf file, plain = {0};
+    int rc = file_read(path, FILE_MAX, &file, err);
+    if (rc == ERR_NOT_FOUND)
+        (void)err_set(err, rc, "%s is neither a file nor the id of a change; see `enfilade change list`", path);
+    if (rc == 0 && parse_file(p, buf_view(&file), path, NULL) != 0) {
+        rc = normalize_text(buf_view(&file), &plain, NULL, err);
+        if (rc == 0 && plain.len > 0 && plain.p[plain.len - 1] != '\n')
+            buf_str(&plain, "\n");
+        rc = rc == 0 ? parse_file(p, buf_view(&plain), path, err) : err_wrap(err, rc, "%s", path);
+    }
+    buf_done(&plain);
+    buf_done(&file);
+    return rc;
+}
+
+/* The holder's shelf accepts only what follows from its own root. change_progress_of notices what it has refused. */
+static void offer_base(struct shelf *shelf, const struct change *c)
+{
+    enum shelf_outcome outcome;
+    const struct document *held = NULL;
+    for (size_t i = 0; i < c->base_note_count; i++)
+        (void)!shelf_restore(shelf, c->base_notes[i], "the base", &outcome, &held, &(struct err){.code = 0});
+}
+
+static int open_pinned(struct change_session *s, struct err *err)
+{
+    uint8_t hash[HASH_LEN];
+    if (s->config != NULL)
+        return err_set(err, ERR_USAGE, "give either --config or --root-hash");
+    TRY(cli_value(text_hex(s->root_hash, "--root-hash", hash, sizeof(hash), err), err));
+    TRY(secret_setup(err));
+    return shelf_new(s->own.change->network, hash, &s->loader.shelf) == 0 ? 0
+                                                                          : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+int change_session_open_file(struct change_session *s, const char *path, bool is_offline, struct err *err)
+{
+    TRY(read_file(&s->own, path, err));
+    const struct change *c = s->own.change;
+    TRY(s->root_hash != NULL ? open_pinned(s, err) : change_session_open(s, is_offline, err));
+    if (is_offline)
+        offer_base(s->loader.shelf, c);
+    const struct document *root = shelf_find(s->loader.shelf, DOCUMENT_ROOT, BYTES_NONE);
+    if (root == NULL || strcmp(root->network, c->network) != 0 ||
+        (root->version <= c->base_root->version && memcmp(root->hash, c->base_root->hash, HASH_LEN) != 0))
+        return err_set(err, ERR_SIGNATURE, "%s does not follow from the root that %s pins%s", path,
+                       s->root_hash != NULL ? "--root-hash" : s->config,
+                       shelf_roots_are_pruned(c->base)
+                           ? ". A change does not carry every old root: get the hash of the current one from a holder "
+                             "whom you trust, and give it with --root-hash"
+                           : "");
+    s->own.progress = change_progress_of(&s->own.signatures, s->loader.shelf);
+    s->chosen = &s->own;
+    return 0;
+}
+
+int change_session_write_file(const struct change_session *s, const char *path, struct err *err)
+{
+    const struct change_signatures *signatures = &s->chosen->signatures;
+    struct buf text;
+    buf_init(&text, FILE_MAX);
+    buf_put(&text, s->chosen->change->text);
+    for (size_t i = 0; i < signatures->signer_count; i++)
+        buf_put(&text, buf_view(&signatures->signers[i].record));
+    int rc = buf_ok(&text) ? file_write(path, buf_view(&text), 0644, err) : err_set(err, ERR_NOMEM, "out of memory");
+    buf_done(&text);
+    return rc;
+}
+
+/* ---- printing */
+
+void change_session_say(const struct change_session *s, const char *format, ...)
+{
+    va_list ap;
+    if (s->json)
+        return;
+    va_start(ap, format);
+    (void)vprintf(format, ap);
+    va_end(ap);
+    (void)putchar('\n');
+    (void)fflush(stdout);
+}
+
+static void write_signers(const struct change_signatures *s, struct buf *out)
+{
+    buf_str(out, "\nWho must sign\n");
+    for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++) {
+        buf_printf(out, "  %s: ", n->what);
+        if (n->count > 1)
+            buf_printf(out, "%u of ", n->threshold);
+        for (size_t i = 0; i < n->count; i++)
+            buf_printf(out, "%s%s%s", i > 0 ? ", " : "", change_key_name(s->change->network, &n->keys[i]),
+                       change_signatures_has(s, n->keys[i].public) ? " (signed)" : "");
+        buf_str(out, "\n");
+    }
+}
+
+static void write_text(const struct change_session *s, struct buf *out)
+{
+    const struct pending_change *p = s->chosen;
+    char created[CLOCK_TEXT_LEN + 1];
+    clock_text(p->change->created_ms, created);
+    buf_printf(out, "Change %s of %s, planned at %s: %s\n", p->change->id, p->change->network, created,
+               change_state_name(p->progress.state));
+    if (p->progress.state == CHANGE_OUTDATED)
+        buf_printf(out, "It cannot be applied, because %s. What follows may not be true of this network.\n",
+                   p->progress.why);
+    change_words_write(&s->words, out);
+    write_signers(&p->signatures, out);
+    for (size_t i = 0; i < s->pending.count; i++)
+        if (change_pending_are_in_conflict(&s->pending.at[i], p))
+            buf_printf(out, "\nIt conflicts with change %s. Only one of them can be applied.\n",
+                       s->pending.at[i].change->id);
+    if (p->result[0] != '\0' && change_pending_is_open(p))
+        buf_printf(out, "\nThe signer service reports: %s\n", p->result);
+    buf_str(out, "\n");
+}
+
+int change_session_show(struct change_session *s, struct err *err)
+{
+    const struct pending_change *p = s->chosen;
+    struct buf out;
+    change_words_init(&s->words);
+    s->has_words = true;
+    TRY(describe_change(p->change, &s->words, err));
+    if (change_pending_is_open(p))
+        TRY(change_impact(p->change, p->progress.steps_done, &s->loader, &s->words, NULL, err));
+    else
+        change_words_add(&s->words, WORDS_SECRETS, "They are checked only before a change is applied.");
+    if (s->json)
+        return 0;
+    buf_init(&out, DIAGNOSTICS_OUTPUT_MAX);
+    write_text(s, &out);
+    bool is_written = buf_ok(&out) && fwrite(out.p, 1, out.len, stdout) == out.len && fflush(stdout) == 0;
+    buf_done(&out);
+    return is_written ? 0 : err_set(err, ERR_IO, "the description of the change could not be printed");
+}
+
+static void write_signers_json(const struct change_signatures *s, struct json *j)
+{
+    json_open(j, "signers", '[');
+    for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++) {
+        json_open(j, NULL, '{');
+        json_text(j, "role", n->what);
+        json_number(j, "threshold", n->threshold);
+        json_number(j, "lacking", change_signatures_lacking(s, n));
+        json_open(j, "holders", '[');
+        for (size_t i = 0; i < n->count; i++) {
+            json_open(j, NULL, '{');
+            json_text(j, "name", change_key_name(s->change->network, &n->keys[i]));
+            json_flag(j, "signed", change_signatures_has(s, n->keys[i].public));
+            json_close(j, '}');
+        }
+        json_close(j, ']');
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+void change_session_write_json(const struct change_session *s, const struct pending_change *p, struct json *j)
+{
+    char created[CLOCK_TEXT_LEN + 1];
+    struct buf summary;
+    buf_init(&summary, LINE_MAX_LEN);
+    change_pending_write_summary(p, &summary);
+    clock_text(p->change->created_ms, created);
+    json_text(j, "id", p->change->id);
+    json_text(j, "state", change_state_name(p->progress.state));
+    json_text(j, "created", created);
+    json_bytes(j, "summary", buf_view(&summary));
+    json_number(j, "steps", p->change->step_count);
+    json_text(j, "report", p->progress.state == CHANGE_OUTDATED ? p->progress.why : p->result);
+    write_signers_json(&p->signatures, j);
+    json_open(j, "conflicts", '[');
+    for (size_t i = 0; i < s->pending.count; i++)
+        if (change_pending_are_in_conflict(&s->pending.at[i], p))
+            json_text(j, NULL, s->pending.at[i].change->id);
+    json_close(j, ']');
+    buf_done(&summary);
+}
+
+static int print_json(const struct change_session *s)
+{
+    struct diagnostics_output o;
+    diagnostics_output_begin(&o, true);
+    change_session_write_json(s, s->chosen, o.json);
+    if (s->has_words)
+        change_words_write_json(&s->words, o.json);
+    return diagnostics_output_print(&o);
+}
+
+int change_session_finish(struct change_session *s, int rc, const struct err *err)
+{
+    int code = rc != 0 ? cli_fail(err, s->json) : s->json && s->chosen != NULL ? print_json(s) : EXIT_DONE;
+    change_words_done(&s->words);
+    change_signatures_done(&s->own.signatures);
+    change_free(s->own.change);
+    change_pending_done(&s->pending);
+    user_key_close(&s->bare_key);
+    loader_close(&s->loader);
+    return code;
+}

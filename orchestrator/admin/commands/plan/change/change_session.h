@@ -1,0 +1,58 @@
+/* change_session: what the commands `plan` and `change` share: choosing a change, showing it, and printing the result.
+ */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_CHANGE_CHANGE_SESSION_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_CHANGE_CHANGE_SESSION_H
+
+#include "orchestrator/admin/change/change_pending.h"
+#include "orchestrator/admin/change/change_words.h"
+#include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/cli/cli.h"
+
+/* Rows of a table of struct cli_option, and their help. */
+#define CHANGE_SESSION_OPTIONS(s)                                                                                      \
+    {"config", .value = &(s).config}, {"key", .value = &(s).key}, {"json", .flag = &(s).json},
+#define CHANGE_SESSION_HELP                                                                                            \
+    "  --config FILE      The client.yaml. Default: the one that `enfilade connect` wrote.\n"                          \
+    "  --key KEY          Your key. Default: the one in the client.yaml.\n"                                            \
+    "  --json             Print JSON.\n"
+
+struct change_session { /* zero it, and then set the options */
+    const char *config, *key, *root_hash;
+    bool json;
+    bool accepts_minority, accepts_unconnected;
+
+    struct loader loader;          /* without a remote, its shelf also has the base of a change from a file */
+    struct change_pending pending; /* what the nodes hold */
+    struct pending_change own;     /* a change from a file, or one that was just planned */
+    struct pending_change *chosen; /* `own`, or one of `pending` */
+    struct change_words words;     /* of `chosen`, after change_session_show */
+    bool has_words;
+    struct user_key bare_key; /* with root_hash, where there is no configuration */
+};
+
+/* Loads the configuration and its documents. Unless is_offline is set, it syncs and reads the pending changes, and
+ * returns ERR_USAGE if the configuration is not connected, unless accepts_unconnected is set. */
+MUST_CHECK int change_session_open(struct change_session *s, bool is_offline, struct err *err);
+MUST_CHECK int change_session_key(struct change_session *s, const struct ed25519_signer **ret, struct err *err);
+
+bool change_session_is_id(const char *word);
+/* Chooses a pending change. ERR_NOT_FOUND. */
+MUST_CHECK int change_session_choose(struct change_session *s, const char *id, struct err *err);
+/* Chooses a change that the caller has made, and takes ownership of it, also after a failure. */
+MUST_CHECK int change_session_adopt(struct change_session *s, struct change *c, struct err *err);
+/* Opens the session, and chooses the change in a file with its signatures. Offline, the documents that it starts from
+ * are accepted only if they follow from the root that the configuration or root_hash pins. */
+MUST_CHECK int change_session_open_file(struct change_session *s, const char *path, bool is_offline, struct err *err);
+/* Writes the chosen change and its signatures. */
+MUST_CHECK int change_session_write_file(const struct change_session *s, const char *path, struct err *err);
+
+/* Computes the words and, unless `json` is set, prints them with the signers and the conflicts. */
+MUST_CHECK int change_session_show(struct change_session *s, struct err *err);
+/* Appends the keys id, state, summary, missing, conflicts and so on to an open object. */
+void change_session_write_json(const struct change_session *s, const struct pending_change *p, struct json *j);
+/* Prints a line on stdout, unless `json` is set. */
+void change_session_say(const struct change_session *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Prints the error, or with `json` the chosen change. Closes the session, and returns the exit code. */
+int change_session_finish(struct change_session *s, int rc, const struct err *err);
+
+#endif

@@ -1,0 +1,283 @@
+/* change_signing: everything that can refuse comes before the key is used. */
+#include "orchestrator/admin/commands/plan/change/change_signing.h"
+#include "common/base/clock.h"
+#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/change/change_devices.h"
+#include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
+#include "orchestrator/base/words.h"
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#define WAIT_MS 120000u
+#define POLL_US 300000u
+#define QUIET_MS 3000u /* between two lines of progress */
+
+static int wait_ms_of(const struct change_signing *o, uint64_t *ret, struct err *err)
+{
+    *ret = o->wait == NULL ? WAIT_MS : 0;
+    return o->wait == NULL || strcmp(o->wait, "0") == 0 ? 0 : cli_span(o->wait, "wait", ret, err);
+}
+
+int change_signing_check_options(const struct change_signing *o, struct err *err)
+{
+    uint64_t wait_ms = 0;
+    return wait_ms_of(o, &wait_ms, err);
+}
+
+/* ---- checks */
+
+int change_signing_check_state(const struct change_session *s, struct err *err)
+{
+    const struct pending_change *p = s->chosen;
+    if (p->progress.state == CHANGE_OUTDATED)
+        return err_set(err, ERR_USAGE, "change %s is outdated: %s; have it planned again", p->change->id,
+                       p->progress.why);
+    if (p->progress.state == CHANGE_CANCELLED)
+        return err_set(err, ERR_USAGE, "change %s was cancelled", p->change->id);
+    return 0;
+}
+
+int change_signing_check_conflicts(const struct change_session *s, const struct note_key *key, struct err *err)
+{
+    for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++)
+        if (change_pending_are_in_conflict(p, s->chosen) && change_signatures_has(&p->signatures, key->public) &&
+            (p->progress.state == CHANGE_WAITING || !change_guard_is_urgent(s->chosen->change)))
+            return err_set(err, ERR_USAGE,
+                           "%s has signed change %s, which conflicts with this one; cancel that first with `enfilade "
+                           "change cancel %s`",
+                           change_key_name(p->change->network, key), p->change->id, p->change->id);
+    return 0;
+}
+
+/* Nodes would refuse such a document in the middle of the change, or it would stop the network at once. */
+static int check_documents(const struct change *c, struct remote *r, struct err *err)
+{
+    const uint64_t now = clock_system_now_ms();
+    for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++) {
+        const char *type = document_type_name(d->next->type);
+        if (d->next->type == DOCUMENT_STATUS || (d->before != NULL && bytes_equal(d->before->text, d->next->text)))
+            continue;
+        if (d->next->issued_ms > now + CLOCK_SKEW_MS || d->next->expires_ms <= now)
+            return err_set(err, ERR_EXPIRED,
+                           "the next %s is not valid now; check this host's clock, or have the change planned again",
+                           type);
+        TRY(precheck_document(d->next, type, err));
+        for (const struct change_document *earlier = c->documents; earlier <= d; earlier++)
+            if (d->next->type == DOCUMENT_ROSTER && earlier->next->type == DOCUMENT_ROSTER)
+                TRY(remote_rosters_check_log_keys(earlier == d ? r : NULL, earlier->before, d->next, err));
+    }
+    return 0;
+}
+
+static int confirm(const struct change_session *s, const struct change_signing *o, bool is_named,
+                   const struct note_key *key, struct err *err)
+{
+    const struct change *c = s->chosen->change;
+    char question[NOTE_NAME_MAX + 64], answer[8];
+    if (o->yes)
+        return 0;
+    if (s->json || !terminal_is_there())
+        return is_named ? 0
+                        : err_set(err, ERR_USAGE, "nothing was signed; confirm with `enfilade change sign %s` or --yes",
+                                  c->id);
+    (void)snprintf(question, sizeof(question), "Sign this change as %s? [y/N] ", change_key_name(c->network, key));
+    if (terminal_ask(question, answer, sizeof(answer)) &&
+        (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0))
+        return 0;
+    return err_set(err, ERR_REFUSED, "nothing was signed");
+}
+
+/* ---- new workloads */
+
+struct enrolling {
+    const struct change_session *session;
+    const struct change_signing *options;
+    struct err *err;
+};
+
+static int prove_device(void *arg, const struct device *before, const struct device *next)
+{
+    const struct enrolling *e = arg;
+    struct remote *r = e->session->loader.remote;
+    if (next == NULL || e->options->skips_tpm_proof || bytes_is_zero(BYTES_OF(next->ak_hash)) ||
+        (before != NULL && memcmp(before->ak_hash, next->ak_hash, HASH_LEN) == 0 &&
+         memcmp(before->ek_hash, next->ek_hash, HASH_LEN) == 0))
+        return 0;
+    if (r == NULL)
+        return err_set(e->err, ERR_USAGE,
+                       "the TPM of workload %s cannot be challenged without a connection; sign the change by its id, "
+                       "or give --skip-tpm-proof",
+                       next->id);
+    return join_device_prove(r, r->network, next, &e->options->devices, e->err);
+}
+
+static int certify_device(void *arg, const struct device *before, const struct device *next)
+{
+    const struct enrolling *e = arg;
+    const struct change *c = e->session->chosen->change;
+    struct remote *r = e->session->loader.remote;
+    if (next == NULL || (before != NULL && memcmp(before->key_hash, next->key_hash, HASH_LEN) == 0))
+        return 0;
+    if (r != NULL)
+        return join_device_certify(r, c->steps[c->step_count - 1].root, e->session->config, next, &e->options->devices,
+                                   e->err);
+    (void)fprintf(stderr, "enfilade: without a connection, no certificate was issued for workload %s\n", next->id);
+    return 0;
+}
+
+/* Visits the devices of each inventory that this key signs for the inventory role. */
+static int each_device(struct enrolling *e, const uint8_t *key, change_devices_visit visit)
+{
+    const struct change *c = e->session->chosen->change;
+    for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++) {
+        const struct role_keys *role = &step->root->root.role[ROLE_INVENTORY];
+        for (size_t i = 0; i < step->document_count && change_keys_include(role->keys, role->count, key); i++)
+            if (step->documents[i].next->type == DOCUMENT_INVENTORY)
+                TRY(change_devices_each(&step->documents[i], visit, e, e->err));
+    }
+    return 0;
+}
+
+/* ---- signing */
+
+int change_signing_sign(struct change_session *s, const struct change_signing *o, bool is_named,
+                        struct bytes *ret_record, struct err *err)
+{
+    struct pending_change *p = s->chosen;
+    struct enrolling enrolling = {s, o, err};
+    const struct ed25519_signer *key = NULL;
+    TRY(change_signing_check_state(s, err));
+    TRY(change_session_key(s, &key, err));
+    const struct change_signer *signer = change_signatures_find(&p->signatures, key->public);
+    if (signer == NULL)
+        return err_set(err, ERR_USAGE, "change %s does not need your key; give another with --key", p->change->id);
+    const char *name = change_key_name(p->change->network, signer->key);
+    *ret_record = buf_view(&signer->record);
+    if (signer->record.len > 0 || p->progress.state == CHANGE_APPLYING || p->progress.state == CHANGE_APPLIED) {
+        change_session_say(s, signer->record.len > 0 ? "%s has signed already." : "%s no longer needs to sign.", name);
+        return 0;
+    }
+    TRY(change_signing_check_conflicts(s, signer->key, err));
+    TRY(check_documents(p->change, s->loader.remote, err));
+    TRY(confirm(s, o, is_named, signer->key, err));
+    TRY(each_device(&enrolling, key->public, prove_device));
+    TRY(each_device(&enrolling, key->public, certify_device));
+    TRY(change_signatures_sign(&p->signatures, key, err));
+    p->progress = change_progress_of(&p->signatures, s->loader.shelf);
+    *ret_record = buf_view(&signer->record);
+    change_session_say(s, "Signed as %s.", name);
+    return 0;
+}
+
+/* ---- waiting */
+
+void change_signing_say_missing(const struct change_session *s)
+{
+    struct buf missing;
+    buf_init(&missing, CHANGE_MAX);
+    change_signatures_write_missing(&s->chosen->signatures, &missing);
+    if (missing.len > 0)
+        change_session_say(s, "Still to sign: %.*s.", (int)missing.len, (const char *)missing.p);
+    buf_done(&missing);
+}
+
+/* Others may have signed or cancelled meanwhile, and the signer service may have reported something. */
+static void read_again(struct remote *r, struct pending_change *own)
+{
+    struct change_pending now = {.count = 0};
+    bool is_cancelled = false;
+    int rc = change_pending_read(r, r->shelf, &now, &(struct err){.code = 0});
+    for (const struct pending_change *p = now.at; rc == 0 && p != NULL && p < now.at + now.count; p++) {
+        if (memcmp(p->change->hash, own->change->hash, HASH_LEN) != 0)
+            continue;
+        for (size_t i = 0; i < p->signatures.signer_count; i++)
+            (void)!change_signatures_add(&own->signatures, buf_view(&p->signatures.signers[i].record), NULL);
+        words_copy(own->result, sizeof(own->result), p->result);
+        is_cancelled = p->progress.state == CHANGE_CANCELLED;
+    }
+    change_pending_done(&now);
+    own->progress = change_progress_of(&own->signatures, r->shelf);
+    if (is_cancelled)
+        own->progress.state = CHANGE_CANCELLED;
+}
+
+static bool has_signer_service(const struct remote *r)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->view != NULL && r->nodes[i]->view->view.signer.len > 0)
+            return true;
+    return false;
+}
+
+static bool waits_for_repair(const struct remote *r, const struct pending_change *p)
+{
+    return p->progress.state == CHANGE_APPLYING && p->progress.steps_done >= change_repair_step(p->change) &&
+           change_repair_is_allowed(r->shelf);
+}
+
+/* Sets *ret_why to what it is still waiting for. A majority must answer, so the change is not on one node alone. */
+static bool is_settled(struct remote *r, struct pending_change *p, struct err *ret_why)
+{
+    int rc = remote_sync(r, ret_why);
+    read_again(r, p);
+    if (rc == 0 && (!change_pending_is_open(p) || waits_for_repair(r, p)))
+        return true;
+    if (p->progress.state == CHANGE_APPLIED)
+        (void)err_set(ret_why, ERR_BUSY, "it is published, but a majority of the nodes does not serve it yet");
+    else if (p->result[0] != '\0' && change_pending_is_open(p))
+        (void)err_set(ret_why, ERR_BUSY, "the signer service reports: %.700s", p->result);
+    else if (rc == 0)
+        (void)err_set(ret_why, ERR_BUSY, "%s",
+                      has_signer_service(r) ? "the signer service has not finished yet"
+                                            : "no signer service is active; start it, or have a holder of a status "
+                                              "key run `enfilade change apply`");
+    return false;
+}
+
+static int wait_until_settled(struct remote *r, struct pending_change *p, uint64_t wait_ms, struct err *err)
+{
+    const uint64_t start_ms = clock_system_monotonic_ms();
+    uint64_t remind_ms = start_ms + QUIET_MS;
+    struct err why = {0}, shown = {0};
+    while (!is_settled(r, p, &why)) {
+        const uint64_t now = clock_system_monotonic_ms();
+        if (now - start_ms >= wait_ms)
+            return err_set(err, ERR_UNAVAILABLE, "change %s has all its signatures, but is not finished: %s",
+                           p->change->id, why.text);
+        if (now >= remind_ms && strcmp(why.text, shown.text) != 0) {
+            (void)fprintf(stderr, "enfilade: %s\n", why.text);
+            remind_ms = now + QUIET_MS;
+            shown = why;
+        }
+        (void)usleep(POLL_US);
+    }
+    return 0;
+}
+
+int change_signing_await(struct change_session *s, const struct change_signing *o, struct err *err)
+{
+    struct pending_change *p = s->chosen;
+    uint64_t wait_ms = 0;
+    TRY(wait_ms_of(o, &wait_ms, err));
+    read_again(s->loader.remote, p);
+    change_signing_say_missing(s);
+    if (!change_signatures_are_complete(&p->signatures))
+        return 0;
+    change_session_say(s, "The change has all its signatures.%s",
+                       wait_ms > 0 ? " Waiting for the signer service." : "");
+    if (wait_ms == 0)
+        return 0;
+    TRY(wait_until_settled(s->loader.remote, p, wait_ms, err));
+    if (waits_for_repair(s->loader.remote, p)) {
+        change_session_say(s, "The new nodes are added. Run `enfilade repair`; the change then removes the old ones.");
+        return 0;
+    }
+    if (change_signing_check_state(s, err) != 0)
+        return err->code = ERR_STALE;
+    change_session_say(s, "Change %s is applied.", p->change->id);
+    return 0;
+}

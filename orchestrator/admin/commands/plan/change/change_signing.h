@@ -1,0 +1,43 @@
+/* change_signing: a holder's part in a change, from the checks before signing to the wait for the result. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_CHANGE_CHANGE_SIGNING_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_CHANGE_CHANGE_SIGNING_H
+
+#include "orchestrator/admin/commands/plan/change/change_session.h"
+#include "orchestrator/admin/join/join_device.h"
+
+struct change_signing { /* options */
+    bool yes, skips_tpm_proof;
+    const char *wait;
+    struct join_device_options devices;
+};
+/* Rows of a table of struct cli_option, and their help. */
+#define CHANGE_SIGNING_OPTIONS(o)                                                                                      \
+    {"yes", .flag = &(o).yes}, {"skip-tpm-proof", .flag = &(o).skips_tpm_proof}, {"wait", .value = &(o).wait},         \
+        JOIN_DEVICE_OPTIONS((o).devices)
+#define CHANGE_WAIT_HELP                                                                                               \
+    "  --wait SPAN        After the last signature, wait this long for the change to be applied. Default: 2m.\n"       \
+    "                     With 0, do not wait.\n"
+#define CHANGE_SIGNING_HELP                                                                                            \
+    "  --yes              Do not ask for confirmation.\n" CHANGE_WAIT_HELP                                             \
+    "  --skip-tpm-proof   As the inventory holder, sign without challenging the TPMs of new "                          \
+    "workloads.\n" JOIN_DEVICE_HELP
+
+/* Checks the options before anything is signed. ERR_USAGE. */
+MUST_CHECK int change_signing_check_options(const struct change_signing *o, struct err *err);
+/* Returns ERR_USAGE, with the reason, unless the chosen change can still be applied. */
+MUST_CHECK int change_signing_check_state(const struct change_session *s, struct err *err);
+/* Returns ERR_USAGE if this key has signed a pending change that conflicts with the chosen one. */
+MUST_CHECK int change_signing_check_conflicts(const struct change_session *s, const struct note_key *key,
+                                              struct err *err);
+
+/* Signs the chosen change, which change_session_show has shown, and sends nothing. It asks on a terminal. Without one
+ * it needs --yes or is_named, which says that the user has named this very change. For the inventory role it
+ * challenges and certifies new workloads. *ret_record is borrowed from the session. ERR_REFUSED: the user said no. */
+MUST_CHECK int change_signing_sign(struct change_session *s, const struct change_signing *o, bool is_named,
+                                   struct bytes *ret_record, struct err *err);
+/* Call this after posting signatures. It says who is missing or, if nobody is, waits until the change is applied.
+ * ERR_UNAVAILABLE: it was not applied in time. ERR_STALE: another change was applied instead. */
+MUST_CHECK int change_signing_await(struct change_session *s, const struct change_signing *o, struct err *err);
+void change_signing_say_missing(const struct change_session *s);
+
+#endif

@@ -1,0 +1,4 @@
+target_sources(enfilade-admin PRIVATE
+  connect.c
+  invite.c
+)

@@ -1,0 +1,281 @@
+/* connect: `enfilade connect` gives a person a key and a connected configuration. */
+#include "common/base/file.h"
+#include "common/documents/parts_files.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/join/join_ca.h"
+#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/cli/json.h"
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#define KEY_FILE "key.pem"
+
+static const char help[] =
+    "enfilade connect INVITATION: set up this machine so that your commands work with the network's nodes\n"
+    "\n"
+    "  --key KEY         your key; default: the one that you already have, or else a new one\n"
+    "  --no-passphrase   do not ask for a passphrase for a new key; none is asked for without a terminal\n"
+    "  --name NAME       your name in the printed line; default: your login name\n"
+    "  --device-ca       also make a CA for the certificates of workloads, and print its line\n"
+    "  --config FILE     where to write; default: $ENFILADE_CONFIG, or else ~/.config/enfilade/client.yaml\n"
+    "  --replace         overwrite a configuration that belongs to another network or is not connected\n"
+    "  --json            print an object with the configuration's path, your public key and its rights\n"
+    "\n"
+    "The command prints a line with your public key. Your key gets a role when that line is in network.yaml and the\n"
+    "change has been signed. Anybody who has a role can print an invitation with `enfilade invite`.\n"
+    "Running the command again is safe. It keeps your key and any lines that you added to the configuration.\n"
+    "\n" USER_KEY_HELP;
+
+struct connecting {
+    const char *key_option, *name_option, *config;
+    bool no_passphrase, makes_ca, replaces, json;
+
+    struct invitation invitation;
+    struct remote *remote;          /* without a login */
+    struct client_config *existing; /* the configuration that is kept, or NULL */
+    struct path directory, key_path;
+    struct ed25519_key *new_key;
+    struct user_key key;
+    name_text name;
+    struct buf vkey;
+    uint64_t rights;
+    char ca_fingerprint[JOIN_FINGERPRINT_LEN + 1];
+};
+
+/* ---- an existing configuration */
+
+/* Nodes forget a founding root, which a machine still pins if it has not been used since the first change. */
+static bool follows_pinned_root(const struct connecting *c, const struct client_config *existing)
+{
+    const struct document *invited = shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, c->invitation.root_hash);
+    const struct document *held = NULL;
+    enum shelf_outcome outcome;
+    struct shelf *shelf = NULL;
+    struct buf pinned;
+    bool follows = file_read(existing->root, NOTE_MAX, &pinned, NULL) == 0 && invited != NULL &&
+                   shelf_new(existing->network, existing->root_hash, &shelf) == 0 &&
+                   shelf_restore(shelf, buf_view(&pinned), existing->root, &outcome, &held, NULL) == 0 &&
+                   shelf_restore(shelf, invited->note, "the invitation", &outcome, &held, NULL) == 0;
+    shelf_free(shelf);
+    buf_done(&pinned);
+    return follows;
+}
+
+/* The roots form one chain. The invitation may name an earlier or a later one than the configuration. */
+static bool is_same_network(const struct connecting *c, const struct client_config *existing)
+{
+    struct invitation pinned = c->invitation;
+    struct remote *r = NULL;
+    if (strcmp(existing->network, c->invitation.network) != 0)
+        return false;
+    if (shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, existing->root_hash) != NULL ||
+        follows_pinned_root(c, existing))
+        return true;
+    memcpy(pinned.root_hash, existing->root_hash, HASH_LEN);
+    const struct document *newest = shelf_find(c->remote->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    bool is_same = remote_open(&(struct remote_source){.invitation = &pinned, .is_quiet = true}, &r, NULL) == 0 &&
+                   (shelf_find_hash(r->shelf, DOCUMENT_ROOT, c->invitation.root_hash) != NULL ||
+                    shelf_find_hash(r->shelf, DOCUMENT_ROOT, newest->hash) != NULL);
+    remote_close(r);
+    return is_same;
+}
+
+static int check_existing(struct connecting *c, struct err *err)
+{
+    static const char remedy[] = "choose another file with --config, or overwrite it with --replace";
+    struct err why = {0};
+    if (c->replaces || access(c->config, F_OK) != 0)
+        return 0;
+    if (config_load(c->config, &c->existing, &why) != 0)
+        return err_set(err, ERR_CONFIG, "%s; correct it, %s", why.text, remedy);
+    if (!c->existing->is_connected)
+        return err_set(err, ERR_CONFIG, "%s exists and is not a connected configuration: %s", c->config, remedy);
+    if (!is_same_network(c, c->existing))
+        return err_set(err, ERR_CONFIG, "%s trusts another root (network %s) than the invitation: %s", c->config,
+                       c->existing->network, remedy);
+    return 0;
+}
+
+/* ---- the key */
+
+static int choose_name(struct connecting *c, struct err *err)
+{
+    const char *login = getenv("USER");
+    if (c->name_option != NULL)
+        TRY(cli_value(text_name(c->name_option, "--name", err), err));
+    words_copy(c->name, sizeof(c->name), c->name_option != NULL ? c->name_option : login != NULL ? login : "");
+    for (char *at = c->name; *at != '\0'; at++)
+        *at = (char)tolower((unsigned char)*at);
+    if (!name_ok(bytes_str(c->name)))
+        words_copy(c->name, sizeof(c->name), "me");
+    return 0;
+}
+
+static int make_key(struct connecting *c, struct err *err)
+{
+    const bool encrypts = !c->no_passphrase && terminal_is_there();
+    if (ed25519_key_new(&c->new_key) != 0)
+        return err_set(err, ERR_INTERNAL, "cannot generate a key");
+    TRY(path_make_directories(c->directory.text, 0700, err));
+    TRY(encrypts ? user_key_save_encrypted(c->new_key, c->key_path.text, err)
+                 : ed25519_key_save(c->new_key, c->key_path.text, err));
+    (void)fprintf(stderr, "enfilade: your new key is in %s, %s; keep a backup of it\n", c->key_path.text,
+                  encrypts ? "protected by your passphrase" : "without a passphrase");
+    c->key.signer = ed25519_key_signer(c->new_key);
+    return 0;
+}
+
+/* *ret_setting is the value of `key` in the configuration, or NULL if that stays as it is. */
+static int choose_key(struct connecting *c, const char **ret_setting, struct err *err)
+{
+    char here[PATH_MAX];
+    *ret_setting = NULL;
+    if (c->key_option != NULL) {
+        bool is_uri = strncasecmp(c->key_option, "pkcs11:", strlen("pkcs11:")) == 0;
+        c->key_path = path_in(getcwd(here, sizeof(here)) != NULL ? here : ".", c->key_option);
+        *ret_setting = is_uri ? c->key_option : c->key_path.text;
+        return user_key_open(c->key_option, &c->key, err);
+    }
+    if (c->existing != NULL && c->existing->key != NULL)
+        return user_key_open(c->existing->key, &c->key, err);
+    *ret_setting = KEY_FILE;
+    c->key_path = path_in(c->directory.text, KEY_FILE);
+    return path_exists(c->directory.text, KEY_FILE) ? user_key_open(c->key_path.text, &c->key, err) : make_key(c, err);
+}
+
+static int describe_key(struct connecting *c, struct err *err)
+{
+    char name[NOTE_NAME_MAX + 1];
+    struct note_key vkey;
+    (void)snprintf(name, sizeof(name), "%s/%s", c->invitation.network, c->name);
+    if (note_key_make(name, c->key.signer.public, &vkey) != 0)
+        return err_set(err, ERR_INTERNAL, "cannot describe the key");
+    note_key_text(&vkey, &c->vkey);
+    return buf_cstr(&c->vkey) != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+/* ---- the whole command */
+
+/* A key without a role cannot log in yet, which is the normal case for a newcomer. */
+static int try_login(struct connecting *c, struct err *err)
+{
+    struct remote *r = NULL;
+    struct err why = {0};
+    TRY(remote_open(&(struct remote_source){.config = c->config, .opened_key = &c->key}, &r, err));
+    int rc = remote_sync(r, &why);
+    for (unsigned bit = 1; bit <= LOGIN_BUILDS; bit <<= 1) {
+        size_t granting = 0, asked = 0;
+        for (size_t i = 0; i < r->count; i++) {
+            asked += r->nodes[i]->view != NULL;
+            granting += r->nodes[i]->view != NULL && (r->nodes[i]->rights & bit) != 0;
+        }
+        c->rights |= 2 * granting > asked ? bit : 0;
+    }
+    if (rc != 0 && rc != ERR_REFUSED)
+        (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
+    remote_close(r);
+    return 0;
+}
+
+static int run(struct connecting *c, const char *invitation, struct err *err)
+{
+    const struct bytes parent = parts_dir_of(c->config);
+    const char *key_setting = NULL;
+    (void)snprintf(c->directory.text, sizeof(c->directory.text), "%.*s", (int)parent.len, (const char *)parent.p);
+    TRY(invitation_parse(invitation, &c->invitation, err));
+    TRY(choose_name(c, err));
+    TRY(remote_open(&(struct remote_source){.invitation = &c->invitation}, &c->remote, err));
+    (void)!remote_sync(c->remote, NULL); /* the first node to answer may be out of date; try_login reports problems */
+    TRY(check_existing(c, err));
+    TRY(choose_key(c, &key_setting, err));
+    TRY(describe_key(c, err));
+    const struct remote_config config = {
+        .path = c->config, .shelf = c->remote->shelf, .key = key_setting, .existing = c->existing};
+    TRY(remote_config_write(&config, err));
+    if (c->makes_ca)
+        TRY(join_ca_post(c->remote, c->invitation.network, c->directory.text, c->ca_fingerprint, err));
+    return try_login(c, err);
+}
+
+static const struct {
+    enum login_right right;
+    const char *name;
+} right_names[] = {{LOGIN_READ, "read"},       {LOGIN_AUDIT, "audit"},   {LOGIN_PUBLISH, "publish"},
+                   {LOGIN_OWNER, "owner"},     {LOGIN_STATUS, "status"}, {LOGIN_ROLE, "role"},
+                   {LOGIN_INVITED, "invited"}, {LOGIN_BUILDS, "builds"}};
+
+static void put_json(const struct connecting *c, struct buf *out)
+{
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_text(&j, "network", c->invitation.network);
+    json_text(&j, "config", c->config);
+    json_text(&j, "name", c->name);
+    json_bytes(&j, "key", buf_view(&c->vkey));
+    if (c->makes_ca)
+        json_text(&j, "device_ca", c->ca_fingerprint);
+    json_open(&j, "rights", '[');
+    for (size_t i = 0; i < sizeof(right_names) / sizeof(right_names[0]); i++)
+        if ((c->rights & right_names[i].right) != 0)
+            json_text(&j, NULL, right_names[i].name);
+    json_close(&j, ']');
+    json_close(&j, '}');
+    buf_str(out, "\n");
+}
+
+static int report(const struct connecting *c)
+{
+    struct buf out;
+    buf_init(&out, (size_t)4 * PATH_MAX);
+    if (c->json) {
+        put_json(c, &out);
+        return cli_print(&out);
+    }
+    (void)fprintf(stderr, "enfilade: connected to %s; your configuration is %s\n", c->invitation.network, c->config);
+    (void)fputs((c->rights & LOGIN_READ) != 0
+                    ? "enfilade: the network already knows your key:\n"
+                    : "enfilade: your key has no role yet. Send this to whoever edits network.yaml:\n",
+                stderr);
+    buf_printf(&out, "holders:\n  - {name: %s, key: %.*s}\n", c->name, (int)c->vkey.len, (const char *)c->vkey.p);
+    if (c->makes_ca)
+        buf_printf(&out, "device_cas:\n  - {fingerprint: %s}\n", c->ca_fingerprint);
+    return cli_print(&out);
+}
+
+int verb_connect(int argc, char **argv)
+{
+    struct connecting c = {.config = NULL};
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"key", .value = &c.key_option},   {"no-passphrase", .flag = &c.no_passphrase},
+                                         {"name", .value = &c.name_option}, {"config", .value = &c.config},
+                                         {"replace", .flag = &c.replaces},  {"json", .flag = &c.json},
+                                         {"device-ca", .flag = &c.makes_ca}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 1)
+        return cli_usage("connect: give one invitation");
+    if (c.key_option != NULL && c.no_passphrase)
+        return cli_usage("connect: --no-passphrase is for a new key, and cannot be combined with --key");
+    c.config = cli_named_config(c.config) != NULL ? cli_named_config(c.config) : cli_user_config();
+    if (c.config == NULL)
+        return cli_usage("connect: HOME is not set, so name the file to write with --config");
+    struct err err = {0};
+    buf_init(&c.vkey, (size_t)4 * NOTE_NAME_MAX);
+    exit_code = run(&c, words.at[0], &err) == 0 ? report(&c) : cli_fail(&err, c.json);
+    if (c.new_key == NULL)
+        user_key_close(&c.key);
+    ed25519_key_free(c.new_key);
+    config_free(c.existing);
+    remote_close(c.remote);
+    buf_done(&c.vkey);
+    return exit_code;
+}

@@ -1,0 +1,233 @@
+/* export: names each holder after the name of its key, and lists whatever is neither revoked nor halted. */
+#include "orchestrator/admin/commands/plan/export.h"
+#include "common/base/file.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/commands/plan/network_file.h"
+#include "orchestrator/admin/join/join_request.h"
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define POLICIES "policies"
+#define HOLDERS_MAX (ROOT_OWNERS_MAX + ROOT_AUDITORS_MAX + 16u * ROLE_COUNT)
+
+struct exporting {
+    const struct shelf *shelf;
+    const struct document *root, *status;
+    struct {
+        name_text name;
+        const struct note_key *key;
+    } holders[HOLDERS_MAX];
+    size_t holder_count, workload_count;
+    struct buf body, workloads; /* `body` follows the holders, which are collected while it is written */
+};
+
+/* ---- holders */
+
+static bool is_taken(const struct exporting *e, const char *name)
+{
+    for (size_t i = 0; i < e->holder_count; i++)
+        if (strcmp(e->holders[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+static const char *holder_of(struct exporting *e, const struct note_key *key)
+{
+    char stem[NAME_MAX_LEN - 12];
+    for (size_t i = 0; i < e->holder_count; i++)
+        if (memcmp(e->holders[i].key->public, key->public, ED25519_PUBLIC_LEN) == 0)
+            return e->holders[i].name;
+    (void)snprintf(stem, sizeof(stem), "%.*s", (int)sizeof(stem) - 1, change_key_name(e->root->network, key));
+    for (char *c = stem; *c != '\0'; c++)
+        *c = isalnum((unsigned char)*c) ? (char)tolower((unsigned char)*c) : c == stem ? 'x' : '-';
+    char *name = e->holders[e->holder_count].name;
+    (void)snprintf(name, sizeof(name_text), "%s", stem);
+    for (unsigned number = 2; is_taken(e, name); number++)
+        (void)snprintf(name, sizeof(name_text), "%s-%u", stem, number);
+    e->holders[e->holder_count++].key = key;
+    return name;
+}
+
+static void write_names(struct exporting *e, const struct note_key *keys, size_t count)
+{
+    const struct root *root = &e->root->root;
+    const char *between = "";
+    buf_str(&e->body, "[");
+    for (size_t i = 0; i < count; i++) {
+        if (root->is_founding && change_keys_include(root->role[ROLE_ROOT].keys, 1, keys[i].public))
+            continue;
+        buf_printf(&e->body, "%s%s", between, holder_of(e, &keys[i]));
+        between = ", ";
+    }
+    buf_str(&e->body, "]");
+}
+
+static void write_root(struct exporting *e)
+{
+    const struct root *root = &e->root->root;
+    char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    buf_str(&e->body, "roles:\n");
+    for (enum role role = 0; role < ROLE_COUNT; role++) {
+        buf_printf(&e->body, "  %s: {", role_name(role));
+        if (!root->is_founding)
+            buf_printf(&e->body, "threshold: %u, ", root->role[role].threshold);
+        buf_str(&e->body, "holders: ");
+        write_names(e, root->role[role].keys, root->role[role].count);
+        buf_str(&e->body, "}\n");
+    }
+    buf_str(&e->body, "auditors: ");
+    write_names(e, root->auditors, root->auditor_count);
+    buf_str(&e->body, root->owner_count > 0 ? "\nowners:\n" : "\nowners: []\n");
+    for (const struct root_owner *o = root->owners; o != NULL && o < root->owners + root->owner_count; o++)
+        buf_printf(&e->body, "  - {holder: %s%s%s}\n", holder_of(e, &o->key), o->prefix[0] != '\0' ? ", prefix: " : "",
+                   o->prefix);
+    buf_str(&e->body, root->device_ca_count > 0 ? "device_cas:\n" : "device_cas: []\n");
+    for (size_t i = 0; i < root->device_ca_count; i++) {
+        join_request_fingerprint(BYTES(root->device_cas[i].der, root->device_cas[i].len), fingerprint);
+        buf_printf(&e->body, "  - {fingerprint: %s}\n", fingerprint);
+    }
+}
+
+/* ---- nodes and workloads */
+
+static int write_nodes(struct exporting *e, const struct document *roster, struct err *err)
+{
+    char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    if (roster->roster.retention_days > 0)
+        buf_printf(&e->body, "retention_days: %" PRIu64 "\n", roster->roster.retention_days);
+    buf_str(&e->body, "nodes:\n");
+    for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
+        struct buf entry = {0};
+        int rc = join_request_of_node(n, roster->network, &entry, err);
+        join_request_fingerprint(buf_view(&entry), fingerprint);
+        buf_done(&entry);
+        TRY(rc);
+        buf_printf(&e->body, "  - {name: %s, fingerprint: %s}\n", n->name, fingerprint);
+    }
+    return 0;
+}
+
+static int add_workload(void *arg, const struct device *d)
+{
+    struct exporting *e = arg;
+    if (revoked_check_device(e->status, bytes_str(d->id), NULL) != ERR_REVOKED &&
+        ++e->workload_count <= NETWORK_FILE_WORKLOADS_MAX)
+        buf_printf(&e->workloads, "  - {name: %s}\n", d->id);
+    return 0;
+}
+
+static int write_workloads(struct exporting *e, const struct document *inventory, struct err *err)
+{
+    TRY(devices_each(inventory, add_workload, e, err));
+    if (e->workload_count > NETWORK_FILE_WORKLOADS_MAX) {
+        buf_printf(&e->body, "# The %zu workloads are too many for this file; manage them with `enfilade device`.\n",
+                   e->workload_count);
+        return 0;
+    }
+    buf_str(&e->body, e->workload_count > 0 ? "workloads:\n" : "workloads: []\n");
+    buf_put(&e->body, buf_view(&e->workloads));
+    return 0;
+}
+
+/* ---- policies */
+
+static const struct document *exported_policy(const struct exporting *e, size_t entry)
+{
+    const struct document *policy = change_draft_policy(e->shelf, &e->status->status.documents[entry]);
+    char halt[NAME_MAX_LEN + 8];
+    (void)snprintf(halt, sizeof(halt), "policy/%s", policy != NULL ? policy->name : "");
+    return change_has_halt(e->status, halt) ? NULL : policy;
+}
+
+static int check_absent(const char *path, struct err *err)
+{
+    return access(path, F_OK) != 0 ? 0 : err_set(err, ERR_USAGE, "%s exists; export into another directory", path);
+}
+
+static int save_policy(const struct document *policy, const char *directory, struct err *err)
+{
+    char name[NAME_MAX_LEN + 8];
+    struct buf text;
+    (void)snprintf(name, sizeof(name), "%s.yaml", policy->name);
+    buf_init(&text, DOCUMENT_MAX);
+    policy_body_write(policy->text, &text);
+    int rc = buf_ok(&text) ? file_write(path_in(directory, name).text, buf_view(&text), 0644, err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
+    buf_done(&text);
+    return rc;
+}
+
+static int save(const struct exporting *e, const char *path, struct bytes text, struct err *err)
+{
+    const struct path directory = network_file_path(path, POLICIES);
+    TRY(check_absent(path, err));
+    if (!path_is_empty_directory(directory.text))
+        TRY(check_absent(directory.text, err));
+    TRY(file_make_folder(directory.text, 0755, err));
+    for (size_t i = 0; i < e->status->status.document_count; i++)
+        if (exported_policy(e, i) != NULL)
+            TRY(save_policy(exported_policy(e, i), directory.text, err));
+    TRY(file_write(path, text, 0644, err));
+    (void)fprintf(stderr, "enfilade: wrote %s and %s\n", path, directory.text);
+    return 0;
+}
+
+/* ---- the whole file */
+
+static int write_file(struct exporting *e, bool has_directory, struct buf *out, struct err *err)
+{
+    const struct document *roster = shelf_find(e->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct document *inventory = shelf_find(e->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    bool has_policies = false;
+    if (e->root == NULL || e->status == NULL || roster == NULL || inventory == NULL)
+        return err_set(err, ERR_DOCUMENTS, "an export needs the network's root, roster, inventory and status");
+    write_root(e);
+    TRY(write_nodes(e, roster, err));
+    TRY(write_workloads(e, inventory, err));
+    for (size_t i = 0; i < e->status->status.document_count; i++)
+        has_policies = has_policies || e->status->status.documents[i].type == DOCUMENT_POLICY;
+    buf_printf(out, "enfilade: " NETWORK_FILE_TYPE "\nnetwork: %s\nholders:\n", e->root->network);
+    for (size_t i = 0; i < e->holder_count; i++) {
+        struct note_key key = *e->holders[i].key;
+        (void)snprintf(key.name, sizeof(key.name), "%s/%s", e->root->network, e->holders[i].name);
+        buf_printf(out, "  - {name: %s, key: ", e->holders[i].name);
+        note_key_text(&key, out);
+        buf_str(out, "}\n");
+    }
+    buf_put(out, buf_view(&e->body));
+    buf_str(out, has_directory || !has_policies ? "policies: " POLICIES "\n"
+                                                : "# `enfilade plan --export FILE` also writes the policies.\n");
+    return buf_ok(out) && buf_ok(&e->body) && buf_ok(&e->workloads) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+int export_network(const struct shelf *s, const char *path, struct err *err)
+{
+    struct exporting *e = calloc(1, sizeof(*e));
+    struct buf text;
+    if (e == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    e->shelf = s;
+    e->root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+    e->status = shelf_last_status(s);
+    buf_init(&e->body, NETWORK_FILE_MAX);
+    buf_init(&e->workloads, NETWORK_FILE_MAX);
+    buf_init(&text, NETWORK_FILE_MAX);
+    int rc = write_file(e, path != NULL, &text, err);
+    if (rc == 0 && path != NULL)
+        rc = save(e, path, buf_view(&text), err);
+    if (rc == 0 && path == NULL && (fwrite(text.p, 1, text.len, stdout) != text.len || fflush(stdout) != 0))
+        rc = err_set(err, ERR_IO, "the file could not be printed");
+    buf_done(&text);
+    buf_done(&e->workloads);
+    buf_done(&e->body);
+    free(e);
+    return rc;
+}

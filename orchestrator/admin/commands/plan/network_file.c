@@ -1,0 +1,235 @@
+/* network_file: the file's schema, and the checks that need no network. */
+#include "orchestrator/admin/commands/plan/network_file.h"
+#include "common/base/normalize.h"
+#include "common/documents/secret_name.h"
+#include "orchestrator/admin/join/join_request.h"
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#define FIELD_MAX 64
+#define HOLDERS_MAX (ROOT_OWNERS_MAX + ROOT_AUDITORS_MAX + 16u * ROLE_COUNT)
+
+#define TEXT(key, type, flags) CYAML_FIELD_STRING_PTR(#key, CYAML_FLAG_POINTER | (flags), struct type, key, 0, 1024)
+#define NEEDED(key, type) TEXT(key, type, 0)
+#define OPTIONAL(key, type) TEXT(key, type, CYAML_FLAG_OPTIONAL)
+#define LIST(key, type, item, max)                                                                                     \
+    CYAML_FIELD_SEQUENCE(#key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct type, key, &(item), 0, max)
+#define ITEM(type, fields)                                                                                             \
+    {                                                                                                                  \
+        CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct type, fields)                                                   \
+    }
+#define ROLE(key, role) CYAML_FIELD_MAPPING(key, CYAML_FLAG_DEFAULT, struct file_roles, at[role], role_fields)
+
+static const cyaml_schema_value_t name_item = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, 1024)};
+static const cyaml_schema_field_t holder_fields[] = {NEEDED(name, file_holder), NEEDED(key, file_holder),
+                                                     CYAML_FIELD_END};
+static const cyaml_schema_field_t role_fields[] = {OPTIONAL(threshold, file_role),
+                                                   LIST(holders, file_role, name_item, 16), CYAML_FIELD_END};
+static const cyaml_schema_field_t roles_fields[] = {ROLE("root", ROLE_ROOT),           ROLE("roster", ROLE_ROSTER),
+                                                    ROLE("inventory", ROLE_INVENTORY), ROLE("policy", ROLE_POLICY),
+                                                    ROLE("status", ROLE_STATUS),       CYAML_FIELD_END};
+static const cyaml_schema_field_t owner_fields[] = {NEEDED(holder, file_owner), OPTIONAL(prefix, file_owner),
+                                                    CYAML_FIELD_END};
+static const cyaml_schema_field_t ca_fields[] = {OPTIONAL(fingerprint, file_ca), OPTIONAL(file, file_ca),
+                                                 CYAML_FIELD_END};
+static const cyaml_schema_field_t member_fields[] = {NEEDED(name, file_member), OPTIONAL(fingerprint, file_member),
+                                                     CYAML_FIELD_END};
+static const cyaml_schema_value_t holder_item = ITEM(file_holder, holder_fields);
+static const cyaml_schema_value_t owner_item = ITEM(file_owner, owner_fields);
+static const cyaml_schema_value_t ca_item = ITEM(file_ca, ca_fields);
+static const cyaml_schema_value_t member_item = ITEM(file_member, member_fields);
+static const cyaml_schema_field_t fields[] = {
+    NEEDED(enfilade, network_file),
+    NEEDED(network, network_file),
+    LIST(holders, network_file, holder_item, HOLDERS_MAX),
+    CYAML_FIELD_MAPPING("roles", CYAML_FLAG_DEFAULT, struct network_file, roles, roles_fields),
+    LIST(auditors, network_file, name_item, ROOT_AUDITORS_MAX),
+    LIST(owners, network_file, owner_item, ROOT_OWNERS_MAX),
+    LIST(device_cas, network_file, ca_item, 16),
+    LIST(nodes, network_file, member_item, 1000),
+    LIST(workloads, network_file, member_item, NETWORK_FILE_WORKLOADS_MAX),
+    OPTIONAL(policies, network_file),
+    OPTIONAL(retention_days, network_file),
+    CYAML_FIELD_END};
+static const cyaml_schema_value_t schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct network_file, fields)};
+
+const struct note_key *network_file_key(const struct network_file *f, const char *holder)
+{
+    for (size_t i = 0; i < f->holders_count; i++)
+        if (strcmp(f->holders[i].name, holder) == 0)
+            return &f->holders[i].parsed;
+    return NULL;
+}
+
+struct path network_file_path(const char *path, const char *relative)
+{
+    const char *slash = strrchr(path, '/');
+    struct path ret = {""};
+    int len = snprintf(ret.text, sizeof(ret.text), "%.*s%s",
+                       slash != NULL && relative[0] != '/' ? (int)(slash - path + 1) : 0, path, relative);
+    return len >= 0 && (size_t)len < sizeof(ret.text) ? ret : (struct path){""};
+}
+
+/* ---- checks. Their messages start with the field, which yaml_place turns into a line. */
+
+static const char *field_of(const char *list, size_t i, const char *key, char ret[FIELD_MAX])
+{
+    (void)snprintf(ret, FIELD_MAX, "%s[%zu]%s", list, i, key);
+    return ret;
+}
+
+static int check_holder(struct network_file *f, size_t i, struct err *err)
+{
+    struct file_holder *h = &f->holders[i];
+    char field[FIELD_MAX];
+    TRY(text_name(h->name, field_of("holders", i, ".name", field), err));
+    if (network_file_key(f, h->name) != &h->parsed)
+        return err_set(err, ERR_CONFIG, "%s: %s is listed twice", field, h->name);
+    if (note_key_parse(h->key, &h->parsed, NULL) != 0)
+        return err_set(err, ERR_CONFIG, "%s: this is not a public key as `enfilade connect` prints it; copy it again",
+                       field_of("holders", i, ".key", field));
+    for (size_t k = 0; k < i; k++)
+        if (memcmp(f->holders[k].parsed.public, h->parsed.public, ED25519_PUBLIC_LEN) == 0)
+            return err_set(err, ERR_CONFIG, "%s: %s has the same key; list each key once",
+                           field_of("holders", i, ".key", field), f->holders[k].name);
+    (void)snprintf(h->parsed.name, sizeof(h->parsed.name), "%.64s/%.64s", f->network, h->name);
+    return 0;
+}
+
+static int check_known(const struct network_file *f, const char *holder, const char *field, struct err *err)
+{
+    TRY(text_name(holder, field, err));
+    return network_file_key(f, holder) != NULL ? 0 : err_set(err, ERR_CONFIG, "%s: `holders` has no %s", field, holder);
+}
+
+static int check_holder_list(const struct network_file *f, char *const *names, size_t count, const char *list,
+                             struct err *err)
+{
+    char field[FIELD_MAX];
+    for (size_t i = 0; i < count; i++) {
+        TRY(check_known(f, names[i], field_of(list, i, "", field), err));
+        for (size_t k = 0; k < i; k++)
+            if (strcmp(names[k], names[i]) == 0)
+                return err_set(err, ERR_CONFIG, "%s: %s is listed twice", field, names[i]);
+    }
+    return 0;
+}
+
+static int check_role(struct network_file *f, enum role role, struct err *err)
+{
+    struct file_role *r = &f->roles.at[role];
+    char field[FIELD_MAX / 2];
+    uint64_t threshold = 1;
+    (void)snprintf(field, sizeof(field), "roles.%s.holders", role_name(role));
+    if (r->holders_count == 0)
+        return err_set(err, ERR_CONFIG, "%s: name at least one holder", field);
+    TRY(check_holder_list(f, r->holders, r->holders_count, field, err));
+    (void)snprintf(field, sizeof(field), "roles.%s.threshold", role_name(role));
+    if (r->threshold == NULL && r->holders_count > 1 && role != ROLE_STATUS)
+        return err_set(err, ERR_CONFIG, "%s: say how many of the %u holders must sign", field, r->holders_count);
+    if (r->threshold != NULL)
+        TRY(text_u64(r->threshold, field, 1, r->holders_count, &threshold, err));
+    if (role == ROLE_STATUS && threshold != 1)
+        return err_set(err, ERR_CONFIG, "%s: must be 1, because the signer service signs with one key", field);
+    r->parsed_threshold = (unsigned)threshold;
+    return 0;
+}
+
+static int check_owner(const struct network_file *f, size_t i, struct err *err)
+{
+    const char *prefix = f->owners[i].prefix != NULL ? f->owners[i].prefix : "";
+    char field[FIELD_MAX];
+    TRY(check_known(f, f->owners[i].holder, field_of("owners", i, ".holder", field), err));
+    (void)field_of("owners", i, ".prefix", field);
+    if (!secret_name_is_prefix(prefix))
+        return err_set(err, ERR_CONFIG, "%s: must be a name followed by a slash, such as shop/", field);
+    for (size_t k = 0; k < i; k++)
+        if (strcmp(f->owners[k].prefix != NULL ? f->owners[k].prefix : "", prefix) == 0)
+            return err_set(err, ERR_CONFIG, "%s: these names belong to %s already", field, f->owners[k].holder);
+    return 0;
+}
+
+static int check_fingerprint(char *fingerprint, const char *field, struct err *err)
+{
+    uint8_t value[JOIN_FINGERPRINT_LEN / 2];
+    if (fingerprint == NULL)
+        return 0;
+    TRY(text_hex(fingerprint, field, value, sizeof(value), err));
+    for (char *c = fingerprint; *c != '\0'; c++)
+        *c = (char)tolower((unsigned char)*c);
+    return 0;
+}
+
+static int check_members(struct file_member *members, size_t count, const char *list, struct err *err)
+{
+    char field[FIELD_MAX];
+    for (size_t i = 0; i < count; i++) {
+        TRY(text_name(members[i].name, field_of(list, i, ".name", field), err));
+        for (size_t k = 0; k < i; k++)
+            if (strcmp(members[k].name, members[i].name) == 0)
+                return err_set(err, ERR_CONFIG, "%s: %s is listed twice", field, members[i].name);
+        TRY(check_fingerprint(members[i].fingerprint, field_of(list, i, ".fingerprint", field), err));
+    }
+    return 0;
+}
+
+static int check_ca(const struct file_ca *ca, size_t i, struct err *err)
+{
+    char field[FIELD_MAX];
+    if ((ca->fingerprint == NULL) == (ca->file == NULL))
+        return err_set(err, ERR_CONFIG, "%s: give either `fingerprint` or `file`",
+                       field_of("device_cas", i, "", field));
+    return check_fingerprint(ca->fingerprint, field_of("device_cas", i, ".fingerprint", field), err);
+}
+
+static int check(struct network_file *f, struct err *err)
+{
+    if (strcmp(f->enfilade, NETWORK_FILE_TYPE) != 0)
+        return err_set(err, ERR_CONFIG, "enfilade: must be " NETWORK_FILE_TYPE " here");
+    TRY(text_name(f->network, "network", err));
+    for (size_t i = 0; i < f->holders_count; i++)
+        TRY(check_holder(f, i, err));
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        TRY(check_role(f, role, err));
+    TRY(check_holder_list(f, f->auditors, f->auditors_count, "auditors", err));
+    for (size_t i = 0; i < f->owners_count; i++)
+        TRY(check_owner(f, i, err));
+    for (size_t i = 0; i < f->device_cas_count; i++)
+        TRY(check_ca(&f->device_cas[i], i, err));
+    if (f->nodes_count == 0)
+        return err_set(err, ERR_CONFIG, "nodes: list at least one node");
+    TRY(check_members(f->nodes, f->nodes_count, "nodes", err));
+    TRY(check_members(f->workloads, f->workloads_count, "workloads", err));
+    if (f->policies != NULL && f->policies[0] == '\0')
+        return err_set(err, ERR_CONFIG, "policies: name a directory, or remove the key");
+    if (f->retention_days != NULL)
+        TRY(text_u64(f->retention_days, "retention_days", 0, 36600, &f->parsed_retention_days, err));
+    return 0;
+}
+
+int network_file_parse(struct bytes text, const char *source, struct network_file **ret, struct err *err)
+{
+    struct network_file *f = NULL;
+    struct buf plain;
+    TRY(yaml_load(text, source, &schema, (void **)&f, err));
+    int rc = normalize_text(text, &plain, NULL, err);
+    f->has_workloads = f->workloads_count > 0 || yaml_has(buf_view(&plain), "workloads");
+    if (rc == 0 && check(f, err) != 0) {
+        (void)yaml_place(buf_view(&plain), source, err);
+        rc = err->code = ERR_CONFIG;
+    }
+    buf_done(&plain);
+    if (rc != 0) {
+        network_file_free(f);
+        return rc;
+    }
+    *ret = f;
+    return 0;
+}
+
+void network_file_free(struct network_file *f)
+{
+    if (f != NULL)
+        yaml_release(&schema, f);
+}

@@ -1,0 +1,56 @@
+/* network_file: reads the file that says what a network should look like. deploy/manual/changes.md has its keys. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_NETWORK_FILE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_NETWORK_FILE_H
+
+#include "common/documents/document.h"
+#include "orchestrator/admin/base/path.h"
+
+#define NETWORK_FILE_TYPE "network-file/v1"
+#define NETWORK_FILE_MAX (1024u * 1024u)
+#define NETWORK_FILE_WORKLOADS_MAX 4096u
+
+/* The counts are unsigned and the names end in _count because libcyaml fills these structs. */
+struct file_holder {
+    char *name, *key;
+    struct note_key parsed; /* named NETWORK/NAME */
+};
+struct file_role {
+    char *threshold, **holders;
+    unsigned holders_count;
+    unsigned parsed_threshold;
+};
+struct file_owner {
+    char *holder, *prefix; /* prefix may be NULL */
+};
+struct file_ca {
+    char *fingerprint, *file; /* exactly one is set */
+};
+struct file_member {          /* a node or a workload */
+    char *name, *fingerprint; /* fingerprint is lower case, or NULL */
+};
+struct file_roles {
+    struct file_role at[ROLE_COUNT];
+};
+
+struct network_file { /* all names are valid and distinct, and every holder that is referred to exists */
+    char *enfilade, *network, *policies, *retention_days; /* the last two may be NULL */
+    struct file_roles roles;
+    struct file_holder *holders;
+    char **auditors;
+    struct file_owner *owners;
+    struct file_ca *device_cas;
+    struct file_member *nodes, *workloads;
+    unsigned holders_count, auditors_count, owners_count, device_cas_count, nodes_count, workloads_count;
+
+    uint64_t parsed_retention_days;
+    bool has_workloads; /* without the key, the file does not manage the inventory */
+};
+
+/* Errors: ERR_CONFIG ("SOURCE: line N: FIELD: …"), ERR_NOMEM. */
+MUST_CHECK int network_file_parse(struct bytes text, const char *source, struct network_file **ret, struct err *err);
+void network_file_free(struct network_file *f);                                            /* NULL is fine */
+const struct note_key *network_file_key(const struct network_file *f, const char *holder); /* NULL if unknown */
+/* Resolves a path that is written in the file at `path`. */
+struct path network_file_path(const char *path, const char *relative);
+
+#endif

@@ -1,0 +1,250 @@
+/* plan: puts the next documents into steps. The first step has everything but the further rosters.
+ *
+ * If that step revokes, halts or replaces a key, it must never wait for the guard. Edited nodes and policies then
+ * follow in the next step. */
+#include "orchestrator/admin/commands/plan/plan.h"
+#include "common/base/file.h"
+#include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/guard/guard_nodes.h"
+#include "orchestrator/admin/publish/capacity.h"
+#include "orchestrator/cli/cli.h"
+#include <stdio.h>
+#include <string.h>
+
+/* ---- comparing */
+
+static int read_file(struct planning *p, struct err *err)
+{
+    const char *path = p->options->path, *network = plan_current(p, DOCUMENT_ROOT)->network;
+    struct buf text;
+    int rc = file_read(path, NETWORK_FILE_MAX, &text, err);
+    if (rc == 0)
+        rc = network_file_parse(buf_view(&text), path, &p->file, err);
+    buf_done(&text);
+    if (rc == 0 && strcmp(p->file->network, network) != 0)
+        return err_set(err, ERR_CONFIG, "%s describes the network %s, but the configuration is for %s", path,
+                       p->file->network, network);
+    return rc;
+}
+
+static int compare(struct planning *p, struct err *err)
+{
+    TRY(read_file(p, err));
+    TRY(plan_root(p, err));
+    TRY(plan_roster(p, err));
+    TRY(plan_inventory(p, err));
+    if (p->file->policies == NULL)
+        return 0;
+    TRY(plan_read_policies(p, err));
+    return plan_first_policies(p, err);
+}
+
+/* ---- steps */
+
+static bool is_halted(const struct planning *p, const char *policy)
+{
+    char name[NAME_MAX_LEN + 8];
+    (void)snprintf(name, sizeof(name), "policy/%s", policy);
+    return change_has_halt(p->status, name);
+}
+
+static bool is_dropped(const struct planning *p, const struct status_entry *e)
+{
+    return e->type == DOCUMENT_POLICY && p->policies != NULL && plan_find_policy(p, e->name) == NULL;
+}
+
+/* `next` is NULL unless the file changes the document. */
+static int add_document(const struct planning *p, enum document_type type, enum role role, struct bytes next,
+                        struct change_draft *d, struct err *err)
+{
+    if (next.len > 0)
+        change_draft_document(d, next);
+    else if (plan_must_reissue(p, plan_current(p, type), role) && (type != DOCUMENT_ROOT || p->options->renews))
+        return change_draft_renew(d, plan_current(p, type), p->now_ms, err);
+    return 0;
+}
+
+static bool is_edited(const struct planning *p, const struct policy_file *draft)
+{
+    return shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->document->name)) != NULL &&
+           plan_policy_differs(p, draft);
+}
+
+static bool is_urgent(const struct planning *p)
+{
+    const struct status *status = &p->status->status;
+    bool halts = false;
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
+        halts = halts || (is_dropped(p, e) && !is_halted(p, e->name));
+    bool drops_key = change_guard_root_drops_key(&plan_current(p, DOCUMENT_ROOT)->root, &plan_final_root(p)->root);
+    return (halts || drops_key || p->revocation_count > 0) && change_guard_has_policies(p->status);
+}
+
+/* If the policy role has new keys, they sign an unchanged policy as it is, so that its owners need not sign. */
+static int add_policies(const struct planning *p, bool defers_edits, struct change_draft *d, struct err *err)
+{
+    const struct status *status = &p->status->status;
+    for (const struct policy_file *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
+         draft++) {
+        const char *name = draft->document->name;
+        if (plan_policy_differs(p, draft) && !(defers_edits && is_edited(p, draft)))
+            change_draft_document(d, draft->document->text);
+        if (is_halted(p, name))
+            (void)fprintf(stderr, "enfilade: policy %s is halted; `enfilade plan --lift-halt policy/%s` lifts that\n",
+                          name, name);
+    }
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
+        const struct document *policy = change_draft_policy(p->live->shelf, e);
+        const struct policy_file *draft = policy != NULL ? plan_find_policy(p, e->name) : NULL;
+        const bool differs = draft != NULL && plan_policy_differs(p, draft);
+        if (policy == NULL || is_dropped(p, e) || (differs && !defers_edits))
+            continue;
+        if (!differs && p->options->renews && !p->options->skips_policies &&
+            change_draft_policy_is_due(p->live->shelf, policy, p->now_ms))
+            TRY(change_draft_renew(d, policy, p->now_ms, err));
+        else if (plan_must_reissue(p, policy, ROLE_POLICY))
+            change_draft_document(d, policy->text);
+    }
+    return 0;
+}
+
+/* Mirrors keep a log under its node's name, so the name of a removed node must never come back. */
+static void revoke_removed_nodes(const struct planning *p, size_t step, struct change_draft *d)
+{
+    const struct roster *before = &(step > 0 ? p->rosters[step - 1] : plan_current(p, DOCUMENT_ROSTER))->roster;
+    for (const struct roster_node *n = before->nodes; n < before->nodes + before->count; n++)
+        if (roster_find(p->rosters[step], bytes_str(n->name)) == NULL &&
+            !status_revokes(p->status, REVOKED_NODE, bytes_str(n->name)))
+            change_draft_edit(d, CHANGE_REVOKE_NODE, n->name);
+}
+
+/* Adds the rosters from `first` on, and with the first of them the edited policies if those were deferred. */
+static void add_later_steps(const struct planning *p, size_t first, bool defers_edits, struct change_draft *d)
+{
+    for (size_t step = first; step == first || step < p->roster_count; step++) {
+        change_draft_end_step(d);
+        if (step < p->roster_count)
+            change_draft_document(d, p->rosters[step]->text);
+        for (size_t i = 0; defers_edits && step == first && i < p->policy_count; i++)
+            if (is_edited(p, &p->policies[i]))
+                change_draft_document(d, p->policies[i].document->text);
+        if (step < p->roster_count)
+            revoke_removed_nodes(p, step, d);
+    }
+}
+
+static int add_steps(const struct planning *p, struct change_draft *d, struct err *err)
+{
+    const struct status *status = &p->status->status;
+    const bool defers_edits = is_urgent(p);
+    const bool begins_with_roster =
+        p->roster_count > 0 && !(defers_edits && guard_nodes_differ(plan_current(p, DOCUMENT_ROSTER), p->rosters[0]));
+    TRY(add_document(p, DOCUMENT_ROOT, ROLE_ROOT, p->root != NULL ? p->root->text : BYTES_NONE, d, err));
+    if (begins_with_roster)
+        change_draft_document(d, p->rosters[0]->text);
+    else if (p->roster_count == 0)
+        TRY(add_document(p, DOCUMENT_ROSTER, ROLE_ROSTER, BYTES_NONE, d, err));
+    TRY(add_document(p, DOCUMENT_INVENTORY, ROLE_INVENTORY, buf_view(&p->inventory), d, err));
+    TRY(add_policies(p, defers_edits, d, err));
+    if (p->inventory.len > 0)
+        TRY(change_draft_parts(d, p->inventory_parts, err));
+    if (begins_with_roster)
+        revoke_removed_nodes(p, 0, d);
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
+        if (is_dropped(p, e) && !is_halted(p, e->name))
+            change_draft_edit(d, CHANGE_HALT_POLICY, e->name);
+    for (size_t i = 0; i < p->revocation_count; i++)
+        change_draft_edit(d, CHANGE_REVOKE_DEVICE, p->revocations[i].name);
+    add_later_steps(p, begins_with_roster ? 1 : 0, defers_edits, d);
+    return 0;
+}
+
+/* ---- the whole plan */
+
+static int save_first_policies(const struct planning *p, struct err *err)
+{
+    for (const struct policy_file *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
+         draft++) {
+        if (draft->unwritten.len == 0)
+            continue;
+        if (!p->options->is_dry_run) {
+            TRY(file_make_folder(network_file_path(p->options->path, p->file->policies).text, 0755, err));
+            TRY(file_write(draft->path.text, buf_view(&draft->unwritten), 0644, err));
+        }
+        (void)fprintf(stderr, "enfilade: %s %s, a first policy for an owner who had none\n",
+                      p->options->is_dry_run ? "without --dry-run, this would write" : "wrote", draft->path.text);
+    }
+    return 0;
+}
+
+static void print_warning(void *arg, const char *text)
+{
+    (void)arg;
+    (void)fprintf(stderr, "enfilade: warning: %s\n", text);
+}
+
+/* The change is NULL if there is nothing to do. */
+static int check_capacity(const struct shelf *live, const struct change *c, struct err *err)
+{
+    size_t new_policy_count = 0;
+    capacity_each_warning(live, print_warning, NULL);
+    for (size_t i = 0; c != NULL && i < c->document_count; i++) {
+        const struct change_document *d = &c->documents[i];
+        if (d->next->type == DOCUMENT_ROOT)
+            capacity_warn_of_root(d->next, print_warning, NULL);
+        if (d->next->type == DOCUMENT_ROSTER)
+            TRY(capacity_check_roster(live, d->next, err));
+        new_policy_count += d->next->type == DOCUMENT_POLICY && d->before == NULL;
+    }
+    return capacity_check_policies(live, new_policy_count, err);
+}
+
+static int make(struct planning *p, struct change_draft *d, struct change **ret, struct err *err)
+{
+    if (p->status == NULL || plan_current(p, DOCUMENT_ROSTER) == NULL || plan_current(p, DOCUMENT_INVENTORY) == NULL)
+        return err_set(err, ERR_DOCUMENTS, "a plan needs the network's roster, inventory and status");
+    if (p->options->path != NULL)
+        TRY(compare(p, err));
+    TRY(add_steps(p, d, err));
+    TRY(plan_roster_attestations(p, d, err));
+    if (d->step_count > 0)
+        TRY(change_draft_finish(d, p->now_ms, ret, err));
+    TRY(check_capacity(p->live->shelf, *ret, err));
+    return save_first_policies(p, err);
+}
+
+static void planning_done(struct planning *p)
+{
+    document_unref(p->root);
+    for (size_t i = 0; i < p->roster_count; i++)
+        document_unref(p->rosters[i]);
+    buf_done(&p->inventory);
+    parts_unref(p->inventory_parts);
+    for (size_t i = 0; i < p->policy_count; i++) {
+        buf_done(&p->policies[i].body);
+        buf_done(&p->policies[i].unwritten);
+        document_unref(p->policies[i].document);
+    }
+    for (size_t i = 0; p->requests != NULL && i < p->file->workloads_count; i++)
+        join_request_done(&p->requests[i]);
+    network_file_free(p->file);
+    arena_done(&p->memory);
+}
+
+int plan_make(const struct loader *live, const struct plan_options *o, struct change **ret, struct err *err)
+{
+    struct planning p = {
+        .live = live, .options = o, .now_ms = cli_now_s_ms(), .status = shelf_last_status(live->shelf)};
+    struct change_draft draft;
+    struct change *c = NULL;
+    change_draft_init(&draft, live->shelf);
+    int rc = make(&p, &draft, &c, err);
+    change_draft_done(&draft);
+    planning_done(&p);
+    if (rc != 0)
+        change_free(c);
+    else
+        *ret = c;
+    return rc;
+}

@@ -1,0 +1,20 @@
+/* plan: makes the change that takes a network from its current documents to what a network file describes. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_PLAN_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_PLAN_H
+
+#include "orchestrator/admin/change/change.h"
+#include "orchestrator/admin/loader/loader.h"
+
+struct plan_options {
+    const char *path; /* of the network file; NULL only with `renews` */
+    bool renews; /* the root, roster and inventory get next versions in any case, and so do policies that are due */
+    bool skips_policies; /* policies are not renewed */
+    bool is_dry_run;     /* no first policy is written */
+};
+
+/* `live` must have been opened with LOADER_WITH_EXPIRED. *ret is NULL if there is nothing to change. Notes for the user
+ * go to stderr. Errors: ERR_CONFIG and ERR_USAGE for the user's files, and those of join_request_fetch and
+ * change_draft_finish. */
+MUST_CHECK int plan_make(const struct loader *live, const struct plan_options *o, struct change **ret, struct err *err);
+
+#endif

@@ -1,0 +1,330 @@
+/* plan_command: `enfilade plan` makes a change, shows it, and posts it or writes it to a file. */
+#include "common/documents/succession.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_impact.h"
+#include "orchestrator/admin/change/restore_plan.h"
+#include "orchestrator/admin/commands/plan/change/change_signing.h"
+#include "orchestrator/admin/commands/plan/export.h"
+#include "orchestrator/admin/commands/plan/plan.h"
+#include "orchestrator/admin/commands/plan/returning_node.h"
+#include "orchestrator/admin/guard/guard_report.h"
+#include "orchestrator/base/words.h"
+#include "proto/level.h"
+#include <string.h>
+#include <unistd.h>
+
+static const char help[] =
+    "enfilade plan [FILE]: compare a network file with the network, and propose the difference as one change\n"
+    "\n"
+    "The command says what changes, what becomes weaker, which secrets close or lose redundancy, and who must sign.\n"
+    "It then posts the change, and the holders run `enfilade change sign`. The default FILE is network.yaml.\n"
+    "\n"
+    "  --dry-run          Only show the change.\n"
+    "  --out FILE         Write the change to FILE instead of posting it, for holders without a network.\n"
+    "  --sign             Also sign it with your key.\n"
+    "  --" GUARD_OPTION "     Propose it even though secrets would close. The change then lists them.\n"
+    "  --renew            Give the root, the roster, the inventory and expiring policies new dates. It needs no FILE.\n"
+    "  --skip-policies    With --renew, leave the policies as they are, because an owner cannot sign.\n"
+    "  --lift-halt WHAT   Lift the halt of network, node/NAME or policy/NAME, without a FILE. Can be repeated.\n"
+    "  --lift-revocation NODE   Let a removed or revoked node come back, without a FILE. Can be repeated.\n"
+    "  --lose-log         Let it come back even though its log may start over or fork.\n"
+    "  --restore DIR      Write the change for the hosts that wait in `enfilade network restore DIR`, without a FILE.\n"
+    "  --without NODE     With --restore, remove and revoke a node that does not come back. Can be repeated.\n"
+    "  --status-key VKEY  With --restore, give the status role to this public key, because the old keys are lost.\n"
+    "  --lift-withdrawal NAME   Let the versions of a secret that the status withdraws open again. Can be repeated.\n"
+    "  --export           Write FILE and a directory of policies for the network as it is. Without FILE, print it.\n"
+    "  --" LOADER_OFFLINE_OPTION "          Use the documents that were fetched last, and contact no node.\n" //
+    CHANGE_SESSION_HELP "\nWith --sign:\n" CHANGE_SIGNING_HELP "\n" USER_KEY_HELP;
+
+struct invocation {
+    struct change_session session;
+    struct change_signing signing;
+    struct plan_options plan;
+    struct restore_plan_options restore;
+    struct cli_list lifts, returning, reopened;
+    const char *out;
+    bool signs, exports, allows_outage, may_lose_log, is_offline;
+};
+
+/* ---- making the change */
+
+/* A change does not carry the parts of a status. */
+static int name_withdrawal(const struct document *status, const char *name, struct change_edit *edit, struct err *err)
+{
+    const struct withdrawal *w = change_find_withdrawal(status, name);
+    const char *advice =
+        status->parts != NULL ? "; for one in its parts, use `enfilade document status --lift-withdrawal`" : "";
+    if (w == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the status lists no withdrawal of '%s'%s", name, advice);
+    hex_encode(BYTES_OF(w->envelope), edit->name);
+    return 0;
+}
+
+static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, struct change_draft *d, struct err *err)
+{
+    const struct document *status = shelf_last_status(d->base);
+    struct change_edit edits[CLI_LIST_MAX];
+    struct halt halt;
+    struct buf text = {0};
+    if (status == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
+    for (size_t i = 0; i < lifts->count; i++) {
+        if (kind == CHANGE_LIFT_HALT && !change_halt_parse(lifts->at[i], &halt))
+            return err_set(err, ERR_USAGE, "--lift-halt: give network, node/NAME or policy/NAME");
+        edits[i].kind = kind;
+        words_copy(edits[i].name, sizeof(edits[i].name), lifts->at[i]);
+        if (kind == CHANGE_LIFT_WITHDRAWAL)
+            TRY(name_withdrawal(status, lifts->at[i], &edits[i], err));
+    }
+    int rc = change_lifting_status(status, edits, lifts->count, &text, err);
+    change_draft_document(d, buf_view(&text));
+    for (size_t i = 0; i < lifts->count; i++)
+        change_draft_edit(d, kind, edits[i].name);
+    buf_done(&text);
+    return rc;
+}
+
+static int make_change(const struct invocation *o, struct change **ret, struct err *err)
+{
+    struct change_draft draft;
+    if (o->lifts.count + o->returning.count + o->reopened.count == 0)
+        return plan_make(&o->session.loader, &o->plan, ret, err);
+    change_draft_init(&draft, o->session.loader.shelf);
+    int rc = 0;
+    if (o->lifts.count > 0)
+        rc = add_lifts(&o->lifts, CHANGE_LIFT_HALT, &draft, err);
+    else if (o->returning.count > 0)
+        rc = add_lifts(&o->returning, CHANGE_LIFT_REVOCATION, &draft, err);
+    else
+        rc = add_lifts(&o->reopened, CHANGE_LIFT_WITHDRAWAL, &draft, err);
+    if (rc == 0)
+        rc = change_draft_finish(&draft, cli_now_s_ms(), ret, err);
+    change_draft_done(&draft);
+    return rc;
+}
+
+/* Replaces *c by the same change with the list of the versions that it closes. */
+static int list_closing(const struct loader *live, struct change **c, struct err *err)
+{
+    struct change *listing = NULL;
+    struct change_words words;
+    struct buf list;
+    change_words_init(&words);
+    change_guard_list_init(&list);
+    int rc = change_impact(*c, 0, live, &words, &list, err);
+    if (rc == 0 && list.len > 0 && shelf_level(live->shelf) < LEVEL_CLOSES)
+        (void)fprintf(stderr,
+                      "enfilade: warning: this change may close any version that is stored now. Raise the network to "
+                      "level %u, and changes list those versions\n",
+                      LEVEL_CLOSES);
+    else if (rc == 0 && list.len > 0)
+        rc = change_guard_list_attach(*c, &list, &listing, err);
+    buf_done(&list);
+    change_words_done(&words);
+    if (rc != 0 || listing != NULL) {
+        change_free(*c);
+        *c = listing;
+    }
+    return rc;
+}
+
+/* ---- planning twice proposes nothing new */
+
+static bool is_same_step(const struct change_step *a, const struct change_step *b)
+{
+    bool is_same = a->document_count == b->document_count && a->edit_count == b->edit_count;
+    for (size_t i = 0; is_same && i < a->document_count; i++) {
+        const struct document *x = a->documents[i].next, *y = b->documents[i].next;
+        is_same = bytes_equal(x->text, y->text) ||
+                  (succession_renews(x, y) && x->expires_ms - x->issued_ms == y->expires_ms - y->issued_ms);
+    }
+    for (size_t i = 0; is_same && i < a->edit_count; i++)
+        is_same = a->edits[i].kind == b->edits[i].kind && strcmp(a->edits[i].name, b->edits[i].name) == 0;
+    return is_same;
+}
+
+static struct pending_change *find_same(const struct change_pending *pending, const struct change *c)
+{
+    for (struct pending_change *p = pending->at; p != NULL && p < pending->at + pending->count; p++) {
+        bool is_same = change_pending_is_open(p) && p->change->step_count == c->step_count &&
+                       (c->may_close.len == 0 || bytes_equal(p->change->may_close, c->may_close));
+        for (size_t i = 0; is_same && i < c->step_count; i++)
+            is_same = is_same_step(&p->change->steps[i], &c->steps[i]);
+        if (is_same)
+            return p;
+    }
+    return NULL;
+}
+
+/* ---- delivering it */
+
+static int check_deliverable(const struct invocation *o, struct err *err)
+{
+    const struct change_session *s = &o->session;
+    for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++)
+        if (p->progress.state == CHANGE_APPLYING && change_pending_are_in_conflict(p, s->chosen) &&
+            !change_guard_is_urgent(s->chosen->change))
+            return err_set(err, ERR_BUSY, "change %s is half applied; plan again when it is finished", p->change->id);
+    if (o->allows_outage || s->chosen != &s->own)
+        return 0;
+    if (s->words.is_unchecked)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "nothing was proposed, because the secrets could not be checked; --dry-run says why, and "
+                       "--" GUARD_OPTION " proposes the change anyway");
+    if (s->words.outage_count > 0)
+        return err_set(
+            err, ERR_USAGE,
+            "nothing was proposed, because secrets would close; --dry-run names them. Have their owners store them on "
+            "other nodes (`secret put`, or `reseal --replace NODE`) and withdraw the old versions. --" GUARD_OPTION
+            " proposes the change anyway");
+    return 0;
+}
+
+static int deliver(struct invocation *o, struct err *err)
+{
+    struct change_session *s = &o->session;
+    const struct change *c = s->chosen->change;
+    struct bytes record = BYTES_NONE;
+    TRY(check_deliverable(o, err));
+    if (o->signs)
+        TRY(change_signing_sign(s, &o->signing, true, &record, err));
+    if (o->out != NULL) {
+        TRY(change_session_write_file(s, o->out, err));
+        change_signing_say_missing(s);
+        change_session_say(
+            s, "Wrote %s. Holders run `enfilade change sign %s`, and then you run `enfilade change send %s`.", o->out,
+            o->out, o->out);
+        return 0;
+    }
+    if (s->chosen == &s->own)
+        TRY(change_pending_post(s->loader.remote, &s->chosen->signatures, err));
+    else if (record.len > 0)
+        TRY(change_pending_post_signature(s->loader.remote, c, record, err));
+    change_session_say(s, "%s Holders run `enfilade change sign %s`.",
+                       s->chosen == &s->own ? "The change is posted." : "This change was pending already.", c->id);
+    return change_signing_await(s, &o->signing, err);
+}
+
+static int open_session(struct invocation *o, struct err *err)
+{
+    struct change_session *s = &o->session;
+    const bool posts = !o->exports && !o->plan.is_dry_run && o->out == NULL;
+    TRY(change_signing_check_options(&o->signing, err));
+    if (posts && o->is_offline)
+        return err_set(err, ERR_USAGE,
+                       "--" LOADER_OFFLINE_OPTION " cannot post a change; give --out FILE or --dry-run");
+    s->accepts_unconnected = !posts;
+    return change_session_open(s, o->is_offline, err);
+}
+
+static int run(struct invocation *o, struct err *err)
+{
+    struct change_session *s = &o->session;
+    struct change *c = NULL;
+    TRY(open_session(o, err));
+    if (o->exports)
+        return export_network(s->loader.shelf, o->plan.path, err);
+    /* Without a list, a change may close what was stored in an earlier second. */
+    if (o->allows_outage && shelf_level(s->loader.shelf) < LEVEL_CLOSES)
+        (void)sleep(1);
+    TRY(make_change(o, &c, err));
+    if (c == NULL) {
+        (void)puts(s->json ? "{\"id\":null,\"state\":\"unchanged\"}" : "no changes: the network matches the file");
+        return 0;
+    }
+    if (o->allows_outage)
+        TRY(list_closing(&s->loader, &c, err));
+    TRY(change_session_adopt(s, c, err));
+    TRY(returning_node_check(c, s->loader.remote, o->may_lose_log, err));
+    struct pending_change *same = find_same(&s->pending, c);
+    if (same != NULL)
+        s->chosen = same;
+    else if (change_session_choose(s, c->id, NULL) == 0)
+        return err_set(err, ERR_BUSY, "this very change was cancelled a moment ago; run the command again");
+    TRY(change_session_show(s, err));
+    return o->plan.is_dry_run ? 0 : deliver(o, err);
+}
+
+/* No node runs, so the change is in a file from the start. */
+static int run_restore(struct invocation *o, struct err *err)
+{
+    struct change_session *s = &o->session;
+    struct bytes record = BYTES_NONE;
+    struct path file;
+    o->restore.config = cli_config(s->config);
+    TRY(restore_plan(&o->restore, &file, err));
+    TRY(change_session_open_file(s, file.text, true, err));
+    TRY(change_session_show(s, err));
+    if (o->signs) {
+        TRY(change_signing_sign(s, &o->signing, true, &record, err));
+        TRY(change_session_write_file(s, file.text, err));
+    }
+    change_signing_say_missing(s);
+    change_session_say(s, "Holders run `enfilade change sign %s`, one after the other.", file.text);
+    return 0;
+}
+
+static const char *misuse(const struct invocation *o)
+{
+    const struct change_signing *g = &o->signing;
+    const bool has_signing_options = g->yes || g->skips_tpm_proof || g->devices.ek_roots.count > 0 ||
+                                     g->devices.ca_certificate != NULL || g->devices.ca_key != NULL;
+    if (o->exports && (o->plan.renews || o->lifts.count > 0 || o->signs || o->out != NULL || o->plan.is_dry_run ||
+                       o->allows_outage || o->session.json))
+        return "--export makes no change, so it takes only FILE, --config, --key and --" LOADER_OFFLINE_OPTION;
+    if (o->lifts.count > 0 && (o->plan.path != NULL || o->plan.renews))
+        return "--lift-halt is a change of its own, without FILE and --renew";
+    if (o->returning.count > 0 && (o->plan.path != NULL || o->plan.renews || o->exports || o->lifts.count > 0))
+        return "--lift-revocation is a change of its own, without FILE, --renew, --export and --lift-halt";
+    if (o->restore.backups != NULL && (o->plan.path != NULL || o->plan.renews || o->exports || o->out != NULL ||
+                                       o->plan.is_dry_run || o->lifts.count + o->returning.count > 0))
+        return "--restore is a change of its own, and takes only --without, --status-key and --sign";
+    if (o->restore.backups == NULL && (o->restore.without.count > 0 || o->restore.status_key != NULL))
+        return "--without and --status-key need --restore";
+    if (o->reopened.count > 0 &&
+        (o->plan.path != NULL || o->plan.renews || o->exports || o->lifts.count + o->returning.count > 0))
+        return "--lift-withdrawal is a change of its own, without FILE, --renew, --export and other lifts";
+    if (o->plan.is_dry_run && (o->signs || o->out != NULL))
+        return "--dry-run neither signs nor writes a change";
+    if (o->plan.skips_policies && !o->plan.renews)
+        return "--skip-policies needs --renew";
+    return has_signing_options && !o->signs ? "the options for signing need --sign" : NULL;
+}
+
+int verb_plan(int argc, char **argv)
+{
+    struct invocation o = {.out = NULL};
+    struct cli_list words = {.count = 0};
+    struct err err = {0};
+    const struct cli_option options[] = {{"dry-run", .flag = &o.plan.is_dry_run},
+                                         {"out", .value = &o.out},
+                                         {"sign", .flag = &o.signs},
+                                         {GUARD_OPTION, .flag = &o.allows_outage},
+                                         {"renew", .flag = &o.plan.renews},
+                                         {"skip-policies", .flag = &o.plan.skips_policies},
+                                         {"lift-halt", .list = &o.lifts},
+                                         {"lift-revocation", .list = &o.returning},
+                                         {"lift-withdrawal", .list = &o.reopened},
+                                         {"lose-log", .flag = &o.may_lose_log},
+                                         {"restore", .value = &o.restore.backups},
+                                         {"without", .list = &o.restore.without},
+                                         {"status-key", .value = &o.restore.status_key},
+                                         {"export", .flag = &o.exports},
+                                         {LOADER_OFFLINE_OPTION, .flag = &o.is_offline},
+                                         CHANGE_SESSION_OPTIONS(o.session) CHANGE_SIGNING_OPTIONS(o.signing)};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count > 1)
+        return cli_usage("plan: name one network file");
+    o.plan.path = words.at[0];
+    if (misuse(&o) != NULL)
+        return cli_usage("plan: %s", misuse(&o));
+    if (o.restore.backups != NULL)
+        return change_session_finish(&o.session, run_restore(&o, &err), &err);
+    if (o.plan.path == NULL && !o.exports && !o.plan.renews)
+        o.plan.path = "network.yaml";
+    return change_session_finish(&o.session, run(&o, &err), &err);
+}

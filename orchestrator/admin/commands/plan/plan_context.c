@@ -1,0 +1,77 @@
+/* plan_context: the helpers that the parts of a plan share. */
+#include "common/documents/former_nodes.h"
+#include "common/documents/schema.h"
+#include "common/documents/write.h"
+#include "orchestrator/admin/base/network_precheck.h"
+#include "orchestrator/admin/commands/plan/plan_inside.h"
+#include <string.h>
+
+const struct document *plan_current(const struct planning *p, enum document_type type)
+{
+    return shelf_find(p->live->shelf, type, BYTES_NONE);
+}
+
+const struct document *plan_final_root(const struct planning *p)
+{
+    return p->root != NULL ? p->root : plan_current(p, DOCUMENT_ROOT);
+}
+
+const struct document *plan_final_roster(const struct planning *p)
+{
+    return p->roster_count > 0 ? p->rosters[p->roster_count - 1] : plan_current(p, DOCUMENT_ROSTER);
+}
+
+bool plan_must_reissue(const struct planning *p, const struct document *d, enum role role)
+{
+    return (p->options->renews && d->type != DOCUMENT_POLICY) ||
+           document_check_role(d->note, &plan_final_root(p)->root, role, NULL) != 0;
+}
+
+int plan_next_version(const struct planning *p, const struct document *before, struct document d, struct document **ret,
+                      struct err *err)
+{
+    struct buf text = {0};
+    struct arena memory = {0};
+    d.type = before->type;
+    memcpy(d.network, before->network, sizeof(d.network));
+    d.version = before->version + 1;
+    d.issued_ms = p->now_ms;
+    d.expires_ms = p->now_ms + CHANGE_LIFETIME_MS;
+    int rc = network_precheck(&d, p->now_ms, err);
+    if (rc == 0 && d.type == DOCUMENT_ROSTER)
+        rc = former_nodes_inherit(&before->roster, &d.roster, &memory, err);
+    if (rc == 0)
+        rc = document_write(&d, &text, err);
+    if (rc == 0)
+        rc = document_parse(buf_view(&text), "the next version", ret, err);
+    buf_done(&text);
+    arena_done(&memory);
+    return rc == 0 ? 0 : err_wrap(err, rc == ERR_FORMAT ? ERR_CONFIG : rc, "the next %s", document_type_name(d.type));
+}
+
+int plan_fetch(const struct planning *p, enum join_kind kind, const char *name, const char *fingerprint,
+               struct join_request *ret, struct err *err)
+{
+    static const char *const kinds[] = {"node", "workload", "device CA"};
+    static const char *const commands[] = {"node join", "enroll", "connect --device-ca"};
+    const char *path = p->options->path, *label = name != NULL ? name : fingerprint;
+    *ret = (struct join_request){.kind = kind};
+    if (fingerprint == NULL)
+        return err_set(err, ERR_CONFIG, "%s: %s %s is new, so it needs the fingerprint that `enfilade %s` printed",
+                       path, kinds[kind], label, commands[kind]);
+    if (p->live->remote == NULL)
+        return err_set(err, ERR_USAGE, "%s: the request of %s %s can only be fetched with a connection to the nodes",
+                       path, kinds[kind], label);
+    int rc = join_request_fetch(p->live->remote, p->file->network, kind, fingerprint, ret, err);
+    if (rc == ERR_NOT_FOUND)
+        return err_set(err, ERR_CONFIG,
+                       "%s: the nodes have no request of %s %s with the fingerprint %s; check it, or run `enfilade %s` "
+                       "again. `enfilade plan --export` prints the current fingerprints",
+                       path, kinds[kind], label, fingerprint, commands[kind]);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s: %s %s", path, kinds[kind], label);
+    const char *own = kind == JOIN_NODE ? ret->node->name : ret->device.id;
+    if (name != NULL && strcmp(name, own) != 0)
+        return err_set(err, ERR_CONFIG, "%s: the fingerprint of %s %s belongs to %s", path, kinds[kind], name, own);
+    return 0;
+}

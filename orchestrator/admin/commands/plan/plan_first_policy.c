@@ -1,0 +1,205 @@
+/* plan_first_policy: writes a first policy for each owner whom no policy lists. */
+#include "common/admission/impact.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/commands/plan/plan_inside.h"
+#include <stdio.h>
+#include <string.h>
+
+#define GROUPS_MAX 16u /* the children of a factor */
+#define NAMES_MAX 64u  /* the patterns of device_name */
+
+static bool has_policy(const struct planning *p, const uint8_t *owner)
+{
+    for (size_t i = 0; i < p->policy_count; i++)
+        if (impact_owner(p->policies[i].document, owner) != NULL)
+            return true;
+    for (size_t i = 0; i < p->status->status.document_count; i++)
+        if (impact_owner(change_draft_policy(p->live->shelf, &p->status->status.documents[i]), owner) != NULL)
+            return true;
+    return false;
+}
+
+/* Finds a name that no policy and no file has, and returns the path of that file. */
+static struct path choose_name(const struct planning *p, const char *wanted, name_text ret)
+{
+    const struct path directory = network_file_path(p->options->path, p->file->policies);
+    char file[NAME_MAX_LEN + 8];
+    for (unsigned number = 1;; number++) {
+        (void)snprintf(ret, sizeof(name_text), number == 1 ? "%.50s" : "%.50s-%u", wanted, number);
+        (void)snprintf(file, sizeof(file), "%s.yaml", ret);
+        if (plan_find_policy(p, ret) == NULL && shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(ret)) == NULL &&
+            !path_exists(directory.text, file))
+            return path_in(directory.text, file);
+    }
+}
+
+static int add(struct planning *p, const struct path *path, struct buf *text, struct err *err)
+{
+    int rc =
+        buf_ok(text) ? plan_add_policy(p, path->text, buf_view(text), err) : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        p->policies[p->policy_count - 1].unwritten = *text;
+    else
+        buf_done(text);
+    return rc;
+}
+
+/* ---- an owner whose key is replaced gets copies of the old key's policies */
+
+static void write_copy(const struct policy_file *from, const char *name, struct bytes old_key, struct bytes new_key,
+                       struct buf *out)
+{
+    struct bytes line;
+    for (struct cursor c = {buf_view(&from->body)}; cursor_line(&c, &line) == 0; buf_str(out, "\n")) {
+        const uint8_t *at = memmem(line.p, line.len, old_key.p, old_key.len);
+        if (line.len > 5 && memcmp(line.p, "name:", 5) == 0) {
+            buf_printf(out, "name: %s", name);
+        } else if (at != NULL) {
+            buf_put(out, BYTES(line.p, (size_t)(at - line.p)));
+            buf_put(out, new_key);
+            buf_put(out, BYTES(at + old_key.len, line.len - (size_t)(at - line.p) - old_key.len));
+        } else {
+            buf_put(out, line);
+        }
+    }
+}
+
+static int copy_policy(struct planning *p, const struct policy_file *from, const struct note_key *old,
+                       const struct note_key *new, struct err *err)
+{
+    struct buf old_key, new_key, text;
+    name_text name;
+    const struct path path = choose_name(p, from->document->name, name);
+    buf_init(&old_key, 1024);
+    buf_init(&new_key, 1024);
+    buf_init(&text, DOCUMENT_MAX);
+    note_key_text(old, &old_key);
+    note_key_text(new, &new_key);
+    if (buf_ok(&old_key) && buf_ok(&new_key))
+        write_copy(from, name, buf_view(&old_key), buf_view(&new_key), &text);
+    buf_done(&old_key);
+    buf_done(&new_key);
+    return add(p, &path, &text, err);
+}
+
+static int copy_policies(struct planning *p, const struct root_owner *owner, struct err *err)
+{
+    const struct root *before = &plan_current(p, DOCUMENT_ROOT)->root;
+    const size_t count = p->policy_count;
+    for (const struct root_owner *o = before->owners; o != NULL && o < before->owners + before->owner_count; o++)
+        for (size_t i = 0; strcmp(o->prefix, owner->prefix) == 0 && i < count; i++) {
+            const struct note_key *old = impact_owner(p->policies[i].document, o->key.public);
+            if (old != NULL)
+                TRY(copy_policy(p, &p->policies[i], old, &owner->key, err));
+        }
+    return 0;
+}
+
+/* ---- any other owner gets a policy for the file's workloads, as they were measured when they enrolled */
+
+struct groups { /* of workloads with the same measurements */
+    struct bytes evidence[GROUPS_MAX];
+    size_t count;
+};
+
+/* Returns false if the policy cannot name each workload with its measurements. */
+static bool find_groups(const struct planning *p, struct groups *ret)
+{
+    size_t known = 0;
+    for (size_t i = 0; p->requests != NULL && i < p->file->workloads_count; i++) {
+        const struct bytes evidence = buf_view(&p->requests[i].evidence);
+        size_t k = 0;
+        if (p->requests[i].body.len == 0)
+            continue;
+        while (k < ret->count && !bytes_equal(ret->evidence[k], evidence))
+            k++;
+        if (k == GROUPS_MAX || ++known > NAMES_MAX)
+            return false;
+        ret->evidence[k] = evidence;
+        ret->count += k == ret->count;
+    }
+    return known > 0;
+}
+
+static void write_group(const struct planning *p, struct bytes evidence, int indent, struct buf *out)
+{
+    const char *between = "";
+    struct bytes line;
+    buf_printf(out, "all:\n%*s- device_name: {patterns: [", indent, "");
+    for (size_t i = 0; i < p->file->workloads_count; i++)
+        if (p->requests[i].body.len > 0 && bytes_equal(buf_view(&p->requests[i].evidence), evidence)) {
+            buf_printf(out, "%s%s", between, p->file->workloads[i].name);
+            between = ", ";
+        }
+    buf_str(out, "]}\n");
+    char mark = '-';
+    for (struct cursor c = {evidence}; cursor_line(&c, &line) == 0;) {
+        if (line.len == 0 || line.p[0] == '#')
+            continue;
+        buf_printf(out, "%*s%c %.*s\n", indent, "", mark, (int)line.len, (const char *)line.p);
+        mark = ' ';
+    }
+}
+
+static void write_stage(const struct planning *p, const struct groups *g, const char *name, unsigned need,
+                        bool is_confirmed, struct buf *out)
+{
+    buf_printf(out, "  - name: %s\n    need: %u\n    audit: %s\n    factors:\n      %s", name, need,
+               is_confirmed ? "confirmed" : "local", g->count > 1 ? "any:\n" : "");
+    for (size_t i = 0; i < g->count; i++) {
+        buf_str(out, g->count > 1 ? "        - " : "");
+        write_group(p, g->evidence[i], g->count > 1 ? 12 : 8, out);
+    }
+}
+
+/* The stages leave one spare node in each of them, if the network has at least four HSM nodes. */
+static void write_policy(const struct planning *p, const struct groups *g, const char *name,
+                         const struct note_key *owner, struct buf *out)
+{
+    const struct roster *roster = &plan_final_roster(p)->roster;
+    size_t hsms = 0, mirrors = 0;
+    for (size_t i = 0; i < roster->count; i++) {
+        hsms += (roster->nodes[i].roles & NODE_HSM) != 0;
+        mirrors += (roster->nodes[i].roles & NODE_MIRROR) != 0;
+    }
+    buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\noperations: [open]\nowners: [", p->file->network,
+               name);
+    note_key_text(owner, out);
+    buf_str(out, "]\nchain_lifetime_s: 86400\nstages:\n");
+    write_stage(p, g, "gate", 1, mirrors > 1, out);
+    if (hsms > 1)
+        write_stage(p, g, "vault", hsms > 4 ? 2 : 1, mirrors > 1, out);
+}
+
+static int add_first(struct planning *p, const char *holder, const struct root_owner *owner, struct err *err)
+{
+    struct groups groups = {.count = 0};
+    struct buf text;
+    name_text name;
+    if (!find_groups(p, &groups)) {
+        (void)fprintf(stderr, "enfilade: owner %s has no policy yet; write one into %s with `enfilade policy new`\n",
+                      holder, network_file_path(p->options->path, p->file->policies).text);
+        return 0;
+    }
+    const struct path path = choose_name(p, holder, name);
+    buf_init(&text, DOCUMENT_MAX);
+    write_policy(p, &groups, name, &owner->key, &text);
+    return add(p, &path, &text, err);
+}
+
+int plan_first_policies(struct planning *p, struct err *err)
+{
+    /* Only a next root has its owners in the order of the file, so each is looked up by its prefix. */
+    const struct root *root = &plan_final_root(p)->root;
+    for (const struct file_owner *wanted = p->file->owners;
+         wanted != NULL && wanted < p->file->owners + p->file->owners_count; wanted++)
+        for (const struct root_owner *o = root->owners; o != NULL && o < root->owners + root->owner_count; o++) {
+            if (strcmp(o->prefix, wanted->prefix != NULL ? wanted->prefix : "") != 0)
+                continue;
+            if (!has_policy(p, o->key.public))
+                TRY(copy_policies(p, o, err));
+            if (!has_policy(p, o->key.public))
+                TRY(add_first(p, wanted->holder, o, err));
+        }
+    return 0;
+}

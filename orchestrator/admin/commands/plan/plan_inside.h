@@ -1,0 +1,70 @@
+/* plan_inside: the parts of plan.c that each compare one type of document with the network file. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_PLAN_INSIDE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_PLAN_INSIDE_H
+
+#include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/commands/plan/network_file.h"
+#include "orchestrator/admin/commands/plan/plan.h"
+#include "orchestrator/admin/join/join_request.h"
+
+struct policy_file {
+    struct path path;
+    struct buf body;           /* without version and dates */
+    struct document *document; /* as the next version */
+    struct buf unwritten;      /* the text of a first policy, which is saved once the plan has succeeded */
+};
+
+struct planning { /* all documents are references */
+    const struct loader *live;
+    const struct plan_options *options;
+    struct network_file *file;
+    uint64_t now_ms;
+    const struct document *status;
+
+    /* The next versions. Each is NULL, or its count is 0, if the current one stays. */
+    struct document *root;
+    struct document *rosters[CHANGE_STEPS_MAX];
+    size_t roster_count;
+    struct buf inventory;
+    struct parts *inventory_parts;
+    struct policy_file *policies; /* [SHELF_POLICIES_MAX]: all drafts, whether they differ or not */
+    size_t policy_count;
+
+    struct join_request *requests;   /* for each workload of the file; empty if the nodes have none */
+    struct change_edit *revocations; /* of workloads */
+    size_t revocation_count;
+    struct arena memory;
+};
+
+/* ---- plan_context.c */
+
+const struct document *plan_current(const struct planning *p, enum document_type type);
+const struct document *plan_final_root(const struct planning *p);
+const struct document *plan_final_roster(const struct planning *p);
+/* Must this document be signed again, because it is renewed or its role has other keys? Call it after plan_root. */
+bool plan_must_reissue(const struct planning *p, const struct document *d, enum role role);
+/* Gives d the next version number after `before` and new dates, and writes and checks it. */
+MUST_CHECK int plan_next_version(const struct planning *p, const struct document *before, struct document d,
+                                 struct document **ret, struct err *err);
+/* Fetches a request, and checks that it carries this name, unless name is NULL. Call join_request_done in any case. */
+MUST_CHECK int plan_fetch(const struct planning *p, enum join_kind kind, const char *name, const char *fingerprint,
+                          struct join_request *ret, struct err *err);
+
+/* ---- call these in this order */
+
+MUST_CHECK int plan_root(struct planning *p, struct err *err);
+MUST_CHECK int plan_roster(struct planning *p, struct err *err);
+MUST_CHECK int plan_inventory(struct planning *p, struct err *err);
+MUST_CHECK int plan_read_policies(struct planning *p, struct err *err);
+MUST_CHECK int plan_first_policies(struct planning *p, struct err *err);
+
+/* Adds the key attestations that are new in the final roster. ERR_NOT_FOUND, and the errors of join_items_find. */
+MUST_CHECK int plan_roster_attestations(const struct planning *p, struct change_draft *d, struct err *err);
+
+/* Adds a draft to p->policies, and checks it against the final root and roster. */
+MUST_CHECK int plan_add_policy(struct planning *p, const char *path, struct bytes text, struct err *err);
+struct policy_file *plan_find_policy(const struct planning *p, const char *name); /* NULL if there is no draft */
+/* Does the draft differ from the newest version of its policy, or is there none? */
+bool plan_policy_differs(const struct planning *p, const struct policy_file *draft);
+
+#endif

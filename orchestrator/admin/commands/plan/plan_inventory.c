@@ -1,0 +1,120 @@
+/* plan_inventory: adds the file's new workloads to the inventory, and revokes those that the file no longer lists. */
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/publish/next_inventory.h"
+#include "orchestrator/admin/remote/remote_items.h"
+#include "orchestrator/base/words.h"
+#include <stdio.h>
+#include <string.h>
+
+#define REVOCATIONS_MAX 1024u
+
+struct building {
+    struct planning *plan;
+    const struct document *current;
+    struct row_set ids;           /* of its parts */
+    struct remote_items requests; /* without bodies */
+    struct buf rows;
+    struct err *err;
+};
+
+static bool is_revoked(const struct planning *p, const char *name)
+{
+    return revoked_check_device(p->status, bytes_str(name), NULL) == ERR_REVOKED;
+}
+
+static bool is_posted(const struct building *b, const char *fingerprint)
+{
+    for (size_t i = 0; fingerprint != NULL && i < b->requests.count; i++)
+        if (strcmp(b->requests.at[i].topic + strlen("request/"), fingerprint) == 0)
+            return true;
+    return false;
+}
+
+static bool has_same_keys(const struct device *a, const struct device *b)
+{
+    return memcmp(a->key_hash, b->key_hash, HASH_LEN) == 0 && memcmp(a->ak_hash, b->ak_hash, HASH_LEN) == 0 &&
+           memcmp(a->ek_hash, b->ek_hash, HASH_LEN) == 0;
+}
+
+/* Requests expire, so an enrolled workload is compared with its request only while the nodes have that. */
+static int add_workload(struct building *b, const struct file_member *wanted, struct join_request *request)
+{
+    const struct planning *p = b->plan;
+    struct device listed;
+    const bool is_listed = devices_in_index(b->current, &b->ids, wanted->name, &listed);
+    if (is_revoked(p, wanted->name)) {
+        (void)fprintf(stderr, "enfilade: workload %s is revoked; remove it from %s, or enrol it under a new name\n",
+                      wanted->name, p->options->path);
+        return 0;
+    }
+    if (is_listed && !is_posted(b, wanted->fingerprint))
+        return 0;
+    TRY(plan_fetch(p, JOIN_WORKLOAD, wanted->name, wanted->fingerprint, request, b->err));
+    if (!is_listed || !has_same_keys(&listed, &request->device))
+        device_pack(&request->device, &b->rows);
+    return 0;
+}
+
+static int revoke_if_unlisted(void *arg, const struct device *d)
+{
+    struct building *b = arg;
+    struct planning *p = b->plan;
+    if (is_revoked(p, d->id))
+        return 0;
+    for (size_t i = 0; i < p->file->workloads_count; i++)
+        if (strcmp(p->file->workloads[i].name, d->id) == 0)
+            return 0;
+    if (p->revocation_count == REVOCATIONS_MAX)
+        return err_set(b->err, ERR_CONFIG,
+                       "%s lacks more than %u enrolled workloads, which would all be revoked; remove the key "
+                       "`workloads` to leave the inventory to `enfilade device`",
+                       p->options->path, REVOCATIONS_MAX);
+    struct change_edit *e = &p->revocations[p->revocation_count++];
+    e->kind = CHANGE_REVOKE_DEVICE;
+    words_copy(e->name, sizeof(e->name), d->id);
+    return 0;
+}
+
+static int compare(struct building *b)
+{
+    struct planning *p = b->plan;
+    const struct network_file *f = p->file;
+    p->requests = arena_alloc(&p->memory, f->workloads_count + 1u, sizeof(*p->requests));
+    p->revocations = arena_alloc(&p->memory, REVOCATIONS_MAX, sizeof(*p->revocations));
+    if (p->requests == NULL || p->revocations == NULL)
+        return err_set(b->err, ERR_NOMEM, "out of memory");
+    TRY(devices_index(b->current, NULL, &b->ids, b->err));
+    if (p->live->remote != NULL && f->workloads_count > 0)
+        TRY(remote_items_list(p->live->remote, "request/", false, &b->requests, b->err));
+    for (size_t i = 0; i < f->workloads_count; i++)
+        TRY(add_workload(b, &f->workloads[i], &p->requests[i]));
+    if (!buf_ok(&b->rows))
+        return err_set(b->err, ERR_NOMEM, "out of memory");
+    return devices_each(b->current, revoke_if_unlisted, b, b->err);
+}
+
+static int write_next(const struct building *b)
+{
+    struct planning *p = b->plan;
+    const struct device_changes changes = {
+        .enrolled = buf_view(&b->rows), .has_new_keys = true, .level = shelf_level(p->live->shelf)};
+    int rc =
+        next_inventory(b->current, &changes, p->now_ms, CHANGE_LIFETIME_MS, &p->inventory, &p->inventory_parts, b->err);
+    return rc == ERR_DEVICE ? err_wrap(b->err, ERR_CONFIG, "%s", p->options->path) : rc;
+}
+
+int plan_inventory(struct planning *p, struct err *err)
+{
+    struct building b = {
+        .plan = p, .current = plan_current(p, DOCUMENT_INVENTORY), .ids.column = DEVICE_ID, .err = err};
+    buf_init(&b.rows, NETWORK_FILE_MAX * 2);
+    int rc = p->file->has_workloads ? compare(&b) : 0;
+    if (rc == 0 && b.rows.len > 0)
+        rc = write_next(&b);
+    buf_done(&b.rows);
+    remote_items_done(&b.requests);
+    row_set_done(&b.ids);
+    return rc;
+}

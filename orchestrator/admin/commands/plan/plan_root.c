@@ -1,0 +1,157 @@
+/* plan_root: builds the root that the file describes. A key that stays keeps its name, so its signatures stay valid. */
+#include "common/net/identity.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/base/words.h"
+#include <string.h>
+
+struct building {
+    struct planning *plan;
+    const struct root *before;
+    struct root next;
+    bool differs;
+};
+
+/* Sets *ret to the keys of these holders. */
+static int build_keys(struct building *b, char *const *holders, size_t count, const struct note_key *old,
+                      size_t old_count, struct note_key **ret)
+{
+    struct note_key *keys = arena_alloc(&b->plan->memory, count + 1, sizeof(*keys));
+    if (keys == NULL)
+        return ERR_NOMEM;
+    for (size_t i = 0; i < count; i++) {
+        keys[i] = *network_file_key(b->plan->file, holders[i]);
+        b->differs |= !change_keys_include(old, old_count, keys[i].public);
+        for (size_t k = 0; k < old_count; k++)
+            if (memcmp(old[k].public, keys[i].public, ED25519_PUBLIC_LEN) == 0)
+                keys[i] = old[k];
+    }
+    b->differs |= count != old_count;
+    *ret = keys;
+    return 0;
+}
+
+static int build_owners(struct building *b)
+{
+    const struct network_file *f = b->plan->file;
+    b->next.owners = arena_alloc(&b->plan->memory, f->owners_count + 1u, sizeof(*b->next.owners));
+    if (b->next.owners == NULL)
+        return ERR_NOMEM;
+    b->next.owner_count = f->owners_count;
+    b->differs |= b->next.owner_count != b->before->owner_count;
+    for (size_t i = 0; i < f->owners_count; i++) {
+        struct root_owner *o = &b->next.owners[i];
+        bool stays = false;
+        o->key = *network_file_key(f, f->owners[i].holder);
+        words_copy(o->prefix, sizeof(o->prefix), f->owners[i].prefix != NULL ? f->owners[i].prefix : "");
+        for (const struct root_owner *old = b->before->owners;
+             old != NULL && old < b->before->owners + b->before->owner_count; old++)
+            if (memcmp(old->key.public, o->key.public, ED25519_PUBLIC_LEN) == 0 &&
+                strcmp(old->prefix, o->prefix) == 0) {
+                o->key = old->key;
+                stays = true;
+            }
+        b->differs |= !stays;
+    }
+    return 0;
+}
+
+static int build_people(struct building *b)
+{
+    const struct network_file *f = b->plan->file;
+    for (enum role role = 0; role < ROLE_COUNT; role++) {
+        const struct file_role *wanted = &f->roles.at[role];
+        const struct role_keys *old = &b->before->role[role];
+        struct role_keys *next = &b->next.role[role];
+        *next = (struct role_keys){.threshold = wanted->parsed_threshold, .count = wanted->holders_count};
+        b->differs |= next->threshold != old->threshold;
+        TRY(build_keys(b, wanted->holders, wanted->holders_count, old->keys, old->count, &next->keys));
+    }
+    b->next.auditor_count = f->auditors_count;
+    TRY(build_keys(b, f->auditors, f->auditors_count, b->before->auditors, b->before->auditor_count,
+                   &b->next.auditors));
+    return build_owners(b);
+}
+
+/* ---- device CAs */
+
+static const struct certificate *find_ca(const struct root *root, const char *fingerprint)
+{
+    char own[JOIN_FINGERPRINT_LEN + 1];
+    for (size_t i = 0; i < root->device_ca_count; i++) {
+        join_request_fingerprint(BYTES(root->device_cas[i].der, root->device_cas[i].len), own);
+        if (strcmp(own, fingerprint) == 0)
+            return &root->device_cas[i];
+    }
+    return NULL;
+}
+
+static int add_ca(struct building *b, struct bytes der, struct err *err)
+{
+    char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    join_request_fingerprint(der, fingerprint);
+    if (find_ca(&b->next, fingerprint) != NULL)
+        return err_set(err, ERR_CONFIG, "%s: the device CA %s is listed twice", b->plan->options->path, fingerprint);
+    uint8_t *copy = arena_alloc(&b->plan->memory, der.len + 1, 1);
+    if (copy == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    b->differs |= find_ca(b->before, fingerprint) == NULL;
+    b->next.device_cas[b->next.device_ca_count++] = (struct certificate){memcpy(copy, der.p, der.len), der.len};
+    return 0;
+}
+
+static int read_certificate(const char *path, struct buf *ret_der, struct err *err)
+{
+    struct buf file;
+    int rc = file_read(path, NETWORK_FILE_MAX, &file, err);
+    if (rc == 0 && identity_cert_from_pem(buf_view(&file), ret_der, err) != 0)
+        rc = err_wrap(err, ERR_CONFIG, "%s", path);
+    buf_done(&file);
+    return rc;
+}
+
+static int build_ca(struct building *b, const struct file_ca *ca, struct err *err)
+{
+    const struct certificate *old = ca->fingerprint != NULL ? find_ca(b->before, ca->fingerprint) : NULL;
+    struct join_request request = {.kind = JOIN_DEVICE_CA};
+    struct buf der = {0};
+    if (old != NULL)
+        return add_ca(b, BYTES(old->der, old->len), err);
+    int rc = ca->file != NULL ? read_certificate(network_file_path(b->plan->options->path, ca->file).text, &der, err)
+                              : plan_fetch(b->plan, JOIN_DEVICE_CA, NULL, ca->fingerprint, &request, err);
+    if (rc == 0)
+        rc = add_ca(b, ca->file != NULL ? buf_view(&der) : BYTES(request.ca.der, request.ca.len), err);
+    join_request_done(&request);
+    buf_done(&der);
+    return rc;
+}
+
+/* ---- the whole root */
+
+/* The founding key is deleted after the first change, so a role that kept it would be lost. */
+static int check_founding_key(const struct building *b, struct err *err)
+{
+    const struct role_keys *founding = &b->before->role[ROLE_ROOT];
+    for (enum role role = 0; b->before->is_founding && role < ROLE_COUNT; role++)
+        if (change_keys_include(b->next.role[role].keys, b->next.role[role].count, founding->keys[0].public))
+            return err_set(err, ERR_CONFIG,
+                           "%s: the %s role has the founding key, which is deleted after the first change; give the "
+                           "role to a key from `enfilade connect`",
+                           b->plan->options->path, role_name(role));
+    return 0;
+}
+
+int plan_root(struct planning *p, struct err *err)
+{
+    const struct document *current = plan_current(p, DOCUMENT_ROOT);
+    const struct network_file *f = p->file;
+    struct building b = {.plan = p, .before = &current->root, .next.tag_profile = current->root.tag_profile};
+    b.differs = p->options->renews || current->root.is_founding || f->device_cas_count != b.before->device_ca_count;
+    b.next.device_cas = arena_alloc(&p->memory, f->device_cas_count + 1u, sizeof(*b.next.device_cas));
+    if (b.next.device_cas == NULL || build_people(&b) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < f->device_cas_count; i++)
+        TRY(build_ca(&b, &f->device_cas[i], err));
+    TRY(check_founding_key(&b, err));
+    return b.differs ? plan_next_version(p, current, (struct document){.root = b.next}, &p->root, err) : 0;
+}

@@ -1,0 +1,288 @@
+/* plan_roster: finds the rosters that lead to the file's nodes without breaking a quorum on the way.
+ *
+ * Nodes that are down are removed first, because they raise the quorums without helping to reach them. Then nodes are
+ * updated and added, and running nodes are removed last. Each roster takes as many of these edits as is safe. Where
+ * shares may be repaired, the new nodes get a step before that of the removal, so that the shares can move. */
+#include "common/documents/audit_levels.h"
+#include "common/documents/roster_attestation.h"
+#include "common/documents/roster_successors.h"
+#include "common/documents/succession.h"
+#include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/guard/guard_nodes.h"
+#include "orchestrator/admin/join/join_items.h"
+#include "orchestrator/admin/join/roster_entry.h"
+#include "proto/level.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct building {
+    struct planning *plan;
+    struct join_request *requests; /* for each node of the file; empty if its entry stays */
+    struct document next, trial;   /* the roster of the open step, and the same with one more edit */
+    struct guard_nodes nodes;
+    size_t edit_count;            /* in `next` */
+    struct successor_pair *pairs; /* of the whole change; none below LEVEL_SUCCESSORS */
+    size_t pair_count;
+};
+
+/* ---- what the file wants */
+
+static int has_fingerprint(const struct roster_node *n, const char *network, const char *fingerprint, bool *ret,
+                           struct err *err)
+{
+    char own[JOIN_FINGERPRINT_LEN + 1];
+    struct buf entry = {0};
+    int rc = join_request_of_node(n, network, &entry, err);
+    join_request_fingerprint(buf_view(&entry), own);
+    buf_done(&entry);
+    *ret = strcmp(own, fingerprint) == 0;
+    return rc;
+}
+
+static int fetch_entry(struct planning *p, const struct file_member *wanted, struct join_request *ret, struct err *err)
+{
+    const struct roster_node *listed = roster_entry_current(p->live->shelf, wanted->name);
+    const bool is_revoked = status_revokes(p->status, REVOKED_NODE, bytes_str(wanted->name));
+    bool stays = listed != NULL;
+    if (listed != NULL && wanted->fingerprint != NULL)
+        TRY(has_fingerprint(listed, p->file->network, wanted->fingerprint, &stays, err));
+    if (stays && is_revoked)
+        (void)fprintf(stderr, "enfilade: node %s is revoked; remove it from %s\n", wanted->name, p->options->path);
+    if (stays)
+        return 0;
+    if (is_revoked)
+        return err_set(
+            err, ERR_CONFIG,
+            "%s: node %s was removed or revoked; join under a new name, or see `enfilade plan --lift-revocation`",
+            p->options->path, wanted->name);
+    TRY(plan_fetch(p, JOIN_NODE, wanted->name, wanted->fingerprint, ret, err));
+    if (roster_entry_check_name(p->live->shelf, ret->node, NULL) != 0)
+        return err_set(err, ERR_CONFIG,
+                       "%s: the roster has %s with other keys, on which its log and its shares depend; restore its "
+                       "backup, or join under a new name",
+                       p->options->path, wanted->name);
+    return 0;
+}
+
+static bool is_wanted(const struct network_file *f, const char *name)
+{
+    for (size_t i = 0; i < f->nodes_count; i++)
+        if (strcmp(f->nodes[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+/* Two copies of one node would write different entries into one log. */
+static int check_old_copy(const struct planning *p, const struct roster_node *n, struct err *err)
+{
+    const struct roster_node *listed = roster_entry_current(p->live->shelf, n->name);
+    if (listed == NULL || (n->roles & NODE_HSM) == 0 || memcmp(listed->identity_key, n->identity_key, HASH_LEN) == 0)
+        return 0;
+    const struct remote_node *old = remote_find(p->live->remote, n->name);
+    if (old != NULL && old->level > 0)
+        return err_set(err, ERR_BUSY, "%s still answers at %s with its old identity; stop that copy first", n->name,
+                       listed->addresses[0]);
+    return 0;
+}
+
+static int check_entry(const struct building *b, const struct roster_node *n, struct err *err)
+{
+    const struct roster *all = &b->next.roster;
+    for (const struct roster_node *other = all->nodes; other < all->nodes + all->count; other++)
+        if (strcmp(other->name, n->name) != 0 && (strcmp(other->addresses[0], n->addresses[0]) == 0 ||
+                                                  (n->gossip[0] != '\0' && strcmp(other->gossip, n->gossip) == 0)))
+            return err_set(err, ERR_CONFIG,
+                           "%s has an address of %s; run its join again with another --address or --gossip", n->name,
+                           other->name);
+    return check_old_copy(b->plan, n, err);
+}
+
+/* ---- steps */
+
+/* Replaces, adds or, if entry is NULL, removes the node with this name. */
+static void edit(const struct roster *from, const char *name, const struct roster_node *entry, struct roster *to)
+{
+    to->count = 0;
+    for (const struct roster_node *n = from->nodes; n < from->nodes + from->count; n++) {
+        if (strcmp(n->name, name) != 0) {
+            to->nodes[to->count++] = *n;
+        } else if (entry != NULL) {
+            to->nodes[to->count++] = *entry;
+            entry = NULL;
+        }
+    }
+    if (entry != NULL)
+        to->nodes[to->count++] = *entry;
+}
+
+static bool is_safe(const struct building *b, const struct document *before, const struct document *next)
+{
+    const struct planning *p = b->plan;
+    struct impact_node *old = guard_nodes_during(&b->nodes, before, before, p->status);
+    struct impact_node *new = guard_nodes_during(&b->nodes, before, next, p->status);
+    const struct impact_state was = {before, p->status, old}, is = {next, p->status, new};
+    unsigned levels = audit_levels_in_force(p->live->shelf) | AUDIT_LEVEL_BIT(AUDIT_CONFIRMED);
+    bool holds =
+        old != NULL &&
+        new != NULL &&succession_roster_for(before, next, audit_levels_have(levels, AUDIT_MAJORITY), NULL) == 0;
+    for (size_t i = 0; holds && i < next->roster.count; i++)
+        holds = impact_broken_quorum(&was, &is, i, levels) == 0;
+    free(old);
+    free(new);
+    return holds;
+}
+
+static int end_step(struct building *b, struct err *err)
+{
+    struct planning *p = b->plan;
+    if (p->roster_count == CHANGE_STEPS_MAX)
+        return err_set(err, ERR_CONFIG, "this needs more than %u rosters in turn; change fewer nodes at once",
+                       CHANGE_STEPS_MAX);
+    const struct document *last = plan_final_roster(p);
+    TRY(roster_successors_inherit(&last->roster, b->pairs, b->pair_count, &b->next.roster, &p->memory, err));
+    TRY(plan_next_version(p, last, b->next, &p->rosters[p->roster_count], err));
+    p->roster_count++;
+    b->edit_count = 0;
+    return 0;
+}
+
+static int pair_nodes(struct building *b, struct err *err)
+{
+    struct planning *p = b->plan;
+    struct roster wanted = {.count = p->file->nodes_count};
+    if (shelf_level(p->live->shelf) < LEVEL_SUCCESSORS)
+        return 0;
+    wanted.nodes = arena_alloc(&p->memory, wanted.count, sizeof(*wanted.nodes));
+    if (wanted.nodes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < wanted.count; i++) {
+        const struct roster_node *fetched = b->requests[i].node;
+        wanted.nodes[i] = fetched != NULL ? *fetched : *roster_entry_current(p->live->shelf, p->file->nodes[i].name);
+    }
+    return roster_successors_pair(&plan_current(p, DOCUMENT_ROSTER)->roster, &wanted, &p->memory, &b->pairs,
+                                  &b->pair_count, err);
+}
+
+static int add_edit(struct building *b, const char *name, const struct roster_node *entry, struct err *err)
+{
+    edit(&b->next.roster, name, entry, &b->trial.roster);
+    if (b->edit_count > 0 && b->next.roster.count > 0 && !is_safe(b, plan_final_roster(b->plan), &b->trial))
+        TRY(end_step(b, err));
+    const struct roster spare = b->next.roster;
+    b->next.roster = b->trial.roster;
+    b->trial.roster = spare;
+    b->edit_count++;
+    return 0;
+}
+
+static int remove_nodes(struct building *b, bool that_serve, struct err *err)
+{
+    const struct planning *p = b->plan;
+    const struct document *current = plan_current(p, DOCUMENT_ROSTER);
+    for (const struct roster_node *n = current->roster.nodes; n < current->roster.nodes + current->roster.count; n++)
+        if (!is_wanted(p->file, n->name) && guard_nodes_serves(&b->nodes, current, p->status, n) == that_serve)
+            TRY(add_edit(b, n->name, NULL, err));
+    return 0;
+}
+
+static bool needs_repair_step(const struct building *b)
+{
+    const struct planning *p = b->plan;
+    const struct document *last = plan_final_roster(p);
+    bool adds = false, removes = false;
+    for (size_t i = 0; i < b->next.roster.count; i++) {
+        const struct roster_node *n = &b->next.roster.nodes[i];
+        adds = adds || ((n->roles & NODE_HSM) != 0 && roster_find(last, bytes_str(n->name)) == NULL);
+        removes = removes || ((n->roles & NODE_HSM) != 0 && !is_wanted(p->file, n->name));
+    }
+    return adds && removes && change_repair_is_allowed(p->live->shelf);
+}
+
+static int build(struct building *b, struct err *err)
+{
+    struct planning *p = b->plan;
+    const struct network_file *f = p->file;
+    const struct document *current = plan_current(p, DOCUMENT_ROSTER);
+    bool has_edits = f->nodes_count != current->roster.count;
+    for (size_t i = 0; i < f->nodes_count; i++) {
+        TRY(fetch_entry(p, &f->nodes[i], &b->requests[i], err));
+        has_edits |= b->requests[i].node != NULL;
+    }
+    TRY(pair_nodes(b, err));
+    const struct guard_question now = {.documents = p->live, .before.roster = current, .is_untrusted = true};
+    if (has_edits)
+        TRY(guard_nodes_ask(&now, &b->nodes, err));
+    /* New keys of the roster role first sign the roster as it is, in the step that never waits. */
+    if (has_edits && p->root != NULL && plan_must_reissue(p, current, ROLE_ROSTER) &&
+        change_guard_has_policies(p->status))
+        TRY(end_step(b, err));
+    TRY(remove_nodes(b, false, err));
+    for (size_t i = 0; i < f->nodes_count; i++)
+        if (b->requests[i].node != NULL)
+            TRY(add_edit(b, f->nodes[i].name, b->requests[i].node, err));
+    if (needs_repair_step(b))
+        TRY(end_step(b, err));
+    TRY(remove_nodes(b, true, err));
+    for (size_t i = 0; i < f->nodes_count; i++)
+        if (b->requests[i].node != NULL)
+            TRY(check_entry(b, b->requests[i].node, err));
+    bool differs = has_edits || b->next.roster.retention_days != current->roster.retention_days;
+    return differs || plan_must_reissue(p, current, ROLE_ROSTER) ? end_step(b, err) : 0;
+}
+
+int plan_roster(struct planning *p, struct err *err)
+{
+    const struct network_file *f = p->file;
+    const struct document *current = plan_current(p, DOCUMENT_ROSTER);
+    const size_t most = current->roster.count + f->nodes_count;
+    struct building b = {.plan = p, .next = *current};
+    if (f->retention_days != NULL)
+        b.next.roster.retention_days = f->parsed_retention_days;
+    b.trial = b.next;
+    b.next.roster.nodes = arena_alloc(&p->memory, most, sizeof(struct roster_node));
+    b.trial.roster.nodes = arena_alloc(&p->memory, most, sizeof(struct roster_node));
+    b.requests = arena_alloc(&p->memory, f->nodes_count, sizeof(*b.requests));
+    if (b.next.roster.nodes == NULL || b.trial.roster.nodes == NULL || b.requests == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    edit(&current->roster, "", NULL, &b.next.roster);
+    int rc = build(&b, err);
+    for (size_t i = 0; i < f->nodes_count; i++)
+        join_request_done(&b.requests[i]);
+    guard_nodes_done(&b.nodes);
+    return rc;
+}
+
+/* ---- key attestations */
+
+struct attestation_search {
+    const struct roster_node *node;
+    struct change_draft *draft;
+};
+
+static bool take_attestation(void *arg, struct bytes body)
+{
+    const struct attestation_search *s = arg;
+    if (!roster_attestation_is(s->node, body))
+        return false;
+    change_draft_attestation(s->draft, body);
+    return true;
+}
+
+int plan_roster_attestations(const struct planning *p, struct change_draft *d, struct err *err)
+{
+    const struct roster *next = &plan_final_roster(p)->roster;
+    for (const struct roster_node *n = next->nodes; n < next->nodes + next->count; n++) {
+        if (!roster_attestation_is_new(roster_entry_current(p->live->shelf, n->name), n))
+            continue;
+        int rc = join_items_find(p->live->remote, join_items_topic(n->attestation.hash, NULL), take_attestation,
+                                 &(struct attestation_search){n, d}, err);
+        if (rc == ERR_NOT_FOUND)
+            return err_set(err, rc, "no node has the key attestation of %s: run `enfilade node attest` there again",
+                           n->name);
+        TRY(rc);
+    }
+    return 0;
+}

@@ -1,0 +1,13 @@
+/* returning_node: checks that a removed node that comes back from a backup will continue its log, and not fork it. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_RETURNING_NODE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_RETURNING_NODE_H
+
+#include "orchestrator/admin/change/change.h"
+#include "orchestrator/admin/remote/remote.h"
+
+/* Looks at each removed node whose revocation the change lifts, or that it adds again. r is NULL without a connection.
+ * Errors: ERR_CONFIG if other keys would take over its name; unless accepts_risk, ERR_CONFIG if its mirrors could let
+ * it start without all of its log. */
+MUST_CHECK int returning_node_check(const struct change *c, struct remote *r, bool accepts_risk, struct err *err);
+
+#endif

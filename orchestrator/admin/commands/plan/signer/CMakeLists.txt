@@ -1,0 +1,8 @@
+target_sources(enfilade-admin PRIVATE
+  signer.c
+  signer_changes.c
+  signer_items.c
+  signer_lease.c
+  signer_quota.c
+  signer_withdrawals.c
+)

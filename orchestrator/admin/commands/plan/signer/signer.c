@@ -1,0 +1,315 @@
+/* signer: `enfilade signer` is the service that signs the status of a connected network. */
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/notify.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/files/ceremony.h"
+#include "orchestrator/admin/commands/plan/signer/signer_changes.h"
+#include "orchestrator/admin/commands/plan/signer/signer_lease.h"
+#include "orchestrator/admin/commands/plan/signer/signer_withdrawals.h"
+#include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/base/words.h"
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <time.h>
+
+static const char help[] =
+    "enfilade signer: keep the network's status current, and apply the changes that holders have signed\n"
+    "\n"
+    "  --config FILE   a connected client.yaml\n"
+    "  --key KEY       a status key; the default is the configuration's key\n"
+    "  --status SPAN   the lifetime of a new status; default 3d. It is renewed after a sixth of that\n"
+    "  --json          write the log as JSON lines\n"
+    "\n"
+    "The service also enters owners' withdrawals into the status, merges statuses that have diverged, and proposes "
+    "the\n"
+    "renewal of the root, roster and inventory 60 days before they expire. It runs until SIGTERM or SIGINT.\n"
+    "\n"
+    "Several hosts may run it, each with its own status key. One of them is active, and another takes over about ten\n"
+    "seconds after that one is lost. With a key that the root does not have yet, it waits for the change that adds "
+    "it.\n"
+    "\n" USER_KEY_HELP;
+
+#define POLL_MS 1000u
+#define IDLE_MS 60000u      /* pending items are read at least this often */
+#define RESEND_MS 5000u     /* while the nodes have different items */
+#define MERGE_MS 5000u      /* between two merges, because a node may go on reporting a status that cannot be merged */
+#define RETRY_MS_MAX 30000u /* after a lasting failure */
+#define REPEAT_LOG_MS 600000u  /* a failure is logged again after this time */
+#define REWORDED_LOG_MS 60000u /* or after this, if its text has changed */
+#define WAITING_LOG_MS 5000u   /* or after this, if a task now waits for something else */
+#define STATUS_SPAN_MS_MIN 6000u
+#define RENEWALS_PER_SPAN 6u
+#define FAILURES_BEFORE_RELEASE 3u
+
+enum task { TASK_RENEWAL, TASK_WITHDRAWALS, TASK_CHANGES, TASK_RESEND, TASK_COUNT };
+
+struct logged { /* the last message about one subject */
+    char text[ERR_TEXT_MAX];
+    int code;
+    uint64_t at_ms; /* monotonic, like all times here */
+};
+
+struct task_state {
+    uint64_t not_before_ms, due_ms;
+    unsigned failure_count;
+    struct logged failure;
+};
+
+struct signer {
+    struct remote *remote;
+    uint64_t status_span_ms;
+    struct signer_lease lease;
+    struct signer_withdrawals withdrawals;
+    struct signer_changes changes;
+    size_t resend_position;
+    struct task_state tasks[TASK_COUNT];
+    uint8_t seen[HASH_LEN]; /* a digest of the documents and items at the last poll */
+    struct logged state;
+};
+
+/* ---- tasks. Each sets *ret_has_more if it must run again at the next poll. */
+
+static bool is_status_due(const struct signer *s, const struct document *status)
+{
+    if (status == NULL)
+        return true;
+    uint64_t lifetime_ms = status->expires_ms - status->issued_ms;
+    uint64_t span_ms = lifetime_ms < s->status_span_ms ? lifetime_ms : s->status_span_ms;
+    return clock_system_now_ms() >= status->issued_ms + span_ms / RENEWALS_PER_SPAN;
+}
+
+static int renew(struct signer *s, bool *ret_has_more, struct err *err)
+{
+    static const struct renew_changes renewal = {.is_renewal = true};
+    struct remote *r = s->remote;
+    struct status_result result = {.status = NULL};
+    bool merges = r->status_count > 1 || r->is_ahead;
+    char until[CLOCK_TEXT_LEN + 1];
+    *ret_has_more = true;
+    if (!merges && !is_status_due(s, shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE)))
+        return 0;
+    int rc =
+        status_publish(r, &(struct status_request){.changes = &renewal, .span_ms = s->status_span_ms}, &result, err);
+    if (rc == 0) {
+        clock_text(result.status->expires_ms, until);
+        log_info("%s: version %" PRIu64 " is valid until %s",
+                 merges ? "merged statuses that had diverged" : "renewed the status", result.status->version, until);
+    }
+    document_unref(result.status);
+    if (merges)
+        s->tasks[TASK_RENEWAL].not_before_ms = clock_system_monotonic_ms() + MERGE_MS;
+    return rc != 0 ? err_wrap(err, rc, "cannot renew the status") : 0;
+}
+
+static int withdraw(struct signer *s, bool *ret_has_more, struct err *err)
+{
+    int rc = signer_withdrawals_poll(&s->withdrawals, s->remote, s->status_span_ms, ret_has_more, err);
+    return rc != 0 ? err_wrap(err, rc, "cannot enter withdrawals") : 0;
+}
+
+static int apply(struct signer *s, bool *ret_has_more, struct err *err)
+{
+    return signer_changes_poll(&s->changes, s->remote, s->lease.is_held, ret_has_more, err);
+}
+
+static int resend(struct signer *s, bool *ret_has_more, struct err *err)
+{
+    *ret_has_more = signer_items_differ(s->remote);
+    if (!*ret_has_more)
+        return 0;
+    s->tasks[TASK_RESEND].not_before_ms = clock_system_monotonic_ms() + RESEND_MS;
+    return signer_items_resend(s->remote, &s->resend_position, err);
+}
+
+static const struct {
+    int (*run)(struct signer *s, bool *ret_has_more, struct err *err);
+    bool needs_lease;
+} tasks[TASK_COUNT] = {
+    [TASK_RENEWAL] = {renew, true},
+    [TASK_WITHDRAWALS] = {withdraw, true},
+    [TASK_CHANGES] = {apply, false},
+    [TASK_RESEND] = {resend, true},
+};
+
+/* ---- one poll */
+
+/* The text of a lasting error may change at each poll, for example if it has the time in it. */
+static void log_news(struct logged *last, enum log_level level, int code, const char *text)
+{
+    uint64_t now_ms = clock_system_monotonic_ms();
+    bool is_same = strcmp(last->text, text) == 0;
+    uint64_t changed_ms = code == ERR_BUSY ? WAITING_LOG_MS : REWORDED_LOG_MS;
+    bool is_early = now_ms < last->at_ms + (is_same ? REPEAT_LOG_MS : changed_ms);
+    if (code == last->code && (code == 0 ? is_same : is_early))
+        return;
+    *last = (struct logged){.code = code, .at_ms = now_ms};
+    words_copy(last->text, sizeof(last->text), text);
+    log_line(level, "%s", text);
+}
+
+static void note_failure(struct task_state *t, const struct err *err, int rc)
+{
+    uint64_t now_ms = clock_system_monotonic_ms();
+    bool is_waiting = rc == ERR_BUSY || rc == ERR_STALE;
+    log_news(&t->failure, is_waiting ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, rc, err->text);
+    if (is_waiting)
+        return;
+    uint64_t delay_ms = (uint64_t)t->failure_count++ * POLL_MS;
+    t->due_ms = now_ms + (delay_ms < RETRY_MS_MAX ? delay_ms : RETRY_MS_MAX);
+}
+
+static void run_task(struct signer *s, enum task task)
+{
+    struct task_state *t = &s->tasks[task];
+    uint64_t now_ms = clock_system_monotonic_ms();
+    struct err err = {.code = 0};
+    bool has_more = false;
+    if ((tasks[task].needs_lease && !s->lease.is_held) || now_ms < t->due_ms || now_ms < t->not_before_ms)
+        return;
+    int rc = tasks[task].run(s, &has_more, &err);
+    if (rc != 0) {
+        note_failure(t, &err, rc);
+        return;
+    }
+    t->failure_count = 0;
+    t->failure.code = 0;
+    t->due_ms = has_more ? 0 : now_ms + IDLE_MS;
+}
+
+/* Makes all tasks due if the documents, the items or the lease have changed. */
+static void notice_news(struct signer *s)
+{
+    const struct remote *r = s->remote;
+    uint8_t digest[HASH_LEN];
+    struct buf all;
+    buf_init(&all, 64 + r->count * HASH_LEN);
+    buf_u64be(&all, r->change_count);
+    buf_u8(&all, s->lease.is_held);
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->view != NULL)
+            buf_put(&all, r->nodes[i]->view->view.items_digest);
+    sha256(buf_view(&all), digest);
+    buf_done(&all);
+    for (size_t i = 0; memcmp(digest, s->seen, HASH_LEN) != 0 && i < TASK_COUNT; i++)
+        s->tasks[i].due_ms = 0;
+    memcpy(s->seen, digest, HASH_LEN);
+}
+
+static void set_state(struct signer *s, int code, const char *prefix, const char *text)
+{
+    char state[ERR_TEXT_MAX];
+    (void)snprintf(state, sizeof(state), "%.40s%.700s", prefix, text);
+    if (strcmp(state, s->state.text) != 0)
+        notify_status(state);
+    log_news(&s->state, code != 0 ? LOG_LEVEL_WARN : LOG_LEVEL_INFO, code, state);
+}
+
+/* A status with wrong dates would be refused, or would expire early. */
+static int check_clock(const struct remote *r, struct err *err)
+{
+    uint64_t now_ms = clock_system_now_ms();
+    size_t other_count = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        uint64_t theirs_ms = r->nodes[i]->view != NULL ? r->nodes[i]->view->view.time_ms : now_ms;
+        other_count += (theirs_ms > now_ms ? theirs_ms - now_ms : now_ms - theirs_ms) > CLOCK_SKEW_MS;
+    }
+    if (other_count < r->majority)
+        return 0;
+    return err_set(err, ERR_CLOCK, "the clock of this host differs from that of most nodes; correct it");
+}
+
+static void poll_once(struct signer *s)
+{
+    struct err err = {.code = 0};
+    if (remote_sync(s->remote, &err) != 0 || check_clock(s->remote, &err) != 0) {
+        s->lease.next_request_ms = 0;
+        set_state(s, err.code, "not signing: ", err.text);
+        return;
+    }
+    if (signer_lease_poll(&s->lease, s->remote, &err) != 0)
+        set_state(s, err.code, "not signing: ", err.text);
+    else if (s->lease.is_held)
+        set_state(s, 0, "active as ", s->lease.name);
+    else
+        set_state(s, 0, s->lease.other[0] != '\0' ? "standby: the lease is with " : "standby", s->lease.other);
+    notice_news(s);
+    for (enum task task = 0; task < TASK_COUNT; task++)
+        run_task(s, task);
+    if (s->lease.is_held && s->tasks[TASK_RENEWAL].failure_count >= FAILURES_BEFORE_RELEASE) {
+        log_warn("giving up the lease, so that another signer can renew the status");
+        s->tasks[TASK_RENEWAL].failure_count = 0;
+        signer_lease_release(&s->lease, s->remote, SIGNER_LEASE_MS);
+    }
+}
+
+/* ---- the command */
+
+/* Signals are blocked during a poll, so a step that has begun is finished. */
+static void serve(struct signer *s)
+{
+    sigset_t stop;
+    (void)sigemptyset(&stop);
+    (void)sigaddset(&stop, SIGTERM);
+    (void)sigaddset(&stop, SIGINT);
+    (void)sigprocmask(SIG_BLOCK, &stop, NULL);
+    notify_ready("starting");
+    for (uint64_t wait_ms = 0;;) {
+        const struct timespec span = {.tv_sec = (time_t)(wait_ms / 1000), .tv_nsec = (long)(wait_ms % 1000) * 1000000};
+        if (sigtimedwait(&stop, NULL, &span) > 0)
+            break;
+        uint64_t start_ms = clock_system_monotonic_ms();
+        poll_once(s);
+        notify_alive();
+        uint64_t spent_ms = clock_system_monotonic_ms() - start_ms;
+        wait_ms = spent_ms < POLL_MS ? POLL_MS - spent_ms : 0;
+    }
+    notify_stopping();
+    if (s->lease.is_held)
+        signer_lease_release(&s->lease, s->remote, 0);
+    log_info("stopped");
+}
+
+static int run(struct signer *s, const struct remote_source *source, const char *span, struct err *err)
+{
+    s->status_span_ms = STATUS_SPAN_MS;
+    TRY(secret_setup(err));
+    if (span != NULL)
+        TRY(cli_span(span, "status", &s->status_span_ms, err));
+    if (s->status_span_ms < STATUS_SPAN_MS_MIN)
+        return err_set(err, ERR_USAGE, "--status must be at least %us", STATUS_SPAN_MS_MIN / 1000);
+    s->changes.status_span_ms = s->status_span_ms;
+    TRY(signer_lease_init(&s->lease, err));
+    TRY(remote_open(source, &s->remote, err));
+    if (s->remote->key == NULL)
+        return err_set(err, ERR_USAGE, "the signer needs a status key: give --key, or set `key` in %s", source->config);
+    serve(s);
+    return 0;
+}
+
+int verb_signer(int argc, char **argv)
+{
+    struct remote_source source = {.is_quiet = true};
+    const char *span = NULL;
+    bool json = false;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"config", .value = &source.config},
+                                         {"key", .value = &source.key},
+                                         {"status", .value = &span},
+                                         {"json", .flag = &json}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 0)
+        return cli_usage("signer: it takes only options; see --help");
+    struct err err = {.code = 0};
+    struct signer *s = calloc(1, sizeof(*s));
+    source.config = cli_config(source.config);
+    log_setup("enfilade-signer", json, LOG_LEVEL_INFO);
+    int rc = s != NULL ? run(s, &source, span, &err) : err_set(&err, ERR_NOMEM, "out of memory");
+    if (s != NULL)
+        remote_close(s->remote);
+    free(s);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
+}

@@ -1,0 +1,140 @@
+/* signer_items: compares the nodes' lists of items. */
+#include "orchestrator/admin/commands/plan/signer/signer_items.h"
+#include "common/base/log.h"
+#include "orchestrator/admin/commands/plan/signer/signer_quota.h"
+#include "orchestrator/admin/remote/remote_items.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define RESEND_MAX 32u /* items in one call */
+
+bool signer_items_differ(const struct remote *r)
+{
+    const struct message *first = NULL;
+    for (size_t i = 0; i < r->count; i++) {
+        const struct message *view = r->nodes[i]->view;
+        if (view != NULL && first != NULL && !bytes_equal(view->view.items_digest, first->view.items_digest))
+            return true;
+        first = first != NULL ? first : view;
+    }
+    return false;
+}
+
+static bool is_incomplete(const struct remote *r, const struct remote_items *list, const struct remote_item *item)
+{
+    return item->holder_count >= r->majority && item->holder_count < list->node_count;
+}
+
+static bool has_reader(const struct remote_item *item, struct bytes key)
+{
+    for (size_t i = 0; i < item->stored.readers.count; i++)
+        if (bytes_equal(item->stored.readers.at[i].hash, key))
+            return true;
+    return false;
+}
+
+/* Nodes limit the copies of each author. That means nothing for anonymous senders, or for the keys that an owner has
+ * invited, because there can be any number of them. */
+static bool has_known_author(const struct remote *r, const struct remote_items *list, const struct remote_item *item)
+{
+    const struct document *root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    const struct bytes author = item->stored.author;
+    if (author.len != ED25519_PUBLIC_LEN)
+        return false;
+    if (change_pending_is_from_role(root, item) || signer_quota_is_owner(r->shelf, author.p))
+        return true;
+    for (size_t i = 0; i < list->count; i++)
+        if (has_reader(&list->at[i], author) && change_pending_is_from_role(root, &list->at[i]))
+            return true;
+    return false;
+}
+
+static int send_copy(struct remote *r, const struct remote_items *list, const struct remote_item *item)
+{
+    const struct message put = {.type = MESSAGE_ITEM_PUT, .item_put = {item->stored}};
+    const struct message **questions = calloc(r->count, sizeof(const struct message *));
+    if (questions == NULL)
+        return ERR_NOMEM;
+    for (size_t i = 0; i < r->count; i++)
+        questions[i] = list->has_answered[i] && !item->holders[i] ? &put : NULL;
+    (void)remote_ask_each(r, questions, MESSAGE_POSTED, REMOTE_WAIT_MAJORITY); /* a later call sees what is missing */
+    free(questions);
+    return 0;
+}
+
+static int resend(struct remote *r, const struct remote_item *wanted, struct err *err)
+{
+    struct remote_items items;
+    int rc = remote_items_list(r, wanted->topic, true, &items, err);
+    for (size_t i = 0; rc == 0 && i < items.count; i++)
+        if (memcmp(items.at[i].hash, wanted->hash, HASH_LEN) == 0 && is_incomplete(r, &items, &items.at[i]))
+            rc = send_copy(r, &items, &items.at[i]);
+    remote_items_done(&items);
+    return rc;
+}
+
+int signer_items_resend(struct remote *r, size_t *position, struct err *err)
+{
+    struct remote_items items;
+    size_t count = 0;
+    int rc = remote_items_list(r, "", false, &items, err);
+    for (size_t i = 0; rc == 0 && i < items.count && count < RESEND_MAX; i++) {
+        struct err why = {.code = 0};
+        const struct remote_item *item = &items.at[(*position)++ % items.count];
+        if (!is_incomplete(r, &items, item) || !has_known_author(r, &items, item))
+            continue;
+        count++;
+        if (resend(r, item, &why) != 0)
+            log_debug("cannot copy an item under %s: %s", item->topic, why.text);
+    }
+    remote_items_done(&items);
+    return rc;
+}
+
+/* A cancellation stays, so that nobody can revive the change by posting it again. */
+static int delete_change(struct remote *r, const char *id, struct err *err)
+{
+    char prefix[sizeof("change/") + CHANGE_ID_LEN];
+    struct remote_items items;
+    (void)snprintf(prefix, sizeof(prefix), "change/%s", id);
+    int rc = remote_items_list(r, prefix, false, &items, err);
+    for (size_t i = 0; rc == 0 && i < items.count; i++)
+        if (strstr(items.at[i].topic, "/cancelled") == NULL)
+            rc = remote_items_delete(r, items.at[i].topic, items.at[i].hash, err);
+    remote_items_done(&items);
+    return rc;
+}
+
+static bool is_marked(const struct signer_cleanup *c, const char *id)
+{
+    for (size_t i = 0; i < c->marked_count; i++)
+        if (strcmp(c->marked[i], id) == 0)
+            return true;
+    return false;
+}
+
+int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const struct change_pending *pending,
+                          struct err *err)
+{
+    struct signer_cleanup next = {.marked_count = 0};
+    size_t closed_count = 0;
+    for (size_t i = pending->count; i-- > 0;) {
+        const struct change *change = pending->at[i].change;
+        if (change_pending_is_open(&pending->at[i]) || ++closed_count <= SIGNER_CLOSED_CHANGES_KEPT)
+            continue;
+        if (is_marked(c, change->id))
+            TRY(delete_change(r, change->id, err));
+        else if (next.marked_count < SIGNER_DELETED_CHANGES_MAX)
+            memcpy(next.marked[next.marked_count++], change->id, sizeof(change->id));
+    }
+    *c = next;
+    return 0;
+}
+
+int signer_items_delete_superseded(struct remote *r, const struct change_pending *pending, struct err *err)
+{
+    for (size_t i = 0; i < pending->superseded_count; i++)
+        TRY(delete_change(r, pending->superseded[i], err));
+    return 0;
+}

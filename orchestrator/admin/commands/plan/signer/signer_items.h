@@ -1,0 +1,29 @@
+/* signer_items: keeps the nodes' pending items complete, and deletes those of old changes. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_SIGNER_SIGNER_ITEMS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_SIGNER_SIGNER_ITEMS_H
+
+#include "orchestrator/admin/change/change_pending.h"
+
+#define SIGNER_CLOSED_CHANGES_KEPT 16u
+#define SIGNER_DELETED_CHANGES_MAX 64u /* in one call */
+
+/* Returns true if the nodes reported different items at the last remote_sync. */
+bool signer_items_differ(const struct remote *r);
+/* Sends the items that a majority holds to the nodes that lack them. An item that only a minority holds may have been
+ * deleted, and is left to expire. A call sends a few, and the next continues at *position, so that items which the
+ * nodes refuse hold up no others. Errors: those of remote_items_list. */
+MUST_CHECK int signer_items_resend(struct remote *r, size_t *position, struct err *err);
+
+struct signer_cleanup { /* zeroed at the start */
+    char marked[SIGNER_DELETED_CHANGES_MAX][CHANGE_ID_LEN + 1];
+    size_t marked_count;
+};
+/* Deletes the items of closed changes other than the newest. It marks a change in one call and deletes it in the next,
+ * because a slow signer on another host may still need to see its claim. Errors: those of the remote library. */
+MUST_CHECK int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const struct change_pending *pending,
+                                     struct err *err);
+/* Deletes the items of changes that start from a far older root, for which no claim matters. The errors are the same.
+ */
+MUST_CHECK int signer_items_delete_superseded(struct remote *r, const struct change_pending *pending, struct err *err);
+
+#endif

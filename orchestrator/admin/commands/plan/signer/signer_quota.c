@@ -1,0 +1,92 @@
+/* signer_quota: counts each owner's statuses and withdrawn secrets. */
+#include "orchestrator/admin/commands/plan/signer/signer_quota.h"
+#include "common/documents/revoked.h"
+#include <string.h>
+
+struct owner_search {
+    const uint8_t *key;
+    bool is_found;
+};
+
+static void search_owner(void *arg, struct document *d)
+{
+    struct owner_search *s = arg;
+    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
+        s->is_found |= memcmp(d->root.owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0;
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
+        s->is_found |= memcmp(d->policy.owners[i].public, s->key, ED25519_PUBLIC_LEN) == 0;
+}
+
+bool signer_quota_is_owner(const struct shelf *s, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    struct owner_search search = {key, false};
+    shelf_each(s, search_owner, &search);
+    return search.is_found;
+}
+
+/* An owner without an entry takes over the one that has been unused for longest. */
+static struct owner_pace *find_pace(struct signer_quota *q, const uint8_t owner[ED25519_PUBLIC_LEN])
+{
+    struct owner_pace *oldest = &q->paces[0];
+    for (size_t i = 0; i < SIGNER_PACED_OWNERS_MAX; i++) {
+        if (memcmp(q->paces[i].owner, owner, ED25519_PUBLIC_LEN) == 0)
+            return &q->paces[i];
+        if (q->paces[i].paid_until_ms < oldest->paid_until_ms)
+            oldest = &q->paces[i];
+    }
+    *oldest = (struct owner_pace){.paid_until_ms = 0};
+    memcpy(oldest->owner, owner, ED25519_PUBLIC_LEN);
+    return oldest;
+}
+
+bool signer_quota_take_status(struct signer_quota *q, const uint8_t owner[ED25519_PUBLIC_LEN], uint64_t now_ms)
+{
+    struct owner_pace *p = find_pace(q, owner);
+    uint64_t until_ms = (p->paid_until_ms > now_ms ? p->paid_until_ms : now_ms) + SIGNER_OWNER_INTERVAL_MS;
+    if (until_ms > now_ms + (uint64_t)SIGNER_OWNER_BURST * SIGNER_OWNER_INTERVAL_MS)
+        return false;
+    p->paid_until_ms = until_ms;
+    return true;
+}
+
+struct free_rows {
+    const uint8_t *owner;
+    size_t own, all;
+};
+
+static int count_row(void *arg, const struct withdrawal *w)
+{
+    struct free_rows *f = arg;
+    f->all -= f->all > 0;
+    f->own -= f->own > 0 && memcmp(w->owner, f->owner, ED25519_PUBLIC_LEN) == 0;
+    return 0;
+}
+
+int signer_quota_free_rows(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN], size_t *ret,
+                           struct err *err)
+{
+    struct free_rows f = {owner, SIGNER_OWNER_ROWS_MAX, SIGNER_ROWS_MAX};
+    for (size_t i = 0; status != NULL && i < status->status.withdrawal_count; i++)
+        (void)count_row(&f, &status->status.withdrawals[i]);
+    if (status != NULL)
+        TRY(revoked_each_in_parts(status, NULL, &(struct revoked_visits){.withdrawal = count_row, .arg = &f}, err));
+    *ret = f.own < f.all ? f.own : f.all;
+    return 0;
+}
+
+int signer_quota_count_neighbours(const struct document *status, const struct withdrawal *w, size_t *ret,
+                                  struct err *err)
+{
+    const uint16_t shard_key = revoked_envelope_shard_key(w->envelope);
+    *ret = 0;
+    if (status == NULL || status->parts == NULL)
+        return 0;
+    TRY(parts_load_shard(status->parts, shard_key, err));
+    const struct part *part = status->parts->at[part_number(shard_key, status->parts->count)];
+    for (size_t i = 0; i < part->count; i++) {
+        const struct part_row *row = part_row(part, i);
+        *ret += bytes_equal(part_row_value(row, REVOKED_OWNER), BYTES_OF(w->owner)) &&
+                part_number(part_row_shard_key(PART_REVOKED, row), PARTS_MAX) == part_number(shard_key, PARTS_MAX);
+    }
+    return 0;
+}

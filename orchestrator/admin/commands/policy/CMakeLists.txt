@@ -1,0 +1,12 @@
+target_sources(enfilade-admin PRIVATE
+  cases.c
+  lint.c
+  new.c
+  object.c
+  policy.c
+  test.c
+)
+add_subdirectory(builds)
+add_subdirectory(collateral)
+add_subdirectory(evidence)
+add_subdirectory(issuer)

@@ -1,0 +1,8 @@
+target_sources(enfilade-admin PRIVATE
+  build.c
+  build_file.c
+  build_list.c
+  build_nodes.c
+  build_sign.c
+  build_values.c
+)

@@ -1,0 +1,50 @@
+/* build_nodes: uses the messages for collateral, and verifies every statement that a node returns. */
+#include "orchestrator/admin/commands/policy/builds/build_nodes.h"
+#include "orchestrator/admin/remote/remote_collateral.h"
+#include <inttypes.h>
+#include <string.h>
+
+bool build_nodes_read(const struct remote *r, const struct msg_piece *item, struct build_statement *ret)
+{
+    return item->parts.count == 1 && build_statement_peek(item->parts.at[0].data, ret, NULL) == 0 &&
+           build_statement_verify(ret, NULL) == 0 && strcmp(ret->network, r->network) == 0;
+}
+
+static bool is_same_version(const struct build_statement *a, const struct build_statement *b)
+{
+    return a->version == b->version && a->format == b->format && strcmp(a->name, b->name) == 0 &&
+           memcmp(a->signer.public, b->signer.public, ED25519_PUBLIC_LEN) == 0;
+}
+
+int build_nodes_find_same(struct remote *r, const struct build_statement *s, struct buf *ret_note, struct err *err)
+{
+    struct build_statement newest = {.issued_ms = 0}, held;
+    name_text series, name;
+    build_statement_series(s->name, s->format->name, s->signer.public, series);
+    build_statement_item_name(series, s->version, name);
+    struct msg_collateral_name wanted = {bytes_str(name)};
+    const struct message question = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{&wanted, 1}}};
+    if (remote_ask_all(r, &question, MESSAGE_COLLATERAL, REMOTE_WAIT_MAJORITY) <= r->voter_count / 2)
+        return remote_explain(r, "too few nodes say whether this version exists already", err);
+    for (size_t i = 0; i < r->count; i++) {
+        const struct message *answer = r->nodes[i]->answer;
+        if (answer != NULL && answer->collateral.items.count == 1 &&
+            build_nodes_read(r, answer->collateral.items.at, &held) && is_same_version(&held, s) &&
+            held.issued_ms > newest.issued_ms)
+            newest = held;
+    }
+    if (newest.issued_ms != 0 && !bytes_equal(newest.values, s->values))
+        return err_set(err, ERR_EQUIVOCATION,
+                       "this key has already published %s %" PRIu64 " with other measurements; use a higher version",
+                       s->name, s->version);
+    if (newest.issued_ms != 0 && newest.expires_ms == s->expires_ms)
+        buf_put(ret_note, newest.note);
+    return 0;
+}
+
+int build_nodes_publish(struct remote *r, struct bytes note, size_t *ret_stored, struct err *err)
+{
+    struct msg_part part = {bytes_str(BUILD_ITEM_PART), note};
+    struct msg_piece item = {bytes_str(BUILD_ITEM_FORMAT), {&part, 1}};
+    return remote_collateral_publish(r, &item, "the statement", ret_stored, err);
+}

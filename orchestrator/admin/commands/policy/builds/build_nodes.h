@@ -1,0 +1,17 @@
+/* build_nodes: sends build statements to the nodes of a network, and reads them back. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_BUILDS_BUILD_NODES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_BUILDS_BUILD_NODES_H
+
+#include "common/evidence/build_statement.h"
+#include "orchestrator/admin/remote/remote.h"
+
+/* Returns false unless the item is a statement of this network with a valid signature. *ret borrows the item. */
+bool build_nodes_read(const struct remote *r, const struct msg_piece *item, struct build_statement *ret);
+/* Looks for a statement with the signer, name, format and version of `s`. If it has the same values and expiry, its
+ * note is appended to ret_note. Returns ERR_EQUIVOCATION if it has other values. */
+MUST_CHECK int build_nodes_find_same(struct remote *r, const struct build_statement *s, struct buf *ret_note,
+                                     struct err *err);
+/* Returns 0 only if every node has stored it, and otherwise the reason of the nodes that have not. */
+MUST_CHECK int build_nodes_publish(struct remote *r, struct bytes note, size_t *ret_stored, struct err *err);
+
+#endif

@@ -1,0 +1,203 @@
+/* build_sign: `enfilade build sign`, which signs a statement and publishes it. */
+#include "common/base/file.h"
+#include "common/collateral/collateral_builds.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/policy/builds/build.h"
+#include "orchestrator/admin/commands/policy/builds/build_nodes.h"
+#include "orchestrator/admin/commands/policy/builds/build_values.h"
+#include "orchestrator/admin/commands/policy/evidence/expectation.h"
+#include "orchestrator/cli/json.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define UNNAMED_SIGNER "builder" /* nodes compare only the key */
+
+static const char help[] =
+    "enfilade build sign NAME VERSION: sign the measurements of a build, and publish them to every node\n"
+    "\n"
+    "NAME is `builds.name` of a policy that lists your key. VERSION is a whole number that rises with each build.\n"
+    "If the policy needs several signers, each runs this command alone. It is safe to run it again.\n"
+    "\n"
+    "  --format FORMAT     The format of the evidence, such as snp, tdx, nitro or tpm2.\n"
+    "  --value KEY=HEX     A measurement, such as measurement=HEX or pcrs.4=HEX. Repeatable, also for one KEY.\n"
+    "  --from FILE         Take the format and the measurements from the output of `enfilade policy reference`.\n"
+    "                      Repeatable.\n"
+    "  --key KEY           Your key. Default: the configuration's.\n"
+    "  --expires SPAN      The statement's lifetime, such as 90d. Default: it never expires.\n"
+    "  --invitation TEXT   Reach the network by this invitation, without a configuration or any other state.\n"
+    "  --config FILE       Reach it by this connected configuration.\n"
+    "  --network NAME      Only sign, for this network. Publish the --out file with `enfilade collateral import`.\n"
+    "  --out FILE          Write the signed statement to this file.\n"
+    "  --json              Print JSON.\n"
+    "\n"
+    "Exit codes: 0 every node has it, 2 wrong use, 3 no policy lists the key, 4 a node does not answer, 5 this\n"
+    "version was published with other measurements.\n"
+    "\n" USER_KEY_HELP;
+
+struct signing {
+    const char *format, *key, *expires, *invitation, *config, *network, *out;
+    struct cli_list words, values, files;
+    bool json;
+
+    struct build_statement statement;
+    struct buf lines, note;
+    struct user_key own_key;
+    struct remote *remote; /* NULL with --network */
+    size_t stored_count;
+};
+
+static int describe(struct signing *s, struct err *err)
+{
+    struct build_statement *b = &s->statement;
+    uint64_t span_ms = 0;
+    TRY(cli_value(text_name(s->words.at[0], "NAME", err), err));
+    TRY(cli_value(text_u64(s->words.at[1], "VERSION", 1, INT64_MAX, &b->version, err), err));
+    if (s->expires != NULL)
+        TRY(cli_span(s->expires, "expires", &span_ms, err));
+    TRY(expectation_format(s->format, &b->format, err));
+    TRY(build_values_collect(&s->values, &s->files, &b->format, &s->lines, err));
+    (void)snprintf(b->name, sizeof(b->name), "%s", s->words.at[0]);
+    b->values = buf_view(&s->lines);
+    b->issued_ms = cli_now_s_ms();
+    b->expires_ms = s->expires != NULL ? b->issued_ms + span_ms : BUILD_NEVER_MS;
+    return 0;
+}
+
+static int open_network(struct signing *s, struct err *err)
+{
+    struct invitation invitation;
+    if (s->invitation == NULL && s->network == NULL) {
+        TRY(remote_open(&(struct remote_source){.config = cli_config(s->config), .key = s->key}, &s->remote, err));
+        if (s->remote->key == NULL)
+            return err_set(err, ERR_USAGE, "the configuration has no key: give --key");
+        (void)!remote_sync(s->remote, NULL); /* publishing reports each node's failure */
+        return 0;
+    }
+    TRY(secret_setup(err));
+    TRY(user_key_open(s->key, &s->own_key, err));
+    if (s->network != NULL)
+        return cli_value(text_name(s->network, "--network", err), err);
+    TRY(invitation_parse(s->invitation, &invitation, err));
+    return remote_open(&(struct remote_source){.invitation = &invitation, .opened_key = &s->own_key}, &s->remote, err);
+}
+
+static void warn_if_useless(void *statement, const struct reference *want)
+{
+    const struct build_statement *b = statement;
+    const struct build_terms *t = want->builds;
+    if (want->known != b->format || strcmp(t->name, b->name) != 0 || !build_terms_name_signer(t, b->signer.public))
+        return;
+    if (b->version < t->least_version)
+        (void)fprintf(stderr, "enfilade: warning: a policy requires version %" PRIu64 " or higher\n", t->least_version);
+    for (size_t i = 0; i < t->measure_count; i++)
+        if (!build_statement_lists(b, t->measures[i].key, NULL))
+            (void)fprintf(stderr, "enfilade: warning: a policy also requires a value for %s\n", t->measures[i].key);
+}
+
+static int write_note(struct signing *s, const struct user_key *key, struct err *err)
+{
+    uint8_t signature[ED25519_SIGNATURE_LEN];
+    struct buf text;
+    buf_init(&text, BUILD_STATEMENT_MAX);
+    build_statement_write(&s->statement, &text);
+    int rc = buf_ok(&text) ? user_key_sign(key, buf_view(&text), signature, err)
+                           : err_set(err, ERR_USAGE, "the values do not fit into one statement");
+    if (rc == 0)
+        rc = note_add(buf_view(&text), &s->statement.signer, signature, &s->note, err);
+    buf_done(&text);
+    return rc;
+}
+
+static int sign(struct signing *s, struct err *err)
+{
+    struct build_statement *b = &s->statement;
+    const struct user_key *key = s->remote != NULL ? s->remote->key : &s->own_key;
+    const struct note_key *listed =
+        s->remote != NULL ? collateral_builds_signer(s->remote->shelf, b->name, key->signer.public) : NULL;
+    (void)snprintf(b->network, sizeof(b->network), "%s", s->remote != NULL ? s->remote->network : s->network);
+    TRY(note_key_make(listed != NULL ? listed->name : UNNAMED_SIGNER, key->signer.public, &b->signer));
+    if (s->remote != NULL)
+        TRY(build_nodes_find_same(s->remote, b, &s->note, err));
+    if (s->note.len == 0)
+        TRY(write_note(s, key, err));
+    return build_statement_peek(buf_view(&s->note), b, err);
+}
+
+static int sign_and_publish(struct signing *s, struct err *err)
+{
+    TRY(sign(s, err));
+    if (s->out != NULL)
+        TRY(file_write(s->out, buf_view(&s->note), 0644, err));
+    if (s->remote == NULL)
+        return 0;
+    collateral_builds_each(s->remote->shelf, warn_if_useless, &s->statement);
+    return build_nodes_publish(s->remote, buf_view(&s->note), &s->stored_count, err);
+}
+
+static int run(struct signing *s, struct err *err)
+{
+    TRY(describe(s, err));
+    TRY(open_network(s, err));
+    int rc = sign_and_publish(s, err);
+    return rc != ERR_REFUSED
+               ? rc
+               : err_wrap(err, rc, "no current policy lists this key in `builds.signers`, or it is revoked");
+}
+
+static int report(const struct signing *s)
+{
+    const struct build_statement *b = &s->statement;
+    uint8_t hash[HASH_LEN];
+    struct buf out;
+    struct json j;
+    sha256(b->text, hash);
+    buf_init(&out, BUILD_STATEMENT_MAX);
+    if (s->json) {
+        json_start(&j, &out);
+        json_open(&j, NULL, '{');
+        json_text(&j, "name", b->name);
+        json_number(&j, "version", b->version);
+        json_text(&j, "format", b->format->name);
+        json_hex(&j, "hash", BYTES_OF(hash));
+        json_number(&j, "nodes", s->stored_count);
+        json_close(&j, '}');
+    } else {
+        buf_printf(&out, "%s %" PRIu64 " (%s) is signed", b->name, b->version, b->format->name);
+        if (s->remote != NULL)
+            buf_printf(&out, ", and all %zu nodes have it", s->stored_count);
+        else
+            buf_printf(&out, "; publish it with `enfilade collateral import %s`", s->out);
+    }
+    buf_str(&out, "\n");
+    return cli_print(&out);
+}
+
+int build_sign(int argc, char **argv)
+{
+    struct signing s = {.format = NULL};
+    struct err err = {.code = 0};
+    const struct cli_option options[] = {{"format", .value = &s.format},   {"value", .list = &s.values},
+                                         {"from", .list = &s.files},       {"key", .value = &s.key},
+                                         {"expires", .value = &s.expires}, {"invitation", .value = &s.invitation},
+                                         {"config", .value = &s.config},   {"network", .value = &s.network},
+                                         {"out", .value = &s.out},         {"json", .flag = &s.json}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &s.words);
+    if (code != CLI_GO)
+        return code;
+    if (s.words.count != 2)
+        return cli_usage("build sign: give the build's NAME and VERSION");
+    if ((s.invitation != NULL) + (s.config != NULL) + (s.network != NULL) > 1)
+        return cli_usage("build sign: give only one of --invitation, --config and --network");
+    if ((s.invitation != NULL || s.network != NULL) && s.key == NULL)
+        return cli_usage("build sign: --invitation and --network require --key");
+    if (s.network != NULL && s.out == NULL)
+        return cli_usage("build sign: --network publishes nothing, so it requires --out");
+    buf_init(&s.lines, BUILD_STATEMENT_MAX);
+    buf_init(&s.note, BUILD_STATEMENT_MAX);
+    code = run(&s, &err) == 0 ? report(&s) : cli_fail(&err, s.json);
+    remote_close(s.remote);
+    user_key_close(&s.own_key);
+    buf_done(&s.lines);
+    buf_done(&s.note);
+    return code;
+}

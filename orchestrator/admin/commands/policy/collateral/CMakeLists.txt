@@ -1,0 +1,6 @@
+target_sources(enfilade-admin PRIVATE
+  collateral.c
+  import.c
+  list.c
+  missing.c
+)

@@ -1,0 +1,272 @@
+/* fleet: leaves out the values that vary between machines, and merges the others.
+ *
+ * A value that identifies software is never dropped because samples disagree on it. The factor lists each one instead.
+ * Source for the PCRs: the Linux TPM PCR Registry, and Google's "Confidential VM measurement register contents". */
+#include "orchestrator/admin/commands/policy/evidence/fleet.h"
+#include "common/evidence/boot_pcrs.h"
+#include "common/evidence/suggest.h"
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PCR(index) (UINT32_C(1) << (index))
+#define FIRMWARE_CODE_PCRS (PCR(0) | PCR(2) | PCR(3))
+
+struct fleet {
+    const struct sample *samples;
+    size_t count, piece;
+    json_t *values[FLEET_MAX]; /* of each sample */
+    struct buf *notes;
+    struct err *err;
+};
+
+static bool is_zero(const char *hex)
+{
+    return hex == NULL || hex[strspn(hex, "0")] == '\0';
+}
+
+/* Returns why a policy should not have this PCR, or NULL. */
+static const char *why_unsuitable(unsigned index, const char *value, enum platform platform)
+{
+    static const char *const reasons[EVENT_LOG_REGISTERS] = {
+        [1] = "it has the machine's own settings and boot entries",
+        [5] = "it has the partition table, which differs between disks",
+        [6] = "it is specific to the machine; on Azure it is a hash of the VM's id",
+        [10] = "IMA extends it at run time",
+        [15] = "systemd extends it with the machine's id and its volumes",
+        [16] = "software can reset it",
+        [23] = "software can reset it",
+    };
+    if (index == 0 && platform == PLATFORM_AZURE)
+        return "it changes with Microsoft's firmware";
+    if (index >= 17 && index <= 22 && (value == NULL || value[strspn(value, "f")] == '\0'))
+        return ""; /* there was no dynamic launch */
+    return index < EVENT_LOG_REGISTERS ? reasons[index] : NULL;
+}
+
+/* Microsoft signs each version of the paravisor with its ID key, but only on SEV-SNP. */
+static json_t *values_of(const struct sample_piece *p, enum platform platform)
+{
+    json_t *values = suggest_of_claims(p->file.format, &p->claims);
+    if (platform == PLATFORM_AZURE && !is_zero(claims_text(&p->claims, "snp.id_key_digest")) &&
+        json_object_set(values, "id_key_digest", claims_at(&p->claims, "snp.id_key_digest")) == 0 &&
+        json_object_set(values, "min_guest_svn", claims_at(&p->claims, "snp.guest_svn")) == 0)
+        (void)json_object_del(values, "measurement");
+    return values;
+}
+
+static bool has(const json_t *array, const json_t *value)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (json_equal(json_array_get(array, i), value))
+            return true;
+    return false;
+}
+
+static json_t *value_at(const struct fleet *f, size_t sample, const char *key, const char *index)
+{
+    json_t *value = json_object_get(f->values[sample], key);
+    return index != NULL ? json_object_get(value, index) : value;
+}
+
+static size_t count_having(const struct fleet *f, const char *key, const char *index)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < f->count; i++)
+        count += value_at(f, i, key, index) != NULL;
+    return count;
+}
+
+/* Returns the first sample whose value is not that of sample 0, or 0. */
+static size_t first_different(const struct fleet *f, const char *key, const char *index)
+{
+    for (size_t i = 1; i < f->count; i++)
+        if (!json_equal(value_at(f, 0, key, index), value_at(f, i, key, index)))
+            return i;
+    return 0;
+}
+
+static json_t *all_values(const struct fleet *f, const char *key, const char *index)
+{
+    json_t *all = json_array();
+    for (size_t i = 0; i < f->count; i++) {
+        json_t *value = value_at(f, i, key, index);
+        for (size_t j = 0; j < (json_is_array(value) ? json_array_size(value) : 1); j++) {
+            json_t *one = json_is_array(value) ? json_array_get(value, j) : value;
+            if (!has(all, one))
+                (void)json_array_append(all, one);
+        }
+    }
+    return all;
+}
+
+static json_t *least_value(const struct fleet *f, const char *key)
+{
+    json_t *least = value_at(f, 0, key, NULL);
+    for (size_t i = 1; i < f->count; i++)
+        if (json_integer_value(value_at(f, i, key, NULL)) < json_integer_value(least))
+            least = value_at(f, i, key, NULL);
+    return json_incref(least);
+}
+
+static void note_difference(const struct fleet *f, const char *name, size_t other, const char *outcome)
+{
+    buf_printf(f->notes, "  # %s differs between ", name);
+    buf_printable(f->notes, bytes_str(f->samples[0].path));
+    buf_str(f->notes, " and ");
+    buf_printable(f->notes, bytes_str(f->samples[other].path));
+    buf_printf(f->notes, ": %s\n", outcome);
+}
+
+/* Uses the event logs only if they lead to the values in the evidence. */
+static void note_components(const struct fleet *f, size_t other, unsigned index)
+{
+    const struct sample_piece *a = &f->samples[0].pieces[f->piece], *b = &f->samples[other].pieces[f->piece];
+    if (boot_log_yields(&a->log, index, boot_log_claim(&a->log, &a->claims, index)) &&
+        boot_log_yields(&b->log, index, boot_log_claim(&b->log, &b->claims, index)))
+        boot_log_compare(&a->log, &b->log, index, "  #   ", f->notes);
+}
+
+static int refuse_missing(const struct fleet *f, const char *name)
+{
+    return err_set(f->err, ERR_USAGE,
+                   "only some of the samples have %s: collect them alike, or write a factor for each kind of machine "
+                   "and combine those with `any`",
+                   name);
+}
+
+static int merge_register(const struct fleet *f, const struct claim_rule *rule, unsigned number, json_t *to)
+{
+    const enum platform platform = f->samples[0].platform;
+    char index[16], name[64];
+    (void)snprintf(index, sizeof(index), "%u", number);
+    (void)snprintf(name, sizeof(name), "%s %u", rule->text, number);
+    size_t having = count_having(f, rule->key, index), other = first_different(f, rule->key, index);
+    bool is_pcr = boot_pcrs_is_rule(rule);
+    const char *value = json_string_value(value_at(f, 0, rule->key, index));
+    const char *why = is_pcr ? why_unsuitable(number, value, platform) : NULL;
+    if (having > 0 && why != NULL && why[0] != '\0')
+        buf_printf(f->notes, "  # %s is left out: %s\n", name, why);
+    if (having == 0 || (why != NULL && (why[0] != '\0' || other == 0)))
+        return 0;
+    if (having < f->count)
+        return refuse_missing(f, name);
+    /* Physical machines differ in firmware. A cloud's VMs do not, and Google's PCR 0 shows that a VM is confidential.
+     */
+    bool is_cloud = platform != PLATFORM_UNKNOWN && platform != PLATFORM_OWN;
+    bool drops = other != 0 && is_pcr && (FIRMWARE_CODE_PCRS & PCR(number)) != 0 && !is_cloud;
+    if (other != 0) {
+        note_difference(f, name, other, drops ? "it measures firmware, and is left out" : "each value is listed");
+        note_components(f, other, number);
+    }
+    if (!drops)
+        (void)json_object_set_new(to, index, all_values(f, rule->key, index));
+    return 0;
+}
+
+static int merge_registers(const struct fleet *f, const struct claim_rule *rule, json_t *to)
+{
+    json_t *registers = json_object();
+    int rc = 0;
+    for (unsigned i = 0; rc == 0 && i <= rule->number; i++)
+        rc = merge_register(f, rule, i, registers);
+    if (json_object_size(registers) > 0)
+        (void)json_object_set(to, rule->key, registers);
+    json_decref(registers);
+    return rc;
+}
+
+static int merge_rule(const struct fleet *f, const struct claim_rule *rule, json_t *to)
+{
+    size_t having = count_having(f, rule->key, NULL), other = first_different(f, rule->key, NULL);
+    if (having == 0)
+        return 0;
+    if (rule->kind == RULE_REGISTERS)
+        return merge_registers(f, rule, to);
+    if (having < f->count)
+        return refuse_missing(f, rule->key);
+    if (other == 0) {
+        (void)json_object_set(to, rule->key, value_at(f, 0, rule->key, NULL));
+        return 0;
+    }
+    bool is_list =
+        rule->kind == RULE_HEX || rule->kind == RULE_TEXT || rule->kind == RULE_KEYS || rule->kind == RULE_ROOTS;
+    if (!is_list && rule->kind != RULE_LEAST)
+        return err_set(f->err, ERR_USAGE, "the samples differ in %s, for which one factor has no alternatives",
+                       rule->key);
+    note_difference(f, rule->key, other, is_list ? "each value is listed" : "the lowest value is used");
+    if (strncmp(rule->key, "rtmr", 4) == 0)
+        note_components(f, other, (unsigned)strtoul(rule->key + 4, NULL, 10));
+    (void)json_object_set_new(to, rule->key, is_list ? all_values(f, rule->key, NULL) : least_value(f, rule->key));
+    return 0;
+}
+
+/* Says which of the values can change although the image does not. */
+static void note_platform(const struct fleet *f, const json_t *values)
+{
+    const struct sample *s = &f->samples[0];
+    if (json_object_get(values, "measurement") != NULL && s->platform == PLATFORM_AZURE)
+        buf_str(f->notes,
+                "  # measurement is that of Microsoft's paravisor: add the new value when Azure updates it\n");
+    if (json_object_get(values, "measurement") != NULL && s->count > 1)
+        buf_str(f->notes,
+                "  # measurement covers the cloud's firmware and the number of CPUs, and changes with them\n");
+    if (json_object_get(values, "mrtd") != NULL && s->platform == PLATFORM_GOOGLE)
+        buf_str(f->notes, "  # mrtd changes with Google's firmware, and rtmr0 with the machine type\n");
+    if (!is_zero(claims_text(&s->pieces[f->piece].claims, "body.rtmr3")))
+        buf_str(f->notes, "  # software extends rtmr3 at run time: keep it only if it identifies your application\n");
+}
+
+int fleet_values(const struct sample *samples, size_t count, size_t piece, struct buf *notes, json_t **ret,
+                 struct err *err)
+{
+    struct fleet f = {.samples = samples, .count = count, .piece = piece, .notes = notes, .err = err};
+    json_t *merged = json_object();
+    int rc = 0;
+    for (size_t i = 0; i < count; i++)
+        f.values[i] = values_of(&samples[i].pieces[piece], samples[i].platform);
+    for (const struct claim_rule *rule = samples->pieces[piece].file.format->rules; rc == 0 && rule->key != NULL;
+         rule++)
+        rc = merge_rule(&f, rule, merged);
+    for (size_t i = 0; i < count; i++)
+        json_decref(f.values[i]);
+    if (rc != 0) {
+        json_decref(merged);
+        return rc;
+    }
+    note_platform(&f, merged);
+    *ret = merged;
+    return 0;
+}
+
+/* Objects are registers, which must have the same indexes. */
+static bool has_keys_of(json_t *a, json_t *b)
+{
+    for (void *at = json_object_iter(b); at != NULL; at = json_object_iter_next(b, at)) {
+        json_t *own = json_object_get(a, json_object_iter_key(at));
+        if (own == NULL || !has_keys_of(own, json_object_iter_value(at)))
+            return false;
+    }
+    return json_object_size(a) == json_object_size(b);
+}
+
+int fleet_of_images(json_t *const *images, size_t count, json_t **ret, struct err *err)
+{
+    struct fleet f = {.count = count, .err = err};
+    for (size_t i = 0; i < count; i++) {
+        f.values[i] = images[i];
+        if (!has_keys_of(images[0], images[i]))
+            return refuse_missing(&f, "each measurement");
+    }
+    *ret = json_object();
+    for (void *at = json_object_iter(images[0]); at != NULL; at = json_object_iter_next(images[0], at)) {
+        const char *key = json_object_iter_key(at);
+        json_t *first = json_object_iter_value(at);
+        json_t *value = json_is_object(first) ? json_object() : all_values(&f, key, NULL);
+        for (void *one = json_object_iter(first); one != NULL; one = json_object_iter_next(first, one))
+            (void)json_object_set_new(value, json_object_iter_key(one), all_values(&f, key, json_object_iter_key(one)));
+        (void)json_object_set_new(*ret, key, value);
+    }
+    return 0;
+}

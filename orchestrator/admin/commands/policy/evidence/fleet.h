@@ -1,0 +1,18 @@
+/* fleet: derives the reference values that hold for all machines with the same image, from samples of some of them. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_EVIDENCE_FLEET_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_EVIDENCE_FLEET_H
+
+#include "orchestrator/admin/commands/policy/evidence/sample.h"
+
+#define FLEET_MAX 16 /* samples; a policy lists at most as many values for one register */
+
+/* Returns the values, as suggest.h defines them, for piece number `piece` of the samples, which must have the same
+ * format and platform. Appends YAML comments to `notes` that say what was left out and what differs. Errors: ERR_USAGE
+ * if a sample lacks a value that another has. */
+MUST_CHECK int fleet_values(const struct sample *samples, size_t count, size_t piece, struct buf *notes,
+                            struct json_t **ret, struct err *err);
+/* Returns the values that list those of all images, each as suggest_of_text returned it. Errors: ERR_USAGE if an image
+ * lacks a value that another has. */
+MUST_CHECK int fleet_of_images(struct json_t *const *images, size_t count, struct json_t **ret, struct err *err);
+
+#endif

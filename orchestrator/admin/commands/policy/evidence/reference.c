@@ -1,0 +1,332 @@
+/* reference: `enfilade policy reference`, which prints a policy factor that matches some evidence or an image. */
+#include "orchestrator/admin/commands/policy/evidence/reference.h"
+#include "common/evidence/boot_pcrs.h"
+#include "common/evidence/suggest.h"
+#include "orchestrator/admin/commands/policy/evidence/expectation.h"
+#include "orchestrator/admin/commands/policy/evidence/fleet.h"
+#include "orchestrator/cli/cli.h"
+#include <fnmatch.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const char help[] =
+    "enfilade policy reference --from FILE... [--platform P] [--allow CAVEAT...] [--format F] [--at UNIX]\n"
+    "                          [--trust-given]\n"
+    "\n"
+    "Prints a factor for a policy that admits the machines which run the same image. It leaves out registers that\n"
+    "vary between machines or at run time. Where a cloud's TEE measures only firmware, it adds the VM's virtual TPM,\n"
+    "and refuses if there is none. If the evidence has a weakness, a comment says what you would have to allow.\n"
+    "\n"
+    "  --from FILE     The input. It can be the directory that `device evidence` wrote, one piece of evidence, a\n"
+    "                  measurement that was computed for an image (hex, base64 or JSON), or a signed manifest\n"
+    "                  (*.xml). Repeat the option for several manifests, or for up to 16 machines or images.\n"
+    "  --platform P    Where the machines run, if the evidence does not show it: aws, azure, google, or own for a\n"
+    "                  host whose launch measurement covers your kernel.\n"
+    "  --allow CAVEAT  Allow this weakness. Can be repeated.\n"
+    "  --format F      The format of a computed measurement, or the one to take from a directory.\n"
+    "  --at UNIX       The time at which certificates must be valid, in seconds since 1970. Default: now.\n"
+    "  --trust-given   Trust the roots and keys in the directory, as `evidence verify` does.\n";
+
+struct request {
+    struct cli_list from, allow;
+    const char *format, *at, *platform;
+    struct sample_options options;
+    struct sample *samples; /* one for each --from */
+    size_t sample_count;    /* 0 for a computed measurement */
+    bool is_allowed[CLI_LIST_MAX];
+    struct buf out;
+};
+
+struct factor_text {
+    const struct evidence_format *format;
+    size_t piece;
+    struct buf text;
+    bool lacks_boot_pcr;
+};
+
+static void write_warning(void *factor, const char *code, const char *subject, const char *text)
+{
+    struct factor_text *t = factor;
+    (void)subject;
+    t->lacks_boot_pcr |= strcmp(code, "no-boot-pcr") == 0 || strcmp(code, "no-loader-pcr") == 0;
+    buf_printf(&t->text, "  # warning: %s\n", text);
+}
+
+/* A factor that still lacks a required key cannot be parsed here. `policy lint` prints the same warnings later. */
+static void write_warnings(const struct request *r, struct factor_text *t)
+{
+    struct expectation w = {.policy = NULL};
+    struct err unread = {.code = 0};
+    bool is_covered =
+        r->samples->count > 1 || (r->options.platform == PLATFORM_OWN && strcmp(t->format->name, "snp") == 0);
+    if (expectation_parse(&w, buf_view(&t->text), "factor", &unread) == 0) {
+        const char *why = is_covered ? NULL : boot_pcrs_firmware_only(&w.references[0]);
+        boot_pcrs_check(&w.references[0], write_warning, t);
+        if (why != NULL) {
+            buf_printf(&t->text, "  # warning: %s\n", why);
+            (void)fprintf(stderr, "enfilade: warning: %s\n", why);
+        }
+    }
+    expectation_done(&w);
+}
+
+static bool is_allowable(const struct evidence_format *f, const char *caveat)
+{
+    for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
+        if (strcmp(f->allowable[i]->name, caveat) == 0)
+            return true;
+    return false;
+}
+
+static bool is_among(const char *const *names, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(names[i], name) == 0)
+            return true;
+    return false;
+}
+
+static void write_allowed(struct request *r, const struct evidence_format *f, struct buf *out)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < r->allow.count; i++) {
+        if (!is_allowable(f, r->allow.at[i]))
+            continue;
+        r->is_allowed[i] = true;
+        if (!is_among(r->allow.at, i, r->allow.at[i]))
+            buf_printf(out, "%s%s", count++ == 0 ? "  allow: [" : ", ", r->allow.at[i]);
+    }
+    buf_str(out, count > 0 ? "]\n" : "");
+}
+
+/* Takes over the reference to `values`. */
+static int write_factor(struct request *r, struct factor_text *t, json_t *values, struct err *err)
+{
+    bool is_named = false;
+    for (const struct claim_rule *rule = t->format->rules; rule->key != NULL; rule++)
+        is_named |= (rule->flags & RULE_IDENTIFIES) != 0 && json_object_get(values, rule->key) != NULL;
+    suggest_write(t->format, values, &t->text);
+    json_decref(values);
+    write_allowed(r, t->format, &t->text);
+    write_warnings(r, t);
+    if (t->piece > 0 && (t->lacks_boot_pcr || !is_named))
+        return err_set(err, ERR_USAGE,
+                       "%s: the virtual TPM shows no measurement of the boot in PCR 4 or 7, so other "
+                       "software would pass",
+                       r->samples->pieces[t->piece].path.text);
+    if (is_named)
+        return 0;
+    return err_set(
+        err, ERR_USAGE,
+        "%s: expected exactly one measurement of format %s; if the evidence has several parts, give its directory",
+        r->from.at[0], t->format->name);
+}
+
+/* Several samples may need the same hint. */
+static void write_once(const char *line, struct buf *out)
+{
+    if (out->len == 0 || memmem(out->p, out->len, line, strlen(line)) == NULL)
+        buf_str(out, line);
+}
+
+static void write_hints(const struct request *r, const struct claims *c, struct factor_text *t)
+{
+    char line[2 * EXPLANATION_TEXT_MAX];
+    for (size_t i = 0; i < c->caveat_count; i++) {
+        const struct caveat *caveat = c->caveats[i];
+        bool can_allow = is_allowable(t->format, caveat->name);
+        /* Nodes may have the collateral or the key. */
+        if (caveat->check == CHECK_COLLATERAL || caveat == &caveat_unknown_key ||
+            (can_allow && is_among(r->allow.at, r->allow.count, caveat->name)))
+            continue;
+        (void)snprintf(line, sizeof(line),
+                       can_allow ? "  # refused without allow: [%s]: %s\n" : "  # always refused (%s): %s\n",
+                       caveat->name, caveat->words);
+        write_once(line, &t->text);
+    }
+    for (const struct claim_rule *rule = t->format->rules; rule->key != NULL; rule++) {
+        struct explanation found = {"", ""};
+        if (rule->check == CHECK_TIME || match_default(rule, c, &found))
+            continue;
+        (void)snprintf(line, sizeof(line), "  # refused without %s: %s\n", rule->key, found.actual);
+        write_once(line, &t->text);
+    }
+}
+
+static int of_piece(struct request *r, struct factor_text *t, struct err *err)
+{
+    json_t *values = NULL;
+    struct buf notes;
+    buf_init(&notes, SUGGEST_MAX);
+    for (const struct sample *s = r->samples; s < r->samples + r->sample_count; s++)
+        if (s->pieces[t->piece].unverified.code != 0)
+            (void)fprintf(stderr, "enfilade: %s: these values are not verified: %s\n", s->pieces[t->piece].path.text,
+                          s->pieces[t->piece].unverified.text);
+    int rc = fleet_values(r->samples, r->sample_count, t->piece, &notes, &values, err);
+    if (rc == 0)
+        rc = write_factor(r, t, values, err);
+    buf_put(&t->text, buf_view(&notes));
+    t->text.failed |= !buf_ok(&notes);
+    buf_done(&notes);
+    for (size_t i = 0; i < r->sample_count; i++)
+        write_hints(r, &r->samples[i].pieces[t->piece].claims, t);
+    return rc;
+}
+
+/* Appends the factor's text, as an item of a list if the machine needs several factors. */
+static void take_text(struct request *r, struct factor_text *t)
+{
+    struct cursor c = {buf_view(&t->text)};
+    struct bytes line;
+    for (const char *indent = "  - "; cursor_line(&c, &line) == 0; indent = "    ")
+        buf_printf(&r->out, "%s%.*s\n", r->samples->count > 1 ? indent : "", (int)line.len, (const char *)line.p);
+    r->out.failed |= !buf_ok(&t->text);
+    buf_done(&t->text);
+}
+
+static bool is_alike(const struct sample *a, const struct sample *b)
+{
+    for (size_t i = 0; i < a->count; i++)
+        if (a->pieces[i].file.format != b->pieces[i].file.format)
+            return false;
+    return a->count == b->count && a->platform == b->platform;
+}
+
+/* The first sample is open already. */
+static int of_samples(struct request *r, struct err *err)
+{
+    const struct sample *first = r->samples;
+    int rc = 0;
+    for (r->sample_count = 1; r->sample_count < r->from.count; r->sample_count++) {
+        struct sample *s = &r->samples[r->sample_count];
+        rc = sample_open(s, r->from.at[r->sample_count], &r->options, err);
+        if (rc != 0)
+            return rc == ERR_FORMAT ? ERR_USAGE : rc;
+        if (!is_alike(first, s))
+            return err_set(err, ERR_USAGE,
+                           "%s and %s differ in platform or formats: write a factor for each, and "
+                           "combine those with `any`",
+                           first->path, s->path);
+    }
+    buf_str(&r->out, first->count > 1 ? "all:\n" : "");
+    for (size_t i = 0; rc == 0 && i < first->count; i++) {
+        struct factor_text t = {.format = first->pieces[i].file.format, .piece = i};
+        buf_init(&t.text, SUGGEST_MAX);
+        rc = of_piece(r, &t, err);
+        take_text(r, &t);
+    }
+    if (first->platform != PLATFORM_UNKNOWN && first->platform != PLATFORM_OWN)
+        buf_str(&r->out,
+                "# These values do not cover the disk, unless the kernel's command line pins it with dm-verity.\n"
+                "# Other customers who boot the same public image have the same measurements.\n");
+    return rc;
+}
+
+/* Reports invalid JSON as such, and not as a text without a measurement. */
+static int check_text(const char *path, struct bytes text, struct err *err)
+{
+    json_error_t fault;
+    if (text.len == 0 || memchr(text.p, '{', text.len) == NULL || memchr(text.p, 0, text.len) != NULL)
+        return 0;
+    json_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, &fault);
+    if (json == NULL)
+        return err_set(err, ERR_USAGE, "%s: line %d: not JSON: %s", path, fault.line, fault.text);
+    json_decref(json);
+    return 0;
+}
+
+static int read_image(struct request *r, size_t index, json_t **ret, struct err *err)
+{
+    struct bytes text;
+    TRY(evidence_file_read(&r->samples[index].pieces[0].file, r->from.at[index], &text, err));
+    TRY(check_text(r->from.at[index], text, err));
+    *ret = suggest_of_text(r->options.format, text);
+    return 0;
+}
+
+static int of_measurement(struct request *r, struct err *err)
+{
+    struct factor_text t = {.format = r->options.format};
+    const char *path = r->from.at[0];
+    json_t *images[FLEET_MAX] = {NULL}, *values = NULL;
+    if (t.format == NULL)
+        return err_set(err, ERR_USAGE, "%s: not evidence of a known format; a computed measurement needs --format",
+                       path);
+    int rc = sample_check_alone(t.format, r->options.platform, err);
+    for (size_t i = 0; rc == 0 && i < r->from.count; i++)
+        rc = read_image(r, i, &images[i], err);
+    if (rc == 0)
+        rc = fleet_of_images(images, r->from.count, &values, err);
+    for (size_t i = 0; i < r->from.count; i++)
+        json_decref(images[i]);
+    TRY(rc);
+    buf_init(&t.text, SUGGEST_MAX);
+    rc = write_factor(r, &t, values, err);
+    take_text(r, &t);
+    return rc;
+}
+
+static int read_options(struct request *r, struct err *err)
+{
+    TRY(expectation_format(r->format, &r->options.format, err));
+    TRY(expectation_time(r->at, &r->options.now_ms, err));
+    for (enum platform p = PLATFORM_AWS; r->platform != NULL && p < PLATFORM_COUNT; p++)
+        if (strcmp(r->platform, platform_names[p]) == 0)
+            r->options.platform = p;
+    if (r->platform != NULL && r->options.platform == PLATFORM_UNKNOWN)
+        return err_set(err, ERR_USAGE, "--platform: must be aws, azure, google or own");
+    return 0;
+}
+
+static int write_reference(struct request *r, struct err *err)
+{
+    const char *path = r->from.at[0];
+    TRY(read_options(r, err));
+    if (fnmatch("*.@(xml|swidtag)", path, FNM_EXTMATCH | FNM_CASEFOLD) == 0) {
+        TRY(expectation_from_manifests(r->from.at, r->options.now_ms, &r->out, err));
+        write_allowed(r, evidence_find(bytes_str("nvidia")), &r->out);
+        return 0;
+    }
+    if (r->from.count > FLEET_MAX)
+        return err_set(err, ERR_USAGE, "--from: give at most %d samples", FLEET_MAX);
+    r->samples = calloc(FLEET_MAX, sizeof(*r->samples));
+    if (r->samples == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = sample_open(r->samples, path, &r->options, err);
+    if (rc == ERR_FORMAT)
+        return of_measurement(r, err);
+    return rc == 0 ? of_samples(r, err) : rc;
+}
+
+static int check_allowed(const struct request *r, struct err *err)
+{
+    for (size_t i = 0; i < r->allow.count; i++)
+        if (!r->is_allowed[i])
+            return err_set(err, ERR_USAGE, "--allow %s: this evidence has no such caveat that a policy can allow",
+                           r->allow.at[i]);
+    return 0;
+}
+
+int policy_reference(int argc, char **argv)
+{
+    struct request r = {.format = NULL};
+    struct cli_list words = {.count = 0};
+    struct err err = {.code = 0};
+    const struct cli_option options[] = {
+        {"from", .list = &r.from},      {"allow", .list = &r.allow}, {"platform", .value = &r.platform},
+        {"format", .value = &r.format}, {"at", .value = &r.at},      {"trust-given", .flag = &r.options.trust_given},
+    };
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (r.from.count == 0 || words.count > 0)
+        return cli_usage("policy reference needs --from FILE, and that option before each further file");
+    buf_init(&r.out, SUGGEST_MAX);
+    code = write_reference(&r, &err) == 0 && check_allowed(&r, &err) == 0 ? cli_print(&r.out) : cli_fail(&err, false);
+    buf_done(&r.out);
+    for (size_t i = 0; r.samples != NULL && i < FLEET_MAX; i++)
+        sample_close(&r.samples[i]);
+    free(r.samples);
+    return code;
+}

@@ -1,0 +1,249 @@
+/* verify: verifies one piece of evidence as a node would, and prints the verdict as JSON. */
+#include "orchestrator/admin/commands/policy/evidence/verify.h"
+#include "common/evidence/kit/jose.h"
+#include "common/evidence/suggest.h"
+#include "orchestrator/admin/commands/policy/evidence/expectation.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/evidence/evidence_file.h"
+#include <string.h>
+
+static const char help[] =
+    "enfilade evidence verify --format F --at UNIX [options] DIR\n\nVerifies the evidence in DIR, which has one file "
+    "for each part, against the built-in vendor roots. Without a\npolicy, debugging must be off, the VMPL 0, the TCB "
+    "UpToDate and Intel's collateral complete.\n\n  --format F          One of tpm2, snp, tdx, sgx, nitro, nitrotpm, "
+    "cca, psa, "
+    "ear, jwt, azure and nvidia.\n  --at UNIX           The time of the verification, in seconds since 1970.\n  "
+    "--nonce HEX "
+    "        The value that the evidence must be bound to.\n  --policy FILE       A policy, or one factor as `policy "
+    "reference` prints it.\n  --collateral FILE   Use this output of enfilade-collateral instead of the collateral in "
+    "DIR.\n  --trust-given       Also trust root*.pem, ak_pub.pem, iak_pub.pem, verifier_pub.pem and\n                 "
+    "     platform_key.jwk in DIR.\n  --allow-tcb STATUS  Also accept this Intel TCB status. Can be repeated.\n  "
+    "--allow-vmpl N      Accept a VMPL up to N.\n  --allow-debug       Accept a TEE that can be debugged.\n  "
+    "--no-collateral     Verify only signatures and certificates.\n\nIt prints JSON with the keys verdict, reason, "
+    "text, checks, format, caveats and claims.\nExit codes: 0 accepted, 3 rejected, 2 unreadable input or wrong "
+    "usage.\n";
+
+#define ITEMS_MAX (256u * 1024u * 1024u)
+
+struct verify_command {
+    const char *format, *at, *nonce_hex, *policy, *collateral, *vmpl;
+    bool trust_given, json;
+    struct cli_list tcb;
+
+    struct match_overrides overrides;
+    struct bytes nonce;
+    struct evidence_file x;
+    struct expectation wanted;
+    struct message *items;
+    struct verification q;
+    struct err err;
+};
+
+/* Expired collateral counts as genuine, because the policy decides whether to accept it. */
+static bool is_genuine(const struct verify_command *t, size_t i, struct piece *item, struct collateral_label *label,
+                       struct err *why)
+{
+    int rc = piece_view(&t->items->pieces.pieces.at[i], item, why);
+    if (rc == 0)
+        rc = evidence_endorse(item, t->q.now_ms, label, why);
+    return rc == 0 || rc == ERR_EXPIRED;
+}
+
+static bool find_item(const void *arg, const char *name, struct piece *ret)
+{
+    const struct verify_command *t = arg;
+    for (size_t i = 0; i < t->items->pieces.pieces.count; i++) {
+        struct collateral_label label = {.name = ""};
+        if (is_genuine(t, i, ret, &label, NULL) && strcmp(label.name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int read_items(struct verify_command *t)
+{
+    struct buf file;
+    int rc = file_read(t->collateral, ITEMS_MAX, &file, &t->err);
+    if (rc == 0)
+        rc = message_unpack(MESSAGE_PIECES, buf_view(&file), &t->items, &t->err);
+    buf_done(&file);
+    for (size_t i = 0; rc == 0 && i < t->items->pieces.pieces.count; i++) {
+        struct err why = {0};
+        if (!is_genuine(t, i, &(struct piece){.count = 0}, &(struct collateral_label){.name = ""}, &why))
+            (void)fprintf(stderr, "enfilade: %s: item %zu is not used: %s\n", t->collateral, i + 1, why.text);
+    }
+    t->q.collateral = (struct collateral){.find = find_item, .arg = t};
+    return rc != 0 ? err_wrap(&t->err, rc, "%s", t->collateral) : 0;
+}
+
+static int read_nonce(struct verify_command *t)
+{
+    t->nonce = jose_hex(&t->x.owner, t->nonce_hex);
+    if (t->nonce.len == 0)
+        return err_set(&t->err, ERR_USAGE, "--nonce: must be bytes in hex");
+    uint8_t *field = verification_alloc(&t->x.owner, 64);
+    if (field != NULL && t->x.format->binding == BY_FIELD && t->nonce.len < 64)
+        t->nonce = BYTES(memcpy(field, t->nonce.p, t->nonce.len), 64);
+    return 0;
+}
+
+static int read_policy(struct verify_command *t)
+{
+    TRY(expectation_read(&t->wanted, t->policy, &t->err));
+    if (!evidence_is_asked(&t->wanted.all, t->x.format))
+        return err_set(&t->err, ERR_USAGE, "%s asks for no evidence of format %s", t->policy, t->format);
+    if (evidence_anchors(&t->wanted.all, t->x.format, &t->x.anchors) != 0)
+        return err_set(&t->err, ERR_USAGE, "%s has too many keys: give one stage's factor", t->policy);
+    return 0;
+}
+
+static int prepare(struct verify_command *t, const char *folder)
+{
+    const struct evidence_format *f;
+    t->q = evidence_file_inquiry(&t->x, 0, &t->err);
+    t->overrides.tcb = t->tcb.at;
+    t->overrides.tcb_count = t->tcb.count;
+    TRY(expectation_format(t->format, &f, &t->err));
+    TRY(expectation_time(t->at, &t->q.now_ms, &t->err));
+    TRY(evidence_file_open(&t->x, folder, f, &t->err));
+    if (t->vmpl != NULL)
+        TRY(text_u64(t->vmpl, "--allow-vmpl", 0, 3, &t->overrides.vmpl, &t->err));
+    if (t->nonce_hex != NULL)
+        TRY(read_nonce(t));
+    if (t->policy != NULL)
+        TRY(read_policy(t));
+    if (t->collateral != NULL)
+        TRY(read_items(t));
+    if (t->overrides.no_collateral)
+        t->q.collateral = (struct collateral){.find = NULL};
+    return t->trust_given ? evidence_file_trust(&t->x, &t->err) : 0;
+}
+
+static int note(struct verify_command *t, enum check passed, enum check failed, const struct explanation *found)
+{
+    if (failed == CHECK_NONE)
+        return verification_record(&t->q, passed, 0);
+    return verification_record(
+        &t->q, failed, err_set(&t->err, ERR_EVIDENCE, "expected %s; found: %s", found->expected, found->actual));
+}
+
+static int check_against(struct verify_command *t, const struct reference *want)
+{
+    struct explanation found = {"", ""};
+    claims_done(&t->q.claims);
+    t->q.wanted = want;
+    TRY(evidence_verify(t->x.format, &t->q));
+    if (t->nonce.len > 0)
+        TRY(REQUIRE(&t->q, NONCE, claims_check_nonce(&t->q.claims, t->nonce) == 0,
+                    "it is bound to another nonce, or to none"));
+    enum check failed = match_claims(t->x.format, want, &t->q.claims, &t->overrides, &found);
+    return note(t, want != NULL ? CHECK_POLICY : CHECK_DEBUG, failed, &found);
+}
+
+/* Skips the factors that do not concern this format. */
+static int check_tree(struct verify_command *t, const struct factor *f)
+{
+    int rc = 0;
+    if (f->kind == FACTOR_LEAF)
+        return check_against(t, f->terms);
+    for (size_t i = 0; i < f->child_count; i++) {
+        if (!evidence_is_asked(&f->children[i], t->x.format))
+            continue;
+        rc = check_tree(t, &f->children[i]);
+        if ((rc != 0) == (f->kind == FACTOR_ALL))
+            break;
+    }
+    return rc;
+}
+
+static int check_manifest(struct verify_command *t, const char *path)
+{
+    struct expectation w = {.policy = NULL};
+    struct explanation found = {"", ""};
+    struct buf text;
+    buf_init(&text, SUGGEST_MAX);
+    int rc = expectation_from_manifests(LIST_OF(path), t->q.now_ms, &text, &t->err);
+    if (rc == 0 || rc == ERR_EVIDENCE)
+        rc = verification_record(&t->q, CHECK_MANIFEST, rc);
+    if (rc == 0)
+        rc = expectation_parse(&w, buf_view(&text), path, &t->err);
+    if (rc == 0)
+        rc = note(t, CHECK_MEASUREMENT, match_values(&w.references[0], &t->q.claims, &found), &found);
+    expectation_done(&w);
+    buf_done(&text);
+    return rc;
+}
+
+static int check_all(struct verify_command *t, const char *folder)
+{
+    const char **path;
+    TRY(prepare(t, folder));
+    TRY(t->policy != NULL ? check_tree(t, &t->wanted.all) : check_against(t, NULL));
+    TRY(evidence_file_list(&t->x, t->x.format->manifests, &path, &t->err));
+    for (; *path != NULL; path++)
+        TRY(check_manifest(t, *path));
+    return 0;
+}
+
+bool verify_print(json_t *head, const struct evidence_format *f, const struct claims *c)
+{
+    json_t *caveats = json_array();
+    bool ok = true;
+    for (size_t i = 0; i < c->caveat_count; i++)
+        ok &= json_array_append_new(caveats, json_string(c->caveats[i]->name)) == 0;
+    ok &= json_object_update_new(
+              head, json_pack("{sssosO}", "format", f->name, "caveats", caveats, "claims", c->fields)) == 0;
+    ok = ok && json_dumpf(head, stdout, JSON_ENSURE_ASCII | JSON_INDENT(2)) == 0 && putchar('\n') != EOF;
+    json_decref(head);
+    return ok;
+}
+
+static int print_verdict(const struct verify_command *t, bool accepts)
+{
+    const struct claims *c = &t->q.claims;
+    json_t *checks = json_object();
+    for (enum check k = CHECK_FORMAT; k < CHECK_COUNT; k++)
+        if (k == c->failed || (c->passed >> k & 1) != 0)
+            (void)json_object_set_new(checks, check_code(k), json_boolean(k != c->failed));
+    json_t *head = json_pack("{ssssso?so}", "verdict", accepts ? "accept" : "reject", "reason", check_code(c->failed),
+                             "text", json_string(accepts ? "" : t->err.text), "checks", checks);
+    if (!verify_print(head, t->x.format, c))
+        return EXIT_INTERNAL;
+    return accepts ? EXIT_DONE : EXIT_DENIED;
+}
+
+int verify_verb(int argc, char **argv)
+{
+    struct verify_command t = {.format = NULL};
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {
+        {"format", .value = &t.format},
+        {"at", .value = &t.at},
+        {"nonce", .value = &t.nonce_hex},
+        {"policy", .value = &t.policy},
+        {"collateral", .value = &t.collateral},
+        {"trust-given", .flag = &t.trust_given},
+        {"allow-tcb", .list = &t.tcb},
+        {"allow-vmpl", .value = &t.vmpl},
+        {"allow-debug", .flag = &t.overrides.debug},
+        {"no-collateral", .flag = &t.overrides.no_collateral},
+        {"json", .flag = &t.json},
+    };
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (t.format == NULL || t.at == NULL || words.count != 1)
+        return cli_usage("evidence verify needs --format, --at and one directory");
+    int rc = check_all(&t, words.at[0]);
+    if (rc == 0 || t.q.claims.failed != CHECK_NONE) {
+        code = print_verdict(&t, rc == 0);
+    } else {
+        t.err.code = rc == ERR_NOMEM ? rc : ERR_USAGE;
+        code = cli_fail(&t.err, t.json);
+    }
+    claims_done(&t.q.claims);
+    message_free(t.items);
+    expectation_done(&t.wanted);
+    evidence_file_close(&t.x);
+    return code;
+}

@@ -1,0 +1,375 @@
+/* new: `enfilade policy new`, which asks questions and writes a first policy.
+ *
+ * An answer is checked by parsing the policy that would result, with sample values for the questions that are still
+ * open. This file therefore contains no policy rules. */
+#include "common/admission/guest.h"
+#include "common/base/clock.h"
+#include "common/base/normalize.h"
+#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/commands/policy/verbs.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/cli/cli.h"
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define ANSWER_MAX 2048
+#define LIFE_MS (UINT64_C(90) * 86400000)
+#define SOURCE "answers"
+#define SAMPLE_KEY "example+22873f1b+AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+
+static const char help[] =
+    "enfilade policy new [--out FILE]: ask questions and write a first policy\n"
+    "\n"
+    "Each option answers one question in advance. Separate list items with commas or spaces. Answer \"none\" to\n"
+    "omit a condition.\n"
+    "\n"
+    "  --network NAME      The network's name, as in client.yaml.\n"
+    "  --name NAME         The policy's name.\n"
+    "  --operations LIST   The operations that workloads may request.\n"
+    "  --owners LIST       The keys of the people who seal secrets, as `document vkey` prints them.\n"
+    "  --needs LIST        How many nodes must agree in each stage. Default: 1,2\n"
+    "  --devices LIST      Device ids, or patterns like web-*. With none, every enrolled device is allowed.\n"
+    "  --evidence FILE     The output of `policy reference`.\n"
+    "  --guests            Admit workloads that nobody enrolled, on their evidence alone. Requires --evidence.\n"
+    "  --networks LIST     The allowed source networks, like 10.1.0.0/16.\n"
+    "  --hours WINDOW      The allowed hours, like 08:00-18:00.\n"
+    "  --days LIST         With --hours, the allowed days, like mon,tue. Default: Monday to Friday.\n"
+    "  --zone NAME         With --hours, the time zone, like Europe/Berlin. Default: UTC\n"
+    "  --approvers LIST    The keys of the people who approve in the last stage.\n"
+    "  --approvals N       How many of them must approve. Default: 1\n"
+    "  --per-day N         The daily limit of releases to one device, at each node of the first stage.\n"
+    "  --vouchers LIST     The keys of signers who confirm each device's keys, or the word owners. Without\n"
+    "                      vouchers, the person who enrols devices can open the secrets. Requires level 3.\n"
+    "  --vouches N         How many of them must vouch. Default: 1\n"
+    "  --repair allowed    Let the nodes' operators move shares to a new node without the owners, who consent by\n"
+    "                      signing the policy. Requires level 3, and workloads of release 0.3 or later.\n"
+    "  --repair-operators LIST\n"
+    "                      With --repair, the operators whose nodes may receive shares. Default: any\n"
+    "  --repair-wait-s N   With --repair, the seconds in which an owner can object to a replacement.\n"
+    "  --defaults          Ask only the questions that have no default.\n"
+    "  --out FILE          Write the policy to FILE, which must not exist. Default: stdout.\n";
+
+enum {
+    NETWORK,
+    NAME,
+    OPERATIONS,
+    OWNERS,
+    NEEDS,
+    DEVICES,
+    EVIDENCE,
+    NETWORKS,
+    HOURS,
+    DAYS,
+    ZONE,
+    APPROVERS,
+    APPROVALS,
+    PER_DAY,
+    VOUCHERS, /* the remaining questions are asked only on a terminal, because existing scripts do not answer them */
+    VOUCHES,
+    REPAIR,
+    REPAIR_OPERATORS,
+    REPAIR_WAIT,
+    QUESTION_COUNT
+};
+
+static const struct question {
+    const char *option, *words;
+    const char *default_answer; /* NULL: it must be answered */
+    int with;                   /* it is asked only if this other question was answered */
+} questions[QUESTION_COUNT] = {
+    {"network", "The network's name, as in client.yaml", NULL, NETWORK},
+    {"name", "A name for the policy", NULL, NETWORK},
+    {"operations", "Which operations may workloads request (like unlock-db)", NULL, NETWORK},
+    {"owners", "Who seals secrets (keys as `enfilade document vkey` prints them)", NULL, NETWORK},
+    {"needs", "How many nodes must agree in each stage", "1,2", NETWORK},
+    {"devices", "Only enrolled devices with these ids (like web-*)", "none", NETWORK},
+    {"evidence", "A file with the workload's reference values, from `enfilade policy reference`", "none", NETWORK},
+    {"networks", "Only from these networks (like 10.1.0.0/16)", "none", NETWORK},
+    {"hours", "Only at these hours (like 08:00-18:00)", "none", NETWORK},
+    {"days", "On these days", "mon,tue,wed,thu,fri", HOURS},
+    {"zone", "In this time zone (like Europe/Berlin)", "UTC", HOURS},
+    {"approvers", "People who must approve (their keys)", "none", NETWORK},
+    {"approvals", "How many of them", "1", APPROVERS},
+    {"per-day", "The most releases to one device in a day", "none", NETWORK},
+    {"vouchers", "Who must confirm a device's keys, so that enrolling one is not enough (keys, or: owners)", "none",
+     NETWORK},
+    {"vouches", "How many of them", "1", VOUCHERS},
+    {"repair", "May operators replace a lost node without the owners (allowed, or: none)", "none", NETWORK},
+    {"repair-operators", "Only by nodes of these operators", "none", REPAIR},
+    {"repair-wait-s", "Seconds in which an owner can object first (like 86400)", "none", REPAIR},
+};
+
+struct answers {
+    char at[QUESTION_COUNT][ANSWER_MAX];
+    struct buf evidence; /* the file's text */
+    bool admits_guests;
+};
+
+static bool has(const struct answers *a, int question)
+{
+    return strcmp(a->at[question], "none") != 0;
+}
+
+/* ---- the text */
+
+/* Returns the next item of a list and advances the pointer. The result is empty at the end. */
+static struct bytes next_word(const char **list)
+{
+    *list += strspn(*list, ", ");
+    struct bytes word = BYTES(*list, strcspn(*list, ", "));
+    *list += word.len;
+    return word;
+}
+
+static void write_list(const char *before, const char *list, const char *after, struct buf *out)
+{
+    buf_printf(out, "%s[", before);
+    for (struct bytes word = next_word(&list); word.len > 0;) {
+        buf_printf(out, "\"%.*s\"", (int)word.len, (const char *)word.p);
+        word = next_word(&list);
+        buf_str(out, word.len > 0 ? ", " : "");
+    }
+    buf_printf(out, "]%s\n", after);
+}
+
+static void write_evidence(struct bytes text, struct buf *out)
+{
+    struct cursor c = {text};
+    struct bytes line;
+    for (bool is_first = true; cursor_line(&c, &line) == 0;) {
+        if (line.len == 0 || bytes_is(line, "---") || (is_first && line.p[0] == '#'))
+            continue;
+        buf_printf(out, "        %s %.*s\n", is_first ? "-" : " ", (int)line.len, (const char *)line.p);
+        is_first = false;
+    }
+}
+
+/* Every stage checks the device and its evidence, so that no stage relies on another. */
+static void write_factors(const struct answers *a, bool is_first, bool is_last, struct buf *out)
+{
+    const char *hours = a->at[HOURS];
+    size_t from_len = strcspn(hours, "-");
+    buf_str(out, "    audit: confirmed\n    factors:\n      all:\n");
+    if (has(a, DEVICES))
+        write_list("        - device_name: {patterns: ", a->at[DEVICES], "}", out);
+    else if (!a->admits_guests || a->evidence.len == 0)
+        buf_str(out, "        - device: enrolled\n");
+    if (has(a, VOUCHERS)) {
+        buf_printf(out, "        - vouched: {count: %s, ", a->at[VOUCHES]);
+        write_list("by: ", a->at[strcmp(a->at[VOUCHERS], "owners") == 0 ? OWNERS : VOUCHERS], "}", out);
+    }
+    write_evidence(buf_view(&a->evidence), out);
+    if (has(a, NETWORKS))
+        write_list("        - network: {cidrs: ", a->at[NETWORKS], "}", out);
+    if (has(a, HOURS)) {
+        buf_printf(out, "        - time: {from: \"%.*s\", to: \"%s\", ", (int)from_len, hours,
+                   hours + from_len + (hours[from_len] != '\0'));
+        if (strcmp(a->at[ZONE], "UTC") != 0)
+            buf_printf(out, "zone: \"%s\", ", a->at[ZONE]);
+        write_list("days: ", a->at[DAYS], "}", out);
+    }
+    if (is_first && has(a, PER_DAY))
+        buf_printf(out, "        - quota: {count: %s, window_s: 86400, per: device}\n", a->at[PER_DAY]);
+    if (is_last && has(a, APPROVERS))
+        buf_printf(out, "        - approvals: {count: %s, of: people, text: \"Opens a secret of %s\", within_s: 900}\n",
+                   a->at[APPROVALS], a->at[NAME]);
+}
+
+static void write_stages(const struct answers *a, struct buf *out)
+{
+    static const char *const names[] = {"gate", "vault", "final"};
+    const char *needs = a->at[NEEDS];
+    buf_str(out, "stages:\n");
+    struct bytes need = next_word(&needs);
+    for (size_t i = 0; need.len > 0; i++) {
+        struct bytes next = next_word(&needs);
+        if (i < sizeof(names) / sizeof(names[0]))
+            buf_printf(out, "  - name: %s\n", names[i]);
+        else
+            buf_printf(out, "  - name: stage-%zu\n", i + 1);
+        buf_printf(out, "    need: %.*s\n", (int)need.len, (const char *)need.p);
+        if (!bytes_is(need, "1"))
+            buf_str(out, "    # min_operators: 2   # if the nodes have several operators\n");
+        write_factors(a, i == 0, next.len == 0, out);
+        need = next;
+    }
+}
+
+static void write_policy(const struct answers *a, struct buf *out)
+{
+    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
+    const char *people = a->at[APPROVERS];
+    uint64_t now = cli_now_s_ms();
+    clock_text(now, issued);
+    clock_text(now + LIFE_MS, expires);
+    buf_init(out, DOCUMENT_MAX);
+    buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\nversion: 1\nissued: %s\nexpires: %s\n", a->at[NETWORK],
+               a->at[NAME], issued, expires);
+    write_list("operations: ", a->at[OPERATIONS], "", out);
+    write_list("owners: ", a->at[OWNERS], "", out);
+    buf_str(out, "chain_lifetime_s: 86400\n");
+    if (has(a, REPAIR))
+        buf_printf(out, "repair: %s\n", a->at[REPAIR]);
+    if (has(a, REPAIR_OPERATORS))
+        write_list("repair_operators: ", a->at[REPAIR_OPERATORS], "", out);
+    if (has(a, REPAIR_WAIT))
+        buf_printf(out, "repair_wait_s: %s\n", a->at[REPAIR_WAIT]);
+    if (has(a, APPROVERS)) {
+        buf_str(out, "approvers:\n  - name: people\n    people:\n");
+        for (struct bytes key; (key = next_word(&people)).len > 0;)
+            buf_printf(out,
+                       "      - {key: \"%.*s\"} # with devices: [ID], approvers cannot approve their own requests\n",
+                       (int)key.len, (const char *)key.p);
+    }
+    write_stages(a, out);
+}
+
+/* ---- the answers */
+
+static int read_evidence(struct answers *a, struct err *err)
+{
+    struct buf file;
+    buf_done(&a->evidence);
+    buf_init(&a->evidence, 0);
+    if (!has(a, EVIDENCE))
+        return 0;
+    int rc = file_read(a->at[EVIDENCE], DOCUMENT_MAX, &file, err);
+    if (rc == 0)
+        rc = cli_value(normalize_text(buf_view(&file), &a->evidence, NULL, err), err);
+    buf_done(&file);
+    if (rc == 0 && (a->evidence.len == 0 || memmem(a->evidence.p, a->evidence.len, "evidence:", 9) == NULL))
+        return err_set(err, ERR_USAGE, "%s has no factor `evidence:`; `enfilade policy reference` prints one",
+                       a->at[EVIDENCE]);
+    buf_str(&a->evidence, "\n");
+    return rc;
+}
+
+/* The user has not seen the policy's text, so this removes the location from "SOURCE: line 3, column 1: KEY: what".
+ * For an error in the evidence file it keeps the key. */
+static int strip_location(const struct err *why, struct err *err)
+{
+    const char *text = why->text, *key = strstr(text, "].evidence.");
+    if (key != NULL)
+        return err_set(err, ERR_USAGE, "%s", key + 2);
+    for (int i = 0; i < 3 && strncmp(why->text, SOURCE ": line ", strlen(SOURCE ": line ")) == 0; i++)
+        text = strstr(text, ": ") != NULL ? strstr(text, ": ") + 2 : text;
+    return err_set(err, ERR_USAGE, "%s", text);
+}
+
+static int take(struct answers *a, int question, const char *answer, struct err *err)
+{
+    struct buf draft, text;
+    struct document *d = NULL;
+    struct err why = {.code = 0};
+    char said[USER_TEXT_NOTICE_MAX];
+    if (strlen(answer) >= ANSWER_MAX || answer[strcspn(answer, "\"\\\n#{}")] != '\0')
+        return err_set(err, ERR_USAGE, "an answer must have fewer than %d characters, and must not contain \" \\ # { }",
+                       ANSWER_MAX);
+    words_copy(a->at[question], ANSWER_MAX, answer);
+    if (question == EVIDENCE)
+        TRY(read_evidence(a, err));
+    write_policy(a, &draft);
+    int rc = precheck_read(buf_view(&draft), SOURCE, &text, said, &d, &why);
+    if (rc == 0)
+        rc = precheck_document(d, SOURCE, &why);
+    if (rc == 0 && a->admits_guests && a->evidence.len > 0 && guest_check_policy(d, NULL) != 0)
+        rc = err_set(&why, ERR_USAGE, "only an enrolled device can meet this, so it cannot be combined with --guests");
+    document_unref(d);
+    buf_done(&draft);
+    buf_done(&text);
+    return rc != 0 ? strip_location(&why, err) : 0;
+}
+
+/* On a terminal, asks again after an invalid answer. In a script, the next line belongs to the next question. */
+static int ask(struct answers *a, int question, struct err *err)
+{
+    const struct question *q = &questions[question];
+    char line[ANSWER_MAX + 2];
+    for (;;) {
+        if (q->default_answer != NULL)
+            fprintf(stderr, "%s [%s]: ", q->words, q->default_answer);
+        else
+            fprintf(stderr, "%s: ", q->words);
+        if (fgets(line, sizeof(line), stdin) == NULL)
+            return err_set(err, ERR_USAGE, "no answer; give this option%s",
+                           q->default_answer != NULL ? ", or --defaults" : "");
+        size_t len = strlen(line);
+        while (len > 0 && strchr(" \t\r\n", line[len - 1]) != NULL)
+            line[--len] = '\0';
+        const char *answer = len > 0 ? line + strspn(line, " \t") : q->default_answer;
+        int rc = answer != NULL ? take(a, question, answer, err) : err_set(err, ERR_USAGE, "this needs an answer");
+        if (rc == 0 || !isatty(STDIN_FILENO))
+            return rc;
+        fprintf(stderr, "  %s\n", err->text);
+    }
+}
+
+static int interview(struct answers *a, const char *const *given, bool takes_defaults, struct err *err)
+{
+    for (int i = 0; i < QUESTION_COUNT; i++)
+        words_copy(a->at[i], ANSWER_MAX,
+                   questions[i].default_answer != NULL ? questions[i].default_answer
+                   : i == OWNERS                       ? SAMPLE_KEY
+                                                       : "example");
+    bool has_person = false;
+    for (int i = 0; i < QUESTION_COUNT; i++) {
+        const struct question *q = &questions[i];
+        bool applies = q->with == NETWORK || has(a, q->with);
+        bool is_asked = given[i] == NULL && applies && (q->default_answer == NULL || !takes_defaults) &&
+                        (i < VOUCHERS || has_person);
+        int rc = 0;
+        if (given[i] != NULL)
+            rc = applies ? take(a, i, given[i], err)
+                         : err_set(err, ERR_USAGE, "this option requires --%s", questions[q->with].option);
+        else if (is_asked)
+            rc = ask(a, i, err);
+        has_person |= is_asked && isatty(STDIN_FILENO);
+        if (rc != 0)
+            return err_wrap(err, rc, "--%s", q->option);
+    }
+    return 0;
+}
+
+static int deliver(const struct answers *a, const char *path)
+{
+    struct err err = {.code = 0};
+    struct buf text;
+    write_policy(a, &text);
+    if (path == NULL)
+        return cli_print(&text);
+    int rc = file_write(path, buf_view(&text), 0644, &err);
+    buf_done(&text);
+    if (rc != 0)
+        return cli_fail(&err, false);
+    fprintf(stderr, "enfilade: wrote %s; next: enfilade policy lint %s\n", path, path);
+    return EXIT_DONE;
+}
+
+int policy_new(int argc, char **argv)
+{
+    const char *given[QUESTION_COUNT] = {NULL}, *out = NULL;
+    bool takes_defaults = false;
+    struct answers a = {.evidence.p = NULL};
+    struct cli_option options[QUESTION_COUNT + 3] = {
+        {"out", .value = &out}, {"defaults", .flag = &takes_defaults}, {"guests", .flag = &a.admits_guests}};
+    struct cli_list words = {.count = 0};
+    struct err err = {.code = 0};
+    struct stat st;
+    for (size_t i = 0; i < QUESTION_COUNT; i++)
+        options[3 + i] = (struct cli_option){questions[i].option, .value = &given[i]};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count > 0)
+        return cli_usage("policy new takes only options; --out names the file");
+    if (a.admits_guests && (given[EVIDENCE] == NULL || strcmp(given[EVIDENCE], "none") == 0 || given[DEVICES] != NULL))
+        return cli_usage("--guests needs --evidence FILE, and cannot be combined with --devices");
+    given[DEVICES] = a.admits_guests ? "none" : given[DEVICES];
+    if (out != NULL && stat(out, &st) == 0 && S_ISREG(st.st_mode))
+        return cli_usage("--out: %s exists; name another file", out);
+    code = interview(&a, given, takes_defaults, &err) == 0 ? deliver(&a, out) : cli_fail(&err, false);
+    buf_done(&a.evidence);
+    return code;
+}

@@ -1,0 +1,97 @@
+/* object: `enfilade policy object`, with which an owner stops the repairs of their secrets under one policy. */
+#include "common/documents/objection.h"
+#include "orchestrator/admin/commands/policy/verbs.h"
+#include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/diagnostics.h"
+#include <inttypes.h>
+
+static const char help[] =
+    "enfilade policy object NAME: as an owner, stop all repairs of your secrets under a policy\n"
+    "\n"
+    "Signs an objection to the active version of the policy NAME and sends it to every node. From then on, the nodes\n"
+    "give no share of your secrets to another node. Finished repairs stay valid, and nodes can still rotate their own\n"
+    "keys. To allow repairs again, sign the next version of the policy.\n"
+    "\n"
+    "  --config FILE   The connected client.yaml.\n"
+    "  --key KEY       The owner's key. Default: the one in client.yaml.\n"
+    "  --json          Print JSON.\n"
+    "\n"
+    "The command fails if a node has not stored the objection. Run it again when that node is back.\n"
+    "\n" USER_KEY_HELP;
+
+static int send_objection(struct loader *l, const struct document *policy, struct err *err)
+{
+    const struct user_key *key = NULL;
+    struct buf note;
+    TRY(loader_key(l, &key, err));
+    buf_init(&note, NOTE_MAX);
+    int rc = objection_sign(policy, &key->signer, &note, err);
+    if (rc == 0) {
+        const struct bytes view = buf_view(&note);
+        rc = remote_publish(l->remote, &(struct remote_batch){.notes = &view, .count = 1, .wait = REMOTE_WAIT_ALL},
+                            NULL, err);
+    }
+    buf_done(&note);
+    return rc;
+}
+
+static int object(struct loader *l, const char *name, uint64_t *ret_version, struct err *err)
+{
+    struct document *policy = shelf_policy_in_force(l->shelf, bytes_str(name));
+    if (l->remote == NULL)
+        return err_set(err, ERR_USAGE, "this command needs a connected configuration; run `enfilade connect` first");
+    if (policy == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the network has no active policy %s", name);
+    if (!policy->policy.repair.is_allowed)
+        return err_set(err, ERR_USAGE, "policy %s does not allow repair, so there is nothing to object to", name);
+    *ret_version = policy->version;
+    /* A later version that the owner has signed already would end the objection as soon as it became active. */
+    struct document *newest = document_ref(shelf_find(l->shelf, DOCUMENT_POLICY, bytes_str(name)));
+    bool has_later = newest != policy && newest->policy.repair.is_allowed;
+    int rc = send_objection(l, policy, err);
+    if (rc == 0 && has_later) {
+        rc = send_objection(l, newest, err);
+        *ret_version = newest->version;
+    }
+    document_unref(newest);
+    return rc;
+}
+
+static int report(const char *name, uint64_t version, bool json)
+{
+    struct diagnostics_output o;
+    diagnostics_output_begin(&o, json);
+    if (json) {
+        json_text(o.json, "policy", name);
+        json_number(o.json, "version", version);
+    } else {
+        buf_printf(&o.out,
+                   "Every node has your objection to repairs under version %" PRIu64 " of policy %s. It ends when you "
+                   "sign a later version.\n",
+                   version, name);
+    }
+    return diagnostics_output_print(&o);
+}
+
+int policy_object(int argc, char **argv)
+{
+    struct loader_source source = {.mode = LOADER_WITH_EXPIRED, .accepts_minority = true};
+    struct cli_list words = {.count = 0};
+    struct loader l = {.shelf = NULL};
+    struct err err = {.code = 0};
+    uint64_t version = 0;
+    bool json = false;
+    const struct cli_option options[] = {
+        {"config", .value = &source.config}, {"key", .value = &source.key}, {"json", .flag = &json}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count != 1)
+        return cli_usage("policy object: name one policy");
+    source.config = cli_config(source.config);
+    bool is_done = loader_open(&source, &l, &err) == 0 && object(&l, words.at[0], &version, &err) == 0;
+    loader_close(&l);
+    return is_done ? report(words.at[0], version, json) : cli_fail(&err, json);
+}

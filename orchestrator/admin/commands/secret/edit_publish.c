@@ -1,0 +1,185 @@
+/* edit_publish: writes the next record behind a fence, and starts again while other commands are in the way. */
+#include "orchestrator/admin/commands/secret/edit_publish.h"
+#include "common/documents/owner_record.h"
+#include "orchestrator/admin/commands/secret/fence.h"
+#include "orchestrator/admin/commands/secret/status_withdrawal.h"
+#include "orchestrator/admin/remote/bridge_keys.h"
+#include "orchestrator/admin/remote/remote_publish.h"
+#include "proto/level.h"
+#include <inttypes.h>
+#include <string.h>
+
+static bool has_records(const struct edit_job *j)
+{
+    return shelf_level(j->remote->shelf) >= LEVEL_OWNER_RECORDS;
+}
+
+static bool closes(const struct edit *e)
+{
+    return e->kind == EDIT_REMOVE || e->kind == EDIT_WITHDRAW;
+}
+
+/* One node that knows of a removal stops a walk. So the removal is in effect once the other nodes are fewer than this.
+ */
+static size_t fewest_nodes(const struct remote_secret *s)
+{
+    size_t fewest = SIZE_MAX;
+    for (size_t i = 0; i < s->count; i++) {
+        const struct envelope *e = &s->envelopes[i]->envelope;
+        for (const struct envelope_sharing *sharing = e->sharings; sharing < e->sharings + e->sharing_count;
+             sharing++) {
+            size_t nodes = 0;
+            for (size_t k = 0; k < sharing->stage_count; k++)
+                nodes += sharing->stages[k].need;
+            fewest = nodes < fewest ? nodes : fewest;
+        }
+    }
+    return fewest;
+}
+
+static int read_secret(struct edit_job *j, struct err *err)
+{
+    remote_secret_done(&j->held);
+    return remote_secret_get(j->remote, j->secret.owner, j->secret.id, &j->held, NULL, err);
+}
+
+static int draft(const struct edit_job *j, uint64_t number, struct document *ret, struct err *err)
+{
+    const struct named *n = &j->secret;
+    owner_record_begin(j->remote->network, n->owner, n->id, n->name, j->held.record, number, now_ms(), ret);
+    TRY(edit_apply(&j->edit, &j->held, ret, err));
+    return ret->record.destroys ? bridge_keys_check_destroy(j->remote, &j->held, err) : 0;
+}
+
+int edit_publish_prepare(struct edit_job *j, struct err *err)
+{
+    const struct remote_secret *held = &j->held;
+    struct document next;
+    TRY(cli_span(j->timeout != NULL ? j->timeout : "60s", "timeout", &j->timeout_ms, err));
+    TRY(named_connect(&j->options, &j->remote, err));
+    if (!closes(&j->edit))
+        TRY(named_require_records(j->remote, "this command", err));
+    TRY(named_own(j->remote, j->edit.name, &j->secret, err));
+    TRY(read_secret(j, err));
+    const struct root_owner *owner = named_root_owner(j->remote, j->edit.name);
+    if (held->count == 0 && owner != NULL && memcmp(owner->key.public, j->secret.owner, ED25519_PUBLIC_LEN) != 0)
+        return err_set(err, ERR_POLICY, "the name '%s' belongs to the owner %s", j->edit.name, owner->key.name);
+    if (!has_records(j) && held->current == NULL)
+        return named_absent(j->edit.name, held, err);
+    /* A record that only a minority has comes from a command that failed, so its repetition must do the work again. */
+    if (held->record == NULL || held->list.record_holder_count >= j->remote->majority)
+        TRY(edit_check_effect(&j->edit, held, err));
+    TRY(draft(j, held->highest + 1, &next, err));
+    if (has_records(j))
+        j->state = edit_state(held, &next);
+    return 0;
+}
+
+/* ---- below level 4 */
+
+/* A put that failed may have reached only nodes that do not answer now, but a majority has reserved its number. */
+static int withdraw_in_status(struct edit_job *j, struct err *err)
+{
+    const struct named *n = &j->secret;
+    struct status_withdrawal w = {.remote = j->remote,
+                                  .name = n->name,
+                                  .row.least_generation = j->edit.version,
+                                  .fewest_nodes = fewest_nodes(&j->held),
+                                  .timeout_ms = j->timeout_ms,
+                                  .is_quiet = j->options.json};
+    memcpy(w.row.owner, n->owner, sizeof(n->owner));
+    memcpy(w.row.envelope, n->id, sizeof(n->id));
+    if (j->edit.kind == EDIT_REMOVE)
+        TRY(remote_reserve_peek(j->remote, n->owner, n->id, j->held.highest, &w.row.least_generation, err));
+    if (w.row.least_generation < j->held.state.blocked_below)
+        w.row.least_generation = j->held.state.blocked_below;
+    j->state.blocked_below = w.row.least_generation;
+    return w.row.least_generation > 1 ? status_withdrawal_run(&w, err) : 0;
+}
+
+/* ---- with a record */
+
+/* A record that names a value must not rely on a version that could be lost with a minority of the nodes. */
+static int check_named_value(const struct edit_job *j, struct err *err)
+{
+    const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
+    if (j->state.as_of != j->state.number || current == NULL)
+        return 0;
+    const struct remote_envelope *entry = remote_secret_entry(&j->held.list, current);
+    if (entry != NULL && entry->holder_count >= j->remote->majority)
+        return 0;
+    return err_set(err, ERR_BUSY, "version %" PRIu64 " has not reached a majority of the nodes yet; try again",
+                   current->version);
+}
+
+static int send_record(struct edit_job *j, const struct document *next, struct bytes note, struct err *err)
+{
+    struct err reason = {0};
+    if (secret_state_check_unapproved(j->held.record, next, j->held.envelopes, j->held.count, &reason) != 0)
+        return change_record_propose(j->remote, note, j->change_id, err);
+    j->may_have_effect = true;
+    return fence_publish(j->remote, note, closes(&j->edit) ? fewest_nodes(&j->held) : SIZE_MAX, err);
+}
+
+static int attempt(struct edit_job *j, struct fence *f, struct err *err)
+{
+    const uint64_t least = j->held.highest + 1;
+    uint64_t number = 0;
+    struct document next;
+    struct buf note;
+    remote_secret_done(&j->held);
+    TRY(fence_reserve(f, j->remote, &j->secret, least, &number, &j->held, err));
+    TRY(draft(j, number, &next, err));
+    j->state = edit_state(&j->held, &next);
+    TRY(check_named_value(j, err));
+    int rc = owner_record_sign(&next, &j->remote->key->signer, &note, err);
+    if (rc == 0)
+        rc = send_record(j, &next, buf_view(&note), err);
+    buf_done(&note);
+    return rc;
+}
+
+static int write_record(struct edit_job *j, struct err *err)
+{
+    struct fence f;
+    fence_init(&f, j->edit.kind == EDIT_WITHDRAW ? RESERVE_FENCE_VALUES : RESERVE_FENCE_RECORDS, j->timeout_ms);
+    f.reads_all_versions = true;
+    for (;;) {
+        int rc = attempt(j, &f, err);
+        if (rc != ERR_BUSY || !fence_pause(&f))
+            return rc;
+        *err = (struct err){0};
+        TRY(remote_sync(j->remote, err));
+        TRY(read_secret(j, err));
+    }
+}
+
+int edit_publish(struct edit_job *j, struct err *err)
+{
+    if (!has_records(j))
+        return withdraw_in_status(j, err);
+    int rc = write_record(j, err);
+    if (rc == 0 || !j->may_have_effect)
+        return rc;
+    err->code = ERR_UNAVAILABLE;
+    if (closes(&j->edit))
+        return err_wrap(err, ERR_UNAVAILABLE,
+                        "the withdrawal is signed, but '%s' may stay readable until more nodes have received it",
+                        j->edit.name);
+    return err_wrap(err, ERR_UNAVAILABLE, "too few nodes have confirmed this, but it may still take effect; repeat it");
+}
+
+int edit_publish_finish(struct edit_job *j, int rc, const struct err *err, struct buf *out)
+{
+    int exit_code = EXIT_DONE;
+    if (rc == 0)
+        exit_code = cli_print(out);
+    else if (rc == ERR_APPROVALS)
+        exit_code = named_fail(err, j->options.json, (int)err_exit(rc), "change", j->change_id);
+    else
+        exit_code = cli_fail(err, j->options.json);
+    buf_done(out);
+    remote_secret_done(&j->held);
+    remote_close(j->remote);
+    return exit_code;
+}

@@ -1,0 +1,38 @@
+/* edit_publish: carries out an edit of a secret at the nodes. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_EDIT_PUBLISH_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_EDIT_PUBLISH_H
+
+#include "orchestrator/admin/change/change_record.h"
+#include "orchestrator/admin/commands/secret/edit.h"
+
+/* clang-format off */
+#define EDIT_OPTIONS(job) NAMED_OPTIONS((job).options), {"timeout", .value = &(job).timeout}
+#define EDIT_HELP \
+    "  --timeout SPAN   How long to wait for other commands, or below level 4 for the signer service (default: 60s).\n" \
+    NAMED_HELP
+/* clang-format on */
+
+struct edit_job { /* zero it, and then set the first three */
+    struct edit edit;
+    struct named_options options;
+    const char *timeout;
+
+    uint64_t timeout_ms;
+    struct remote *remote;
+    struct named secret;
+    struct remote_secret held;         /* all versions, as they were before the edit */
+    struct secret_state state;         /* after the edit; edit_publish_prepare predicts it */
+    bool may_have_effect;              /* some nodes may have a record of this job */
+    char change_id[CHANGE_ID_LEN + 1]; /* if the record waits for the policy role; otherwise "" */
+};
+
+/* Connects, reads the secret, and checks that the edit is possible. It changes nothing. Errors: those of named_connect
+ * and edit.h; ERR_POLICY if the name belongs to another owner; ERR_VERSION if the network's level is too low. */
+MUST_CHECK int edit_publish_prepare(struct edit_job *j, struct err *err);
+/* Writes the record, or below level 4 the withdrawal in the status. ERR_APPROVALS: the record waits for the signatures
+ * of the policy role. ERR_UNAVAILABLE: the message says whether it may still take effect. */
+MUST_CHECK int edit_publish(struct edit_job *j, struct err *err);
+/* Prints the error if rc is not 0, and otherwise `out`. Frees the job and `out`, and returns the exit code. */
+int edit_publish_finish(struct edit_job *j, int rc, const struct err *err, struct buf *out);
+
+#endif

@@ -1,0 +1,401 @@
+/* listing: `enfilade secret list` and `history`, which show the verified envelopes that the nodes hold. */
+#include "common/admission/holders.h"
+#include "common/admission/post_quantum.h"
+#include "common/base/clock.h"
+#include "common/documents/recovery.h"
+#include "common/documents/secret_kind.h"
+#include "orchestrator/admin/commands/secret/named.h"
+#include "orchestrator/admin/commands/secret/verbs.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/cli/json.h"
+#include "orchestrator/seal/payload_file.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define OUTPUT_MAX ((size_t)1024 * 1024 * 1024)
+
+static const char list_help[] =
+    "enfilade secret list [PREFIX]: list the secrets that have a name, with their current versions\n"
+    "\n"
+    "An owner sees their own secrets, and anybody else sees those of all owners.\n"
+    "A future quantum computer could open a value whose SEALING is `classical` or `once-classical`. To prevent that,\n"
+    "change the value under a policy with `post_quantum`.\n"
+    "\n"
+    "  --all            List the secrets of all owners.\n"
+    "  --removed        List the removed and withdrawn versions instead, and until when they can be restored.\n" //
+    NAMED_HELP "\n"
+    "Exit codes: 0 done, 1 internal, 2 usage, 3 the nodes do not know your key, 4 too few nodes answer.\n";
+
+static const char history_help[] =
+    "enfilade secret history NAME: list the versions of a secret, newest first\n"
+    "\n"
+    "Removed and withdrawn versions follow, with the time until which they can be restored. Numbers may have gaps.\n"
+    "\n" NAMED_HELP "\n"
+    "Exit codes: 0 done, 1 internal, 2 usage or no such secret, 3 the nodes do not know your key, 4 too few nodes\n"
+    "answer.\n";
+
+struct row {
+    char name[SECRET_NAME_MAX + 1];
+    name_text policy, operation, weakest; /* weakest is empty if the policy has no templates */
+    const char *sealing;
+    enum recovery_state recovery;
+    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
+    char bridge_key[BRIDGE_KEY_ID_LEN + 1];
+    uint64_t version, origin, size, issued_ms, expires_ms;
+    enum secret_access access;
+    uint64_t delete_ms; /* 0: the nodes keep it */
+    bool is_current;
+    bool is_unverified; /* it has a rebuilt share that no walk has verified */
+};
+
+struct listing {
+    struct named_options options;
+    const char *name;   /* for `history`; else NULL */
+    const char *prefix; /* for `list` */
+    bool is_of_all_owners, is_of_removed;
+    struct remote *remote;
+    struct remote_secret secret;         /* for `history` */
+    const struct remote_envelopes *list; /* while the rows are collected */
+    struct row *rows;                    /* first `count` readable versions, and then `closed_count` others */
+    size_t count, closed_count, max;
+};
+
+/* ---- collecting */
+
+static int add_row(void *arg, struct document *d, struct err *err)
+{
+    struct listing *l = arg;
+    const struct envelope *e = &d->envelope;
+    const char *name = l->name != NULL ? l->name : e->secret_name;
+    const struct remote_envelope *entry = remote_secret_entry(l->list, d);
+    struct secret_state state;
+    if (name[0] == '\0' || strncmp(name, l->prefix, strlen(l->prefix)) != 0 || l->count == l->max)
+        return 0;
+    TRY(remote_envelopes_state(l->remote, l->list, e->owner, e->id, &state, err));
+    const bool wants_current = l->name == NULL && !l->is_of_removed;
+    if (wants_current && !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
+        return 0;
+    struct row *row = &l->rows[l->count++];
+    *row = (struct row){.version = d->version,
+                        .origin = e->origin,
+                        .size = payload_plain_len(e->payload_len),
+                        .issued_ms = d->issued_ms,
+                        .expires_ms = d->expires_ms,
+                        .access = secret_state_access(&state, secret_version_of(d)),
+                        .delete_ms = entry != NULL ? entry->delete_ms : 0,
+                        .is_current = wants_current || d == l->secret.current};
+    if (secret_kind_of(e) == SECRET_KIND_ENCRYPTING)
+        words_copy(row->bridge_key, sizeof(row->bridge_key), e->bridge_key);
+    row->is_unverified = holders_have_unverified(e);
+    words_copy(row->name, sizeof(row->name), name);
+    words_copy(row->policy, sizeof(row->policy), e->policy_name);
+    row->sealing = post_quantum_sealing(e);
+    const struct document *policy = shelf_policy_in_force(l->remote->shelf, bytes_str(e->policy_name));
+    row->recovery = recovery_state_on(e, policy);
+    words_copy(row->operation, sizeof(row->operation), e->operation);
+    if (policy == NULL || policy->policy.templates[0].name[0] != '\0')
+        words_copy(row->weakest, sizeof(row->weakest), e->sharings[0].template);
+    memcpy(row->owner, e->owner, sizeof(row->owner));
+    memcpy(row->id, e->id, sizeof(row->id));
+    return 0;
+}
+
+static int compare_secrets(const struct row *a, const struct row *b)
+{
+    int order = strcmp(a->name, b->name);
+    return order != 0 ? order : memcmp(a->owner, b->owner, sizeof(a->owner));
+}
+
+static int compare_rows(const void *left, const void *right)
+{
+    const struct row *a = left, *b = right;
+    if ((a->access == SECRET_READABLE) != (b->access == SECRET_READABLE))
+        return a->access == SECRET_READABLE ? -1 : 1;
+    if (compare_secrets(a, b) != 0)
+        return compare_secrets(a, b);
+    if (a->is_current && b->is_current && a->origin != b->origin)
+        return a->origin > b->origin ? -1 : 1;
+    if (a->version != b->version)
+        return a->version > b->version ? -1 : 1;
+    return (a->issued_ms < b->issued_ms) - (a->issued_ms > b->issued_ms);
+}
+
+/* Nodes may hold different renewals of a version, and may differ in which version is current. */
+static void sort_and_drop_repeats(struct listing *l)
+{
+    size_t kept = 0;
+    qsort(l->rows, l->count, sizeof(*l->rows), compare_rows);
+    for (size_t i = 0; i < l->count; i++) {
+        const struct row *row = &l->rows[i], *before = kept > 0 ? &l->rows[kept - 1] : NULL;
+        bool is_repeat = before != NULL && compare_secrets(before, row) == 0 &&
+                         (before->version == row->version || (before->is_current && row->is_current));
+        if (is_repeat)
+            continue;
+        l->closed_count += row->access != SECRET_READABLE;
+        l->rows[kept++] = *row;
+    }
+    l->count = kept - l->closed_count;
+}
+
+static int begin_rows(struct listing *l, const struct remote_envelopes *list, struct err *err)
+{
+    l->list = list;
+    l->max = list->count;
+    l->rows = calloc(l->max + 1, sizeof(*l->rows));
+    return l->rows != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static int list_closed(struct remote *r, const uint8_t *owner, struct remote_envelopes *ret, struct err *err)
+{
+    size_t kept = 0;
+    TRY(remote_envelopes_list_all(r, owner, NULL, ret, NULL, err));
+    for (size_t i = 0; i < ret->count; i++)
+        if (ret->at[i].access != SECRET_READABLE)
+            ret->at[kept++] = ret->at[i];
+    ret->count = kept;
+    return 0;
+}
+
+static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *err)
+{
+    struct remote_envelopes held = {0};
+    int rc = l->is_of_removed ? list_closed(l->remote, owner, &held, err)
+                              : remote_envelopes_list(l->remote, owner, NULL, &held, err);
+    if (rc == 0)
+        rc = begin_rows(l, &held, err);
+    if (rc == 0)
+        rc = remote_batches_fetch(l->remote, held.at, held.count, add_row, l, err);
+    remote_envelopes_done(&held);
+    l->list = NULL;
+    return rc;
+}
+
+static int collect_history(struct listing *l, struct err *err)
+{
+    struct named n;
+    TRY(named_find(l->remote, l->name, &n, err));
+    TRY(remote_secret_get(l->remote, n.owner, n.id, &l->secret, NULL, err));
+    if (l->secret.highest == 0)
+        return named_absent(l->name, &l->secret, err);
+    TRY(begin_rows(l, &l->secret.list, err));
+    for (size_t i = 0; i < l->secret.count; i++)
+        TRY(add_row(l, l->secret.envelopes[i], err));
+    return 0;
+}
+
+static bool is_owner(const struct remote *r)
+{
+    for (size_t i = 0; r->key != NULL && i < r->count; i++)
+        if ((r->nodes[i]->rights & LOGIN_OWNER) != 0)
+            return true;
+    return false;
+}
+
+static int find(struct listing *l, struct err *err)
+{
+    TRY(named_connect(&l->options, &l->remote, err));
+    l->is_of_all_owners = l->is_of_all_owners || !is_owner(l->remote);
+    if (l->name == NULL)
+        TRY(collect_secrets(l, l->is_of_all_owners ? NULL : l->remote->key->signer.public, err));
+    else
+        TRY(collect_history(l, err));
+    sort_and_drop_repeats(l);
+    return 0;
+}
+
+/* ---- printing */
+
+/* Any owner can seal any name under their own key, but workloads ask only for that of the owner in the root. */
+static const char *state_of(const struct listing *l, const struct row *row)
+{
+    static const char *const closed[] = {
+        [SECRET_REMOVED] = "removed", [SECRET_WITHDRAWN] = "withdrawn", [SECRET_BLOCKED] = "blocked"};
+    const struct root_owner *owner = named_root_owner(l->remote, row->name);
+    if (row->access != SECRET_READABLE)
+        return closed[row->access];
+    if (owner != NULL && memcmp(owner->key.public, row->owner, sizeof(row->owner)) != 0)
+        return "foreign";
+    if (row->expires_ms <= now_ms())
+        return "expired";
+    return row->is_current ? "current" : "older";
+}
+
+static void write_row(const struct listing *l, const struct row *row, struct json *j)
+{
+    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
+    clock_text(row->issued_ms, issued);
+    clock_text(row->expires_ms, expires);
+    clock_text(row->delete_ms, until);
+    json_open(j, NULL, '{');
+    json_text(j, "name", row->name);
+    json_number(j, "version", row->version);
+    json_number(j, "value_of", row->origin);
+    json_text(j, "state", state_of(l, row));
+    json_number(j, "size", row->size);
+    json_text(j, "policy", row->policy);
+    json_text(j, "operation", row->operation);
+    json_text(j, "weakest", row->weakest);
+    json_text(j, "sealing", row->sealing);
+    json_text(j, "recovery", recovery_state_name(row->recovery));
+    json_text(j, "issued", issued);
+    json_text(j, "expires", expires);
+    json_flag(j, "unverified", row->is_unverified);
+    json_hex(j, "owner", BYTES_OF(row->owner));
+    json_hex(j, "envelope", BYTES_OF(row->id));
+    if (row->bridge_key[0] != '\0')
+        json_text(j, "bridge_key", row->bridge_key);
+    if (row->delete_ms != 0)
+        json_text(j, "restorable_until", until);
+    json_close(j, '}');
+}
+
+static void write_json(const struct listing *l, struct buf *out)
+{
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    if (l->name != NULL) {
+        json_text(&j, "name", l->name);
+        json_number(&j, "withdrawn_up_to", named_withdrawn_up_to(&l->secret.state));
+    }
+    json_open(&j, l->name != NULL ? "versions" : "secrets", '[');
+    for (size_t i = 0; i < l->count; i++)
+        write_row(l, &l->rows[i], &j);
+    json_close(&j, ']');
+    if (l->name != NULL || l->is_of_removed) {
+        json_open(&j, "removed", '[');
+        for (size_t i = l->count; i < l->count + l->closed_count; i++)
+            write_row(l, &l->rows[i], &j);
+        json_close(&j, ']');
+    }
+    json_close(&j, '}');
+}
+
+static void write_closed(const struct listing *l, struct buf *out)
+{
+    char until[CLOCK_TEXT_LEN + 1];
+    for (size_t i = l->count; i < l->count + l->closed_count; i++) {
+        const struct row *row = &l->rows[i];
+        clock_text(row->delete_ms, until);
+        buf_printf(out, "Version %" PRIu64 " of %s is %s", row->version, row->name, state_of(l, row));
+        if (row->access == SECRET_BLOCKED)
+            buf_str(out, " by a withdrawal in the status, which only the root role can lift.\n");
+        else if (row->delete_ms != 0 && row->delete_ms <= now_ms())
+            buf_str(out, ", and the nodes are deleting it.\n");
+        else
+            buf_printf(out, ". It can be restored until %s.\n", row->delete_ms != 0 ? until : "it is destroyed");
+    }
+}
+
+/* Only where post-quantum sealing is in use. */
+static void write_values_to_change(const struct listing *l, struct buf *out)
+{
+    for (size_t i = 0; i < l->count && l->name == NULL; i++) {
+        const struct row *row = &l->rows[i];
+        const struct document *policy = shelf_policy_in_force(l->remote->shelf, bytes_str(row->policy));
+        bool is_wanted = policy != NULL && policy->policy.post_quantum != POST_QUANTUM_UNSET;
+        if (strcmp(row->sealing, "once-classical") == 0 || (is_wanted && strcmp(row->sealing, "classical") == 0))
+            buf_printf(out, "%s was sealed classically: change its value to protect it from quantum computers.\n",
+                       row->name);
+    }
+}
+
+static void write_recovery(const struct listing *l, struct buf *out)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < l->count && l->name == NULL; i++) {
+        const enum recovery_state state = l->rows[i].recovery;
+        count += state == RECOVERY_CURRENT || state == RECOVERY_OUTDATED;
+        if (state == RECOVERY_MISSING || state == RECOVERY_OUTDATED)
+            buf_printf(out, "%s is sealed to %s its policy's recovery keys: store or reseal it.\n", l->rows[i].name,
+                       state == RECOVERY_MISSING ? "none of" : "others than");
+    }
+    if (count > 0)
+        buf_printf(out, "Recovery keys can open %zu of these secrets, without the stages and without a log entry.\n",
+                   count);
+}
+
+static void write_table(const struct listing *l, struct buf *out)
+{
+    char issued[CLOCK_TEXT_LEN + 1];
+    int width = (int)strlen("NAME"), version_width = (int)strlen("VERSION");
+    for (size_t i = 0; i < l->count; i++) {
+        const int digits = snprintf(NULL, 0, "%" PRIu64, l->rows[i].version);
+        width = (int)strlen(l->rows[i].name) > width ? (int)strlen(l->rows[i].name) : width;
+        version_width = digits > version_width ? digits : version_width;
+    }
+    if (l->count > 0)
+        buf_printf(out, "%-*s  %*s  %-7s  %9s  %-20s  %-14s  %s\n", width, "NAME", version_width, "VERSION", "STATE",
+                   "BYTES", "ISSUED", "SEALING", "POLICY");
+    for (size_t i = 0; i < l->count; i++) {
+        const struct row *row = &l->rows[i];
+        clock_text(row->issued_ms, issued);
+        buf_printf(out, "%-*s  %*" PRIu64 "  %-7s  %9" PRIu64 "  %-20s  %-14s  %s\n", width, row->name, version_width,
+                   row->version, state_of(l, row), row->size, issued, row->sealing, row->policy);
+    }
+    write_values_to_change(l, out);
+    for (size_t i = 0; i < l->count; i++) {
+        const struct row *row = &l->rows[i];
+        if (l->name != NULL && row->origin != row->version)
+            buf_printf(out, "Version %" PRIu64 " of %s has the value of version %" PRIu64 ".\n", row->version,
+                       row->name, row->origin);
+        if (row->is_unverified)
+            buf_printf(out, "Version %" PRIu64 " of %s has a rebuilt share. Open it once to verify that share.\n",
+                       row->version, row->name);
+    }
+    write_recovery(l, out);
+    const uint64_t last = named_withdrawn_up_to(&l->secret.state);
+    if (last > 0)
+        buf_printf(out, "%sAll versions up to %" PRIu64 " are withdrawn.\n",
+                   l->count == 0 ? "The secret was removed. " : "", last);
+    write_closed(l, out);
+    if (l->name == NULL && l->count + l->closed_count == 0)
+        (void)fprintf(stderr, "enfilade: no %s were found\n", l->is_of_removed ? "removed versions" : "secrets");
+}
+
+static int run(struct listing *l)
+{
+    struct err err = {0};
+    struct buf out;
+    buf_init(&out, OUTPUT_MAX);
+    int rc = find(l, &err);
+    if (rc == 0)
+        (l->options.json ? write_json : write_table)(l, &out);
+    int exit_code = rc == 0 ? cli_print(&out) : cli_fail(&err, l->options.json);
+    buf_done(&out);
+    free(l->rows);
+    remote_secret_done(&l->secret);
+    remote_close(l->remote);
+    return exit_code;
+}
+
+int listing_secrets_command(int argc, char **argv)
+{
+    struct listing l = {.prefix = ""};
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {
+        NAMED_OPTIONS(l.options), {"all", .flag = &l.is_of_all_owners}, {"removed", .flag = &l.is_of_removed}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count > 1)
+        return cli_usage("secret list: give at most one prefix");
+    if (words.count == 1)
+        l.prefix = words.at[0];
+    return run(&l);
+}
+
+int listing_history_command(int argc, char **argv)
+{
+    struct listing l = {.prefix = ""};
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {NAMED_OPTIONS(l.options)};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), history_help, &words);
+    if (exit_code == CLI_GO)
+        exit_code = named_check_operand("history", &words, l.options.json);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    l.name = words.at[0];
+    return run(&l);
+}

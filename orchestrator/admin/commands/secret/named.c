@@ -1,0 +1,134 @@
+/* named: what the subcommands of `enfilade secret` share. */
+#include "orchestrator/admin/commands/secret/named.h"
+#include "common/documents/secret_name.h"
+#include "proto/level.h"
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+
+int named_check_operand(const char *verb, const struct cli_list *words, bool json)
+{
+    struct err err = {0};
+    if (words->count != 1) /* the operands are not repeated, because one may be the value */
+        err_set(&err, ERR_USAGE, "secret %s: give exactly one name%s", verb,
+                strcmp(verb, "put") == 0 ? "; the value is read from stdin or from a prompt" : "");
+    else if (!secret_name_is_valid(words->at[0]))
+        err_set(&err, ERR_USAGE, "secret %s: the name is not valid: " SECRET_NAME_RULE, verb);
+    return err.code != 0 ? cli_fail(&err, json) : CLI_GO;
+}
+
+int named_connect(const struct named_options *o, struct remote **ret, struct err *err)
+{
+    const struct remote_source source = {.config = cli_config(o->config), .key = o->key, .is_quiet = o->json};
+    (void)signal(SIGPIPE, SIG_IGN);
+    TRY(secret_setup(err));
+    TRY(remote_open(&source, ret, err));
+    return remote_sync(*ret, err);
+}
+
+const struct root_owner *named_root_owner(const struct remote *r, const char *name)
+{
+    const struct root *root = &shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
+    return secret_name_owner(root->owners, root->owner_count, name);
+}
+
+static struct named make(const struct remote *r, const char *name, const uint8_t owner[ED25519_PUBLIC_LEN])
+{
+    struct named n = {.name = name};
+    memcpy(n.owner, owner, sizeof(n.owner));
+    secret_name_id(r->network, owner, name, n.id);
+    return n;
+}
+
+int named_own(const struct remote *r, const char *name, struct named *ret, struct err *err)
+{
+    if (r->key == NULL)
+        return err_set(err, ERR_CONFIG, "this needs the owner's key: give --key, or add `key` to client.yaml");
+    *ret = make(r, name, r->key->signer.public);
+    return 0;
+}
+
+int named_find(const struct remote *r, const char *name, struct named *ret, struct err *err)
+{
+    const struct root_owner *owner = named_root_owner(r, name);
+    if (owner == NULL)
+        return named_own(r, name, ret, err);
+    *ret = make(r, name, owner->key.public);
+    return 0;
+}
+
+uint64_t named_withdrawn_up_to(const struct secret_state *state)
+{
+    uint64_t least = state->blocked_below > 1 ? state->blocked_below : 1;
+    if (state->bounds.withdrawn_below > least)
+        least = state->bounds.withdrawn_below;
+    if (state->bounds.removed_below > least)
+        least = state->bounds.removed_below;
+    return least - 1;
+}
+
+int named_absent(const char *name, const struct remote_secret *s, struct err *err)
+{
+    char advice[SECRET_NAME_MAX + 96] = "";
+    const uint64_t last = named_withdrawn_up_to(&s->state);
+    if (last == 0)
+        return err_set(err, ERR_NOT_FOUND, "there is no secret '%s'; `enfilade secret list` shows the names", name);
+    if (s->record != NULL && s->record->record.destroys && s->state.blocked_below == 0)
+        (void)snprintf(advice, sizeof(advice), " and destroyed");
+    else if (s->latest != NULL && secret_state_is_closed(&s->state, secret_version_of(s->latest)))
+        (void)snprintf(advice, sizeof(advice), ". `enfilade secret restore %s` undoes that", name);
+    else if (s->latest != NULL)
+        (void)snprintf(advice, sizeof(advice),
+                       " in the status. Only the root role can lift that (`enfilade plan --lift-withdrawal`)");
+    return err_set(err, ERR_NOT_FOUND, "the secret '%s' was removed: all versions up to %" PRIu64 " are withdrawn%s",
+                   name, last, advice);
+}
+
+int named_require_records(const struct remote *r, const char *what, struct err *err)
+{
+    if (shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS)
+        return 0;
+    return err_set(err, ERR_VERSION,
+                   "%s needs a network of level %u: have the operators upgrade the nodes, and raise it with `enfilade "
+                   "document status --level %u`",
+                   what, LEVEL_OWNER_RECORDS, LEVEL_OWNER_RECORDS);
+}
+
+int named_fail(const struct err *err, bool json, int exit_code, const char *key, const char *value)
+{
+    struct buf out;
+    struct json j;
+    if (!json) {
+        (void)cli_fail(err, false);
+        return exit_code;
+    }
+    buf_init(&out, (size_t)8 * ERR_TEXT_MAX);
+    json_start(&j, &out);
+    json_open(&j, NULL, '{');
+    json_text(&j, "error", err_name(err->code));
+    json_text(&j, "text", err->text);
+    json_number(&j, "exit_code", (uint64_t)exit_code);
+    json_text(&j, key, value);
+    json_close(&j, '}');
+    const char *text = buf_cstr(&out);
+    (void)fprintf(stderr, "%s\n", text != NULL ? text : "{}");
+    buf_done(&out);
+    return exit_code;
+}
+
+void named_report_missing(const struct remote *r, const char *what, struct json *j)
+{
+    if (j != NULL)
+        json_open(j, "missing_at", '[');
+    for (size_t i = 0; i < r->count; i++) {
+        const struct remote_node *node = r->nodes[i];
+        if (!node->is_voter || node->err.code == 0)
+            continue;
+        if (j != NULL)
+            json_text(j, NULL, node->name);
+        else
+            (void)fprintf(stderr, "enfilade: warning: %s does not have %s yet: %s\n", node->name, what, node->err.text);
+    }
+    if (j != NULL)
+        json_close(j, ']');
+}

@@ -1,0 +1,53 @@
+/* named: connects to the network, and finds out what it holds under a secret's name. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_NAMED_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_NAMED_H
+
+#include "orchestrator/admin/remote/remote_secret.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/json.h"
+
+struct named_options {
+    const char *config, *key;
+    bool json;
+};
+
+/* clang-format off */
+#define NAMED_OPTIONS(o) {"config", .value = &(o).config}, {"key", .value = &(o).key}, {"json", .flag = &(o).json}
+
+#define NAMED_HELP \
+    "  --config FILE    The client.yaml to use (default: the one that `enfilade connect` wrote).\n" \
+    "  --key KEY        Use this key instead of the one that client.yaml names.\n" \
+    "  --json           Print the result and errors as JSON.\n"
+/* clang-format on */
+
+struct named {
+    const char *name;
+    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
+};
+
+/* Checks that the operands are one valid name. Returns CLI_GO, or the exit code after it has printed the error. */
+int named_check_operand(const char *verb, const struct cli_list *words, bool json);
+/* Opens the remote and syncs it. Call remote_close also after an error. */
+MUST_CHECK int named_connect(const struct named_options *o, struct remote **ret, struct err *err);
+
+/* Returns the owner that the root gives this name, or NULL. */
+const struct root_owner *named_root_owner(const struct remote *r, const char *name);
+/* The secret of this name that belongs to the remote's key. ERR_CONFIG if there is no key. */
+MUST_CHECK int named_own(const struct remote *r, const char *name, struct named *ret, struct err *err);
+/* The secret of this name that belongs to the owner in the root, or else to the remote's key. */
+MUST_CHECK int named_find(const struct remote *r, const char *name, struct named *ret, struct err *err);
+
+/* Returns the highest number up to which all versions are removed or withdrawn, or 0. */
+uint64_t named_withdrawn_up_to(const struct secret_state *state);
+/* For a secret without a current version. Returns ERR_NOT_FOUND, with a message that says whether it was removed or
+ * never existed, and what brings it back. */
+int named_absent(const char *name, const struct remote_secret *s, struct err *err);
+/* Returns ERR_VERSION, with the command that raises the level, unless the network has owner records. */
+MUST_CHECK int named_require_records(const struct remote *r, const char *what, struct err *err);
+
+/* Like cli_fail, but with this exit code and one more key in the JSON object. */
+int named_fail(const struct err *err, bool json, int exit_code, const char *key, const char *value);
+/* Reports the voters that lack what was just published: as `missing_at` in j, or as warnings if j is NULL. */
+void named_report_missing(const struct remote *r, const char *what, struct json *j);
+
+#endif

@@ -1,0 +1,266 @@
+/* put_plan: continues with the choices of the previous version, so that a new value is never weaker by accident. */
+#include "orchestrator/admin/commands/secret/put_plan.h"
+#include "orchestrator/admin/change/change_leaving.h"
+#include "orchestrator/admin/join/attestation_source.h"
+#include "orchestrator/base/words.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define LIST_TEXT_MAX 400
+
+static void list_add(char list[LIST_TEXT_MAX], const char *word)
+{
+    size_t used = strlen(list);
+    (void)snprintf(list + used, LIST_TEXT_MAX - used, "%s%s", used > 0 ? ", " : "", word);
+}
+
+/* Workloads get their `owners` from the root, so they would never ask for a name outside the key's prefixes. */
+static int check_prefix(const struct remote *r, const struct named *n, struct err *err)
+{
+    const struct root *root = &shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
+    const struct root_owner *owner = named_root_owner(r, n->name);
+    char own[LIST_TEXT_MAX] = "";
+    if (owner != NULL && memcmp(owner->key.public, n->owner, sizeof(n->owner)) == 0)
+        return 0;
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (memcmp(root->owners[i].key.public, n->owner, sizeof(n->owner)) == 0)
+            list_add(own, root->owners[i].prefix);
+    if (owner != NULL)
+        return err_set(err, ERR_POLICY, "the name '%s' belongs to the owner %s%s%s", n->name, owner->key.name,
+                       own[0] != '\0' ? ". Your names begin with " : "", own);
+    if (own[0] != '\0')
+        return err_set(err, ERR_POLICY, "no workload would find the name '%s'. Your names begin with %s", n->name, own);
+    return 0;
+}
+
+/* ---- the policy */
+
+enum consent { CONSENT_NOT_OWNER, CONSENT_MISSING, CONSENT_SIGNED };
+
+static enum consent consent_of(const struct document *policy, const struct named *n)
+{
+    enum consent found = CONSENT_NOT_OWNER;
+    for (size_t i = 0; policy != NULL && found != CONSENT_SIGNED && i < policy->policy.owner_count; i++)
+        if (memcmp(policy->policy.owners[i].public, n->owner, sizeof(n->owner)) == 0)
+            found = policy->policy.owner_signed[i] ? CONSENT_SIGNED : CONSENT_MISSING;
+    return found;
+}
+
+/* Only the policies that the owner has signed count as theirs, because the policy role can list any key. */
+static int find_only_policy(const struct remote *r, const struct put_plan *plan, const char **ret_name, struct err *err)
+{
+    const struct status *status = &plan->status->status;
+    const char *found = NULL;
+    char names[LIST_TEXT_MAX] = "";
+    size_t signed_count = 0;
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
+        if (e->type != DOCUMENT_POLICY)
+            continue;
+        enum consent consent = consent_of(shelf_policy_in_force(r->shelf, bytes_str(e->name)), &plan->secret);
+        if (consent == CONSENT_SIGNED || (consent == CONSENT_MISSING && found == NULL))
+            found = e->name;
+        if (consent == CONSENT_SIGNED) {
+            list_add(names, e->name);
+            signed_count++;
+        }
+    }
+    if (found == NULL)
+        return err_set(err, ERR_POLICY,
+                       "no active policy lists your key as an owner: add one to the network with `enfilade plan`");
+    if (signed_count > 1)
+        return err_set(err, ERR_USAGE, "you have several policies, so choose one with --policy: %s", names);
+    *ret_name = found;
+    return 0;
+}
+
+/* An envelope opens under the policy version that it names. Without the owner's signature, the policy role alone could
+ * weaken the rules for the next value. */
+static int choose_policy(const struct remote *r, const char *name, struct put_plan *plan, struct err *err)
+{
+    if (name == NULL)
+        TRY(find_only_policy(r, plan, &name, err));
+    struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(name));
+    if (policy == NULL)
+        return err_set(err, ERR_USAGE, "there is no active policy '%s'; choose one with --policy", name);
+    enum consent consent = consent_of(policy, &plan->secret);
+    if (consent == CONSENT_NOT_OWNER)
+        return err_set(err, ERR_POLICY, "policy %s does not list your key as an owner", name);
+    if (consent == CONSENT_MISSING)
+        return err_set(err, ERR_POLICY,
+                       "you have not signed version %llu of policy %s, so nothing is sealed under it. Review it with "
+                       "`enfilade document show`, and sign it if you agree",
+                       (unsigned long long)policy->version, name);
+    plan->policy = document_ref(policy);
+    return 0;
+}
+
+static int choose_operation(const char *name, struct put_plan *plan, struct err *err)
+{
+    const struct policy *p = &plan->policy->policy;
+    char names[LIST_TEXT_MAX] = "";
+    for (size_t i = 0; i < p->operation_count; i++) {
+        if (name == NULL || strcmp(p->operations[i], name) == 0) {
+            words_copy(plan->operation, sizeof(plan->operation), p->operations[i]);
+            return 0;
+        }
+        list_add(names, p->operations[i]);
+    }
+    return err_set(err, ERR_USAGE, "policy %s has no operation '%s', so choose one with --operation: %s", p->name, name,
+                   names);
+}
+
+/* A node whose token has failed still stores documents, but releases no share. */
+static int probe_nodes(struct remote *r, struct put_plan *plan, struct err *err)
+{
+    const struct roster *roster = &plan->roster->roster;
+    plan->is_up = calloc(roster->count + 1, sizeof(*plan->is_up));
+    plan->has_failed_token = calloc(roster->count + 1, sizeof(*plan->has_failed_token));
+    plan->is_leaving = calloc(roster->count + 1, sizeof(*plan->is_leaving));
+    if (plan->is_up == NULL || plan->has_failed_token == NULL || plan->is_leaving == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    TRY(change_leaving_find(r, plan->roster, plan->is_leaving, err));
+    (void)remote_ask_all(r, &(struct message){.type = MESSAGE_STATUS_GET}, MESSAGE_STATUS, REMOTE_WAIT_MAJORITY);
+    for (size_t i = 0; i < roster->count; i++) {
+        const struct remote_node *node = remote_find(r, roster->nodes[i].name);
+        if (node == NULL)
+            continue;
+        plan->has_failed_token[i] = node->answer != NULL && !bytes_is(node->answer->status.token, "ok");
+        plan->is_up[i] = (node->view != NULL || node->answer != NULL) && !plan->has_failed_token[i];
+    }
+    return 0;
+}
+
+/* A node whose attestation cannot be verified is left to the stages that require none. */
+static void verify_nodes(struct remote *r, const struct put_plan *plan, bool *ret_is_attested)
+{
+    const struct attestation_source source = {.config = r->config, .remote = r};
+    const struct policy *p = &plan->policy->policy;
+    bool is_required = false;
+    for (size_t i = 0; i < p->stage_count; i++)
+        is_required |= p->stages[i].hsm_keys == HSM_KEYS_ATTESTED;
+    for (size_t i = 0; is_required && i < plan->roster->roster.count; i++) {
+        const struct roster_node *node = &plan->roster->roster.nodes[i];
+        struct key_statement statement;
+        struct err why = {0};
+        if (!roster_attestation_exists(node))
+            continue;
+        ret_is_attested[i] = attestation_source_verify(&source, node, p->hsm_roots, &statement, &why) == 0;
+        if (!ret_is_attested[i])
+            (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
+    }
+}
+
+static int choose_members(struct remote *r, const char *weakest, struct put_plan *plan, struct err *err)
+{
+    const struct policy *p = &plan->policy->policy;
+    const struct policy_template *first = weakest != NULL ? policy_template(p, weakest) : p->templates;
+    if (first == NULL)
+        return err_set(err, ERR_USAGE, "policy %s has no template '%s'; choose one with --weakest", p->name, weakest);
+    bool *is_attested = calloc(plan->roster->roster.count + 1, sizeof(*is_attested));
+    if (is_attested == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    verify_nodes(r, plan, is_attested);
+    struct members_request request = {.policy = plan->policy,
+                                      .roster = plan->roster,
+                                      .status = plan->status,
+                                      .weakest = (size_t)(first - p->templates),
+                                      .id = plan->secret.id,
+                                      .is_up = plan->is_up,
+                                      .is_leaving = plan->is_leaving,
+                                      .is_attested = is_attested};
+    int rc = members_choose(&request, plan->stages, &plan->stage_count, err);
+    request.is_leaving = NULL;
+    if (rc != 0 && members_choose(&request, plan->stages, &plan->stage_count, &(struct err){0}) == 0)
+        rc = err_set(err, ERR_UNAVAILABLE,
+                     "a signed change removes nodes that this secret would need. Store it after that change is "
+                     "applied; see `enfilade change list`");
+    free(is_attested);
+    return rc;
+}
+
+/* ---- the previous version */
+
+static bool is_special(const struct envelope *e)
+{
+    for (size_t i = 0; i < e->stage_count; i++)
+        if (e->stages[i].pin.count > 0)
+            return true;
+    return e->key.use != KEY_USE_NONE;
+}
+
+static bool has_same_choices(const struct envelope *a, const struct envelope *b)
+{
+    return strcmp(a->policy_name, b->policy_name) == 0 && strcmp(a->operation, b->operation) == 0 &&
+           strcmp(a->sharings[0].template, b->sharings[0].template) == 0;
+}
+
+/* A removed version counts too, as long as the nodes have it. */
+static int inherit(const struct remote *r, struct put_plan *plan, struct put_choices *c, struct err *err)
+{
+    const struct remote_secret *held = &plan->held;
+    const struct envelope *previous = &held->latest->envelope;
+    const struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(previous->policy_name));
+    if (is_special(previous) && held->current != NULL)
+        return err_set(err, ERR_USAGE,
+                       "the previous version is pinned to a measurement or refers to a token key: replace it with "
+                       "`enfilade seal --replaces`, or remove it first");
+    if (is_special(previous))
+        plan->warning = "the removed version was pinned to a measurement or referred to a token key, unlike this one";
+    if (c->policy != NULL && strcmp(c->policy, previous->policy_name) != 0)
+        return 0;
+    if (held->current == NULL && consent_of(policy, &plan->secret) == CONSENT_NOT_OWNER) {
+        plan->warning = "the policy of the removed version is no longer yours, so this one has the default rules";
+        return 0;
+    }
+    if (c->weakest == NULL && !has_same_choices(previous, &held->envelopes[0]->envelope))
+        plan->warning = "this version keeps the rules of the one that you rolled back to, and a later one had others";
+    bool has_templates = policy != NULL && policy->policy.templates[0].name[0] != '\0';
+    c->policy = previous->policy_name;
+    if (c->operation == NULL)
+        c->operation = previous->operation;
+    if (c->weakest == NULL && has_templates && previous->sharings[0].template[0] != '\0')
+        c->weakest = previous->sharings[0].template;
+    return 0;
+}
+
+static int decide(struct remote *r, struct put_choices c, struct put_plan *plan, struct err *err)
+{
+    if (plan->held.latest != NULL)
+        TRY(inherit(r, plan, &c, err));
+    TRY(choose_policy(r, c.policy, plan, err));
+    TRY(choose_operation(c.operation, plan, err));
+    const bool was_deleted = plan->held.latest == NULL && plan->held.highest > 0;
+    if (was_deleted && c.weakest == NULL && plan->policy->policy.template_count > 1)
+        plan->warning = "the earlier versions of this name are deleted, and their rules are unknown. This one opens "
+                        "under every template; to restrict it, store it with --weakest and withdraw this one";
+    return choose_members(r, c.weakest, plan, err);
+}
+
+int put_plan_make(struct remote *r, const char *name, const struct put_choices *choices, struct put_plan *plan,
+                  struct err *err)
+{
+    struct named *n = &plan->secret;
+    put_plan_done(plan);
+    TRY(named_own(r, name, n, err));
+    TRY(check_prefix(r, n, err));
+    int rc = shelf_fresh(r->shelf, now_ms(), err);
+    if (rc != 0)
+        return err_wrap(err, rc, "no secret can be opened now");
+    plan->roster = document_ref(shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE));
+    plan->status = document_ref(shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE));
+    TRY(probe_nodes(r, plan, err));
+    TRY(remote_secret_get_latest(r, n->owner, n->id, &plan->held, NULL, err));
+    return decide(r, *choices, plan, err);
+}
+
+void put_plan_done(struct put_plan *plan)
+{
+    document_unref(plan->policy);
+    document_unref(plan->roster);
+    document_unref(plan->status);
+    free(plan->is_up);
+    free(plan->has_failed_token);
+    free(plan->is_leaving);
+    remote_secret_done(&plan->held);
+    memset(plan, 0, sizeof(*plan));
+}

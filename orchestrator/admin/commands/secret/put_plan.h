@@ -1,0 +1,32 @@
+/* put_plan: decides how `secret put` seals the next version: its policy, operation, templates and members. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PUT_PLAN_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PUT_PLAN_H
+
+#include "orchestrator/admin/commands/secret/members.h"
+#include "orchestrator/admin/commands/secret/named.h"
+
+struct put_choices { /* from the options; NULL: as in the previous version, or else the default */
+    const char *policy, *operation, *weakest;
+};
+
+struct put_plan { /* a zeroed one is empty */
+    struct named secret;
+    struct document *policy, *roster, *status; /* references */
+    bool *is_up, *has_failed_token; /* for each node of the roster; a node that was slow to answer has neither */
+    bool *is_leaving;               /* likewise: a signed change removes it */
+    struct remote_secret held;      /* from remote_secret_get_latest */
+    const char *warning;            /* why the new version may have weaker rules than an earlier one; or NULL */
+    name_text operation;
+    struct seal_stage stages[STAGES_ALL_MAX];
+    size_t stage_count;
+};
+
+/* Replaces *plan by a plan for the remote's last sync and its key.
+ *
+ * Errors: ERR_POLICY if the name belongs to another owner, or the key has not signed the policy's current version.
+ * ERR_USAGE if a choice is wrong or needed. Also those of members_choose and of the remote. */
+MUST_CHECK int put_plan_make(struct remote *r, const char *name, const struct put_choices *choices,
+                             struct put_plan *plan, struct err *err);
+void put_plan_done(struct put_plan *plan);
+
+#endif

@@ -1,0 +1,11 @@
+target_sources(enfilade-admin PRIVATE
+  contribute.c
+  contribution.c
+  export.c
+  key_command.c
+  open_command.c
+  recover.c
+  request.c
+  request_command.c
+  request_summary.c
+)

@@ -1,0 +1,154 @@
+/* contribute: `enfilade recover contribute` opens a holder's shares and encrypts them to the request's key. */
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/commands/secret/recover/contribution.h"
+#include "orchestrator/admin/commands/secret/recover/request_summary.h"
+#include "orchestrator/admin/commands/secret/recover/verbs.h"
+#include "orchestrator/admin/key/recovery_key.h"
+#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/cli/json.h"
+#include <ctype.h>
+#include <string.h>
+
+#define TYPED_MAX 128u
+#define OUTPUT_MAX 1024u
+
+static const char help[] =
+    "enfilade recover contribute REQUEST --key KEY --out FILE: give your shares to the person who made a request\n"
+    "\n"
+    "The command describes the request, and asks for its fingerprint. Get that from the requester in person or in a\n"
+    "call, and never from the message that brought the file. Only the request's key can decrypt your contribution.\n"
+    "\n" RECOVER_KEY_HELP //
+    "  --out FILE         Where to write the contribution.\n"
+    "  --fingerprint HEX  The fingerprint, in place of the question. Read `enfilade recover show REQUEST` first.\n"
+    "  --json             Print the result and errors as JSON.\n"
+    "\n"
+    "Exit codes: 0 done, 1 internal, 2 usage or no share for this key, 5 a wrong fingerprint or an altered envelope.\n";
+
+struct contributing {
+    struct recovery_key_source source;
+    const char *path, *out, *fingerprint;
+    bool json;
+
+    struct buf request_text, text;
+    struct recovery_request request;
+    struct opened_recovery_key key;
+    struct secret *wrapping_key;
+    size_t share_count, altered_count;
+};
+
+/* People read a fingerprint aloud in groups, so spaces, colons, dashes and capitals do not count. */
+static bool is_fingerprint(const char *typed, const char *fingerprint)
+{
+    for (; *typed != '\0'; typed++)
+        if (strchr(" :-", *typed) == NULL && (*fingerprint == '\0' || tolower((unsigned char)*typed) != *fingerprint++))
+            return false;
+    return *fingerprint == '\0';
+}
+
+static int confirm(const struct contributing *c, struct err *err)
+{
+    char typed[TYPED_MAX] = "";
+    TRY(request_summary_print(&c->request, SUMMARY_TEXT, c->json ? NULL : stdout, err));
+    if (c->fingerprint == NULL &&
+        (c->json || !terminal_is_there() ||
+         !terminal_ask("\nIf you agree, type the fingerprint that the requester tells you: ", typed, sizeof(typed)) ||
+         typed[0] == '\0'))
+        return err_set(
+            err, ERR_USAGE,
+            "nothing was contributed. Ask the requester for the fingerprint, and type it or give --fingerprint");
+    if (!is_fingerprint(c->fingerprint != NULL ? c->fingerprint : typed, c->request.fingerprint))
+        return err_set(err, ERR_INTEGRITY,
+                       "this is not the request's fingerprint, so nothing was contributed. If you typed it correctly, "
+                       "the file is not the one that the requester made");
+    return 0;
+}
+
+static int add_share(void *arg, const struct requested_envelope *e, struct err *err)
+{
+    struct contributing *c = arg;
+    const int index = recovery_find_share(&e->document->envelope, c->key.private.point);
+    const char *name = recovery_request_name_of(e->document);
+    struct secret *share = NULL;
+    struct err why = {0};
+    if (index >= 0 && e->document->envelope.is_hybrid && c->key.private.mlkem_seed == NULL)
+        return err_set(err, ERR_USAGE, "%s is post-quantum: give the other half of your key with --mlkem-key", name);
+    int rc = index >= 0 ? recovery_share_open(e->document, (size_t)index, &c->key.private, &share, &why) : 0;
+    if (rc == ERR_COMMITMENT || rc == ERR_FORMAT) {
+        (void)fprintf(stderr, "enfilade: warning: %s is left out: %s\n", name, why.text);
+        c->altered_count++;
+    } else if (rc != 0) {
+        return err_set(err, rc, "%s", why.text);
+    }
+    contribution_add(c->wrapping_key, share, &c->text);
+    c->share_count += share != NULL;
+    secret_free(share);
+    return 0;
+}
+
+static int contribute(struct contributing *c, struct err *err)
+{
+    if (path_is_file(c->out)) /* it might be the key */
+        return err_set(err, ERR_USAGE, "%s exists: name a new file with --out", c->out);
+    TRY(secret_setup(err));
+    TRY(recovery_request_read(c->path, &c->request_text, &c->request, err));
+    TRY(confirm(c, err));
+    TRY(recovery_key_open(&c->source, &c->key, err));
+    TRY(contribution_begin(&c->request, c->key.private.point, &c->text, &c->wrapping_key, err));
+    TRY(recovery_request_each(&c->request, add_share, c, err));
+    contribution_end(&c->text);
+    if (c->share_count == 0 && c->altered_count > 0)
+        return err_set(err, ERR_INTEGRITY, "none of your shares opens, so nothing was contributed");
+    if (c->share_count == 0)
+        return err_set(err, ERR_USAGE, "none of the request's envelopes is sealed to this key");
+    return buf_ok(&c->text) ? file_write(c->out, buf_view(&c->text), 0644, err)
+                            : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static int report(const struct contributing *c)
+{
+    struct buf out;
+    struct json j;
+    if (!c->json) {
+        printf("\n%s has your shares for %zu of the %zu secrets. Send it to the requester.\n", c->out, c->share_count,
+               c->request.count);
+        return EXIT_DONE;
+    }
+    buf_init(&out, OUTPUT_MAX + PATH_MAX);
+    json_start(&j, &out);
+    json_open(&j, NULL, '{');
+    json_text(&j, "file", c->out);
+    json_number(&j, "secrets", c->request.count);
+    json_number(&j, "shares", c->share_count);
+    json_number(&j, "altered", c->altered_count);
+    json_close(&j, '}');
+    buf_str(&out, "\n");
+    int code = cli_print(&out);
+    buf_done(&out);
+    return code;
+}
+
+int recover_contribute(int argc, char **argv)
+{
+    struct contributing c = {.json = false};
+    struct cli_list words = {.count = 0};
+    struct err err = {0};
+    const struct cli_option options[] = {{"key", .value = &c.source.key},
+                                         {"mlkem-key", .value = &c.source.mlkem_key},
+                                         {"out", .value = &c.out},
+                                         {"fingerprint", .value = &c.fingerprint},
+                                         {"json", .flag = &c.json}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count != 1 || c.source.key == NULL || c.out == NULL)
+        return cli_usage("recover contribute: one request, --key and --out are required");
+    c.path = words.at[0];
+    buf_init(&c.text, CONTRIBUTION_MAX);
+    code = contribute(&c, &err) == 0 ? report(&c) : cli_fail(&err, c.json);
+    secret_free(c.wrapping_key);
+    recovery_key_close(&c.key);
+    buf_done(&c.text);
+    buf_done(&c.request_text);
+    return code;
+}

@@ -1,0 +1,230 @@
+/* export: `enfilade recover export` copies the current envelopes and their large values from the nodes. */
+#include "common/base/file.h"
+#include "common/documents/payload_holders.h"
+#include "common/documents/recovery.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/commands/secret/named.h"
+#include "orchestrator/admin/commands/secret/recover/request.h"
+#include "orchestrator/admin/commands/secret/recover/verbs.h"
+#include "orchestrator/cli/json.h"
+#include "orchestrator/seal/payload_file.h"
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define OUTPUT_MAX ((size_t)1 << 30)
+#define HASH_PREFIX_LEN 8u /* in a file's name, because two owners may use one id */
+
+static const char help[] =
+    "enfilade recover export DIR: copy the current version of every secret from the nodes, encrypted as it is\n"
+    "\n"
+    "Recovery keys open only envelopes that you still have, so run this regularly, and keep DIR apart from the nodes.\n"
+    "Files are added, and never removed. The secrets that recovery keys cannot open are listed.\n"
+    "The owners' records are copied too, so that `recover request` follows removals and rollbacks.\n"
+    "\n" NAMED_HELP "\n"
+    "Exit codes: 0 done, 1 internal, 2 usage, 3 the nodes do not know your key, 4 too few nodes answer, or a large\n"
+    "value could not be fetched.\n";
+
+struct exporting {
+    struct named_options options;
+    const char *directory;
+    struct remote *remote;
+    struct remote_envelopes list;
+    struct document **detached; /* references to the envelopes whose payloads are still to be fetched */
+    size_t detached_count;
+    struct buf output;
+    struct json j;
+    size_t count, recoverable_count, failed_count;
+};
+
+static int fetch_chunks(struct remote *r, struct remote_node *node, const struct document *d, FILE *file,
+                        struct err *err)
+{
+    const uint64_t len = d->envelope.payload_len;
+    for (uint64_t offset = 0; offset < len; offset += PAYLOAD_TRANSFER_LEN) {
+        const size_t wanted = len - offset < PAYLOAD_TRANSFER_LEN ? (size_t)(len - offset) : PAYLOAD_TRANSFER_LEN;
+        const struct message get = {.type = MESSAGE_PAYLOAD_GET, .payload_get = {BYTES_OF(d->hash), offset, wanted}};
+        struct message *answer = NULL;
+        TRY(remote_ask(r, node, &get, MESSAGE_PAYLOAD, &answer, err));
+        int rc = 0;
+        if (answer->payload.data.len != wanted)
+            rc = err_set(err, ERR_PAYLOAD, "%s sent a piece of the wrong length", node->name);
+        else if (fwrite(answer->payload.data.p, 1, wanted, file) != wanted)
+            rc = err_set(err, ERR_IO, "it cannot be written: %s", strerror(errno));
+        message_free(answer);
+        TRY(rc);
+    }
+    if (fflush(file) != 0 || fsync(fileno(file)) != 0)
+        return err_set(err, ERR_IO, "it cannot be written: %s", strerror(errno));
+    return 0;
+}
+
+static int check_payload(const struct document *d, const char *directory, struct err *err)
+{
+    struct payload_source source = {.left = 0};
+    int rc = payload_find(d, directory, &source, err);
+    payload_source_done(&source);
+    return rc;
+}
+
+/* A copy from an earlier run is verified again, and replaced if it is incomplete or damaged. */
+static int save_payload(const struct exporting *x, const struct document *d, struct err *err)
+{
+    const struct shelf *shelf = x->remote->shelf;
+    struct payload_holders holders;
+    char name[PAYLOAD_NAME_MAX];
+    payload_file_name(d->envelope.id, d->version, name);
+    const struct path path = path_in(x->directory, name);
+    int rc = check_payload(d, x->directory, err);
+    if (rc != 0 && !payload_is_on_nodes(&d->envelope))
+        return err_set(err, rc, "the nodes do not store its payload: copy %s into %s yourself", name, x->directory);
+    payload_holders_find(shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE), shelf_last_status(shelf),
+                         d->envelope.payload_hash, &holders);
+    for (size_t i = 0; rc != 0 && rc != ERR_IO && i < holders.count; i++) {
+        FILE *file = fopen(path.text, "we");
+        if (file == NULL)
+            return file_fault(path.text, errno, "written", err);
+        rc = fetch_chunks(x->remote, remote_find(x->remote, holders.at[i]->name), d, file, err);
+        (void)fclose(file);
+        if (rc == 0)
+            rc = check_payload(d, x->directory, err);
+        if (rc != 0)
+            (void)unlink(path.text);
+    }
+    return rc == 0 ? 0 : err_wrap(err, rc, "its large value was not copied");
+}
+
+static int save_note(const struct exporting *x, const struct document *d, struct err *err)
+{
+    char name[PAYLOAD_NAME_MAX + 32], hash[2 * HASH_PREFIX_LEN + 1];
+    struct buf old = {0};
+    hex_encode(BYTES(d->hash, HASH_PREFIX_LEN), hash);
+    (void)snprintf(name, sizeof(name), "%.32s-%" PRIu64 "-%s.note", d->name, d->version, hash);
+    const struct path path = path_in(x->directory, name);
+    const bool is_there = file_read(path.text, NOTE_MAX, &old, NULL) == 0 && bytes_equal(buf_view(&old), d->note);
+    buf_done(&old);
+    return is_there ? 0 : file_write(path.text, d->note, 0644, err);
+}
+
+static void report(struct exporting *x, const struct document *d, const struct err *fault)
+{
+    static const char *const remarks[] = {
+        [RECOVERY_NONE] = "it is not sealed to recovery keys",
+        [RECOVERY_MISSING] = "it is not yet sealed to its policy's recovery keys: store or reseal it",
+        [RECOVERY_OUTDATED] = "it is sealed to recovery keys that differ from its policy's: store or reseal it"};
+    const struct document *policy = shelf_policy_in_force(x->remote->shelf, bytes_str(d->envelope.policy_name));
+    const enum recovery_state state = recovery_state_on(&d->envelope, policy);
+    const char *remark = fault->code != 0 ? fault->text : remarks[state];
+    if (!x->options.json) {
+        if (remark != NULL)
+            buf_printf(&x->output, "%s: %s\n", recovery_request_name_of(d), remark);
+        return;
+    }
+    json_open(&x->j, NULL, '{');
+    json_text(&x->j, "name", recovery_request_name_of(d));
+    json_number(&x->j, "version", d->version);
+    json_hex(&x->j, "owner", BYTES_OF(d->envelope.owner));
+    json_text(&x->j, "recovery", recovery_state_name(state));
+    if (fault->code != 0)
+        json_text(&x->j, "fault", fault->text);
+    json_close(&x->j, '}');
+}
+
+static int save(struct exporting *x, const struct document *d, struct err *err)
+{
+    const struct envelope *e = &d->envelope;
+    struct err fault = {0};
+    fault.code = e->payload.len == 0 ? save_payload(x, d, &fault) : 0;
+    TRY(save_note(x, d, err));
+    x->count++;
+    x->recoverable_count += e->recovery.count > 0 && fault.code == 0;
+    x->failed_count += fault.code != 0 && payload_is_on_nodes(e);
+    report(x, d, &fault);
+    return 0;
+}
+
+/* It must send no request, because that would free the answers that remote_batches_fetch is reading. */
+static int on_envelope(void *arg, struct document *d, struct err *err)
+{
+    struct exporting *x = arg;
+    if (d->envelope.payload.len > 0)
+        return save(x, d, err);
+    if (x->detached_count == x->list.count)
+        return err_set(err, ERR_INTERNAL, "more envelopes arrived than were listed");
+    x->detached[x->detached_count++] = document_ref(d);
+    return 0;
+}
+
+/* DIR keeps earlier versions, so without the records a removed or rolled back one would look current. */
+static int save_records(const struct exporting *x, struct err *err)
+{
+    struct remote_envelopes all;
+    int rc = remote_envelopes_list_all(x->remote, NULL, NULL, &all, NULL, err);
+    for (size_t i = 0; rc == 0 && i < all.record_count; i++)
+        rc = save_note(x, all.records[i], err);
+    remote_envelopes_done(&all);
+    return rc;
+}
+
+static int copy_all(struct exporting *x, struct err *err)
+{
+    TRY(named_connect(&x->options, &x->remote, err));
+    TRY(path_make_directories(x->directory, 0700, err));
+    if (shelf_level(x->remote->shelf) >= LEVEL_OWNER_RECORDS)
+        TRY(save_records(x, err));
+    TRY(remote_envelopes_list(x->remote, NULL, NULL, &x->list, err));
+    x->detached = (struct document **)calloc(x->list.count + 1, sizeof(struct document *));
+    if (x->detached == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = remote_batches_fetch(x->remote, x->list.at, x->list.count, on_envelope, x, err);
+    for (size_t i = 0; i < x->detached_count; i++) {
+        if (rc == 0)
+            rc = save(x, x->detached[i], err);
+        document_unref(x->detached[i]);
+    }
+    free((void *)x->detached);
+    return rc;
+}
+
+static int run(struct exporting *x)
+{
+    struct err err = {0};
+    if (x->options.json) {
+        json_start(&x->j, &x->output);
+        json_open(&x->j, NULL, '{');
+        json_open(&x->j, "secrets", '[');
+    }
+    int rc = copy_all(x, &err);
+    if (x->options.json) {
+        json_close(&x->j, ']');
+        json_number(&x->j, "recoverable", x->recoverable_count);
+        json_close(&x->j, '}');
+    } else {
+        buf_printf(&x->output, "Envelopes copied to %s: %zu. Recovery keys can open %zu of them.", x->directory,
+                   x->count, x->recoverable_count);
+    }
+    buf_str(&x->output, "\n");
+    int code = rc == 0 ? cli_print(&x->output) : cli_fail(&err, x->options.json);
+    return code == EXIT_DONE && x->failed_count > 0 ? EXIT_UNAVAILABLE : code;
+}
+
+int recover_export(int argc, char **argv)
+{
+    struct exporting x = {.count = 0};
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {NAMED_OPTIONS(x.options)};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count != 1)
+        return cli_usage("recover export: name one directory");
+    x.directory = words.at[0];
+    buf_init(&x.output, OUTPUT_MAX);
+    code = run(&x);
+    buf_done(&x.output);
+    remote_envelopes_done(&x.list);
+    remote_close(x.remote);
+    return code;
+}

@@ -1,0 +1,198 @@
+/* request_command: `enfilade recover request` and `show`. */
+#include "common/base/file.h"
+#include "common/documents/recovery.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/commands/secret/recover/request_summary.h"
+#include "orchestrator/admin/commands/secret/recover/verbs.h"
+#include "orchestrator/admin/key/recovery_key.h"
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/base/words.h"
+#include <string.h>
+#include <unistd.h>
+
+static const char request_help[] =
+    "enfilade recover request SOURCE... --out DIR --reason TEXT: ask the holders of recovery keys for secrets\n"
+    "\n"
+    "A SOURCE is an envelope, or a directory such as `recover export` writes. The current version of each secret is\n"
+    "requested. Send DIR/" RECOVER_REQUEST_FILE " to the holders, and tell them its fingerprint over another channel.\n"
+    "DIR/" RECOVER_REQUEST_KEY " decrypts their contributions, and stays on this machine.\n"
+    "\n"
+    "  --out DIR          A new directory for the request and its key.\n"
+    "  --reason TEXT      What the holders should know, in up to 200 ASCII characters.\n"
+    "  --secret NAME      Only this secret: a name, an id, or a prefix that ends with a slash. Can be repeated.\n"
+    "  --owner VKEY       Only the secrets of this owner, as client.yaml and the policy name it. Can be repeated.\n"
+    "  --passphrase       Encrypt the request's key.\n"
+    "  --json             Print the result and errors as JSON.\n";
+
+static const char show_help[] = "enfilade recover show REQUEST: describe a request\n"
+                                "\n"
+                                "  --json             Print the result, with the fingerprint, and errors as JSON.\n";
+
+struct requesting {
+    const char *out, *reason;
+    struct cli_list sources, secrets, owners;
+    bool asks_passphrase, json;
+
+    struct note_key owner_keys[CLI_LIST_MAX];
+    bool is_found[CLI_LIST_MAX]; /* for each of `secrets` */
+    struct envelope_index index;
+    struct buf blocks, text;
+    bool is_hybrid;
+    struct opened_recovery_key key;
+};
+
+static bool is_of_owner(void *arg, const struct envelope_header *header)
+{
+    const struct requesting *q = arg;
+    for (size_t i = 0; i < q->owners.count; i++)
+        if (memcmp(q->owner_keys[i].public, header->owner, ED25519_PUBLIC_LEN) == 0)
+            return true;
+    return q->owners.count == 0;
+}
+
+static int verify(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct note_key owner;
+    (void)arg;
+    int rc = recovery_request_find_owner(e->note, &e->document->envelope, &owner, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s", e->path);
+}
+
+static bool is_selected_by(const struct document *d, const char *wanted)
+{
+    const size_t len = strlen(wanted);
+    if (len > 0 && wanted[len - 1] == '/')
+        return strncmp(d->envelope.secret_name, wanted, len) == 0;
+    return strcmp(recovery_request_name_of(d), wanted) == 0 || strcmp(d->name, wanted) == 0;
+}
+
+static int add_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct requesting *q = arg;
+    const bool has_shares = e->document->envelope.recovery.count > 0;
+    bool is_wanted = q->secrets.count == 0;
+    for (size_t i = 0; i < q->secrets.count; i++) {
+        const bool is_selected = is_selected_by(e->document, q->secrets.at[i]);
+        q->is_found[i] |= is_selected && has_shares;
+        is_wanted |= is_selected;
+    }
+    if (is_wanted && !has_shares)
+        (void)fprintf(stderr, "enfilade: warning: %s cannot be recovered, because it is not sealed to recovery keys\n",
+                      recovery_request_name_of(e->document));
+    if (!is_wanted || !has_shares)
+        return 0;
+    q->is_hybrid |= e->document->envelope.is_hybrid;
+    recovery_request_add_envelope(e->note, &q->blocks);
+    return buf_ok(&q->blocks) ? 0 : err_set(err, ERR_USAGE, "the request exceeds 1 GiB: divide it with --secret");
+}
+
+static int collect(struct requesting *q, struct err *err)
+{
+    for (size_t i = 0; i < q->owners.count; i++)
+        if (note_key_parse(q->owners.at[i], &q->owner_keys[i], err) != 0)
+            return err_wrap(err, ERR_USAGE, "--owner");
+    for (size_t i = 0; i < q->sources.count; i++)
+        TRY(envelope_index_add_path(&q->index, q->sources.at[i], err));
+    TRY(envelope_index_each(&q->index, NULL, is_of_owner, add_envelope, q, err));
+    for (size_t i = 0; i < q->secrets.count; i++)
+        if (!q->is_found[i])
+            return err_set(err, ERR_NOT_FOUND, "no envelope with recovery shares matches --secret %s",
+                           q->secrets.at[i]);
+    return q->blocks.len > 0 ? 0 : err_set(err, ERR_NOT_FOUND, "no envelope with recovery shares was found");
+}
+
+static int write_request(struct requesting *q, struct recovery_request *r, struct err *err)
+{
+    const struct path key = path_in(q->out, RECOVER_REQUEST_KEY);
+    *r = (struct recovery_request){.created_ms = cli_now_s_ms(), .envelopes = buf_view(&q->blocks)};
+    words_copy(r->reason, sizeof(r->reason), q->reason);
+    TRY(recovery_key_create(&(struct recovery_key_source){key.text, NULL}, q->is_hybrid, q->asks_passphrase, &q->key,
+                            err));
+    memcpy(r->key, q->key.private.point, EC_POINT_LEN);
+    if (q->is_hybrid) {
+        TRY(mlkem_public(q->key.private.mlkem_seed, r->mlkem, err));
+        r->mlkem_len = MLKEM_PUBLIC_LEN;
+    }
+    recovery_request_write(r, &q->text);
+    if (!buf_ok(&q->text))
+        return err_set(err, ERR_USAGE, "the request exceeds 1 GiB: divide it with --secret");
+    TRY(recovery_request_parse(buf_view(&q->text), r, err));
+    TRY(request_summary_print(r, q->json ? SUMMARY_JSON : SUMMARY_TEXT, stdout, err));
+    return file_write(path_in(q->out, RECOVER_REQUEST_FILE).text, buf_view(&q->text), 0644, err);
+}
+
+static int make_request(struct requesting *q, struct err *err)
+{
+    struct recovery_request r;
+    TRY(secret_setup(err));
+    TRY(collect(q, err));
+    TRY(file_make_folder(q->out, 0700, err));
+    if (!path_is_empty_directory(q->out))
+        return err_set(err, ERR_USAGE, "%s is not empty: name a new directory, because each request has its own key",
+                       q->out);
+    int rc = write_request(q, &r, err);
+    if (rc != 0)
+        (void)unlink(path_in(q->out, RECOVER_REQUEST_KEY).text);
+    if (rc == 0 && !q->json)
+        printf("\nSend %s/" RECOVER_REQUEST_FILE
+               " to the holders, and tell them its fingerprint over another channel:\n%s\n",
+               q->out, r.fingerprint);
+    return rc;
+}
+
+static bool is_reason(const char *text)
+{
+    size_t len = 0;
+    while (text[len] >= ' ' && text[len] <= '~')
+        len++;
+    return text[len] == '\0' && len > 0 && len <= RECOVERY_REASON_MAX && text[len - 1] != ' ';
+}
+
+int recover_request(int argc, char **argv)
+{
+    struct requesting q = {.index.verify = verify};
+    struct err err = {0};
+    const struct cli_option options[] = {{"out", .value = &q.out},
+                                         {"reason", .value = &q.reason},
+                                         {"secret", .list = &q.secrets},
+                                         {"owner", .list = &q.owners},
+                                         {"passphrase", .flag = &q.asks_passphrase},
+                                         {"json", .flag = &q.json}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), request_help, &q.sources);
+    if (code != CLI_GO)
+        return code;
+    if (q.sources.count == 0 || q.out == NULL || q.reason == NULL)
+        return cli_usage("recover request: envelopes or their directory, --out and --reason are required");
+    if (!is_reason(q.reason))
+        return cli_usage(
+            "recover request: --reason takes 1 to 200 printable ASCII characters, with no space at the end");
+    buf_init(&q.blocks, RECOVERY_REQUEST_MAX);
+    buf_init(&q.text, RECOVERY_REQUEST_MAX);
+    code = make_request(&q, &err) == 0 ? EXIT_DONE : cli_fail(&err, q.json);
+    recovery_key_close(&q.key);
+    envelope_index_done(&q.index);
+    buf_done(&q.blocks);
+    buf_done(&q.text);
+    return code;
+}
+
+int recover_show(int argc, char **argv)
+{
+    struct cli_list words = {.count = 0};
+    struct recovery_request r;
+    struct err err = {0};
+    struct buf text = {0};
+    bool json = false;
+    const struct cli_option options[] = {{"json", .flag = &json}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), show_help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count != 1)
+        return cli_usage("recover show: name one request");
+    int rc = recovery_request_read(words.at[0], &text, &r, &err);
+    if (rc == 0)
+        rc = request_summary_print(&r, json ? SUMMARY_JSON : SUMMARY_TEXT, stdout, &err);
+    buf_done(&text);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
+}

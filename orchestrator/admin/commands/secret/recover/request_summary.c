@@ -1,0 +1,141 @@
+/* request_summary: lists the secrets by name, under a heading for each owner and policy. */
+#include "orchestrator/admin/commands/secret/recover/request_summary.h"
+#include "common/base/clock.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/cli/json.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define OWNER_TEXT_MAX (NOTE_NAME_MAX + 64u)
+
+struct row {
+    char name[SECRET_NAME_MAX + 1], owner[OWNER_TEXT_MAX];
+    name_text network, policy, operation;
+    uint64_t version;
+    unsigned need;
+};
+
+struct summary {
+    size_t count;
+    struct arena memory;
+    struct row **order;
+};
+
+static int add_row(void *arg, const struct requested_envelope *e, struct err *err)
+{
+    struct summary *s = arg;
+    const struct document *d = e->document;
+    struct row *row = arena_alloc(&s->memory, 1, sizeof(*row));
+    struct buf owner;
+    buf_init(&owner, OWNER_TEXT_MAX);
+    note_key_text(&e->owner, &owner);
+    const bool has_memory = row != NULL && buf_cstr(&owner) != NULL;
+    if (has_memory) {
+        *row = (struct row){.version = d->version, .need = d->envelope.recovery.need};
+        words_copy(row->name, sizeof(row->name), recovery_request_name_of(d));
+        words_copy(row->owner, sizeof(row->owner), buf_cstr(&owner));
+        words_copy(row->network, sizeof(row->network), d->network);
+        words_copy(row->policy, sizeof(row->policy), d->envelope.policy_name);
+        words_copy(row->operation, sizeof(row->operation), d->envelope.operation);
+        s->order[s->count++] = row;
+    }
+    buf_done(&owner);
+    return has_memory ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static int compare_names(const void *left, const void *right)
+{
+    return strcmp((*(struct row *const *)left)->name, (*(struct row *const *)right)->name);
+}
+
+static int compare_headings(const struct row *a, const struct row *b)
+{
+    int order = strcmp(a->network, b->network);
+    order = order != 0 ? order : strcmp(a->owner, b->owner);
+    return order != 0 ? order : strcmp(a->policy, b->policy);
+}
+
+static int compare_rows(const void *left, const void *right)
+{
+    int order = compare_headings(*(struct row *const *)left, *(struct row *const *)right);
+    return order != 0 ? order : compare_names(left, right);
+}
+
+/* Anybody can seal a value to the public recovery keys, under any name. */
+static int sort(struct summary *s, struct err *err)
+{
+    qsort((void *)s->order, s->count, sizeof(struct row *), compare_names);
+    for (size_t i = 1; i < s->count; i++)
+        if (strcmp(s->order[i - 1]->name, s->order[i]->name) == 0)
+            return err_set(err, ERR_USAGE,
+                           "two envelopes have the name %s: make the request with --owner %s or --owner %s",
+                           s->order[i]->name, s->order[i - 1]->owner, s->order[i]->owner);
+    qsort((void *)s->order, s->count, sizeof(struct row *), compare_rows);
+    return 0;
+}
+
+static void write_text(const struct recovery_request *r, const struct summary *s, const char *created, struct buf *out)
+{
+    buf_printf(out, "Request of %s to recover %zu secret%s\nThe requester's reason: %s\n", created, s->count,
+               s->count == 1 ? "" : "s", r->reason);
+    for (size_t i = 0; i < s->count; i++) {
+        const struct row *row = s->order[i];
+        if (i == 0 || compare_headings(s->order[i - 1], row) != 0)
+            buf_printf(out, "\nNetwork %s, policy %s, owner %s\n", row->network, row->policy, row->owner);
+        buf_printf(out, "  %s, version %" PRIu64 ", operation %s, needs %u\n", row->name, row->version, row->operation,
+                   row->need);
+    }
+    buf_str(out,
+            "\nWhoever has the request's key will read these secrets. No stage checks that, and no log records it.\n");
+}
+
+static void write_json(const struct recovery_request *r, const struct summary *s, const char *created, struct buf *out)
+{
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_text(&j, "fingerprint", r->fingerprint);
+    json_text(&j, "created", created);
+    json_text(&j, "reason", r->reason);
+    json_flag(&j, "post_quantum", r->mlkem_len > 0);
+    json_open(&j, "secrets", '[');
+    for (size_t i = 0; i < s->count; i++) {
+        const struct row *row = s->order[i];
+        json_open(&j, NULL, '{');
+        json_text(&j, "name", row->name);
+        json_number(&j, "version", row->version);
+        json_text(&j, "network", row->network);
+        json_text(&j, "policy", row->policy);
+        json_text(&j, "operation", row->operation);
+        json_text(&j, "owner", row->owner);
+        json_number(&j, "need", row->need);
+        json_close(&j, '}');
+    }
+    json_close(&j, ']');
+    json_close(&j, '}');
+    buf_str(out, "\n");
+}
+
+int request_summary_print(const struct recovery_request *r, enum request_summary_form form, FILE *to, struct err *err)
+{
+    struct summary s = {.count = 0};
+    char created[CLOCK_TEXT_LEN + 1];
+    struct buf out;
+    s.order = (struct row **)arena_alloc(&s.memory, r->count, sizeof(struct row *));
+    if (s.order == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    buf_init(&out, RECOVERY_REQUEST_MAX);
+    clock_text(r->created_ms, created);
+    int rc = recovery_request_each(r, add_row, &s, err);
+    if (rc == 0)
+        rc = sort(&s, err);
+    if (rc == 0 && to != NULL) {
+        (form == SUMMARY_JSON ? write_json : write_text)(r, &s, created, &out);
+        if (!buf_ok(&out) || fwrite(out.p, 1, out.len, to) != out.len || fflush(to) != 0)
+            rc = err_set(err, ERR_IO, "the description could not be written");
+    }
+    buf_done(&out);
+    arena_done(&s.memory);
+    return rc;
+}

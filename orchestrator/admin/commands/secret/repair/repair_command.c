@@ -1,0 +1,253 @@
+/* repair_command: `enfilade repair` finds out which nodes are being replaced, and runs passes until nothing changes. */
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/change/change_pending.h"
+#include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/commands/secret/repair/repair_files.h"
+#include "orchestrator/admin/commands/secret/repair/repair_pass.h"
+#include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/base/words.h"
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static const char help[] =
+    "enfilade repair: give the shares of lost, leaving or rotated nodes to their successors\n"
+    "\n"
+    "It needs no owner key and opens no secret. The policy must allow repair, and the operators of the members must\n"
+    "consent on their own hosts. The command prints what they must run, and lists what it cannot repair. It keeps no\n"
+    "state, so you can interrupt it and run it again.\n"
+    "\n"
+    "  --replace OLD[=NEW]  Also move the shares of OLD, and with =NEW only to that node. Can be repeated. It is not\n"
+    "                       needed for a node that is revoked or removed, or that a signed change is about to remove.\n"
+    "  --dry-run            Only report what would be repaired, and what is missing.\n"
+    "  --update DIR         Afterwards, add the repair records to the envelope files in this directory of documents.\n"
+    "  --network DIR        Work on a test network from `network init`, and consent for all its operators.\n"
+    "  --config FILE        A connected client.yaml.\n"
+    "  --key KEY            The key of any role holder or owner; the default is the configuration's key.\n"
+    "  --json               Print the report as JSON.\n"
+    "\n"
+    "Exit codes: 0 nothing is left to repair; 3 consent is missing, a waiting time runs, or a share cannot be\n"
+    "repaired; 4 a node has failed.\n"
+    "\n" USER_KEY_HELP;
+
+#define PASSES_MAX 32u
+#define OUTDATED_PASSES_MAX 3u
+#define CONSENT_PASSES_MAX                                                                                             \
+    3u                    /* in a row that repair nothing. A member that lacked an envelope asks for consent later */
+#define SETTLE_US 700000u /* for documents to reach all nodes */
+
+struct invocation {
+    struct remote_source source;
+    const char *network, *update;
+    struct cli_list replacements;
+    bool json;
+    struct repair_wishes wishes;
+    struct repair_report report;
+    struct remote *remote;
+};
+
+/* ---- the nodes that are being replaced */
+
+static bool is_former_node(const struct roster *roster, const char *node)
+{
+    for (size_t i = 0; i < roster->former_count; i++)
+        if (strcmp(roster->former[i].name, node) == 0)
+            return true;
+    return false;
+}
+
+static int add_named(struct invocation *c, const char *word, struct err *err)
+{
+    struct repair_replacement *r = &c->wishes.replacements[c->wishes.replacement_count++];
+    const struct document *roster = shelf_find(c->remote->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    const char *equals = strchr(word, '=');
+    const struct bytes node = BYTES(word, equals != NULL ? (size_t)(equals - word) : strlen(word));
+    *r = (struct repair_replacement){.is_preferred = false};
+    if (!name_ok(node))
+        return err_set(err, ERR_USAGE, "--replace: give the name of a node, or OLD=NEW");
+    memcpy(r->node, node.p, node.len);
+    if (roster_find(roster, node) == NULL && !is_former_node(&roster->roster, r->node) &&
+        !status_revokes(shelf_last_status(c->remote->shelf), REVOKED_NODE, node))
+        return err_set(err, ERR_USAGE, "--replace: the network has no node %s, and has not removed one", r->node);
+    if (equals == NULL)
+        return 0;
+    const struct roster_node *successor = roster_find(roster, bytes_str(equals + 1));
+    if (successor == NULL || (successor->roles & NODE_HSM) == 0 || strcmp(successor->name, r->node) == 0)
+        return err_set(err, ERR_USAGE, "--replace %s: the successor must be another HSM node of the roster", r->node);
+    words_copy(r->successor, sizeof(r->successor), successor->name);
+    return 0;
+}
+
+static void add_planned(struct repair_wishes *wishes, const struct change *change)
+{
+    const struct roster *before = &change_find(change, 0, DOCUMENT_ROSTER, "")->roster;
+    for (size_t i = 0; i < before->count && wishes->replacement_count < REPAIR_REPLACEMENTS_MAX; i++) {
+        const struct roster_node *successor = change_repair_successor(change, before->nodes[i].name);
+        if (successor == NULL)
+            continue;
+        struct repair_replacement *r = &wishes->replacements[wishes->replacement_count++];
+        words_copy(r->node, sizeof(r->node), before->nodes[i].name);
+        words_copy(r->successor, sizeof(r->successor), successor->name);
+        r->is_preferred = true;
+    }
+}
+
+static int find_replacements(struct invocation *c, struct err *err)
+{
+    struct change_pending pending = {.count = 0};
+    c->wishes.replacement_count = 0;
+    for (size_t i = 0; i < c->replacements.count; i++)
+        TRY(add_named(c, c->replacements.at[i], err));
+    int rc = change_pending_read(c->remote, c->remote->shelf, &pending, err);
+    for (size_t i = 0; rc == 0 && i < pending.count; i++)
+        if (pending.at[i].progress.state == CHANGE_APPLYING)
+            add_planned(&c->wishes, pending.at[i].change);
+    change_pending_done(&pending);
+    return rc;
+}
+
+/* ---- a test network */
+
+static int connect_to_test_network(const char *network, struct path *ret_config, struct err *err)
+{
+    struct loader documents;
+    *ret_config = path_in(network, "repair/client.yaml");
+    TRY(loader_open(&(struct loader_source){.mode = LOADER_STRICT, .network = network}, &documents, err));
+    int rc = remote_config_write(
+        &(struct remote_config){.path = ret_config->text, .shelf = documents.shelf, .key = "../keys/status.pem"}, err);
+    loader_close(&documents);
+    return rc;
+}
+
+/* The nodes would find the roster, the status and its policies in their directories only after some seconds. A failure
+ * shows in the passes. */
+static void send_documents(struct remote *r)
+{
+    struct document *sent[2 + SHELF_POLICIES_MAX];
+    struct bytes notes[2 + SHELF_POLICIES_MAX];
+    struct document *status = shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    struct err ignored = {.code = 0};
+    size_t count = 0;
+    if (status == NULL)
+        return;
+    sent[count++] = shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    sent[count++] = status;
+    for (size_t i = 0; i < status->status.document_count && count < 2 + SHELF_POLICIES_MAX; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        sent[count] = e->type == DOCUMENT_POLICY ? shelf_policy_in_force(r->shelf, bytes_str(e->name)) : NULL;
+        count += sent[count] != NULL;
+    }
+    for (size_t i = 0; i < count; i++)
+        notes[i] = document_ref(sent[i])->note;
+    (void)!remote_publish(r, &(struct remote_batch){.notes = notes, .count = count, .wait = REMOTE_WAIT_ALL}, NULL,
+                          &ignored);
+    for (size_t i = 0; i < count; i++)
+        document_unref(sent[i]);
+}
+
+static int give_consent(const char *network, const struct wanted_consent *consent, struct err *err)
+{
+    const struct path host = path_in(path_in(network, "nodes").text, consent->node);
+    const struct path config = path_in(host.text, "tokend.yaml");
+    char program[CLI_PROGRAM_MAX];
+    const char *argv[4 + CONSENT_ARGUMENTS_MAX + 1] = {cli_program("enfilade-tokend", program), "consent", "--config",
+                                                       config.text};
+    (void)consent_list_arguments(consent, &argv[4]);
+    int rc = cli_run_program((char *const *)(uintptr_t)argv, err);
+    return rc != 0 ? err_wrap(err, rc, "cannot consent for %s", consent->node) : 0;
+}
+
+static int give_consents(const struct invocation *c, bool *ret_has_given, struct err *err)
+{
+    const struct consent_list *consents = &c->report.consents;
+    for (size_t i = 0; i < consents->count; i++) {
+        if (!consents->at[i]->is_missing)
+            continue;
+        TRY(give_consent(c->network, consents->at[i], err));
+        *ret_has_given = true;
+    }
+    return 0;
+}
+
+/* ---- the passes */
+
+static int run_passes(struct invocation *c, struct err *err)
+{
+    for (unsigned pass = 0, outdated_count = 0, fruitless_count = 0; pass < PASSES_MAX; pass++) {
+        const size_t repaired_before = c->report.counts[REPAIR_DONE];
+        bool has_given = false;
+        repair_report_clear(&c->report);
+        TRY(remote_sync(c->remote, err));
+        TRY(find_replacements(c, err));
+        TRY(repair_pass_run(c->remote, &c->wishes, &c->report, err));
+        if (c->wishes.is_dry_run)
+            break;
+        if (c->report.may_be_outdated && ++outdated_count <= OUTDATED_PASSES_MAX) {
+            (void)usleep(SETTLE_US);
+            continue;
+        }
+        fruitless_count = c->report.counts[REPAIR_DONE] > repaired_before ? 0 : fruitless_count + 1;
+        if (c->network != NULL && fruitless_count <= CONSENT_PASSES_MAX)
+            TRY(give_consents(c, &has_given, err));
+        if (!has_given)
+            break;
+    }
+    return 0;
+}
+
+static int run(struct invocation *c, struct err *err)
+{
+    struct remote_source source = c->source;
+    struct path config;
+    TRY(secret_setup(err));
+    if (c->network != NULL)
+        TRY(connect_to_test_network(c->network, &config, err));
+    source.config = c->network != NULL ? config.text : cli_config(source.config);
+    TRY(remote_open(&source, &c->remote, err));
+    if (c->network != NULL)
+        send_documents(c->remote);
+    TRY(run_passes(c, err));
+    if (c->network != NULL && !c->wishes.is_dry_run)
+        TRY(repair_files_update(c->remote, path_in(c->network, "config").text, err));
+    return c->update != NULL ? repair_files_update(c->remote, c->update, err) : 0;
+}
+
+static int parse_and_run(struct invocation *c, int argc, char **argv)
+{
+    struct cli_list words = {.count = 0};
+    struct err err = {.code = 0};
+    const struct cli_option options[] = {{"replace", .list = &c->replacements},
+                                         {"dry-run", .flag = &c->wishes.is_dry_run},
+                                         {"network", .value = &c->network},
+                                         {"config", .value = &c->source.config},
+                                         {"key", .value = &c->source.key},
+                                         {"update", .value = &c->update},
+                                         {"json", .flag = &c->json}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count > 0)
+        return cli_usage("repair takes no arguments; name a node with --replace");
+    if (c->wishes.is_dry_run && c->update != NULL)
+        return cli_usage("repair: --dry-run changes no files, so it takes no --update");
+    if (c->update != NULL && !path_is_directory(c->update))
+        return cli_usage("repair: --update needs a directory");
+    if (c->network != NULL && c->source.config != NULL)
+        return cli_usage("repair: give --network or --config, not both");
+    return run(c, &err) == 0 ? repair_report_print(&c->report, c->wishes.is_dry_run, c->json) : cli_fail(&err, c->json);
+}
+
+int verb_repair(int argc, char **argv)
+{
+    struct invocation *c = calloc(1, sizeof(*c));
+    if (c == NULL)
+        return cli_fail(&(struct err){.code = ERR_NOMEM, .text = "out of memory"}, false);
+    int exit_code = parse_and_run(c, argc, argv);
+    repair_report_clear(&c->report);
+    remote_close(c->remote);
+    free(c);
+    return exit_code;
+}

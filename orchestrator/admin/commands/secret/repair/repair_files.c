@@ -1,0 +1,81 @@
+/* repair_files: matches the files with the nodes' list by hash, and fetches only the envelopes that differ. */
+#include "orchestrator/admin/commands/secret/repair/repair_files.h"
+#include "common/base/file.h"
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
+#include <stdlib.h>
+#include <string.h>
+
+struct envelope_file {
+    uint8_t hash[HASH_LEN], repairs[HASH_LEN];
+    const char *path;
+};
+
+struct files {
+    struct buf list; /* an array of struct envelope_file, which is sorted by hash before any search */
+    struct arena paths;
+};
+
+static int add_file(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct files *f = arg;
+    char *path = arena_alloc(&f->paths, strlen(e->path) + 1, 1);
+    if (path == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    struct envelope_file file = {.path = memcpy(path, e->path, strlen(e->path) + 1)};
+    memcpy(file.hash, e->document->hash, HASH_LEN);
+    memcpy(file.repairs, e->document->envelope.repairs.digest, HASH_LEN);
+    buf_put(&f->list, BYTES(&file, sizeof(file)));
+    return buf_ok(&f->list) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static int compare_hashes(const void *a, const void *b)
+{
+    return memcmp(a, b, HASH_LEN);
+}
+
+static const struct envelope_file *find_file(const struct files *f, const uint8_t hash[HASH_LEN])
+{
+    return bsearch(hash, f->list.p, f->list.len / sizeof(struct envelope_file), sizeof(struct envelope_file),
+                   compare_hashes);
+}
+
+static int write_file(void *arg, struct document *envelope, struct err *err)
+{
+    if (envelope->envelope.repairs.count == 0)
+        return 0;
+    return file_write(find_file(arg, envelope->hash)->path, envelope->note, 0644, err);
+}
+
+static int update(struct remote *r, struct files *f, struct err *err)
+{
+    struct remote_envelopes listed;
+    size_t count = 0;
+    qsort(f->list.p, f->list.len / sizeof(struct envelope_file), sizeof(struct envelope_file), compare_hashes);
+    int rc = remote_envelopes_list(r, NULL, NULL, &listed, err);
+    for (size_t i = 0; i < listed.count; i++) {
+        const struct envelope_file *file = find_file(f, listed.at[i].hash);
+        if (file != NULL && memcmp(file->repairs, listed.at[i].repairs, HASH_LEN) != 0)
+            listed.at[count++] = listed.at[i];
+    }
+    if (rc == 0)
+        rc = remote_batches_fetch(r, listed.at, count, write_file, f, err);
+    remote_envelopes_done(&listed);
+    return rc;
+}
+
+int repair_files_update(struct remote *r, const char *directory, struct err *err)
+{
+    struct envelope_index index = {.policy = NULL};
+    struct files f = {.paths.first = NULL};
+    buf_init(&f.list, (size_t)ENVELOPE_INDEX_MAX * sizeof(struct envelope_file));
+    int rc = envelope_index_add_path(&index, directory, err);
+    if (rc == 0)
+        rc = envelope_index_each(&index, NULL, NULL, add_file, &f, err);
+    envelope_index_done(&index);
+    if (rc == 0 && f.list.len > 0)
+        rc = update(r, &f, err);
+    buf_done(&f.list);
+    arena_done(&f.paths);
+    return rc;
+}

@@ -1,0 +1,207 @@
+/* repair_report: keeps one line for each slot that is not repaired. */
+#include "orchestrator/admin/commands/secret/repair/repair_report.h"
+#include "common/admission/impact.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/json.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define OUTPUT_MAX ((size_t)1 << 29)
+#define SHOWN_MAX 20u /* lines for an outcome that needs nothing from the owners */
+
+static const struct {
+    const char *key, *heading;
+} outcomes[REPAIR_OUTCOMES] = {
+    [REPAIR_DONE] = {"repaired", NULL},
+    [REPAIR_WAITING] = {"waiting", "Waiting"},
+    [REPAIR_FAILED] = {"failed", "Failed; run the command again"},
+    [REPAIR_NEEDS_CONSENT] = {"needs_consent", NULL},
+    [REPAIR_IMPOSSIBLE] = {"impossible", "Cannot be repaired"},
+};
+
+struct repair_leftover {
+    struct repair_leftover *next;
+    enum repair_outcome outcome;
+    int code;
+    uint8_t owner[ED25519_PUBLIC_LEN];
+    uint64_t generation;
+    const char *id, *secret, *owner_name, *stage, *node, *reason;
+};
+
+static bool keep(struct repair_report *r, const char *text, const char **ret)
+{
+    char *copy = arena_alloc(&r->memory, strlen(text) + 1, 1);
+    if (copy != NULL)
+        *ret = memcpy(copy, text, strlen(text) + 1);
+    return copy != NULL;
+}
+
+int repair_report_add(struct repair_report *r, const struct repair_task *t, enum repair_outcome outcome,
+                      const struct err *why, struct err *err)
+{
+    const struct envelope *e = &t->envelope->envelope;
+    const struct envelope_stage *stage = &e->stages[t->stage];
+    const struct note_key *owner = impact_owner(t->world.policy, e->owner);
+    r->counts[outcome]++;
+    if (outcome == REPAIR_FAILED && (why->code == ERR_STALE || why->code == ERR_DOCUMENTS || why->code == ERR_PROOF))
+        r->may_be_outdated = true;
+    if (outcomes[outcome].heading == NULL || r->listed_count == REPAIR_LISTED_MAX)
+        return 0;
+    struct repair_leftover *l = arena_alloc(&r->memory, 1, sizeof(*l));
+    if (l == NULL || !keep(r, t->envelope->name, &l->id) || !keep(r, e->secret_name, &l->secret) ||
+        !keep(r, owner != NULL ? owner->name : "", &l->owner_name) || !keep(r, stage->name, &l->stage) ||
+        !keep(r, repair_route_find_slot(stage, t->slot)->node, &l->node) || !keep(r, why->text, &l->reason))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    l->outcome = outcome;
+    l->code = why->code;
+    l->generation = e->generation;
+    memcpy(l->owner, e->owner, sizeof(l->owner));
+    *(r->last != NULL ? &r->last->next : &r->first) = l;
+    r->last = l;
+    r->listed_count++;
+    return 0;
+}
+
+void repair_report_clear(struct repair_report *r)
+{
+    const size_t repaired_count = r->counts[REPAIR_DONE];
+    consent_list_done(&r->consents);
+    arena_done(&r->memory);
+    memset(r, 0, sizeof(*r));
+    r->counts[REPAIR_DONE] = repaired_count;
+}
+
+/* ---- JSON */
+
+static void put_consent(struct json *j, const struct wanted_consent *c)
+{
+    struct buf command;
+    buf_init(&command, OUTPUT_MAX);
+    consent_list_write_command(c, &command);
+    json_open(j, NULL, '{');
+    json_text(j, "node", c->node);
+    json_text(j, "operator", c->operator_);
+    json_text(j, "replaced", c->replaced);
+    json_text(j, "successor", c->successor);
+    json_bytes(j, "command", buf_view(&command));
+    json_close(j, '}');
+    j->out->failed |= !buf_ok(&command);
+    buf_done(&command);
+}
+
+static void put_leftover(struct json *j, const struct repair_leftover *l)
+{
+    json_open(j, NULL, '{');
+    json_text(j, "outcome", outcomes[l->outcome].key);
+    json_text(j, "id", l->id);
+    json_text(j, "secret", l->secret);
+    json_number(j, "generation", l->generation);
+    json_hex(j, "owner", BYTES_OF(l->owner));
+    json_text(j, "owner_name", l->owner_name);
+    json_text(j, "stage", l->stage);
+    json_text(j, "node", l->node);
+    json_text(j, "code", err_name(l->code));
+    json_text(j, "reason", l->reason);
+    json_close(j, '}');
+}
+
+static void write_json(const struct repair_report *r, bool is_dry_run, struct buf *out)
+{
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_flag(&j, "dry_run", is_dry_run);
+    json_number(&j, "envelopes", r->envelope_count);
+    for (size_t i = 0; i < REPAIR_OUTCOMES; i++)
+        json_number(&j, outcomes[i].key, r->counts[i]);
+    json_open(&j, "consents", '[');
+    for (size_t i = 0; i < r->consents.count; i++)
+        if (r->consents.at[i]->is_missing)
+            put_consent(&j, r->consents.at[i]);
+    json_close(&j, ']');
+    json_open(&j, "shares", '[');
+    for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
+        put_leftover(&j, l);
+    json_close(&j, ']');
+    json_close(&j, '}');
+    buf_str(out, "\n");
+}
+
+/* ---- text */
+
+static void write_leftovers(const struct repair_report *r, enum repair_outcome outcome, struct buf *out)
+{
+    size_t shown = 0;
+    if (r->counts[outcome] == 0)
+        return;
+    buf_printf(out, "\n%s\n", outcomes[outcome].heading);
+    for (const struct repair_leftover *l = r->first; l != NULL; l = l->next) {
+        if (l->outcome != outcome || (outcome != REPAIR_IMPOSSIBLE && shown == SHOWN_MAX))
+            continue;
+        shown++;
+        buf_printf(out, "  %s (generation %" PRIu64 ", owner ", l->secret[0] != '\0' ? l->secret : l->id,
+                   l->generation);
+        if (l->owner_name[0] != '\0')
+            buf_printable(out, bytes_str(l->owner_name));
+        else
+            buf_hex(out, BYTES_OF(l->owner));
+        buf_printf(out, "), share of %s: ", l->node);
+        buf_printable(out, bytes_str(l->reason));
+        buf_str(out, "\n");
+    }
+    if (shown < r->counts[outcome])
+        buf_printf(out, "  and %zu more\n", r->counts[outcome] - shown);
+}
+
+static void write_consents(const struct consent_list *consents, struct buf *out)
+{
+    bool is_first = true;
+    for (size_t i = 0; i < consents->count; i++) {
+        const struct wanted_consent *c = consents->at[i];
+        if (!c->is_missing)
+            continue;
+        if (is_first)
+            buf_str(out, "\nConsent is missing\n"
+                         "  Each operator first compares every fingerprint with the one that the operator of that\n"
+                         "  node reads out from `enfilade node consent --show`.\n");
+        is_first = false;
+        buf_printf(out, "  Operator %s runs on the host of %s:\n    ", c->operator_, c->node);
+        consent_list_write_command(c, out);
+        buf_str(out, "\n");
+    }
+}
+
+static size_t left_count(const struct repair_report *r)
+{
+    size_t count = 0;
+    for (size_t i = REPAIR_DONE + 1; i < REPAIR_OUTCOMES; i++)
+        count += r->counts[i];
+    return count;
+}
+
+static void write_text(const struct repair_report *r, bool is_dry_run, struct buf *out)
+{
+    buf_printf(out, "Envelopes checked: %zu. Shares %s: %zu. Shares left: %zu", r->envelope_count,
+               is_dry_run ? "that can be repaired now" : "repaired", r->counts[REPAIR_DONE], left_count(r));
+    if (r->counts[REPAIR_NEEDS_CONSENT] > 0)
+        buf_printf(out, ", of which %zu need consent", r->counts[REPAIR_NEEDS_CONSENT]);
+    buf_str(out, ".\n");
+    write_consents(&r->consents, out);
+    write_leftovers(r, REPAIR_WAITING, out);
+    write_leftovers(r, REPAIR_FAILED, out);
+    write_leftovers(r, REPAIR_IMPOSSIBLE, out);
+}
+
+int repair_report_print(const struct repair_report *r, bool is_dry_run, bool json)
+{
+    struct buf out;
+    buf_init(&out, OUTPUT_MAX);
+    if (json)
+        write_json(r, is_dry_run, &out);
+    else
+        write_text(r, is_dry_run, &out);
+    int exit_code = cli_print(&out);
+    if (exit_code != EXIT_DONE || left_count(r) == 0)
+        return exit_code;
+    return r->counts[REPAIR_FAILED] > 0 ? EXIT_UNAVAILABLE : EXIT_DENIED;
+}

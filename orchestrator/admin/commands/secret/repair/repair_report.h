@@ -1,0 +1,37 @@
+/* repair_report: counts what happened to each slot, and prints what is left to do and who must do it. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_REPORT_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_REPORT_H
+
+#include "orchestrator/admin/base/consent_list.h"
+#include "orchestrator/admin/commands/secret/repair/repair_exchange.h"
+
+#define REPAIR_LISTED_MAX 200000u /* slots that are not repaired; further ones are only counted */
+
+enum repair_outcome { /* from the best to the worst */
+                      REPAIR_DONE,
+                      REPAIR_WAITING, /* for the policy's waiting time */
+                      REPAIR_FAILED,  /* at a node */
+                      REPAIR_NEEDS_CONSENT,
+                      REPAIR_IMPOSSIBLE, /* under the current documents */
+                      REPAIR_OUTCOMES
+};
+
+struct repair_report { /* a zeroed one is empty */
+    size_t envelope_count;
+    size_t counts[REPAIR_OUTCOMES]; /* of slots */
+    bool may_be_outdated;           /* a node had other documents than this program, so another pass may get further */
+    struct consent_list consents;
+
+    struct repair_leftover *first, *last;
+    size_t listed_count;
+    struct arena memory;
+};
+
+MUST_CHECK int repair_report_add(struct repair_report *r, const struct repair_task *t, enum repair_outcome outcome,
+                                 const struct err *why, struct err *err); /* ERR_NOMEM */
+/* Frees and forgets everything except the number of repaired slots. */
+void repair_report_clear(struct repair_report *r);
+/* Prints the report, and returns the command's exit code. */
+int repair_report_print(const struct repair_report *r, bool is_dry_run, bool json);
+
+#endif

@@ -1,0 +1,315 @@
+/* reseal: `enfilade reseal` reseals a batch of envelopes, one at a time. */
+#include "common/base/file.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/secret/reseal/next_generation.h"
+#include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/base/loop.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/cli/json.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+static const char help[] =
+    "enfilade reseal --owner-key KEY --out DIR [options] FILE|DIR...\n"
+    "\n"
+    "Open this owner's envelopes with ordinary walks, and seal each one again for the current roster as its next\n"
+    "generation. Members that were removed or revoked are replaced, and members with new keys get new shares. Exposed\n"
+    "envelopes, which `network status` lists, get shares that are bound to their template. Run the command where the\n"
+    "policies allow a workload to open the envelopes. It is safe to run again after an interruption.\n"
+    "A DIR may hold any number of envelopes, and its subdirectory `envelopes` is included.\n"
+    "\n"
+    "  --owner-key KEY      the key that signed the envelopes\n"
+    "  --out DIR            where to write the new envelopes and payloads; publish them from there\n"
+    "  --publish            also send them to the nodes, which needs level 3. An envelope that draws a warning about\n"
+    "                       its templates, or has a payload file but no name, is left for you to publish\n"
+    "  --replace OLD[=NEW]  also replace this node, with NEW or with any suitable node (repeatable)\n"
+    "  --drop NODE          remove this member without replacing it (repeatable)\n"
+    "  --all                also reseal envelopes whose members do not change\n"
+    "  --newest             assume that the inputs are the newest generations, as in a server's own directory, and do\n"
+    "                       not ask a server about unchanged ones. Use this for thousands of envelopes\n"
+    "  --expires SPAN       default: the old envelope's expiry\n"
+    "  --dry-run            print what would change, without opening or writing anything\n"
+    "  --attestation FILE   " ATTESTATION_HELP "\n"
+    "  --config FILE        client.yaml; its list of operations is not used\n"
+    "  --json               print one JSON object per line for each envelope\n"
+    "\n"
+    "The command continues after a failure. The exit code is 0, or the highest one among the envelopes that failed.\n"
+    "\n" USER_KEY_HELP;
+
+#define PER_CLIENT 256 /* envelopes, after which the client is recreated to empty its shelf */
+#define MANY 1000      /* envelopes: more requests than a server answers in a minute */
+#define TRIES 8        /* the pauses double and add up to a minute, the period of the nodes' rate limits */
+#define PAUSE_MS 500u
+
+static const char *const outcomes[] = {[NEXT_GENERATION_UNCHANGED] = "unchanged",
+                                       [NEXT_GENERATION_EXISTS] = "done before",
+                                       [NEXT_GENERATION_DUE] = "due",
+                                       [NEXT_GENERATION_CREATED] = "resealed"};
+
+struct batch {
+    const char *config, *owner_key, *expires;
+    struct cli_list inputs, replace, drop;
+    bool json, is_newest;
+
+    struct next_generation_options terms;
+    struct user_key owner;
+    struct remote *remote;
+    struct cli_list attestation_files;
+    struct attestation_source attestations;
+    int lock;
+    struct envelope_index envelopes;
+    bool is_member[MEMBER_OVERRIDES_MAX]; /* for each override: is its node a member of any envelope? */
+    size_t count, done, others, failed, outcome_counts[NEXT_GENERATION_CREATED + 1];
+    size_t bound, exposed, published;
+    struct enf *e;
+    int exit_code;
+};
+
+/* ---- options and inputs */
+
+static int add_override(struct member_overrides *all, const char *text, bool drop, struct err *err)
+{
+    const char *option = drop ? "--drop" : "--replace";
+    size_t len = strcspn(text, drop ? "" : "=");
+    struct member_override *w = &all->at[all->count++];
+    if (!name_ok(BYTES(text, len)) || (text[len] != '\0' && !name_ok(bytes_str(text + len + 1))))
+        return err_set(err, ERR_USAGE, "%s: '%s' is not a valid node name", option, text);
+    *w = (struct member_override){.drop = drop};
+    memcpy(w->node, text, len);
+    words_copy(w->successor, sizeof(w->successor), text[len] != '\0' ? text + len + 1 : "");
+    for (const struct member_override *other = all->at; other < w; other++)
+        if (strcmp(other->node, w->node) == 0)
+            return err_set(err, ERR_USAGE, "%s: %s is named twice", option, w->node);
+    return 0;
+}
+
+static bool is_own(void *arg, const struct envelope_header *c)
+{
+    const struct batch *b = arg;
+    return memcmp(c->owner, b->owner.signer.public, ED25519_PUBLIC_LEN) == 0;
+}
+
+static bool count_other(void *arg, const struct envelope_header *c)
+{
+    struct batch *b = arg;
+    bool is_other = !is_own(b, c);
+    b->others += is_other;
+    return !is_other;
+}
+
+static bool is_member(const struct envelope *e, const char *node)
+{
+    for (size_t s = 0; s < e->stage_count; s++)
+        for (size_t m = 0; m < e->stages[s].count; m++)
+            if (strcmp(e->stages[s].members[m].node, node) == 0)
+                return true;
+    return false;
+}
+
+static int count_job(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct batch *b = arg;
+    (void)err;
+    b->count++;
+    for (size_t i = 0; i < b->terms.overrides.count; i++)
+        b->is_member[i] |= is_member(&e->document->envelope, b->terms.overrides.at[i].node);
+    return 0;
+}
+
+/* All envelopes are read before the first is opened, so that a mistake shows at once and not after hours. */
+static int read_jobs(struct batch *b, struct err *err)
+{
+    b->envelopes.is_quiet = b->json;
+    for (size_t i = 0; i < b->inputs.count; i++)
+        TRY(envelope_index_add_path(&b->envelopes, b->inputs.at[i], err));
+    TRY(envelope_index_each(&b->envelopes, NULL, count_other, count_job, b, err));
+    if (b->count == 0)
+        return err_set(err, ERR_USAGE, "none of the %zu envelopes is signed by %s", b->others, b->owner_key);
+    return 0;
+}
+
+/* Two concurrent runs would create two different envelopes of one generation. */
+static int lock_directory(struct batch *b, struct err *err)
+{
+    const char *directory = b->terms.directory;
+    TRY(file_make_folder(directory, 0755, err));
+    b->lock = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (b->lock < 0 || access(directory, W_OK) != 0)
+        return file_fault(directory, errno, "written", err);
+    if (flock(b->lock, LOCK_EX | LOCK_NB) != 0)
+        return err_set(err, ERR_BUSY, "another reseal is writing to %s: wait until it finishes", directory);
+    return 0;
+}
+
+static int prepare(struct batch *b, struct err *err)
+{
+    struct member_overrides *overrides = &b->terms.overrides;
+    for (size_t i = 0; i < b->replace.count; i++)
+        TRY(add_override(overrides, b->replace.at[i], false, err));
+    for (size_t i = 0; i < b->drop.count; i++)
+        TRY(add_override(overrides, b->drop.at[i], true, err));
+    if (b->expires != NULL)
+        TRY(cli_span(b->expires, "expires", &b->terms.span_ms, err));
+    TRY(secret_setup(err));
+    TRY(user_key_open(b->owner_key, &b->owner, err));
+    b->terms.owner = &b->owner;
+    b->terms.remote = &b->remote;
+    b->attestations.files = &b->attestation_files;
+    b->terms.attestations = &b->attestations;
+    TRY(read_jobs(b, err));
+    for (size_t i = 0; i < overrides->count; i++)
+        if (!b->is_member[i])
+            (void)fprintf(stderr, "enfilade: none of these envelopes is sealed to %s\n", overrides->at[i].node);
+    if (b->count > MANY && !b->is_newest && !b->terms.all && !b->json)
+        (void)fprintf(stderr, "enfilade: a server is asked about each of the %zu envelopes; --newest is faster\n",
+                      b->count);
+    return b->terms.dry_run ? 0 : lock_directory(b, err);
+}
+
+/* ---- the batch */
+
+static void put_line(const struct document *d, const struct next_generation *s, const struct err *failure)
+{
+    struct buf line;
+    struct json j;
+    buf_init(&line, (size_t)8 * ERR_TEXT_MAX);
+    json_start(&j, &line);
+    json_open(&j, NULL, '{');
+    json_text(&j, "id", d->name);
+    json_text(&j, "operation", d->envelope.operation);
+    json_text(&j, "outcome", failure != NULL ? "failed" : outcomes[s->outcome]);
+    if (failure != NULL)
+        json_text(&j, "error", err_name(failure->code));
+    else
+        json_number(&j, "generation", s->generation);
+    json_text(&j, "text", failure != NULL ? failure->text : s->members.changes);
+    if (failure == NULL) {
+        json_flag(&j, "published", s->is_published);
+        json_flag(&j, "was_exposed", s->binds);
+        json_flag(&j, "exposed", s->stays_exposed);
+    }
+    json_close(&j, '}');
+    buf_str(&line, "\n");
+    (void)cli_print(&line);
+}
+
+static const char *exposure_text(const struct next_generation *s)
+{
+    if (s->binds)
+        return "; the previous generation is exposed";
+    return s->stays_exposed ? "; it is exposed" : "";
+}
+
+static void report(const struct batch *b, const struct document *d, const struct next_generation *s,
+                   const struct err *failure)
+{
+    if (b->json) {
+        put_line(d, s, failure);
+        return;
+    }
+    printf("%zu/%zu %s %s: ", b->done, b->count, d->name, d->envelope.operation);
+    if (failure != NULL)
+        printf("failed: %s\n", failure->text);
+    else
+        printf("%s, generation %" PRIu64 "%s%s%s\n", outcomes[s->outcome], s->generation,
+               s->members.changes[0] != '\0' ? ": " : "", s->members.changes, exposure_text(s));
+}
+
+static void run_job(struct batch *b, const struct indexed_envelope *job)
+{
+    struct next_generation s;
+    struct err why;
+    for (unsigned tries = 1;; tries++) {
+        why = (struct err){0};
+        int rc = next_generation_make(b->e, &b->terms, job->note, job->document, &s, &why);
+        why.code = rc;
+        if (tries == TRIES || (rc != ERR_RATE && rc != ERR_BUSY && (rc != ERR_STALE || tries > 1)))
+            break;
+        loop_pause(b->e->loop, PAUSE_MS << (tries - 1));
+    }
+    report(b, job->document, &s, why.code != 0 ? &why : NULL);
+    (void)fflush(stdout);
+    if (why.code == 0) {
+        b->outcome_counts[s.outcome]++;
+        b->bound += s.binds && s.outcome != NEXT_GENERATION_DUE;
+        b->exposed += s.stays_exposed;
+        b->published += s.is_published;
+        b->terms.is_newest = b->is_newest; /* now this client has roster and status from a server */
+        return;
+    }
+    b->failed++;
+    if ((int)err_exit(why.code) > b->exit_code)
+        b->exit_code = (int)err_exit(why.code);
+}
+
+static int on_job(void *arg, const struct indexed_envelope *job, struct err *err)
+{
+    struct batch *b = arg;
+    if (b->done++ % PER_CLIENT == 0) {
+        open_free(b->e);
+        b->e = NULL;
+        b->terms.is_newest = false;
+        TRY(open_new(cli_config(b->config), &b->e, err));
+        depot_save_no_envelopes(b->e->depot);
+    }
+    run_job(b, job);
+    return 0;
+}
+
+static int run(struct batch *b, struct err *err)
+{
+    TRY(prepare(b, err));
+    b->envelopes.is_quiet = true; /* each envelope prints its own line */
+    TRY(envelope_index_each(&b->envelopes, NULL, is_own, on_job, b, err));
+    enum next_generation_outcome work = b->terms.dry_run ? NEXT_GENERATION_DUE : NEXT_GENERATION_CREATED;
+    (void)fprintf(stderr, "enfilade: %zu %s, %zu done before, %zu unchanged, %zu failed, %zu of other owners\n",
+                  b->outcome_counts[work], outcomes[work], b->outcome_counts[NEXT_GENERATION_EXISTS],
+                  b->outcome_counts[NEXT_GENERATION_UNCHANGED], b->failed, b->others);
+    if (b->terms.publishes)
+        (void)fprintf(stderr, "enfilade: %zu published\n", b->published);
+    size_t unsent = b->outcome_counts[NEXT_GENERATION_CREATED] - b->published;
+    if (unsent > 0 || (b->terms.publishes && b->outcome_counts[NEXT_GENERATION_EXISTS] > 0))
+        (void)fprintf(stderr, "enfilade: next, publish the files in %s\n", b->terms.directory);
+    if (b->bound > 0)
+        (void)fprintf(stderr,
+                      "enfilade: %zu stay exposed until the old generations are withdrawn: after "
+                      "publishing, run `enfilade document status --withdraw-older`\n",
+                      b->bound);
+    if (b->exposed > 0)
+        (void)fprintf(stderr,
+                      "enfilade: warning: the owner key alone can move %zu of them to a weaker "
+                      "template. Raise the network to level %u, and run this again\n",
+                      b->exposed, LEVEL_BOUND);
+    return 0;
+}
+
+int verb_reseal(int argc, char **argv)
+{
+    struct batch b = {.lock = -1};
+    struct err err = {0};
+    const struct cli_option options[] = {
+        {"owner-key", .value = &b.owner_key},    {"out", .value = &b.terms.directory},
+        {"replace", .list = &b.replace},         {"drop", .list = &b.drop},
+        {"all", .flag = &b.terms.all},           {"newest", .flag = &b.is_newest},
+        {"expires", .value = &b.expires},        {"dry-run", .flag = &b.terms.dry_run},
+        {"config", .value = &b.config},          {"json", .flag = &b.json},
+        {"publish", .flag = &b.terms.publishes}, {ATTESTATION_OPTION, .list = &b.attestation_files},
+    };
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &b.inputs);
+    if (code != CLI_GO)
+        return code;
+    if (b.owner_key == NULL || b.terms.directory == NULL || b.inputs.count == 0)
+        return cli_usage("reseal: --owner-key, --out, and envelopes or their directory are required");
+    code = run(&b, &err) == 0 ? b.exit_code : cli_fail(&err, b.json);
+    remote_close(b.remote);
+    open_free(b.e);
+    envelope_index_done(&b.envelopes);
+    user_key_close(&b.owner);
+    if (b.lock >= 0)
+        (void)close(b.lock);
+    return code;
+}

@@ -1,0 +1,118 @@
+/* value: keeps the value in locked memory, and changes none of its bytes. */
+#include "orchestrator/admin/commands/secret/value.h"
+#include "common/base/file.h"
+#include "common/base/io.h"
+#include "common/crypto/payload.h"
+#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/cli/archive.h"
+#include "orchestrator/seal/seal.h"
+#include "orchestrator/walk/payload_download.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define INLINE_MAX (SEAL_INLINE_MAX - SEAL_INLINE_MAX / PAYLOAD_CHUNK * PAYLOAD_TAG) /* before encryption */
+#define TYPED_MAX 1000u /* terminal_secret cuts a line that is a little longer */
+
+_Static_assert(INLINE_MAX < SECRET_MAX, "the head shows whether a value is large");
+
+static int read_more(const struct value *v, uint8_t *to, size_t len, size_t *ret_len, struct err *err)
+{
+    if (io_read_full(v->fd, to, len, ret_len) == 0)
+        return 0;
+    return err_set(err, errno == EISDIR || errno == EBADF ? ERR_USAGE : ERR_IO, "the value cannot be read: %s%s",
+                   strerror(errno), errno == EISDIR ? "; name it with --from" : "");
+}
+
+static int prompt(const char *name, struct value *v, struct err *err)
+{
+    int rc = terminal_secret("Value for ", name, &v->head);
+    if (rc != 0)
+        return err_set(err, rc, "no value was typed, so nothing was stored");
+    v->len = secret_len(v->head);
+    if (v->len > TYPED_MAX)
+        return err_set(err, ERR_USAGE, "a typed value may have up to %u bytes: pass a longer one on stdin", TYPED_MAX);
+    return 0;
+}
+
+static int open_path(const char *path, struct value *v, struct err *err)
+{
+    struct stat st;
+    if (stat(path, &st) == 0 && S_ISDIR(st.st_mode)) {
+        TRY(archive_pack(path, &v->archive, err));
+        v->fd = archive_fd(v->archive);
+        return 0;
+    }
+    v->fd = open(path, O_RDONLY | O_CLOEXEC);
+    return v->fd >= 0 ? 0 : file_fault(path, errno, "read", err);
+}
+
+int value_open(const char *name, const char *path, struct value *ret, struct err *err)
+{
+    *ret = (struct value){.fd = STDIN_FILENO};
+    if (path != NULL)
+        TRY(open_path(path, ret, err));
+    else if (isatty(STDIN_FILENO) == 1)
+        return prompt(name, ret, err);
+    if (secret_new(SECRET_MAX, &ret->head) != 0)
+        return err_set(err, ERR_NOMEM, "out of locked memory");
+    TRY(read_more(ret, secret_write(ret->head), SECRET_MAX, &ret->len, err));
+    if (ret->len == 0) /* usually the command before the pipe has failed */
+        return err_set(err, ERR_USAGE, "%s is empty, so nothing was stored", path != NULL ? path : "stdin");
+    return ret->len > INLINE_MAX ? payload_temporary_file(NULL, &ret->payload, err) : 0;
+}
+
+int value_read(void *arg, struct secret *room, size_t *ret_len, struct err *err)
+{
+    struct value *v = arg;
+    size_t wanted = secret_len(room), left = v->len - v->used, more = 0;
+    size_t len = left < wanted ? left : wanted;
+    memcpy(secret_write(room), secret_borrow(v->head).p + v->used, len);
+    v->used += len;
+    if (len < wanted && v->len == SECRET_MAX)
+        TRY(read_more(v, secret_write(room) + len, wanted - len, &more, err));
+    *ret_len = len + more;
+    return 0;
+}
+
+static int write_error(struct err *err)
+{
+    return err_set(
+        err, ERR_IO,
+        "cannot write the encrypted value to a temporary file: %s; set TMPDIR to a directory with enough space",
+        strerror(errno));
+}
+
+int value_write(void *arg, struct bytes chunk, struct err *err)
+{
+    const struct value *v = arg;
+    return fwrite(chunk.p, 1, chunk.len, v->payload) == chunk.len ? 0 : write_error(err);
+}
+
+int value_finish(struct value *v, struct err *err)
+{
+    if (v->payload != NULL && fflush(v->payload) != 0)
+        return write_error(err);
+    return v->archive != NULL ? archive_finish(v->archive, err) : 0;
+}
+
+bool value_rewind(struct value *v)
+{
+    if (v->payload != NULL || v->archive != NULL)
+        return v->used == 0;
+    v->used = 0;
+    return true;
+}
+
+void value_close(struct value *v)
+{
+    if (v->archive == NULL && v->fd > STDIN_FILENO)
+        (void)close(v->fd);
+    if (v->payload != NULL)
+        (void)fclose(v->payload);
+    archive_free(v->archive);
+    secret_free(v->head);
+    *v = (struct value){.head = NULL};
+}

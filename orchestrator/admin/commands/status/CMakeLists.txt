@@ -1,0 +1,17 @@
+target_sources(enfilade-admin PRIVATE
+  exposure_report.c
+  health_report.c
+  margin_report.c
+  network_status.c
+  network_watch.c
+  survey_command.c
+  survey_findings.c
+  survey_json.c
+  survey_nodes.c
+  survey_page.c
+  survey_payloads.c
+  survey_picture.c
+  survey_secrets.c
+  survey_take.c
+  survey_text.c
+)

@@ -1,0 +1,38 @@
+/* health_report: for `network status`, summarises what the nodes report about levels, failures and skipped
+ * documents. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_HEALTH_REPORT_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_HEALTH_REPORT_H
+
+#include "orchestrator/cli/json.h"
+#include "proto/message.h"
+
+struct health_report {         /* of all nodes that answered */
+    uint64_t network_level;    /* 0 if no node reported it */
+    struct buf older, in_host; /* " n2, n5," */
+    uint64_t least_level;
+    int64_t bears;
+    char bears_why[ERR_TEXT_MAX];
+};
+
+void health_report_init(struct health_report *sum);
+/* h is NULL for a node of release 0.1, which does not support the request. */
+void health_report_add(struct health_report *sum, struct bytes node, const struct msg_health *h);
+bool health_report_is_ok(const struct health_report *sum); /* no node is below the network's level */
+void health_report_print(const struct health_report *sum);
+void health_report_done(struct health_report *sum);
+
+/* These report one node, as lines below its row or as members of its JSON object. */
+void health_report_print_node(const struct msg_status *s, const struct msg_health *h);
+void health_report_print_endings(const struct msg_endings *m);
+/* endings and health may be NULL. */
+void health_report_status_json(struct json *j, const struct msg_status *s, const struct msg_endings *endings,
+                               const struct msg_health *health);
+
+/* Returns how many published secrets cannot be opened with the node's documents. */
+uint64_t health_report_closed_secrets(const struct msg_status *s);
+/* How many of the names that an owner may ever use has the busiest owner used? */
+uint64_t health_report_owner_names_percent(const struct msg_status *s);
+/* Returns the time of the last complete backup on the node's host, or 0. */
+uint64_t health_report_backup_ms(const struct msg_status *s);
+
+#endif

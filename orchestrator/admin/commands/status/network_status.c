@@ -1,0 +1,188 @@
+/* network_status: enfilade network status: reads the options, and reports on this host's nodes. */
+#include "common/base/clock.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/commands/status/exposure_report.h"
+#include "orchestrator/admin/commands/status/health_report.h"
+#include "orchestrator/admin/commands/status/margin_report.h"
+#include "orchestrator/admin/commands/status/network_watch.h"
+#include "orchestrator/admin/commands/status/survey_command.h"
+#include "orchestrator/cli/json.h"
+#include <inttypes.h>
+#include <string.h>
+
+static const char help[] =
+    "enfilade network status: show whether the nodes serve and the secrets can be opened\n"
+    "\n"
+    "  --config FILE    with a connected client.yaml, report on the whole network. With any other, report on the\n"
+    "                   nodes of this host, whose control sockets it lists under `nodes`\n"
+    "  --all, --local   report on the whole network, or on the nodes of this host, with either kind of client.yaml\n"
+    "  --key KEY        log in at the nodes with this key; implies --all\n"
+    "  --html FILE      also write the report as one page that needs no other file; implies --all\n"
+    "  --watch          refresh the report every two seconds\n"
+    "  --envelopes      list only the secrets, each with the number of further node failures that it tolerates.\n"
+    "                   The exit code is 4 if one cannot be opened\n"
+    "  --without NODE   for the secrets, treat this node as lost too (repeatable)\n"
+    "  --json           print JSON\n"
+    "\n"
+    "The report on the whole network needs level 3. A node counts as serving if its port for workloads answers this\n"
+    "machine and the node reports no obstacle. The report shows nodes that lag or disagree, the status signer, "
+    "pending\n"
+    "changes, expiries, and each secret at risk with its owner. The exit code is 0 if its last line begins with `ok` "
+    "or\n"
+    "`warning`, and 4 for `degraded` or `outage`.\n"
+    "\n"
+    "In the report on this host, the exit code is 4 if a node does not answer, has no token, lacks mirrors, refuses "
+    "all\n"
+    "workloads, holds a secret that the current documents do not open, or runs a release below the network's level.\n"
+    "Below each node are the documents that it skipped, and everything that expires within 14 days (or soon, for a\n"
+    "short lifetime) with the command that renews it. Then come the envelopes and keys that their owner alone could\n"
+    "move to a weaker template. The last lines show how many more node failures the network tolerates, and its "
+    "level.\n";
+
+static void print_row(const struct msg_status *s)
+{
+    char until[CLOCK_TEXT_LEN + 1];
+    printf("%-14.*s %-7.*s %-8.*s %9" PRIu64 "s %10" PRIu64 "  ", (int)s->node.len, (const char *)s->node.p,
+           (int)s->role.len, (const char *)s->role.p, (int)s->token.len, (const char *)s->token.p, s->uptime_ms / 1000,
+           s->tree_size);
+    for (size_t i = 0; i < s->documents.count; i++) {
+        const struct msg_document_version *d = &s->documents.at[i];
+        if (d->name.len == 0)
+            printf("%s%.*s %" PRIu64, i > 0 ? ", " : "", (int)d->type.len, (const char *)d->type.p, d->version);
+    }
+    clock_text(s->status_expires_ms, until);
+    printf("%s%s\n", s->status_expires_ms != 0 ? " until " : "", s->status_expires_ms != 0 ? until : "");
+    if (s->ledger.len > 0 && !bytes_is(s->ledger, "ready"))
+        printf("%-14s ledger %.*s\n", "", (int)s->ledger.len, (const char *)s->ledger.p);
+    if (s->refuses.len > 0)
+        printf("%-14s refuses every workload: %.*s\n", "", (int)s->refuses.len, (const char *)s->refuses.p);
+}
+
+static void put_failure(struct json *j, const char *node, const struct err *err)
+{
+    json_open(j, NULL, '{');
+    json_text(j, "node", node);
+    json_text(j, "error", err_name(err->code));
+    json_text(j, "text", err->text);
+    json_close(j, '}');
+}
+
+/* Returns the exit code. */
+static int ask_node(const struct client_node *n, const struct exposure_report *exposed, size_t place, struct json *j,
+                    struct health_report *sum)
+{
+    struct message question = {.type = MESSAGE_STATUS_GET}, *answer = NULL;
+    struct err err = {0};
+    int rc = n->control != NULL ? control_ask(n->control, &question, MESSAGE_STATUS, &answer, &err)
+                                : err_set(&err, ERR_CONFIG, "no control socket is configured");
+    if (rc != 0) {
+        if (j != NULL)
+            put_failure(j, n->node, &err);
+        else
+            printf("%-14s %s\n", n->node, err.text);
+        return EXIT_UNAVAILABLE;
+    }
+    const struct msg_status *s = &answer->status;
+    struct message *endings = control_get(n->control, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS, NULL);
+    struct message *more = control_get(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, NULL);
+    const struct msg_health *health = more != NULL ? &more->health : NULL;
+    health_report_add(sum, s->node, health);
+    bool well = (bytes_is(s->token, "ok") && (s->ledger.len == 0 || bytes_is(s->ledger, "ready")) &&
+                 s->refuses.len == 0 && (health == NULL || health->unconfirmed.len == 0)) ||
+                bytes_is(s->role, "config");
+    well = well && health_report_closed_secrets(s) == 0;
+    if (j != NULL) {
+        json_open(j, NULL, '{');
+        health_report_status_json(j, s, endings != NULL ? &endings->endings : NULL, health);
+        exposure_report_json(exposed, place, j);
+        json_close(j, '}');
+    } else {
+        print_row(s);
+    }
+    if (j == NULL)
+        health_report_print_node(s, health);
+    if (j == NULL && endings != NULL)
+        health_report_print_endings(&endings->endings);
+    message_free(more);
+    message_free(endings);
+    message_free(answer);
+    return well ? EXIT_DONE : EXIT_UNAVAILABLE;
+}
+
+static int show_nodes(const struct client_config *c, const struct cli_list *lost, bool json)
+{
+    struct buf b;
+    struct json j;
+    struct health_report sum;
+    struct exposure_report exposed = {.codes = {0}};
+    exposure_report_query(&exposed, c);
+    health_report_init(&sum);
+    buf_init(&b, 16u * 1024 * 1024);
+    json_start(&j, &b);
+    json_open(&j, NULL, '[');
+    if (!json)
+        printf("%-14s %-7s %-8s %10s %10s  %s\n", "node", "role", "token", "uptime", "entries", "documents");
+    int exit_code = EXIT_DONE;
+    for (size_t i = 0; i < c->node_count; i++) {
+        int rc = ask_node(&c->nodes[i], &exposed, i, json ? &j : NULL, &sum);
+        exit_code = rc != EXIT_DONE ? rc : exit_code;
+    }
+    if (!json) {
+        margin_report_summary(c, lost);
+        exposure_report_print(&exposed, stdout);
+        health_report_print(&sum);
+    }
+    exit_code = health_report_is_ok(&sum) ? exit_code : EXIT_UNAVAILABLE;
+    health_report_done(&sum);
+    exposure_report_done(&exposed);
+    json_close(&j, ']');
+    buf_str(&b, "\n");
+    if (!json)
+        buf_done(&b);
+    else if (cli_print(&b) != EXIT_DONE)
+        exit_code = EXIT_INTERNAL;
+    return exit_code;
+}
+
+static int show_local(const struct client_config *c, const struct survey_options *o)
+{
+    if (o->watch && o->without.count > 0)
+        return cli_usage("network status: --watch can be combined only with --config");
+    if (o->json && o->without.count > 0 && !o->envelopes)
+        return cli_usage("network status: with --json, --without needs --envelopes");
+    if (o->watch)
+        return network_watch(c);
+    return o->envelopes ? margin_report_list(c, &o->without, o->json) : show_nodes(c, &o->without, o->json);
+}
+
+int network_status(int argc, char **argv)
+{
+    struct survey_options o = {.config = NULL};
+    bool all = false, local = false;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"config", .value = &o.config}, {"key", .value = &o.key},
+                                         {"html", .value = &o.html},     {"all", .flag = &all},
+                                         {"local", .flag = &local},      {"json", .flag = &o.json},
+                                         {"watch", .flag = &o.watch},    {"envelopes", .flag = &o.envelopes},
+                                         {"without", .list = &o.without}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    all = all || o.key != NULL || o.html != NULL;
+    if (o.watch && (o.json || o.envelopes))
+        return cli_usage("network status: --watch cannot be combined with --json or --envelopes");
+    if (local && all)
+        return cli_usage("network status: --local cannot be combined with --all, --key or --html");
+    struct err err = {0};
+    struct client_config *c = NULL;
+    o.config = cli_config(o.config);
+    if (config_load(o.config, &c, &err) != 0)
+        return cli_fail(&err, o.json);
+    if (local && c->node_count == 0)
+        exit_code = cli_usage("network status: --local needs a client.yaml with `nodes`, and %s has none", o.config);
+    else
+        exit_code = all || (c->is_connected && !local) ? survey_command_run(c, &o) : show_local(c, &o);
+    config_free(c);
+    return exit_code;
+}

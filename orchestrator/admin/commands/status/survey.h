@@ -1,0 +1,113 @@
+/* survey: the state of a whole network, as seen from this machine.
+ *
+ * A node counts as serving only if its port for workloads answers here and the node itself reports no obstacle. What
+ * one node says about another never decides that, because the speaker may be the one that is cut off. Margins are
+ * computed here from the signed envelopes. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_H
+
+#include "common/admission/impact.h"
+#include "common/documents/expiry.h"
+#include "orchestrator/admin/change/change_pending.h"
+#include "orchestrator/admin/remote/remote_consents.h"
+#include "orchestrator/cli/cli.h"
+
+#define SURVEY_SECRETS_MAX 1024u /* of more secrets, only the worst are examined */
+#define SURVEY_FINDINGS_MAX 4096u
+#define SURVEY_EXPIRIES_MAX 1024u
+#define SURVEY_TEXT_MAX 512u
+
+enum survey_state {
+    SURVEY_OK,
+    SURVEY_WARNING,  /* everything works, but somebody should act */
+    SURVEY_DEGRADED, /* a node or a document is not in order */
+    SURVEY_OUTAGE,   /* a secret cannot be opened */
+};
+
+enum survey_node_state {
+    SURVEY_SERVING,
+    SURVEY_UNCONFIRMED, /* it serves only stages with `audit: local` */
+    SURVEY_UNKNOWN,     /* its port answers, but it did not report its state */
+    SURVEY_REFUSING,
+    SURVEY_UNREACHABLE,
+    SURVEY_REVOKED,
+    SURVEY_EXCLUDED, /* by --without */
+};
+
+enum survey_documents {
+    SURVEY_CURRENT,
+    SURVEY_NOT_REPORTED,
+    SURVEY_BEHIND,
+    SURVEY_DIFFERENT, /* it has another text under the same version, or a newer one that does not verify here */
+};
+
+struct survey_node {
+    const struct roster_node *entry;
+    bool is_reachable;
+    struct message *view, *status, *health, *audit, *endings, *exposures; /* NULL where it did not answer */
+    struct message *payloads;                                             /* likewise; its lists are sorted */
+    bool ignores_payload_requests;
+    enum survey_node_state state;
+    char why[SURVEY_TEXT_MAX]; /* for a state other than SURVEY_SERVING */
+    enum survey_documents documents;
+    char difference[SURVEY_TEXT_MAX];
+    unsigned mirror_count;   /* of its log */
+    unsigned mirrors_needed; /* the largest quorum of them that a current policy asks for */
+};
+
+struct survey_secret {
+    struct document *envelope;
+    const struct document *policy;          /* the current version, or NULL */
+    const struct envelope_sharing *sharing; /* the template that tolerates the most failures */
+    char name[SECRET_NAME_MAX + 1];         /* without a name of its own: its operation and id */
+    char owner[NOTE_NAME_MAX + 1];
+    int bears; /* further node failures that it tolerates; negative if it cannot be opened */
+    size_t lost_count;
+    bool is_large;                            /* the nodes store its value apart from the envelope */
+    unsigned copy_count, intended_copy_count; /* of such a value */
+    bool has_two_values;                      /* the nodes hold different envelopes under its current version */
+    char why[SURVEY_TEXT_MAX];                /* what limits it */
+};
+
+struct survey_expiry {
+    name_text type, name;
+    uint64_t version, expires_ms;
+    uint64_t issued_ms; /* 0 if it is not known */
+    enum expiry_step step;
+};
+
+struct survey_finding {
+    enum survey_state state;
+    const char *node; /* or NULL */
+    const char *text; /* printable ASCII */
+};
+
+/* It borrows from the remote, which must not be synchronised while the survey is in use. */
+struct survey {
+    struct remote *remote;
+    uint64_t now_ms;
+    const struct document *roster, *status; /* status may be NULL */
+    struct err sync_error;
+
+    struct survey_node *nodes;  /* in the roster's order */
+    struct impact_node *impact; /* likewise */
+    size_t node_count;
+    char signer[SURVEY_TEXT_MAX]; /* who has the lease at a majority, or "" */
+
+    struct survey_secret *secrets; /* the worst first */
+    size_t secret_count, secret_total;
+    struct err secrets_error; /* the list may be incomplete */
+
+    struct remote_consents consents;
+    struct change_pending changes;
+    struct err changes_error;
+    struct survey_expiry *expiries; /* the earliest first */
+    size_t expiry_count;
+
+    struct survey_finding *findings; /* the worst first */
+    size_t finding_count;
+    enum survey_state state; /* of the worst finding */
+    struct arena memory;
+};
+
+#endif

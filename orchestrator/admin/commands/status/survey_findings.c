@@ -1,0 +1,348 @@
+/* survey_findings: each function looks at one kind of fault. */
+#include "orchestrator/admin/commands/status/survey_findings.h"
+#include "common/admission/holders.h"
+#include "common/base/clock.h"
+#include "common/documents/former_nodes.h"
+#include "common/documents/repair_record.h"
+#include "orchestrator/admin/commands/status/exposure_report.h"
+#include "orchestrator/admin/commands/status/health_report.h"
+#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include "orchestrator/admin/commands/status/survey_payloads.h"
+#include "orchestrator/admin/publish/capacity.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FINDING_MAX 2048u
+#define TEXT(b) (int)(b).len, (b).len > 0 ? (const char *)(b).p : ""
+
+const char *survey_findings_state_name(enum survey_state state)
+{
+    static const char *const names[] = {"ok", "warning", "degraded", "outage"};
+    return names[state];
+}
+
+struct expiry_item survey_findings_expiry_item(const struct survey_expiry *e)
+{
+    return (struct expiry_item){e->type, e->name, e->version, e->expires_ms};
+}
+
+void survey_findings_write_progress(const struct survey *s, const struct pending_change *p, struct buf *out)
+{
+    const struct pending_change *other = change_pending_conflict(&s->changes, p);
+    if (p->progress.state == CHANGE_WAITING) {
+        buf_str(out, "needs ");
+        change_signatures_write_missing(&p->signatures, out);
+    } else {
+        buf_printf(out, "has all signatures, and %zu of %zu steps are applied", p->progress.steps_done,
+                   p->change->step_count);
+    }
+    if (other != NULL)
+        buf_printf(out, "; it conflicts with %s", other->change->id);
+    if (p->result[0] != '\0')
+        buf_printf(out, "; the last attempt failed: %s", p->result);
+}
+
+/* Inserts a finding after those that are at least as bad. It raises the state even if there is no room for it. */
+__attribute__((format(printf, 4, 5))) static void add(struct survey *s, enum survey_state state,
+                                                      const struct survey_node *n, const char *format, ...)
+{
+    char line[FINDING_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof(line), format, arguments);
+    va_end(arguments);
+    s->state = state > s->state ? state : s->state;
+    char *text = s->finding_count < SURVEY_FINDINGS_MAX ? arena_alloc(&s->memory, strlen(line) + 1, 1) : NULL;
+    if (text == NULL)
+        return;
+    for (size_t i = 0; line[i] != '\0'; i++)
+        text[i] = (char)(line[i] >= ' ' && line[i] <= '~' ? line[i] : '?');
+    size_t place = s->finding_count++;
+    for (; place > 0 && s->findings[place - 1].state < state; place--)
+        s->findings[place] = s->findings[place - 1];
+    s->findings[place] = (struct survey_finding){state, n != NULL ? n->entry->name : NULL, text};
+}
+
+/* ---- nodes */
+
+static void find_node_faults(struct survey *s, const struct survey_node *n)
+{
+    static const char *const verbs[] = {[SURVEY_UNCONFIRMED] = "refuses some workloads",
+                                        [SURVEY_UNKNOWN] = "answers, but did not report its state",
+                                        [SURVEY_REFUSING] = "refuses every workload",
+                                        [SURVEY_UNREACHABLE] = "is unreachable",
+                                        [SURVEY_REVOKED] = "is revoked",
+                                        [SURVEY_EXCLUDED] = "is excluded"};
+    const char *name = n->entry->name;
+    if (n->state != SURVEY_SERVING)
+        add(s, n->state >= SURVEY_REVOKED ? SURVEY_WARNING : SURVEY_DEGRADED, n, "%s %s: %s", name, verbs[n->state],
+            n->why);
+    if (n->documents >= SURVEY_BEHIND)
+        add(s, SURVEY_DEGRADED, n, "%s %s: it has %s", name,
+            n->documents == SURVEY_BEHIND ? "lags behind" : "disagrees with the other nodes", n->difference);
+    uint64_t time_ms = n->view != NULL ? n->view->view.time_ms : s->now_ms;
+    uint64_t skew_ms = time_ms > s->now_ms ? time_ms - s->now_ms : s->now_ms - time_ms;
+    if (skew_ms > CLOCK_SKEW_MS)
+        add(s, SURVEY_DEGRADED, n, "the clock of %s is %" PRIu64 " s %s this machine's", name, skew_ms / 1000,
+            time_ms > s->now_ms ? "ahead of" : "behind");
+    const struct msg_health *h = n->health != NULL ? &n->health->health : NULL;
+    if (h != NULL && h->left_out.count > 0)
+        add(s, SURVEY_WARNING, n, "%s skipped %" PRIu64 " document%s, such as %.*s", name, h->left_out_count,
+            h->left_out_count == 1 ? "" : "s", TEXT(h->left_out.at[0].text));
+}
+
+/* A broken connection is worth a line only between two nodes that are otherwise in order. */
+static void find_link_faults(struct survey *s, const struct survey_node *n)
+{
+    char lost[FINDING_MAX / 2] = "";
+    size_t fault_count = 0;
+    for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++) {
+        struct bytes link = survey_nodes_link(n, other);
+        size_t len = strlen(lost);
+        if ((bytes_is(link, "frozen") || bytes_is(link, "damaged")) && other->state != SURVEY_REVOKED &&
+            fault_count++ == 0)
+            add(s, SURVEY_DEGRADED, n, "the copy of the log of %s at %s is %.*s; run `enfilade audit status`",
+                other->entry->name, n->entry->name, TEXT(link));
+        if (bytes_is(link, "lost") && n->state == SURVEY_SERVING && other->state == SURVEY_SERVING)
+            (void)snprintf(lost + len, sizeof(lost) - len, "%s%s", len > 0 ? ", " : "", other->entry->name);
+    }
+    if (lost[0] != '\0')
+        add(s, SURVEY_WARNING, n, "%s has lost its connection to %s", n->entry->name, lost);
+}
+
+static void find_exposures(struct survey *s)
+{
+    struct exposure_report report = {.count = 0};
+    char *text = NULL, *rest = NULL;
+    size_t len = 0;
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        exposure_report_add(&report, n->entry->name, n->exposures);
+    FILE *out = open_memstream(&text, &len);
+    if (out == NULL)
+        return;
+    exposure_report_print(&report, out);
+    if (fclose(out) == 0)
+        for (const char *line = strtok_r(text, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
+            add(s, SURVEY_WARNING, NULL, "%s", line);
+    free(text);
+}
+
+/* ---- secrets */
+
+/* Counts the secrets that the documents close. It is the highest count that a majority of the nodes report. */
+static uint64_t closed_at_nodes(const struct survey *s)
+{
+    uint64_t closed = 0;
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        uint64_t own = n->status != NULL ? health_report_closed_secrets(&n->status->status) : 0;
+        size_t agreeing = 0;
+        for (const struct survey_node *other = s->nodes; own > closed && other < s->nodes + s->node_count; other++)
+            agreeing += other->status != NULL && health_report_closed_secrets(&other->status->status) >= own;
+        closed = agreeing >= s->remote->majority ? own : closed;
+    }
+    return closed;
+}
+
+static void find_secret_faults(struct survey *s)
+{
+    size_t closed = 0, fragile = 0, incomplete = 0, unverified = 0;
+    const bool is_cut = s->secret_total > s->secret_count;
+    for (const struct survey_secret *secret = s->secrets; secret != NULL && secret < s->secrets + s->secret_count;
+         secret++) {
+        closed += secret->bears < 0;
+        fragile += secret->bears == 0;
+        incomplete += secret->bears > 0 && secret->lost_count > 0;
+        unverified += holders_have_unverified(&secret->envelope->envelope);
+        if (secret->has_two_values)
+            add(s, SURVEY_DEGRADED, NULL,
+                "the nodes hold two different values as version %" PRIu64
+                " of %s; its owner must store the right one again",
+                secret->envelope->version, secret->name);
+    }
+    const char *lead = is_cut ? "at least " : "";
+    if (closed > 0)
+        add(s, SURVEY_OUTAGE, NULL, "%s%zu secret%s cannot be opened", lead, closed, closed == 1 ? "" : "s");
+    if (is_cut && closed_at_nodes(s) > closed)
+        add(s, SURVEY_OUTAGE, NULL,
+            "the current documents close %" PRIu64 " secrets; the nodes' diagnostic logs list them with their owners",
+            closed_at_nodes(s));
+    if (fragile > 0)
+        add(s, SURVEY_WARNING, NULL, "%s%zu secret%s no further node failure", lead, fragile,
+            fragile == 1 ? " tolerates" : "s tolerate");
+    if (incomplete > 0)
+        add(s, SURVEY_WARNING, NULL, "%s%zu secret%s lost a member", lead, incomplete,
+            incomplete == 1 ? " has" : "s have");
+    if (unverified > 0)
+        add(s, SURVEY_WARNING, NULL, "%s%zu secret%s a rebuilt share that no walk has verified yet", lead, unverified,
+            unverified == 1 ? " has" : "s have");
+    if (s->secrets_error.code != 0 && s->sync_error.code == 0)
+        add(s, SURVEY_DEGRADED, NULL, "the list of secrets is incomplete: %s", s->secrets_error.text);
+}
+
+/* ---- repairs */
+
+static bool covers_secret(const struct survey *s, const struct remote_consent *c, const struct survey_secret *secret,
+                          struct past_nodes *past)
+{
+    const struct chain_world w = {secret->policy, secret->envelope, s->roster, s->status};
+    const struct envelope *e = &secret->envelope->envelope;
+    for (size_t stage = 0; secret->policy != NULL && stage < e->stage_count; stage++)
+        for (size_t i = 0; i < e->stages[stage].count; i++)
+            if (remote_consents_covers(c, &w, stage, &e->stages[stage].members[i], past))
+                return true;
+    return false;
+}
+
+/* A consent outlasts its repair, so it is shown only while it covers a secret, or may cover an unexamined one. */
+static void find_waiting_repairs(struct survey *s)
+{
+    struct remote_rosters rosters = {.first = NULL};
+    for (size_t i = 0; i < s->consents.count; i++) {
+        const struct remote_consent *c = &s->consents.at[i];
+        bool is_shown = s->secret_total > s->secret_count;
+        char given[CLOCK_TEXT_LEN + 1];
+        for (size_t k = 0; k < s->secret_count && !is_shown; k++)
+            is_shown = covers_secret(s, c, &s->secrets[k], remote_rosters_past(&rosters, s->remote));
+        clock_text(c->given_ms, given);
+        if (is_shown)
+            add(s, SURVEY_WARNING, NULL,
+                "the operator of %s has consented to give shares of %s to %s, at %s; `enfilade repair --dry-run` shows "
+                "what is left of that repair",
+                c->node, c->pair.replaced, c->pair.successor, given);
+    }
+    remote_rosters_done(&rosters);
+}
+
+static void find_payload_faults(struct survey *s)
+{
+    const struct survey_payloads_summary sum = survey_payloads_summarize(s);
+    if (sum.lost_count > 0)
+        add(s, SURVEY_OUTAGE, NULL,
+            "%zu large value%s no copy on a reachable node; start the nodes that are down, or restore a backup",
+            sum.lost_count, sum.lost_count == 1 ? " has" : "s have");
+    if (sum.incomplete_count > 0)
+        add(s, SURVEY_WARNING, NULL,
+            "%zu large value%s lost a copy; the nodes that should have one fetch it when they run",
+            sum.incomplete_count, sum.incomplete_count == 1 ? " has" : "s have");
+}
+
+/* ---- documents */
+
+/* Returns the secret whose envelope expires, or NULL. */
+static const struct survey_secret *secret_of(const struct survey *s, const struct expiry_item *item)
+{
+    for (size_t i = 0; i < s->secret_count && strcmp(item->type, "envelope") == 0; i++)
+        if (strcmp(s->secrets[i].envelope->name, item->name) == 0)
+            return &s->secrets[i];
+    return NULL;
+}
+
+static void find_document_faults(struct survey *s)
+{
+    size_t serving = 0, hsm_count = 0;
+    struct err why = {0};
+    for (size_t i = 0; i < s->node_count; i++) {
+        bool is_hsm = (s->nodes[i].entry->roles & NODE_HSM) != 0;
+        hsm_count += is_hsm;
+        serving += is_hsm && s->impact[i].serves;
+    }
+    if (hsm_count > 0 && serving == 0)
+        add(s, SURVEY_OUTAGE, NULL, "no HSM node serves workloads");
+    if (s->sync_error.code != 0)
+        add(s, SURVEY_DEGRADED, NULL, "nothing can be published, and this report may be out of date: %s",
+            s->sync_error.text);
+    else if (shelf_fresh(s->remote->shelf, s->now_ms, &why) != 0)
+        add(s, SURVEY_OUTAGE, NULL, "nothing is released: %s", why.text);
+    if (s->remote->status_count > 1)
+        add(s, SURVEY_DEGRADED, NULL, "the nodes hold %zu statuses that have diverged; the next status merges them",
+            s->remote->status_count);
+    if (s->signer[0] == '\0' && s->sync_error.code == 0)
+        add(s, SURVEY_WARNING, NULL,
+            "no status signer is active, so changes and withdrawals wait; start `enfilade signer` on a host with a "
+            "status key");
+    for (size_t i = 0; i < s->expiry_count; i++) {
+        const struct expiry_item item = survey_findings_expiry_item(&s->expiries[i]);
+        char words[EXPIRY_MESSAGE_MAX];
+        const struct survey_secret *secret = secret_of(s, &item);
+        expiry_connected_message(&item, s->now_ms, words);
+        if (secret != NULL)
+            add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s", secret->name, secret->owner, words);
+        else if (s->expiries[i].step != EXPIRY_FAR)
+            add(s, SURVEY_WARNING, NULL, "%s", words);
+    }
+}
+
+static void find_change_faults(struct survey *s)
+{
+    if (s->changes_error.code != 0 && s->sync_error.code == 0)
+        add(s, SURVEY_WARNING, NULL, "the pending changes could not be read: %s", s->changes_error.text);
+    for (const struct pending_change *p = s->changes.at; p != NULL && p < s->changes.at + s->changes.count; p++) {
+        if (!change_pending_is_open(p))
+            continue;
+        const struct pending_change *other = change_pending_conflict(&s->changes, p);
+        if (other != NULL && other < p)
+            add(s, SURVEY_WARNING, NULL, "the changes %s and %s conflict; cancel one of them", other->change->id,
+                p->change->id);
+        if (p->result[0] != '\0')
+            add(s, SURVEY_WARNING, NULL, "change %s could not be applied: %s", p->change->id, p->result);
+    }
+}
+
+/* ---- counts that only grow */
+
+static void add_warning(void *survey, const char *text)
+{
+    add(survey, SURVEY_WARNING, NULL, "%s", text);
+}
+
+/* A record stops counting when the roster drops the former node that signed it. */
+static bool has_worn_repairs(const struct survey *s, const struct document *envelope)
+{
+    const size_t count = envelope->envelope.repairs.count;
+    const size_t bytes = (envelope->note.len - envelope->text.len) / 4 * 3; /* they are in base64 */
+    return count > 0 && (capacity_is_low(count, REPAIR_RECORDS_MAX) || capacity_is_low(bytes, REPAIR_BYTES_MAX) ||
+                         capacity_is_low(s->roster->roster.former_count, FORMER_NODES_MAX));
+}
+
+static void find_low_capacity(struct survey *s)
+{
+    uint64_t names_percent = 0;
+    size_t worn = 0;
+    capacity_each_warning(s->remote->shelf, add_warning, s);
+    for (size_t i = 0; i < s->secret_count; i++)
+        worn += has_worn_repairs(s, s->secrets[i].envelope);
+    if (worn > 0)
+        add(s, SURVEY_WARNING, NULL,
+            "the repair records of %zu secrets are approaching a limit: their owners should run `enfilade reseal`",
+            worn);
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        if (n->status != NULL && health_report_owner_names_percent(&n->status->status) > names_percent)
+            names_percent = health_report_owner_names_percent(&n->status->status);
+    if (capacity_is_low(names_percent, 100))
+        add(s, SURVEY_WARNING, NULL,
+            "an owner has used %" PRIu64 " %% of the secret names that one key may ever use: reuse names, or give new "
+            "secrets a prefix with another owner key",
+            names_percent);
+}
+
+int survey_findings_take(struct survey *s, struct err *err)
+{
+    s->findings = arena_alloc(&s->memory, SURVEY_FINDINGS_MAX, sizeof(*s->findings));
+    if (s->findings == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    find_secret_faults(s);
+    find_payload_faults(s);
+    for (size_t i = 0; i < s->node_count; i++)
+        find_node_faults(s, &s->nodes[i]);
+    find_document_faults(s);
+    for (size_t i = 0; i < s->node_count; i++)
+        find_link_faults(s, &s->nodes[i]);
+    find_change_faults(s);
+    find_low_capacity(s);
+    find_waiting_repairs(s);
+    find_exposures(s);
+    return 0;
+}

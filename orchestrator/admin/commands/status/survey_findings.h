@@ -1,0 +1,14 @@
+/* survey_findings: says in sentences what is wrong in a surveyed network. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_FINDINGS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_FINDINGS_H
+
+#include "orchestrator/admin/commands/status/survey.h"
+
+/* Fills the findings and the state from the rest of the survey. ERR_NOMEM. */
+MUST_CHECK int survey_findings_take(struct survey *s, struct err *err);
+const char *survey_findings_state_name(enum survey_state state); /* "degraded" */
+struct expiry_item survey_findings_expiry_item(const struct survey_expiry *e);
+/* Appends what an open change is waiting for, in printable ASCII. */
+void survey_findings_write_progress(const struct survey *s, const struct pending_change *p, struct buf *out);
+
+#endif

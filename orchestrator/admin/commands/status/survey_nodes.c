@@ -1,0 +1,327 @@
+/* survey_nodes: probes the nodes first, so that a silent one delays only one round of requests. */
+#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include "common/base/clock.h"
+#include "common/documents/audit_levels.h"
+#include "orchestrator/admin/remote/node_probe.h"
+#include "orchestrator/base/words.h"
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define PROBE_MS 3000u
+#define SPREAD_MS 5000u /* a new document reaches every node within this time */
+#define PAUSE_NS 250000000
+#define TEXT(b) (int)(b).len, (const char *)(b).p
+
+const char *survey_nodes_state_name(enum survey_node_state state)
+{
+    static const char *const names[] = {"serving",     "unconfirmed", "unknown", "refusing",
+                                        "unreachable", "revoked",     "excluded"};
+    return names[state];
+}
+
+const char *survey_nodes_documents_name(enum survey_documents documents)
+{
+    static const char *const names[] = {"current", "unknown", "behind", "different"};
+    return names[documents];
+}
+
+const char *survey_nodes_role_name(const struct survey_node *n)
+{
+    return (n->entry->roles & NODE_HSM) != 0 ? "hsm" : "config";
+}
+
+const struct survey_node *survey_nodes_find(const struct survey *s, const char *name)
+{
+    const struct roster_node *entry = roster_find(s->roster, bytes_str(name));
+    return entry != NULL ? &s->nodes[entry - s->roster->roster.nodes] : NULL;
+}
+
+struct bytes survey_nodes_link(const struct survey_node *from, const struct survey_node *to)
+{
+    for (size_t i = 0; from->audit != NULL && i < from->audit->audit.peers.count; i++)
+        if (bytes_is(from->audit->audit.peers.at[i].node, to->entry->name))
+            return from->audit->audit.peers.at[i].state;
+    return BYTES_NONE;
+}
+
+void survey_nodes_done(struct survey *s)
+{
+    for (size_t i = 0; i < s->node_count; i++) {
+        const struct survey_node *n = &s->nodes[i];
+        struct message *const answers[] = {n->view,    n->status,    n->health,  n->audit,
+                                           n->endings, n->exposures, n->payloads};
+        for (size_t k = 0; k < sizeof(answers) / sizeof(answers[0]); k++)
+            message_free(answers[k]);
+    }
+    free(s->nodes);
+    free(s->impact);
+    s->nodes = NULL;
+    s->impact = NULL;
+    s->node_count = 0;
+}
+
+/* ---- asking */
+
+/* A node that has just sent its View was reached on the port for workloads, so only the others are probed. */
+static int probe(struct survey *s, struct err *err)
+{
+    struct node_probe *probes = calloc(s->node_count + 1, sizeof(*probes));
+    if (probes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < s->node_count; i++)
+        if (s->remote->nodes[i]->is_voter && s->remote->nodes[i]->view == NULL)
+            probes[i].node = s->nodes[i].entry;
+    int rc = node_probe_run(s->remote->config, probes, s->node_count, PROBE_MS, err);
+    for (size_t i = 0; i < s->node_count; i++)
+        s->nodes[i].is_reachable = s->remote->nodes[i]->view != NULL || probes[i].level > 0;
+    free(probes);
+    return rc;
+}
+
+/* Stores each answer in the member of survey_node at `offset`. Only the View is requested from a node without one. */
+static int ask(struct survey *s, enum message_type type, enum message_type expected, size_t offset, struct err *err)
+{
+    const struct message question = {.type = type};
+    const struct message **questions = (const struct message **)calloc(s->node_count + 1, sizeof(void *));
+    if (questions == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < s->node_count; i++)
+        if (type == MESSAGE_VIEW_GET ? s->nodes[i].is_reachable : s->nodes[i].view != NULL)
+            questions[i] = &question;
+    (void)remote_ask_each(s->remote, questions, expected, REMOTE_WAIT_ALL);
+    for (size_t i = 0; i < s->node_count; i++) {
+        struct remote_node *asked = s->remote->nodes[i];
+        struct survey_node *n = &s->nodes[i];
+        if (questions[i] == NULL)
+            continue;
+        *(struct message **)((char *)n + offset) = asked->answer;
+        if (asked->answer == NULL && n->why[0] == '\0')
+            words_copy(n->why, sizeof(n->why), asked->err.text);
+        asked->answer = NULL;
+    }
+    free((void *)questions);
+    return 0;
+}
+
+/* ---- documents */
+
+static void compare_document(struct survey_node *n, const struct document *d)
+{
+    const struct msg_view *view = &n->view->view;
+    const char *type = document_type_name(d->type), *space = d->name[0] != '\0' ? " " : "";
+    uint64_t newest = 0;
+    bool has_it = false;
+    for (size_t i = 0; i < view->documents.count; i++) {
+        const struct msg_document_version *v = &view->documents.at[i];
+        if (!bytes_is(v->type, type) || !bytes_is(v->name, d->name))
+            continue;
+        has_it = has_it || bytes_equal(v->hash, BYTES_OF(d->hash));
+        /* A policy may be published before a status names it. */
+        if (v->version > newest && (d->type != DOCUMENT_POLICY || v->version <= d->version))
+            newest = v->version;
+    }
+    if (has_it && newest <= d->version)
+        return;
+    size_t len = strlen(n->difference);
+    char *end = n->difference + len;
+    const char *comma = len > 0 ? ", " : "";
+    if (newest < d->version)
+        (void)snprintf(end, sizeof(n->difference) - len, "%s%s%s%s %" PRIu64 " instead of %" PRIu64, comma, type, space,
+                       d->name, newest, d->version);
+    else
+        (void)snprintf(end, sizeof(n->difference) - len, "%s%s%s%s %" PRIu64 " %s", comma, type, space, d->name, newest,
+                       newest == d->version ? "with another text" : "that could not be verified");
+    if (n->documents != SURVEY_DIFFERENT)
+        n->documents = newest < d->version ? SURVEY_BEHIND : SURVEY_DIFFERENT;
+}
+
+static void compare_documents(const struct survey *s, struct survey_node *n)
+{
+    const struct shelf *shelf = s->remote->shelf;
+    const struct document *const current[] = {shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE), s->roster,
+                                              shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE), s->status};
+    n->documents = n->view != NULL ? SURVEY_CURRENT : SURVEY_NOT_REPORTED;
+    if (n->view == NULL)
+        return;
+    for (size_t i = 0; i < sizeof(current) / sizeof(current[0]); i++)
+        if (current[i] != NULL)
+            compare_document(n, current[i]);
+    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
+        const struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, s->status->status.documents[i].hash);
+        if (policy != NULL)
+            compare_document(n, policy);
+    }
+}
+
+static int take_views(struct survey *s, bool *ret_agree, struct err *err)
+{
+    struct remote *r = s->remote;
+    survey_nodes_done(s);
+    s->sync_error = (struct err){0};
+    (void)!remote_sync(r, &s->sync_error);
+    s->roster = shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    s->status = r->status_count > 0 ? r->statuses[0] : NULL;
+    s->nodes = calloc(r->count + 1, sizeof(*s->nodes));
+    s->impact = calloc(r->count + 1, sizeof(*s->impact));
+    if (s->nodes == NULL || s->impact == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (s->roster == NULL || s->roster->roster.count != r->count)
+        return err_set(err, ERR_DOCUMENTS, "there is no valid roster. %s", s->sync_error.text);
+    for (; s->node_count < r->count; s->node_count++)
+        s->nodes[s->node_count].entry = &s->roster->roster.nodes[s->node_count];
+    TRY(probe(s, err));
+    TRY(ask(s, MESSAGE_VIEW_GET, MESSAGE_VIEW, offsetof(struct survey_node, view), err));
+    s->now_ms = clock_system_now_ms();
+    *ret_agree = true;
+    for (struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        compare_documents(s, n);
+        *ret_agree = *ret_agree && n->documents < SURVEY_BEHIND;
+    }
+    return 0;
+}
+
+/* A difference is reported only if it lasts longer than a new document needs to spread. */
+static int take_settled_views(struct survey *s, struct err *err)
+{
+    const uint64_t end_ms = clock_system_monotonic_ms() + SPREAD_MS;
+    bool agree = false;
+    TRY(take_views(s, &agree, err));
+    if (!agree)
+        (void)fprintf(stderr, "enfilade: the nodes have different documents; waiting up to %u s for them to agree\n",
+                      SPREAD_MS / 1000);
+    while (!agree && clock_system_monotonic_ms() < end_ms) {
+        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
+        TRY(take_views(s, &agree, err));
+    }
+    return 0;
+}
+
+/* ---- states */
+
+static void explain_silence(const struct survey *s, struct survey_node *n)
+{
+    size_t peer_count = 0;
+    for (size_t i = 0; i < s->node_count; i++)
+        peer_count += bytes_is(survey_nodes_link(&s->nodes[i], n), "connected");
+    if (peer_count == 0)
+        (void)snprintf(n->why, sizeof(n->why), "%s does not answer", n->entry->addresses[0]);
+    else
+        (void)snprintf(n->why, sizeof(n->why),
+                       "%s does not answer from here, but %zu other node%s connected to it; check the firewall and "
+                       "the address for workloads",
+                       n->entry->addresses[0], peer_count, peer_count == 1 ? " is" : "s are");
+}
+
+static enum survey_node_state set_why(struct survey_node *n, enum survey_node_state state, const char *lead,
+                                      struct bytes text)
+{
+    (void)snprintf(n->why, sizeof(n->why), "%s%.*s", lead, (int)text.len, text.len > 0 ? (const char *)text.p : "");
+    return state;
+}
+
+static enum survey_node_state reported_state(struct survey_node *n)
+{
+    if (n->view != NULL && n->view->view.is_catching_up != 0)
+        return set_why(n, SURVEY_REFUSING, "it is catching up with the other nodes", BYTES_NONE);
+    if (n->status == NULL)
+        return SURVEY_UNKNOWN; /* `why` has the error of the request */
+    const struct msg_status *status = &n->status->status;
+    if ((n->entry->roles & NODE_HSM) == 0)
+        return set_why(n, SURVEY_SERVING, "", BYTES_NONE);
+    if (status->refuses.len > 0)
+        return set_why(n, SURVEY_REFUSING, "", status->refuses);
+    if (!bytes_is(status->token, "ok"))
+        return set_why(n, SURVEY_REFUSING, "its token is not available: ", status->token);
+    if (status->ledger.len > 0 && !bytes_is(status->ledger, "ready"))
+        return set_why(n, SURVEY_REFUSING, "its ledger is ", status->ledger);
+    if (n->health != NULL && n->health->health.unconfirmed.len > 0)
+        return set_why(n, SURVEY_UNCONFIRMED, "", n->health->health.unconfirmed);
+    return set_why(n, SURVEY_SERVING, "", BYTES_NONE);
+}
+
+static enum survey_node_state state_of(const struct survey *s, struct survey_node *n, const struct cli_list *without)
+{
+    struct bytes name = bytes_str(n->entry->name);
+    if (s->status != NULL && status_revokes(s->status, REVOKED_NODE, name))
+        return set_why(n, SURVEY_REVOKED, "remove it from the roster", BYTES_NONE);
+    for (size_t i = 0; i < without->count; i++)
+        if (bytes_is(name, without->at[i]))
+            return set_why(n, SURVEY_EXCLUDED, "--without treats it as lost", BYTES_NONE);
+    if (!n->is_reachable) {
+        explain_silence(s, n);
+        return SURVEY_UNREACHABLE;
+    }
+    enum survey_node_state state = reported_state(n);
+    /* Workloads avoid a halted node even if that node has not received the status. */
+    if (state != SURVEY_REFUSING && s->status != NULL && status_halts(s->status, name, BYTES_NONE))
+        return set_why(n, SURVEY_REFUSING, "the status halts it", BYTES_NONE);
+    return state;
+}
+
+/* A mirror counts if the node is connected to it, even if its port for workloads does not answer. */
+static void count_mirrors(const struct survey *s, struct survey_node *n, struct impact_node *ret)
+{
+    struct note_key mirrors[ROSTER_MIRRORS_MAX];
+    size_t count =
+        (n->entry->roles & NODE_HSM) != 0 ? roster_mirrors(s->roster, bytes_str(n->entry->name), mirrors) : 0;
+    n->mirror_count = (unsigned)count;
+    *ret = (struct impact_node){.serves = n->state <= SURVEY_UNKNOWN, .mirror_count = (unsigned)count};
+    enum audit_level strongest = audit_levels_strongest(audit_levels_in_force(s->remote->shelf));
+    n->mirrors_needed = impact_need(ret, strongest == AUDIT_LOCAL ? AUDIT_CONFIRMED : strongest);
+    for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++) {
+        bool is_mirror = false;
+        for (size_t i = 0; i < count; i++)
+            is_mirror = is_mirror || strcmp(mirrors[i].name, other->entry->mirror.name) == 0;
+        if (!is_mirror || other->state == SURVEY_EXCLUDED)
+            continue;
+        ret->have += n->audit != NULL ? bytes_is(survey_nodes_link(n, other), "connected") : other->is_reachable;
+    }
+}
+
+static void find_signer(struct survey *s)
+{
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        size_t count = 0;
+        if (n->view == NULL || n->view->view.signer.len == 0)
+            continue;
+        for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++)
+            count += other->view != NULL && bytes_equal(other->view->view.signer, n->view->view.signer);
+        if (count >= s->remote->majority) {
+            (void)snprintf(s->signer, sizeof(s->signer), "%.*s", TEXT(n->view->view.signer));
+            return;
+        }
+    }
+}
+
+static int check_access(const struct survey *s, const struct cli_list *without, struct err *err)
+{
+    for (size_t i = 0; i < without->count; i++)
+        if (survey_nodes_find(s, without->at[i]) == NULL)
+            return err_set(err, ERR_USAGE, "--without: the roster has no node '%.70s'", without->at[i]);
+    for (size_t i = 0; i < s->node_count; i++)
+        if (s->nodes[i].view != NULL)
+            return 0;
+    if (s->sync_error.code == 0 || s->sync_error.code == ERR_UNAVAILABLE)
+        return 0;
+    return err_set(err, s->sync_error.code, "%s", s->sync_error.text);
+}
+
+int survey_nodes_take(struct survey *s, const struct cli_list *without, struct err *err)
+{
+    TRY(take_settled_views(s, err));
+    TRY(check_access(s, without, err));
+    TRY(ask(s, MESSAGE_STATUS_GET, MESSAGE_STATUS, offsetof(struct survey_node, status), err));
+    TRY(ask(s, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, offsetof(struct survey_node, health), err));
+    TRY(ask(s, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, offsetof(struct survey_node, audit), err));
+    TRY(ask(s, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS, offsetof(struct survey_node, endings), err));
+    TRY(ask(s, MESSAGE_EXPOSURES_GET, MESSAGE_EXPOSURES, offsetof(struct survey_node, exposures), err));
+    for (size_t i = 0; i < s->node_count; i++)
+        s->nodes[i].state = state_of(s, &s->nodes[i], without);
+    for (size_t i = 0; i < s->node_count; i++)
+        count_mirrors(s, &s->nodes[i], &s->impact[i]);
+    find_signer(s);
+    return 0;
+}

@@ -1,0 +1,18 @@
+/* survey_nodes: asks all nodes for their state, and decides which of them serve workloads. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_NODES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_NODES_H
+
+#include "orchestrator/admin/commands/status/survey.h"
+
+/* Synchronises the remote, and fills the survey's documents, nodes and signer. The errors are survey_take's. */
+MUST_CHECK int survey_nodes_take(struct survey *s, const struct cli_list *without, struct err *err);
+void survey_nodes_done(struct survey *s);
+
+const struct survey_node *survey_nodes_find(const struct survey *s, const char *name); /* NULL */
+/* Returns what `from` says of its connection to `to`, such as "connected" or "lost". It is empty if it says nothing. */
+struct bytes survey_nodes_link(const struct survey_node *from, const struct survey_node *to);
+const char *survey_nodes_state_name(enum survey_node_state state);        /* "serving" */
+const char *survey_nodes_documents_name(enum survey_documents documents); /* "current" */
+const char *survey_nodes_role_name(const struct survey_node *n);          /* "hsm" or "config" */
+
+#endif

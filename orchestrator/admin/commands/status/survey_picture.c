@@ -1,0 +1,218 @@
+/* survey_picture: builds the pictures from boxes, so that they wrap on a narrow screen. Colour is never the only sign.
+ */
+#include "orchestrator/admin/commands/status/survey_picture.h"
+#include "orchestrator/admin/commands/audit/html.h"
+#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include "orchestrator/admin/commands/status/survey_secrets.h"
+#include "orchestrator/admin/commands/status/survey_text.h"
+#include <string.h>
+
+#define GROUPS_SHOWN 6u
+#define NAMES_SHOWN 4u
+#define LINKS_NODES_MAX 24u
+
+const char *survey_picture_margin_class(int bears)
+{
+    if (bears < 0)
+        return "bad";
+    return bears == 0 ? "warn" : "good";
+}
+
+/* ---- stages */
+
+static bool has_member(const struct envelope_stage *stage, const char *node)
+{
+    for (size_t i = 0; i < stage->count; i++)
+        if (strcmp(stage->members[i].node, node) == 0)
+            return true;
+    return false;
+}
+
+static bool is_same_group(const struct survey_secret *a, const struct survey_secret *b)
+{
+    if (a->bears != b->bears || strcmp(a->why, b->why) != 0 || a->sharing->stage_count != b->sharing->stage_count ||
+        strcmp(a->envelope->envelope.policy_name, b->envelope->envelope.policy_name) != 0)
+        return false;
+    for (size_t i = 0; i < a->sharing->stage_count; i++) {
+        const struct envelope_stage *x = &a->sharing->stages[i], *y = &b->sharing->stages[i];
+        if (strcmp(x->name, y->name) != 0 || x->need != y->need || x->count != y->count)
+            return false;
+        for (size_t k = 0; k < x->count; k++)
+            if (!has_member(y, x->members[k].node))
+                return false;
+    }
+    return true;
+}
+
+static void put_member(const struct survey *s, const char *node, const char *fault, struct buf *out)
+{
+    const struct survey_node *n = survey_nodes_find(s, node);
+    buf_printf(out, "<li class=\"%s\"><b>%s ", fault != NULL ? "bad" : "good", fault != NULL ? "&#10005;" : "&check;");
+    html_text(out, node);
+    buf_str(out, "</b><small>");
+    html_text(out, fault != NULL ? fault : n->entry->region);
+    buf_str(out, "</small></li>");
+}
+
+static void put_stage(const struct survey *s, const struct survey_secret *secret, size_t index, struct buf *out)
+{
+    const struct envelope_stage *stage = &secret->sharing->stages[index];
+    const struct survey_stage state = survey_secrets_stage(s, secret, index);
+    buf_printf(out, "<div class=\"stage %s\"><p><b>", survey_picture_margin_class(state.bears));
+    html_text(out, stage->name);
+    buf_printf(out, "</b> <small>needs %u of %zu</small></p><ul>", stage->need, stage->count);
+    for (size_t i = 0; i < stage->count; i++)
+        put_member(s, stage->members[i].node, state.fault[i], out);
+    const char *what = state.is_limited_by_mirrors ? "mirror" : "member";
+    if (state.bears < 0)
+        buf_printf(out, "</ul><em>%d member%s missing</em></div>\n", -state.bears, state.bears == -1 ? "" : "s");
+    else if (state.bears == 0)
+        buf_printf(out, "</ul><em>no spare %s</em></div>\n", what);
+    else
+        buf_printf(out, "</ul><em>%d spare %s%s</em></div>\n", state.bears, what, state.bears == 1 ? "" : "s");
+}
+
+/* Also marks the group's secrets as drawn. */
+static void put_group(const struct survey *s, size_t first, bool *is_drawn, struct buf *out)
+{
+    const struct survey_secret *secret = &s->secrets[first];
+    const char *class = survey_picture_margin_class(secret->bears);
+    size_t count = 0;
+    buf_str(out, "<figure><figcaption><span>Policy <b>");
+    html_text(out, secret->envelope->envelope.policy_name);
+    buf_str(out, secret->sharing->template[0] != '\0' ? "</b>, template <b>" : "");
+    html_text(out, secret->sharing->template);
+    buf_printf(out, "</b></span><span class=\"badge %s\">", class);
+    survey_text_margin(secret->bears, out);
+    buf_str(out, "</span></figcaption>\n<div class=\"walk\"><div class=\"start\">workload</div>\n");
+    for (size_t i = 0; i < secret->sharing->stage_count; i++)
+        put_stage(s, secret, i, out);
+    buf_printf(out, "<div class=\"end %s\">", class);
+    for (size_t i = first; i < s->secret_count; i++) {
+        if (is_drawn[i] || !is_same_group(secret, &s->secrets[i]))
+            continue;
+        is_drawn[i] = true;
+        if (count++ >= NAMES_SHOWN)
+            continue;
+        buf_str(out, "<code>");
+        html_text(out, s->secrets[i].name);
+        buf_str(out, "</code>");
+    }
+    if (count > NAMES_SHOWN)
+        buf_printf(out, "<small>and %zu more</small>", count - NAMES_SHOWN);
+    buf_str(out, "</div></div></figure>\n");
+}
+
+void survey_picture_stages(const struct survey *s, struct buf *out)
+{
+    bool is_drawn[SURVEY_SECRETS_MAX] = {false};
+    size_t group_count = 0, omitted = 0;
+    for (size_t i = 0; i < s->secret_count; i++) {
+        if (!is_drawn[i] && group_count++ < GROUPS_SHOWN)
+            put_group(s, i, is_drawn, out);
+        omitted += !is_drawn[i];
+    }
+    if (omitted > 0)
+        buf_printf(out, "<p class=\"dim\">%zu more secrets have other members, and no smaller margin.</p>\n", omitted);
+}
+
+/* ---- nodes */
+
+static const char *node_class(const struct survey_node *n)
+{
+    if (n->state == SURVEY_REFUSING || n->state == SURVEY_UNREACHABLE)
+        return "bad";
+    return n->state != SURVEY_SERVING || n->documents != SURVEY_CURRENT ? "warn" : "good";
+}
+
+static void put_card(const struct survey *s, size_t index, struct buf *out)
+{
+    const struct survey_node *n = &s->nodes[index];
+    const bool is_hsm = (n->entry->roles & NODE_HSM) != 0;
+    buf_printf(out, "<div class=\"node %s\"><p><b>", node_class(n));
+    html_text(out, n->entry->name);
+    buf_printf(out, "</b><span class=\"badge\">%s</span></p><small>%s &middot; ", survey_nodes_state_name(n->state),
+               is_hsm ? "HSM" : "configuration");
+    html_text(out, n->entry->region);
+    buf_str(out, " &middot; ");
+    html_text(out, n->entry->operator_);
+    buf_str(out, "</small><small>");
+    html_text(out, n->entry->addresses[0]);
+    buf_str(out, "</small>");
+    if (n->documents != SURVEY_NOT_REPORTED)
+        buf_printf(out, "<small%s>documents %s</small>", n->documents != SURVEY_CURRENT ? " class=\"bad\"" : "",
+                   survey_nodes_documents_name(n->documents));
+    if (n->audit != NULL && n->mirror_count > 0)
+        buf_printf(out, "<small%s>%u of %u mirrors, needs %u</small>",
+                   s->impact[index].have < n->mirrors_needed ? " class=\"bad\"" : "", s->impact[index].have,
+                   n->mirror_count, n->mirrors_needed);
+    if (n->status != NULL) {
+        buf_str(out, "<small>release ");
+        html_bytes(out, n->status->status.version);
+        if (is_hsm) {
+            buf_str(out, " &middot; ");
+            html_number(out, n->status->status.tree_size);
+            buf_str(out, " log entries");
+        }
+        buf_str(out, "</small>");
+    }
+    buf_str(out, "</div>\n");
+}
+
+static bool is_mirror(const struct survey_node *n)
+{
+    return (n->entry->roles & NODE_MIRROR) != 0;
+}
+
+static void put_link(const struct survey_node *from, const struct survey_node *to, struct buf *out)
+{
+    struct bytes link = survey_nodes_link(from, to);
+    if (from == to) {
+        buf_str(out, "<td></td>");
+    } else if (link.len == 0) {
+        buf_str(out, "<td class=\"dim\" title=\"not reported\">?</td>");
+    } else {
+        buf_printf(out, "<td class=\"%s\" title=\"", bytes_is(link, "connected") ? "good" : "bad");
+        html_bytes(out, link);
+        buf_printf(out, "\">%s</td>", bytes_is(link, "connected") ? "&check;" : "&#10005;");
+    }
+}
+
+static void put_links(const struct survey *s, struct buf *out)
+{
+    const struct survey_node *end = s->nodes + s->node_count;
+    buf_str(out, "<div class=\"links\"><table><caption>Connections between nodes, as each row's node reports them"
+                 "</caption>\n<tr><th></th>");
+    for (const struct survey_node *to = s->nodes; to < end; to++) {
+        if (!is_mirror(to))
+            continue;
+        buf_str(out, "<th>");
+        html_text(out, to->entry->name);
+        buf_str(out, "</th>");
+    }
+    for (const struct survey_node *from = s->nodes; from < end; from++) {
+        if (!is_mirror(from))
+            continue;
+        buf_str(out, "</tr>\n<tr><th>");
+        html_text(out, from->entry->name);
+        buf_str(out, "</th>");
+        for (const struct survey_node *to = s->nodes; to < end; to++)
+            if (is_mirror(to))
+                put_link(from, to, out);
+    }
+    buf_str(out, "</tr></table></div>\n");
+}
+
+void survey_picture_nodes(const struct survey *s, struct buf *out)
+{
+    size_t mirror_count = 0;
+    buf_str(out, "<div class=\"hosts\"><div class=\"nodes\">\n");
+    for (size_t i = 0; i < s->node_count; i++) {
+        put_card(s, i, out);
+        mirror_count += is_mirror(&s->nodes[i]);
+    }
+    buf_str(out, "</div>\n");
+    if (mirror_count > 1 && mirror_count <= LINKS_NODES_MAX)
+        put_links(s, out);
+    buf_str(out, "</div>\n");
+}

@@ -1,0 +1,330 @@
+/* survey_secrets: fetches the envelopes, and evaluates their stages against the nodes that serve. */
+#include "orchestrator/admin/commands/status/survey_secrets.h"
+#include "common/admission/holders.h"
+#include "common/admission/rules.h"
+#include "common/admission/tolerance.h"
+#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include "orchestrator/admin/commands/status/survey_payloads.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/base/words.h"
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SCARCE_MAX (SURVEY_SECRETS_MAX / 4)
+
+/* ---- one stage */
+
+static const struct policy_stage *rules_of(const struct survey_secret *secret, size_t index)
+{
+    const struct policy_template *t =
+        secret->policy != NULL ? policy_template(&secret->policy->policy, secret->sharing->template) : NULL;
+    return t != NULL && index < t->stage_count ? &t->stages[index] : NULL;
+}
+
+static const char *fault_of(const struct survey *s, const struct policy_stage *rules, const struct envelope_member *m)
+{
+    const struct survey_node *n = survey_nodes_find(s, m->node);
+    const struct roster_node *entry = NULL;
+    if (n == NULL)
+        return "removed";
+    const struct impact_node *impact = &s->impact[n - s->nodes];
+    if (!impact->serves)
+        return survey_nodes_state_name(n->state);
+    if (rules != NULL && rules_node(rules, m, s->roster, &entry, NULL) != 0)
+        return "not admitted";
+    return rules != NULL && impact->have < impact_need(impact, rules->audit) ? "lacks mirrors" : NULL;
+}
+
+static int descending(const void *a, const void *b)
+{
+    return *(const int *)b - *(const int *)a;
+}
+
+struct survey_stage survey_secrets_stage(const struct survey *s, const struct survey_secret *secret, size_t index)
+{
+    const struct envelope_stage *stage = &secret->sharing->stages[index];
+    const struct policy_stage *rules = rules_of(secret, index);
+    struct survey_stage result = {.serving_count = 0};
+    enum audit_level audit = rules != NULL ? rules->audit : AUDIT_LOCAL;
+    int spare_mirrors[SLOT_MAX];
+    for (size_t i = 0; i < stage->count; i++) {
+        result.fault[i] = fault_of(s, rules, &stage->members[i]);
+        if (result.fault[i] != NULL)
+            continue;
+        result.unverified_count += stage->members[i].is_unverified;
+        const struct impact_node *impact = &s->impact[survey_nodes_find(s, stage->members[i].node) - s->nodes];
+        spare_mirrors[result.serving_count++] = (int)impact->have - (int)impact_need(impact, audit);
+    }
+    result.bears = tolerance_of_stage(stage->need, result.serving_count, result.unverified_count);
+    if (result.bears <= 0 || audit == AUDIT_LOCAL)
+        return result;
+    /* The stage works as long as `need` of its members keep their quorum of mirrors. */
+    qsort(spare_mirrors, (size_t)result.serving_count, sizeof(int), descending);
+    result.is_limited_by_mirrors = spare_mirrors[stage->need - 1] < result.bears;
+    if (result.is_limited_by_mirrors)
+        result.bears = spare_mirrors[stage->need - 1];
+    return result;
+}
+
+/* ---- one secret */
+
+static void evaluate_sharing(const struct survey *s, struct survey_secret *secret)
+{
+    secret->bears = INT_MAX;
+    secret->lost_count = 0;
+    for (size_t i = 0; i < secret->sharing->stage_count; i++) {
+        const struct envelope_stage *stage = &secret->sharing->stages[i];
+        struct survey_stage state = survey_secrets_stage(s, secret, i);
+        secret->lost_count += stage->count - (size_t)state.serving_count;
+        if (state.bears >= secret->bears)
+            continue;
+        secret->bears = state.bears;
+        if (state.is_limited_by_mirrors)
+            (void)snprintf(secret->why, sizeof(secret->why), "the members of stage %s have %d spare mirror%s",
+                           stage->name, state.bears, state.bears == 1 ? "" : "s");
+        else
+            (void)snprintf(secret->why, sizeof(secret->why), "stage %s needs %u of its %zu members and has %d%s",
+                           stage->name, stage->need, stage->count, state.serving_count,
+                           state.unverified_count > 0 ? TOLERANCE_UNVERIFIED : "");
+    }
+}
+
+static int check_documents(const struct survey *s, const struct survey_secret *secret, struct err *err)
+{
+    const char *policy = secret->envelope->envelope.policy_name;
+    TRY(shelf_fresh(s->remote->shelf, s->now_ms, err));
+    TRY(rules_not_halted(s->status, policy, err));
+    if (secret->policy == NULL)
+        return err_set(err, ERR_POLICY, "its policy %s is not active", policy);
+    if (secret->policy->expires_ms <= s->now_ms)
+        return err_set(err, ERR_EXPIRED, "its policy %s has expired", policy);
+    return secret->envelope->expires_ms <= s->now_ms ? err_set(err, ERR_EXPIRED, "its envelope has expired") : 0;
+}
+
+static void evaluate_copies(struct survey_secret *secret)
+{
+    const unsigned count = secret->copy_count;
+    if (!secret->is_large || (count > 0 && (int)count > secret->bears))
+        return;
+    if (count == 0) {
+        secret->bears = secret->bears < 0 ? secret->bears : -1;
+        words_copy(secret->why, sizeof(secret->why), "no reachable node has a copy of its large value");
+        return;
+    }
+    secret->bears = (int)count - 1;
+    (void)snprintf(secret->why, sizeof(secret->why), "its large value has %u cop%s", count, count == 1 ? "y" : "ies");
+}
+
+static void evaluate(const struct survey *s, struct survey_secret *secret)
+{
+    const struct envelope *e = &secret->envelope->envelope;
+    struct err why = {0};
+    secret->policy = shelf_policy_in_force(s->remote->shelf, bytes_str(e->policy_name));
+    for (size_t i = 0; i < e->sharing_count; i++) { /* one usable template is enough */
+        struct survey_secret other = *secret;
+        other.sharing = &e->sharings[i];
+        evaluate_sharing(s, &other);
+        if (i == 0 || other.bears > secret->bears)
+            *secret = other;
+    }
+    int rc = check_documents(s, secret, &why);
+    if (rc == 0 && secret->bears >= 0) /* the owner's signature, and the rules on which nodes may serve together */
+        rc = impact_opens(&(struct impact_state){s->roster, s->status, s->impact}, secret->policy, secret->envelope,
+                          &why);
+    if (rc == 0)
+        return;
+    secret->bears = secret->bears < 0 ? secret->bears : -1;
+    words_copy(secret->why, sizeof(secret->why), why.text);
+}
+
+static void set_names(const struct survey *s, struct survey_secret *secret)
+{
+    const struct envelope *e = &secret->envelope->envelope;
+    const struct root *root = &shelf_find(s->remote->shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
+    const struct note_key *owner = impact_owner(secret->policy, e->owner);
+    if (owner == NULL)
+        owner = impact_owner(shelf_find_hash(s->remote->shelf, DOCUMENT_POLICY, e->policy_hash), e->owner);
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (memcmp(root->owners[i].key.public, e->owner, sizeof(e->owner)) == 0)
+            owner = &root->owners[i].key;
+    if (owner != NULL)
+        words_copy(secret->owner, sizeof(secret->owner), owner->name);
+    else
+        hex_encode(BYTES_OF(e->owner), secret->owner);
+    if (e->secret_name[0] != '\0')
+        words_copy(secret->name, sizeof(secret->name), e->secret_name);
+    else
+        (void)snprintf(secret->name, sizeof(secret->name), "%.64s (%.32s)", e->operation, secret->envelope->name);
+}
+
+bool survey_secrets_is_at_risk(const struct survey_secret *secret)
+{
+    return secret->bears <= 0 || secret->lost_count > 0 || secret->copy_count < secret->intended_copy_count ||
+           holders_have_unverified(&secret->envelope->envelope);
+}
+
+/* ---- choosing and fetching the envelopes */
+
+static bool is_same_secret(const struct remote_envelope *a, const struct remote_envelope *b)
+{
+    return memcmp(a->id, b->id, sizeof(a->id)) == 0 && memcmp(a->owner, b->owner, sizeof(a->owner)) == 0;
+}
+
+/* A node also counts its own lost peers, so the best one to ask is the one that has lost the fewest. */
+static struct remote_node *best_connected(const struct survey *s)
+{
+    struct remote_node *best = NULL;
+    size_t least = SIZE_MAX;
+    for (size_t i = 0; i < s->node_count; i++) {
+        const struct survey_node *n = &s->nodes[i];
+        size_t lost = n->mirror_count - s->impact[i].have;
+        if (n->documents != SURVEY_CURRENT || n->view->view.is_catching_up != 0 || lost >= least)
+            continue;
+        least = lost;
+        best = s->remote->nodes[i];
+    }
+    return best;
+}
+
+static int ask_for_worst(const struct survey *s, struct message **ret, struct err *err)
+{
+    struct msg_health_line lost[CONFIG_NODES_MAX];
+    struct message question = {.type = MESSAGE_MARGINS_GET, .margins_get.lost.at = lost};
+    struct remote_node *node = best_connected(s);
+    if (node == NULL)
+        return err_set(err, ERR_UNAVAILABLE, "no node with the current documents answers");
+    for (size_t i = 0; i < s->node_count && question.margins_get.lost.count < CONFIG_NODES_MAX; i++)
+        if (s->nodes[i].state != SURVEY_SERVING && s->nodes[i].state != SURVEY_UNKNOWN)
+            lost[question.margins_get.lost.count++].text = bytes_str(s->nodes[i].entry->name);
+    return remote_ask(s->remote, node, &question, MESSAGE_MARGINS, ret, err);
+}
+
+static int by_id(const void *a, const void *b)
+{
+    const struct msg_margin *x = a, *y = b;
+    int order = bytes_compare(x->id, y->id);
+    return order != 0 ? order : bytes_compare(x->owner, y->owner);
+}
+
+/* Shortens the list to the secrets that a node ranks as the worst, or else to its beginning. */
+static void keep_worst(struct survey *s, struct remote_envelopes *list)
+{
+    struct message *worst = NULL;
+    size_t count = 0;
+    if (ask_for_worst(s, &worst, &s->secrets_error) != 0 || worst->margins.margins.count == 0) {
+        list->count = SURVEY_SECRETS_MAX;
+        message_free(worst);
+        return;
+    }
+    qsort(worst->margins.margins.at, worst->margins.margins.count, sizeof(struct msg_margin), by_id);
+    for (size_t i = 0; i < list->count; i++) {
+        const struct msg_margin key = {.id = BYTES_OF(list->at[i].id), .owner = BYTES_OF(list->at[i].owner)};
+        /* Nodes that list different versions may hold two values under one number. */
+        bool is_disputed = (i + 1 < list->count && is_same_secret(&list->at[i], &list->at[i + 1])) ||
+                           (count > 0 && is_same_secret(&list->at[i], &list->at[count - 1]));
+        if (is_disputed ||
+            bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
+            list->at[count++] = list->at[i];
+    }
+    list->count = count;
+    message_free(worst);
+}
+
+/* Nodes may list different versions of a secret. The most current one that verifies counts. */
+static int add_envelope(void *arg, struct document *d, struct err *err)
+{
+    struct survey *s = arg;
+    struct survey_secret *secret = s->secrets, *end = s->secrets + s->secret_count;
+    (void)err;
+    while (secret < end && (strcmp(secret->envelope->name, d->name) != 0 ||
+                            memcmp(secret->envelope->envelope.owner, d->envelope.owner, ED25519_PUBLIC_LEN) != 0))
+        secret++;
+    if (secret == s->secrets + SURVEY_SECRETS_MAX)
+        return 0;
+    const struct document *held = secret->envelope;
+    if (held != NULL && held->version == d->version) {
+        secret->has_two_values |= memcmp(held->envelope.dek_commitment, d->envelope.dek_commitment, HASH_LEN) != 0;
+        if (held->issued_ms > d->issued_ms)
+            return 0;
+    } else if (held != NULL) {
+        if (!secret_state_prefers(&(struct secret_state){0}, secret_version_of(d), secret_version_of(held)))
+            return 0;
+        secret->has_two_values = false;
+    }
+    document_unref(secret->envelope);
+    secret->envelope = document_ref(d);
+    s->secret_count += secret == end;
+    return 0;
+}
+
+/* The nodes rank the secrets only by their members, so this adds some whose large values have so many copies. */
+static void fetch_scarce(struct survey *s, const struct remote_envelopes *list, int copy_count)
+{
+    struct remote_envelope chosen[SCARCE_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < list->count && count < SCARCE_MAX; i++)
+        if (survey_payloads_count_listed(s, list->at[i].hash) == copy_count)
+            chosen[count++] = list->at[i];
+    if (count > 0)
+        (void)!remote_batches_fetch(s->remote, chosen, count, add_envelope, s, &s->secrets_error);
+}
+
+static void fetch(struct survey *s)
+{
+    struct remote_envelopes list = {0};
+    (void)!remote_envelopes_list(s->remote, NULL, NULL, &list, &s->secrets_error);
+    size_t listed = 0;
+    for (size_t i = 0; i < list.count; i++)
+        listed += i == 0 || !is_same_secret(&list.at[i - 1], &list.at[i]);
+    if (listed > SURVEY_SECRETS_MAX) {
+        fetch_scarce(s, &list, 0);
+        fetch_scarce(s, &list, 1);
+        keep_worst(s, &list);
+    }
+    if (list.count > 0)
+        (void)!remote_batches_fetch(s->remote, list.at, list.count, add_envelope, s, &s->secrets_error);
+    s->secret_total = listed > SURVEY_SECRETS_MAX ? listed : s->secret_count;
+    remote_envelopes_done(&list);
+}
+
+static int worst_first(const void *x, const void *y)
+{
+    const struct survey_secret *a = x, *b = y;
+    if (a->bears != b->bears)
+        return a->bears < b->bears ? -1 : 1;
+    if ((a->lost_count > 0) != (b->lost_count > 0))
+        return a->lost_count > 0 ? -1 : 1;
+    int order = strcmp(a->owner, b->owner);
+    return order != 0 ? order : strcmp(a->name, b->name);
+}
+
+int survey_secrets_take(struct survey *s, struct err *err)
+{
+    s->secrets = calloc(SURVEY_SECRETS_MAX, sizeof(*s->secrets));
+    if (s->secrets == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (s->status == NULL) {
+        (void)err_set(&s->secrets_error, ERR_STATUS, "there is no valid status");
+        return 0;
+    }
+    if (survey_payloads_take(s) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    fetch(s);
+    for (size_t i = 0; i < s->secret_count; i++) {
+        if (survey_payloads_count(s, &s->secrets[i]) != 0)
+            return err_set(err, ERR_NOMEM, "out of memory");
+        evaluate(s, &s->secrets[i]);
+        evaluate_copies(&s->secrets[i]);
+        set_names(s, &s->secrets[i]);
+    }
+    qsort(s->secrets, s->secret_count, sizeof(*s->secrets), worst_first);
+    return 0;
+}
+
+void survey_secrets_done(struct survey *s)
+{
+    for (size_t i = 0; i < s->secret_count; i++)
+        document_unref(s->secrets[i].envelope);
+    free(s->secrets);
+}

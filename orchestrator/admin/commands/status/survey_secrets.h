@@ -1,0 +1,23 @@
+/* survey_secrets: works out how many more node failures each secret tolerates. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_SECRETS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_SECRETS_H
+
+#include "orchestrator/admin/commands/status/survey.h"
+
+/* Call it after survey_nodes_take. The nodes' failures go into s->secrets_error. ERR_NOMEM. */
+MUST_CHECK int survey_secrets_take(struct survey *s, struct err *err);
+void survey_secrets_done(struct survey *s);
+
+/* It cannot be opened, tolerates no failure, has lost a member, or has an unverified share. */
+bool survey_secrets_is_at_risk(const struct survey_secret *secret);
+
+struct survey_stage {            /* one stage of survey_secret.sharing */
+    const char *fault[SLOT_MAX]; /* for each member: NULL if it serves this stage, else a few words */
+    int serving_count;
+    int unverified_count; /* of those, the ones with a rebuilt share that no walk has verified */
+    int bears;            /* negative: the number of members that are missing */
+    bool is_limited_by_mirrors;
+};
+struct survey_stage survey_secrets_stage(const struct survey *s, const struct survey_secret *secret, size_t index);
+
+#endif

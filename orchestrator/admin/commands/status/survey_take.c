@@ -1,0 +1,101 @@
+/* survey_take: takes the parts of a survey in order, and collects the expiry dates. */
+#include "orchestrator/admin/commands/status/survey_take.h"
+#include "orchestrator/admin/commands/status/survey_findings.h"
+#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include "orchestrator/admin/commands/status/survey_secrets.h"
+#include "orchestrator/base/words.h"
+#include <stdlib.h>
+#include <string.h>
+
+static void add_expiry(struct survey *s, const struct survey_expiry *e)
+{
+    for (const struct survey_expiry *known = s->expiries; known < s->expiries + s->expiry_count; known++)
+        if (strcmp(known->type, e->type) == 0 && strcmp(known->name, e->name) == 0)
+            return;
+    if (s->expiry_count < SURVEY_EXPIRIES_MAX)
+        s->expiries[s->expiry_count++] = *e;
+}
+
+static void add_document(struct survey *s, const struct document *d)
+{
+    if (d == NULL)
+        return;
+    struct survey_expiry e = {.version = d->version,
+                              .issued_ms = d->issued_ms,
+                              .expires_ms = d->expires_ms,
+                              .step = expiry_step(d->issued_ms, d->expires_ms, s->now_ms)};
+    words_copy(e.type, sizeof(e.type), document_type_name(d->type));
+    words_copy(e.name, sizeof(e.name), d->name);
+    add_expiry(s, &e);
+}
+
+/* Only the nodes know about certificates, collateral and all envelopes. They report what expires soon. */
+static void add_ending(struct survey *s, const struct msg_ending *m)
+{
+    struct survey_expiry e = {.version = m->version, .expires_ms = m->expires_ms};
+    e.step = m->expires_ms <= s->now_ms ? EXPIRY_OVER : EXPIRY_DAYS_14;
+    (void)snprintf(e.type, sizeof(e.type), "%.*s", (int)m->type.len, m->type.len > 0 ? (const char *)m->type.p : "");
+    (void)snprintf(e.name, sizeof(e.name), "%.*s", (int)m->name.len, m->name.len > 0 ? (const char *)m->name.p : "");
+    add_expiry(s, &e);
+}
+
+static int earliest_first(const void *x, const void *y)
+{
+    const struct survey_expiry *a = x, *b = y;
+    if (a->expires_ms != b->expires_ms)
+        return a->expires_ms < b->expires_ms ? -1 : 1;
+    int order = strcmp(a->type, b->type);
+    return order != 0 ? order : strcmp(a->name, b->name);
+}
+
+static int take_expiries(struct survey *s, struct err *err)
+{
+    const struct shelf *shelf = s->remote->shelf;
+    s->expiries = arena_alloc(&s->memory, SURVEY_EXPIRIES_MAX, sizeof(*s->expiries));
+    if (s->expiries == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    add_document(s, shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE));
+    add_document(s, s->roster);
+    add_document(s, shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE));
+    add_document(s, s->status);
+    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++)
+        add_document(s, shelf_find_hash(shelf, DOCUMENT_POLICY, s->status->status.documents[i].hash));
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        for (size_t i = 0; n->endings != NULL && i < n->endings->endings.endings.count; i++)
+            add_ending(s, &n->endings->endings.endings.at[i]);
+    qsort(s->expiries, s->expiry_count, sizeof(*s->expiries), earliest_first);
+    return 0;
+}
+
+static bool has_answer(const struct survey *s)
+{
+    for (size_t i = 0; i < s->node_count; i++)
+        if (s->nodes[i].view != NULL)
+            return true;
+    return false;
+}
+
+int survey_take(struct remote *r, const struct cli_list *without, struct survey *ret, struct err *err)
+{
+    *ret = (struct survey){.remote = r};
+    TRY(survey_nodes_take(ret, without, err));
+    if (has_answer(ret)) {
+        TRY(survey_secrets_take(ret, err));
+        TRY(remote_consents_list(r, &ret->consents, err));
+        (void)!change_pending_read(r, r->shelf, &ret->changes, &ret->changes_error);
+    } else {
+        (void)err_set(&ret->secrets_error, ERR_UNAVAILABLE, "no node answers");
+        ret->changes_error = ret->secrets_error;
+    }
+    TRY(take_expiries(ret, err));
+    return survey_findings_take(ret, err);
+}
+
+void survey_take_done(struct survey *s)
+{
+    change_pending_done(&s->changes);
+    remote_consents_done(&s->consents);
+    survey_secrets_done(s);
+    survey_nodes_done(s);
+    arena_done(&s->memory);
+}

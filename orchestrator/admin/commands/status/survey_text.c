@@ -1,0 +1,226 @@
+/* survey_text: ends with the findings and the verdict, because a terminal shows the last lines. */
+#include "orchestrator/admin/commands/status/survey_text.h"
+#include "common/base/clock.h"
+#include "orchestrator/admin/commands/status/health_report.h"
+#include "orchestrator/admin/commands/status/survey_findings.h"
+#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include "orchestrator/admin/commands/status/survey_payloads.h"
+#include "orchestrator/admin/commands/status/survey_secrets.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define EXPIRIES_SHOWN 8u /* and all that are near */
+#define MINUTE_MS ((uint64_t)60 * 1000)
+
+void survey_text_margin(int bears, struct buf *out)
+{
+    if (bears < 0)
+        buf_str(out, "cannot be opened");
+    else if (bears == 0)
+        buf_str(out, "tolerates no further node failure");
+    else
+        buf_printf(out, "tolerates %d more node failure%s", bears, bears == 1 ? "" : "s");
+}
+
+static void put_span(uint64_t span_ms, struct buf *out)
+{
+    const uint64_t minutes = span_ms / MINUTE_MS, hours = (minutes + 30) / 60;
+    if (minutes < 120)
+        buf_printf(out, "%" PRIu64 " minute%s", minutes, minutes == 1 ? "" : "s");
+    else if (hours < 48)
+        buf_printf(out, "%" PRIu64 " hours", hours);
+    else
+        buf_printf(out, "%" PRIu64 " days", (hours + 12) / 24);
+}
+
+void survey_text_time_left(uint64_t expires_ms, uint64_t now_ms, struct buf *out)
+{
+    if (expires_ms <= now_ms) {
+        buf_str(out, "expired");
+        return;
+    }
+    buf_str(out, "in ");
+    put_span(expires_ms - now_ms, out);
+}
+
+void survey_text_verdict(const struct survey *s, struct buf *out)
+{
+    size_t serving = 0, closed = 0;
+    for (size_t i = 0; i < s->node_count; i++)
+        serving += s->nodes[i].state == SURVEY_SERVING;
+    for (size_t i = 0; i < s->secret_count; i++)
+        closed += s->secrets[i].bears < 0;
+    buf_printf(out, "%zu of %zu nodes serve. ", serving, s->node_count);
+    if (s->secret_count == 0) {
+        buf_str(out, s->secrets_error.code != 0 ? "The secrets could not be listed." : "There are no secrets yet.");
+    } else if (closed > 0) {
+        buf_printf(out, "%s%zu of %zu secrets cannot be opened.", s->secret_total > s->secret_count ? "At least " : "",
+                   closed, s->secret_total);
+    } else {
+        if (s->secret_total == 1)
+            buf_str(out, "The secret can be opened, and it ");
+        else
+            buf_printf(out, "All %zu secrets can be opened, and the weakest ", s->secret_total);
+        survey_text_margin(s->secrets[0].bears, out);
+        buf_str(out, ".");
+    }
+}
+
+static int widen(int width, const char *text)
+{
+    return (int)strlen(text) > width ? (int)strlen(text) : width;
+}
+
+static void put_nodes(const struct survey *s, struct buf *out)
+{
+    int name_width = 4, region_width = 6;
+    for (size_t i = 0; i < s->node_count; i++) {
+        name_width = widen(name_width, s->nodes[i].entry->name);
+        region_width = widen(region_width, s->nodes[i].entry->region);
+    }
+    buf_printf(out, "%-*s  role    %-*s  state        documents  mirrors  entries  release\n", name_width, "node",
+               region_width, "region");
+    for (size_t i = 0; i < s->node_count; i++) {
+        const struct survey_node *n = &s->nodes[i];
+        char mirrors[24] = "-", entries[24] = "-";
+        struct bytes release = n->status != NULL ? n->status->status.version : bytes_str("-");
+        if (n->audit != NULL)
+            (void)snprintf(mirrors, sizeof(mirrors), "%u/%u", s->impact[i].have, n->mirror_count);
+        if (n->status != NULL && (n->entry->roles & NODE_HSM) != 0)
+            (void)snprintf(entries, sizeof(entries), "%" PRIu64, n->status->status.tree_size);
+        buf_printf(out, "%-*s  %-6s  %-*s  %-11s  %-9s  %7s  %7s  ", name_width, n->entry->name,
+                   survey_nodes_role_name(n), region_width, n->entry->region, survey_nodes_state_name(n->state),
+                   survey_nodes_documents_name(n->documents), mirrors, entries);
+        buf_printable(out, release);
+        buf_str(out, "\n");
+    }
+}
+
+static void put_secret(const struct survey_secret *secret, const char *indent, struct buf *out)
+{
+    buf_printf(out, "%s%s, owned by ", indent, secret->name);
+    buf_printable(out, bytes_str(secret->owner));
+    buf_str(out, ", ");
+    survey_text_margin(secret->bears, out);
+    buf_str(out, ": ");
+    buf_printable(out, bytes_str(secret->why));
+    buf_str(out, "\n");
+}
+
+static void put_secrets_at_risk(const struct survey *s, size_t secret_max, struct buf *out)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < s->secret_count; i++) {
+        if (!survey_secrets_is_at_risk(&s->secrets[i]) || count++ >= secret_max)
+            continue;
+        buf_str(out, count == 1 ? "\nSecrets at risk:\n" : "");
+        put_secret(&s->secrets[i], "  ", out);
+    }
+    if (count > secret_max)
+        buf_printf(out, "  and %zu more\n", count - secret_max);
+    if (count > 0 && s->secret_total > s->secret_count)
+        buf_printf(out, "  Only the %zu worst of %zu secrets were examined.\n", s->secret_count, s->secret_total);
+}
+
+void survey_text_write_secrets(const struct survey *s, struct buf *out)
+{
+    for (size_t i = 0; i < s->secret_count; i++)
+        put_secret(&s->secrets[i], "", out);
+}
+
+static void put_changes(const struct survey *s, struct buf *out)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < s->changes.count; i++) {
+        const struct pending_change *p = &s->changes.at[i];
+        if (!change_pending_is_open(p))
+            continue;
+        buf_printf(out, "%s  %s  ", count++ == 0 ? "\nPending changes:\n" : "", p->change->id);
+        change_pending_write_summary(p, out);
+        buf_printf(out, "\n  %*s  ", (int)CHANGE_ID_LEN, "");
+        survey_findings_write_progress(s, p, out);
+        buf_str(out, "\n");
+    }
+    if (count == 0)
+        buf_printf(out, "Pending changes: %s\n", s->changes_error.code != 0 ? "unknown" : "none");
+}
+
+static void put_expiries(const struct survey *s, struct buf *out)
+{
+    size_t omitted = 0;
+    buf_str(out, "\nExpiries:\n");
+    for (size_t i = 0; i < s->expiry_count; i++) {
+        const struct survey_expiry *e = &s->expiries[i];
+        char time[CLOCK_TEXT_LEN + 1];
+        if (i >= EXPIRIES_SHOWN && e->step == EXPIRY_FAR) {
+            omitted++;
+            continue;
+        }
+        clock_text(e->expires_ms, time);
+        buf_printf(out, "  %s  %s%s%s", time, e->type, e->name[0] != '\0' ? " " : "", e->name);
+        if (e->version > 0)
+            buf_printf(out, " %" PRIu64, e->version);
+        buf_str(out, ", ");
+        survey_text_time_left(e->expires_ms, s->now_ms, out);
+        buf_str(out, "\n");
+    }
+    if (omitted > 0)
+        buf_printf(out, "  and %zu later\n", omitted);
+}
+
+uint64_t survey_text_last_backup(const struct survey *s, const char **ret_node)
+{
+    uint64_t newest_ms = 0;
+    *ret_node = "";
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        const uint64_t time_ms = n->status != NULL ? health_report_backup_ms(&n->status->status) : 0;
+        if (time_ms > newest_ms && time_ms <= s->now_ms + CLOCK_SKEW_MS) {
+            newest_ms = time_ms;
+            *ret_node = n->entry->name;
+        }
+    }
+    return newest_ms;
+}
+
+static void put_backup(const struct survey *s, struct buf *out)
+{
+    const char *node = NULL;
+    const uint64_t time_ms = survey_text_last_backup(s, &node);
+    buf_str(out, "Last backup: ");
+    if (time_ms == 0) {
+        buf_str(out, "none that a node reports; run `enfilade node backup` on the nodes' hosts\n");
+        return;
+    }
+    put_span(time_ms < s->now_ms ? s->now_ms - time_ms : 0, out);
+    buf_printf(out, " ago, on %s\n", node);
+}
+
+static void put_payloads(const struct survey *s, struct buf *out)
+{
+    const struct survey_payloads_summary sum = survey_payloads_summarize(s);
+    if (sum.count > 0)
+        buf_printf(out, "Large values: %s%zu; fewest copies: %u\n",
+                   s->secret_total > s->secret_count ? "at least " : "", sum.count, sum.least_copy_count);
+}
+
+void survey_text_write(const struct survey *s, size_t secret_max, struct buf *out)
+{
+    char time[CLOCK_TEXT_LEN + 1];
+    clock_text(s->now_ms, time);
+    buf_printf(out, "%s at %s, level %u\n\n", s->remote->network, time, shelf_level(s->remote->shelf));
+    put_nodes(s, out);
+    buf_str(out, "\nStatus signer: ");
+    buf_printable(out, bytes_str(s->signer[0] != '\0' ? s->signer : s->sync_error.code != 0 ? "unknown" : "none"));
+    buf_str(out, "\n");
+    put_backup(s, out);
+    put_payloads(s, out);
+    put_changes(s, out);
+    put_expiries(s, out);
+    put_secrets_at_risk(s, secret_max, out);
+    buf_str(out, s->finding_count > 0 ? "\nFindings:\n" : "");
+    for (size_t i = 0; i < s->finding_count; i++)
+        buf_printf(out, "  %-8s  %s\n", survey_findings_state_name(s->findings[i].state), s->findings[i].text);
+    buf_printf(out, "\n%s: ", survey_findings_state_name(s->state));
+    survey_text_verdict(s, out);
+    buf_str(out, "\n");
+}

@@ -1,0 +1,19 @@
+/* survey_text: writes a survey for a terminal. Every function appends to `out`. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_TEXT_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_TEXT_H
+
+#include "orchestrator/admin/commands/status/survey.h"
+
+/* The whole report. It names at most `secret_max` of the secrets that are at risk. */
+void survey_text_write(const struct survey *s, size_t secret_max, struct buf *out);
+void survey_text_write_secrets(const struct survey *s, struct buf *out); /* one line for each, also if not at risk */
+
+/* The page uses the same words. */
+void survey_text_verdict(const struct survey *s, struct buf *out);                 /* "All 5 nodes serve, and …" */
+void survey_text_margin(int bears, struct buf *out);                               /* "tolerates 1 more node failure" */
+void survey_text_time_left(uint64_t expires_ms, uint64_t now_ms, struct buf *out); /* "in 3 days", "expired" */
+
+/* Returns the time of the newest backup that a node reports, or 0. */
+uint64_t survey_text_last_backup(const struct survey *s, const char **ret_node);
+
+#endif

@@ -1,0 +1,6 @@
+target_sources(enf_admin PRIVATE
+  host.c
+  host_config.c
+  host_keys.c
+  user.c
+)

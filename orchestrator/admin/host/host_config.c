@@ -1,0 +1,309 @@
+/* host_config: reads top-level keys without a schema, and replaces them line by line. */
+#include "orchestrator/admin/host/host_config.h"
+#include "common/net/address.h"
+#include "orchestrator/admin/join/config_edit.h"
+#include "orchestrator/admin/remote/remote_config.h"
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define CLAIM(key, array)                                                                                              \
+    {                                                                                                                  \
+        key, array, sizeof(array)                                                                                      \
+    }
+
+/* ---- texts */
+
+static int read_keys(const char *path, const struct yaml_claim *claims, size_t count, struct err *err)
+{
+    struct buf text;
+    int rc = config_edit_read(path, &text, err);
+    if (rc == 0) {
+        rc = yaml_scan_claims(buf_view(&text), true, claims, count, err);
+        buf_done(&text);
+    }
+    return rc != 0 ? cli_value(err_wrap(err, rc, "%s", path), err) : 0;
+}
+
+static void set_path(const struct host *h, struct buf *text, const char *key, struct path p)
+{
+    config_edit_set(text, key, "%s", path_from(h->etc.text, &p));
+}
+
+static int write_text(const struct host *h, const char *file, struct buf *text, struct err *err)
+{
+    return config_edit_write(path_in(h->etc.text, file).text, text, err);
+}
+
+/* ---- reading */
+
+int host_config_check_here(const struct host *h, struct err *err)
+{
+    if (!host_has(h, HOST_MOVED))
+        return 0;
+    return err_set(
+        err, ERR_USAGE,
+        "the node of %s has moved away, and must not run here again. To reuse this host, empty that directory%s",
+        h->etc.text, h->is_installed ? ", /var/lib/enfilade-node and /var/lib/enfilade-tokend" : "");
+}
+
+int host_config_identify(struct host *h, const char *path, struct err *err)
+{
+    char role[16], hash[2 * HASH_LEN + 1];
+    const struct yaml_claim claims[] = {CLAIM("network", h->network), CLAIM("name", h->name), CLAIM("role", role),
+                                        CLAIM("root_hash", hash)};
+    TRY(read_keys(path, claims, sizeof(claims) / sizeof(claims[0]), err));
+    h->is_hsm = strcasecmp(role, "hsm") == 0;
+    if (text_name(h->name, "name", err) != 0 || text_hex(hash, "root_hash", h->root_hash, HASH_LEN, err) != 0)
+        return cli_value(err_wrap(err, ERR_FORMAT, "%s", path), err);
+    return 0;
+}
+
+/* Each claim is the text of a struct path, and is resolved against the directory. */
+static int read_paths(const char *directory, const char *file, const struct yaml_claim *claims, size_t count,
+                      struct err *err)
+{
+    TRY(read_keys(path_in(directory, file).text, claims, count, err));
+    for (size_t i = 0; i < count; i++) {
+        struct path whole = path_in(directory, claims[i].ret);
+        memcpy(claims[i].ret, whole.text, strlen(whole.text) + 1);
+    }
+    return 0;
+}
+
+int host_config_read(struct host *h, const char *file, struct err *err)
+{
+    const struct yaml_claim paths[] = {CLAIM("state", h->state.text), CLAIM("documents", h->documents.text),
+                                       CLAIM("root", h->root.text), CLAIM("identity", h->identity.text),
+                                       CLAIM("identity_key", h->identity_key.text)};
+    if (!host_has(h, file)) {
+        TRY(host_config_check_here(h, err));
+        return err_set(err, ERR_USAGE, "%s has no node.yaml: run `enfilade node join` or `restore` first", h->etc.text);
+    }
+    TRY(host_config_identify(h, path_in(h->etc.text, file).text, err));
+    TRY(read_paths(h->etc.text, file, paths, sizeof(paths) / sizeof(paths[0]), err));
+    if (h->documents.text[0] == '\0')
+        return err_set(err, ERR_CONFIG, "%s/%s: name a directory as `documents`", h->etc.text, file);
+    return 0;
+}
+
+int host_config_read_token(const struct host *h, const char *directory, struct host_token *ret, struct err *err)
+{
+    name_text network, node;
+    const struct yaml_claim names[] = {CLAIM("network", network), CLAIM("node", node),
+                                       CLAIM("tag_profile", ret->tag_profile)};
+    const struct yaml_claim paths[] = {
+        CLAIM("pin_file", ret->pin.text),         CLAIM("log_pin_file", ret->log_pin.text),
+        CLAIM("softhsm_conf", ret->softhsm.text), CLAIM("identity", ret->identity.text),
+        CLAIM("socket", ret->socket.text),        CLAIM("module", ret->module.text)};
+    TRY(read_keys(path_in(directory, "tokend.yaml").text, names, sizeof(names) / sizeof(names[0]), err));
+    if (strcmp(network, h->network) != 0 || strcmp(node, h->name) != 0)
+        return err_set(err, ERR_CONFIG, "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`",
+                       directory, network, node, h->network, h->name);
+    return read_paths(directory, "tokend.yaml", paths, sizeof(paths) / sizeof(paths[0]), err);
+}
+
+/* ---- writing */
+
+int host_config_write_token(const struct host *h, const char *from, struct err *err)
+{
+    struct host_token old = {.softhsm = {"softhsm2.conf"}};
+    struct buf text;
+    if (from != NULL) {
+        TRY(host_config_read_token(h, from, &old, err));
+        TRY(config_edit_read(path_in(from, "tokend.yaml").text, &text, err));
+    } else {
+        buf_init(&text, CONFIG_EDIT_MAX);
+        buf_printf(&text,
+                   "enfilade: tokend/v1\nnetwork: %s\nnode: %s\n"
+                   "module: /usr/lib/softhsm/libsofthsm2.so\n"
+                   "token: enfilade\nlog_token: enfilade-log\nprofile: 1\n",
+                   h->network, h->name);
+        unsigned tag_profile = (unsigned)shelf_find(h->loaded.shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
+        if (tag_profile != 1)
+            buf_printf(&text, "tag_profile: %u\n", tag_profile);
+    }
+    if (old.softhsm.text[0] != '\0')
+        set_path(h, &text, "softhsm_conf", path_in(h->vault.text, "softhsm2.conf"));
+    if (old.log_pin.text[0] != '\0')
+        set_path(h, &text, "log_pin_file", path_in(h->vault.text, "log-pin"));
+    set_path(h, &text, "pin_file", path_in(h->vault.text, "pin"));
+    set_path(h, &text, "identity", path_in(h->vault.text, "identity.pem"));
+    set_path(h, &text, "socket", path_in(h->run.text, "tokend.sock"));
+    config_edit_drop(&text, "uid");
+    if (h->is_installed)
+        config_edit_set(&text, "uid", "%u", (unsigned)h->node_user.uid);
+    return write_text(h, "tokend.yaml", &text, err);
+}
+
+static const char *listen_of(const struct node_command *o)
+{
+    return o->listen != NULL ? o->listen : o->address;
+}
+
+int host_config_check_listen(const struct node_command *o, struct err *err)
+{
+    struct sockaddr_storage address;
+    if (listen_of(o) == NULL || address_parse(listen_of(o), &address) == 0)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "a node cannot listen on '%s': give a numeric address, such as --listen 0.0.0.0:7600", listen_of(o));
+}
+
+/* Returns 0 or an errno. */
+static int try_bind(const struct sockaddr_storage *address)
+{
+    static const int yes = 1;
+    int fd = socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool is_bound = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) == 0 &&
+                    bind(fd, (const struct sockaddr *)address, sizeof(*address)) == 0;
+    int error = is_bound ? 0 : errno;
+    if (fd >= 0)
+        (void)close(fd);
+    return error;
+}
+
+int host_config_try_listen(const struct node_command *o, struct err *err)
+{
+    struct sockaddr_storage address;
+    if (listen_of(o) == NULL || address_parse(listen_of(o), &address) != 0)
+        return host_config_check_listen(o, err);
+    int error = try_bind(&address);
+    if (error == 0)
+        return 0;
+    return err_set(err, ERR_USAGE, "this host cannot listen on %s: %s. Correct the address, or give --listen",
+                   listen_of(o), strerror(error));
+}
+
+/* A backup may be older than the node's last change of address. That shows when the roster's address is a free one of
+ * this host, and the configuration has neither that address nor one that stands for all. */
+static bool lacks_own_address(const struct host *h, struct bytes config)
+{
+    const char *const covering[] = {h->me.node.addresses[0], "0.0.0.0:", "[::]:"};
+    struct sockaddr_storage address;
+    for (size_t i = 0; i < sizeof(covering) / sizeof(covering[0]); i++)
+        if (config.len > 0 && memmem(config.p, config.len, covering[i], strlen(covering[i])) != NULL)
+            return false;
+    return address_parse(h->me.node.addresses[0], &address) == 0 && try_bind(&address) == 0;
+}
+
+static void set_listen(const struct host *h, bool is_from_backup, struct buf *text)
+{
+    const char *listen = h->command->listen, *port = strrchr(h->me.node.gossip, ':');
+    const char *address = listen_of(h->command);
+    if (address == NULL && is_from_backup && lacks_own_address(h, buf_view(text)))
+        address = h->me.node.addresses[0];
+    if (address == NULL)
+        return;
+    config_edit_set(text, "listen", "[\"%s\"]", address);
+    config_edit_drop(text, "gossip_listen");
+    if (listen != NULL && port != NULL)
+        config_edit_set(text, "gossip_listen", "\"%.*s%s\"", (int)(strrchr(listen, ':') - listen), listen, port);
+}
+
+static void set_trust(const struct host *h, struct buf *text)
+{
+    char hash[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(h->root_hash), hash);
+    set_path(h, text, "root", h->root);
+    config_edit_set(text, "root_hash", "%s", hash);
+    set_path(h, text, "documents", h->documents);
+}
+
+static int write_operator(const struct host *h, struct err *err)
+{
+    struct buf text;
+    buf_init(&text, CONFIG_EDIT_MAX);
+    buf_printf(&text, "enfilade: client/v1\nnetwork: %s\n", h->network);
+    set_trust(h, &text);
+    config_edit_set(&text, "nodes", "[{node: %s, control: %s/control, config: node.yaml}]", h->name,
+                    path_from(h->etc.text, &h->state));
+    return write_text(h, "operator.yaml", &text, err);
+}
+
+int host_config_write_pin(const struct host *h, struct err *err)
+{
+    struct buf text;
+    TRY(config_edit_read(path_in(h->etc.text, "node.yaml").text, &text, err));
+    set_trust(h, &text);
+    return write_text(h, "node.yaml", &text, err);
+}
+
+struct path host_config_cache(const struct host *h)
+{
+    return path_in(h->etc.text, h->is_installed ? "/var/cache/enfilade" : "cache");
+}
+
+/* Without a key, commands log in through the node's control socket. */
+static const char *operator_key(const struct host *h)
+{
+    if (host_has(h, HOST_OPERATOR_KEY))
+        return HOST_OPERATOR_KEY;
+    return host_has(h, HOST_STATUS_KEY) ? HOST_STATUS_KEY : NULL;
+}
+
+static bool has_older_roster(const char *cache, const struct shelf *s)
+{
+    const struct document *ours = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    struct document_claim cached = {.version = 0};
+    struct buf note;
+    bool is_read = file_read(path_in(cache, "roster.note").text, NOTE_MAX, &note, NULL) == 0 &&
+                   document_peek(buf_view(&note), &cached, NULL) == 0;
+    buf_done(&note);
+    return !is_read || (ours != NULL && cached.version < ours->version);
+}
+
+/* A cache that is current is left alone, because the signer may be using it. */
+int host_config_write_operator(const struct host *h, struct err *err)
+{
+    const struct path path = path_in(h->etc.text, "operator.yaml"), cache = host_config_cache(h);
+    char nodes[PATH_MAX + 256];
+    struct client_config *old = NULL;
+    struct err ignored = {0};
+    struct remote_config c = {.path = path.text, .shelf = h->loaded.shelf, .key = operator_key(h)};
+    (void)snprintf(nodes, sizeof(nodes), "nodes: [{node: %s, control: %s/control, config: node.yaml}]\n", h->name,
+                   path_from(h->etc.text, &h->state));
+    if (config_load(path.text, &old, &ignored) == 0 && old->is_connected) {
+        c.existing = old;
+    } else {
+        c.cache = path_from(h->etc.text, &cache);
+        c.extra = nodes;
+    }
+    if (c.existing != NULL && old->key != NULL)
+        c.key = NULL;
+    bool is_complete = c.existing != NULL && c.key == NULL && !has_older_roster(old->documents, c.shelf);
+    int rc = is_complete ? 0 : remote_config_write(&c, err);
+    config_free(old);
+    return rc;
+}
+
+int host_config_write(const struct host *h, const char *from, struct err *err)
+{
+    struct host_token token = {0};
+    struct buf text;
+    if (h->is_connected)
+        TRY(host_config_write_operator(h, err));
+    else if (!host_has(h, "operator.yaml"))
+        TRY(write_operator(h, err));
+    if (h->is_hsm)
+        TRY(host_config_read_token(h, h->etc.text, &token, err));
+    if (from != NULL) {
+        TRY(config_edit_read(path_in(from, "node.yaml").text, &text, err));
+    } else {
+        buf_init(&text, CONFIG_EDIT_MAX);
+        buf_printf(&text, "enfilade: node/v1\nnetwork: %s\nname: %s\nrole: %s\n", h->network, h->name,
+                   h->is_hsm ? "hsm" : "config");
+    }
+    set_path(h, &text, "state", h->state);
+    set_listen(h, from != NULL && strcmp(from, h->etc.text) != 0, &text);
+    set_trust(h, &text);
+    set_path(h, &text, "identity", h->identity);
+    if (!h->is_hsm)
+        set_path(h, &text, "identity_key", h->identity_key);
+    else if (h->is_installed)
+        config_edit_set(&text, "token", "{socket: %s, uid: %u}", token.socket.text, (unsigned)h->token_user.uid);
+    else
+        config_edit_set(&text, "token", "{socket: %s}", path_from(h->etc.text, &token.socket));
+    return write_text(h, "node.yaml", &text, err);
+}

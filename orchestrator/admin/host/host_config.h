@@ -1,0 +1,40 @@
+/* host_config: reads and writes a host's node.yaml, tokend.yaml and operator.yaml.
+ *
+ * Only the keys that name the node or a path on the host are read or set. All other lines stay as the operator wrote
+ * them, and the programs that use them validate them. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_HOST_HOST_CONFIG_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_HOST_HOST_CONFIG_H
+
+#include "orchestrator/admin/host/host.h"
+
+struct host_token { /* of tokend.yaml; "": absent */
+    struct path pin, log_pin, softhsm, identity, socket, module;
+    char tag_profile[24];
+};
+
+/* ERR_USAGE when the node has moved away from this host. */
+MUST_CHECK int host_config_check_here(const struct host *h, struct err *err);
+/* Reads the name, role and root hash from any node.yaml. */
+MUST_CHECK int host_config_identify(struct host *h, const char *path, struct err *err);
+/* The same, and also the paths, from this file in `etc`. ERR_USAGE: the host has no node. */
+MUST_CHECK int host_config_read(struct host *h, const char *file, struct err *err);
+/* Reads the tokend.yaml in this directory. ERR_CONFIG: it belongs to another node. */
+MUST_CHECK int host_config_read_token(const struct host *h, const char *directory, struct host_token *ret,
+                                      struct err *err);
+/* ERR_USAGE unless the options give a numeric address to listen on, or no address at all. */
+MUST_CHECK int host_config_check_listen(const struct node_command *o, struct err *err);
+/* ERR_USAGE if a node could not listen on that address now. */
+MUST_CHECK int host_config_try_listen(const struct node_command *o, struct err *err);
+/* These write tokend.yaml and node.yaml with this host's paths. They start from the file of the same name in the
+ * directory `from`, or from defaults if it is NULL. Writing node.yaml also creates operator.yaml if it is missing,
+ * or if the host has become connected. */
+MUST_CHECK int host_config_write_token(const struct host *h, const char *from, struct err *err);
+MUST_CHECK int host_config_write(const struct host *h, const char *from, struct err *err);
+/* Writes a connected operator.yaml, or updates the root and the cache of an existing one if they are outdated. */
+MUST_CHECK int host_config_write_operator(const struct host *h, struct err *err);
+/* Changes only the pinned root in node.yaml. */
+MUST_CHECK int host_config_write_pin(const struct host *h, struct err *err);
+/* The `documents` of a connected operator.yaml. The node must not read it, because it may hold unpublished files. */
+struct path host_config_cache(const struct host *h);
+
+#endif

@@ -1,2 +1,0 @@
-# enfilade issuer.
-target_sources(enfilade PRIVATE issuer.c jwks.c)

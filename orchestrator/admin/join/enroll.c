@@ -1,0 +1,206 @@
+/* enroll: device keys and certificates. */
+#include "orchestrator/admin/join/enroll.h"
+#include "common/base/clock.h"
+#include "common/base/yaml.h"
+#include "common/documents/devices.h"
+#include "common/documents/parts_files.h"
+#include "common/net/certificate.h"
+#include "common/net/identity.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/documents/depot.h"
+#include <string.h>
+#include <unistd.h>
+
+#define PEM_MAX (64u * 1024u)
+#define SLACK_MS (10ull * 60 * 1000) /* valid a little before now: clocks differ */
+
+static int load_certificate(const char *path, struct buf *ret_der, struct err *err)
+{
+    struct buf pem;
+    buf_init(&pem, PEM_MAX);
+    buf_init(ret_der, PEM_MAX);
+    int rc = file_read(path, PEM_MAX, &pem, err);
+    if (rc == 0 && (rc = identity_cert_from_pem(buf_view(&pem), ret_der, err)) != 0)
+        (void)err_wrap(err, rc, "%s", path);
+    buf_done(&pem);
+    return rc;
+}
+
+int enroll_save_certificate(struct bytes der, const char *path, struct err *err)
+{
+    struct buf pem;
+    buf_init(&pem, PEM_MAX);
+    int rc = identity_cert_to_pem(der, &pem);
+    rc = rc != 0 ? err_set(err, rc, "the certificate cannot be written as PEM")
+                 : file_write(path, buf_view(&pem), 0644, err);
+    buf_done(&pem);
+    return rc;
+}
+
+/* Not longer than its issuer: it would only seem to be valid. */
+static int choose_end(struct bytes ca, uint64_t now, uint64_t span_ms, uint64_t *ret_ms, struct err *err)
+{
+    uint64_t from, to;
+    char time[CLOCK_TEXT_LEN + 1];
+    if (certificate_times(ca, &from, &to) != 0)
+        return err_set(err, ERR_CONFIG, "the device CA's dates cannot be read");
+    clock_text(to, time);
+    if (to <= now)
+        return err_set(err, ERR_CONFIG, "the device CA expired at %s: sign a root document with another one", time);
+    *ret_ms = to < now + span_ms ? to : now + span_ms;
+    return 0;
+}
+
+int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, uint64_t span_ms,
+                 bool needs_inventory, struct buf *ret_der, struct err *err)
+{
+    void *key = NULL;
+    uint64_t now = now_ms(), end = 0;
+    const char *unit = needs_inventory ? CERTIFICATE_INVENTORY_UNIT : NULL;
+    buf_init(ret_der, PEM_MAX);
+    int rc = choose_end(ca, now, span_ms, &end, err);
+    if (rc == 0)
+        rc = identity_key_load(ca_key, &key, err);
+    if (rc == 0)
+        rc = identity_device(key, ca, spki, id, unit, now - SLACK_MS, end, ret_der, err);
+    if (rc == ERR_KEYS)
+        (void)err_set(err, rc, "%s is not the key of the device CA's certificate; name the CA's key", ca_key);
+    if (rc == 0)
+        rc = certificate_check_device(ca, buf_view(ret_der), err);
+    identity_key_free(key);
+    return rc;
+}
+
+static int certify(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, bool needs_inventory,
+                   const char *out_certificate, struct err *err)
+{
+    struct buf leaf;
+    int rc = enroll_issue(ca, ca_key, id, spki, ENROLL_CERTIFICATE_MS, needs_inventory, &leaf, err);
+    if (rc == 0)
+        rc = enroll_save_certificate(buf_view(&leaf), out_certificate, err);
+    buf_done(&leaf);
+    return rc;
+}
+
+int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
+                   const char *out_certificate, struct err *err)
+{
+    struct buf ca;
+    int rc = load_certificate(ca_certificate, &ca, err);
+    if (rc == 0)
+        rc = certify(buf_view(&ca), ca_key, id, spki, false, out_certificate, err);
+    buf_done(&ca);
+    return rc;
+}
+
+/* Nobody gets a certificate by bringing one that he made himself. */
+static int check_known(struct bytes ca, struct bytes old, const char *id, const char *path,
+                       const struct document *inventory, struct err *err)
+{
+    uint8_t key_hash[HASH_LEN];
+    if (identity_issued(ca, old) == 0)
+        return 0;
+    struct device d;
+    int rc = identity_cert_key_hash(old, key_hash) == 0 ? devices_by_key(inventory, key_hash, &d, err) : ERR_NOT_FOUND;
+    if (rc == ERR_DOCUMENTS || (rc == 0 && strcmp(d.id, id) == 0))
+        return rc;
+    if (inventory != NULL)
+        return err_set(err, ERR_DEVICE, "%s: no device %s with this key is enrolled: run `enfilade device enroll`",
+                       path, id);
+    return err_set(err, ERR_DEVICE,
+                   "%s: another CA issued it: name that CA, or give the current inventory with --inventory", path);
+}
+
+int enroll_renew(const char *ca_certificate, const char *ca_key, const char *certificate,
+                 const struct document *inventory, const char *out_certificate, struct err *err)
+{
+    struct buf ca, old, spki;
+    char id[CERTIFICATE_NAME_MAX + 1];
+    buf_init(&old, PEM_MAX);
+    buf_init(&spki, PEM_MAX);
+    int rc = load_certificate(ca_certificate, &ca, err);
+    if (rc == 0)
+        rc = load_certificate(certificate, &old, err);
+    if (rc == 0 && (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0))
+        rc = err_set(err, ERR_CONFIG, "%s: not a device's certificate", certificate);
+    if (rc == 0)
+        rc = check_known(buf_view(&ca), buf_view(&old), id, certificate, inventory, err);
+    if (rc == 0)
+        rc = certify(buf_view(&ca), ca_key, id, buf_view(&spki), certificate_needs_inventory(buf_view(&old)),
+                     out_certificate, err);
+    buf_done(&ca);
+    buf_done(&old);
+    buf_done(&spki);
+    return rc;
+}
+
+int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *id, const char *out_certificate,
+                   const char *out_key, uint8_t ret_key_hash[HASH_LEN], struct err *err)
+{
+    void *key = NULL;
+    struct buf spki;
+    buf_init(&spki, 1024);
+    int rc = identity_key_new(&key);
+    if (rc == 0)
+        rc = identity_spki(key, &spki);
+    if (rc != 0)
+        err_set(err, rc, "cannot generate a device key");
+    if (rc == 0)
+        rc = identity_key_save(key, out_key, err);
+    if (rc == 0) {
+        rc = enroll_certify(ca_certificate, ca_key, id, buf_view(&spki), out_certificate, err);
+        if (rc != 0)
+            (void)unlink(out_key); /* would be in the way of the next try */
+    }
+    if (rc == 0)
+        identity_spki_hash(key, ret_key_hash);
+    identity_key_free(key);
+    buf_done(&spki);
+    return rc;
+}
+
+int enroll_load_or_make_key(const char *path, void **ret_key, struct err *err)
+{
+    void *key = NULL;
+    if (access(path, F_OK) == 0)
+        return identity_key_load(path, ret_key, err);
+    if (identity_key_new(&key) != 0)
+        return err_set(err, ERR_INTERNAL, "cannot generate a key");
+    int rc = identity_key_save(key, path, err);
+    if (rc == 0)
+        *ret_key = key;
+    else
+        identity_key_free(key);
+    return rc;
+}
+
+int enroll_key_hash(const char *certificate, uint8_t ret_key_hash[HASH_LEN], struct err *err)
+{
+    struct buf der;
+    int rc = load_certificate(certificate, &der, err);
+    if (rc == 0 && identity_cert_key_hash(buf_view(&der), ret_key_hash) != 0)
+        rc = err_set(err, ERR_FORMAT, "%s: the certificate's key cannot be read", certificate);
+    buf_done(&der);
+    return rc;
+}
+
+int enroll_inventory(const char *path, struct document **ret, struct err *err)
+{
+    struct buf note;
+    struct bytes text;
+    *ret = NULL;
+    int rc = cli_read_note(path, &note, err);
+    if (rc == 0)
+        rc = note_text(buf_view(&note), &text, err);
+    if (rc == 0)
+        rc = document_parse(text, path, ret, err);
+    buf_done(&note);
+    if (rc == 0 && (*ret)->type != DOCUMENT_INVENTORY) {
+        document_unref(*ret);
+        *ret = NULL;
+        rc = err_set(err, ERR_USAGE, "%s is not an inventory", path);
+    }
+    if (rc == 0)
+        parts_search_near((*ret)->parts, path);
+    return rc;
+}

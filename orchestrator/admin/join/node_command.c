@@ -1,0 +1,67 @@
+/* node_command: prints progress and results as text or JSON. */
+#include "orchestrator/admin/join/node_command.h"
+#include "orchestrator/cli/json.h"
+#include <stdarg.h>
+
+#define NEXT_MAX 16384u
+#define RESULT_MAX ((size_t)1024 * 1024)
+
+void node_command_progress(const struct node_command *o, const char *format, ...)
+{
+    va_list args;
+    if (o->json)
+        return;
+    va_start(args, format);
+    fputs("enfilade: ", stderr);
+    vfprintf(stderr, format, args);
+    fputs("\n", stderr);
+    va_end(args);
+}
+
+static void write_lines(const struct node_command_result *result, struct buf *out)
+{
+    buf_str(out, "\n");
+    if (result->status_key != NULL)
+        buf_printf(out, "holders:\n  - {name: %s, key: %s}\n", result->node, result->status_key);
+    buf_printf(out, "nodes:\n  - {name: %s, fingerprint: %s}\n", result->node, result->fingerprint);
+}
+
+int node_command_finish(const struct node_command *o, struct node_command_result result, struct err *err,
+                        const char *format, ...)
+{
+    char next[NEXT_MAX];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(next, sizeof(next), format, args);
+    va_end(args);
+    const char *const rows[][2] = {{"node", result.node},
+                                   {"state", result.state},
+                                   {"file", result.file},
+                                   {"fingerprint", result.fingerprint},
+                                   {"invitation", result.invitation},
+                                   {"status_key", result.status_key},
+                                   {"next", next}};
+    struct buf out;
+    struct json j;
+    buf_init(&out, RESULT_MAX);
+    json_start(&j, &out);
+    if (o->json)
+        json_open(&j, NULL, '{');
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        if (rows[i][1] != NULL && o->json)
+            json_text(&j, rows[i][0], rows[i][1]);
+        else if (rows[i][1] != NULL)
+            buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
+    }
+    if (o->json) {
+        if (result.add_json != NULL)
+            result.add_json(result.arg, &j);
+        json_close(&j, '}');
+        buf_str(&out, "\n");
+    } else if (result.has_lines) {
+        write_lines(&result, &out);
+    }
+    return cli_print(&out) == EXIT_DONE && fflush(stdout) == 0
+               ? 0
+               : err_set(err, ERR_IO, "the command succeeded, but its result could not be printed");
+}

@@ -1,0 +1,41 @@
+/* node_command: the options of an `enfilade node` command, and its output. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_JOIN_NODE_COMMAND_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_JOIN_NODE_COMMAND_H
+
+#include "orchestrator/cli/cli.h"
+
+struct node_command {
+    const char *word; /* the argument: a name, a file, a directory or a key */
+    const char *invitation, *name, *tag_profile;
+    const char *dir, *documents, *root_hash, *out;
+    const char *role, *address, *listen, *gossip, *region, *operator_, *vendor;
+    const char *config, *keys, *network, *replace;
+    struct cli_list down, files; /* files: all arguments */
+    struct {
+        const char *successor, *days, *withdraw;
+        struct cli_list helpers, in_memory;
+        bool show;
+    } consent;
+    uint64_t wait_ms;
+    bool undo, yes, dry_run, is_data_only;
+    bool waits_for_lock; /* for the host's lock, in place of ERR_BUSY */
+    bool existing, post_quantum, status_key, lose_secrets, lose_log, was_removed, allow_outage, is_offline, json;
+};
+
+/* Prints one line of progress on stderr, except with --json. */
+void node_command_progress(const struct node_command *o, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+struct json;
+struct node_command_result {
+    const char *node, *state;
+    const char *file, *fingerprint; /* or NULL, like the following ones */
+    const char *invitation, *status_key;
+    void (*add_json)(const void *arg, struct json *j); /* adds further keys to the JSON object */
+    const void *arg;
+    bool has_lines; /* the text ends with the lines for the network file */
+};
+/* Prints the result on stdout. `format` describes the next step. ERR_IO. */
+MUST_CHECK int node_command_finish(const struct node_command *o, struct node_command_result result, struct err *err,
+                                   const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+#endif

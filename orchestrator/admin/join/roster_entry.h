@@ -1,0 +1,42 @@
+/* roster_entry: one node's entry for the roster, as a file that is sent to the roster's signers.
+ *
+ * The file is the text of a roster with only that node, so the roster's parser validates it. It expired in 1970, so
+ * signing it by mistake has no effect. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_JOIN_ROSTER_ENTRY_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_JOIN_ROSTER_ENTRY_H
+
+#include "common/crypto/mlkem.h"
+#include "common/documents/shelf.h"
+#include "common/net/identity.h"
+#include "orchestrator/admin/join/node_command.h"
+
+#define ROSTER_ENTRY_ADDRESSES_MAX 8 /* both as in a roster */
+#define ROSTER_ENTRY_IDENTITY_MAX 8192
+#define ROSTER_ENTRY_CHANGES_MAX 128
+#define ROSTER_ENTRY_ATTESTATION ".attestation" /* appended to an entry's path for the file of its key attestation */
+
+struct roster_entry { /* node points into it: never copy one */
+    struct roster_node node;
+    char addresses[ROSTER_ENTRY_ADDRESSES_MAX][64];
+    uint8_t identity[ROSTER_ENTRY_IDENTITY_MAX];
+    uint8_t mlkem[MLKEM_PUBLIC_LEN];
+};
+
+void roster_entry_init(struct roster_entry *l, const struct roster_node *from);       /* NULL: empty */
+void roster_entry_keep_mlkem(struct roster_entry *l, const struct roster_node *from); /* copies its key, if any */
+/* Applies the addresses and names from the command's options. ERR_USAGE. */
+MUST_CHECK int roster_entry_apply_options(struct roster_entry *l, const struct node_command *o, struct err *err);
+/* ERR_CONFIG: the file is not an entry, or belongs to another network. */
+MUST_CHECK int roster_entry_read(const char *path, const char *network, struct roster_entry *ret, struct err *err);
+/* Writes the entry and returns its fingerprint, the SHA-256 of the file. If path is NULL, nothing is written. */
+MUST_CHECK int roster_entry_write(struct roster_entry *l, const char *network, const char *path,
+                                  char ret_fingerprint[2 * HASH_LEN + 1], struct err *err);
+
+const struct roster_node *roster_entry_current(const struct shelf *s, const char *name); /* NULL */
+/* Do the entries differ? ret_fields gets the fields that do, as in " mirror addresses". */
+bool roster_entry_differs(const struct roster_node *a, const struct roster_node *b,
+                          char ret_fields[ROSTER_ENTRY_CHANGES_MAX]);
+/* ERR_USAGE if the node's name is revoked, or is listed with other keys for its log or shares. */
+MUST_CHECK int roster_entry_check_name(const struct shelf *s, const struct roster_node *n, struct err *err);
+
+#endif

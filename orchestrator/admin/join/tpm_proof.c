@@ -1,0 +1,130 @@
+/* tpm_proof: decides which TPM may be enrolled; orchestrator/attest does the work. */
+#include "orchestrator/admin/join/tpm_proof.h"
+#include "orchestrator/attest/credential.h"
+#include "orchestrator/attest/ek_certificate.h"
+#include "orchestrator/attest/enrol.h"
+#include <string.h>
+
+/* "swtpm:path=...", also as "libtss2-tcti-swtpm.so.0:..." */
+static bool is_software_named(const struct tpm_proof_options *o)
+{
+    static const char *const names[] = {"swtpm", "mssim", "libtpms"};
+    for (size_t i = 0; o->tcti != NULL && i < sizeof(names) / sizeof(names[0]); i++)
+        if (memmem(o->tcti, strcspn(o->tcti, ":"), names[i], strlen(names[i])) != NULL)
+            return true;
+    return o->software;
+}
+
+static int read_keys(struct tpm *tpm, const struct tpm_proof_options *o, struct enroll_file *request, struct err *err)
+{
+    struct enrol_choice choice = {o->ek, o->ek_cert};
+    bool software = false;
+    TRY(tpm_is_software(tpm, &software, err));
+    if (software && !is_software_named(o))
+        return err_set(err, ERR_EVIDENCE,
+                       "%s is a software TPM, whose keys its host can copy: add --software-tpm to enrol it anyway",
+                       o->tcti);
+    TRY(enrol_request(tpm, choice, &request->ek, &request->ek_certificates, err));
+    return tpm_ak(tpm, &request->ak, err);
+}
+
+int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *request, struct err *err)
+{
+    struct tpm *tpm = NULL;
+    TRY(tpm_open(o->tcti, o->ak, &tpm, err));
+    int rc = read_keys(tpm, o, request, err);
+    tpm_close(tpm);
+    return rc == 0 && o->roots.count > 0 ? tpm_proof_check_vendor(o, request, err) : rc;
+}
+
+static int verify_ek(const struct cli_list *roots, const struct enroll_file *request, struct cert_bundle *trusted,
+                     struct err *err)
+{
+    char root[EK_CERTIFICATE_NAME_MAX];
+    for (size_t i = 0; i < roots->count; i++)
+        TRY(cert_bundle_load(trusted, roots->at[i], err));
+    if (request->ek_certificates.len == 0)
+        return err_set(err, ERR_EVIDENCE,
+                       "the TPM holds no certificate of its endorsement key: get it from the "
+                       "vendor (tpm2_getekcertificate), and name it on the device with --ek-cert");
+    TRY(ek_certificate_verify(trusted, buf_view(&request->ek), buf_view(&request->ek_certificates), cli_now_s_ms(),
+                              root, err));
+    (void)fprintf(stderr, "enfilade: the endorsement key is certified under %s\n", root);
+    return 0;
+}
+
+int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request, struct err *err)
+{
+    struct cert_bundle trusted = {0};
+    int rc = o->roots.count > 0 ? verify_ek(&o->roots, request, &trusted, err) : 0;
+    cert_bundle_done(&trusted);
+    if (o->roots.count == 0 && !is_software_named(o))
+        (void)fputs("enfilade: warning: nothing proves that this TPM is genuine: name its vendor's certificates with "
+                    "--ek-roots\n",
+                    stderr);
+    return rc != 0 ? err_wrap(err, rc, "--ek-roots") : 0;
+}
+
+int tpm_proof_challenge(const struct tpm_proof_options *o, const struct enroll_file *request,
+                        struct enroll_file *challenge, struct secret **ret_secret, struct err *err)
+{
+    struct bytes ek = buf_view(&request->ek);
+    TRY(tpm_proof_check_vendor(o, request, err));
+    /* A device of an older release sends neither, and would not read the field. */
+    if (request->ek_certificates.len > 0 || !credential_is_usual_ek(ek))
+        buf_put(&challenge->ek, ek);
+    return credential_make(ek, buf_view(&request->ak), ret_secret, &challenge->blob, err);
+}
+
+int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file *challenge, struct secret **ret_secret,
+                     struct err *err)
+{
+    struct tpm *tpm = NULL;
+    if (o->roots.count > 0)
+        return err_set(err, ERR_USAGE, "--ek-roots is only valid in the operator's step `challenge`");
+    TRY(tpm_open(o->tcti, o->ak, &tpm, err));
+    int rc = enrol_answer(tpm, buf_view(&challenge->ek), buf_view(&challenge->blob), ret_secret, err);
+    tpm_close(tpm);
+    return rc;
+}
+
+static int all_steps(struct tpm *tpm, struct tpm_proof_options o, struct device *d, struct err *err)
+{
+    struct enroll_file request, challenge;
+    struct secret *asked = NULL, *answered = NULL;
+    if (o.roots.count == 0 && o.ek == NULL && o.ek_cert == NULL)
+        o.ek = ENROL_UNCERTIFIED; /* the one that older inventories name */
+    enroll_file_init(&request);
+    enroll_file_init(&challenge);
+    int rc = read_keys(tpm, &o, &request, err);
+    if (rc == 0)
+        rc = tpm_proof_challenge(&o, &request, &challenge, &asked, err);
+    if (rc == 0)
+        rc = enrol_answer(tpm, buf_view(&request.ek), buf_view(&challenge.blob), &answered, err);
+    if (rc == 0 && !secret_equal(asked, answered))
+        rc = err_set(err, ERR_EVIDENCE, "the TPM did not prove that it holds this attestation key");
+    if (rc == 0) {
+        sha256(buf_view(&request.ak), d->ak_hash);
+        sha256(buf_view(&request.ek), d->ek_hash);
+    }
+    secret_free(asked);
+    secret_free(answered);
+    enroll_file_done(&request);
+    enroll_file_done(&challenge);
+    return rc;
+}
+
+int tpm_proof_local(const struct tpm_proof_options *o, struct device *d, struct err *err)
+{
+    struct tpm *tpm = NULL;
+    bool asked = o->ak != NULL || o->ek != NULL || o->ek_cert != NULL || o->roots.count > 0 || o->software;
+    if (o->tcti == NULL)
+        return asked ? err_set(err, ERR_USAGE, "the TPM options require --tcti") : 0;
+    TRY(secret_setup(err));
+    int rc = tpm_open(o->tcti, o->ak, &tpm, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", o->tcti);
+    rc = all_steps(tpm, *o, d, err);
+    tpm_close(tpm);
+    return rc;
+}

@@ -1,0 +1,43 @@
+/* tpm_proof: the steps that prove that a device's attestation key is in a genuine TPM. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_JOIN_TPM_PROOF_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_JOIN_TPM_PROOF_H
+
+#include "common/evidence/device.h"
+#include "orchestrator/admin/join/enroll_file.h"
+#include "orchestrator/cli/cli.h"
+
+struct tpm_proof_options {
+    const char *tcti, *ak, *ek, *ek_cert;
+    struct cli_list roots;
+    bool software;
+};
+/* Rows of a table of struct cli_option, and their help. */
+#define TPM_PROOF_OPTIONS(o)                                                                                           \
+    {"tcti", .value = &(o).tcti}, {"ak", .value = &(o).ak}, {"ek", .value = &(o).ek},                                  \
+        {"ek-cert", .value = &(o).ek_cert}, {"ek-roots", .list = &(o).roots}, {"software-tpm", .flag = &(o).software},
+#define TPM_PROOF_HELP                                                                                                 \
+    "  --ek-roots PATH    A file or directory with the certificates of the TPM vendors that you trust. Can be\n"       \
+    "                     repeated. Without it, nothing proves that the TPM is genuine.\n"                             \
+    "  --ek-cert FILE     The certificate of the endorsement key, if the TPM does not store it.\n"                     \
+    "  --ek TYPE          One of p256, p384, rsa2048, rsa3072 and uncertified. Default: a certified key.\n"            \
+    "  --ak KEY           The attestation key: one of these four types, or a handle (0x81...).\n"                      \
+    "  --software-tpm     Allow a software TPM even if TCTI does not identify it as one.\n"
+
+/* Runs on the device, and fills ek, ak and ek_certificates. Returns ERR_EVIDENCE for a software TPM that the user
+ * did not declare, or if roots are given and do not certify the TPM. */
+MUST_CHECK int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *request, struct err *err);
+/* Runs on the operator's machine. Verifies the EK's certificate and reports the root on stderr. Without roots it
+ * only prints a warning. */
+MUST_CHECK int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request,
+                                      struct err *err);
+/* Runs on the operator's machine. Calls tpm_proof_check_vendor and fills blob. Also fills ek if the device needs to
+ * know which key is meant. */
+MUST_CHECK int tpm_proof_challenge(const struct tpm_proof_options *o, const struct enroll_file *request,
+                                   struct enroll_file *challenge, struct secret **ret_secret, struct err *err);
+MUST_CHECK int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file *challenge,
+                                struct secret **ret_secret, struct err *err);
+/* Runs all steps on this machine, and sets ak_hash and ek_hash. Without a TCTI it does nothing, and any other TPM
+ * option is ERR_USAGE. */
+MUST_CHECK int tpm_proof_local(const struct tpm_proof_options *o, struct device *d, struct err *err);
+
+#endif

@@ -1,0 +1,30 @@
+/* main: the program `enfilade-admin`, which `enfilade` executes for the administration commands. */
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/dispatch.h"
+
+#define GROUP(...)
+#define ADMIN(name, ...) extern const struct command name __attribute__((weak)); /* TRANSITION: weak */
+#define WORKLOAD(...)
+#include "orchestrator/cli/command_table.h"
+#undef GROUP
+#undef WORKLOAD
+#undef ADMIN
+
+static const struct command *const commands[] = {
+#define GROUP(...) NULL,
+#define ADMIN(name, ...) &(name),
+#define WORKLOAD(...) NULL,
+#include "orchestrator/cli/command_table.h"
+};
+
+static int refuse(char **argv)
+{
+    return cli_usage("this is a workload's command: run `enfilade %s` instead of `enfilade-admin %s`", argv[1],
+                     argv[1]);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct dispatch_program program = {"enfilade-admin", commands, refuse};
+    return dispatch_main(&program, argc, argv);
+}

@@ -1,0 +1,102 @@
+/* capacity: one table with each count, its limit and the remedy. deploy/manual/limits.md explains them. */
+#include "orchestrator/admin/publish/capacity.h"
+#include "common/documents/revoked.h"
+#include "proto/level.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+#define REUSE_POLICY "give a new policy the name of a halted one, and then run `enfilade plan --lift-halt policy/NAME`"
+#define LIFT_NODES "run `enfilade plan --lift-revocation NAME --lose-log` for nodes that left long ago"
+
+bool capacity_is_low(uint64_t count, uint64_t limit)
+{
+    return count >= limit / 4 * 3;
+}
+
+static size_t count_policies(const struct status *s)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < s->document_count; i++)
+        count += s->documents[i].type == DOCUMENT_POLICY;
+    return count;
+}
+
+/* Rows are spread evenly, so one part gives an estimate without loading them all. */
+static size_t estimate_rows(const struct document *d)
+{
+    if (d == NULL || d->parts == NULL || parts_load_index(d->parts, NULL) != 0 || d->parts->count == 0 ||
+        parts_load(d->parts, 0, NULL) != 0)
+        return 0;
+    return d->parts->row_count * d->parts->count / d->parts->held;
+}
+
+static const char *remedy_for_revocations(const struct document *status)
+{
+    if (status->status.level < LEVEL_REVOKED_ROWS)
+        return "upgrade every node, and run `enfilade document status --level 4`";
+    return "have the root role sign `enfilade document status --compact`, and " LIFT_NODES;
+}
+
+void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
+{
+    const struct document *status = shelf_last_status(s), *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    if (status == NULL || roster == NULL)
+        return;
+    const struct {
+        const char *what;
+        size_t count, limit;
+        const char *remedy;
+    } counts[] = {
+        {"revocations in the text of the status", status->status.revocation_count, STATUS_LISTED_MAX,
+         remedy_for_revocations(status)},
+        {"revocations and withdrawals in the parts of the status", estimate_rows(status), PARTS_ROWS_MAX,
+         "run `enfilade device compact` and `enfilade document status --compact`"},
+        {"devices", estimate_rows(shelf_find(s, DOCUMENT_INVENTORY, BYTES_NONE)), PARTS_ROWS_MAX,
+         "run `enfilade device compact`, which removes the revoked ones"},
+        {"halts", status->status.halt_count, HALTS_MAX,
+         "run `enfilade plan --lift-halt node/NAME` for nodes that have left the roster"},
+        {"policies, including halted ones", count_policies(&status->status), SHELF_POLICIES_MAX, REUSE_POLICY},
+    };
+    for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
+        char text[ERR_TEXT_MAX];
+        if (!capacity_is_low(counts[i].count, counts[i].limit))
+            continue;
+        (void)snprintf(text, sizeof(text), "the network has %zu of at most %zu %s: %s", counts[i].count,
+                       counts[i].limit, counts[i].what, counts[i].remedy);
+        warn(arg, text);
+    }
+}
+
+void capacity_warn_of_root(const struct document *next, capacity_warn warn, void *arg)
+{
+    char text[ERR_TEXT_MAX];
+    if (!capacity_is_low(next->version, SHELF_ROOTS_UNPAGED) || next->version > SHELF_ROOTS_UNPAGED + 1)
+        return;
+    (void)snprintf(text, sizeof(text),
+                   "this change makes root %" PRIu64 ". Programs of release 0.3 and older hold at most %u roots, so "
+                   "root %u can lock them out. Upgrade every node and workload before that. A workload that cannot be "
+                   "upgraded goes on for %u more roots each time it pins the newest one: run `enfilade enroll` there "
+                   "again, or set root and root_hash in its client.yaml",
+                   next->version, SHELF_ROOTS_UNPAGED, SHELF_ROOTS_UNPAGED + 1, SHELF_ROOTS_UNPAGED - 1);
+    warn(arg, text);
+}
+
+int capacity_check_policies(const struct shelf *s, size_t new_count, struct err *err)
+{
+    if (new_count == 0 || count_policies(&shelf_last_status(s)->status) + new_count <= SHELF_POLICIES_MAX)
+        return 0;
+    return err_set(err, ERR_FULL, "a network has at most %d policies, including halted ones: " REUSE_POLICY,
+                   SHELF_POLICIES_MAX);
+}
+
+int capacity_check_roster(const struct shelf *s, const struct document *next, struct err *err)
+{
+    const struct document *status = shelf_last_status(s), *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    size_t added = 0;
+    for (size_t i = 0; i < next->roster.count; i++)
+        added += roster_find(roster, bytes_str(next->roster.nodes[i].name)) == NULL;
+    if (added == 0 || status->status.revocation_count + roster->roster.count + added <= STATUS_LISTED_MAX)
+        return 0;
+    return err_set(err, ERR_FULL, "the status would have no room to revoke a new node: first %s",
+                   remedy_for_revocations(status));
+}

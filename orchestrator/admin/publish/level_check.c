@@ -1,0 +1,84 @@
+/* level_check: learns each node's level from a TLS handshake.
+ *
+ * Control sockets would not do, because they reach only this host's nodes and their peers. */
+#include "orchestrator/admin/publish/level_check.h"
+#include "orchestrator/admin/remote/node_probe.h"
+#include "proto/level.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#define PROBE_MS 20000u
+
+/* Only a halt that names the node counts, not a halt of the whole network. */
+static bool is_excused(const struct document *status, const char *node, bool by_halts, bool by_revocations)
+{
+    for (size_t i = 0; by_halts && status != NULL && i < status->status.halt_count; i++)
+        if (bytes_is(bytes_str(node), status->status.halts[i].node))
+            return true;
+    return by_revocations && status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(node));
+}
+
+static int evaluate(const struct roster *r, const struct node_probe *all, const struct document *last, unsigned level,
+                    struct err *err)
+{
+    struct buf older, silent;
+    int rc = 0;
+    buf_init(&older, ERR_TEXT_MAX / 2);
+    buf_init(&silent, ERR_TEXT_MAX / 2);
+    for (size_t i = 0; i < r->count; i++) {
+        if (all[i].node == NULL || all[i].level >= level)
+            continue;
+        if (all[i].level == 0 && is_excused(last, r->nodes[i].name, true, true)) {
+            fprintf(stderr,
+                    "enfilade: warning: %s does not answer; it must not come back with a release below level %u\n",
+                    r->nodes[i].name, level);
+            continue;
+        }
+        buf_printf(all[i].level > 0 ? &older : &silent, " %s", r->nodes[i].name);
+        rc = all[i].level > 0 || rc == ERR_VERSION ? ERR_VERSION : ERR_UNAVAILABLE;
+    }
+    if (rc == ERR_VERSION)
+        (void)err_set(err, rc, "level %u is refused: an older release runs on%.*s; upgrade first", level,
+                      (int)older.len, (const char *)older.p);
+    if (rc == ERR_UNAVAILABLE)
+        (void)err_set(err, rc,
+                      "level %u is refused: no answer from%.*s; start those nodes, or halt them first (--halt-node)",
+                      level, (int)silent.len, (const char *)silent.p);
+    buf_done(&older);
+    buf_done(&silent);
+    return rc;
+}
+
+int level_check_nodes(const struct client_config *config, const struct shelf *s, const struct renew_changes *changes,
+                      struct err *err)
+{
+    const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct document *last = shelf_last_status(s);
+    /* Scripts for release 0.2 ask for level 2 in a new network, which now starts above it. */
+    const bool is_reached = changes->level != LEVEL_FIRST && changes->level < shelf_level(s);
+    const unsigned level = changes->level == 0 || is_reached ? shelf_level(s) : changes->level;
+    const bool lifts = level > LEVEL_FIRST && roster != NULL && (changes->lift_halts || changes->lift_revocations);
+    if (level == shelf_level(s) && !lifts)
+        return 0;
+    if (level < shelf_level(s))
+        return err_set(err, ERR_USAGE, "--level: the network is at level %u, and the level cannot be lowered",
+                       shelf_level(s));
+    if (roster == NULL)
+        return err_set(err, ERR_DOCUMENTS, "--level: the roster is missing");
+    const struct roster *r = &roster->roster;
+    struct node_probe *all = calloc(r->count, sizeof(*all));
+    if (all == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < r->count; i++) {
+        bool returns = is_excused(last, r->nodes[i].name, true, true); /* it was halted or revoked */
+        if (returns ? is_excused(last, r->nodes[i].name, !changes->lift_halts, !changes->lift_revocations)
+                    : level == shelf_level(s))
+            continue;
+        all[i].node = &r->nodes[i];
+    }
+    int rc = node_probe_run(config, all, r->count, PROBE_MS, err);
+    if (rc == 0)
+        rc = evaluate(r, all, last, level, err);
+    free(all);
+    return rc;
+}

@@ -1,0 +1,167 @@
+/* next_inventory: merges new devices with the enrolled ones, and divides them between the text and the parts. */
+#include "orchestrator/admin/publish/next_inventory.h"
+#include "common/documents/parts_build.h"
+#include "common/documents/write.h"
+#include "proto/level.h"
+#include <stdlib.h>
+#include <string.h>
+
+struct merging {
+    const struct document *old;
+    const struct device_changes *changes;
+    struct row_set old_ids, ids, keys; /* of old's parts; of changes->enrolled */
+    size_t new_count;
+    struct inventory listed; /* the next one's text ... */
+    struct buf rows;         /* ... and its parts */
+    struct err *err;
+};
+
+/* ---- new devices */
+
+static int check_added(struct merging *m, const struct part_row *row)
+{
+    struct device d, other;
+    device_unpack(row, &d);
+    int rc = row_set_add(&m->ids, row);
+    if (rc == ERR_EQUIVOCATION)
+        return err_set(m->err, ERR_DEVICE, "device %s is named twice", d.id);
+    if (rc == 0 && (rc = row_set_add(&m->keys, row)) == ERR_EQUIVOCATION)
+        device_unpack(row_set_find(&m->keys, BYTES_OF(d.key_hash)), &other);
+    else if (rc != 0)
+        return err_set(m->err, rc, "out of memory");
+    else if (devices_by_key(m->old, d.key_hash, &other, NULL) != 0)
+        other = d;
+    if (strcmp(other.id, d.id) != 0)
+        return err_set(m->err, ERR_DEVICE, "device %s has the key of device %s: each needs its own", d.id, other.id);
+    m->new_count += !devices_in_index(m->old, &m->old_ids, d.id, &other);
+    return 0;
+}
+
+static bool fill(uint8_t *to, const uint8_t *from, size_t len)
+{
+    if (bytes_is_zero(BYTES(to, len)))
+        memcpy(to, from, len);
+    return memcmp(to, from, len) == 0 || bytes_is_zero(BYTES(from, len));
+}
+
+static bool is_same(const uint8_t *a, const uint8_t *b, size_t len)
+{
+    return !bytes_is_zero(BYTES(a, len)) && memcmp(a, b, len) == 0;
+}
+
+static int merge(const struct merging *m, struct device *d, const struct device *added)
+{
+    bool is_its_hardware = is_same(d->ak_hash, added->ak_hash, HASH_LEN) ||
+                           is_same(d->ek_hash, added->ek_hash, HASH_LEN) ||
+                           is_same(d->chip_id, added->chip_id, sizeof(d->chip_id));
+    if (m->changes->has_new_keys && is_its_hardware)
+        memcpy(d->key_hash, added->key_hash, HASH_LEN);
+    if (d->chip_id_len == 0)
+        d->chip_id_len = added->chip_id_len;
+    if (memcmp(d->key_hash, added->key_hash, HASH_LEN) == 0 && fill(d->ak_hash, added->ak_hash, HASH_LEN) &&
+        fill(d->ek_hash, added->ek_hash, HASH_LEN) && fill(d->chip_id, added->chip_id, sizeof(d->chip_id)))
+        return 0;
+    return err_set(m->err, ERR_DEVICE, "device %s is enrolled with other keys: an id cannot be reused", d->id);
+}
+
+/* ---- text or parts */
+
+static int put(struct merging *m, const struct device *d, bool is_listed)
+{
+    if (!is_listed) {
+        device_pack(d, &m->rows);
+        return 0;
+    }
+    if (m->listed.count == INVENTORY_LISTED_MAX)
+        return err_set(m->err, ERR_FULL,
+                       "the inventory is full: more than %d devices need a network of level %u. Upgrade every node, "
+                       "run `enfilade document status --level %u`, and put that status next to the inventory",
+                       INVENTORY_LISTED_MAX, LEVEL_PARTS, LEVEL_PARTS);
+    m->listed.devices[m->listed.count++] = *d;
+    return 0;
+}
+
+static bool may_split(const struct merging *m)
+{
+    return m->changes->level >= LEVEL_PARTS || m->old->parts != NULL;
+}
+
+static int keep(struct merging *m, const struct device *was, bool is_listed)
+{
+    const struct part_row *row = row_set_find(&m->ids, bytes_str(was->id));
+    struct device d = *was, added;
+    if (m->changes->leaves != NULL && m->changes->leaves(m->changes->arg, was))
+        return 0;
+    if (row != NULL) {
+        device_unpack(row, &added);
+        TRY(merge(m, &d, &added));
+    }
+    return put(m, &d, is_listed);
+}
+
+static int keep_row(void *arg, const struct part_row *row)
+{
+    struct device was;
+    device_unpack(row, &was);
+    return keep(arg, &was, false);
+}
+
+static int merge_all(struct merging *m)
+{
+    const struct inventory *old = &m->old->inventory;
+    const struct part_row *row;
+    struct device d, known;
+    TRY(devices_index(m->old, NULL, &m->old_ids, m->err));
+    for (struct bytes left = m->changes->enrolled; (row = part_row_next(PART_DEVICES, &left)) != NULL;)
+        TRY(check_added(m, row));
+    bool moves = m->changes->leaves != NULL && may_split(m) && old->count > NEXT_LISTED_MAX;
+    for (size_t i = 0; i < old->count; i++)
+        TRY(keep(m, &old->devices[i], !moves));
+    TRY(parts_each(m->old->parts, NULL, keep_row, m, m->err));
+    bool lists_new = !may_split(m) || (m->rows.len == 0 && m->listed.count + m->new_count <= NEXT_LISTED_MAX);
+    for (struct bytes left = m->changes->enrolled; (row = part_row_next(PART_DEVICES, &left)) != NULL;) {
+        device_unpack(row, &d);
+        if (!devices_in_index(m->old, &m->old_ids, d.id, &known))
+            TRY(put(m, &d, lists_new));
+    }
+    return buf_ok(&m->rows) ? 0 : err_set(m->err, ERR_NOMEM, "out of memory");
+}
+
+static int write_next(const struct merging *m, struct document *d, struct buf *ret_text)
+{
+    struct err why = {0};
+    d->inventory = m->listed;
+    TRY(parts_build(PART_DEVICES, buf_view(&m->rows), &d->parts, m->err));
+    int rc = devices_check_distinct(d, m->old, &why);
+    if (rc != 0)
+        return err_set(m->err, rc == ERR_FORMAT ? ERR_DEVICE : rc, "%s", why.text);
+    return document_write(d, ret_text, m->err);
+}
+
+int next_inventory(const struct document *inventory, const struct device_changes *changes, uint64_t now_ms,
+                   uint64_t span_ms, struct buf *ret_text, struct parts **ret_parts, struct err *err)
+{
+    struct merging m = {.old = inventory, .changes = changes, .err = err};
+    struct document d = {.type = DOCUMENT_INVENTORY,
+                         .version = inventory->version + 1,
+                         .issued_ms = now_ms / 1000 * 1000,
+                         .expires_ms = (now_ms + span_ms) / 1000 * 1000};
+    memcpy(d.network, inventory->network, sizeof(d.network));
+    m.old_ids.column = m.ids.column = DEVICE_ID;
+    m.keys.column = DEVICE_KEY;
+    buf_init(&m.rows, PARTS_PACKED_MAX);
+    m.listed.devices = calloc(INVENTORY_LISTED_MAX, sizeof(*m.listed.devices));
+    int rc = m.listed.devices != NULL ? merge_all(&m) : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = write_next(&m, &d, ret_text);
+    if (rc == 0)
+        *ret_parts = d.parts;
+    else
+        parts_unref(d.parts);
+    row_set_done(&m.old_ids);
+    row_set_done(&m.ids);
+    row_set_done(&m.keys);
+    buf_done(&m.rows);
+    free(m.listed.devices);
+    return rc;
+}

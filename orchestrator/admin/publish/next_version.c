@@ -1,0 +1,268 @@
+/* next_version: edits a document's text line by line, so that its signers see only three changed lines. */
+#include "orchestrator/admin/publish/next_version.h"
+#include "common/base/clock.h"
+#include "common/documents/restore_floor.h"
+#include "common/documents/secret_kind.h"
+#include "orchestrator/admin/base/time_zones.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+bool next_version_is_due(const struct document *d, uint64_t now_ms)
+{
+    return now_ms >= d->issued_ms + (d->expires_ms - d->issued_ms) / 2;
+}
+
+struct search {
+    const struct shelf *shelf;
+    uint64_t now_ms;
+    void (*due)(void *arg, struct document *d);
+    void *arg;
+};
+
+static bool is_newest(const struct shelf *s, const struct document *d)
+{
+    return d == (d->type == DOCUMENT_ENVELOPE ? shelf_find_envelope(s, d->envelope.owner, d->envelope.id)
+                                              : shelf_find(s, d->type, bytes_str(d->name)));
+}
+
+static void visit_if_due(void *arg, struct document *d)
+{
+    const struct search *q = arg;
+    if (d->type != DOCUMENT_STATUS && d->type != DOCUMENT_CHAIN && is_newest(q->shelf, d) &&
+        next_version_is_due(d, q->now_ms))
+        q->due(q->arg, d);
+}
+
+void next_version_each_due(const struct shelf *s, uint64_t now_ms, void (*due)(void *arg, struct document *d),
+                           void *arg)
+{
+    struct search q = {.shelf = s, .now_ms = now_ms, .due = due, .arg = arg};
+    shelf_each(s, visit_if_due, &q);
+}
+
+/* ---- text */
+
+static const struct status_entry *find_entry(const struct document *status, const struct document *d)
+{
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        if (e->type == d->type && strcmp(e->name, d->name) == 0)
+            return e;
+    }
+    return NULL;
+}
+
+/* A renewed document replaces all earlier versions, so only the newest may be renewed. */
+static int check_newest(const struct shelf *s, const struct document *d, struct err *err)
+{
+    const struct document *held = d->type == DOCUMENT_ENVELOPE
+                                      ? shelf_find_envelope(s, d->envelope.owner, d->envelope.id)
+                                      : shelf_find(s, d->type, bytes_str(d->name));
+    const struct document *status = shelf_last_status(s);
+    const struct status_entry *e = find_entry(status, d);
+    const char *type = document_type_name(d->type);
+    if (e != NULL && !shelf_binds(s, d->type)) /* the role's keys were replaced since */
+        e = NULL;
+    if (held != NULL && held->version > d->version)
+        return err_set(err, ERR_STALE, "this %s is version %" PRIu64 ", and version %" PRIu64 " exists: renew that one",
+                       type, d->version, held->version);
+    if (e != NULL &&
+        (e->version > d->version || (e->version == d->version && memcmp(e->hash, d->hash, HASH_LEN) != 0))) {
+        char hash[2 * HASH_LEN + 1];
+        hex_encode(BYTES_OF(e->hash), hash);
+        return err_set(err, ERR_STALE,
+                       "this %s is version %" PRIu64 ", and status %" PRIu64 " names %sversion %" PRIu64
+                       " (hash %s): renew that one",
+                       type, d->version, status->version, e->version == d->version ? "another " : "", e->version, hash);
+    }
+    return 0;
+}
+
+/* Returns the value in "key: value # comment", or an empty view if the line has another key. These values contain no
+ * spaces. */
+static struct bytes value_of(struct bytes line, const char *key)
+{
+    size_t at = strlen(key), end;
+    if (line.len <= at || memcmp(line.p, key, at) != 0)
+        return BYTES_NONE;
+    while (at < line.len && line.p[at] == ' ')
+        at++;
+    if (at == line.len || line.p[at] != ':')
+        return BYTES_NONE;
+    for (at++; at < line.len && line.p[at] == ' ';)
+        at++;
+    for (end = at; end < line.len && line.p[end] != ' ';)
+        end++;
+    return BYTES(line.p + at, end - at);
+}
+
+struct change {
+    const char *key;
+    char value[CLOCK_TEXT_LEN + 24];
+};
+
+static void put_line(struct bytes line, const struct change *changes, size_t count, struct buf *out)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct bytes old = value_of(line, changes[i].key);
+        if (old.len == 0)
+            continue;
+        buf_put(out, BYTES(line.p, (size_t)(old.p - line.p)));
+        buf_str(out, changes[i].value);
+        line = BYTES(old.p + old.len, (size_t)(line.p + line.len - (old.p + old.len)));
+        break;
+    }
+    buf_put(out, line);
+    buf_str(out, "\n");
+}
+
+static int check_text(struct bytes text, const struct document *wanted, struct err *err)
+{
+    struct document *d = NULL;
+    TRY(document_parse(text, "the next version", &d, err));
+    bool right =
+        d->version == wanted->version && d->issued_ms == wanted->issued_ms && d->expires_ms == wanted->expires_ms;
+    document_unref(d);
+    return right ? 0
+                 : err_set(err, ERR_FORMAT,
+                           "version, issued and expires are not on separate lines: write the next version by hand");
+}
+
+int next_version_text(const struct shelf *s, const struct document *d, uint64_t now_ms, uint64_t span_ms,
+                      struct buf *ret_text, struct err *err)
+{
+    if (d->type == DOCUMENT_STATUS)
+        return err_set(err, ERR_USAGE,
+                       "a status cannot be renewed this way: `enfilade document status` signs the next one");
+    if (d->type == DOCUMENT_CHAIN)
+        return err_set(err, ERR_USAGE, "chains are not signed: `enfilade chain generate` creates a new one");
+    TRY(check_newest(s, d, err));
+    struct document next = {.version = d->version + (d->type != DOCUMENT_ENVELOPE), .issued_ms = now_ms / 1000 * 1000};
+    if (d->type == DOCUMENT_POLICY)
+        next.version = restore_floor_next(s, d->version);
+    if (d->type == DOCUMENT_ENVELOPE && next.issued_ms <= d->issued_ms) /* within a generation, the later date wins */
+        next.issued_ms = d->issued_ms + 1000;
+    next.expires_ms = next.issued_ms + (span_ms != 0 ? span_ms : d->expires_ms - d->issued_ms) / 1000 * 1000;
+    if (next.expires_ms > SECRET_KIND_NEVER_MS)
+        next.expires_ms = SECRET_KIND_NEVER_MS;
+    if (d->type == DOCUMENT_ENVELOPE)
+        next.expires_ms = secret_kind_expiry_ms(&d->envelope, next.expires_ms);
+    struct change changes[] = {{.key = "issued"}, {.key = "expires"}, {.key = "version"}};
+    clock_text(next.issued_ms, changes[0].value);
+    clock_text(next.expires_ms, changes[1].value);
+    snprintf(changes[2].value, sizeof(changes[2].value), "%" PRIu64, next.version);
+    struct cursor c = {d->text};
+    struct bytes line;
+    buf_init(ret_text, DOCUMENT_MAX);
+    while (cursor_line(&c, &line) == 0)
+        put_line(line, changes, d->type == DOCUMENT_ENVELOPE ? 2 : 3, ret_text);
+    int rc = buf_ok(ret_text) ? check_text(buf_view(ret_text), &next, err)
+                              : err_set(err, ERR_TOO_LONG, "the next version is too long, or out of memory");
+    if (rc == 0 && d->type == DOCUMENT_POLICY)
+        rc = time_zones_write(ret_text, "the next version", NULL, err);
+    if (rc != 0)
+        buf_done(ret_text);
+    return rc;
+}
+
+/* ---- signers */
+
+static const struct note_key *find_owner(const struct shelf *s, const struct document *d)
+{
+    const struct document *p = shelf_find(s, DOCUMENT_POLICY, bytes_str(d->envelope.policy_name));
+    for (size_t i = 0; p != NULL && i < p->policy.owner_count; i++)
+        if (memcmp(p->policy.owners[i].public, d->envelope.owner, ED25519_PUBLIC_LEN) == 0)
+            return &p->policy.owners[i];
+    return NULL;
+}
+
+int next_version_signers(const struct shelf *s, const struct document *d, struct required_signers *ret, struct err *err)
+{
+    static const enum role roles[] = {[DOCUMENT_ROOT] = ROLE_ROOT,
+                                      [DOCUMENT_ROSTER] = ROLE_ROSTER,
+                                      [DOCUMENT_INVENTORY] = ROLE_INVENTORY,
+                                      [DOCUMENT_POLICY] = ROLE_POLICY,
+                                      [DOCUMENT_STATUS] = ROLE_STATUS};
+    const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+    *ret = (struct required_signers){.need = 1, .count = 1};
+    if (d->type == DOCUMENT_ENVELOPE) {
+        ret->keys = find_owner(s, d);
+        return ret->keys != NULL
+                   ? 0
+                   : err_set(err, ERR_DOCUMENTS, "policy %s is missing, or does not list the envelope's owner",
+                             d->envelope.policy_name);
+    }
+    if (root == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the root document is missing");
+    const struct role_keys *role = &root->root.role[roles[d->type]];
+    ret->keys = role->keys;
+    ret->count = role->count;
+    ret->need = role->threshold;
+    if (d->type == DOCUMENT_POLICY) {
+        ret->owners = d->policy.owners;
+        ret->owner_count = d->policy.owner_count;
+    }
+    return 0;
+}
+
+/* Appends the names of the keys that have not signed. */
+static void put_names(const struct note_key *keys, const bool *signed_, size_t count, struct buf *out)
+{
+    const char *between = "";
+    for (size_t i = 0; i < count; i++) {
+        if (!signed_[i]) {
+            buf_printf(out, "%s%s", between, keys[i].name);
+            between = ", ";
+        }
+    }
+}
+
+static bool is_signed(struct bytes note)
+{
+    static const char line[] = "\n\n\xe2\x80\x94 ";
+    return memmem(note.p, note.len, line, sizeof(line) - 1) != NULL;
+}
+
+int next_version_missing_signers(const struct required_signers *who, struct bytes note, struct buf *ret_names,
+                                 struct err *err)
+{
+    struct bytes text;
+    bool *signed_ = calloc(who->count + who->owner_count + 1, sizeof(*signed_));
+    if (signed_ == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    buf_init(ret_names, (who->count + who->owner_count + 1) * (NOTE_NAME_MAX + 32));
+    int rc = is_signed(note) ? note_verify(note, who->keys, who->count, signed_, &text, err) : 0;
+    if (rc == 0 && who->owner_count > 0 && is_signed(note))
+        rc = note_verify(note, who->owners, who->owner_count, signed_ + who->count, &text, err);
+    size_t have = rc == 0 ? note_count(who->keys, signed_, who->count) : 0;
+    size_t owners = rc == 0 ? note_count(who->owners, signed_ + who->count, who->owner_count) : 0;
+    if (rc == 0 && have < who->need) {
+        buf_printf(ret_names, "%zu more of ", who->need - have);
+        put_names(who->keys, signed_, who->count, ret_names);
+    }
+    if (rc == 0 && owners < who->owner_count) {
+        buf_str(ret_names, ret_names->len > 0 ? "; " : "");
+        put_names(who->owners, signed_ + who->count, who->owner_count, ret_names);
+    }
+    free(signed_);
+    if (rc != 0)
+        buf_done(ret_names);
+    return rc;
+}
+
+int next_version_check_consent(const struct document *d, struct bytes next, struct err *err)
+{
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && is_signed(next) && i < d->policy.owner_count; i++) {
+        struct bytes text;
+        bool has_signed = false;
+        TRY(note_verify(next, &d->policy.owners[i], 1, &has_signed, &text, err));
+        if (has_signed && !d->policy.owner_signed[i])
+            return err_set(err, ERR_POLICY,
+                           "%s has not signed version %llu of policy %s. Review it with `enfilade document show`, and "
+                           "sign it if you agree",
+                           d->policy.owners[i].name, (unsigned long long)d->version, d->name);
+    }
+    return 0;
+}

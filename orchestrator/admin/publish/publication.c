@@ -1,0 +1,219 @@
+/* publication: offers the notes to the loader's shelf as a node would, checks for an outage, and publishes. */
+#include "orchestrator/admin/publish/publication.h"
+#include "common/documents/devices.h"
+#include "common/documents/shelf_parts.h"
+#include "orchestrator/admin/guard/guard.h"
+#include "orchestrator/admin/guard/guard_root.h"
+#include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/cli/cli.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define NAMED_MAX 10u /* documents in the report; the others are counted */
+
+struct sending {
+    struct loader *documents;
+    const struct publication_note *notes;
+    size_t count;
+    const struct publication_options *options;
+    struct document *root, *roster, *status; /* those before; referenced, or NULL */
+};
+
+static struct document *hold(const struct shelf *s, enum document_type type)
+{
+    struct document *d = shelf_find(s, type, BYTES_NONE);
+    return d != NULL ? document_ref(d) : NULL;
+}
+
+/* ---- checking */
+
+/* The shelf has room for only a thousand envelopes, so they are verified apart from it. */
+static int verify_envelope(const struct shelf *s, const struct publication_note *n, const struct document_claim *claim,
+                           struct err *err)
+{
+    const struct document_trust trust = {.policy = shelf_find(s, DOCUMENT_POLICY, bytes_str(claim->policy))};
+    struct document *d = NULL;
+    if (trust.policy == NULL)
+        return err_set(err, ERR_DOCUMENTS, "%s: the network has no policy %s; publish it first, or in the same command",
+                       n->source, claim->policy);
+    int rc = document_open(n->note, trust, n->source, &d, err);
+    document_unref(d);
+    return rc;
+}
+
+static int offer(struct shelf *s, const struct publication_note *n, struct err *err)
+{
+    const struct document *d = NULL;
+    enum shelf_outcome outcome;
+    if (loader_has_type(n->note, DOCUMENT_INVENTORY) || loader_has_type(n->note, DOCUMENT_STATUS))
+        shelf_search_parts_near(s, n->source);
+    TRY(shelf_offer(s, n->note, n->source, now_ms(), &outcome, &d, err));
+    int rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, NULL, err) : parts_load_all(d->parts, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s", n->source);
+}
+
+static int offer_all(const struct sending *p, struct err *err)
+{
+    for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_RECORD; type++)
+        for (size_t i = 0; i < p->count; i++) {
+            const struct publication_note *n = &p->notes[i];
+            struct document_claim claim;
+            if (type != DOCUMENT_ROOT && !loader_has_type(n->note, type))
+                continue;
+            int rc = document_peek(n->note, &claim, err);
+            if (rc != 0)
+                return err_wrap(err, rc, "%s", n->source);
+            if (claim.type > DOCUMENT_STATUS && claim.type != DOCUMENT_RECORD)
+                return err_set(err, ERR_USAGE, "%s: a %s cannot be published to the nodes", n->source,
+                               document_type_name(claim.type));
+            if (claim.type == type)
+                TRY(type == DOCUMENT_ENVELOPE ? verify_envelope(p->documents->shelf, n, &claim, err)
+                                              : offer(p->documents->shelf, n, err));
+        }
+    return 0;
+}
+
+/* The same status a second time is an attempt to complete its publication, so it must reach every node too. */
+static bool must_reach_all(const struct sending *p)
+{
+    const struct document *status = shelf_last_status(p->documents->shelf);
+    bool has_status = false;
+    for (size_t i = 0; i < p->count; i++)
+        has_status = has_status || loader_has_type(p->notes[i].note, DOCUMENT_STATUS);
+    return has_status && p->status != NULL &&
+           (status == p->status || guard_root_stops_more(p->documents->shelf, p->status, status));
+}
+
+static int check_outage(const struct sending *p, struct err *err)
+{
+    const struct shelf *s = p->documents->shelf;
+    const struct guard_question change = {
+        .documents = p->documents,
+        .before = {.roster = p->roster, .status = p->status},
+        .after =
+            &(struct guard_state){.roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE), .status = shelf_last_status(s)},
+        .step_count = 1,
+        .is_quiet = p->options->is_quiet};
+    struct guard_report r;
+    if (p->status == NULL || p->options->is_checked)
+        return 0;
+    if (shelf_find(s, DOCUMENT_ROOT, BYTES_NONE) != p->root && !p->options->allows_outage &&
+        guard_root_check(s, change.after->status, true, err) != 0)
+        return err_wrap(err, ERR_USAGE,
+                        "nothing was published; give the new root and the documents that it replaces "
+                        "to one `enfilade network publish`");
+    if (change.after->status == p->status && change.after->roster == p->roster)
+        return 0;
+    bool is_urgent = change.after->roster == p->roster && must_reach_all(p);
+    int rc = guard_check(&change, &r, err);
+    if (rc == 0)
+        rc = guard_report_refuse(&r, p->options->allows_outage || is_urgent, p->options->is_quiet, err);
+    guard_report_done(&r);
+    return is_urgent ? 0 : rc;
+}
+
+/* ---- sending */
+
+static void report_policy(const struct shelf *s, const struct document_claim *claim)
+{
+    const struct document *d = shelf_find(s, DOCUMENT_POLICY, bytes_str(claim->name));
+    for (size_t i = 0; d != NULL && i < d->policy.owner_count; i++)
+        if (!d->policy.owner_signed[i])
+            (void)fprintf(stderr, "enfilade: owner %s has not signed policy %s yet\n", d->policy.owners[i].name,
+                          d->name);
+    if (d != NULL && d != shelf_policy_in_force(s, bytes_str(claim->name)))
+        (void)fprintf(stderr, "enfilade: policy %s becomes active when a status names this version\n", d->name);
+}
+
+static void report(const struct sending *p, const struct remote_outcome *o)
+{
+    for (size_t i = 0; i < p->count && i < NAMED_MAX; i++) {
+        struct document_claim claim;
+        if (document_peek(p->notes[i].note, &claim, NULL) != 0)
+            continue;
+        (void)fprintf(stderr, "enfilade: published %s%s%s, %s %" PRIu64 "; %zu of %zu nodes have it\n",
+                      document_type_name(claim.type), claim.name[0] != '\0' ? " " : "", claim.name,
+                      claim.type == DOCUMENT_ENVELOPE ? "generation" : "version", claim.version, o->stored_count,
+                      o->voter_count);
+        if (claim.type == DOCUMENT_POLICY)
+            report_policy(p->documents->shelf, &claim);
+    }
+    if (p->count > NAMED_MAX)
+        (void)fprintf(stderr, "enfilade: published %zu more\n", p->count - NAMED_MAX);
+}
+
+static int check_and_send(const struct sending *p, struct bytes *texts, struct err *err)
+{
+    struct remote_outcome outcome;
+    int rc = offer_all(p, err);
+    if (rc == ERR_THRESHOLD && p->options->ret_lacks_signatures != NULL)
+        *p->options->ret_lacks_signatures = true;
+    TRY(rc);
+    TRY(check_outage(p, err));
+    for (size_t i = 0; i < p->count; i++)
+        texts[i] = p->notes[i].note;
+    const struct remote_batch batch = {.notes = texts,
+                                       .count = p->count,
+                                       .parts_shelf = p->documents->shelf,
+                                       .wait = must_reach_all(p) ? REMOTE_WAIT_ALL : REMOTE_WAIT_MAJORITY};
+    TRY(remote_publish(p->documents->remote, &batch, &outcome, err));
+    if (!p->options->is_quiet)
+        report(p, &outcome);
+    return 0;
+}
+
+int publication_send(struct loader *l, const struct publication_note *notes, size_t count,
+                     const struct publication_options *options, struct err *err)
+{
+    struct sending p = {.documents = l, .notes = notes, .count = count, .options = options};
+    struct bytes *texts = calloc(count + 1, sizeof(*texts));
+    if (texts == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    p.root = hold(l->shelf, DOCUMENT_ROOT);
+    p.roster = hold(l->shelf, DOCUMENT_ROSTER);
+    p.status = hold(l->shelf, DOCUMENT_STATUS);
+    int rc = check_and_send(&p, texts, err);
+    document_unref(p.root);
+    document_unref(p.roster);
+    document_unref(p.status);
+    free(texts);
+    return rc;
+}
+
+/* ---- files */
+
+static int send_loaded(const struct loader_source *source, const struct folder *files,
+                       const struct publication_options *options, struct err *err)
+{
+    struct loader documents;
+    if (files->count == 0)
+        return err_set(err, ERR_USAGE, "there is no document to publish in what you named");
+    TRY(loader_open(source, &documents, err));
+    struct publication_note *notes = calloc(files->count, sizeof(*notes));
+    for (size_t i = 0; notes != NULL && i < files->count; i++)
+        notes[i] = (struct publication_note){buf_view(&files->at[i]->note), files->at[i]->path};
+    int rc = notes != NULL ? publication_send(&documents, notes, files->count, options, err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
+    free(notes);
+    loader_close(&documents);
+    return rc;
+}
+
+/* Nothing is signed here, so a minority is enough to start. A revocation then reaches the nodes that are left. */
+int publication_send_files(const char *config, const char *key, const char *const *paths, size_t count,
+                           const struct publication_options *options, struct err *err)
+{
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
+                                         .config = config,
+                                         .key = key,
+                                         .accepts_minority = true,
+                                         .skips_bad_envelopes = true};
+    const struct loader_source named = {
+        .mode = LOADER_UNVERIFIED, .paths = paths, .path_count = count, .keeps_envelopes = true};
+    struct loader files;
+    TRY(loader_open(&named, &files, err));
+    folder_sort(&files.files);
+    int rc = send_loaded(&source, &files.files, options, err);
+    loader_close(&files);
+    return rc;
+}

@@ -1,0 +1,659 @@
+/* renew: the next status. */
+#include "orchestrator/admin/publish/renew.h"
+#include "common/documents/devices.h"
+#include "common/documents/shelf_parts.h"
+#include "common/documents/write.h"
+#include "common/factors/leaves.h"
+#include "common/walk/derive.h"
+#include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/publish/hold_back.h"
+#include "orchestrator/admin/publish/issued_archive.h"
+#include "orchestrator/admin/publish/next_revocations.h"
+#include "orchestrator/base/words.h"
+#include "proto/level.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct filling {
+    const struct loader *documents;
+    const struct shelf *shelf;
+    struct status *status;
+    bool full;
+};
+
+static void add_entry(struct filling *f, const struct status_entry *e)
+{
+    if (f->status->document_count == SHELF_POLICIES_MAX + 3)
+        f->full = true;
+    else
+        f->status->documents[f->status->document_count++] = *e;
+}
+
+static void add_document(void *arg, struct document *d)
+{
+    struct filling *f = arg;
+    bool named = d->type == DOCUMENT_POLICY;
+    if (d->type != DOCUMENT_ROOT && d->type != DOCUMENT_ROSTER && d->type != DOCUMENT_INVENTORY && !named)
+        return;
+    if (shelf_find(f->shelf, d->type, named ? bytes_str(d->name) : BYTES_NONE) != d)
+        return; /* an older version, kept for envelopes that name it */
+    struct status_entry e = {.type = d->type, .version = d->version};
+    words_copy(e.name, sizeof(e.name), named ? d->name : "");
+    memcpy(e.hash, d->hash, HASH_LEN);
+    add_entry(f, &e);
+}
+
+static struct status_entry *find_entry(const struct status *s, const struct status_entry *e)
+{
+    return active_versions_entry(s, e->type, e->name);
+}
+
+/* Whoever holds the one that was named first refuses the other, and everything with it. */
+static int named_otherwise(const struct document *last, const struct status_entry *was, const struct status_entry *is,
+                           struct err *err)
+{
+    char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(is->hash), a);
+    hex_encode(BYTES_OF(was->hash), b);
+    return err_set(err, ERR_USAGE,
+                   "the %s%s%s here has version %llu (hash %s), but status %llu named a different text with that "
+                   "version (hash %s), so it would stop every node. Base version %llu on the named one, which nodes "
+                   "and configuration servers have",
+                   document_type_name(is->type), is->name[0] != '\0' ? " " : "", is->name,
+                   (unsigned long long)is->version, a, (unsigned long long)last->version, b,
+                   (unsigned long long)is->version + 1);
+}
+
+/* What the last status names and the shelf has not, or only an older version of, stays as it was named. */
+static int keep_named(struct filling *f, const struct document *last, const struct document *next, bool is_merged,
+                      struct err *err)
+{
+    for (size_t i = 0; i < last->status.document_count; i++) {
+        const struct status_entry *e = &last->status.documents[i];
+        struct status_entry *mine = find_entry(f->status, e);
+        if (!shelf_binds(f->shelf, e->type))
+            continue;
+        if (mine == NULL && (e->type != DOCUMENT_POLICY || !status_halts(next, BYTES_NONE, bytes_str(e->name))))
+            add_entry(f, e);
+        else if (mine != NULL && mine->version < e->version)
+            *mine = *e;
+        else if (mine != NULL && !is_merged && mine->version == e->version &&
+                 memcmp(mine->hash, e->hash, HASH_LEN) != 0)
+            return named_otherwise(last, e, mine, err);
+    }
+    return 0;
+}
+
+static void revoke(struct status *s, enum revoked_kind kind, const char *id)
+{
+    struct revocation *r = &s->revocations[s->revocation_count];
+    for (size_t i = 0; i < s->revocation_count; i++) {
+        if (s->revocations[i].kind == kind && strcmp(s->revocations[i].id, id) == 0)
+            return;
+    }
+    r->kind = kind;
+    words_copy(r->id, sizeof(r->id), id);
+    s->revocation_count++;
+}
+
+static void revoke_hash(struct status *s, const struct revocation *r)
+{
+    for (size_t i = 0; i < s->revocation_count; i++)
+        if (s->revocations[i].kind == r->kind && memcmp(s->revocations[i].hash, r->hash, HASH_LEN) == 0)
+            return;
+    s->revocations[s->revocation_count++] = *r;
+}
+
+static void halt(struct status *s, struct halt h)
+{
+    for (size_t i = 0; i < s->halt_count; i++) {
+        if (s->halts[i].network == h.network && strcmp(s->halts[i].node, h.node) == 0 &&
+            strcmp(s->halts[i].policy, h.policy) == 0)
+            return;
+    }
+    s->halts[s->halt_count++] = h;
+}
+
+static void apply(struct status *s, const struct renew_changes *c)
+{
+    for (size_t i = 0; i < c->revoke_node_count; i++)
+        revoke(s, REVOKED_NODE, c->revoke_nodes[i]);
+    for (size_t i = 0; i < c->revoke_hash_count; i++)
+        revoke_hash(s, &c->revoke_hashes[i]);
+    if (c->halt_network)
+        halt(s, (struct halt){.network = true});
+    for (size_t i = 0; i < c->halt_node_count; i++) {
+        struct halt h = {.network = false};
+        words_copy(h.node, sizeof(h.node), c->halt_nodes[i]);
+        halt(s, h);
+    }
+    for (size_t i = 0; i < c->halt_policy_count; i++) {
+        struct halt h = {.network = false};
+        words_copy(h.policy, sizeof(h.policy), c->halt_policies[i]);
+        halt(s, h);
+    }
+}
+
+/* ---- statuses that have diverged from the last one */
+
+static int merge_status(struct status *s, const struct status *other, const struct renew_changes *c, struct err *err)
+{
+    for (size_t i = 0; !c->lift_halts && i < other->halt_count; i++)
+        halt(s, other->halts[i]);
+    for (size_t i = 0; !c->lift_revocations && i < other->revocation_count; i++) {
+        const struct revocation *r = &other->revocations[i];
+        if (s->revocation_count >= STATUS_LISTED_MAX + 2 * RENEW_CHANGES_MAX)
+            return err_set(err, ERR_FULL, "the statuses that the nodes hold have too many revocations to be merged");
+        if (r->kind == REVOKED_NODE)
+            revoke(s, r->kind, r->id);
+        else if (r->kind != REVOKED_DEVICE)
+            revoke_hash(s, r);
+    }
+    if (other->level > s->level)
+        s->level = other->level;
+    return 0;
+}
+
+static void lift(struct status *s, const struct halt *h)
+{
+    size_t kept = 0;
+    for (const struct halt *own = s->halts; own != NULL && own < s->halts + s->halt_count; own++)
+        if (own->network != h->network || strcmp(own->node, h->node) != 0 || strcmp(own->policy, h->policy) != 0)
+            s->halts[kept++] = *own;
+    s->halt_count = kept;
+}
+
+static void lift_node(struct status *s, const char *name)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < s->revocation_count; i++)
+        if (s->revocations[i].kind != REVOKED_NODE || strcmp(s->revocations[i].id, name) != 0)
+            s->revocations[kept++] = s->revocations[i];
+    s->revocation_count = kept;
+}
+
+static bool is_other(const struct document *merged, const struct document *last)
+{
+    return last == NULL || memcmp(merged->hash, last->hash, HASH_LEN) != 0;
+}
+
+/* ---- names: a mistyped one would be signed, and stop nobody */
+
+struct names {
+    const struct filling *f;
+    const struct status *last; /* what it revoked or halted may be named again, though no other document has it now */
+    const char *wanted;
+    bool found;
+    struct buf known; /* " n1 n2", as far as there is room */
+};
+
+static void compare(struct names *n, const char *name)
+{
+    n->found = n->found || (name[0] != '\0' && strcmp(name, n->wanted) == 0);
+}
+
+static void add_name(struct names *n, const char *name)
+{
+    compare(n, name);
+    buf_printf(&n->known, " %s", name);
+}
+
+static void compare_revoked(struct names *n, enum revoked_kind kind)
+{
+    for (size_t i = 0; i < n->last->revocation_count; i++)
+        if (n->last->revocations[i].kind == kind)
+            compare(n, n->last->revocations[i].id);
+}
+
+static void add_nodes(struct names *n)
+{
+    const struct document *roster = shelf_find(n->f->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++)
+        add_name(n, roster->roster.nodes[i].name);
+    compare_revoked(n, REVOKED_NODE);
+    for (size_t i = 0; i < n->last->halt_count; i++)
+        compare(n, n->last->halts[i].node);
+}
+
+static int add_device(void *arg, const struct device *d)
+{
+    struct names *n = arg;
+    add_name(n, d->id);
+    return buf_ok(&n->known) ? 0 : ERR_FULL;
+}
+
+static void add_devices(struct names *n)
+{
+    (void)!devices_each(shelf_find(n->f->shelf, DOCUMENT_INVENTORY, BYTES_NONE), add_device, n, NULL);
+}
+
+static void add_policies(struct names *n)
+{
+    const struct status *next = n->f->status;
+    for (size_t i = 0; i < next->document_count; i++)
+        if (next->documents[i].type == DOCUMENT_POLICY)
+            add_name(n, next->documents[i].name);
+    for (size_t i = 0; i < n->last->document_count; i++)
+        if (n->last->documents[i].type == DOCUMENT_POLICY && find_entry(next, &n->last->documents[i]) == NULL)
+            add_name(n, n->last->documents[i].name);
+    for (size_t i = 0; i < n->last->halt_count; i++)
+        compare(n, n->last->halts[i].policy);
+}
+
+static int check_name(struct names n, const char *kind, void (*add)(struct names *n), struct err *err)
+{
+    buf_init(&n.known, 500);
+    add(&n);
+    if (!n.found)
+        err_set(err, ERR_NOT_FOUND, "the documents name no %s '%.70s'; they name:%.*s%s", kind, n.wanted,
+                (int)n.known.len, (const char *)n.known.p,
+                !buf_ok(&n.known)  ? " and more"
+                : n.known.len == 0 ? " none"
+                                   : "");
+    buf_done(&n.known);
+    return n.found ? 0 : ERR_NOT_FOUND;
+}
+
+static int check_names(const struct filling *f, const struct status *last, const struct renew_changes *c,
+                       struct err *err)
+{
+    const struct {
+        const char *kind, *const *names;
+        size_t count;
+        void (*add)(struct names *n);
+    } rows[] = {{"node", c->revoke_nodes, c->revoke_node_count, add_nodes},
+                {"node", c->halt_nodes, c->halt_node_count, add_nodes},
+                {"policy", c->halt_policies, c->halt_policy_count, add_policies}};
+    for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]) && !c->are_names_checked; r++)
+        for (size_t i = 0; i < rows[r].count; i++)
+            TRY(check_name((struct names){.f = f, .last = last, .wanted = rows[r].names[i]}, rows[r].kind, rows[r].add,
+                           err));
+    return 0;
+}
+
+/* Room for what was and what is added. Devices and withdrawals are next_revoked's to fill in. */
+static int make_room(struct status *s, const struct status *old, const struct renew_changes *c)
+{
+    size_t halts = old != NULL && !c->lift_halts ? old->halt_count : 0;
+    size_t more_halts = 2 * RENEW_CHANGES_MAX + 1;
+    for (size_t i = 0; i < c->merged_count; i++)
+        more_halts += c->merged[i]->status.halt_count;
+    s->documents = calloc(SHELF_POLICIES_MAX + 3, sizeof(*s->documents));
+    s->revocations = calloc(STATUS_LISTED_MAX + 2 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
+    s->halts = calloc(halts + more_halts, sizeof(*s->halts));
+    s->withdrawals = calloc(STATUS_LISTED_MAX, sizeof(*s->withdrawals));
+    if (s->documents == NULL || s->revocations == NULL || s->halts == NULL || s->withdrawals == NULL)
+        return ERR_NOMEM;
+    for (size_t i = 0; old != NULL && !c->lift_revocations && i < old->revocation_count; i++)
+        if (old->revocations[i].kind != REVOKED_DEVICE)
+            s->revocations[s->revocation_count++] = old->revocations[i];
+    if (halts > 0)
+        memcpy(s->halts, old->halts, halts * sizeof(*s->halts));
+    s->halt_count = halts;
+    return 0;
+}
+
+/* ---- devices and withdrawals */
+
+struct revoking {
+    const struct filling *f;
+    const struct renew_changes *changes;
+    const struct document *inventory;
+    struct row_set ids;  /* of its parts */
+    size_t lifted_count; /* withdrawals */
+    struct next_revocations next;
+    struct buf hash_ids; /* name_text each: the revocations by hash that go into parts */
+};
+
+static bool is_enrolled(const struct revoking *r, const char *id)
+{
+    struct device d;
+    return devices_in_index(r->inventory, &r->ids, id, &d);
+}
+
+/* A node knows a device's id by the inventory alone, and uses none that is older than the status says. */
+static bool drops_device(void *arg, const char *id)
+{
+    const struct revoking *r = arg;
+    return r->changes->lift_revocations || (!is_enrolled(r, id) && !revoked_is_hash_id(id));
+}
+
+static bool lifts_withdrawal(struct revoking *r, const struct withdrawal *w)
+{
+    const char *network = shelf_find(r->f->shelf, DOCUMENT_ROOT, BYTES_NONE)->network;
+    for (size_t i = 0; i < r->changes->lifted_withdrawal_count; i++)
+        if (revoked_names_withdrawal(network, r->changes->lifted_withdrawals[i], w)) {
+            r->lifted_count++;
+            return true;
+        }
+    return false;
+}
+
+/* No node opens an envelope that has expired. */
+static bool drops_withdrawal(void *arg, const struct withdrawal *w)
+{
+    static const struct issued_archive nothing;
+    const struct renew_changes *c = ((const struct revoking *)arg)->changes;
+    return lifts_withdrawal(arg, w) ||
+           (c->compacts && issued_archive_generations_expired(c->expired != NULL ? c->expired : &nothing, w));
+}
+
+static int check_compacting(const struct revoking *r, struct err *err)
+{
+    const struct status_entry *named = find_entry(r->f->status, &(struct status_entry){.type = DOCUMENT_INVENTORY});
+    if (r->inventory != NULL && named != NULL && status_entry_names(named, r->inventory))
+        return 0;
+    return err_set(err, ERR_DOCUMENTS,
+                   "the current inventory is missing; it is needed to decide which revocations can be dropped");
+}
+
+static int revoke_device(struct revoking *r, const char *id)
+{
+    static const struct status none;
+    if (!is_enrolled(r, id) && revoked_check_device(r->next.last, bytes_str(id), NULL) != ERR_REVOKED)
+        TRY(check_name((struct names){.f = r->f, .last = &none, .wanted = id}, "device", add_devices, r->next.err));
+    return next_revocations_device(&r->next, id);
+}
+
+static bool has_older(void *arg, const struct envelope_header *c)
+{
+    (void)arg;
+    return c->generation > 1;
+}
+
+/* Of two rows for one secret the later one counts, so each row gets the highest generation that any status has. */
+static int withdraw(void *arg, const struct withdrawal *w)
+{
+    struct revoking *r = arg;
+    struct withdrawal highest = *w;
+    if (lifts_withdrawal(r, w))
+        return 0;
+    for (size_t i = 0; i < r->changes->merged_count; i++) {
+        uint64_t least = 0;
+        TRY(revoked_least_generation(r->changes->merged[i], w->owner, w->envelope, &least, r->next.err));
+        if (least > highest.least_generation)
+            highest.least_generation = least;
+    }
+    return next_revocations_withdraw(&r->next, &highest);
+}
+
+static int merge_device(void *arg, const char *id)
+{
+    struct revoking *r = arg;
+    return r->changes->lift_revocations ? 0 : next_revocations_device(&r->next, id);
+}
+
+static int merge_lists(struct revoking *r, const struct document *other, struct err *err)
+{
+    const struct status *s = &other->status;
+    for (size_t i = 0; i < s->revocation_count; i++)
+        if (s->revocations[i].kind == REVOKED_DEVICE)
+            TRY(merge_device(r, s->revocations[i].id));
+    for (size_t i = 0; i < s->withdrawal_count; i++)
+        TRY(withdraw(r, &s->withdrawals[i]));
+    return revoked_each_in_parts(other, r->next.last, &(struct revoked_visits){merge_device, withdraw, r}, err);
+}
+
+static int withdraw_older(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    const struct document *d = e->document;
+    (void)err; /* next_revoked has it */
+    struct withdrawal w = {.least_generation = d->version};
+    memcpy(w.envelope, d->envelope.id, sizeof(w.envelope));
+    memcpy(w.owner, d->envelope.owner, sizeof(w.owner));
+    return withdraw(arg, &w);
+}
+
+static bool was_listed(const struct renew_changes *c, const struct document *last, const struct revocation *v)
+{
+    bool is_listed = last != NULL && revoked_is_listed(&last->status, v->kind, BYTES_OF(v->hash));
+    for (size_t i = 0; i < c->merged_count && !is_listed; i++)
+        is_listed = revoked_is_listed(&c->merged[i]->status, v->kind, BYTES_OF(v->hash));
+    return is_listed;
+}
+
+/* What a text has listed once can leave it only with the root threshold, as when it is compacted. */
+static void take_out_hashes(struct revoking *r, const struct document *last, struct status *s)
+{
+    size_t kept = 0;
+    if (s->level < LEVEL_REVOKED_ROWS || s->revocation_count <= STATUS_ROUTINE_MAX)
+        return;
+    for (size_t i = 0; i < s->revocation_count; i++) {
+        const struct revocation v = s->revocations[i];
+        name_text id = "";
+        if (v.kind < REVOKED_CHAIN || (!r->changes->compacts && was_listed(r->changes, last, &v))) {
+            s->revocations[kept++] = v;
+            continue;
+        }
+        revoked_hash_id(v.kind, v.hash, id);
+        buf_put(&r->hash_ids, BYTES_OF(id));
+    }
+    s->revocation_count = kept;
+}
+
+static int revoke_all(struct revoking *r, const struct document *last, struct document *d, struct err *err)
+{
+    const struct renew_changes *c = r->changes;
+    const bool drops_devices = c->compacts || c->lift_revocations;
+    const struct revoked_drops drops = {drops_devices ? drops_device : NULL, drops_withdrawal, r, .moves = c->compacts};
+    struct bytes rows = c->revoke_rows;
+    struct device one;
+    if (c->compacts)
+        TRY(check_compacting(r, err));
+    if (c->compacts || c->revoke_device_count > 0 || rows.len > 0)
+        TRY(devices_index(r->inventory, NULL, &r->ids, err));
+    take_out_hashes(r, last, &d->status);
+    if (!buf_ok(&r->hash_ids))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    TRY(next_revocations_init(&r->next, last, drops_devices || c->lifted_withdrawal_count > 0 ? &drops : NULL,
+                              &d->status, err));
+    for (size_t at = 0; at < r->hash_ids.len; at += sizeof(name_text))
+        TRY(next_revocations_device(&r->next, (const char *)r->hash_ids.p + at));
+    for (size_t i = 0; i < c->merged_count; i++)
+        if (is_other(c->merged[i], last))
+            TRY(merge_lists(r, c->merged[i], err));
+    for (size_t i = 0; i < c->withdrawal_count; i++)
+        TRY(withdraw(r, &c->withdrawals[i]));
+    for (size_t i = 0; i < c->revoke_device_count; i++)
+        TRY(revoke_device(r, c->revoke_devices[i]));
+    for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &rows)) != NULL;) {
+        device_unpack(row, &one);
+        TRY(revoke_device(r, one.id));
+    }
+    if (c->withdraw_older)
+        TRY(envelope_index_each_of(r->f->documents, has_older, withdraw_older, r, err));
+    TRY(next_revocations_parts(&r->next, &d->parts));
+    if (c->lifted_withdrawal_count > 0 && r->lifted_count == 0)
+        return err_set(err, ERR_NOT_FOUND, "the status has no withdrawal of '%s'", c->lifted_withdrawals[0]);
+    return 0;
+}
+
+static int add_revoked(const struct filling *f, const struct renew_changes *changes, const struct document *last,
+                       struct document *d, struct err *err)
+{
+    struct revoking r = {.f = f, .changes = changes, .ids = {.column = DEVICE_ID}};
+    r.inventory = shelf_find(f->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    buf_init(&r.hash_ids, (size_t)2 * STATUS_LISTED_MAX * sizeof(name_text));
+    int rc = revoke_all(&r, last, d, err);
+    buf_done(&r.hash_ids);
+    next_revocations_done(&r.next);
+    row_set_done(&r.ids);
+    return rc;
+}
+
+/* ---- levels */
+
+static unsigned higher(unsigned a, unsigned b)
+{
+    return a > b ? a : b;
+}
+
+/* The least level that reads it. */
+static unsigned level_of(const struct document *d)
+{
+    unsigned level = d->type == DOCUMENT_POLICY ? higher(LEVEL_FIRST, d->policy.level) : LEVEL_FIRST;
+    if (d->parts != NULL)
+        level = higher(level, LEVEL_PARTS);
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
+        level = higher(level, factors_level(&d->policy.stages[i].factors));
+        if (d->policy.stages[i].shares != SHARES_ANYWHERE)
+            level = higher(level, LEVEL_SHARES);
+    }
+    for (size_t i = 0; d->type == DOCUMENT_ROSTER && i < d->roster.count; i++)
+        if (d->roster.nodes[i].profile == DERIVE_PROFILE_HOST)
+            level = higher(level, LEVEL_SHARES);
+    return level;
+}
+
+static int needs_level(const struct status_entry *e, unsigned level, struct err *err)
+{
+    return err_set(err, ERR_VERSION, "%s %s needs level %u: upgrade every node, then `document status --level %u`",
+                   document_type_name(e->type),
+                   e->type == DOCUMENT_ROSTER      ? "with profile 4"
+                   : e->type == DOCUMENT_INVENTORY ? "with parts"
+                                                   : e->name,
+                   level, level);
+}
+
+static bool cannot_wait(const struct renew_changes *c)
+{
+    return c->is_renewal || c->halt_network || c->withdraw_older || c->revoke_rows.len > 0 || c->withdrawal_count > 0 ||
+           c->revoke_node_count + c->revoke_device_count + c->revoke_hash_count > 0 ||
+           c->halt_node_count + c->halt_policy_count > 0;
+}
+
+/* Policies that need a higher level keep their previous version, or are left out if they are new. */
+static void hold_back_by_level(const struct shelf *s, const struct status *last, struct status *next)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < next->document_count; i++) {
+        const struct status_entry *e = &next->documents[i];
+        const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(s, e->type, e->hash) : NULL;
+        struct err why = {.code = 0};
+        if (d != NULL && level_of(d) > next->level) {
+            (void)needs_level(e, level_of(d), &why);
+            (void)fprintf(stderr, "enfilade: held back: %s\n", why.text);
+            e = find_entry(last, e);
+        }
+        if (e != NULL)
+            next->documents[count++] = *e;
+    }
+    next->document_count = count;
+}
+
+/* A status puts nothing in force that some node may be unable to read. A network that begins has no older nodes. */
+static int check_levels(const struct shelf *s, bool is_first, struct status *status, struct err *err)
+{
+    for (size_t i = 0; i < status->document_count; i++) {
+        const struct status_entry *e = &status->documents[i];
+        const struct document *d = shelf_find_hash(s, e->type, e->hash);
+        unsigned level = d != NULL ? level_of(d) : LEVEL_FIRST;
+        if (level > status->level && !is_first)
+            return needs_level(e, level, err);
+        status->level = higher(level, status->level);
+    }
+    return 0;
+}
+
+/* A policy too many must not keep a revocation from being signed. Those that the last status names come first. */
+static void add_documents(struct filling *f, const struct document *last, const struct renew_changes *c)
+{
+    shelf_each(f->shelf, add_document, f);
+    if (last == NULL || !cannot_wait(c))
+        return;
+    size_t count = last->status.document_count, kept = 0;
+    for (size_t i = 0; i < f->status->document_count; i++) {
+        const struct status_entry e = f->status->documents[i];
+        if (find_entry(&last->status, &e) != NULL || count++ < SHELF_POLICIES_MAX + 3)
+            f->status->documents[kept++] = e;
+        else
+            (void)fprintf(stderr, "enfilade: held back: policy %s, because the network has too many\n", e.name);
+    }
+    f->status->document_count = kept;
+    f->full = false; /* keep_named adds what is missing of the last status */
+}
+
+/* The last halt is kept for the whole network. */
+static int check_room(const struct status *s, const struct status *last, bool has_too_many_policies, struct err *err)
+{
+    bool halts_network = false;
+    for (size_t i = 0; i < s->halt_count; i++)
+        halts_network = halts_network || s->halts[i].network;
+    if (has_too_many_policies)
+        return err_set(err, ERR_FULL, "too many policies; halt one and remove its document");
+    if (s->halt_count > last->halt_count && s->halt_count - halts_network >= HALTS_MAX)
+        return err_set(err, ERR_FULL, "the status has no room for more halts: revoke the node, or give --halt-network");
+    if (s->revocation_count > STATUS_LISTED_MAX)
+        return err_set(err, ERR_FULL, "the text of the status has no room for more than %d revocations: %s",
+                       STATUS_LISTED_MAX,
+                       s->level < LEVEL_REVOKED_ROWS ? "upgrade every node, and add --level 4"
+                                                     : "add --compact, or halt the node");
+    return 0;
+}
+
+int renew_status(const struct loader *l, const struct renew_changes *changes, uint64_t now_ms, uint64_t span_ms,
+                 struct buf *ret_text, struct err *err)
+{
+    const struct shelf *s = l->shelf;
+    const struct document *old = changes->first ? NULL : shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    const struct document *last = changes->first ? NULL : shelf_last_status(s);
+    const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+    struct document d = {.type = DOCUMENT_STATUS,
+                         .version = old != NULL ? old->version + 1 : 1,
+                         .issued_ms = now_ms / 1000 * 1000,
+                         .expires_ms = (now_ms + span_ms) / 1000 * 1000};
+    struct filling f = {.documents = l, .shelf = s, .status = &d.status};
+    static const struct status none;
+    if (changes->version != 0)
+        d.version = changes->version;
+    if (root == NULL)
+        return err_set(err, ERR_DOCUMENTS, "there is no root document");
+    memcpy(d.network, root->network, sizeof(d.network));
+    int rc = make_room(&d.status, last != NULL ? &last->status : NULL, changes);
+    if (rc != 0) {
+        err_set(err, rc, "out of memory");
+    } else {
+        add_documents(&f, last, changes);
+        rc = check_names(&f, last != NULL ? &last->status : &none, changes, err);
+    }
+    if (rc == 0) {
+        apply(&d.status, changes);
+        d.status.level = higher(changes->level, shelf_level(s));
+        rc = last != NULL ? keep_named(&f, last, &d, false, err) : 0;
+    }
+    for (size_t i = 0; rc == 0 && i < changes->merged_count; i++)
+        rc = merge_status(&d.status, &changes->merged[i]->status, changes, err);
+    for (size_t i = 0; rc == 0 && i < changes->lifted_count; i++)
+        lift(&d.status, &changes->lifted[i]);
+    for (size_t i = 0; rc == 0 && i < changes->lifted_node_count; i++)
+        lift_node(&d.status, changes->lifted_nodes[i]);
+    if (rc == 0 && last != NULL && cannot_wait(changes))
+        hold_back_by_level(s, &last->status, &d.status);
+    if (rc == 0 && last != NULL)
+        hold_back(l,
+                  &(struct hold_back_options){changes->allows_outage, changes->is_roster_checked, changes->is_approved,
+                                              changes->approval},
+                  last, &d);
+    for (size_t i = 0; rc == 0 && i < changes->merged_count; i++) /* what some node already uses cannot be held back */
+        if (is_other(changes->merged[i], last))
+            rc = keep_named(&f, changes->merged[i], &d, true, err);
+    if (rc == 0)
+        rc = check_levels(s, changes->first, &d.status, err);
+    if (rc == 0)
+        rc = add_revoked(&f, changes, last, &d, err);
+    if (rc == 0)
+        rc = check_room(&d.status, last != NULL ? &last->status : &none, f.full, err);
+    if (rc == 0)
+        rc = document_write(&d, ret_text, err);
+    if (rc == 0)
+        active_versions_save(l, &d);
+    shelf_preload_parts(s, d.parts);
+    parts_unref(d.parts);
+    free(d.status.documents);
+    free(d.status.revocations);
+    free(d.status.halts);
+    free(d.status.withdrawals);
+    return rc;
+}

@@ -1,0 +1,57 @@
+/* signing: opens each key, signs with it and closes it. */
+#include "orchestrator/admin/publish/signing.h"
+#include "orchestrator/admin/key/user_key.h"
+#include <string.h>
+
+const char *signing_find_name(const struct note_key *keys, size_t count, const uint8_t public[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = 0; i < count; i++)
+        if (memcmp(keys[i].public, public, ED25519_PUBLIC_LEN) == 0)
+            return keys[i].name;
+    return NULL;
+}
+
+static int name_key(const struct required_signers *who, const uint8_t public[ED25519_PUBLIC_LEN], const char *path,
+                    const char **ret, struct err *err)
+{
+    const char *name = signing_find_name(who->keys, who->count, public);
+    if (name == NULL)
+        name = signing_find_name(who->owners, who->owner_count, public);
+    *ret = name;
+    return name != NULL ? 0 : err_set(err, ERR_USAGE, "%s: this key is not allowed to sign this document", path);
+}
+
+int signing_add_by(struct buf *note, const struct ed25519_signer *signer, const char *name, struct err *err)
+{
+    struct buf next;
+    buf_init(&next, NOTE_MAX);
+    /* Only the user's name can be malformed. */
+    int rc = cli_value(note_sign_by(buf_view(note), name, signer, &next, err), err);
+    buf_done(rc == 0 ? note : &next);
+    if (rc == 0)
+        *note = next;
+    return rc;
+}
+
+int signing_add(struct buf *note, const char *key_path, const char *name, const struct required_signers *who,
+                struct err *err)
+{
+    struct user_key key;
+    TRY(user_key_open(key_path, &key, err));
+    int rc = name == NULL ? name_key(who, key.signer.public, key_path, &name, err) : 0;
+    if (rc == 0)
+        rc = signing_add_by(note, &key.signer, name, err);
+    user_key_close(&key);
+    return rc;
+}
+
+int signing_add_all(struct buf *note, const struct cli_list *keys, const struct cli_list *names,
+                    const struct required_signers *who, struct err *err)
+{
+    if (names->count != 0 && names->count != keys->count)
+        return err_set(err, ERR_USAGE, "%zu keys and %zu names: give each key its name, or none", keys->count,
+                       names->count);
+    for (size_t i = 0; i < keys->count; i++)
+        TRY(signing_add(note, keys->at[i], names->count > 0 ? names->at[i] : NULL, who, err));
+    return 0;
+}

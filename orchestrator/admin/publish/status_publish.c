@@ -1,0 +1,245 @@
+/* status_publish: repeats "sync, reserve, sign, publish" until the nodes have a status with the changes.
+ *
+ * Two signers at once get different numbers, and each status lacks the other's changes. A node refuses whichever comes
+ * second, so that signer starts again, and then merges both. */
+#include "orchestrator/admin/publish/status_publish.h"
+#include "common/documents/shelf_parts.h"
+#include "orchestrator/admin/commands/files/ceremony.h"
+#include "orchestrator/admin/publish/signing.h"
+#include "orchestrator/admin/remote/remote_cache.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define ATTEMPTS_MAX 8u
+#define SOURCE "the next status"
+
+struct attempt {
+    struct remote *remote;
+    const struct status_request *request;
+    struct status_result *result;
+    struct loader documents;
+    struct buf note;
+    bool may_repeat; /* it failed because somebody else has published something */
+};
+
+/* ---- the documents that the status names */
+
+static int preload_parts(const struct attempt *a, struct bytes note, struct err *err)
+{
+    struct parts *parts = NULL;
+    TRY(parts_from_text(note, "a new document", &parts, err));
+    for (unsigned pass = 0; parts != NULL && pass < 2; pass++) /* twice, because the index may come after its parts */
+        for (size_t i = 0; i < a->request->note_count; i++)
+            if (parts_is_text(a->request->notes[i]))
+                (void)!parts_add(parts, a->request->notes[i], "a new part", NULL);
+    shelf_preload_parts(a->documents.shelf, parts);
+    parts_unref(parts);
+    return 0;
+}
+
+static int offer_notes(const struct attempt *a, struct err *err)
+{
+    for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_ENVELOPE; type++)
+        for (size_t i = 0; i < a->request->note_count; i++) {
+            const struct bytes note = a->request->notes[i];
+            const struct document *d = NULL;
+            enum shelf_outcome outcome;
+            if (!loader_has_type(note, type))
+                continue;
+            TRY(preload_parts(a, note, err));
+            TRY(shelf_offer(a->documents.shelf, note, document_type_name(type), now_ms(), &outcome, &d, err));
+        }
+    return 0;
+}
+
+static int offer_step(const struct attempt *a, struct err *err)
+{
+    const struct document *d = NULL;
+    enum shelf_outcome outcome;
+    struct err why = {0};
+    int rc = shelf_offer(a->documents.shelf, a->request->step, "the root role's status", now_ms(), &outcome, &d, &why);
+    return rc == 0 || rc == ERR_EXPIRED ? 0 : err_set(err, rc, "%s", why.text);
+}
+
+static bool is_lacking_somewhere(const struct remote *r, const struct document *d, bool is_step)
+{
+    for (size_t i = 0; d != NULL && i < r->count; i++) {
+        const struct remote_node *n = r->nodes[i];
+        const struct msg_document_version *held = remote_view_entry(n, d->type);
+        if (n->view != NULL && (is_step ? held != NULL && held->version < d->version : !remote_view_lists(n, d->hash)))
+            return true;
+    }
+    return false;
+}
+
+struct repair {
+    const struct remote *remote;
+    struct bytes notes[SHELF_POLICIES_MAX + 4];
+    size_t count;
+};
+
+static void add_if_lacking(void *arg, struct document *d)
+{
+    struct repair *p = arg;
+    bool is_named = d->type == DOCUMENT_ROSTER || d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_POLICY;
+    if (is_named && d == shelf_find(p->remote->shelf, d->type, bytes_str(d->name)) && d->expires_ms > now_ms() &&
+        is_lacking_somewhere(p->remote, d, false))
+        p->notes[p->count++] = d->note;
+}
+
+/* A node that was restored from a backup may lack a document that the status names, or the step that it follows. A
+ * failure here shows when the status itself is published, or is repaired by replication. */
+static void repair_nodes(struct remote *r)
+{
+    static const enum document_type with_steps[] = {DOCUMENT_INVENTORY, DOCUMENT_STATUS};
+    struct repair p = {.remote = r};
+    for (size_t i = 0; i < sizeof(with_steps) / sizeof(with_steps[0]); i++)
+        if (is_lacking_somewhere(r, shelf_step(r->shelf, with_steps[i]), true))
+            p.notes[p.count++] = shelf_step(r->shelf, with_steps[i])->note;
+    shelf_each(r->shelf, add_if_lacking, &p);
+    if (p.count > 0)
+        (void)!remote_publish(r, &(struct remote_batch){.notes = p.notes, .count = p.count}, NULL, NULL);
+}
+
+/* ---- signing */
+
+static int find_name(const struct attempt *a, const struct document *root, const char **ret, struct err *err)
+{
+    const struct role_keys *role = &root->root.role[ROLE_STATUS];
+    const struct user_key *key = a->remote->key;
+    if (key == NULL)
+        return err_set(err, ERR_USAGE, "signing a status needs a status key: give --key");
+    *ret = signing_find_name(role->keys, role->count, key->signer.public);
+    if (*ret != NULL)
+        return 0;
+    return err_set(err, ERR_USAGE, "your key is not a status key; the root lists %s%s", role->keys[0].name,
+                   role->count > 1 ? " and others" : "");
+}
+
+static uint64_t highest_version(const struct attempt *a, const struct document *root)
+{
+    const struct document_trust trust = {.root = root};
+    const struct document *current = shelf_find(a->documents.shelf, DOCUMENT_STATUS, BYTES_NONE);
+    const struct document *step = shelf_step(a->documents.shelf, DOCUMENT_STATUS);
+    uint64_t highest = current != NULL ? current->version : 0;
+    if (step != NULL && step->version > highest)
+        highest = step->version;
+    for (size_t i = 0; i < a->remote->status_count; i++) {
+        const struct document *d = a->remote->statuses[i];
+        struct document *verified = NULL; /* the versions of a key that has lost the role do not count */
+        if (d->version > highest && document_open(d->note, trust, SOURCE, &verified, NULL) == 0)
+            highest = d->version;
+        document_unref(verified);
+    }
+    return highest;
+}
+
+static int sign(struct attempt *a, const char *name, const struct document *root, struct err *err)
+{
+    static const struct cli_list none;
+    const struct status_request *q = a->request;
+    const struct role_keys *role = &root->root.role[ROLE_ROOT];
+    TRY(signing_add_by(&a->note, &a->remote->key->signer, name, err));
+    return signing_add_all(&a->note, q->root_keys != NULL ? q->root_keys : &none,
+                           q->root_names != NULL ? q->root_names : &none,
+                           &(struct required_signers){.keys = role->keys, .count = role->count}, err);
+}
+
+static int write_and_sign(struct attempt *a, struct err *err)
+{
+    const struct status_request *q = a->request;
+    const struct document *root = shelf_find(a->documents.shelf, DOCUMENT_ROOT, BYTES_NONE);
+    struct renew_changes changes = q->changes != NULL ? *q->changes : (struct renew_changes){.is_renewal = true};
+    const char *name = NULL;
+    TRY(find_name(a, root, &name, err));
+    int rc = remote_reserve_status(a->remote, root->version, highest_version(a, root) + 1, &changes.version, err);
+    a->may_repeat = rc == ERR_STALE;
+    TRY(rc);
+    changes.merged = a->remote->statuses;
+    changes.merged_count = a->remote->status_count;
+    TRY(renew_status(&a->documents, &changes, now_ms(), q->span_ms != 0 ? q->span_ms : STATUS_SPAN_MS, &a->note, err));
+    if (q->before_signing != NULL)
+        TRY(q->before_signing(q->arg, changes.version, err));
+    return sign(a, name, root, err);
+}
+
+/* ---- publishing */
+
+static bool was_overtaken(const struct remote *r)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        int code = r->nodes[i]->err.code;
+        if (code == ERR_STALE || code == ERR_THRESHOLD || code == ERR_EQUIVOCATION)
+            return true;
+    }
+    return false;
+}
+
+static int publish(struct attempt *a, struct document *status, struct err *err)
+{
+    const struct status_request *q = a->request;
+    struct bytes *notes = calloc(q->note_count + 2, sizeof(*notes));
+    if (notes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < q->note_count; i++)
+        notes[i] = q->notes[i];
+    size_t count = q->note_count;
+    if (q->step.len > 0)
+        notes[count++] = q->step;
+    notes[count++] = status->note;
+    const struct remote_batch batch = {
+        .notes = notes, .count = count, .parts_shelf = a->documents.shelf, .wait = q->wait};
+    int rc = remote_publish(a->remote, &batch, &a->result->outcome, err);
+    free(notes);
+    a->may_repeat = rc != 0 && was_overtaken(a->remote);
+    if (a->result->outcome.stored_count > 0) {
+        document_unref(a->result->status);
+        a->result->status = document_ref(status);
+    }
+    return rc == 0 ? 0 : err_wrap(err, rc, "status %llu", (unsigned long long)status->version);
+}
+
+static int run(struct attempt *a, struct err *err)
+{
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED, .remote = a->remote, .skips_bad_envelopes = true};
+    const struct document *status = NULL;
+    enum shelf_outcome outcome;
+    struct err why = {0};
+    TRY(loader_open(&source, &a->documents, err));
+    TRY(offer_notes(a, err));
+    if (a->request->step.len > 0)
+        TRY(offer_step(a, err));
+    TRY(write_and_sign(a, err));
+    int rc = shelf_offer(a->documents.shelf, buf_view(&a->note), SOURCE, now_ms(), &outcome, &status, &why);
+    if (rc == ERR_THRESHOLD && a->request->on_incomplete != NULL)
+        return a->request->on_incomplete(a->request->arg, &a->documents, buf_view(&a->note), err);
+    if (rc != 0)
+        return err_set(err, ERR_USAGE, "%s; nothing was published", why.text);
+    return publish(a, shelf_find(a->documents.shelf, DOCUMENT_STATUS, BYTES_NONE), err);
+}
+
+int status_publish(struct remote *r, const struct status_request *request, struct status_result *ret, struct err *err)
+{
+    struct status_result result = {.status = NULL};
+    struct err why = {0};
+    int rc = remote_sync(r, &why);
+    for (unsigned count = 1; rc == 0; count++) {
+        struct attempt a = {.remote = r, .request = request, .result = &result};
+        repair_nodes(r);
+        rc = run(&a, &why);
+        loader_close(&a.documents);
+        buf_done(&a.note);
+        if (rc == 0 || !a.may_repeat || count == ATTEMPTS_MAX)
+            break;
+        /* Another attempt is useless unless the nodes show what the refusal was about. */
+        const uint64_t change_count = r->change_count;
+        if (remote_sync(r, NULL) != 0 || (r->change_count == change_count && r->status_count < 2))
+            break;
+        rc = 0;
+    }
+    if (ret != NULL)
+        *ret = result;
+    else
+        document_unref(result.status);
+    return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+}

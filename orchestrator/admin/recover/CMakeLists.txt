@@ -1,3 +1,0 @@
-# enfilade recover.
-target_sources(enfilade PRIVATE contribute.c contribution.c export.c key_command.c open_command.c recover.c request.c
-                                request_command.c request_summary.c)

@@ -1,2 +1,0 @@
-# enfilade seal.
-target_sources(enfilade PRIVATE seal.c seal_connected.c seal_target.c self_measure.c stage_options.c)

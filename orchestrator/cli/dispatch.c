@@ -1,0 +1,213 @@
+/* dispatch: finds the command that the arguments name, parses its options and runs it. */
+#include "orchestrator/cli/dispatch.h"
+#include "common/base/abort_unless.h"
+#include "common/base/file.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/help.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* What a command's options make of the arguments after its path. */
+struct parsed {
+    void *arguments;
+    const char **operands;
+    size_t operand_count;
+    bool wants_help, wants_json;
+};
+
+static void parsed_done(struct parsed *p)
+{
+    free(p->arguments);
+    free((void *)p->operands);
+}
+
+static struct cli_option bind_option(const struct command_option *option, void *arguments)
+{
+    struct cli_option bound = {.name = option->name, .letter = option->letter, .implied = option->implied};
+    void *member = (char *)arguments + option->offset;
+    if (option->kind == OPTION_KIND_FLAG)
+        bound.flag = member;
+    else if (option->kind == OPTION_KIND_TEXT)
+        bound.value = member;
+    else
+        bound.list = member;
+    return bound;
+}
+
+/* Stops at --help. The caller calls parsed_done, also after an error. */
+static int parse(const struct command *command, int argc, char **argv, struct parsed *p, struct err *err)
+{
+    *p = (struct parsed){.arguments = calloc(1, command->arguments_size + 1),
+                         .operands = calloc((size_t)argc + 1, sizeof(const char *))};
+    if (p->arguments == NULL || p->operands == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    struct cli_option table[COMMAND_OPTIONS_MAX + 1];
+    ABORT_UNLESS(command->option_count <= COMMAND_OPTIONS_MAX);
+    for (size_t i = 0; i < command->option_count; i++)
+        table[i] = bind_option(&command->options[i], p->arguments);
+    table[command->option_count] = (struct cli_option){"help", .flag = &p->wants_help, .letter = 'h'};
+
+    struct options parser = {.argc = argc, .argv = argv, .table = table, .count = command->option_count + 1};
+    while (!p->wants_help) {
+        const int rc = options_next(&parser, err);
+        if (rc != OPTIONS_MORE)
+            return rc;
+        if (parser.option == NULL)
+            p->operands[p->operand_count++] = parser.text;
+        else if (strcmp(parser.option->name, "json") == 0)
+            p->wants_json = true;
+    }
+    return 0;
+}
+
+static int check_and_run(const struct command_row *row, const struct command *command, const struct parsed *p,
+                         struct err *err)
+{
+    if (p->operand_count > command->operands_max)
+        return err_set(err, ERR_USAGE, "%s: unexpected argument '%s' (see --help)", row->path,
+                       p->operands[command->operands_max]);
+    if (p->operand_count < command->operands_min)
+        return err_set(err, ERR_USAGE, "%s: an argument is missing; the usage is `enfilade %s %s` (see --help)",
+                       row->path, row->path, command->operands);
+    if (command->locks_memory)
+        TRY(secret_setup(err));
+    return command->run(p->arguments, (struct operands){p->operands, p->operand_count}, err);
+}
+
+static int run_command(const struct command_row *row, const struct command *command, int argc, char **argv)
+{
+    struct parsed p;
+    struct err err = {0};
+    int result = parse(command, argc, argv, &p, &err);
+    if (result == ERR_USAGE)
+        result = cli_usage("%s", err.text);
+    else if (result == 0 && p.wants_help)
+        help_command(stdout, row, command);
+    else if (result == 0)
+        result = check_and_run(row, command, &p, &err);
+    if (result < 0)
+        result = cli_fail(&err, p.wants_json);
+    parsed_done(&p);
+    return result;
+}
+
+/* Options may also precede the last words of a path, as in `approve --key FILE yes ID`. Only a command's own options
+ * tell such a word from an option's value, so this parses the arguments as `command` would. If its operands then begin
+ * with `words`, the function removes these from argv and returns true. */
+static bool take_words(const struct command *command, const char *words, int *argc, char **argv)
+{
+    struct parsed p;
+    struct err ignored = {0};
+    size_t count = 0;
+    (void)parse(command, *argc, argv, &p, &ignored); /* the command reports a wrong option that follows the words */
+    for (; count < p.operand_count && words[0] != '\0'; count++) {
+        const size_t len = strcspn(words, " ");
+        if (strlen(p.operands[count]) != len || memcmp(p.operands[count], words, len) != 0)
+            break;
+        words += words[len] == ' ' ? len + 1 : len;
+    }
+    const bool matches = words[0] == '\0';
+    if (matches) {
+        int kept = 0;
+        size_t removed = 0;
+        for (int i = 0; i < *argc; i++) {
+            if (removed < count && argv[i] == p.operands[removed])
+                removed++;
+            else
+                argv[kept++] = argv[i];
+        }
+        argv[kept] = NULL;
+        *argc = kept;
+    }
+    parsed_done(&p);
+    return matches;
+}
+
+static const struct command *command_of(const struct dispatch_program *program, const struct command_row *row)
+{
+    return program->commands[row - command_rows];
+}
+
+static bool is_help(const char *word)
+{
+    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "help") == 0;
+}
+
+int legacy_run(int argc, char **argv); /* TRANSITION */
+
+/* Runs the row that the first `used` arguments after the program's name have named, or one below it. */
+static int run_row(const struct dispatch_program *program, const struct command_row *row, int used, int all_count,
+                   char **all)
+{
+    int argc = all_count - 1 - used;
+    char **argv = all + 1 + used;
+    if (row->kind == COMMAND_GROUP && (argc == 0 || is_help(argv[0]))) {
+        help_group(argc == 0 ? stderr : stdout, row);
+        return argc == 0 ? EXIT_USAGE : EXIT_DONE;
+    }
+    const bool begins_with_option = argc > 0 && argv[0][0] == '-';
+    bool has_commands_elsewhere = false;
+    for (size_t i = 0; begins_with_option && i < command_row_count; i++) {
+        const char *words = command_rows_below(&command_rows[i], row);
+        const struct command *below = program->commands[i];
+        if (words != NULL && below != NULL && take_words(below, words, &argc, argv))
+            return run_command(&command_rows[i], below, argc, argv);
+        if (words != NULL && below == NULL && command_rows[i].kind == COMMAND_ADMIN)
+            has_commands_elsewhere = true;
+    }
+    if (command_of(program, row) != NULL)
+        return run_command(row, command_of(program, row), argc, argv);
+    const int legacy = legacy_run(all_count, all); /* TRANSITION */
+    if (legacy >= 0)
+        return legacy;
+    if (row->kind != COMMAND_GROUP || has_commands_elsewhere)
+        return program->hand_over(all);
+    if (begins_with_option)
+        return cli_usage("%s: name one of its commands before the options", row->path);
+    return cli_usage("%s: unknown command '%s'", row->path, argv[0]);
+}
+
+static int run(const struct dispatch_program *program, int argc, char **argv)
+{
+    if (argc < 2) {
+        help_short(stderr);
+        return EXIT_USAGE;
+    }
+    if (strcmp(argv[1], "--version") == 0) {
+        (void)printf("%s " ENFILADE_VERSION "\n", program->name);
+        return EXIT_DONE;
+    }
+    if (is_help(argv[1])) {
+        if (argc == 2 || is_help(argv[2])) {
+            help_short(stdout);
+            return EXIT_DONE;
+        }
+        if (help_subject(stdout, argv[2]))
+            return EXIT_DONE;
+        static char help_option[] = "--help"; /* `help secret put` means `secret put --help` */
+        memmove((void *)(argv + 1), (void *)(argv + 2), (size_t)(argc - 2) * sizeof(argv[0]));
+        argv[argc - 1] = help_option;
+    }
+    int used;
+    const struct command_row *row = command_rows_find(argc - 1, argv + 1, &used);
+    if (row == NULL)
+        return cli_usage("unknown command '%s'", argv[1]);
+    return run_row(program, row, used, argc, argv);
+}
+
+int dispatch_main(const struct dispatch_program *program, int argc, char **argv)
+{
+    struct err err = {0};
+    if (file_hold_standard(&err) != 0)
+        return cli_fail(&err, false);
+    const char *swap = getenv("ENFILADE_ALLOW_SWAP"); /* for all commands, and for scripts that call them */
+    if (swap != NULL && strcmp(swap, "1") == 0)
+        secret_allow_swap();
+
+    const int exit_code = run(program, argc, argv);
+    if (fflush(stdout) == 0 && ferror(stdout) == 0)
+        return exit_code;
+    (void)fputs("enfilade: the output could not be written\n", stderr);
+    return exit_code != EXIT_DONE ? exit_code : EXIT_INTERNAL;
+}

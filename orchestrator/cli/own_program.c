@@ -1,0 +1,23 @@
+/* own_program: finds another of Enfilade's programs. */
+#include "orchestrator/cli/own_program.h"
+#include "orchestrator/base/words.h"
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+const char *cli_program(const char *name, char path[CLI_PROGRAM_MAX])
+{
+    static const char *const places[] = {".", "../sbin"}; /* in the build tree; installed */
+    char self[CLI_PROGRAM_MAX - 104];
+    ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
+    char *slash = n > 0 ? memrchr(self, '/', (size_t)n) : NULL;
+    for (size_t i = 0; slash != NULL && i < sizeof(places) / sizeof(places[0]); i++) {
+        char at[CLI_PROGRAM_MAX];
+        (void)snprintf(at, sizeof(at), "%.*s/%s/%.64s", (int)(slash - self), self, places[i], name);
+        if (access(at, X_OK) == 0) {
+            words_copy(path, CLI_PROGRAM_MAX, at);
+            return path;
+        }
+    }
+    return name;
+}
