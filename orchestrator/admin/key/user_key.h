@@ -4,10 +4,10 @@
 
 #include "common/crypto/ec.h"
 
-/* The last lines of the help of a command that takes a KEY. */
+/* For the `.notes` of a command that takes a KEY. */
 #define USER_KEY_HELP                                                                                                  \
-    "A KEY is an Ed25519 key in a PEM or OpenSSH file, with or without a passphrase; an SSH public key file whose\n"   \
-    "key is in ssh-agent; or a key in a token, as in pkcs11:token=LABEL;object=LABEL?module-path=LIBRARY.\n"
+    "A KEY is an Ed25519 key in a PEM or OpenSSH file, with or without a passphrase; an SSH public key file whose "    \
+    "key is in ssh-agent; or a key in a token, as in pkcs11:token=LABEL;object=LABEL?module-path=LIBRARY."
 
 struct user_key_source { /* the command-line options; each may be NULL */
     const char *key;
