@@ -15,14 +15,14 @@ function(generated file destination)
   install(FILES ${file} DESTINATION ${destination})
 endfunction()
 
-function(from_help program number)
+function(from_help program number) # [OTHER...]: programs that have some of its help texts
   set(frame ${here}/man/${program}.${number}.in)
   generated(man/${program}.${number} ${CMAKE_INSTALL_MANDIR}/man${number}
             COMMAND ${here}/man/page $<TARGET_FILE:${program}> ${frame}
-            DEPENDS ${program} man/page man/commands ${frame})
+            DEPENDS ${program} ${ARGN} man/page man/commands ${frame})
   generated(completion/${program} ${CMAKE_INSTALL_DATADIR}/bash-completion/completions
             COMMAND ${here}/completion/generate $<TARGET_FILE:${program}>
-            DEPENDS ${program} completion/generate completion/bash.in man/commands)
+            DEPENDS ${program} ${ARGN} completion/generate completion/bash.in man/commands)
 endfunction()
 
 function(from_manual name number summary page) # [SECTION]
@@ -32,7 +32,8 @@ function(from_manual name number summary page) # [SECTION]
 endfunction()
 
 add_custom_target(manual ALL)
-from_help(enfilade 1)
+from_help(enfilade 1 enfilade-admin)
+from_help(enfilade-admin 1 enfilade)
 from_help(enfilade-gpu-evidence 1)
 set(examples client.yaml)
 if(NOT CLIENT_ONLY)

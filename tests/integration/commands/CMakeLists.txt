@@ -6,6 +6,7 @@ enf_test(long.resume PYTHON long_test.py LABELS machine quick TIMEOUT 60)
 enf_test(manual.pages PYTHON manual_test.py ARGS pages LABELS manual quick TIMEOUT 60)
 if(NOT SANITIZE)
   enf_test(manual.limits PYTHON limits_test.py LABELS manual quick)
+  enf_test(commands.help PYTHON help_test.py LABELS manual TIMEOUT 900)
   enf_test(manual.commands PYTHON manual_test.py ARGS commands LABELS manual TIMEOUT 500 PROPERTIES SKIP_RETURN_CODE 77)
   enf_test(integration.own_node PYTHON own_node_test.py TIMEOUT 320 PROPERTIES SKIP_RETURN_CODE 77)
   # The lock protects the addresses 127.0.0.11 to 18 and build/release.

@@ -1,0 +1,115 @@
+#!/usr/bin/python3
+# help_test: every command has its own help with a valid example, and the commands and options of release 0.3 still exist.
+import functools
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+import unittest
+
+import releases
+
+TOP = pathlib.Path(__file__).resolve().parents[3]
+ENFILADE = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")) / "enfilade"
+SHOWN_MAX = 35
+WIDTH_MAX = 120
+
+
+def enfilade(*words, program=ENFILADE):
+    return subprocess.run([program, *words], capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=60, check=False)
+
+
+@functools.cache
+def help_of(path):
+    done = enfilade(*path.split(), "--help")
+    assert (done.returncode, done.stderr) == (0, ""), f"{path} --help: {done}"
+    return done.stdout
+
+
+def listed(text):
+    return re.findall(r"^  ([a-z][a-z -]*?) +[A-Z]", text, re.M)
+
+
+def options_of(path):
+    section = re.search(r"^Options:\n(.*?)\n\n", help_of(path), re.M | re.S)
+    return set(re.findall(r"^  (--[a-z0-9-]+)", section[1], re.M)) if section else set()
+
+
+class HelpTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.paths = enfilade("help", "--list").stdout.splitlines()
+        cls.commands = listed(enfilade("help", "--all").stdout)
+
+    def test_the_short_help_is_short(self):
+        shown = listed(enfilade("--help").stdout)
+        self.assertLessEqual(len(shown), SHOWN_MAX)
+        self.assertLess({"run", "secret put", "plan", "revoke", "halt"}, set(shown))
+        self.assertLess(set(shown), set(self.commands))
+
+    def test_the_topics_hold_every_command_once(self):
+        topics = re.search(r"one topic:\n((?:  .*\n)+)", enfilade("--help").stdout)[1].split()
+        self.assertEqual([path for topic in topics for path in listed(enfilade("help", topic).stdout)], self.commands)
+        self.assertEqual(set(topics) & set(self.paths), set(), "`help WORD` must have one meaning")
+
+    def test_a_group_lists_its_commands(self):
+        for group in set(self.paths) - set(self.commands):
+            with self.subTest(group):
+                self.assertEqual(listed(help_of(group)), [path for path in self.commands if path.startswith(group + " ")])
+                alone = enfilade(*group.split())
+                self.assertEqual((alone.returncode, alone.stdout, alone.stderr), (2, "", help_of(group)))
+                unknown = enfilade(*group.split(), "frobnicate")
+                self.assertEqual(unknown.returncode, 2)
+                self.assertIn("unknown command 'frobnicate'", unknown.stderr)
+
+    def test_each_command_has_its_own_text(self):
+        for path in self.commands:
+            with self.subTest(path):
+                text = help_of(path)
+                self.assertRegex(text, rf"\Aenfilade {path}[ :]")
+                self.assertLessEqual(max(len(line) for line in text.splitlines()[1:]), WIDTH_MAX)
+        self.assertEqual(enfilade("help", "secret", "put").stdout, help_of("secret put"))
+
+    def test_examples_use_the_command_and_its_options(self):
+        for path in self.commands:
+            with self.subTest(path):
+                example = re.search(r"^Example:\n(.*?)\n\nExit codes", help_of(path), re.M | re.S)[1].replace("\\\n", " ")
+                uses = re.findall(rf"\benfilade {path}(?: ([^|;\n]*)|$)", example, re.M)
+                self.assertTrue(uses, example)
+                for use in uses:
+                    words = shlex.split(use.partition(" -- ")[0], comments=True)
+                    if not words or f"{path} {words[0]}" not in self.commands:
+                        self.assertLessEqual({word.partition("=")[0] for word in words if word.startswith("--")}, options_of(path))
+
+    def test_common_options_have_one_description(self):
+        texts = "".join(map(help_of, self.commands))
+        self.assertEqual(len(set(re.findall(r"^  --json +(.*)", texts, re.M))), 1)
+        self.assertEqual(len(set(re.findall(r"^  --config FILE +(.*client\.yaml.*)", texts, re.M))), 1)
+
+    def test_options_may_precede_the_last_word(self):
+        self.assertEqual(enfilade("approve", "--key", "no", "yes", "--help").stdout, help_of("approve yes"))
+        self.assertEqual(enfilade("approve", "--key", "yes", "--help").stdout, help_of("approve"))
+        self.assertEqual(enfilade("audit", "--config", "show", "--json", "status", "--help").stdout, help_of("audit status"))
+
+    def test_the_commands_of_0_3_and_their_options_exist(self):
+        """The completion of that release lists each of its commands with the options that its help gave."""
+        old = releases.programs("33929de")
+        rows = dict(re.findall(r"\['enfilade (.*)'\]='(.*)'", (old.parent / "completion/enfilade").read_text()))
+        self.assertEqual(len(rows), 134)
+        for path, words in rows.items():
+            with self.subTest(path):
+                self.assertIn(path, self.paths)
+                self.assertIn(f"enfilade {path}", help_of(path))
+                # Some texts of 0.3 covered a whole group, so an option may belong to another of its commands.
+                family = [other for other in self.commands if other.split()[0] == path.split()[0]]
+                has_own_text = re.match(rf"enfilade {path}[ :]", enfilade(*path.split(), "--help", program=old / "enfilade").stdout)
+                is_alone = has_own_text and sum(rows[other] == words for other in rows) == 1 and path in self.commands
+                known = set().union(*map(options_of, [path] if is_alone else family), {"--help"})
+                missing = [option for option in words.split() if option.startswith("--") and option not in known]
+                accepted = [option for option in missing if enfilade(*path.split(), option, "1", "--help", program=old / "enfilade").returncode == 0]
+                self.assertEqual(accepted, [])
+
+
+if __name__ == "__main__":
+    unittest.main()
