@@ -3,8 +3,8 @@
 #include "common/documents/roster_keys.h"
 #include "common/walk/derive.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include <string.h>
 
 #define PUBLIC_MAX 8192u

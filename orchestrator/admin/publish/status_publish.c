@@ -4,7 +4,7 @@
  * second, so that signer starts again, and then merges both. */
 #include "orchestrator/admin/publish/status_publish.h"
 #include "common/documents/shelf_parts.h"
-#include "orchestrator/admin/commands/files/ceremony.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include <stdlib.h>

@@ -10,15 +10,13 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_CEREMONY_H
 
 #include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/next_inventory.h"
 #include "orchestrator/admin/publish/renew.h"
 #include <limits.h>
 
 #define CEREMONY_ROOT_KEYS 3
 #define CEREMONY_ROOT_THRESHOLD 2
-#define DAY_MS (24ull * 3600 * 1000)
-#define INVENTORY_SPAN_MS (30 * DAY_MS)
-#define STATUS_SPAN_MS (3 * DAY_MS) /* renewed twice a day, it leaves days to mend what prevents that */
 
 struct ceremony {
     const char *folder;

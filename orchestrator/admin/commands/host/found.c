@@ -3,12 +3,12 @@
 #include "common/documents/write.h"
 #include "common/walk/derive.h"
 #include "orchestrator/admin/base/network_precheck.h"
-#include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/commands/host/verbs.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
 #include <errno.h>
