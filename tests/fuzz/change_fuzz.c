@@ -19,10 +19,10 @@ static int check_device(void *arg, const struct device *before, const struct dev
 static void check_notes(const struct change_signatures *s)
 {
     const struct change *c = s->change;
-    for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++)
-        for (const struct change_document *d = step->documents; d != NULL && d < step->documents + step->document_count;
-             d++) {
-            const struct document_trust trust = {.root = d->next->type == DOCUMENT_ROOT ? d->before : step->root};
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
+        for (const struct change_document *d = phase->documents;
+             d != NULL && d < phase->documents + phase->document_count; d++) {
+            const struct document_trust trust = {.root = d->next->type == DOCUMENT_ROOT ? d->before : phase->root};
             struct document *opened = NULL;
             struct buf note;
             if (change_signatures_note(s, d, &note, NULL) != 0 ||

@@ -49,8 +49,8 @@ static void try_claim(const struct ed25519_key *key, struct bytes data)
     const struct ed25519_signer signer = ed25519_key_signer(key);
     struct note_key status_key;
     struct document root = {.root.role[ROLE_STATUS] = {1, &status_key, 1}};
-    struct change_step steps[2] = {{.root = &root}, {.root = &root}};
-    const struct change c = {.network = NETWORK, .hash = {1}, .steps = steps, .step_count = 2};
+    struct change_phase phases[2] = {{.root = &root}, {.root = &root}};
+    const struct change c = {.network = NETWORK, .hash = {1}, .phases = phases, .phase_count = 2};
     struct change_claim claim;
     struct buf again = {.p = NULL};
     struct buf note =

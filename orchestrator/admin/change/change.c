@@ -16,8 +16,8 @@
 #include <string.h>
 
 #define BASE_MAX (SHELF_ROOTS_UNPAGED + SHELF_POLICIES_MAX + 3u)
-#define STEP_PARTS_MAX (PARTS_MAX + 1u) /* with the index */
-#define ATTESTATIONS_MAX 1000u          /* the nodes of a roster */
+#define PHASE_PARTS_MAX (PARTS_MAX + 1u) /* with the index */
+#define ATTESTATIONS_MAX 1000u           /* the nodes of a roster */
 
 static const char *const edit_keys[CHANGE_EDIT_KINDS] = {"revoke-node", "revoke-device",   "halt-policy",
                                                          "lift-halt",   "lift-revocation", "lift-withdrawal"};
@@ -151,11 +151,11 @@ static const struct document *find_among(const struct change *c, size_t count, e
     return type == DOCUMENT_STATUS ? c->base_status : shelf_find(c->base, type, bytes_str(name));
 }
 
-const struct document *change_find(const struct change *c, size_t steps, enum document_type type, const char *name)
+const struct document *change_find(const struct change *c, size_t phases, enum document_type type, const char *name)
 {
     size_t count = 0;
-    for (size_t i = 0; i < steps; i++)
-        count += c->steps[i].document_count;
+    for (size_t i = 0; i < phases; i++)
+        count += c->phases[i].document_count;
     return find_among(c, count, type, name);
 }
 
@@ -248,7 +248,7 @@ static int read_base(struct change *c, struct cursor *in, struct err *err)
     return 0;
 }
 
-/* ---- the steps */
+/* ---- the phases */
 
 static int check_follows(const struct change *c, const struct change_document *d, struct err *err)
 {
@@ -270,18 +270,18 @@ static int check_follows(const struct change *c, const struct change_document *d
     return 0;
 }
 
-/* A step has its documents in the order of their types, and each of them once. */
-static int check_order(const struct change_step *step, const struct document *next, struct err *err)
+/* A phase has its documents in the order of their types, and each of them once. */
+static int check_order(const struct change_phase *phase, const struct document *next, struct err *err)
 {
-    for (size_t i = 0; i + 1 < step->document_count; i++) {
-        const struct document *earlier = step->documents[i].next;
+    for (size_t i = 0; i + 1 < phase->document_count; i++) {
+        const struct document *earlier = phase->documents[i].next;
         if (earlier->type > next->type || (earlier->type == next->type && strcmp(earlier->name, next->name) == 0))
             return err_set(err, ERR_FORMAT, "its %s is repeated or out of order", document_type_name(next->type));
     }
     return 0;
 }
 
-static int add_document(struct change *c, struct change_step *step, struct bytes text, struct err *err)
+static int add_document(struct change *c, struct change_phase *phase, struct bytes text, struct err *err)
 {
     if (c->document_count == CHANGE_DOCUMENTS_MAX)
         return err_set(err, ERR_TOO_LONG, "a change has at most %u documents", CHANGE_DOCUMENTS_MAX);
@@ -289,30 +289,30 @@ static int add_document(struct change *c, struct change_step *step, struct bytes
     TRY(document_parse(text, "a document", &d->next, err));
     d->before = find_among(c, c->document_count, d->next->type, d->next->name);
     c->document_count++;
-    step->document_count++;
+    phase->document_count++;
     if (!bytes_equal(d->next->text, text))
         return err_set(err, ERR_FORMAT, "a document is not an unsigned text");
-    TRY(check_order(step, d->next, err));
+    TRY(check_order(phase, d->next, err));
     return check_follows(c, d, err);
 }
 
-static int read_parts(struct change *c, struct change_step *step, struct cursor *in, struct err *err)
+static int read_parts(struct change *c, struct change_phase *phase, struct cursor *in, struct err *err)
 {
     struct parts *parts = NULL;
     struct bytes block;
     size_t count = 0;
-    for (size_t i = 0; i < step->document_count; i++)
-        if (step->documents[i].next->type == DOCUMENT_INVENTORY)
-            parts = step->documents[i].next->parts;
-    for (struct cursor ahead = *in; count < STEP_PARTS_MAX && change_lines_block(&ahead, "part", &block);)
+    for (size_t i = 0; i < phase->document_count; i++)
+        if (phase->documents[i].next->type == DOCUMENT_INVENTORY)
+            parts = phase->documents[i].next->parts;
+    for (struct cursor ahead = *in; count < PHASE_PARTS_MAX && change_lines_block(&ahead, "part", &block);)
         count++;
-    step->parts = arena_alloc(&c->memory, count + 1, sizeof(*step->parts));
-    if (step->parts == NULL)
+    phase->parts = arena_alloc(&c->memory, count + 1, sizeof(*phase->parts));
+    if (phase->parts == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    while (step->part_count < count && change_lines_block(in, "part", &block)) {
+    while (phase->part_count < count && change_lines_block(in, "part", &block)) {
         if (parts == NULL || parts_add(parts, block, "a part", NULL) != 0)
             return err_set(err, ERR_FORMAT, "a part does not belong to its inventory");
-        step->parts[step->part_count++] = block;
+        phase->parts[phase->part_count++] = block;
     }
     return 0;
 }
@@ -325,38 +325,38 @@ static bool next_edit(struct cursor *in, struct change_edit *ret)
     return false;
 }
 
-static int read_edits(struct change *c, struct change_step *step, struct cursor *in, struct err *err)
+static int read_edits(struct change *c, struct change_phase *phase, struct cursor *in, struct err *err)
 {
     struct change_edit edit;
     struct halt halt;
-    step->edits = arena_alloc(&c->memory, CHANGE_EDITS_MAX, sizeof(*step->edits));
-    if (step->edits == NULL)
+    phase->edits = arena_alloc(&c->memory, CHANGE_EDITS_MAX, sizeof(*phase->edits));
+    if (phase->edits == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    while (step->edit_count < CHANGE_EDITS_MAX && next_edit(in, &edit)) {
+    while (phase->edit_count < CHANGE_EDITS_MAX && next_edit(in, &edit)) {
         if (edit.kind == CHANGE_LIFT_HALT ? !change_halt_parse(edit.name, &halt) : !name_ok(bytes_str(edit.name)))
             return err_set(err, ERR_FORMAT, "%s has a malformed name", edit_keys[edit.kind]);
-        step->edits[step->edit_count++] = edit;
+        phase->edits[phase->edit_count++] = edit;
     }
     return 0;
 }
 
 /* The root role signs a status only if it equals the base's in everything but the lifted halts. */
-static int check_lift(const struct change *c, const struct change_step *step, struct err *err)
+static int check_lift(const struct change *c, const struct change_phase *phase, struct err *err)
 {
     struct buf expected = {0};
     bool lifts = false;
-    for (size_t i = 0; i < step->document_count; i++)
-        lifts = lifts || step->documents[i].next->type == DOCUMENT_STATUS;
-    for (size_t i = 0; i < step->edit_count; i++)
-        lifts = lifts || step->edits[i].kind >= CHANGE_LIFT_HALT;
+    for (size_t i = 0; i < phase->document_count; i++)
+        lifts = lifts || phase->documents[i].next->type == DOCUMENT_STATUS;
+    for (size_t i = 0; i < phase->edit_count; i++)
+        lifts = lifts || phase->edits[i].kind >= CHANGE_LIFT_HALT;
     if (!lifts && !change_lifts_halts(c))
         return 0;
     /* Nothing pins the base's earlier roots, so anybody could have made a status that only those verify. */
     if (shelf_find(c->base, DOCUMENT_STATUS, BYTES_NONE) != c->base_status)
         return err_set(err, ERR_FORMAT, "the status whose halts it lifts is not signed by a current status key");
-    bool is_right = c->step_count == 1 && step->document_count == 1 && step->edit_count > 0 &&
-                    change_lifting_status(c->base_status, step->edits, step->edit_count, &expected, NULL) == 0 &&
-                    bytes_equal(buf_view(&expected), step->documents[0].next->text);
+    bool is_right = c->phase_count == 1 && phase->document_count == 1 && phase->edit_count > 0 &&
+                    change_lifting_status(c->base_status, phase->edits, phase->edit_count, &expected, NULL) == 0 &&
+                    bytes_equal(buf_view(&expected), phase->documents[0].next->text);
     buf_done(&expected);
     return is_right ? 0 : err_set(err, ERR_FORMAT, "a change that lifts halts may change nothing else");
 }
@@ -376,7 +376,7 @@ static bool has_right_versions(const struct change *c)
 
 static int check_restore(const struct change *c, struct err *err)
 {
-    if (c->step_count != 1 || c->document_count != CHANGE_RESTORE_DOCUMENTS || c->steps[0].edit_count > 0 ||
+    if (c->phase_count != 1 || c->document_count != CHANGE_RESTORE_DOCUMENTS || c->phases[0].edit_count > 0 ||
         !has_right_versions(c))
         return err_set(err, ERR_FORMAT, "a restore must have one step with a root, roster, inventory and status");
     const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
@@ -390,19 +390,19 @@ static int check_restore(const struct change *c, struct err *err)
     return 0;
 }
 
-static int read_step(struct change *c, struct cursor *in, struct err *err)
+static int read_phase(struct change *c, struct cursor *in, struct err *err)
 {
-    struct change_step *step = &c->steps[c->step_count++];
+    struct change_phase *phase = &c->phases[c->phase_count++];
     struct bytes text;
-    step->documents = &c->documents[c->document_count];
+    phase->documents = &c->documents[c->document_count];
     while (change_lines_block(in, "document", &text))
-        TRY(add_document(c, step, text, err));
-    step->root = find_among(c, c->document_count, DOCUMENT_ROOT, "");
-    TRY(read_parts(c, step, in, err));
-    TRY(read_edits(c, step, in, err));
-    if (step->document_count + step->edit_count == 0)
+        TRY(add_document(c, phase, text, err));
+    phase->root = find_among(c, c->document_count, DOCUMENT_ROOT, "");
+    TRY(read_parts(c, phase, in, err));
+    TRY(read_edits(c, phase, in, err));
+    if (phase->document_count + phase->edit_count == 0)
         return err_set(err, ERR_FORMAT, "it is empty or truncated");
-    return c->restore_since_ms != 0 ? check_restore(c, err) : check_lift(c, step, err);
+    return c->restore_since_ms != 0 ? check_restore(c, err) : check_lift(c, phase, err);
 }
 
 static int read_attestations(struct change *c, struct cursor *in, struct err *err)
@@ -423,18 +423,18 @@ static int read_all(struct change *c, struct cursor *in, struct err *err)
     TRY(read_head(c, in, err));
     TRY(read_base(c, in, err));
     while (change_lines_number(in, "step", &number)) {
-        if (c->step_count == CHANGE_STEPS_MAX)
-            return err_set(err, ERR_TOO_LONG, "a change has at most %u steps; make several", CHANGE_STEPS_MAX);
-        if (number != c->step_count + 1)
-            return err_set(err, ERR_FORMAT, "step %zu is missing", c->step_count + 1);
-        int rc = read_step(c, in, err);
+        if (c->phase_count == CHANGE_PHASES_MAX)
+            return err_set(err, ERR_TOO_LONG, "a change has at most %u steps; make several", CHANGE_PHASES_MAX);
+        if (number != c->phase_count + 1)
+            return err_set(err, ERR_FORMAT, "step %zu is missing", c->phase_count + 1);
+        int rc = read_phase(c, in, err);
         if (rc != 0)
-            return err_wrap(err, rc, "step %zu", c->step_count);
+            return err_wrap(err, rc, "step %zu", c->phase_count);
     }
     TRY(read_attestations(c, in, err));
     if (c->base_status->status.level >= LEVEL_CLOSES)
         (void)change_lines_block(in, "may-close", &c->may_close);
-    if (c->step_count == 0 || !change_lines_text(in, "end", end, sizeof(end)) || strcmp(end, "change") != 0)
+    if (c->phase_count == 0 || !change_lines_text(in, "end", end, sizeof(end)) || strcmp(end, "change") != 0)
         return err_set(err, ERR_FORMAT, "the change is truncated or was edited");
     return 0;
 }
@@ -444,9 +444,9 @@ static int parse_into(struct change *c, struct bytes input, struct bytes *ret_re
     char hex[2 * HASH_LEN + 1];
     size_t len = input.len < CHANGE_MAX ? input.len : CHANGE_MAX;
     uint8_t *copy = arena_alloc(&c->memory, len + 1, 1);
-    c->steps = arena_alloc(&c->memory, CHANGE_STEPS_MAX, sizeof(*c->steps));
+    c->phases = arena_alloc(&c->memory, CHANGE_PHASES_MAX, sizeof(*c->phases));
     c->documents = arena_alloc(&c->memory, CHANGE_DOCUMENTS_MAX, sizeof(*c->documents));
-    if (copy == NULL || c->steps == NULL || c->documents == NULL)
+    if (copy == NULL || c->phases == NULL || c->documents == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     if (len > 0)
         memcpy(copy, input.p, len);

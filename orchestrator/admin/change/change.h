@@ -8,13 +8,15 @@
  *   base-part: LENGTH        an index or part of that inventory which the change replaces
  *   step: 1
  *   document: LENGTH         the unsigned text of a next root, roster, inventory or policy, in this order
- *   part: LENGTH             an index or part that this step's inventory adds
+ *   part: LENGTH             an index or part that this phase's inventory adds
  *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt and lift-revocation
  *   step: 2
  *   …
  *   key-attestation: LENGTH  one for each node that gets a new one
  *   may-close: LENGTH        from level 4 on: the versions of secrets that it may close (change_guard.h)
  *   end: change
+ *
+ * The code calls each numbered group a phase. The text, the messages and the manual call it a step.
  *
  * A change carries the documents that it starts from, so a holder can compare both states without a network. Anybody
  * can write a change, and it proves nothing until change_signatures.h finds it complete and change_progress.h finds
@@ -27,9 +29,9 @@
 #define CHANGE_MAX (3u * 1024u * 1024u) /* bytes of text; the limit of a pending item */
 /* Hex digits of the text's SHA-256. With fewer, an author could find two texts for one id. */
 #define CHANGE_ID_LEN 32u
-#define CHANGE_STEPS_MAX 32u
-#define CHANGE_DOCUMENTS_MAX 512u /* in all steps together */
-#define CHANGE_EDITS_MAX 64u      /* in one step */
+#define CHANGE_PHASES_MAX 32u
+#define CHANGE_DOCUMENTS_MAX 512u /* in all phases together */
+#define CHANGE_EDITS_MAX 64u      /* in one phase */
 
 #define CHANGE_LIFT_GAP 1000000u /* how far a status that lifts halts is ahead, so that no renewal overtakes it */
 
@@ -55,26 +57,26 @@ struct change_edit {
 /* A policy may have the same text as the one before it. Only its signatures are then replaced, because the policy role
  * has new keys.
  *
- * A step that lifts halts has exactly one document, a status that the root role signs. That status has a version far
+ * A phase that lifts halts has exactly one document, a status that the root role signs. That status has a version far
  * above the current one and has already expired, so it never becomes current. It only serves as the step (shelf_step)
  * after which the next status may omit those halts. */
 struct change_document {
     struct document *next; /* parsed from the unsigned text; a policy's owner_signed is as it will be when published */
-    const struct document *before; /* the version in the base or in an earlier step; NULL for a new policy */
+    const struct document *before; /* the version in the base or in an earlier phase; NULL for a new policy */
 };
 
-/* The documents of one step are published as one batch, followed by a status that names them and has the edits. */
-struct change_step {
+/* The documents of one phase are published as one batch, followed by a status that names them and has the edits. */
+struct change_phase {
     struct change_document *documents; /* a range of change.documents */
     size_t document_count;
     struct bytes *parts; /* texts to publish with the documents */
     size_t part_count;
     struct change_edit *edits;
     size_t edit_count;
-    const struct document *root; /* the root that is current after this step */
+    const struct document *root; /* the root that is current after this phase */
 };
 
-/* The change that restores a network from backups has one step with these documents. The first three have the floor
+/* The change that restores a network from backups has one phase with these documents. The first three have the floor
  * (restore_floor.h) as their version, and the status has already expired. The root role signs all four, so a workload
  * accepts their successors even if it has seen revocations or devices that the backups lack. Nodes do not publish this
  * change. Each host reads it from a file. */
@@ -98,9 +100,9 @@ struct change { /* immutable; it owns everything that it points to */
     size_t base_note_count;
     struct shelf *base;                             /* verified from its own newest root, which nothing pins */
     const struct document *base_root, *base_status; /* the newest on that shelf */
-    struct change_step *steps;
-    size_t step_count;
-    struct change_document *documents; /* of all steps, in order */
+    struct change_phase *phases;
+    size_t phase_count;
+    struct change_document *documents; /* of all phases, in order */
     size_t document_count;
     struct bytes *attestations; /* not verified */
     size_t attestation_count;
@@ -118,8 +120,8 @@ void change_free(struct change *c); /* NULL is fine */
  * need not be parsed. No signature is verified. */
 bool change_is_superseded(struct bytes text, uint64_t root_version);
 
-/* Returns the version that is current after the first `steps` steps, or NULL. `name` is "" except for a policy. */
-const struct document *change_find(const struct change *c, size_t steps, enum document_type type, const char *name);
+/* Returns the version that is current after the first `phases` phases, or NULL. `name` is "" except for a policy. */
+const struct document *change_find(const struct change *c, size_t phases, enum document_type type, const char *name);
 bool change_lifts_halts(const struct change *c);
 /* Returns true if the status of a restore keeps every revocation, halt and withdrawal of this shelf's last status. */
 bool change_restore_covers(const struct change *c, const struct shelf *s);

@@ -1,4 +1,4 @@
-/* change_apply: checks that a step may be published now, and turns it into a status_request. */
+/* change_apply: checks that a phase may be published now, and turns it into a status_request. */
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_guard.h"
@@ -10,20 +10,20 @@
 
 #define STATUS_VERSION_MAX (INT64_MAX / 2) /* no network reaches this in ordinary use */
 
-_Static_assert(CHANGE_EDITS_MAX <= RENEW_CHANGES_MAX, "the edits of a step fit one status");
+_Static_assert(CHANGE_EDITS_MAX <= RENEW_CHANGES_MAX, "the edits of a phase fit one status");
 
 struct applying {
     struct remote *remote;
     const struct change_signatures *signatures;
-    size_t step;
+    size_t phase;
     bool has_claim;
 };
 
-/* ---- may the step be published now? */
+/* ---- may the phase be published now? */
 
-bool change_apply_has_key(const struct remote *r, const struct change *c, size_t step)
+bool change_apply_has_key(const struct remote *r, const struct change *c, size_t phase)
 {
-    const struct role_keys *role = &c->steps[step].root->root.role[ROLE_STATUS];
+    const struct role_keys *role = &c->phases[phase].root->root.role[ROLE_STATUS];
     for (size_t i = 0; r->key != NULL && i < role->count; i++)
         if (memcmp(role->keys[i].public, r->key->signer.public, ED25519_PUBLIC_LEN) == 0)
             return true;
@@ -51,8 +51,8 @@ bool change_apply_is_stored(const struct remote *r)
     return count >= r->majority;
 }
 
-/* The quorums after a step may count on the nodes that earlier steps have added, so those must be running. */
-static int check_previous_step(const struct remote *r, const struct change *c, struct err *err)
+/* The quorums after a phase may count on the nodes that earlier phases have added, so those must be running. */
+static int check_previous_phase(const struct remote *r, const struct change *c, struct err *err)
 {
     const struct document *first = change_find(c, 0, DOCUMENT_ROSTER, "");
     for (size_t i = 0; i < r->count; i++) {
@@ -75,10 +75,11 @@ static int check_state(const struct change_progress *progress, struct err *err)
 
 /* ---- publishing */
 
-static int collect_edits(const struct change_step *step, struct renew_changes *c, struct halt *lifted, struct err *err)
+static int collect_edits(const struct change_phase *phase, struct renew_changes *c, struct halt *lifted,
+                         struct err *err)
 {
-    for (size_t i = 0; i < step->edit_count; i++) {
-        const struct change_edit *e = &step->edits[i];
+    for (size_t i = 0; i < phase->edit_count; i++) {
+        const struct change_edit *e = &phase->edits[i];
         if (e->kind == CHANGE_REVOKE_NODE)
             c->revoke_nodes[c->revoke_node_count++] = e->name;
         else if (e->kind == CHANGE_REVOKE_DEVICE)
@@ -99,7 +100,7 @@ static int collect_edits(const struct change_step *step, struct renew_changes *c
 /* The root role has signed the status that lifts halts. Like any status, it also needs a status key. */
 static int sign_lifting_status(const struct applying *a, struct buf *note, struct err *err)
 {
-    const struct role_keys *role = &a->signatures->change->steps[a->step].root->root.role[ROLE_STATUS];
+    const struct role_keys *role = &a->signatures->change->phases[a->phase].root->root.role[ROLE_STATUS];
     const struct ed25519_signer *key = &a->remote->key->signer;
     return signing_add_by(note, key, signing_find_name(role->keys, role->count, key->public), err);
 }
@@ -111,43 +112,43 @@ static int before_signing(void *arg, uint64_t version, struct err *err)
         return err_set(err, ERR_FULL,
                        "a status key has used up the version numbers; replace all status keys with a root that is "
                        "published by `enfilade document sign --allow-outage`");
-    TRY(change_claim_take(a->remote, a->signatures, a->step, version, err));
+    TRY(change_claim_take(a->remote, a->signatures, a->phase, version, err));
     a->has_claim = true;
     return 0;
 }
 
 /* Another policy may be waiting for its owners, and the holders were not told that it would become active. */
-static bool is_in_step(const void *arg, const struct status_entry *e)
+static bool is_in_phase(const void *arg, const struct status_entry *e)
 {
-    const struct change_step *step = arg;
-    for (size_t i = 0; i < step->document_count; i++)
-        if (status_entry_names(e, step->documents[i].next))
+    const struct change_phase *phase = arg;
+    for (size_t i = 0; i < phase->document_count; i++)
+        if (status_entry_names(e, phase->documents[i].next))
             return true;
     return false;
 }
 
 /* `signed_notes` has a place for each document, and `notes` for each document and part. */
-static int publish_step(struct applying *a, uint64_t span_ms, struct buf *signed_notes, struct bytes *notes,
-                        struct err *err)
+static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signed_notes, struct bytes *notes,
+                         struct err *err)
 {
-    const struct change_step *step = &a->signatures->change->steps[a->step];
-    struct renew_changes changes = {.allows_outage = true, /* change_guard has checked the step */
+    const struct change_phase *phase = &a->signatures->change->phases[a->phase];
+    struct renew_changes changes = {.allows_outage = true, /* change_guard has checked the phase */
                                     .is_roster_checked = true,
-                                    .is_approved = is_in_step,
-                                    .approval = step,
+                                    .is_approved = is_in_phase,
+                                    .approval = phase,
                                     .are_names_checked = true};
     size_t count = 0;
     struct halt lifted[CHANGE_EDITS_MAX];
     const bool lifts = change_lifts_halts(a->signatures->change);
-    TRY(collect_edits(step, &changes, lifted, err));
-    for (; count < step->document_count; count++) {
-        TRY(change_signatures_note(a->signatures, &step->documents[count], &signed_notes[count], err));
+    TRY(collect_edits(phase, &changes, lifted, err));
+    for (; count < phase->document_count; count++) {
+        TRY(change_signatures_note(a->signatures, &phase->documents[count], &signed_notes[count], err));
         notes[count] = buf_view(&signed_notes[count]);
     }
     if (lifts)
         TRY(sign_lifting_status(a, &signed_notes[0], err));
-    for (size_t i = 0; i < step->part_count; i++)
-        notes[count++] = step->parts[i];
+    for (size_t i = 0; i < phase->part_count; i++)
+        notes[count++] = phase->parts[i];
     const struct status_request request = {.changes = &changes,
                                            .span_ms = span_ms,
                                            .notes = notes,
@@ -159,7 +160,7 @@ static int publish_step(struct applying *a, uint64_t span_ms, struct buf *signed
     if (rc == 0 || a->has_claim)
         return rc;
     struct change_progress now = change_progress_of(a->signatures, a->remote->shelf); /* status_publish has synced */
-    bool is_overtaken = now.state == CHANGE_OUTDATED || now.steps_done != a->step;
+    bool is_overtaken = now.state == CHANGE_OUTDATED || now.phases_done != a->phase;
     return is_overtaken ? err_set(err, ERR_STALE, "another signer was faster") : rc;
 }
 
@@ -167,25 +168,25 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
                  struct err *err)
 {
     struct change_progress progress = change_progress_of(s, r->shelf);
-    struct applying a = {.remote = r, .signatures = s, .step = progress.steps_done};
+    struct applying a = {.remote = r, .signatures = s, .phase = progress.phases_done};
     TRY(check_state(&progress, err));
-    if (!change_apply_has_key(r, s->change, a.step))
+    if (!change_apply_has_key(r, s->change, a.phase))
         return err_set(err, ERR_USAGE,
-                       "step %zu needs one of the status keys in root %llu; run the signer with that key", a.step + 1,
-                       (unsigned long long)s->change->steps[a.step].root->version);
-    if (a.step > 0)
-        TRY(check_previous_step(r, s->change, err));
+                       "step %zu needs one of the status keys in root %llu; run the signer with that key", a.phase + 1,
+                       (unsigned long long)s->change->phases[a.phase].root->version);
+    if (a.phase > 0)
+        TRY(check_previous_phase(r, s->change, err));
     if ((skips & CHANGE_SKIP_REPAIR) == 0)
-        TRY(change_repair_check_step(r, s->change, a.step, err));
+        TRY(change_repair_check_phase(r, s->change, a.phase, err));
     if (skips == 0)
-        TRY(change_guard_check_step(r, s->change, a.step, err));
+        TRY(change_guard_check_phase(r, s->change, a.phase, err));
 
-    const struct change_step *step = &s->change->steps[a.step];
-    struct buf *signed_notes = calloc(step->document_count + 1, sizeof(*signed_notes));
-    struct bytes *notes = calloc(step->document_count + step->part_count + 1, sizeof(*notes));
-    int rc = signed_notes != NULL && notes != NULL ? publish_step(&a, status_span_ms, signed_notes, notes, err)
+    const struct change_phase *phase = &s->change->phases[a.phase];
+    struct buf *signed_notes = calloc(phase->document_count + 1, sizeof(*signed_notes));
+    struct bytes *notes = calloc(phase->document_count + phase->part_count + 1, sizeof(*notes));
+    int rc = signed_notes != NULL && notes != NULL ? publish_phase(&a, status_span_ms, signed_notes, notes, err)
                                                    : err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t i = 0; signed_notes != NULL && i < step->document_count; i++)
+    for (size_t i = 0; signed_notes != NULL && i < phase->document_count; i++)
         buf_done(&signed_notes[i]);
     free(signed_notes);
     free(notes);

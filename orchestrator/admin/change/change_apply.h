@@ -1,23 +1,23 @@
-/* change_apply: publishes the steps of a complete change, each in one batch with its status.
+/* change_apply: publishes the phases of a complete change, each in one batch with its status.
  *
- * It keeps no state of its own. The nodes' documents show which step is next, so an interrupted run can be repeated on
+ * It keeps no state of its own. The nodes' documents show which phase is next, so an interrupted run can be repeated on
  * any host that has a status key. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_APPLY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_APPLY_H
 
 #include "orchestrator/admin/change/change_pending.h"
 
-/* Returns true if the root after this step (from 0) has the remote's key as a status key. */
-bool change_apply_has_key(const struct remote *r, const struct change *c, size_t step);
+/* Returns true if the root after this phase (from 0) has the remote's key as a status key. */
+bool change_apply_has_key(const struct remote *r, const struct change *c, size_t phase);
 
 enum change_skip {
     CHANGE_SKIP_REPAIR = 1, /* does not wait for a repair, and so not for the guard either */
-    CHANGE_SKIP_GUARD = 2,  /* also for a step that somebody has claimed, which must be finished in any case */
+    CHANGE_SKIP_GUARD = 2,  /* also for a phase that somebody has claimed, which must be finished in any case */
 };
 
-/* Applies the next step of a change. Call remote_sync before it. A status_span_ms of 0 selects the default.
+/* Applies the next phase of a change. Call remote_sync before it. A status_span_ms of 0 selects the default.
  *
- * ERR_BUSY: the step must wait for nodes, a repair, the guard or another change. ERR_STALE: somebody else was faster.
+ * ERR_BUSY: the phase must wait for nodes, a repair, the guard or another change. ERR_STALE: somebody else was faster.
  * In both cases, sync and try again. ERR_USAGE: the change cannot be applied, or not with this key. Other errors are
  * those of status_publish and change_claim_take. */
 MUST_CHECK int change_apply(struct remote *r, const struct change_signatures *s, uint64_t status_span_ms,

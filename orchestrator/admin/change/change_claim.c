@@ -18,7 +18,7 @@ static bool can_be_applied(struct change_progress progress)
     return progress.state == CHANGE_READY || progress.state == CHANGE_APPLYING;
 }
 
-/* Returns the highest status version among the claims for p's next step, or 0. */
+/* Returns the highest status version among the claims for p's next phase, or 0. */
 static int highest_claim(struct remote *r, const struct pending_change *p, uint64_t *ret_version, struct err *err)
 {
     struct change_progress progress = change_progress_of(&p->signatures, r->shelf); /* ignores a cancellation */
@@ -31,7 +31,7 @@ static int highest_claim(struct remote *r, const struct pending_change *p, uint6
     int rc = remote_items_list(r, topic, true, &items, err);
     for (size_t i = 0; rc == 0 && i < items.count; i++) {
         struct change_claim claim;
-        if (change_claim_open(p->change, items.at[i].body, &claim) != 0 || claim.step != progress.steps_done + 1)
+        if (change_claim_open(p->change, items.at[i].body, &claim) != 0 || claim.phase != progress.phases_done + 1)
             continue;
         bool is_abandoned =
             p->progress.state == CHANGE_CANCELLED && claim.time_ms + CHANGE_CLAIM_HOLD_MS < clock_system_now_ms();
@@ -90,12 +90,12 @@ static int put_claim(struct remote *r, const struct change *c, const struct chan
     return rc;
 }
 
-int change_claim_take(struct remote *r, const struct change_signatures *s, size_t step, uint64_t status_version,
+int change_claim_take(struct remote *r, const struct change_signatures *s, size_t phase, uint64_t status_version,
                       struct err *err)
 {
     struct change_progress progress = change_progress_of(s, r->shelf);
     struct change_pending pending = {.count = 0};
-    if (!can_be_applied(progress) || progress.steps_done != step)
+    if (!can_be_applied(progress) || progress.phases_done != phase)
         return err_set(err, ERR_STALE, "the network's documents changed in the meantime");
     int rc = change_pending_read(r, r->shelf, &pending, err);
     if (rc == 0)
@@ -103,9 +103,9 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
     change_pending_done(&pending);
     TRY(rc);
     /* Posting it with a status key keeps its author from deleting a change that others may have to finish. */
-    if (step == 0)
+    if (phase == 0)
         TRY(change_pending_post(r, s, err));
-    TRY(put_claim(r, s->change, &(struct change_claim){step + 1, status_version, clock_system_now_ms()}, err));
+    TRY(put_claim(r, s->change, &(struct change_claim){phase + 1, status_version, clock_system_now_ms()}, err));
     rc = remote_reserve_again(r, err);
     return rc == ERR_BUSY ? err_set(err, ERR_STALE, "another signer was faster") : rc;
 }

@@ -21,14 +21,14 @@
 #define CHANGE_CLAIM_HOLD_MS (10u * 60u * 1000u)
 
 struct change_claim {
-    uint64_t step; /* from 1 */
+    uint64_t phase; /* from 1 */
     uint64_t status_version, time_ms;
 };
 
 /* ret_note is initialised here, also after an error. Errors: ERR_NOMEM, and the signer's. */
 MUST_CHECK int change_claim_sign(const struct change *c, const struct change_claim *claim,
                                  const struct ed25519_signer *key, struct buf *ret_note, struct err *err);
-/* Accepts only a claim for this change that a status key of the root after that step has signed. Errors: ERR_FORMAT,
+/* Accepts only a claim for this change that a status key of the root after that phase has signed. Errors: ERR_FORMAT,
  * ERR_SIGNATURE. */
 MUST_CHECK int change_claim_open(const struct change *c, struct bytes note, struct change_claim *ret);
 
@@ -36,11 +36,11 @@ MUST_CHECK int change_claim_open(const struct change *c, struct bytes note, stru
  * is none. `pending` was read with r->shelf. Errors: those of remote_items_list. */
 MUST_CHECK int change_claim_find(struct remote *r, const struct change_pending *pending,
                                  const struct pending_change **ret, struct err *err);
-/* Call this after reserving status_version, and before signing. `step` counts from 0.
+/* Call this after reserving status_version, and before signing. `phase` counts from 0.
  *
- * Errors: ERR_STALE (the step is no longer the next one, or another signer has reserved a higher version), ERR_BUSY
+ * Errors: ERR_STALE (the phase is no longer the next one, or another signer has reserved a higher version), ERR_BUSY
  * (another change must be finished first), ERR_CANCELLED, and those of the remote library. */
-MUST_CHECK int change_claim_take(struct remote *r, const struct change_signatures *s, size_t step,
+MUST_CHECK int change_claim_take(struct remote *r, const struct change_signatures *s, size_t phase,
                                  uint64_t status_version, struct err *err);
 
 #endif

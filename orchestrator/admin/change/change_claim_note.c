@@ -13,7 +13,7 @@ static void write_text(const struct change *c, const struct change_claim *claim,
     buf_init(ret, CHANGE_CLAIM_MAX);
     buf_printf(ret, "enfilade: change-claim/v1\nnetwork: %s\nchange: ", c->network);
     buf_hex(ret, BYTES_OF(c->hash));
-    buf_printf(ret, "\nstep: %" PRIu64 "\nstatus: %" PRIu64 "\ntime: %s\n", claim->step, claim->status_version, time);
+    buf_printf(ret, "\nstep: %" PRIu64 "\nstatus: %" PRIu64 "\ntime: %s\n", claim->phase, claim->status_version, time);
 }
 
 int change_claim_sign(const struct change *c, const struct change_claim *claim, const struct ed25519_signer *key,
@@ -53,7 +53,7 @@ static int read_text(const struct change *c, struct bytes text, struct change_cl
     struct buf again;
     for (unsigned i = 0; i < 3; i++)
         (void)next_value(&lines);
-    claim->step = next_number(&lines);
+    claim->phase = next_number(&lines);
     claim->status_version = next_number(&lines);
     struct bytes value = next_value(&lines);
     if (value.len == CLOCK_TEXT_LEN)
@@ -62,17 +62,17 @@ static int read_text(const struct change *c, struct bytes text, struct change_cl
     write_text(c, claim, &again);
     bool is_same = buf_ok(&again) && bytes_equal(text, buf_view(&again));
     buf_done(&again);
-    return is_same && claim->step >= 1 && claim->step <= c->step_count ? 0 : ERR_FORMAT;
+    return is_same && claim->phase >= 1 && claim->phase <= c->phase_count ? 0 : ERR_FORMAT;
 }
 
 int change_claim_open(const struct change *c, struct bytes note, struct change_claim *ret)
 {
-    struct change_claim claim = {.step = 0};
+    struct change_claim claim = {.phase = 0};
     struct bytes text;
     if (note.len > CHANGE_CLAIM_MAX || note_text(note, &text, NULL) != 0)
         return ERR_FORMAT;
     TRY(read_text(c, text, &claim));
-    const struct role_keys *role = &c->steps[claim.step - 1].root->root.role[ROLE_STATUS];
+    const struct role_keys *role = &c->phases[claim.phase - 1].root->root.role[ROLE_STATUS];
     for (size_t i = 0; i < role->count; i++) {
         struct note_key key;
         bool has_signed = false;

@@ -1,4 +1,4 @@
-/* change_draft: collects the steps, and puts the base before them at the end. */
+/* change_draft: collects the phases, and puts the base before them at the end. */
 #include "orchestrator/admin/change/change_draft.h"
 #include "common/base/clock.h"
 #include "common/documents/shelf_roots.h"
@@ -10,14 +10,14 @@ void change_draft_init(struct change_draft *d, const struct shelf *base)
     *d = (struct change_draft){.base = base};
     buf_init(&d->older_roots, CHANGE_MAX);
     buf_init(&d->base_parts, CHANGE_MAX);
-    buf_init(&d->steps, CHANGE_MAX);
+    buf_init(&d->phases, CHANGE_MAX);
 }
 
 void change_draft_done(struct change_draft *d)
 {
     buf_done(&d->older_roots);
     buf_done(&d->base_parts);
-    buf_done(&d->steps);
+    buf_done(&d->phases);
 }
 
 static void write_block(const char *key, struct bytes text, struct buf *out)
@@ -31,37 +31,37 @@ void change_draft_older_root(struct change_draft *d, struct bytes note)
     write_block("base", note, &d->older_roots);
 }
 
-static void open_step(struct change_draft *d)
+static void open_phase(struct change_draft *d)
 {
-    if (!d->has_open_step)
-        buf_printf(&d->steps, "step: %zu\n", ++d->step_count);
-    d->has_open_step = true;
+    if (!d->has_open_phase)
+        buf_printf(&d->phases, "step: %zu\n", ++d->phase_count);
+    d->has_open_phase = true;
 }
 
-void change_draft_end_step(struct change_draft *d)
+void change_draft_end_phase(struct change_draft *d)
 {
-    d->has_open_step = false;
+    d->has_open_phase = false;
     d->edit_count = 0;
 }
 
 void change_draft_document(struct change_draft *d, struct bytes text)
 {
-    open_step(d);
-    write_block("document", text, &d->steps);
+    open_phase(d);
+    write_block("document", text, &d->phases);
 }
 
 void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const char *name)
 {
     if (d->edit_count == CHANGE_EDITS_MAX)
-        change_draft_end_step(d);
-    open_step(d);
-    buf_printf(&d->steps, "%s: %s\n", change_edit_key(kind), name);
+        change_draft_end_phase(d);
+    open_phase(d);
+    buf_printf(&d->phases, "%s: %s\n", change_edit_key(kind), name);
     d->edit_count++;
 }
 
 void change_draft_attestation(struct change_draft *d, struct bytes text)
 {
-    write_block("key-attestation", text, &d->steps);
+    write_block("key-attestation", text, &d->phases);
 }
 
 /* ---- parts */
@@ -97,7 +97,7 @@ int change_draft_parts(struct change_draft *d, struct parts *next, struct err *e
     if (base != NULL)
         TRY(parts_load_index(base, err));
     TRY(write_own_parts("base-part", base, next, &d->base_parts, err));
-    return write_own_parts("part", next, base, &d->steps, err);
+    return write_own_parts("part", next, base, &d->phases, err);
 }
 
 /* ---- the whole text */
@@ -139,9 +139,9 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
     shelf_each(d->base, write_base, &(struct writing){d->base, &text});
     write_block("base", status->note, &text);
     buf_put(&text, buf_view(&d->base_parts));
-    buf_put(&text, buf_view(&d->steps));
+    buf_put(&text, buf_view(&d->phases));
     buf_str(&text, "end: change\n");
-    int rc = buf_ok(&text) && buf_ok(&d->steps) && buf_ok(&d->base_parts) && buf_ok(&d->older_roots)
+    int rc = buf_ok(&text) && buf_ok(&d->phases) && buf_ok(&d->base_parts) && buf_ok(&d->older_roots)
                  ? change_parse(buf_view(&text), "the new change", ret, NULL, err)
                  : err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
     buf_done(&text);

@@ -7,9 +7,9 @@
 
 struct change_draft {         /* failures are sticky, and change_draft_finish reports them */
     const struct shelf *base; /* borrowed; it should also hold expired documents */
-    struct buf older_roots, base_parts, steps;
-    size_t step_count, edit_count; /* edit_count: of the open step */
-    bool has_open_step;
+    struct buf older_roots, base_parts, phases;
+    size_t phase_count, edit_count; /* edit_count: of the open phase */
+    bool has_open_phase;
     uint64_t restore_since_ms; /* the caller sets it for a restore */
 };
 
@@ -19,13 +19,13 @@ void change_draft_done(struct change_draft *d);
 /* Puts a root before those of the base, for readers who know no later one. Add the oldest first. */
 void change_draft_older_root(struct change_draft *d, struct bytes note);
 
-/* These add to the current step, and start one if there is none. Keep the order of change.h. */
+/* These add to the current phase, and start one if there is none. Keep the order of change.h. */
 void change_draft_document(struct change_draft *d, struct bytes text);
 /* Adds the parts in which the next inventory differs from the base. ERR_DOCUMENTS: one of them is missing. */
 MUST_CHECK int change_draft_parts(struct change_draft *d, struct parts *next, struct err *err);
 void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const char *name);
-void change_draft_end_step(struct change_draft *d);
-void change_draft_attestation(struct change_draft *d, struct bytes text); /* after the last step */
+void change_draft_end_phase(struct change_draft *d);
+void change_draft_attestation(struct change_draft *d, struct bytes text); /* after the last phase */
 
 /* Adds the next version of a document of the base, with new dates only. Errors: those of next_version_text. */
 MUST_CHECK int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms, struct err *err);

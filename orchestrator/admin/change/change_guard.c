@@ -1,4 +1,4 @@
-/* change_guard: turns the steps of a change into the guard's states, and compares its findings with the change's list.
+/* change_guard: turns the phases of a change into the guard's states, and compares its findings with the change's list.
  */
 #include "orchestrator/admin/change/change_guard.h"
 #include "common/documents/roster_keys.h"
@@ -15,19 +15,20 @@
 #define EARLIER "earlier\n"
 #define LAST_LINE "end: change\n"
 
-_Static_assert(CHANGE_STEPS_MAX <= GUARD_STEPS_MAX, "the guard takes the steps of a change");
+_Static_assert(CHANGE_PHASES_MAX <= GUARD_PHASES_MAX, "the guard takes the phases of a change");
 
 /* ---- the question */
 
 struct states {
-    struct guard_state after[CHANGE_STEPS_MAX];
-    struct document statuses[CHANGE_STEPS_MAX]; /* shallow copies of the live one, with the edits of the steps so far */
+    struct guard_state after[CHANGE_PHASES_MAX];
+    struct document
+        statuses[CHANGE_PHASES_MAX]; /* shallow copies of the live one, with the edits of the phases so far */
     const struct document *policies[CHANGE_DOCUMENTS_MAX];
 };
 
 static bool make_room_for_edits(struct arena *memory, struct status *s)
 {
-    const size_t most = (size_t)CHANGE_STEPS_MAX * CHANGE_EDITS_MAX;
+    const size_t most = (size_t)CHANGE_PHASES_MAX * CHANGE_EDITS_MAX;
     struct revocation *revocations = arena_alloc(memory, s->revocation_count + most, sizeof(*revocations));
     struct halt *halts = arena_alloc(memory, s->halt_count + most, sizeof(*halts));
     if (revocations == NULL || halts == NULL)
@@ -41,9 +42,9 @@ static bool make_room_for_edits(struct arena *memory, struct status *s)
     return true;
 }
 
-static void add_edits(const struct change_step *step, struct status *s)
+static void add_edits(const struct change_phase *phase, struct status *s)
 {
-    for (const struct change_edit *e = step->edits; e < step->edits + step->edit_count; e++) {
+    for (const struct change_edit *e = phase->edits; e < phase->edits + phase->edit_count; e++) {
         if (e->kind == CHANGE_HALT_POLICY)
             words_copy(s->halts[s->halt_count++].policy, sizeof(name_text), e->name);
         if (e->kind != CHANGE_REVOKE_NODE)
@@ -67,12 +68,12 @@ int change_guard_ask(const struct change *c, size_t first, size_t end, const str
         return err_set(err, ERR_NOMEM, "out of memory");
     }
     for (size_t i = 0; i < end - first; i++) {
-        const struct change_step *step = &c->steps[first + i];
-        for (size_t k = 0; k < step->document_count; k++)
-            if (step->documents[k].next->type == DOCUMENT_POLICY)
-                s->policies[policy_count++] = step->documents[k].next;
+        const struct change_phase *phase = &c->phases[first + i];
+        for (size_t k = 0; k < phase->document_count; k++)
+            if (phase->documents[k].next->type == DOCUMENT_POLICY)
+                s->policies[policy_count++] = phase->documents[k].next;
         if (q->counts_stops)
-            add_edits(step, &status.status);
+            add_edits(phase, &status.status);
         s->statuses[i] = status;
         s->after[i] = (struct guard_state){change_find(c, first + i + 1, DOCUMENT_ROSTER, ""), &s->statuses[i],
                                            s->policies, policy_count};
@@ -80,7 +81,7 @@ int change_guard_ask(const struct change *c, size_t first, size_t end, const str
     struct guard_question whole = *q;
     whole.before = (struct guard_state){.roster = change_find(c, first, DOCUMENT_ROSTER, ""), .status = live};
     whole.after = s->after;
-    whole.step_count = end - first;
+    whole.phase_count = end - first;
     whole.is_untrusted = true;
     int rc = guard_check(&whole, ret, err);
     arena_done(&memory);
@@ -148,10 +149,10 @@ bool change_guard_lists(const struct change *c, const struct document *envelope)
     return count > 0 && bsearch(line, c->may_close.p, count, LINE_LEN, compare_lines) != NULL;
 }
 
-static bool has_edit(const struct change_step *step, enum change_edit_kind kind, const char *name)
+static bool has_edit(const struct change_phase *phase, enum change_edit_kind kind, const char *name)
 {
-    for (size_t i = 0; i < step->edit_count; i++)
-        if (step->edits[i].kind == kind && (name == NULL || strcmp(step->edits[i].name, name) == 0))
+    for (size_t i = 0; i < phase->edit_count; i++)
+        if (phase->edits[i].kind == kind && (name == NULL || strcmp(phase->edits[i].name, name) == 0))
             return true;
     return false;
 }
@@ -160,9 +161,9 @@ static bool has_edit(const struct change_step *step, enum change_edit_kind kind,
 bool change_guard_allows(const struct change *c, const struct document *envelope)
 {
     const struct envelope *e = &envelope->envelope;
-    const struct document *policy = change_find(c, c->step_count, DOCUMENT_POLICY, e->policy_name);
-    for (size_t i = 0; i < c->step_count; i++)
-        if (has_edit(&c->steps[i], CHANGE_HALT_POLICY, e->policy_name))
+    const struct document *policy = change_find(c, c->phase_count, DOCUMENT_POLICY, e->policy_name);
+    for (size_t i = 0; i < c->phase_count; i++)
+        if (has_edit(&c->phases[i], CHANGE_HALT_POLICY, e->policy_name))
             return true;
     if (policy != change_find(c, 0, DOCUMENT_POLICY, e->policy_name) && impact_owner(policy, e->owner) == NULL)
         return true;
@@ -206,31 +207,31 @@ bool change_guard_root_drops_key(const struct root *before, const struct root *n
 static bool replaces_keys(const struct change *c)
 {
     const struct document *before = change_find(c, 0, DOCUMENT_ROSTER, "");
-    const struct roster *after = &change_find(c, c->step_count, DOCUMENT_ROSTER, "")->roster;
+    const struct roster *after = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
     for (const struct roster_node *n = after->nodes; n < after->nodes + after->count; n++) {
         const struct roster_node *was = roster_find(before, bytes_str(n->name));
         if (was != NULL && (memcmp(was->identity_key, n->identity_key, HASH_LEN) != 0 ||
                             !roster_keys_equal(roster_keys_newest(was), roster_keys_newest(n))))
             return true;
     }
-    return change_guard_root_drops_key(&c->base_root->root, &c->steps[c->step_count - 1].root->root);
+    return change_guard_root_drops_key(&c->base_root->root, &c->phases[c->phase_count - 1].root->root);
 }
 
-static bool stops_something(const struct change_step *step)
+static bool stops_something(const struct change_phase *phase)
 {
-    return has_edit(step, CHANGE_REVOKE_DEVICE, NULL) || has_edit(step, CHANGE_HALT_POLICY, NULL);
+    return has_edit(phase, CHANGE_REVOKE_DEVICE, NULL) || has_edit(phase, CHANGE_HALT_POLICY, NULL);
 }
 
 bool change_guard_is_urgent(const struct change *c)
 {
-    return stops_something(&c->steps[0]) || replaces_keys(c);
+    return stops_something(&c->phases[0]) || replaces_keys(c);
 }
 
-bool change_guard_applies(const struct change *c, size_t step)
+bool change_guard_applies(const struct change *c, size_t phase)
 {
-    const struct change_step *s = &c->steps[step];
+    const struct change_phase *s = &c->phases[phase];
     if (stops_something(s) ||
-        change_guard_root_drops_key(&change_find(c, step, DOCUMENT_ROOT, "")->root, &s->root->root))
+        change_guard_root_drops_key(&change_find(c, phase, DOCUMENT_ROOT, "")->root, &s->root->root))
         return false;
     for (size_t i = 0; i < s->document_count; i++)
         if (s->documents[i].next->type == DOCUMENT_ROSTER || s->documents[i].next->type == DOCUMENT_POLICY)
@@ -238,7 +239,7 @@ bool change_guard_applies(const struct change *c, size_t step)
     return false;
 }
 
-/* ---- holding a step back */
+/* ---- holding a phase back */
 
 struct holding {
     const struct change *change;
@@ -258,17 +259,17 @@ static void hold_if_not_allowed(void *arg, const struct guard_version *v)
                    d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name, v->why.text);
 }
 
-int change_guard_check_step(struct remote *r, const struct change *c, size_t step, struct err *err)
+int change_guard_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err)
 {
     struct loader live;
     struct guard_report report;
     struct holding h = {.change = c};
-    if (!change_guard_applies(c, step))
+    if (!change_guard_applies(c, phase))
         return 0;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
                     &live, err));
     struct guard_question q = {.documents = &live, .is_quiet = true, .on_version = hold_if_not_allowed, .arg = &h};
-    int rc = change_guard_ask(c, step, step + 1, &q, &report, err);
+    int rc = change_guard_ask(c, phase, phase + 1, &q, &report, err);
     if (rc == 0 && report.unknown.code != 0)
         rc = err_set(err, ERR_BUSY,
                      "waiting, because the secrets could not be checked: %.400s. `enfilade change apply --" GUARD_OPTION
@@ -279,7 +280,7 @@ int change_guard_check_step(struct remote *r, const struct change *c, size_t ste
                      "waiting, because step %zu would close versions that the change does not list: %zu, such as %s. %s"
                      " the owners store those secrets again and withdraw the older versions. To accept the loss, run "
                      "`enfilade change apply --" GUARD_OPTION "`",
-                     step + 1, h.count, h.first, h.is_outage ? "Bring back the nodes that are down, or have" : "Have");
+                     phase + 1, h.count, h.first, h.is_outage ? "Bring back the nodes that are down, or have" : "Have");
     guard_report_done(&report);
     loader_close(&live);
     return rc;

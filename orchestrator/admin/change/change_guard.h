@@ -1,4 +1,4 @@
-/* change_guard: asks the guard about a change, and holds back a step that would close more than the holders accepted.
+/* change_guard: asks the guard about a change, and holds back a phase that would close more than the holders accepted.
  *
  * From level 4 on, a change lists the versions that it may close, one a line in the order of their text:
  *
@@ -12,7 +12,7 @@
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/guard/guard.h"
 
-/* Completes the question with the steps from `first` up to `end`, and calls guard_check. The caller has set its
+/* Completes the question with the phases from `first` up to `end`, and calls guard_check. The caller has set its
  * `documents`, and may have set counts_stops and the callbacks. Call guard_report_done also after a failure. */
 MUST_CHECK int change_guard_ask(const struct change *c, size_t first, size_t end, const struct guard_question *q,
                                 struct guard_report *ret, struct err *err);
@@ -33,11 +33,11 @@ bool change_guard_root_drops_key(const struct root *before, const struct root *n
 /* Does the change revoke a workload, halt a policy, or replace a key of a holder or a node? It may then be planned and
  * signed although a conflicting change is complete, because that one may be waiting. */
 bool change_guard_is_urgent(const struct change *c);
-/* False if the step (from 0) cannot close a secret, and also if it revokes a workload, halts a policy or takes a key
- * out of the root. `plan` gives those a step of their own. */
-bool change_guard_applies(const struct change *c, size_t step);
-/* Call this before applying a step. ERR_BUSY: it would close a version that the change does not allow, or the secrets
+/* False if the phase (from 0) cannot close a secret, and also if it revokes a workload, halts a policy or takes a key
+ * out of the root. `plan` gives those a phase of their own. */
+bool change_guard_applies(const struct change *c, size_t phase);
+/* Call this before applying a phase. ERR_BUSY: it would close a version that the change does not allow, or the secrets
  * could not be checked. The message says what to do. */
-MUST_CHECK int change_guard_check_step(struct remote *r, const struct change *c, size_t step, struct err *err);
+MUST_CHECK int change_guard_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err);
 
 #endif

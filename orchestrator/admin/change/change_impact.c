@@ -121,7 +121,7 @@ static void check_policies(const struct change *c, struct change_words *w)
         const struct document *d = c->documents[i].next;
         struct tolerance t = {.bears = 0};
         if (d->type == DOCUMENT_POLICY)
-            tolerance_add_policy(&t, d, change_find(c, c->step_count, DOCUMENT_ROSTER, ""));
+            tolerance_add_policy(&t, d, change_find(c, c->phase_count, DOCUMENT_ROSTER, ""));
         if (t.bears < 0)
             change_words_add(w, WORDS_SECRETS, "Policy %s has too few nodes: %s.", d->name, t.why);
     }
@@ -129,12 +129,12 @@ static void check_policies(const struct change *c, struct change_words *w)
 
 static bool concerns_secrets(const struct change *c)
 {
-    for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++) {
-        for (size_t i = 0; i < step->document_count; i++)
-            if (step->documents[i].next->type == DOCUMENT_ROSTER || step->documents[i].next->type == DOCUMENT_POLICY)
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
+        for (size_t i = 0; i < phase->document_count; i++)
+            if (phase->documents[i].next->type == DOCUMENT_ROSTER || phase->documents[i].next->type == DOCUMENT_POLICY)
                 return true;
-        for (size_t i = 0; i < step->edit_count; i++)
-            if (step->edits[i].kind == CHANGE_REVOKE_NODE || step->edits[i].kind == CHANGE_HALT_POLICY)
+        for (size_t i = 0; i < phase->edit_count; i++)
+            if (phase->edits[i].kind == CHANGE_REVOKE_NODE || phase->edits[i].kind == CHANGE_HALT_POLICY)
                 return true;
     }
     return false;
@@ -147,7 +147,8 @@ static void check_lift(const struct change *c, const struct loader *live, struct
     struct document *current = NULL;
     struct buf text = {0};
     struct err why = {0};
-    int rc = change_lifting_status(shelf_last_status(live->shelf), c->steps->edits, c->steps->edit_count, &text, &why);
+    int rc =
+        change_lifting_status(shelf_last_status(live->shelf), c->phases->edits, c->phases->edit_count, &text, &why);
     if (rc == 0)
         rc = document_parse(buf_view(&text), "the current status", &current, &why);
     if (rc == 0) {
@@ -163,7 +164,7 @@ static void check_lift(const struct change *c, const struct loader *live, struct
     buf_done(&text);
 }
 
-int change_impact(const struct change *c, size_t steps_done, const struct loader *live, struct change_words *w,
+int change_impact(const struct change *c, size_t phases_done, const struct loader *live, struct change_words *w,
                   struct buf *list, struct err *err)
 {
     if (change_lifts_halts(c))
@@ -175,17 +176,17 @@ int change_impact(const struct change *c, size_t steps_done, const struct loader
         change_words_add(w, WORDS_SECRETS, "There are none yet, because the network has no policy.");
         return 0;
     }
-    const size_t repair_step = change_repair_step(c);
+    const size_t repair_phase = change_repair_phase(c);
     struct describing k = {.change = c, .words = w, .list = list, .repairs = {.change = c, .remote = live->remote}};
     const struct guard_question q = {.documents = live,
                                      .counts_stops = true,
                                      .predict_repair = predict_repair,
-                                     .repair_step = repair_step > steps_done ? repair_step - steps_done : 0,
+                                     .repair_phase = repair_phase > phases_done ? repair_phase - phases_done : 0,
                                      .on_version = describe_version,
                                      .arg = &k};
     struct guard_report report;
     describe_list(c, w);
-    int rc = change_guard_ask(c, steps_done, c->step_count, &q, &report, err);
+    int rc = change_guard_ask(c, phases_done, c->phase_count, &q, &report, err);
     if (rc == 0)
         describe_rest(&k, &report);
     guard_report_done(&report);

@@ -6,9 +6,9 @@
 #include "orchestrator/admin/change/change_words.h"
 #include "orchestrator/admin/loader/loader.h"
 
-/* Fills WORDS_SECRETS and WORDS_REPAIR for the steps that remain, of which there must be one. It contacts no node that
+/* Fills WORDS_SECRETS and WORDS_REPAIR for the phases that remain, of which there must be one. It contacts no node that
  * the change names. Unless `list` is NULL, it gets the versions that close (change_guard_list_add). ERR_NOMEM. */
-MUST_CHECK int change_impact(const struct change *c, size_t steps_done, const struct loader *live,
+MUST_CHECK int change_impact(const struct change *c, size_t phases_done, const struct loader *live,
                              struct change_words *w, struct buf *list, struct err *err);
 
 #endif

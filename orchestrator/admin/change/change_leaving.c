@@ -8,7 +8,7 @@
 static void mark_removed(const struct change *c, const struct document *roster, bool *is_leaving)
 {
     const struct document *first = change_find(c, 0, DOCUMENT_ROSTER, "");
-    const struct document *last = change_find(c, c->step_count, DOCUMENT_ROSTER, "");
+    const struct document *last = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct bytes name = bytes_str(roster->roster.nodes[i].name);
         if (roster_find(first, name) != NULL && roster_find(last, name) == NULL)

@@ -61,8 +61,8 @@ bool change_pending_is_from_role(const struct document *root, const struct remot
 static bool is_report(const struct change *c, const struct remote_item *item)
 {
     bool is_from_role = change_pending_is_from_role(c->base_root, item);
-    for (size_t i = 0; i < c->step_count; i++)
-        is_from_role = is_from_role || change_pending_is_from_role(c->steps[i].root, item);
+    for (size_t i = 0; i < c->phase_count; i++)
+        is_from_role = is_from_role || change_pending_is_from_role(c->phases[i].root, item);
     return is_from_role;
 }
 
@@ -250,12 +250,12 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
                                                          "lift the withdrawal of envelope"};
     const struct change *c = p->change;
     struct summary s = {.out = out};
-    for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++) {
-        const struct document *roster = change_find(c, c->step_count, DOCUMENT_ROSTER, "");
-        for (size_t i = 0; i < step->document_count; i++)
-            mention_document(&s, &step->documents[i]);
-        for (const struct change_edit *e = step->edits; e != NULL && e < step->edits + step->edit_count; e++)
-            if (e->kind != CHANGE_REVOKE_NODE || step->document_count == 0 || roster_find(roster, bytes_str(e->name)))
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
+        const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+        for (size_t i = 0; i < phase->document_count; i++)
+            mention_document(&s, &phase->documents[i]);
+        for (const struct change_edit *e = phase->edits; e != NULL && e < phase->edits + phase->edit_count; e++)
+            if (e->kind != CHANGE_REVOKE_NODE || phase->document_count == 0 || roster_find(roster, bytes_str(e->name)))
                 mention(&s, verbs[e->kind], e->name);
     }
     if (s.count > SUMMARY_NAMES_MAX)
@@ -290,8 +290,8 @@ int change_pending_post(struct remote *r, const struct change_signatures *s, str
     const struct change *c = s->change;
     struct msg_hash readers[READERS_MAX];
     struct msg_item item = {.body = c->text, .readers.at = readers};
-    for (size_t i = 0; i < c->step_count; i++) {
-        const struct role_keys *status = &c->steps[i].root->root.role[ROLE_STATUS];
+    for (size_t i = 0; i < c->phase_count; i++) {
+        const struct role_keys *status = &c->phases[i].root->root.role[ROLE_STATUS];
         for (size_t k = 0; k < status->count; k++)
             add_reader(&item, &c->base_root->root, &status->keys[k]);
     }

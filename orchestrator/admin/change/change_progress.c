@@ -55,17 +55,17 @@ static bool is_named(const struct document *status, const struct document *d)
     return false;
 }
 
-static bool is_done(const struct change_step *step, const struct shelf *live)
+static bool is_done(const struct change_phase *phase, const struct shelf *live)
 {
     const struct document *status = shelf_last_status(live);
-    for (size_t i = 0; i < step->document_count; i++) {
-        const struct document *d = step->documents[i].next, *held = find_live(live, d);
+    for (size_t i = 0; i < phase->document_count; i++) {
+        const struct document *d = phase->documents[i].next, *held = find_live(live, d);
         if (d->type == DOCUMENT_STATUS ? status->version <= d->version
                                        : held == NULL || held->version < d->version || !is_named(status, d))
             return false;
     }
-    for (size_t i = 0; i < step->edit_count; i++)
-        if (!has_edit(status, &step->edits[i]))
+    for (size_t i = 0; i < phase->edit_count; i++)
+        if (!has_edit(status, &phase->edits[i]))
             return false;
     return true;
 }
@@ -111,8 +111,8 @@ static bool was_status_overridden(const struct change *c, const struct shelf *li
 {
     const struct document *step = shelf_step(live, DOCUMENT_STATUS);
     bool has_edits = false;
-    for (size_t i = 0; i < c->step_count; i++)
-        has_edits = has_edits || c->steps[i].edit_count > 0;
+    for (size_t i = 0; i < c->phase_count; i++)
+        has_edits = has_edits || c->phases[i].edit_count > 0;
     if (shelf_last_status(live)->version > c->base_status->version + CHANGE_LIFT_GAP / 2)
         return has_edits;
     return has_edits && step != NULL && step->version > c->base_status->version && !is_published_by(c, step);
@@ -134,13 +134,13 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
                                         "this machine has newer documents, so copy its cache to the backups"};
     if (p.state == CHANGE_OUTDATED)
         return p;
-    while (is_complete && p.steps_done < c->step_count && is_done(&c->steps[p.steps_done], live))
-        p.steps_done++;
-    if (p.steps_done == c->step_count)
+    while (is_complete && p.phases_done < c->phase_count && is_done(&c->phases[p.phases_done], live))
+        p.phases_done++;
+    if (p.phases_done == c->phase_count)
         p.state = CHANGE_APPLIED;
     else if (was_status_overridden(c, live))
         p = (struct change_progress){CHANGE_OUTDATED, 0, "the root role has signed a status since it was planned"};
-    else if (k.has_begun || p.steps_done > 0)
+    else if (k.has_begun || p.phases_done > 0)
         p.state = CHANGE_APPLYING;
     return p;
 }

@@ -16,8 +16,8 @@ const char *change_state_name(enum change_state state); /* "waiting" */
 
 struct change_progress {
     enum change_state state;
-    size_t steps_done; /* change.steps[steps_done] is the next to apply */
-    char why[256];     /* for CHANGE_OUTDATED */
+    size_t phases_done; /* change.phases[phases_done] is the next to apply */
+    char why[256];      /* for CHANGE_OUTDATED */
 };
 
 /* `live` is the caller's own verified shelf. Only a change that is CHANGE_READY or CHANGE_APPLYING may be applied. */

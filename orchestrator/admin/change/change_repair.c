@@ -10,9 +10,9 @@
 
 /* ---- the nodes */
 
-static const struct document *roster_after(const struct change *c, size_t steps)
+static const struct document *roster_after(const struct change *c, size_t phases)
 {
-    return change_find(c, steps, DOCUMENT_ROSTER, "");
+    return change_find(c, phases, DOCUMENT_ROSTER, "");
 }
 
 static bool is_missing_from(const struct document *roster, const struct roster_node *n)
@@ -33,14 +33,14 @@ static size_t count_missing(const struct document *from, size_t count, const str
 static size_t find_pairs(const struct change *c, struct arena *memory, struct successor_pair **ret)
 {
     size_t count = 0;
-    (void)!roster_successors_pair(&roster_after(c, 0)->roster, &roster_after(c, c->step_count)->roster, memory, ret,
+    (void)!roster_successors_pair(&roster_after(c, 0)->roster, &roster_after(c, c->phase_count)->roster, memory, ret,
                                   &count, NULL);
     return count;
 }
 
 const struct roster_node *change_repair_successor(const struct change *c, const char *node)
 {
-    const struct document *before = roster_after(c, 0), *after = roster_after(c, c->step_count);
+    const struct document *before = roster_after(c, 0), *after = roster_after(c, c->phase_count);
     const struct roster_node *found = NULL;
     struct successor_pair *pairs = NULL;
     struct arena memory = {.first = NULL};
@@ -54,19 +54,19 @@ const struct roster_node *change_repair_successor(const struct change *c, const 
     return found;
 }
 
-static bool removes_replaced_node(const struct change *c, size_t step)
+static bool removes_replaced_node(const struct change *c, size_t phase)
 {
-    const struct document *before = roster_after(c, step);
+    const struct document *before = roster_after(c, phase);
     return count_missing(before, before->roster.count, roster_after(c, 0)) > 0 &&
-           count_missing(before, before->roster.count, roster_after(c, step + 1)) > 0;
+           count_missing(before, before->roster.count, roster_after(c, phase + 1)) > 0;
 }
 
-size_t change_repair_step(const struct change *c)
+size_t change_repair_phase(const struct change *c)
 {
-    size_t step = 0;
-    while (step < c->step_count && !removes_replaced_node(c, step))
-        step++;
-    return step;
+    size_t phase = 0;
+    while (phase < c->phase_count && !removes_replaced_node(c, phase))
+        phase++;
+    return phase;
 }
 
 /* Tries the node's own successor, and then the other added nodes. The error is that of the first. `real` has the
@@ -96,7 +96,7 @@ static int find_route(struct change_repairs *r, const struct chain_world *w, con
     return ERR_CHAIN;
 }
 
-/* ---- holding a step back */
+/* ---- holding a phase back */
 
 struct holding {
     struct change_repairs *repairs;
@@ -163,15 +163,15 @@ static int check_envelope(void *arg, const struct indexed_envelope *indexed, str
     return rc;
 }
 
-int change_repair_check_step(struct remote *r, const struct change *c, size_t step, struct err *err)
+int change_repair_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err)
 {
     struct loader live;
-    if (!removes_replaced_node(c, step) || !change_repair_is_allowed(r->shelf))
+    if (!removes_replaced_node(c, phase) || !change_repair_is_allowed(r->shelf))
         return 0;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
                     &live, err));
     struct change_repairs repairs = {.change = c, .remote = r};
-    struct holding h = {.repairs = &repairs, .shelf = live.shelf, .next_roster = roster_after(c, step + 1)};
+    struct holding h = {.repairs = &repairs, .shelf = live.shelf, .next_roster = roster_after(c, phase + 1)};
     int rc = envelope_index_each_of(&live, NULL, check_envelope, &h, err);
     change_repair_done(&repairs);
     loader_close(&live);
@@ -281,14 +281,14 @@ int change_repair_predict(struct change_repairs *r, const struct chain_world *w,
 
 void change_repair_describe(const struct change_repairs *r, struct change_words *w)
 {
-    const size_t step = change_repair_step(r->change);
+    const size_t phase = change_repair_phase(r->change);
     if (r->share_count == 0)
         return;
     change_words_add(w, WORDS_REPAIR,
-                     "After step %zu, run `enfilade repair`. Shares that it gives to the new nodes: %zu.", step,
+                     "After step %zu, run `enfilade repair`. Shares that it gives to the new nodes: %zu.", phase,
                      r->share_count);
-    if (step < r->change->step_count)
-        change_words_add(w, WORDS_REPAIR, "Step %zu waits until the repair is done.", step + 1);
+    if (phase < r->change->phase_count)
+        change_words_add(w, WORDS_REPAIR, "Step %zu waits until the repair is done.", phase + 1);
     if (r->wait_ms > 0)
         change_words_add(w, WORDS_REPAIR, "Owners have up to %" PRIu64 " seconds after the consents to object.",
                          r->wait_ms / 1000);

@@ -1,7 +1,7 @@
 /* change_repair: the repairs that belong to a change which replaces nodes.
  *
  * A dead node is removed first, and its shares are repaired once the successor runs. A running node is removed in a
- * step of its own, which waits until its shares have moved. Nothing in the change's text says so: it follows from the
+ * phase of its own, which waits until its shares have moved. Nothing in the change's text says so: it follows from the
  * rosters, so every holder derives the same. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_REPAIR_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_REPAIR_H
@@ -14,14 +14,14 @@
 /* Returns the added node that takes the place of this one (roster_successors_pair), or the first added one if there are
  * too few. NULL if the change does not remove that HSM node, or adds none. */
 const struct roster_node *change_repair_successor(const struct change *c, const char *node);
-/* Returns the first step (from 0) that removes an HSM node after an earlier step has added one, or c->step_count. */
-size_t change_repair_step(const struct change *c);
+/* Returns the first phase (from 0) that removes an HSM node after an earlier phase has added one, or c->phase_count. */
+size_t change_repair_phase(const struct change *c);
 
 bool change_repair_is_allowed(const struct shelf *s); /* by any policy on the shelf */
 
-/* Call this before applying a step. ERR_BUSY: the newest version of some secret still needs a node that the step
+/* Call this before applying a phase. ERR_BUSY: the newest version of some secret still needs a node that the phase
  * removes, and its policy allows repair. Other errors are those of envelope_index_each_of. */
-MUST_CHECK int change_repair_check_step(struct remote *r, const struct change *c, size_t step, struct err *err);
+MUST_CHECK int change_repair_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err);
 
 struct change_repairs { /* set the first two, zero the rest, and call change_repair_done in any case */
     const struct change *change;
@@ -37,8 +37,8 @@ struct change_repairs { /* set the first two, zero the rest, and call change_rep
     struct arena pair_memory;
 };
 
-/* Predicts the members of w->envelope after the repairs, and counts them. w has the documents before the step
- * change_repair_step, but the status need not name the policy. *ret is valid until the next call. It is w->envelope
+/* Predicts the members of w->envelope after the repairs, and counts them. w has the documents before the phase
+ * change_repair_phase, but the status need not name the policy. *ret is valid until the next call. It is w->envelope
  * itself if nothing can be repaired. ret_why is set if a share cannot be. Errors: ERR_NOMEM, ERR_FULL. */
 MUST_CHECK int change_repair_predict(struct change_repairs *r, const struct chain_world *w, const struct document **ret,
                                      struct err *ret_why, struct err *err);

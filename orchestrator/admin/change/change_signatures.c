@@ -84,7 +84,7 @@ static int add_role(struct change_signatures *s, const struct document *root, en
 }
 
 /* Some versions may follow the one before only if the root role signs them too. */
-static int add_override(struct change_signatures *s, const struct change_step *step, size_t number, struct err *err)
+static int add_override(struct change_signatures *s, const struct change_phase *phase, size_t number, struct err *err)
 {
     const struct change_document *d = &s->change->documents[number];
     struct err why = {0};
@@ -93,34 +93,34 @@ static int add_override(struct change_signatures *s, const struct change_step *s
     if (rc == 0 && d->next->type == DOCUMENT_INVENTORY)
         rc = succession_revoked(d->before, d->next, s->change->base_status, &why);
     if (rc == ERR_THRESHOLD)
-        return add_role(s, step->root, ROLE_ROOT, number, err);
+        return add_role(s, phase->root, ROLE_ROOT, number, err);
     return rc == 0
                ? 0
                : err_set(err, ERR_FORMAT, "nodes would refuse the %s: %s", document_type_name(d->next->type), why.text);
 }
 
-static int add_needs_of(struct change_signatures *s, const struct change_step *step, size_t number, struct err *err)
+static int add_needs_of(struct change_signatures *s, const struct change_phase *phase, size_t number, struct err *err)
 {
     const struct change_document *d = &s->change->documents[number];
     if (s->change->restore_since_ms != 0 && d->next->type != DOCUMENT_ROOT)
-        TRY(add_role(s, step->root, d->next->type == DOCUMENT_STATUS ? ROLE_STATUS : ROLE_ROOT, number, err));
+        TRY(add_role(s, phase->root, d->next->type == DOCUMENT_STATUS ? ROLE_STATUS : ROLE_ROOT, number, err));
     switch (d->next->type) {
     case DOCUMENT_ROOT:
         TRY(add_role(s, d->before, ROLE_ROOT, number, err));
         return add_role(s, d->next, ROLE_ROOT, number, err);
     case DOCUMENT_ROSTER:
     case DOCUMENT_INVENTORY:
-        TRY(add_role(s, step->root, d->next->type == DOCUMENT_ROSTER ? ROLE_ROSTER : ROLE_INVENTORY, number, err));
-        return add_override(s, step, number, err);
+        TRY(add_role(s, phase->root, d->next->type == DOCUMENT_ROSTER ? ROLE_ROSTER : ROLE_INVENTORY, number, err));
+        return add_override(s, phase, number, err);
     case DOCUMENT_POLICY:
-        TRY(add_role(s, step->root, ROLE_POLICY, number, err));
+        TRY(add_role(s, phase->root, ROLE_POLICY, number, err));
         if (d->before != NULL && d->before->version == d->next->version)
             return 0;
         for (size_t i = 0; i < d->next->policy.owner_count; i++)
             TRY(add_need(s, "owner", &(struct role_keys){1, &d->next->policy.owners[i], 1}, number, err));
         return 0;
     default:
-        return add_role(s, step->root, ROLE_ROOT, number, err);
+        return add_role(s, phase->root, ROLE_ROOT, number, err);
     }
 }
 
@@ -132,11 +132,11 @@ int change_signatures_init(struct change_signatures *s, const struct change *c, 
     s->signers = calloc(CHANGE_SIGNERS_MAX, sizeof(*s->signers));
     if (s->needs == NULL || s->signers == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++) {
-        for (size_t i = 0; i < step->document_count; i++)
-            TRY(add_needs_of(s, step, (size_t)(step->documents - c->documents) + i, err));
-        for (size_t i = 0; i < step->edit_count; i++)
-            TRY(add_role(s, step->root, roles[step->edits[i].kind], NO_DOCUMENT, err));
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
+        for (size_t i = 0; i < phase->document_count; i++)
+            TRY(add_needs_of(s, phase, (size_t)(phase->documents - c->documents) + i, err));
+        for (size_t i = 0; i < phase->edit_count; i++)
+            TRY(add_role(s, phase->root, roles[phase->edits[i].kind], NO_DOCUMENT, err));
     }
     return 0;
 }
@@ -330,7 +330,7 @@ const char *change_key_name(const char *network, const struct note_key *key)
 static bool may_cancel(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     const struct change *c = s->change;
-    const struct root *before = &c->base_root->root, *after = &c->steps[c->step_count - 1].root->root;
+    const struct root *before = &c->base_root->root, *after = &c->phases[c->phase_count - 1].root->root;
     bool may = find_signer(s, key) != NULL;
     for (enum role role = 0; role < ROLE_COUNT; role++) {
         if (!change_keys_include(before->role[role].keys, before->role[role].count, key))

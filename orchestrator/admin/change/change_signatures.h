@@ -67,7 +67,7 @@ MUST_CHECK int change_signatures_cancel(const struct change_signatures *s, const
                                         struct buf *out, struct err *err);
 bool change_signatures_is_cancellation(const struct change_signatures *s, struct bytes body);
 
-/* Initialises ret_note with a document of the change and its signatures, ready to publish. The status of a step that
+/* Initialises ret_note with a document of the change and its signatures, ready to publish. The status of a phase that
  * lifts halts still lacks the status role's signature. The caller calls buf_done, also after a failure. */
 MUST_CHECK int change_signatures_note(const struct change_signatures *s, const struct change_document *d,
                                       struct buf *ret_note, struct err *err);

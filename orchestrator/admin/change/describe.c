@@ -1,4 +1,4 @@
-/* describe: goes through the steps, and compares rosters, inventories and dates. */
+/* describe: goes through the phases, and compares rosters, inventories and dates. */
 #include "orchestrator/admin/change/describe.h"
 #include "common/base/clock.h"
 #include "common/documents/former_nodes.h"
@@ -142,7 +142,7 @@ static int describe_device(void *arg, const struct device *before, const struct 
     return 0;
 }
 
-/* ---- steps */
+/* ---- phases */
 
 static void describe_version(const struct change_document *d, struct change_words *w)
 {
@@ -236,13 +236,13 @@ int describe_change(const struct change *c, struct change_words *w, struct err *
 {
     if (c->restore_since_ms != 0)
         describe_restore(c, w);
-    for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++) {
-        if (c->step_count > 1)
-            change_words_add(w, WORDS_CHANGES, "Step %td of %zu:", step - c->steps + 1, c->step_count);
-        for (size_t i = 0; i < step->document_count; i++)
-            TRY(describe_document(c, &step->documents[i], w, err));
-        for (size_t i = 0; i < step->edit_count; i++)
-            describe_edit(c, &step->edits[i], w);
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
+        if (c->phase_count > 1)
+            change_words_add(w, WORDS_CHANGES, "Step %td of %zu:", phase - c->phases + 1, c->phase_count);
+        for (size_t i = 0; i < phase->document_count; i++)
+            TRY(describe_document(c, &phase->documents[i], w, err));
+        for (size_t i = 0; i < phase->edit_count; i++)
+            describe_edit(c, &phase->edits[i], w);
     }
     return 0;
 }

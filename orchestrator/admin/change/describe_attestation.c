@@ -22,7 +22,7 @@ static int verify(const struct change *c, const struct roster_node *n, struct ke
 int describe_attestation(const struct change *c, const struct roster_node *before, const struct roster_node *n,
                          struct change_words *w, struct err *err)
 {
-    const struct roster *last = &change_find(c, c->step_count, DOCUMENT_ROSTER, "")->roster;
+    const struct roster *last = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
     struct key_statement s = {.is_vendor_root = false};
     char root[2 * HASH_LEN + 1];
     if (before != NULL && roster_attestation_exists(before) && !roster_attestation_exists(n))

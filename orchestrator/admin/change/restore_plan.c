@@ -145,7 +145,7 @@ static int warn_of_closed_versions(const struct planning *p, const struct docume
     const struct guard_question question = {.documents = &p->documents,
                                             .before = {.roster = newest(p, DOCUMENT_ROSTER), .status = status},
                                             .after = &(struct guard_state){.roster = roster, .status = status},
-                                            .step_count = 1,
+                                            .phase_count = 1,
                                             .is_untrusted = true};
     struct guard_report report;
     TRY(backup_directory_make(envelopes.text, err));

@@ -1,4 +1,4 @@
-/* guard: works out the network's state at each step, and checks every version in each of them. */
+/* guard: works out the network's state at each phase, and checks every version in each of them. */
 #include "orchestrator/admin/guard/guard.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/repair.h"
@@ -14,10 +14,10 @@
 
 #define ENTRIES_MAX (SHELF_POLICIES_MAX + 3)
 
-struct compared_policy {                                  /* one that both the first and the last status name */
-    const char *name;                                     /* NULL for the other entries of the last status */
-    const struct document *versions[GUARD_STEPS_MAX + 1]; /* after so many steps; NULL if not available */
-    struct document *loaded[GUARD_STEPS_MAX + 1];         /* references to those that the statuses name */
+struct compared_policy {                                   /* one that both the first and the last status name */
+    const char *name;                                      /* NULL for the other entries of the last status */
+    const struct document *versions[GUARD_PHASES_MAX + 1]; /* after so many phases; NULL if not available */
+    struct document *loaded[GUARD_PHASES_MAX + 1];         /* references to those that the statuses name */
     bool is_new;
     bool *has_envelope; /* if it is new: for each owner of the last version */
 };
@@ -25,28 +25,28 @@ struct compared_policy {                                  /* one that both the f
 struct checking {
     const struct guard_question *question;
     struct guard_report *report;
-    size_t last; /* the number of steps */
+    size_t last; /* the number of phases */
     bool has_new_nodes, has_new_policy;
-    /* After so many steps: while the nodes that the step adds are starting, and once they serve. */
-    struct impact_state during[GUARD_STEPS_MAX + 1], settled[GUARD_STEPS_MAX + 1];
-    struct impact_node *nodes[GUARD_STEPS_MAX + 1][2];
+    /* After so many phases: while the nodes that the phase adds are starting, and once they serve. */
+    struct impact_state during[GUARD_PHASES_MAX + 1], settled[GUARD_PHASES_MAX + 1];
+    struct impact_node *nodes[GUARD_PHASES_MAX + 1][2];
     struct compared_policy policies[ENTRIES_MAX];
 };
 
 /* ---- the states */
 
-static struct guard_state state_after(const struct checking *k, size_t steps)
+static struct guard_state state_after(const struct checking *k, size_t phases)
 {
-    return steps == 0 ? k->question->before : k->question->after[steps - 1];
+    return phases == 0 ? k->question->before : k->question->after[phases - 1];
 }
 
 static void find_states(struct checking *k)
 {
-    for (size_t steps = 0; steps <= k->last; steps++) {
-        const struct document *roster = state_after(k, steps).roster;
-        const struct document *status = state_after(k, k->question->counts_stops ? steps : k->last).status;
-        k->during[steps] = k->settled[steps] = (struct impact_state){roster, status, NULL};
-        if (steps > 0 && guard_nodes_differ(k->during[steps - 1].roster, roster))
+    for (size_t phases = 0; phases <= k->last; phases++) {
+        const struct document *roster = state_after(k, phases).roster;
+        const struct document *status = state_after(k, k->question->counts_stops ? phases : k->last).status;
+        k->during[phases] = k->settled[phases] = (struct impact_state){roster, status, NULL};
+        if (phases > 0 && guard_nodes_differ(k->during[phases - 1].roster, roster))
             k->has_new_nodes = true;
     }
 }
@@ -55,15 +55,15 @@ static int find_serving(struct checking *k, struct err *err)
 {
     struct guard_nodes nodes;
     int rc = guard_nodes_ask(k->question, &nodes, err);
-    for (size_t steps = 0; rc == 0 && steps <= k->last; steps++) {
-        const struct impact_state state = k->during[steps];
+    for (size_t phases = 0; rc == 0 && phases <= k->last; phases++) {
+        const struct impact_state state = k->during[phases];
         if (state.roster == NULL)
             continue;
-        const struct document *before = steps > 0 ? k->during[steps - 1].roster : state.roster;
-        k->during[steps].nodes = k->nodes[steps][0] = guard_nodes_during(&nodes, before, state.roster, state.status);
-        k->settled[steps].nodes = k->nodes[steps][1] =
+        const struct document *before = phases > 0 ? k->during[phases - 1].roster : state.roster;
+        k->during[phases].nodes = k->nodes[phases][0] = guard_nodes_during(&nodes, before, state.roster, state.status);
+        k->settled[phases].nodes = k->nodes[phases][1] =
             guard_nodes_during(&nodes, state.roster, state.roster, state.status);
-        if (k->nodes[steps][0] == NULL || k->nodes[steps][1] == NULL)
+        if (k->nodes[phases][0] == NULL || k->nodes[phases][1] == NULL)
             rc = err_set(err, ERR_NOMEM, "out of memory");
     }
     guard_nodes_done(&nodes);
@@ -80,14 +80,14 @@ static bool stops_more(const struct checking *k)
 
 static void find_versions(const struct checking *k, struct compared_policy *p)
 {
-    for (size_t steps = 0; steps <= k->last; steps++) {
-        const struct guard_state state = state_after(k, steps);
-        p->loaded[steps] = active_versions_find(k->question->documents,
-                                                active_versions_entry(&state.status->status, DOCUMENT_POLICY, p->name));
-        p->versions[steps] = p->loaded[steps];
+    for (size_t phases = 0; phases <= k->last; phases++) {
+        const struct guard_state state = state_after(k, phases);
+        p->loaded[phases] = active_versions_find(
+            k->question->documents, active_versions_entry(&state.status->status, DOCUMENT_POLICY, p->name));
+        p->versions[phases] = p->loaded[phases];
         for (size_t i = 0; i < state.policy_count; i++)
             if (strcmp(state.policies[i]->name, p->name) == 0)
-                p->versions[steps] = state.policies[i];
+                p->versions[phases] = state.policies[i];
     }
 }
 
@@ -146,21 +146,21 @@ static void check_absent_owners(struct checking *k, const struct compared_policy
 
 /* ---- quorums */
 
-static void check_quorums(struct checking *k, size_t steps)
+static void check_quorums(struct checking *k, size_t phases)
 {
-    const struct impact_state *after = &k->during[steps];
+    const struct impact_state *after = &k->during[phases];
     const struct roster *r = &after->roster->roster;
     unsigned levels = 0;
     struct buf silent;
     for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
         if (p->name != NULL)
-            levels |= audit_levels_of_policy(p->versions[steps]);
+            levels |= audit_levels_of_policy(p->versions[phases]);
     buf_init(&silent, ERR_TEXT_MAX / 4);
     for (size_t i = 0; i < r->count; i++)
         if ((r->nodes[i].roles & NODE_MIRROR) != 0 && !after->nodes[i].serves)
             buf_printf(&silent, "%s %s", silent.len == 0 ? "; not serving:" : "", r->nodes[i].name);
     for (size_t i = 0; i < r->count; i++) {
-        unsigned need = impact_broken_quorum(&k->settled[steps - 1], after, i, levels);
+        unsigned need = impact_broken_quorum(&k->settled[phases - 1], after, i, levels);
         if (need > 0)
             guard_report_add(k->report, GUARD_NETWORK, "the log of %s would need %u mirrors and have %u%.*s",
                              r->nodes[i].name, need, after->nodes[i].have, (int)silent.len,
@@ -210,16 +210,16 @@ static enum impact_effect worst_effect(const struct checking *k, const struct co
     const struct guard_question *q = k->question;
     const char *name = envelope->envelope.policy_name;
     enum impact_effect worst = IMPACT_NONE;
-    for (size_t steps = 1; steps <= k->last && worst != IMPACT_CLOSED; steps++) {
-        const bool is_repaired = repaired != envelope && steps > q->repair_step;
+    for (size_t phases = 1; phases <= k->last && worst != IMPACT_CLOSED; phases++) {
+        const bool is_repaired = repaired != envelope && phases > q->repair_phase;
         struct impact_policies policies = {NULL, NULL};
         struct err why = {0};
         if (p !=
             NULL) /* A destroyed key does not come back, so it is no excuse that the policy closes the secret now. */
-            policies = (struct impact_policies){q->seal == NULL ? p->versions[0] : NULL, p->versions[steps]};
-        enum impact_effect effect = impact_on_secret(&k->settled[is_repaired ? q->repair_step : 0], &k->during[steps],
+            policies = (struct impact_policies){q->seal == NULL ? p->versions[0] : NULL, p->versions[phases]};
+        enum impact_effect effect = impact_on_secret(&k->settled[is_repaired ? q->repair_phase : 0], &k->during[phases],
                                                      policies, is_repaired ? repaired : envelope, &why);
-        if (halts_policy(k->during[steps].status, name) && !halts_policy(k->during[0].status, name)) {
+        if (halts_policy(k->during[phases].status, name) && !halts_policy(k->during[0].status, name)) {
             effect = IMPACT_CLOSED;
             (void)err_set(&why, ERR_HALTED, "its policy %s is halted", name);
         }
@@ -260,9 +260,9 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
     }
     if (!has_new_policy && !k->has_new_nodes && !stops_more(k))
         return 0;
-    if (q->predict_repair != NULL && p != NULL && p->versions[q->repair_step] != NULL && !v->is_removed) {
-        const struct impact_state *then = &k->settled[q->repair_step];
-        const struct chain_world w = {p->versions[q->repair_step], d, then->roster, then->status};
+    if (q->predict_repair != NULL && p != NULL && p->versions[q->repair_phase] != NULL && !v->is_removed) {
+        const struct impact_state *then = &k->settled[q->repair_phase];
+        const struct chain_world w = {p->versions[q->repair_phase], d, then->roster, then->status};
         TRY(q->predict_repair(q->arg, v, &w, &repaired, err));
     }
     v->effect = worst_effect(k, p, d, repaired, &v->why);
@@ -340,28 +340,28 @@ static int run(struct checking *k, struct err *err)
     for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
         if (p->is_new)
             check_absent_owners(k, p);
-    for (size_t steps = 1; steps <= k->last; steps++)
-        if (k->during[steps].nodes != NULL && k->question->seal == NULL)
-            check_quorums(k, steps);
+    for (size_t phases = 1; phases <= k->last; phases++)
+        if (k->during[phases].nodes != NULL && k->question->seal == NULL)
+            check_quorums(k, phases);
     return 0;
 }
 
 int guard_check(const struct guard_question *q, struct guard_report *ret, struct err *err)
 {
-    assert(q->step_count > 0 && q->step_count <= GUARD_STEPS_MAX);
+    assert(q->phase_count > 0 && q->phase_count <= GUARD_PHASES_MAX);
     guard_report_init(ret);
     struct checking *k = calloc(1, sizeof(*k));
     if (k == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     k->question = q;
     k->report = ret;
-    k->last = q->step_count;
+    k->last = q->phase_count;
     int rc = run(k, err);
-    for (size_t steps = 0; steps <= k->last; steps++) {
+    for (size_t phases = 0; phases <= k->last; phases++) {
         for (size_t i = 0; i < ENTRIES_MAX; i++)
-            document_unref(k->policies[i].loaded[steps]);
-        free(k->nodes[steps][0]);
-        free(k->nodes[steps][1]);
+            document_unref(k->policies[i].loaded[phases]);
+        free(k->nodes[phases][0]);
+        free(k->nodes[phases][1]);
     }
     for (size_t i = 0; i < ENTRIES_MAX; i++)
         free(k->policies[i].has_envelope);

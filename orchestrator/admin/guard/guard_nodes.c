@@ -109,7 +109,7 @@ static int ask_all(const struct guard_question *q, struct guard_nodes *nodes, st
 
 int guard_nodes_ask(const struct guard_question *q, struct guard_nodes *ret, struct err *err)
 {
-    const struct document *last = q->step_count > 0 ? q->after[q->step_count - 1].roster : q->before.roster;
+    const struct document *last = q->phase_count > 0 ? q->after[q->phase_count - 1].roster : q->before.roster;
     const struct document *first = q->before.roster != NULL ? q->before.roster : last;
     assert(last != NULL);
     const size_t most = first->roster.count + last->roster.count + 1;

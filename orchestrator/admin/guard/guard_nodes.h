@@ -15,8 +15,8 @@ struct guard_nodes { /* a zeroed one is empty; it borrows the question's rosters
 MUST_CHECK int guard_nodes_ask(const struct guard_question *q, struct guard_nodes *ret, struct err *err);
 void guard_nodes_done(struct guard_nodes *nodes);
 
-/* Is the node expected to serve during a step that starts from the roster `before`? A node that the step itself adds is
- * not, unless it answers already. One that an earlier step has added is. */
+/* Is the node expected to serve during a phase that starts from the roster `before`? A node that the phase itself adds
+ * is not, unless it answers already. One that an earlier phase has added is. */
 bool guard_nodes_serves(const struct guard_nodes *nodes, const struct document *before, const struct document *status,
                         const struct roster_node *node);
 /* Returns what impact.h needs to know about the nodes of `roster`, or NULL without memory. The caller frees it. */

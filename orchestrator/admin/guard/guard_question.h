@@ -6,7 +6,7 @@
 #include "common/admission/impact.h"
 #include "orchestrator/admin/loader/loader.h"
 
-#define GUARD_STEPS_MAX 32u
+#define GUARD_PHASES_MAX 32u
 
 struct guard_state {
     const struct document *roster; /* NULL if it is not available; it is then assumed to list every member */
@@ -20,7 +20,7 @@ struct guard_version { /* borrowed for one call */
     const struct document *envelope;
     const struct note_key *owner; /* NULL if the policy no longer lists the owner */
     bool is_removed;              /* it cannot be read now, but it can still be restored */
-    enum impact_effect effect;    /* the worst at any step */
+    enum impact_effect effect;    /* the worst at any phase */
     struct err why;               /* unless the effect is IMPACT_NONE */
     bool loses_member;
     int bears_before, bears_after; /* node failures that it tolerates: as it was sealed, and with the HSMs that work */
@@ -29,8 +29,8 @@ struct guard_version { /* borrowed for one call */
 struct guard_question {             /* all borrowed; unused members are zero */
     const struct loader *documents; /* has the envelopes, or the remote that fetches them */
     struct guard_state before;
-    const struct guard_state *after; /* one for each step */
-    size_t step_count;
+    const struct guard_state *after; /* one for each phase */
+    size_t phase_count;
 
     bool counts_stops;       /* the revocations and halts in `after` can be findings; otherwise they count as given */
     bool is_untrusted;       /* anybody may have written the new rosters, so no address in them is contacted */
@@ -40,10 +40,11 @@ struct guard_question {             /* all borrowed; unused members are zero */
     const char *replaced; /* a node that is assumed to be down if none answers */
     const uint8_t *seal;  /* only versions that have a share under this seal key are checked */
 
-    /* Predicts the envelope after the repairs that follow the first `repair_step` steps. `w` has the documents then. */
+    /* Predicts the envelope after the repairs that follow the first `repair_phase` phases. `w` has the documents then.
+     */
     int (*predict_repair)(void *arg, const struct guard_version *v, const struct chain_world *w,
                           const struct document **ret, struct err *err);
-    size_t repair_step;
+    size_t repair_phase;
     /* Gets every version that was checked, whether it closes or not. */
     void (*on_version)(void *arg, const struct guard_version *v);
     void *arg;

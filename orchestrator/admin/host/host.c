@@ -136,7 +136,7 @@ static int check_roster(const struct host *h, struct err *err)
     const struct guard_question change = {.documents = &h->loaded,
                                           .before = {.roster = before, .status = status},
                                           .after = &(struct guard_state){.roster = roster, .status = status},
-                                          .step_count = 1,
+                                          .phase_count = 1,
                                           .is_quiet = h->command->json};
     struct guard_report r;
     int rc = guard_check(&change, &r, err);

@@ -134,7 +134,7 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
     struct document *before = active_versions_find(
         l, o->is_roster_checked ? roster : active_versions_entry(&last->status, DOCUMENT_ROSTER, ""));
     struct holding h = {
-        .change = {.documents = l, .before = {.roster = before, .status = last}, .after = &h.after, .step_count = 1},
+        .change = {.documents = l, .before = {.roster = before, .status = last}, .after = &h.after, .phase_count = 1},
         .after = {.roster = after, .status = next},
         .last = &last->status,
         .next = &next->status};

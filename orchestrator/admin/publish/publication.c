@@ -92,7 +92,7 @@ static int check_outage(const struct sending *p, struct err *err)
         .before = {.roster = p->roster, .status = p->status},
         .after =
             &(struct guard_state){.roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE), .status = shelf_last_status(s)},
-        .step_count = 1,
+        .phase_count = 1,
         .is_quiet = p->options->is_quiet};
     struct guard_report r;
     if (p->status == NULL || p->options->is_checked)

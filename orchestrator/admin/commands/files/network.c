@@ -125,7 +125,7 @@ static int check_outage(const struct publication *p, struct err *err)
     const struct guard_question change = {.documents = &p->ceremony.documents,
                                           .before = {.roster = p->roster, .status = p->status},
                                           .after = &(struct guard_state){.roster = roster, .status = status},
-                                          .step_count = 1};
+                                          .phase_count = 1};
     struct guard_report r;
     if (p->status == NULL)
         return 0;

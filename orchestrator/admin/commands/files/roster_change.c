@@ -287,7 +287,7 @@ static int find_outage(const struct roster_change *a, const struct document *nex
         .documents = a->documents,
         .before = {.roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE), .status = status},
         .after = &(struct guard_state){.roster = next, .status = status},
-        .step_count = 1,
+        .phase_count = 1,
         .down = a->command->down.at,
         .down_count = a->command->down.count,
         .replaced = a->command->replace,

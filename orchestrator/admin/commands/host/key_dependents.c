@@ -100,7 +100,7 @@ static int ask_guard(const struct host *h, const struct loader *live, const uint
     const struct guard_question q = {.documents = live,
                                      .before.status = status,
                                      .after = &(struct guard_state){.roster = &roster, .status = status},
-                                     .step_count = 1,
+                                     .phase_count = 1,
                                      .is_quiet = true,
                                      .seal = seal,
                                      .on_version = add_version,

@@ -1,7 +1,7 @@
-/* plan: puts the next documents into steps. The first step has everything but the further rosters.
+/* plan: puts the next documents into phases. The first phase has everything but the further rosters.
  *
- * If that step revokes, halts or replaces a key, it must never wait for the guard. Edited nodes and policies then
- * follow in the next step. */
+ * If that phase revokes, halts or replaces a key, it must never wait for the guard. Edited nodes and policies then
+ * follow in the next phase. */
 #include "orchestrator/admin/commands/plan/plan.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/change/change_guard.h"
@@ -40,7 +40,7 @@ static int compare(struct planning *p, struct err *err)
     return plan_first_policies(p, err);
 }
 
-/* ---- steps */
+/* ---- phases */
 
 static bool is_halted(const struct planning *p, const char *policy)
 {
@@ -110,31 +110,31 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
 }
 
 /* Mirrors keep a log under its node's name, so the name of a removed node must never come back. */
-static void revoke_removed_nodes(const struct planning *p, size_t step, struct change_draft *d)
+static void revoke_removed_nodes(const struct planning *p, size_t phase, struct change_draft *d)
 {
-    const struct roster *before = &(step > 0 ? p->rosters[step - 1] : plan_current(p, DOCUMENT_ROSTER))->roster;
+    const struct roster *before = &(phase > 0 ? p->rosters[phase - 1] : plan_current(p, DOCUMENT_ROSTER))->roster;
     for (const struct roster_node *n = before->nodes; n < before->nodes + before->count; n++)
-        if (roster_find(p->rosters[step], bytes_str(n->name)) == NULL &&
+        if (roster_find(p->rosters[phase], bytes_str(n->name)) == NULL &&
             !status_revokes(p->status, REVOKED_NODE, bytes_str(n->name)))
             change_draft_edit(d, CHANGE_REVOKE_NODE, n->name);
 }
 
 /* Adds the rosters from `first` on, and with the first of them the edited policies if those were deferred. */
-static void add_later_steps(const struct planning *p, size_t first, bool defers_edits, struct change_draft *d)
+static void add_later_phases(const struct planning *p, size_t first, bool defers_edits, struct change_draft *d)
 {
-    for (size_t step = first; step == first || step < p->roster_count; step++) {
-        change_draft_end_step(d);
-        if (step < p->roster_count)
-            change_draft_document(d, p->rosters[step]->text);
-        for (size_t i = 0; defers_edits && step == first && i < p->policy_count; i++)
+    for (size_t phase = first; phase == first || phase < p->roster_count; phase++) {
+        change_draft_end_phase(d);
+        if (phase < p->roster_count)
+            change_draft_document(d, p->rosters[phase]->text);
+        for (size_t i = 0; defers_edits && phase == first && i < p->policy_count; i++)
             if (is_edited(p, &p->policies[i]))
                 change_draft_document(d, p->policies[i].document->text);
-        if (step < p->roster_count)
-            revoke_removed_nodes(p, step, d);
+        if (phase < p->roster_count)
+            revoke_removed_nodes(p, phase, d);
     }
 }
 
-static int add_steps(const struct planning *p, struct change_draft *d, struct err *err)
+static int add_phases(const struct planning *p, struct change_draft *d, struct err *err)
 {
     const struct status *status = &p->status->status;
     const bool defers_edits = is_urgent(p);
@@ -156,7 +156,7 @@ static int add_steps(const struct planning *p, struct change_draft *d, struct er
             change_draft_edit(d, CHANGE_HALT_POLICY, e->name);
     for (size_t i = 0; i < p->revocation_count; i++)
         change_draft_edit(d, CHANGE_REVOKE_DEVICE, p->revocations[i].name);
-    add_later_steps(p, begins_with_roster ? 1 : 0, defers_edits, d);
+    add_later_phases(p, begins_with_roster ? 1 : 0, defers_edits, d);
     return 0;
 }
 
@@ -206,9 +206,9 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
         return err_set(err, ERR_DOCUMENTS, "a plan needs the network's roster, inventory and status");
     if (p->options->path != NULL)
         TRY(compare(p, err));
-    TRY(add_steps(p, d, err));
+    TRY(add_phases(p, d, err));
     TRY(plan_roster_attestations(p, d, err));
-    if (d->step_count > 0)
+    if (d->phase_count > 0)
         TRY(change_draft_finish(d, p->now_ms, ret, err));
     TRY(check_capacity(p->live->shelf, *ret, err));
     return save_first_policies(p, err);

@@ -132,7 +132,7 @@ static int list_closing(const struct loader *live, struct change **c, struct err
 
 /* ---- planning twice proposes nothing new */
 
-static bool is_same_step(const struct change_step *a, const struct change_step *b)
+static bool is_same_phase(const struct change_phase *a, const struct change_phase *b)
 {
     bool is_same = a->document_count == b->document_count && a->edit_count == b->edit_count;
     for (size_t i = 0; is_same && i < a->document_count; i++) {
@@ -148,10 +148,10 @@ static bool is_same_step(const struct change_step *a, const struct change_step *
 static struct pending_change *find_same(const struct change_pending *pending, const struct change *c)
 {
     for (struct pending_change *p = pending->at; p != NULL && p < pending->at + pending->count; p++) {
-        bool is_same = change_pending_is_open(p) && p->change->step_count == c->step_count &&
+        bool is_same = change_pending_is_open(p) && p->change->phase_count == c->phase_count &&
                        (c->may_close.len == 0 || bytes_equal(p->change->may_close, c->may_close));
-        for (size_t i = 0; is_same && i < c->step_count; i++)
-            is_same = is_same_step(&p->change->steps[i], &c->steps[i]);
+        for (size_t i = 0; is_same && i < c->phase_count; i++)
+            is_same = is_same_phase(&p->change->phases[i], &c->phases[i]);
         if (is_same)
             return p;
     }

@@ -23,7 +23,7 @@ struct planning { /* all documents are references */
 
     /* The next versions. Each is NULL, or its count is 0, if the current one stays. */
     struct document *root;
-    struct document *rosters[CHANGE_STEPS_MAX];
+    struct document *rosters[CHANGE_PHASES_MAX];
     size_t roster_count;
     struct buf inventory;
     struct parts *inventory_parts;

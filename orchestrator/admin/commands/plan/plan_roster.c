@@ -2,7 +2,7 @@
  *
  * Nodes that are down are removed first, because they raise the quorums without helping to reach them. Then nodes are
  * updated and added, and running nodes are removed last. Each roster takes as many of these edits as is safe. Where
- * shares may be repaired, the new nodes get a step before that of the removal, so that the shares can move. */
+ * shares may be repaired, the new nodes get a phase before that of the removal, so that the shares can move. */
 #include "common/documents/audit_levels.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_successors.h"
@@ -21,7 +21,7 @@
 struct building {
     struct planning *plan;
     struct join_request *requests; /* for each node of the file; empty if its entry stays */
-    struct document next, trial;   /* the roster of the open step, and the same with one more edit */
+    struct document next, trial;   /* the roster of the open phase, and the same with one more edit */
     struct guard_nodes nodes;
     size_t edit_count;            /* in `next` */
     struct successor_pair *pairs; /* of the whole change; none below LEVEL_SUCCESSORS */
@@ -100,7 +100,7 @@ static int check_entry(const struct building *b, const struct roster_node *n, st
     return check_old_copy(b->plan, n, err);
 }
 
-/* ---- steps */
+/* ---- phases */
 
 /* Replaces, adds or, if entry is NULL, removes the node with this name. */
 static void edit(const struct roster *from, const char *name, const struct roster_node *entry, struct roster *to)
@@ -135,12 +135,12 @@ static bool is_safe(const struct building *b, const struct document *before, con
     return holds;
 }
 
-static int end_step(struct building *b, struct err *err)
+static int end_phase(struct building *b, struct err *err)
 {
     struct planning *p = b->plan;
-    if (p->roster_count == CHANGE_STEPS_MAX)
+    if (p->roster_count == CHANGE_PHASES_MAX)
         return err_set(err, ERR_CONFIG, "this needs more than %u rosters in turn; change fewer nodes at once",
-                       CHANGE_STEPS_MAX);
+                       CHANGE_PHASES_MAX);
     const struct document *last = plan_final_roster(p);
     TRY(roster_successors_inherit(&last->roster, b->pairs, b->pair_count, &b->next.roster, &p->memory, err));
     TRY(plan_next_version(p, last, b->next, &p->rosters[p->roster_count], err));
@@ -170,7 +170,7 @@ static int add_edit(struct building *b, const char *name, const struct roster_no
 {
     edit(&b->next.roster, name, entry, &b->trial.roster);
     if (b->edit_count > 0 && b->next.roster.count > 0 && !is_safe(b, plan_final_roster(b->plan), &b->trial))
-        TRY(end_step(b, err));
+        TRY(end_phase(b, err));
     const struct roster spare = b->next.roster;
     b->next.roster = b->trial.roster;
     b->trial.roster = spare;
@@ -188,7 +188,7 @@ static int remove_nodes(struct building *b, bool that_serve, struct err *err)
     return 0;
 }
 
-static bool needs_repair_step(const struct building *b)
+static bool needs_repair_phase(const struct building *b)
 {
     const struct planning *p = b->plan;
     const struct document *last = plan_final_roster(p);
@@ -215,22 +215,22 @@ static int build(struct building *b, struct err *err)
     const struct guard_question now = {.documents = p->live, .before.roster = current, .is_untrusted = true};
     if (has_edits)
         TRY(guard_nodes_ask(&now, &b->nodes, err));
-    /* New keys of the roster role first sign the roster as it is, in the step that never waits. */
+    /* New keys of the roster role first sign the roster as it is, in the phase that never waits. */
     if (has_edits && p->root != NULL && plan_must_reissue(p, current, ROLE_ROSTER) &&
         change_guard_has_policies(p->status))
-        TRY(end_step(b, err));
+        TRY(end_phase(b, err));
     TRY(remove_nodes(b, false, err));
     for (size_t i = 0; i < f->nodes_count; i++)
         if (b->requests[i].node != NULL)
             TRY(add_edit(b, f->nodes[i].name, b->requests[i].node, err));
-    if (needs_repair_step(b))
-        TRY(end_step(b, err));
+    if (needs_repair_phase(b))
+        TRY(end_phase(b, err));
     TRY(remove_nodes(b, true, err));
     for (size_t i = 0; i < f->nodes_count; i++)
         if (b->requests[i].node != NULL)
             TRY(check_entry(b, b->requests[i].node, err));
     bool differs = has_edits || b->next.roster.retention_days != current->roster.retention_days;
-    return differs || plan_must_reissue(p, current, ROLE_ROSTER) ? end_step(b, err) : 0;
+    return differs || plan_must_reissue(p, current, ROLE_ROSTER) ? end_phase(b, err) : 0;
 }
 
 int plan_roster(struct planning *p, struct err *err)

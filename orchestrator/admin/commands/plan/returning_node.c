@@ -65,12 +65,12 @@ static const struct former_node *find_former(const struct document *roster, cons
 int returning_node_check(const struct change *c, struct remote *r, bool accepts_risk, struct err *err)
 {
     const struct document *before = change_find(c, 0, DOCUMENT_ROSTER, "");
-    const struct document *after = change_find(c, c->step_count, DOCUMENT_ROSTER, "");
+    const struct document *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
     struct err why = {.code = 0};
     if (after != before && remote_rosters_check_log_keys(r, before, after, &why) != 0)
         return err_set(err, ERR_CONFIG, "%s", why.text);
-    for (size_t i = 0; !accepts_risk && c->step_count > 0 && i < c->steps->edit_count; i++) {
-        const struct change_edit *e = &c->steps->edits[i];
+    for (size_t i = 0; !accepts_risk && c->phase_count > 0 && i < c->phases->edit_count; i++) {
+        const struct change_edit *e = &c->phases->edits[i];
         if (e->kind == CHANGE_LIFT_REVOCATION && roster_find(before, bytes_str(e->name)) == NULL)
             TRY(check_log(r, after, e->name, err));
     }

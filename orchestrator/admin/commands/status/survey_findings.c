@@ -36,8 +36,8 @@ void survey_findings_write_progress(const struct survey *s, const struct pending
         buf_str(out, "needs ");
         change_signatures_write_missing(&p->signatures, out);
     } else {
-        buf_printf(out, "has all signatures, and %zu of %zu steps are applied", p->progress.steps_done,
-                   p->change->step_count);
+        buf_printf(out, "has all signatures, and %zu of %zu steps are applied", p->progress.phases_done,
+                   p->change->phase_count);
     }
     if (other != NULL)
         buf_printf(out, "; it conflicts with %s", other->change->id);

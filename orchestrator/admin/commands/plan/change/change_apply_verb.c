@@ -30,7 +30,7 @@ static const char help[] =
 static const struct pending_change *find_next(const struct change_pending *pending)
 {
     const struct pending_change *next = change_pending_next(pending);
-    if (next == NULL || !change_guard_applies(next->change, next->progress.steps_done))
+    if (next == NULL || !change_guard_applies(next->change, next->progress.phases_done))
         return next;
     for (const struct pending_change *p = pending->at; p < pending->at + pending->count; p++)
         if (p->progress.state == CHANGE_READY && change_guard_is_urgent(p->change))
@@ -68,22 +68,22 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
 
 struct applying {
     const struct pending_change *chosen;
-    bool is_claimed; /* its next step, when it was chosen */
+    bool is_claimed; /* its next phase, when it was chosen */
     unsigned skips;
 };
 
-/* Applies the remaining steps, until a majority has the last one. */
-static int apply_steps(struct remote *r, const struct applying *a, struct err *err)
+/* Applies the remaining phases, until a majority has the last one. */
+static int apply_phases(struct remote *r, const struct applying *a, struct err *err)
 {
     const struct change_signatures *s = &a->chosen->signatures;
     TRY(remote_sync(r, err));
     for (struct change_progress p; (p = change_progress_of(s, r->shelf)).state != CHANGE_APPLIED;) {
-        const bool is_claimed = a->is_claimed && p.steps_done == a->chosen->progress.steps_done;
+        const bool is_claimed = a->is_claimed && p.phases_done == a->chosen->progress.phases_done;
         TRY(change_apply(r, s, 0, is_claimed ? a->skips | CHANGE_SKIP_GUARD : a->skips, err));
-        fprintf(stderr, "enfilade: published step %zu of %zu\n", p.steps_done + 1, s->change->step_count);
+        fprintf(stderr, "enfilade: published step %zu of %zu\n", p.phases_done + 1, s->change->phase_count);
         TRY(remote_sync(r, err));
-        if (change_progress_of(s, r->shelf).steps_done == p.steps_done)
-            return err_set(err, ERR_INTERNAL, "step %zu has not taken effect", p.steps_done + 1);
+        if (change_progress_of(s, r->shelf).phases_done == p.phases_done)
+            return err_set(err, ERR_INTERNAL, "step %zu has not taken effect", p.phases_done + 1);
     }
     return change_apply_is_stored(r) ? 0 : err_set(err, ERR_BUSY, "waiting for the nodes to store the last step");
 }
@@ -95,7 +95,7 @@ static int apply_and_wait(struct remote *r, const struct applying *a, uint64_t w
     char shown[ERR_TEXT_MAX] = "";
     for (;;) {
         *err = (struct err){.code = 0};
-        int rc = apply_steps(r, a, err);
+        int rc = apply_phases(r, a, err);
         if (rc == 0)
             return 0;
         if (rc != ERR_BUSY && rc != ERR_STALE && rc != ERR_UNAVAILABLE)

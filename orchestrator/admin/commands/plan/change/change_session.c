@@ -217,7 +217,7 @@ int change_session_show(struct change_session *s, struct err *err)
     s->has_words = true;
     TRY(describe_change(p->change, &s->words, err));
     if (change_pending_is_open(p))
-        TRY(change_impact(p->change, p->progress.steps_done, &s->loader, &s->words, NULL, err));
+        TRY(change_impact(p->change, p->progress.phases_done, &s->loader, &s->words, NULL, err));
     else
         change_words_add(&s->words, WORDS_SECRETS, "They are checked only before a change is applied.");
     if (s->json)
@@ -261,7 +261,7 @@ void change_session_write_json(const struct change_session *s, const struct pend
     json_text(j, "state", change_state_name(p->progress.state));
     json_text(j, "created", created);
     json_bytes(j, "summary", buf_view(&summary));
-    json_number(j, "steps", p->change->step_count);
+    json_number(j, "steps", p->change->phase_count);
     json_text(j, "report", p->progress.state == CHANGE_OUTDATED ? p->progress.why : p->result);
     write_signers_json(&p->signatures, j);
     json_open(j, "conflicts", '[');

@@ -123,8 +123,8 @@ static int certify_device(void *arg, const struct device *before, const struct d
     if (next == NULL || (before != NULL && memcmp(before->key_hash, next->key_hash, HASH_LEN) == 0))
         return 0;
     if (r != NULL)
-        return join_device_certify(r, c->steps[c->step_count - 1].root, e->session->config, next, &e->options->devices,
-                                   e->err);
+        return join_device_certify(r, c->phases[c->phase_count - 1].root, e->session->config, next,
+                                   &e->options->devices, e->err);
     (void)fprintf(stderr, "enfilade: without a connection, no certificate was issued for workload %s\n", next->id);
     return 0;
 }
@@ -133,11 +133,11 @@ static int certify_device(void *arg, const struct device *before, const struct d
 static int each_device(struct enrolling *e, const uint8_t *key, change_devices_visit visit)
 {
     const struct change *c = e->session->chosen->change;
-    for (const struct change_step *step = c->steps; step < c->steps + c->step_count; step++) {
-        const struct role_keys *role = &step->root->root.role[ROLE_INVENTORY];
-        for (size_t i = 0; i < step->document_count && change_keys_include(role->keys, role->count, key); i++)
-            if (step->documents[i].next->type == DOCUMENT_INVENTORY)
-                TRY(change_devices_each(&step->documents[i], visit, e, e->err));
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
+        const struct role_keys *role = &phase->root->root.role[ROLE_INVENTORY];
+        for (size_t i = 0; i < phase->document_count && change_keys_include(role->keys, role->count, key); i++)
+            if (phase->documents[i].next->type == DOCUMENT_INVENTORY)
+                TRY(change_devices_each(&phase->documents[i], visit, e, e->err));
     }
     return 0;
 }
@@ -215,7 +215,7 @@ static bool has_signer_service(const struct remote *r)
 
 static bool waits_for_repair(const struct remote *r, const struct pending_change *p)
 {
-    return p->progress.state == CHANGE_APPLYING && p->progress.steps_done >= change_repair_step(p->change) &&
+    return p->progress.state == CHANGE_APPLYING && p->progress.phases_done >= change_repair_phase(p->change) &&
            change_repair_is_allowed(r->shelf);
 }
 

@@ -246,7 +246,7 @@ static void poll_once(struct signer *s)
 
 /* ---- the command */
 
-/* Signals are blocked during a poll, so a step that has begun is finished. */
+/* Signals are blocked during a poll, so a phase that has begun is finished. */
 static void serve(struct signer *s)
 {
     sigset_t stop;

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define REPORT_MS 10000u
-#define CHECK_FACTOR 5u /* so that checking the secrets for a step that waits takes a fifth of the time at most */
+#define CHECK_FACTOR 5u /* so that checking the secrets for a phase that waits takes a fifth of the time at most */
 #define CLEANUP_MS (10u * 60u * 1000u)
 
 /* ---- applying */
@@ -23,11 +23,11 @@ static bool has_key(const struct role_keys *role, const struct note_key *key)
     return false;
 }
 
-static bool removes_status_key(const struct change *c, size_t step)
+static bool removes_status_key(const struct change *c, size_t phase)
 {
-    const struct role_keys *before = &change_find(c, step, DOCUMENT_ROOT, "")->root.role[ROLE_STATUS];
+    const struct role_keys *before = &change_find(c, phase, DOCUMENT_ROOT, "")->root.role[ROLE_STATUS];
     for (size_t i = 0; i < before->count; i++)
-        if (!has_key(&c->steps[step].root->root.role[ROLE_STATUS], &before->keys[i]))
+        if (!has_key(&c->phases[phase].root->root.role[ROLE_STATUS], &before->keys[i]))
             return true;
     return false;
 }
@@ -40,17 +40,18 @@ static bool is_any_signer_active(const struct remote *r)
     return count >= r->majority;
 }
 
-static bool is_mine(const struct remote *r, bool is_active, const struct change *c, size_t step)
+static bool is_mine(const struct remote *r, bool is_active, const struct change *c, size_t phase)
 {
-    return is_active || (change_apply_has_key(r, c, step) && (removes_status_key(c, step) || !is_any_signer_active(r)));
+    return is_active ||
+           (change_apply_has_key(r, c, phase) && (removes_status_key(c, phase) || !is_any_signer_active(r)));
 }
 
-static void log_step(const struct pending_change *p, size_t step)
+static void log_phase(const struct pending_change *p, size_t phase)
 {
     struct buf summary;
     buf_init(&summary, LOG_LINE_MAX);
     change_pending_write_summary(p, &summary);
-    log_info("applied step %zu of %zu of change %s: %.*s", step + 1, p->change->step_count, p->change->id,
+    log_info("applied step %zu of %zu of change %s: %.*s", phase + 1, p->change->phase_count, p->change->id,
              (int)summary.len, (const char *)summary.p);
     buf_done(&summary);
 }
@@ -67,18 +68,18 @@ static void report(struct signer_changes *c, struct remote *r, const struct pend
         log_debug("%s", err.text);
 }
 
-/* A step that was claimed has passed the guard, and nothing else can be applied before it. */
-static int apply_step(struct signer_changes *c, struct remote *r, const struct pending_change *p, size_t step,
-                      bool is_claimed, struct err *err)
+/* A phase that was claimed has passed the guard, and nothing else can be applied before it. */
+static int apply_phase(struct signer_changes *c, struct remote *r, const struct pending_change *p, size_t phase,
+                       bool is_claimed, struct err *err)
 {
     const uint64_t began_ms = clock_system_monotonic_ms();
-    const bool reads_envelopes = change_guard_applies(p->change, step);
+    const bool reads_envelopes = change_guard_applies(p->change, phase);
     if (reads_envelopes && c->is_resting)
         return err_set(err, ERR_BUSY, "%s", c->last_check.text);
     int rc = change_apply(r, &p->signatures, c->status_span_ms, is_claimed ? CHANGE_SKIP_GUARD : 0, err);
     const uint64_t spent_ms = clock_system_monotonic_ms() - began_ms;
     if (rc == 0) {
-        log_step(p, step);
+        log_phase(p, phase);
         return 0;
     }
     if (rc != ERR_STALE && rc != ERR_UNAVAILABLE && rc != ERR_CANCELLED)
@@ -108,9 +109,9 @@ static int apply_next(struct signer_changes *c, struct remote *r, const struct c
         if (progress.state != order[n / pending->count] || (claimed != NULL && p != claimed))
             continue;
         *ret_has_more = true;
-        if (!is_mine(r, is_active, p->change, progress.steps_done))
+        if (!is_mine(r, is_active, p->change, progress.phases_done))
             continue;
-        int rc = apply_step(c, r, p, progress.steps_done, p == claimed, first_rc == 0 ? err : &later);
+        int rc = apply_phase(c, r, p, progress.phases_done, p == claimed, first_rc == 0 ? err : &later);
         if (rc == 0)
             break;
         first_rc = first_rc != 0 ? first_rc : rc;
@@ -126,7 +127,7 @@ static bool renews_everything(const struct change *c)
 {
     static const enum document_type types[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER, DOCUMENT_INVENTORY};
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
-        if (change_find(c, c->step_count, types[i], "") == change_find(c, 0, types[i], ""))
+        if (change_find(c, c->phase_count, types[i], "") == change_find(c, 0, types[i], ""))
             return false;
     return true;
 }

@@ -12,7 +12,7 @@ struct signer_changes { /* zeroed at the start, except for status_span_ms */
     bool is_resting; /* this poll checks no secrets, because it began before that time */
 };
 
-/* Applies at most one step. Call remote_sync before it. A signer that is not active applies only a step that replaces
+/* Applies at most one phase. Call remote_sync before it. A signer that is not active applies only a phase that replaces
  * the status key of another signer, because that one may be unable to.
  *
  * *ret_has_more is true if a complete change remains. Errors: those of change_apply and change_pending_read. */
