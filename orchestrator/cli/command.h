@@ -81,6 +81,7 @@ struct command {
     const char *example;     /* one or more lines of shell, which are not wrapped */
     const char *exit_codes;  /* follows "Exit codes: "; NULL for the usual ones */
     bool locks_memory;       /* call secret_setup first, because the command handles keys or secrets */
+    bool keeps_dashes;       /* the first `--` is an operand too, because what follows it is another program */
     /* Returns an exit code, or a negative error code with `err` set. The dispatcher then prints the error, as JSON if
      * --json was given, and exits with the error's exit code. */
     int (*run)(void *arguments, struct operands operands, struct err *err);

@@ -34,6 +34,14 @@ static struct cli_option bind_option(const struct command_option *option, void *
     return bound;
 }
 
+static int count_before_dashes(int argc, char **argv)
+{
+    int count = 0;
+    while (count < argc && strcmp(argv[count], "--") != 0)
+        count++;
+    return count;
+}
+
 /* Stops at --help. The caller calls parsed_done, also after an error. */
 static int parse(const struct command *command, int argc, char **argv, struct parsed *p, struct err *err)
 {
@@ -48,16 +56,21 @@ static int parse(const struct command *command, int argc, char **argv, struct pa
         table[i] = bind_option(&command->options[i], p->arguments);
     table[command->option_count] = (struct cli_option){"help", .flag = &p->wants_help, .letter = 'h'};
 
-    struct options parser = {.argc = argc, .argv = argv, .table = table, .count = command->option_count + 1};
+    const int own = command->keeps_dashes ? count_before_dashes(argc, argv) : argc;
+    struct options parser = {.argc = own, .argv = argv, .table = table, .count = command->option_count + 1};
     while (!p->wants_help) {
         const int rc = options_next(&parser, err);
-        if (rc != OPTIONS_MORE)
+        if (rc < 0)
             return rc;
+        if (rc != OPTIONS_MORE)
+            break;
         if (parser.option == NULL)
             p->operands[p->operand_count++] = parser.text;
         else if (strcmp(parser.option->name, "json") == 0)
             p->wants_json = true;
     }
+    for (int i = own; i < argc; i++)
+        p->operands[p->operand_count++] = argv[i];
     return 0;
 }
 

@@ -7,19 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-static const char help[] =
-    "enfilade list [NAME...]: show which secrets this workload can open, and what the others lack\n"
-    "\n"
-    "For each NAME, or else for each entry of `operations` in client.yaml, the command fetches the documents, chooses\n"
-    "a chain and produces evidence as `open` would. It then checks them and the payload locally. It visits no stage,\n"
-    "so nothing is logged, no quota is used and no approver is asked. Each secret is shown as `ready`, `approval` (it\n"
-    "needs one) or `missing`. A workload cannot list the secrets that it finds through `owners`, so give their names.\n"
-    "\n"
-    "  --config FILE   The client.yaml to use.\n"
-    "  --json          Print JSON.\n"
-    "\n"
-    "Exit code 3: one of the named secrets lacks something.\n";
-
 static const char *const states[] = {
     [DRY_RUN_READY] = "ready", [DRY_RUN_APPROVAL] = "approval", [DRY_RUN_MISSING] = "missing"};
 
@@ -100,18 +87,18 @@ static void list_one(struct listing *l, const struct client_operation *op)
     gather_result_done(&p);
 }
 
-static int prepare(struct listing *l, const char *config, const struct cli_list *names, struct err *err)
+static int prepare(struct listing *l, const char *config, struct operands names, struct err *err)
 {
     TRY(open_new(config, &l->e, err));
-    for (size_t i = 0; i < names->count; i++)
-        TRY(open_order_init(l->e, names->at[i], &(struct open_order){.chain_path = NULL}, err));
+    for (size_t i = 0; i < names.count; i++)
+        TRY(open_order_init(l->e, names.at[i], &(struct open_order){.chain_path = NULL}, err));
     TRY(attesters_new(&l->attesters, err));
     for (size_t i = 0; i < l->e->config->attester_count; i++)
         TRY(attesters_add(l->attesters, (const char *const *)l->e->config->attesters[i], err));
     return 0;
 }
 
-static int list_all(struct listing *l, const struct cli_list *names, bool json)
+static int list_all(struct listing *l, struct operands names, bool json)
 {
     const struct client_config *c = l->e->config;
     struct diagnostics_output o;
@@ -119,34 +106,53 @@ static int list_all(struct listing *l, const struct cli_list *names, bool json)
     l->json = o.json;
     if (json)
         json_open(o.json, "secrets", '[');
-    for (size_t i = 0; i < (names->count > 0 ? names->count : c->operation_count); i++) {
+    for (size_t i = 0; i < (names.count > 0 ? names.count : c->operation_count); i++) {
         struct client_operation op;
-        if (config_resolve(c, names->count > 0 ? names->at[i] : config_secret_name(&c->operations[i]), &op, NULL) == 0)
+        if (config_resolve(c, names.count > 0 ? names.at[i] : config_secret_name(&c->operations[i]), &op, NULL) == 0)
             list_one(l, &op);
     }
-    if (names->count == 0 && c->owner_count > 0 && !json)
+    if (names.count == 0 && c->owner_count > 0 && !json)
         (void)fputs("enfilade: to check a secret that is found through `owners`, run `enfilade list NAME`\n", stderr);
     if (json)
         json_close(o.json, ']');
     l->json = NULL;
     int code = diagnostics_output_print(&o);
-    return code == EXIT_DONE && names->count > 0 && l->has_missing ? EXIT_DENIED : code;
+    return code == EXIT_DONE && names.count > 0 && l->has_missing ? EXIT_DENIED : code;
 }
 
-int verb_list(int argc, char **argv)
+struct arguments {
+    const char *config;
+    bool json;
+};
+
+static int run(void *arguments, struct operands names, struct err *err)
 {
-    const char *config = NULL;
-    bool json = false;
-    struct cli_list names = {.count = 0};
+    const struct arguments *a = arguments;
     struct listing l = {.e = NULL};
-    struct err err = {.code = 0};
-    const struct cli_option options[] = {{"config", .value = &config}, {"json", .flag = &json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &names);
-    if (code != CLI_GO)
-        return code;
-    code =
-        prepare(&l, cli_workload_config(config), &names, &err) == 0 ? list_all(&l, &names, json) : cli_fail(&err, json);
+    int result = prepare(&l, cli_workload_config(a->config), names, err);
+    if (result == 0)
+        result = list_all(&l, names, a->json);
     attesters_free(l.attesters);
     open_free(l.e);
-    return code;
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_CONFIG(struct arguments, config),
+    OPTION_JSON(struct arguments, json),
+};
+
+const struct command command_list = {
+    .operands = "[NAME...]",
+    .operands_max = CLI_LIST_MAX,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "For each NAME, or else for each entry of `operations` in client.yaml, the command fetches the "
+                   "documents, chooses a chain and produces evidence as `secret get` would. It then checks them and "
+                   "the payload locally. It visits no stage, so nothing is logged, no quota is used and no approver is "
+                   "asked. Each secret is shown as `ready`, `approval` (it needs one) or `missing`. A workload cannot "
+                   "list the secrets that it finds through `owners`, so give their names.",
+    .example = "enfilade list shop/db shop/tls",
+    .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 one of the named secrets lacks something, 4 "
+                  "unavailable, 5 integrity.",
+    .run = run,
+};

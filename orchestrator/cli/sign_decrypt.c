@@ -8,33 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define EXIT_CODES "Exit codes: 0 done, 1 internal, 2 usage or configuration, 3 denied, 4 unavailable, 5 integrity.\n"
-#define PUBLIC_HELP                                                                                                    \
-    "  --public         Print the public key as PEM instead. No node is visited.\n"                                    \
-    "  --jwk            Print the public key as a JSON Web Key instead.\n"
-
-static const char sign_help[] =
-    "enfilade sign OPERATION: sign with a key that stays in the HSM of the operation's last stage\n"
-    "\n"
-    "Writes a signature to stdout, in the format that `openssl dgst -sha256 -verify` reads. An Ed25519 key signs the\n"
-    "data itself, up to 4096 bytes, and `openssl pkeyutl -verify -rawin` reads its signature.\n"
-    "\n"
-    "  --in FILE|-      The data to sign (default: stdin). Only its digest leaves this host, except with Ed25519.\n"
-    "  --hash NAME      sha256 (the default), or for P-384 and RSA keys also sha384 or sha512.\n"
-    "  --digest HEX     The digest itself, in place of the data.\n"
-    "  --pss            With an RSA key: use PSS with a salt as long as the digest, in place of PKCS#1 v1.5.\n"
-    "  --raw            With ECDSA: write r and s in place of DER, as JWS and COSE require.\n" PUBLIC_HELP
-        WALK_CALL_HELP "\n" EXIT_CODES;
-
-static const char decrypt_help[] =
-    "enfilade decrypt OPERATION: decrypt with a key that stays in the HSM of the operation's last stage\n"
-    "\n"
-    "Reads a compact JWE with alg ECDH-ES or ECDH-ES+A256KW and enc A256GCM or A128GCM, and writes its plaintext\n"
-    "to stdout. The plaintext may have up to 256 KiB.\n"
-    "\n"
-    "  --in FILE|-      The JWE (default: stdin). Only the sender's public key leaves this host.\n" PUBLIC_HELP
-        WALK_CALL_HELP "\n" EXIT_CODES;
-
 #define PIECE_LEN 65536
 #define PEM_LINE_LEN 48 /* bytes */
 
@@ -198,62 +171,91 @@ static int on_result(void *arg, struct bytes piece)
     return w->call.key_operation.is_public_only ? write_public(w, piece) : write_out(w, piece);
 }
 
-/* ---- the verbs */
+/* ---- the commands */
 
-static int run(struct work *w, const char *name)
+static int use_key(struct work *w, enum key_use use, const char *name, struct err *err)
 {
-    struct err err = {0};
-    buf_init(&w->input, KEY_OPERATION_INPUT_MAX);
-    buf_init(&w->message, SIGN_MESSAGE_MAX);
-    int rc = w->call.key_operation.is_public_only ? 0 : take_input(w, &err);
-    w->call.key_operation.input = buf_view(&w->input);
-    w->call.key_operation.is_digest = true;
-    w->call.key_operation.message = buf_ok(&w->message) ? buf_view(&w->message) : BYTES_NONE;
-    w->call.key_operation.wants_der = !w->is_raw;
-    w->call.needs_report = true;
-    int code = rc == 0 ? walk_call_run(&w->call, name, NULL, on_result, w) : cli_fail(&err, w->call.json);
-    buf_done(&w->input);
-    buf_done(&w->message);
-    return code;
-}
-
-static int use_key(enum key_use use, int argc, char **argv)
-{
-    const char *verb = context_use_name(use);
-    struct work w = {.call.key_operation.use = use};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        WALK_CALL_OPTIONS(w.call),
-        {"in", .value = &w.in},
-        {"public", .flag = &w.as_pem},
-        {"jwk", .flag = &w.as_jwk},
-        /* Only sign has the last four. */
-        {"hash", .value = &w.hash},
-        {"pss", .flag = &w.call.key_operation.uses_pss},
-        {"digest", .value = &w.digest},
-        {"raw", .flag = &w.is_raw},
-    };
-    size_t count = sizeof(options) / sizeof(options[0]) - (use == KEY_USE_SIGN ? 0 : 4);
-    int code = cli_parse(argc, argv, options, count, use == KEY_USE_SIGN ? sign_help : decrypt_help, &words);
-    if (code != CLI_GO)
-        return code;
-    w.call.key_operation.is_public_only = w.as_pem || w.as_jwk;
-    if (words.count != 1)
-        return cli_usage("%s: name exactly one operation; the input is --in FILE", verb);
-    if ((w.in != NULL) + (w.digest != NULL) + w.call.key_operation.is_public_only > 1)
-        return cli_usage("%s: give one input, or ask for the public key", verb);
+    struct key_operation *operation = &w->call.key_operation;
+    operation->use = use;
+    operation->is_public_only = w->as_pem || w->as_jwk;
+    if ((w->in != NULL) + (w->digest != NULL) + operation->is_public_only > 1)
+        return cli_usage("%s: give one input, or ask for the public key", context_use_name(use));
     int flags = fcntl(STDOUT_FILENO, F_GETFL);
     if (flags < 0 || (flags & O_ACCMODE) == O_RDONLY)
-        return cli_usage("%s: stdout is not open for writing", verb);
-    return run(&w, words.at[0]);
+        return cli_usage("%s: stdout is not open for writing", context_use_name(use));
+
+    buf_init(&w->input, KEY_OPERATION_INPUT_MAX);
+    buf_init(&w->message, SIGN_MESSAGE_MAX);
+    int result = operation->is_public_only ? 0 : take_input(w, err);
+    operation->input = buf_view(&w->input);
+    operation->is_digest = true;
+    operation->message = buf_ok(&w->message) ? buf_view(&w->message) : BYTES_NONE;
+    operation->wants_der = !w->is_raw;
+    w->call.needs_report = true;
+    if (result == 0)
+        result = walk_call_run(&w->call, name, NULL, on_result, w);
+    buf_done(&w->input);
+    buf_done(&w->message);
+    return result;
 }
 
-int verb_sign(int argc, char **argv)
+static int run_sign(void *arguments, struct operands operands, struct err *err)
 {
-    return use_key(KEY_USE_SIGN, argc, argv);
+    return use_key(arguments, KEY_USE_SIGN, operands.at[0], err);
 }
 
-int verb_decrypt(int argc, char **argv)
+static int run_decrypt(void *arguments, struct operands operands, struct err *err)
 {
-    return use_key(KEY_USE_DECRYPT, argc, argv);
+    return use_key(arguments, KEY_USE_DECRYPT, operands.at[0], err);
 }
+
+/* clang-format off */
+#define PUBLIC_KEY_ROWS \
+    OPTION_FLAG(struct work, as_pem, "public", "Print the public key as PEM instead. No node is visited."), \
+    OPTION_FLAG(struct work, as_jwk, "jwk", "Print the public key as a JSON Web Key instead.")
+/* clang-format on */
+
+static const struct command_option sign_options[] = {
+    OPTION_TEXT(struct work, in, "in", "FILE|-",
+                "The data to sign (default: stdin). Only its digest leaves this host, except with Ed25519."),
+    OPTION_TEXT(struct work, hash, "hash", "NAME",
+                "sha256 (the default), or for P-384 and RSA keys also sha384 or sha512."),
+    OPTION_TEXT(struct work, digest, "digest", "HEX", "The digest itself, in place of the data."),
+    OPTION_FLAG(struct work, call.key_operation.uses_pss, "pss",
+                "With an RSA key: use PSS with a salt as long as the digest, in place of PKCS#1 v1.5."),
+    OPTION_FLAG(struct work, is_raw, "raw", "With ECDSA: write r and s in place of DER, as JWS and COSE require."),
+    PUBLIC_KEY_ROWS,
+    WALK_CALL_ROWS(struct work, call),
+};
+
+const struct command command_sign = {
+    .operands = "OPERATION",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct work, sign_options),
+    .description = "The key is in the HSM of the operation's last stage. The command writes a signature to stdout, in "
+                   "the format that `openssl dgst -sha256 -verify` reads. An Ed25519 key signs the data itself, up to "
+                   "4096 bytes, and `openssl pkeyutl -verify -rawin` reads its signature.",
+    .example = "enfilade sign release --in shop.tar > shop.tar.sig\n"
+               "enfilade sign release --public > release.pem",
+    .run = run_sign,
+};
+
+static const struct command_option decrypt_options[] = {
+    OPTION_TEXT(struct work, in, "in", "FILE|-",
+                "The JWE (default: stdin). Only the sender's public key leaves this host."),
+    PUBLIC_KEY_ROWS,
+    WALK_CALL_ROWS(struct work, call),
+};
+
+const struct command command_decrypt = {
+    .operands = "OPERATION",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct work, decrypt_options),
+    .description = "The key is in the HSM of the operation's last stage. The command reads a compact JWE with alg "
+                   "ECDH-ES or ECDH-ES+A256KW and enc A256GCM or A128GCM, and writes its plaintext to stdout. The "
+                   "plaintext may have up to 256 KiB.",
+    .example = "enfilade decrypt inbox --in message.jwe",
+    .run = run_decrypt,
+};

@@ -14,31 +14,6 @@ struct walk_call {
 };
 
 /* clang-format off */
-#define WALK_CALL_OPTIONS(c) \
-    {"config", .value = &(c).config}, {"chain", .value = &(c).chain}, {"need", .list = &(c).needs}, \
-    {"explain", .flag = &(c).explain}, {"wait", .value = &(c).wait, .implied = "forever"}, \
-    {"report", .value = &(c).report}, {"version", .value = &(c).version}, \
-    {"reason", .value = &(c).reason}, {"wait-for-approval", .value = &(c).approval_wait}, \
-    {"table", .flag = &(c).table}, {"json", .flag = &(c).json}, {"allow-swap", .flag = &(c).allows_swap}
-
-#define WALK_CALL_HELP \
-    "  --config FILE    The client.yaml to use (default: $ENFILADE_CONFIG, else /etc/enfilade/client.yaml).\n" \
-    "  --version N      Use this version of the secret, not the newest.\n" \
-    "  --chain FILE     Use this chain. By default the chain comes from the configuration server, or else the\n" \
-    "                   command generates one that the policy allows.\n" \
-    "  --need KEY=VALUE  A requirement for the chain. Can be repeated: class=NAME, regions=A,B, avoid_regions=A,B,\n" \
-    "                   near=REGION, min_regions=N, min_operators=N, min_vendors=N, latency_ms=N\n" \
-    "  --explain        Print on stderr why this chain was chosen.\n" \
-    "  --wait[=SPAN]    Retry while the network, clock, TPM or nodes are not ready, either forever or for a\n" \
-    "                   duration such as 90s, 10m or 2h.\n" \
-    "  --reason TEXT    Your reason for the request, which approvers see.\n" \
-    "  --wait-for-approval SPAN  How long each stage waits for approvers (default: as long as the policy allows).\n" \
-    "                   With 0, no approver is asked.\n" \
-    "  --report FILE    Write a JSON report with the session, each visit's link, log entry and receipt, and failures.\n" \
-    "  --table          Print the visits as a table on stderr.\n" \
-    CLI_ALLOW_SWAP_HELP \
-    "  --json           Print errors as JSON on stderr.\n"
-
 #define WALK_CALL_ROWS(type, c) \
     OPTION_TEXT(type, c.version, "version", "N", "Use this version of the secret, not the current one."), \
     OPTION_TEXT(type, c.chain, "chain", "FILE", "Use this chain. By default the chain comes from the configuration " \

@@ -2,7 +2,6 @@
 #include "common/base/file.h"
 #include "orchestrator/attest/settings.h"
 #include "orchestrator/cli/agent/access.h"
-#include "orchestrator/cli/agent/verbs.h"
 #include "orchestrator/cli/cli.h"
 #include <dirent.h>
 #include <dlfcn.h>
@@ -11,14 +10,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-static const char help[] =
-    "enfilade agent files: list the files that an initramfs needs to open a secret\n\n  --config FILE    The "
-    "client.yaml to use (default: $ENFILADE_CONFIG, else /etc/enfilade/client.yaml).\n  --agent FILE     Or an "
-    "agent.yaml, together with the client.yaml that it names.\n\nThe initramfs hooks read this list. Each line is "
-    "`folder PATH`, `file PATH`, `program PATH` (including the\nlibraries that ldd shows) or `module NAME` (a kernel "
-    "module, if the kernel has it). The documents and the\ndevice key are checked first. After an error, nothing is "
-    "listed.\n\nExit codes: 0 done, 2 usage or configuration, 5 a document is damaged.\n";
 
 #define LIST_MAX ((size_t)4 << 20)
 #define TPM_MODULES "module tpm_tis\nmodule tpm_crb\n"
@@ -146,27 +137,49 @@ static int list(struct buf *out, const char *path, struct err *err)
     return rc;
 }
 
-int agent_files(int argc, char **argv)
+struct arguments {
+    const char *config, *agent;
+};
+
+static int list_for_agent(struct buf *out, const char *path, struct err *err)
 {
-    const char *config = NULL, *agent = NULL;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", .value = &config}, {"agent", .value = &agent}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count > 0 || (config != NULL && agent != NULL))
-        return cli_usage("agent files: give either --config or --agent, and no other arguments");
     struct access *access = NULL;
-    struct err err = {0};
+    TRY(access_load(path, NULL, &access, err));
+    int rc = put_path(out, path, err);
+    if (rc == 0)
+        rc = list(out, access->client, err);
+    access_free(access);
+    return rc;
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    const struct arguments *a = arguments;
+    (void)operands;
+    if (a->config != NULL && a->agent != NULL)
+        return cli_usage("agent files: give either --config or --agent");
     struct buf out;
     buf_init(&out, LIST_MAX);
-    int rc = agent != NULL ? access_load(agent, NULL, &access, &err) : 0;
-    if (rc == 0)
-        rc = put_path(&out, agent, &err);
-    if (rc == 0)
-        rc = list(&out, access != NULL ? access->client : cli_workload_config(config), &err);
-    exit_code = rc == 0 ? cli_print(&out) : cli_fail(&err, false);
+    int result =
+        a->agent != NULL ? list_for_agent(&out, a->agent, err) : list(&out, cli_workload_config(a->config), err);
+    if (result == 0)
+        result = cli_print(&out);
     buf_done(&out);
-    access_free(access);
-    return exit_code;
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_CONFIG(struct arguments, config),
+    OPTION_TEXT(struct arguments, agent, "agent", "FILE",
+                "Use this agent.yaml instead, together with the client.yaml that it names."),
+};
+
+const struct command command_agent_files = {
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "The initramfs hooks read this list. Each line is `folder PATH`, `file PATH`, `program PATH` "
+                   "(including the libraries that ldd shows) or `module NAME` (a kernel module, if the kernel has it). "
+                   "The documents and the device key are checked first. After an error, nothing is listed.",
+    .example = "enfilade agent files --agent " ACCESS_CONFIG,
+    .exit_codes = "0 done, 2 usage or configuration, 5 a document is damaged.",
+    .run = run,
+};

@@ -3,19 +3,12 @@
 #include "common/base/io.h"
 #include "orchestrator/cli/agent/agent_protocol.h"
 #include "orchestrator/cli/agent/program_socket.h"
-#include "orchestrator/cli/agent/verbs.h"
 #include "orchestrator/cli/cli.h"
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-static const char help[] = "enfilade agent get NAME: ask the agent for a secret and write it to stdout\n"
-                           "\n"
-                           "  --sockets DIR    The agent's socket directory (default: " ACCESS_SOCKETS ").\n"
-                           "  --json           Print errors as JSON on stderr.\n" CLI_ALLOW_SWAP_HELP "\n"
-                           "Exit codes: 0 done, 1 internal, 2 usage, 3 denied, 4 unavailable, 5 integrity.\n";
 
 #define SLOW_MS 1000
 
@@ -67,35 +60,50 @@ static int print(struct bytes secret, struct err *err)
     return 0;
 }
 
-int agent_get(int argc, char **argv)
+struct arguments {
+    const char *sockets;
+    bool json, allows_swap;
+};
+
+static int get(const struct arguments *a, int fd, const char *name, struct secret **secret, struct err *err)
 {
-    const char *sockets = NULL;
-    bool json = false, allows_swap = false;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        {"sockets", .value = &sockets}, {"json", .flag = &json}, {"allow-swap", .flag = &allows_swap}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1)
-        return cli_usage("agent get: name exactly one secret");
-    struct err err = {0};
+    TRY(secret_setup_workload(err));
+    TRY(call(fd, a->sockets != NULL ? a->sockets : ACCESS_SOCKETS, name, err));
+    if (!a->json && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, SLOW_MS) == 0)
+        (void)fputs("enfilade: the agent is waiting; its log says for what\n", stderr);
+    TRY(receive_secret(fd, secret, err));
+    return print(secret_borrow(*secret), err);
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    const struct arguments *a = arguments;
     struct secret *secret = NULL;
     (void)signal(SIGPIPE, SIG_IGN);
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (allows_swap)
+    if (a->allows_swap)
         secret_allow_swap();
-    int rc = secret_setup_workload(&err);
-    if (rc == 0)
-        rc = call(fd, sockets != NULL ? sockets : ACCESS_SOCKETS, words.at[0], &err);
-    if (rc == 0 && !json && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, SLOW_MS) == 0)
-        (void)fputs("enfilade: the agent is waiting; its log says for what\n", stderr);
-    if (rc == 0)
-        rc = receive_secret(fd, &secret, &err);
-    if (rc == 0)
-        rc = print(secret_borrow(secret), &err);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int rc = get(a, fd, operands.at[0], &secret, err);
     secret_free(secret);
     if (fd >= 0)
         (void)close(fd);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
+    return rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, sockets, "sockets", "DIR",
+                "The agent's socket directory (default: " ACCESS_SOCKETS ")."),
+    OPTION_ALLOW_SWAP(struct arguments, allows_swap),
+    OPTION_JSON(struct arguments, json),
+};
+
+const struct command command_agent_get = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "The agent's agent.yaml must allow the caller to have the secret. Nothing is written until the "
+                   "whole secret has arrived.",
+    .example = "enfilade agent get shop/db",
+    .run = run,
+};

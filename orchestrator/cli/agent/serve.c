@@ -5,7 +5,6 @@
 #include "common/base/notify.h"
 #include "orchestrator/cli/agent/program_socket.h"
 #include "orchestrator/cli/agent/systemd_sockets.h"
-#include "orchestrator/cli/agent/verbs.h"
 #include "orchestrator/cli/cli.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -18,19 +17,6 @@
 
 #define ROUND_MS 1000
 #define WATCH_AGAIN_MS 10000 /* the delay after a watch has failed */
-
-static const char help[] =
-    "enfilade agent: serve secrets to systemd units, encrypted disks and local programs\n\n  --config FILE    The "
-    "agent.yaml that says who may have which secret (default: " ACCESS_CONFIG ").\n"
-    "  --json           Print log messages and errors as JSON.\n" CLI_ALLOW_SWAP_HELP "\n"
-    "The agent keeps documents current and connections to the nodes open. It does not cache secrets: it walks the\n"
-    "chain for each reader, and waits if the network, clock, TPM or nodes are not ready. A unit reads a secret with\n"
-    "LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME, and does not start without the whole secret.\n"
-    "\n"
-    "enfilade agent get NAME: ask the agent for a secret\n"
-    "enfilade agent files: list the files that an initramfs needs to open a secret\n"
-    "\n"
-    "Exit codes: 0 stopped by SIGTERM or SIGINT, 1 internal, 2 usage or configuration, 5 integrity.\n";
 
 struct watch {
     const char *name;
@@ -224,26 +210,40 @@ static int serve(struct agent *a, struct err *err)
     return 0;
 }
 
-int agent_serve(int argc, char **argv)
+struct arguments {
+    const char *config;
+    bool json, allows_swap;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    const char *config = NULL;
-    bool json = false, allows_swap = false;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        {"config", .value = &config}, {"json", .flag = &json}, {"allow-swap", .flag = &allows_swap}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count > 0)
-        return cli_usage("agent: unknown subverb '%s'", words.at[0]);
-    if (allows_swap)
+    const struct arguments *given = arguments;
+    (void)operands;
+    if (given->allows_swap)
         secret_allow_swap();
-    log_setup("enfilade", json, LOG_LEVEL_INFO);
+    log_setup("enfilade", given->json, LOG_LEVEL_INFO);
     struct agent a = {.folder = -1, .signals = -1};
-    struct err err = {0};
-    int rc = agent_open(&a, config != NULL ? config : ACCESS_CONFIG, &err);
+    int rc = agent_open(&a, given->config != NULL ? given->config : ACCESS_CONFIG, err);
     if (rc == 0)
-        rc = serve(&a, &err);
+        rc = serve(&a, err);
     agent_close(&a);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
+    return rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, config, "config", "FILE",
+                "The agent.yaml that says who may have which secret (default: " ACCESS_CONFIG ")."),
+    OPTION_ALLOW_SWAP(struct arguments, allows_swap),
+    OPTION_FLAG(struct arguments, json, "json", "Print log messages and errors as JSON."),
+};
+
+const struct command command_agent = {
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "The agent keeps documents current and connections to the nodes open. It does not cache secrets: it "
+                   "walks the chain for each reader, and waits if the network, clock, TPM or nodes are not ready. A "
+                   "unit reads a secret with this setting, and does not start without the whole secret:\n"
+                   "  LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME",
+    .example = "enfilade agent --config " ACCESS_CONFIG,
+    .exit_codes = "0 stopped by SIGTERM or SIGINT, 1 internal, 2 usage or configuration, 5 integrity.",
+    .run = run,
+};

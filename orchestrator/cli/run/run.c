@@ -12,33 +12,6 @@
 
 #define SECRET_FD 3
 
-static const char help[] =
-    "enfilade run [NAME] [options] -- COMMAND [ARGUMENT...]: run a command with secrets in files or variables\n"
-    "\n"
-    "All secrets are opened first. If one fails, the command is not started, and the exit code is that of `enfilade\n"
-    "open`. Otherwise it is the command's, or 128 + n if signal n killed it. SIGTERM, SIGINT, SIGHUP, SIGQUIT, "
-    "SIGUSR1\n"
-    "and SIGUSR2 are forwarded. A secret may have up to 256 KiB. SECRET is a name, or NAME#FIELD for one field of a\n"
-    "JSON or dotenv secret. The first three options can be repeated.\n"
-    "\n"
-    "  --file VAR=SECRET  Put the secret into a file in memory that only the command's user can read, and the file's\n"
-    "                   path into the variable. The file is deleted when the command ends.\n"
-    "  --template VAR=FILE  The same for a copy of FILE, in which each {{ SECRET }} is replaced.\n"
-    "  --env VAR=SECRET  Put the secret itself into the variable. The command's children inherit it, and other\n"
-    "                   processes of its user can read it in /proc.\n"
-    "  --on-change ACTION  When a secret gets a new value, replace the files and send this signal, such as HUP. With\n"
-    "                   `restart`, stop the command and start it again.\n"
-    "  --check-every SPAN  How often to ask for new versions (default: 60s).\n"
-    "  --user USER[:GROUP]  Run the command as this user.\n"
-    "  --file-owner USER  Give the files to this user, for a command that changes its user by itself.\n"
-    "  --dir DIR        Keep the files in this directory on tmpfs, as DIR/VAR (default: a new directory).\n"
-    "  --exec           Replace this process with the command. Not with files or --on-change.\n"
-    "\n"
-    "With NAME in place of these options, the command reads that one secret from a pipe on its descriptor 3. --fd,\n"
-    "--version, --chain, --explain, --report and --table apply only to this form.\n"
-    "\n"
-    "  --fd N           Use descriptor N, for example because socket activation uses 3.\n" WALK_CALL_HELP;
-
 struct handover {
     struct secret *secret;
     size_t used;
@@ -179,13 +152,13 @@ static void reserve_descriptors(void)
 }
 
 /* The words before "--" are ours, those after it the command's. */
-static int split(int argc, char **argv)
+static size_t split(struct operands operands)
 {
-    for (int i = 0; i < argc; i++) {
-        if (strcmp(argv[i], "--") == 0)
+    for (size_t i = 0; i < operands.count; i++) {
+        if (strcmp(operands.at[i], "--") == 0)
             return i;
     }
-    return argc;
+    return operands.count;
 }
 
 static int run_with_variables(const struct supervisor_options *o, const struct walk_call *c, bool has_pipe,
@@ -198,43 +171,78 @@ static int run_with_variables(const struct supervisor_options *o, const struct w
     return supervisor_run(o, c, command);
 }
 
-int verb_run(int argc, char **argv)
+struct arguments {
+    struct supervisor_options supervisor;
+    struct walk_call call;
+    const char *fd;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    const char *fd = NULL;
-    struct supervisor_options o = {.exec = false};
-    struct walk_call call = {0};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {WALK_CALL_OPTIONS(call),
-                                         {"exec", .flag = &o.exec},
-                                         {"fd", .value = &fd},
-                                         {"env", .list = &o.env},
-                                         {"file", .list = &o.file},
-                                         {"template", .list = &o.template},
-                                         {"on-change", .value = &o.on_change},
-                                         {"check-every", .value = &o.check_every},
-                                         {"user", .value = &o.user},
-                                         {"file-owner", .value = &o.file_owner},
-                                         {"dir", .value = &o.directory}};
-    int ours = split(argc, argv);
-    int exit_code = cli_parse(ours, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    bool has_variables = o.env.count + o.file.count + o.template.count > 0;
-    if ((!has_variables && words.count != 1) || ours + 1 >= argc)
+    struct arguments *a = arguments;
+    const struct supervisor_options *o = &a->supervisor;
+    size_t ours = split(operands);
+    bool has_variables = o->env.count + o->file.count + o->template.count > 0;
+    if ((!has_variables && ours != 1) || ours + 1 >= operands.count)
         return cli_usage("run: give --file, --template, --env or one secret's name, then -- and the command");
+    char **command = (char **)(operands.at + ours + 1); /* execvp does not change them */
     if (has_variables)
-        return run_with_variables(&o, &call, words.count > 0 || fd != NULL, argv + ours + 1);
-    if (o.on_change != NULL || o.check_every != NULL || o.user != NULL || o.file_owner != NULL || o.directory != NULL)
+        return run_with_variables(o, &a->call, ours > 0 || a->fd != NULL, command);
+    if (o->on_change != NULL || o->check_every != NULL || o->user != NULL || o->file_owner != NULL ||
+        o->directory != NULL)
         return cli_usage("run: --on-change, --user, --file-owner and --dir need --file, --template or --env");
-    struct err err = {0};
     uint64_t number = SECRET_FD;
-    if (fd != NULL && text_u64(fd, "--fd", 0, 1023, &number, &err) != 0)
-        return cli_usage("%s", err.text);
+    if (a->fd != NULL)
+        TRY(cli_value(text_u64(a->fd, "--fd", 0, 1023, &number, err), err));
     reserve_descriptors();
-    struct handover h = {.fd = (int)number, .command = argv + ours + 1, .refused = &call.refused};
-    exit_code = walk_call_run(&call, words.at[0], on_begin, on_piece, &h);
+    struct handover h = {.fd = (int)number, .command = command, .refused = &a->call.refused};
+    int exit_code = walk_call_run(&a->call, operands.at[0], on_begin, on_piece, &h);
     if (exit_code == EXIT_DONE)
-        exit_code = run_command(&h, o.exec);
+        exit_code = run_command(&h, o->exec);
     secret_free(h.secret);
     return exit_code;
 }
+
+static const struct command_option options[] = {
+    OPTION_LIST(struct arguments, supervisor.file, "file", "VAR=SECRET",
+                "Put the secret into a file in memory that only the command's user can read, and the file's path into "
+                "the variable. The file is deleted when the command ends. Can be repeated."),
+    OPTION_LIST(struct arguments, supervisor.template, "template", "VAR=FILE",
+                "The same for a copy of FILE, in which each {{ SECRET }} is replaced. Can be repeated."),
+    OPTION_LIST(struct arguments, supervisor.env, "env", "VAR=SECRET",
+                "Put the secret itself into the variable. The command's children inherit it, and other processes of "
+                "its user can read it in /proc. Can be repeated."),
+    OPTION_TEXT(struct arguments, supervisor.on_change, "on-change", "ACTION",
+                "When a secret gets a new value, replace the files and send this signal, such as HUP. With `restart`, "
+                "stop the command and start it again."),
+    OPTION_TEXT(struct arguments, supervisor.check_every, "check-every", "SPAN",
+                "How often to ask for new versions (default: 60s)."),
+    OPTION_TEXT(struct arguments, supervisor.user, "user", "USER[:GROUP]", "Run the command as this user."),
+    OPTION_TEXT(struct arguments, supervisor.file_owner, "file-owner", "USER",
+                "Give the files to this user, for a command that changes its user by itself."),
+    OPTION_TEXT(struct arguments, supervisor.directory, "dir", "DIR",
+                "Keep the files in this directory on tmpfs, as DIR/VAR (default: a new directory)."),
+    OPTION_FLAG(struct arguments, supervisor.exec, "exec",
+                "Replace this process with the command. Not with files or --on-change."),
+    OPTION_TEXT(struct arguments, fd, "fd", "N",
+                "With NAME: use descriptor N, for example because socket activation uses 3."),
+    WALK_CALL_ROWS(struct arguments, call),
+};
+
+const struct command command_run = {
+    .operands = "[NAME] -- COMMAND [ARGUMENT...]",
+    .operands_max = OPERANDS_ANY,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description =
+        "All secrets are opened first. If one fails, the command is not started. SIGTERM, SIGINT, SIGHUP, SIGQUIT, "
+        "SIGUSR1 and SIGUSR2 are forwarded to it. A secret may have up to 256 KiB. SECRET is a name, or NAME#FIELD for "
+        "one field of a JSON or dotenv secret.\n"
+        "\n"
+        "With NAME in place of --file, --template and --env, the command reads that one secret from a pipe on its "
+        "descriptor 3. --fd, --version, --chain, --explain, --report and --table apply only to this form.",
+    .example = "enfilade run --file PASSWORD_FILE=shop/db --on-change HUP -- ./server --port 8080",
+    .exit_codes = "that of the command, or 128 + n if signal n killed it. If a secret cannot be opened, that of "
+                  "`enfilade secret get`.",
+    .keeps_dashes = true,
+    .run = run,
+};

@@ -14,35 +14,12 @@
 #define CHALLENGES_MAX 256u /* that are remembered */
 #define OUTPUT_MAX 16384u
 
-static const char help[] =
-    "enfilade enroll INVITATION --name NAME [--tcti TCTI]: enrol this machine as a workload\n"
-    "\n"
-    "The command posts the machine's keys and boot measurements, and prints a line for the network file. It then\n"
-    "waits, answers the challenge to its TPM, fetches its certificate and writes client.yaml. If you interrupt it, "
-    "run\n"
-    "it again with the same options.\n"
-    "\n"
-    "On an enrolled machine it updates the root, the owners and the servers in client.yaml, and needs no arguments.\n"
-    "\n"
-    "  --name NAME        The workload's name in the inventory.\n"
-    "  --tcti TCTI        Its TPM, such as device:/dev/tpmrm0. Without it, only the device key is enrolled.\n"
-    "  --pcrs LIST        The PCRs to report. Default: 4 and 7, and those of 8, 9 and 11 that hold a measurement.\n"
-    "  --ek-cert FILE     The certificate of the endorsement key, if the TPM does not store it.\n"
-    "  --ek TYPE          One of p256, p384, rsa2048, rsa3072 and uncertified. Default: a certified key.\n"
-    "  --ak KEY           The attestation key: one of these four types, or a handle (0x81...).\n"
-    "  --software-tpm     Allow a software TPM even if TCTI does not identify it as one.\n"
-    "  --wait SPAN        Give up after SPAN (such as 1h), with exit code 4. Default: wait indefinitely.\n"
-    "  --dir DIR          The directory for client.yaml, the key and the certificate. Default: /etc/enfilade\n"
-    "  --json             Print the request and the result as one line of JSON each.\n"
-    "\n"
-    "Exit code 3: the workload is revoked, or its TPM is refused.\n";
-
 struct enrolment {
     struct enrollee_options options;
-    const char *invitation;
-    uint64_t wait_ms;
+    const char *invitation, *wait;
     bool json;
 
+    uint64_t wait_ms;
     struct enrollee me;
     struct join_link link;
     bool has_posted;
@@ -261,11 +238,10 @@ static int print_result(const struct enrolment *e, struct err *err)
     return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), "", err);
 }
 
-static int run(struct enrolment *e, struct err *err)
+static int enrol(struct enrolment *e, struct err *err)
 {
     struct invitation invitation;
     TRY(enrollee_open(&e->options, &e->me, err));
-    TRY(secret_setup(err));
     TRY(choose_invitation(e, &invitation, err));
     TRY(enrollee_read_keys(&e->me, err));
     int rc = join_link_open(&invitation, &e->link, err);
@@ -276,34 +252,54 @@ static int run(struct enrolment *e, struct err *err)
     return print_result(e, err);
 }
 
-int verb_enroll(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct enrolment e = {.wait_ms = UINT64_MAX};
-    struct enrollee_options *o = &e.options;
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const char *wait = NULL;
-    const struct cli_option options[] = {{"name", .value = &o->name},
-                                         {"tcti", .value = &o->tpm.tcti},
-                                         {"pcrs", .value = &o->pcrs},
-                                         {"ek-cert", .value = &o->tpm.ek_cert},
-                                         {"ek", .value = &o->tpm.ek},
-                                         {"ak", .value = &o->tpm.ak},
-                                         {"software-tpm", .flag = &o->tpm.software},
-                                         {"wait", .value = &wait},
-                                         {"dir", .value = &o->dir},
-                                         {"json", .flag = &e.json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count > 1)
-        return cli_usage("enroll takes one INVITATION; --name names the workload");
-    if (wait != NULL && cli_span(wait, "wait", &e.wait_ms, &err) != 0)
-        return cli_fail(&err, e.json);
-    e.invitation = words.count == 1 ? words.at[0] : NULL;
+    struct enrolment *e = arguments;
+    e->invitation = operands.at[0];
+    e->wait_ms = UINT64_MAX;
+    if (e->wait != NULL)
+        TRY(cli_span(e->wait, "wait", &e->wait_ms, err));
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
-    int rc = run(&e, &err);
-    join_link_close(&e.link);
-    enrollee_close(&e.me);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, e.json);
+    int rc = enrol(e, err);
+    join_link_close(&e->link);
+    enrollee_close(&e->me);
+    return rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct enrolment, options.name, "name", "NAME", "The workload's name in the inventory."),
+    OPTION_TEXT(struct enrolment, options.tpm.tcti, "tcti", "TCTI",
+                "Its TPM, such as device:/dev/tpmrm0. Without it, only the device key is enrolled."),
+    OPTION_TEXT(struct enrolment, options.pcrs, "pcrs", "LIST",
+                "The PCRs to report (default: 4 and 7, and those of 8, 9 and 11 that hold a measurement)."),
+    OPTION_TEXT(struct enrolment, options.tpm.ek_cert, "ek-cert", "FILE",
+                "The certificate of the endorsement key, if the TPM does not store it."),
+    OPTION_TEXT(struct enrolment, options.tpm.ek, "ek", "TYPE",
+                "One of p256, p384, rsa2048, rsa3072 and uncertified (default: a certified key)."),
+    OPTION_TEXT(struct enrolment, options.tpm.ak, "ak", "KEY",
+                "The attestation key: one of these four types, or a handle (0x81...)."),
+    OPTION_FLAG(struct enrolment, options.tpm.software, "software-tpm",
+                "Allow a software TPM even if TCTI does not identify it as one."),
+    OPTION_TEXT(struct enrolment, wait, "wait", "SPAN", "Give up after SPAN, such as 1h (default: wait indefinitely)."),
+    OPTION_TEXT(struct enrolment, options.dir, "dir", "DIR",
+                "The directory for client.yaml, the key and the certificate (default: /etc/enfilade)."),
+    OPTION_FLAG(struct enrolment, json, "json", "Print the request and the result as one line of JSON each."),
+};
+
+const struct command command_enroll = {
+    .operands = "[INVITATION]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct enrolment, options),
+    .description =
+        "The command posts the machine's keys and boot measurements, and prints a line for the network file. It then "
+        "waits, answers the challenge to its TPM, fetches its certificate and writes client.yaml. If you interrupt it, "
+        "run it again with the same options.\n"
+        "\n"
+        "The first run needs the INVITATION that `enfilade invite` prints, and --name. On an enrolled machine the "
+        "command updates the root, the owners and the servers in client.yaml, and needs no arguments.",
+    .example = "sudo enfilade enroll \"$INVITATION\" --name web1 --tcti device:/dev/tpmrm0",
+    .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 the workload is revoked or its TPM is refused, 4 "
+                  "unavailable or --wait has run out, 5 integrity.",
+    .locks_memory = true,
+    .run = run,
+};
