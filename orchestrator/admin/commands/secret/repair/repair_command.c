@@ -9,29 +9,8 @@
 #include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/base/words.h"
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-static const char help[] =
-    "enfilade repair: give the shares of lost, leaving or rotated nodes to their successors\n"
-    "\n"
-    "It needs no owner key and opens no secret. The policy must allow repair, and the operators of the members must\n"
-    "consent on their own hosts. The command prints what they must run, and lists what it cannot repair. It keeps no\n"
-    "state, so you can interrupt it and run it again.\n"
-    "\n"
-    "  --replace OLD[=NEW]  Also move the shares of OLD, and with =NEW only to that node. Can be repeated. It is not\n"
-    "                       needed for a node that is revoked or removed, or that a signed change is about to remove.\n"
-    "  --dry-run            Only report what would be repaired, and what is missing.\n"
-    "  --update DIR         Afterwards, add the repair records to the envelope files in this directory of documents.\n"
-    "  --network DIR        Work on a test network from `network init`, and consent for all its operators.\n"
-    "  --config FILE        A connected client.yaml.\n"
-    "  --key KEY            The key of any role holder or owner; the default is the configuration's key.\n"
-    "  --json               Print the report as JSON.\n"
-    "\n"
-    "Exit codes: 0 nothing is left to repair; 3 consent is missing, a waiting time runs, or a share cannot be\n"
-    "repaired; 4 a node has failed.\n"
-    "\n" USER_KEY_HELP;
 
 #define PASSES_MAX 32u
 #define OUTDATED_PASSES_MAX 3u
@@ -198,11 +177,10 @@ static int run_passes(struct invocation *c, struct err *err)
     return 0;
 }
 
-static int run(struct invocation *c, struct err *err)
+static int repair(struct invocation *c, struct err *err)
 {
     struct remote_source source = c->source;
     struct path config;
-    TRY(secret_setup(err));
     if (c->network != NULL)
         TRY(connect_to_test_network(c->network, &config, err));
     source.config = c->network != NULL ? config.text : cli_config(source.config);
@@ -215,39 +193,53 @@ static int run(struct invocation *c, struct err *err)
     return c->update != NULL ? repair_files_update(c->remote, c->update, err) : 0;
 }
 
-static int parse_and_run(struct invocation *c, int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct cli_list words = {.count = 0};
-    struct err err = {.code = 0};
-    const struct cli_option options[] = {{"replace", .list = &c->replacements},
-                                         {"dry-run", .flag = &c->wishes.is_dry_run},
-                                         {"network", .value = &c->network},
-                                         {"config", .value = &c->source.config},
-                                         {"key", .value = &c->source.key},
-                                         {"update", .value = &c->update},
-                                         {"json", .flag = &c->json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count > 0)
-        return cli_usage("repair takes no arguments; name a node with --replace");
+    struct invocation *c = arguments;
+    (void)operands;
     if (c->wishes.is_dry_run && c->update != NULL)
-        return cli_usage("repair: --dry-run changes no files, so it takes no --update");
+        return err_set(err, ERR_USAGE, "repair: --dry-run changes no files, so it takes no --update");
     if (c->update != NULL && !path_is_directory(c->update))
-        return cli_usage("repair: --update needs a directory");
+        return err_set(err, ERR_USAGE, "repair: --update needs a directory");
     if (c->network != NULL && c->source.config != NULL)
-        return cli_usage("repair: give --network or --config, not both");
-    return run(c, &err) == 0 ? repair_report_print(&c->report, c->wishes.is_dry_run, c->json) : cli_fail(&err, c->json);
-}
-
-int verb_repair(int argc, char **argv)
-{
-    struct invocation *c = calloc(1, sizeof(*c));
-    if (c == NULL)
-        return cli_fail(&(struct err){.code = ERR_NOMEM, .text = "out of memory"}, false);
-    int exit_code = parse_and_run(c, argc, argv);
+        return err_set(err, ERR_USAGE, "repair: give --network or --config, not both");
+    int result = repair(c, err);
+    if (result == 0)
+        result = repair_report_print(&c->report, c->wishes.is_dry_run, c->json);
     repair_report_clear(&c->report);
     remote_close(c->remote);
-    free(c);
-    return exit_code;
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_LIST(struct invocation, replacements, "replace", "OLD[=NEW]",
+                "Also move the shares of OLD, and with =NEW only to that node. Can be repeated. It is not needed for a "
+                "node that is revoked or removed, or that a signed change is about to remove."),
+    OPTION_FLAG(struct invocation, wishes.is_dry_run, "dry-run",
+                "Only report what would be repaired, and what is missing."),
+    OPTION_TEXT(struct invocation, update, "update", "DIR",
+                "Afterwards, add the repair records to the envelope files in this directory of documents."),
+    OPTION_TEXT(struct invocation, network, "network", "DIR",
+                "Work on a test network from `network init`, and consent for all its operators."),
+    OPTION_TEXT(struct invocation, source.key, "key", "KEY",
+                "The key of any role holder or owner (default: the one in client.yaml)."),
+    OPTION_CONFIG(struct invocation, source.config),
+    OPTION_JSON(struct invocation, json),
+};
+
+static const char description[] =
+    "The command needs no owner key and opens no secret. The policy must allow repair, and the operators of the "
+    "members must consent on their own hosts. It prints what they must run, and lists what it cannot repair. It keeps "
+    "no state, so you can interrupt it and run it again.";
+static const char exit_codes[] = "0 nothing is left to repair, 1 internal, 2 usage, 3 consent is missing, a waiting "
+                                 "time runs, or a share cannot be repaired, 4 a node has failed.";
+
+const struct command command_repair = {
+    COMMAND_OPTIONS(struct invocation, options),
+    .description = description,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade repair --replace n4=n5 --dry-run",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run,
+};
