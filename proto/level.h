@@ -31,7 +31,7 @@
  *       an envelope's lines `# value-of` and `# bridge-key`;
  *       SecretsGet.all_versions, SecretVersion.origin and .delete_ms, Secrets.records;
  *       FeedGet.reservations_after, Feed.records and .reservations; PayloadsGet, Payloads;
- *       a roster's lines `# successor`, the repair step CONSENTS, RepairAnswer.consents, TokenRepaired.consents;
+ *       a roster's lines `# successor`, the repair action CONSENTS, RepairAnswer.consents, TokenRepaired.consents;
  *       a change's `may-close`, `restore-since` and `lift-withdrawal`;
  *       versions and log indexes that a restore has raised; a status's device ids that begin with `revoked.`
  *

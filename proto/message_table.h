@@ -903,14 +903,15 @@ struct msg_payload {
     uint64_t stored;
     struct bytes data;
 };
-enum repair_step { /* RepairAsk.step */
-                   REPAIR_STEP_CHECK = 1,
-                   REPAIR_STEP_AGREE,
-                   REPAIR_STEP_MOVE,
-                   REPAIR_STEP_SPLIT,
-                   REPAIR_STEP_SUM,
-                   REPAIR_STEP_ACCEPT,
-                   REPAIR_STEP_CONSENTS,
+/* The values of RepairAsk.step. */
+enum repair_action {
+    REPAIR_ACTION_CHECK = 1,
+    REPAIR_ACTION_AGREE,
+    REPAIR_ACTION_MOVE,
+    REPAIR_ACTION_SPLIT,
+    REPAIR_ACTION_SUM,
+    REPAIR_ACTION_ACCEPT,
+    REPAIR_ACTION_CONSENTS,
 };
 #define REPAIR_SLOTS_MAX 64u /* in one RepairAsk */
 struct msg_repair_slot {

@@ -28,13 +28,14 @@ static void finish(struct fetch *f, const struct msg_documents *documents, const
     f->done(f->arg, documents, err);
 }
 
-/* Who missed what the root role signed needs that before the newest. A node that knows no steps gives the newest. */
-static void want_steps(const struct fetch *f, struct msg_document_want wants[FETCH_WANTS_MAX], size_t *count)
+/* Who missed what the root role signed needs that before the newest. A node that knows no baselines gives the newest.
+ */
+static void want_baselines(const struct fetch *f, struct msg_document_want wants[FETCH_WANTS_MAX], size_t *count)
 {
     for (size_t i = 0; i < f->count && *count < FETCH_WANTS_MAX; i++) {
         enum document_type type = f->wants[i].type;
         if (!f->wants[i].by_hash && (type == DOCUMENT_STATUS || type == DOCUMENT_INVENTORY))
-            wants[(*count)++] = (struct msg_document_want){.type = wants[i].type, .name = bytes_str(SHELF_STEP)};
+            wants[(*count)++] = (struct msg_document_want){.type = wants[i].type, .name = bytes_str(SHELF_BASELINE)};
     }
 }
 
@@ -50,7 +51,7 @@ static void send_request(struct fetch *f, struct conn *c)
                                        .name = bytes_str(w->name),
                                        .hash = w->by_hash ? BYTES_OF(w->hash) : BYTES_NONE};
     }
-    want_steps(f, wants, &count);
+    want_baselines(f, wants, &count);
     struct message m = {.type = MESSAGE_GET_DOCUMENTS, .get_documents = {.wants = {wants, count}}};
     struct err err = {0};
     int rc = conn_send(c, &m, &err);

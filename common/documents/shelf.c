@@ -85,7 +85,7 @@ void shelf_free(struct shelf *s)
     for (size_t i = 0; i < IN_FORCE_COUNT; i++) {
         document_unref(s->in_force[i]);
         document_unref(s->last[i]);
-        document_unref(s->step[i]);
+        document_unref(s->baseline[i]);
         document_unref(s->waiting[i]);
         document_unref(s->incomplete[i]);
         parts_unref(s->lent[i]);
@@ -256,10 +256,10 @@ bool shelf_binds(const struct shelf *s, enum document_type type)
     return last != NULL && succession_binds(shelf_root_of(s, last), &shelf_root(s)->root, type);
 }
 
-struct document *shelf_step(const struct shelf *s, enum document_type type)
+struct document *shelf_baseline(const struct shelf *s, enum document_type type)
 {
     int slot = shelf_slot(type);
-    return slot >= 0 ? s->step[slot] : NULL;
+    return slot >= 0 ? s->baseline[slot] : NULL;
 }
 
 /* ---- freshness */

@@ -32,7 +32,7 @@ enum shelf_outcome { SHELF_ACCEPTED, SHELF_KNOWN };
  * missing), ERR_FULL, ERR_CONFIG (another network). ret_document is borrowed. A policy that is on the shelf is accepted
  * again when other owners signed it: ret_document then has the signatures of all. A policy older than the newest of its
  * name is accepted when the status or an envelope on the shelf names it. A status or inventory that is too old, but a
- * step (shelf_step), may let in the one that was refused before: then that is accepted. */
+ * baseline (shelf_baseline), may let in the one that was refused before: then that is accepted. */
 MUST_CHECK int shelf_offer(struct shelf *s, struct bytes note, const char *source, uint64_t now_ms,
                            enum shelf_outcome *ret_outcome, const struct document **ret_document, struct err *err);
 /* The same for documents that this program had accepted before it stopped: not judged for time, so that an expired
@@ -88,9 +88,10 @@ unsigned shelf_level(const struct shelf *s);
 bool shelf_binds(const struct shelf *s, enum document_type type);
 /* The newest status or inventory here that the root threshold signed too, expired or not, or NULL. It may take back
  * what none after it may: a shelf that was offered it as well, before or after, takes what follows from it. Hand it out
- * beside the newest, for those who missed it: GetDocuments asks for it by the name SHELF_STEP. */
-#define SHELF_STEP "step"
-struct document *shelf_step(const struct shelf *s, enum document_type type);
+ * beside the newest, for those who missed it: GetDocuments asks for it by the name SHELF_BASELINE. */
+#define SHELF_BASELINE "step"
+#define shelf_step shelf_baseline /* until its last callers are renamed */
+struct document *shelf_baseline(const struct shelf *s, enum document_type type);
 /* In the order in which another shelf can take them: roots (oldest first), roster, inventory, policies, envelopes,
  * status, chains. */
 void shelf_each(const struct shelf *s, void (*visit)(void *arg, struct document *d), void *arg);

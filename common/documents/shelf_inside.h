@@ -20,9 +20,9 @@ struct shelf {
     uint8_t root_hash[HASH_LEN];
     struct row roots, policies, envelopes, chains, records; /* the last root is the current one */
     struct document *in_force[IN_FORCE_COUNT];
-    struct document *last[IN_FORCE_COUNT];    /* the newest ever accepted; its revocations outlive a change of keys */
-    struct document *step[IN_FORCE_COUNT];    /* the newest that the root role also signed; see shelf_step */
-    struct document *waiting[IN_FORCE_COUNT]; /* the newest that was refused because a step is missing */
+    struct document *last[IN_FORCE_COUNT];     /* the newest ever accepted; its revocations outlive a change of keys */
+    struct document *baseline[IN_FORCE_COUNT]; /* the newest that the root role also signed; see shelf_baseline */
+    struct document *waiting[IN_FORCE_COUNT];  /* the newest that was refused because a baseline is missing */
     /* see shelf_parts.h */
     bool needs_whole;
     struct document *incomplete[IN_FORCE_COUNT];

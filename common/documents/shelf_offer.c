@@ -2,7 +2,7 @@
  *
  * Root versions may have gaps: the next root needs the threshold of the one held, so skipping
  * gains nothing. The roots are handed on in order (shelf_roots.h), since a newcomer starts from the
- * pinned one. An expired root is accepted as a step on that way; shelf_fresh refuses it.
+ * pinned one. An expired root is accepted as a baseline on that way; shelf_fresh refuses it.
  *
  * Under a new root every document in force is verified again. What the role's new holders did
  * not sign is dropped with its version floor, so that a stolen key cannot put versions out of
@@ -155,8 +155,8 @@ static void judge_again(struct shelf *s, const struct document *root)
         leave_unless_signed(&s->in_force[i], &root->root, roles[i]);
         leave_unless_signed(&s->waiting[i], &root->root, roles[i]);
         leave_unless_signed(&s->incomplete[i], &root->root, roles[i]);
-        leave_unless_signed(&s->step[i], &root->root, roles[i]);
-        leave_unless_signed(&s->step[i], &root->root, ROLE_ROOT);
+        leave_unless_signed(&s->baseline[i], &root->root, roles[i]);
+        leave_unless_signed(&s->baseline[i], &root->root, ROLE_ROOT);
     }
     for (size_t i = s->policies.count; i-- > 0;)
         if (document_check_role(s->policies.at[i]->note, &root->root, ROLE_POLICY, NULL) != 0)
@@ -220,12 +220,13 @@ static bool is_signed_by_root(const struct shelf *s, const struct document *d)
     return document_check_role(d->note, &shelf_root(s)->root, ROLE_ROOT, NULL) == 0;
 }
 
-/* What d follows: what we have, or a step after it that we missed. */
+/* What d follows: what we have, or a baseline after it that we missed. */
 static const struct document *before(const struct shelf *s, const struct document *have, const struct document *d)
 {
-    const struct document *step = shelf_step(s, d->type), *held = shelf_find(s, d->type, BYTES_NONE);
-    bool missed = step != NULL && step->version < d->version && (held == NULL || held->version < step->version);
-    return missed ? step : have;
+    const struct document *baseline = shelf_baseline(s, d->type), *held = shelf_find(s, d->type, BYTES_NONE);
+    bool missed =
+        baseline != NULL && baseline->version < d->version && (held == NULL || held->version < baseline->version);
+    return missed ? baseline : have;
 }
 
 /* Only nodes compare across a gap in the versions, because a workload's cache may be older than a change that an
@@ -282,10 +283,10 @@ static bool keep_newest(struct document **place, struct document *d)
 }
 
 /* Rosters are only compared with their neighbours: who missed one takes the next. */
-static bool keep_step(struct shelf *s, struct document *d)
+static bool keep_baseline(struct shelf *s, struct document *d)
 {
     return d->type != DOCUMENT_ROSTER && (!s->needs_whole || parts_is_complete(d->parts)) && is_signed_by_root(s, d) &&
-           keep_newest(&s->step[shelf_slot(d->type)], d);
+           keep_newest(&s->baseline[shelf_slot(d->type)], d);
 }
 
 /* After the rules of succession as far as its parts tell: what is refused anyway shall not stop a node. */
@@ -312,7 +313,7 @@ static int check_whole(const struct offer *o, struct document *d)
 
 static int put_in_force(struct offer *o, struct document *d);
 
-/* A step is too old to be in force, but what was refused for want of it may be accepted now. */
+/* A baseline is too old to be in force, but what was refused for want of it may be accepted now. */
 static bool take_waiting(struct offer *o, enum document_type type)
 {
     struct document **place = &o->s->waiting[shelf_slot(type)], *waiting = *place;
@@ -330,7 +331,7 @@ static int offer_expired(struct offer *o, struct document *d)
 {
     struct offer quiet = *o;
     quiet.err = NULL;
-    if (d->expires_ms > o->now_ms || check_succession(&quiet, d) != 0 || !keep_step(o->s, d) ||
+    if (d->expires_ms > o->now_ms || check_succession(&quiet, d) != 0 || !keep_baseline(o->s, d) ||
         !take_waiting(o, d->type))
         return ERR_EXPIRED;
     if (o->err != NULL)
@@ -344,7 +345,7 @@ static int put_in_force(struct offer *o, struct document *d)
     int slot = shelf_slot(d->type);
     struct document **place = &o->s->in_force[slot], **last = &o->s->last[slot];
     if (*place != NULL && d->version < (*place)->version && !mutant("ROLLBACK")) {
-        (void)keep_step(o->s, d); /* for others */
+        (void)keep_baseline(o->s, d); /* for others */
         return stale(o, (*place)->version);
     }
     int rc = *place != NULL && d->version == (*place)->version ? equivocation(o, *place) : check_time(o, d);
@@ -367,16 +368,16 @@ static int put_in_force(struct offer *o, struct document *d)
     *last = document_ref(d);
     shelf_repair_refresh(o->s, previous, d);
     document_unref(previous);
-    (void)keep_step(o->s, d);
+    (void)keep_baseline(o->s, d);
     return 0;
 }
 
-/* Could an older one than ours be a step that we can hand on? */
-static bool may_be_step(const struct shelf *s, const struct document_claim *claim)
+/* Could an older one than ours be a baseline that we can hand on? */
+static bool may_be_baseline(const struct shelf *s, const struct document_claim *claim)
 {
-    const struct document *step = shelf_step(s, claim->type);
+    const struct document *baseline = shelf_baseline(s, claim->type);
     return (claim->type == DOCUMENT_STATUS || claim->type == DOCUMENT_INVENTORY) &&
-           (step == NULL || claim->version > step->version);
+           (baseline == NULL || claim->version > baseline->version);
 }
 
 static int offer_in_force(struct offer *o)
@@ -386,7 +387,7 @@ static int offer_in_force(struct offer *o)
     struct document_trust trust = {.root = shelf_root(o->s)};
     if (trust.root == NULL)
         return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; provide it first", o->source);
-    if (held != NULL && o->claim.version < held->version && !may_be_step(o->s, &o->claim) && !mutant("ROLLBACK"))
+    if (held != NULL && o->claim.version < held->version && !may_be_baseline(o->s, &o->claim) && !mutant("ROLLBACK"))
         return stale(o, held->version);
     TRY(open_note(o, trust, &d));
     shelf_share_parts(o->s, d->parts);
@@ -647,7 +648,7 @@ static size_t open_by_any_root(const struct shelf *s, struct bytes note, const c
 }
 
 /* A document whose signers have lost their role since it was accepted is not in force again, but what is sticky in it
- * has to outlive a restart too. Of several, such as a step and its successor, the newest counts. */
+ * has to outlive a restart too. Of several, such as a baseline and its successor, the newest counts. */
 static void remember(struct shelf *s, struct bytes note, const char *source, struct document **last)
 {
     struct document *d = NULL, *held = NULL;
@@ -690,7 +691,7 @@ static bool is_outrun(const struct shelf *s, const struct document_claim *claim)
 {
     bool single = shelf_slot(claim->type) >= 0 || claim->type == DOCUMENT_ROOT;
     const struct document *held = single ? shelf_find(s, claim->type, BYTES_NONE) : NULL;
-    return held != NULL && claim->version < held->version && !may_be_step(s, claim) && !mutant("ROLLBACK");
+    return held != NULL && claim->version < held->version && !may_be_baseline(s, claim) && !mutant("ROLLBACK");
 }
 
 bool shelf_judges(const struct shelf *s, const struct document_claim *claim, const uint8_t hash[HASH_LEN],

@@ -47,7 +47,7 @@ void shelf_search_parts_near(struct shelf *s, const char *path)
     for (size_t i = 0; i < IN_FORCE_COUNT; i++) {
         add_folders(s, parts_of(s->in_force[i]));
         add_folders(s, parts_of(s->last[i]));
-        add_folders(s, parts_of(s->step[i]));
+        add_folders(s, parts_of(s->baseline[i]));
     }
 }
 
@@ -56,8 +56,8 @@ void shelf_share_parts(const struct shelf *s, struct parts *p)
     if (p == NULL)
         return;
     int slot = slot_of(p);
-    const struct parts *const held[] = {parts_of(s->last[slot]), parts_of(s->step[slot]), parts_of(s->waiting[slot]),
-                                        parts_of(s->incomplete[slot]), s->lent[slot]};
+    const struct parts *const held[] = {parts_of(s->last[slot]), parts_of(s->baseline[slot]),
+                                        parts_of(s->waiting[slot]), parts_of(s->incomplete[slot]), s->lent[slot]};
     add_folders(s, p);
     for (unsigned round = 0; round < 2; round++) /* twice, because the index may come from the last one */
         for (size_t i = 0; i < sizeof(held) / sizeof(held[0]) && !parts_is_complete(p); i++)
@@ -80,7 +80,7 @@ struct bytes shelf_part_text(const struct shelf *s, enum document_type type, con
     buf_init(&text, DOCUMENT_MAX);
     bool is_held = slot >= 0 && (parts_write_text(parts_of(s->in_force[slot]), hash, &text) ||
                                  parts_write_text(parts_of(s->last[slot]), hash, &text) ||
-                                 parts_write_text(parts_of(s->step[slot]), hash, &text));
+                                 parts_write_text(parts_of(s->baseline[slot]), hash, &text));
     uint8_t *kept = is_held && buf_ok(&text) ? arena_alloc(&((struct shelf *)s)->part_texts, text.len, 1) : NULL;
     struct bytes view = kept != NULL ? BYTES(memcpy(kept, text.p, text.len), text.len) : BYTES_NONE;
     buf_done(&text);

@@ -15,7 +15,8 @@ void shelf_require_all_parts(struct shelf *s);
 /* Returns the newest document that was refused for missing parts, or NULL if there is none or a newer one was
  * accepted. */
 const struct document *shelf_incomplete(const struct shelf *s, enum document_type type);
-/* Returns whether this verified document lacks parts, and could be accepted as current or as a step if it had them. */
+/* Returns whether this verified document lacks parts, and could be accepted as current or as a baseline if it had them.
+ */
 bool shelf_wants_parts(const struct shelf *s, const struct document *d);
 
 /* For other programs. Makes the shelf search for parts in the directory that contains this file. */
@@ -27,8 +28,8 @@ void shelf_share_parts(const struct shelf *s, struct parts *p);
  * not change. */
 void shelf_preload_parts(const struct shelf *s, struct parts *p);
 
-/* Returns the text of an index or part of the current document or of its step, or an empty view if there is none. The
- * text is valid until shelf_forget_part_texts. */
+/* Returns the text of an index or part of the current document or of its baseline, or an empty view if there is none.
+ * The text is valid until shelf_forget_part_texts. */
 struct bytes shelf_part_text(const struct shelf *s, enum document_type type, const uint8_t hash[HASH_LEN]);
 void shelf_forget_part_texts(const struct shelf *s);
 

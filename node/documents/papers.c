@@ -22,7 +22,7 @@ struct paper { /* one accepted document on its way to the disk */
     struct worker_job job; /* role config: no log */
     struct papers *owner;
     struct document *document;
-    bool is_held, is_step; /* it is on the shelf; as a step (shelf_step), too */
+    bool is_held, is_baseline; /* it is on the shelf; as a baseline (shelf_baseline), too */
     bool mends_parts;
     uint64_t now_ms;    /* when a recovery window would begin */
     struct paper *next; /* role config: in the same transaction */
@@ -62,7 +62,7 @@ static bool is_past(const struct paper *p)
     return is_trust(p->document->type) && !p->is_held;
 }
 
-/* A step has a record of its own beside the newest: "status/step". */
+/* A baseline has a record of its own beside the newest: "status/step". */
 static int put_document(struct store_txn *t, const struct paper *p, struct err *err)
 {
     const struct document *d = p->document;
@@ -89,12 +89,12 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
     if (rc == 0 && d->type == DOCUMENT_ROOT)
         rc = feed_store_add_document(t, d, err);
     buf_str(&key, "step");
-    if (rc == 0 && p->is_step)
+    if (rc == 0 && p->is_baseline)
         rc = buf_ok(&key) ? store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err) : ERR_NOMEM;
     buf_done(&key);
     if (rc == 0 && p->is_held)
         rc = stored_parts_put(t, d, false, p->mends_parts, err);
-    return rc == 0 && p->is_step ? stored_parts_put(t, d, true, p->mends_parts && !p->is_held, err) : rc;
+    return rc == 0 && p->is_baseline ? stored_parts_put(t, d, true, p->mends_parts && !p->is_held, err) : rc;
 }
 
 static int delete_document(struct store_txn *t, const struct note_item *item)
@@ -235,7 +235,7 @@ static void write_one(struct papers *owner, struct document *d, struct paper **g
     p->owner = owner;
     p->document = document_ref(d);
     p->is_held = is_on_shelf(n, d);
-    p->is_step = shelf_step(n->shelf, d->type) == d;
+    p->is_baseline = shelf_baseline(n->shelf, d->type) == d;
     p->now_ms = not_before_status(n);
     p->mends_parts = (owner->damaged_parts & 1u << d->type) != 0;
     p->append = (struct log_append){.entry = {.type = ENTRY_DOCUMENT, .document_hash = BYTES_OF(p->document->hash)},
@@ -262,7 +262,7 @@ void papers_flush(struct papers *p)
     p->unwritten_count = 0;
     for (size_t i = 0; i < count; i++) { /* what fails at once goes to the front, behind i */
         struct document *d = p->unwritten[i];
-        if (is_on_shelf(n, d) || shelf_step(n->shelf, d->type) == d || is_trust(d->type))
+        if (is_on_shelf(n, d) || shelf_baseline(n->shelf, d->type) == d || is_trust(d->type))
             write_one(p, d, &group);
         document_unref(d);
     }
@@ -342,12 +342,12 @@ static void took(struct papers *p, const struct document *d, enum origin origin)
     }
 }
 
-/* A step may have come without being accepted itself: it is too old. */
-static void took_step(struct papers *p, enum document_type type, const struct document *before)
+/* A baseline may have come without being accepted itself: it is too old. */
+static void took_baseline(struct papers *p, enum document_type type, const struct document *before)
 {
-    struct document *step = shelf_step(p->node->shelf, type);
-    if (step != NULL && step != before && !is_on_shelf(p->node, step))
-        add_unwritten(p, step);
+    struct document *baseline = shelf_baseline(p->node->shelf, type);
+    if (baseline != NULL && baseline != before && !is_on_shelf(p->node, baseline))
+        add_unwritten(p, baseline);
 }
 
 /* What has expired opens nothing, but its version and what it revokes still count: it is taken where nothing better is
@@ -387,7 +387,8 @@ static int offer_one(struct papers *p, struct bytes note, const char *source, en
     enum shelf_outcome outcome = SHELF_KNOWN;
     const struct document *d = NULL;
     struct document_claim claim = {.type = DOCUMENT_NONE};
-    const struct document *step = document_peek(note, &claim, NULL) == 0 ? shelf_step(n->shelf, claim.type) : NULL;
+    const struct document *baseline =
+        document_peek(note, &claim, NULL) == 0 ? shelf_baseline(n->shelf, claim.type) : NULL;
     uint64_t now_ms = n->clock.now_ms(n->clock.arg);
     if (!stored_parts_lend(n, note) && origin == STORED)
         p->damaged_parts |= 1u << claim.type;
@@ -396,7 +397,7 @@ static int offer_one(struct papers *p, struct bytes note, const char *source, en
     if (rc == 0 && outcome == SHELF_ACCEPTED)
         took(p, d, origin);
     if (origin == OFFERED && claim.type != DOCUMENT_NONE)
-        took_step(p, claim.type, step);
+        took_baseline(p, claim.type, baseline);
     if (rc == ERR_EXPIRED && origin == OFFERED)
         take_own_floor(p, note, source);
     if (rc != 0 && err->code == 0)
@@ -409,14 +410,14 @@ unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_
 {
     const struct node *n = p->node;
     enum shelf_outcome outcome = SHELF_KNOWN;
-    const struct document *mine = NULL, *step = shelf_step(n->shelf, d->type);
+    const struct document *mine = NULL, *baseline = shelf_baseline(n->shelf, d->type);
     struct err why = {.code = 0};
     uint64_t now_ms = n->clock.now_ms(n->clock.arg);
     shelf_preload_parts(n->shelf, d->parts); /* in case it is opened again */
     int rc = shelf_offer_opened(n->shelf, d, judges, policy, source, now_ms, &outcome, &mine, &why);
     if (rc == 0 && outcome == SHELF_ACCEPTED)
         took(p, mine, OFFERED);
-    took_step(p, d->type, step);
+    took_baseline(p, d->type, baseline);
     if (rc != 0 && rc != ERR_STALE && err->code == 0)
         *err = why;
     if (rc == ERR_EXPIRED && is_floor(n, d, false))

@@ -51,11 +51,11 @@ bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], co
  * call. On the loop, about every second and after each acceptance. Role hsm: nothing happens before the log runs. */
 void papers_flush(struct papers *p);
 /* Answers GetDocuments: those that we have, as many as fit into one frame; without a hash the newest of that type and
- * name (by the name SHELF_STEP of a status or inventory the last one that the root role signed too), by INVENTORY_SHORT
- * no long inventory; but roots in order (root_pages.h), and each owner's current envelope or record of that id, or one
- * generation (secret_name_want); by PARTS_WANT parts. By hash, any stored version, but for a workload no removed or
- * withdrawn envelope. It follows the hints of common/dial/want_hints.h. Views into documents, valid until the loop goes
- * on or this is called again. */
+ * name (by the name SHELF_BASELINE of a status or inventory the last one that the root role signed too), by
+ * INVENTORY_SHORT no long inventory; but roots in order (root_pages.h), and each owner's current envelope or record of
+ * that id, or one generation (secret_name_want); by PARTS_WANT parts. By hash, any stored version, but for a workload
+ * no removed or withdrawn envelope. It follows the hints of common/dial/want_hints.h. Views into documents, valid until
+ * the loop goes on or this is called again. */
 #define PAPERS_REPLY_MAX (ROOT_PAGE_ROOTS + 64)
 enum papers_audience {
     PAPERS_FOR_NETWORK, /* other nodes, and people who have logged in */

@@ -143,9 +143,9 @@ static bool depends_on_content(const struct reply *r, enum document_type type)
  * the shelf. That is impossible if the right to read a document depends on its content. */
 static void put_by_hash(struct reply *r, enum document_type type, const uint8_t hash[HASH_LEN])
 {
-    const struct document *d = shelf_find_hash(r->shelf, type, hash), *step = shelf_step(r->shelf, type);
-    if (d == NULL && step != NULL && memcmp(step->hash, hash, HASH_LEN) == 0)
-        d = step;
+    const struct document *d = shelf_find_hash(r->shelf, type, hash), *baseline = shelf_baseline(r->shelf, type);
+    if (d == NULL && baseline != NULL && memcmp(baseline->hash, hash, HASH_LEN) == 0)
+        d = baseline;
     const struct document *last = shelf_last_status(r->shelf); /* not on the shelf if its key was replaced */
     if (d == NULL && type == DOCUMENT_STATUS && last != NULL && memcmp(last->hash, hash, HASH_LEN) == 0)
         d = last;
@@ -162,12 +162,12 @@ static void put_by_hash(struct reply *r, enum document_type type, const uint8_t 
     r->notes[r->count++] = (struct msg_note){note};
 }
 
-/* A peer that asks for a short inventory gets no long step either. */
+/* A peer that asks for a short inventory gets no long baseline either. */
 static void put_current(struct reply *r, enum document_type type)
 {
-    bool is_step = bytes_is(r->want->name, SHELF_STEP);
-    const struct document *d = is_step ? shelf_step(r->shelf, type) : shelf_find(r->shelf, type, r->want->name);
-    if (type == DOCUMENT_INVENTORY && !is_step)
+    bool is_baseline = bytes_is(r->want->name, SHELF_BASELINE);
+    const struct document *d = is_baseline ? shelf_baseline(r->shelf, type) : shelf_find(r->shelf, type, r->want->name);
+    if (type == DOCUMENT_INVENTORY && !is_baseline)
         r->wants_short = bytes_is(r->want->name, INVENTORY_SHORT);
     if (d != NULL && !(type == DOCUMENT_INVENTORY && r->wants_short && d->note.len > INVENTORY_SHORT_MAX))
         put_note(r, d);

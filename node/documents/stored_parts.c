@@ -85,14 +85,14 @@ static int replace_parts(struct store_txn *t, const struct parts *next, const st
     return 0;
 }
 
-int stored_parts_put(struct store_txn *t, const struct document *d, bool as_step, bool repair, struct err *err)
+int stored_parts_put(struct store_txn *t, const struct document *d, bool as_baseline, bool repair, struct err *err)
 {
     enum part_list list = d->type == DOCUMENT_INVENTORY ? PART_DEVICES : PART_REVOKED;
     char own[32], other[32];
     if (d->type != DOCUMENT_INVENTORY && d->type != DOCUMENT_STATUS)
         return 0;
-    (void)snprintf(own, sizeof(own), "parts/%s/%s", document_type_name(d->type), as_step ? SHELF_STEP : "");
-    (void)snprintf(other, sizeof(other), "parts/%s/%s", document_type_name(d->type), as_step ? "" : SHELF_STEP);
+    (void)snprintf(own, sizeof(own), "parts/%s/%s", document_type_name(d->type), as_baseline ? SHELF_BASELINE : "");
+    (void)snprintf(other, sizeof(other), "parts/%s/%s", document_type_name(d->type), as_baseline ? "" : SHELF_BASELINE);
     struct parts *previous = named_by(t, own, list), *kept = named_by(t, other, list);
     int rc = replace_parts(t, d->parts, previous, kept, repair, err);
     if (rc == 0 && d->parts != NULL)

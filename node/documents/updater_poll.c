@@ -198,7 +198,7 @@ static void on_status(void *arg, const struct msg_documents *documents, const st
         failed(a, err != NULL ? err : &a->why);
         return;
     }
-    struct bytes newest = documents->notes.at[0].text; /* a step may follow it */
+    struct bytes newest = documents->notes.at[0].text; /* a baseline may follow it */
     if (ours != NULL && bytes_equal(newest, ours->note)) {
         ask_for_rest(a, NULL);
         return;

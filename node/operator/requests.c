@@ -331,7 +331,7 @@ static const struct row {
     {MESSAGE_PAYLOAD_PUT, LOGIN_OWNER, NULL, payloads_put},
     {MESSAGE_PAYLOAD_GET, LOGIN_READ | CALLER_WORKLOAD | CALLER_MEMBER, NULL, payloads_get},
     {MESSAGE_PAYLOADS_GET, LOGIN_READ, NULL, payloads_list},
-    {MESSAGE_REPAIR_ASK, LOGIN_READ, on_repair, NULL}, /* every step but CHECK needs the right to publish */
+    {MESSAGE_REPAIR_ASK, LOGIN_READ, on_repair, NULL}, /* every action but CHECK needs the right to publish */
     {MESSAGE_STATUS_GET, LOGIN_READ, on_status, NULL},
     {MESSAGE_HEALTH_GET, LOGIN_READ, on_health, NULL},
     {MESSAGE_MARGINS_GET, LOGIN_READ, on_margins, NULL},

@@ -26,7 +26,7 @@ static void on_token(void *arg, const struct message *answer, const struct err *
 
 int repair_consents_start(const struct node *n, caller_reply reply, void *arg)
 {
-    struct message m = {.type = MESSAGE_TOKEN_REPAIR, .token_repair.step = TOKEN_STEP_CONSENTS};
+    struct message m = {.type = MESSAGE_TOKEN_REPAIR, .token_repair.step = TOKEN_ACTION_CONSENTS};
     if (n->token == NULL)
         return ERR_STAGE;
     struct query *q = malloc(sizeof(*q));

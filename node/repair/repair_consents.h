@@ -1,4 +1,4 @@
-/* repair_consents: answers the step CONSENTS with the consents that tokend holds. */
+/* repair_consents: answers the action CONSENTS with the consents that tokend holds. */
 #ifndef ENFILADE_NODE_REPAIR_REPAIR_CONSENTS_H
 #define ENFILADE_NODE_REPAIR_REPAIR_CONSENTS_H
 

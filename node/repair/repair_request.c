@@ -75,7 +75,7 @@ static void finish(struct request *r, const struct err *all, struct bytes entry,
     }
     if (entry.len > 0)
         m.repair_answer.proof = (struct msg_repair_proof){bytes_str(r->node->config->name), entry, receipt};
-    if (r->ask->step != REPAIR_STEP_CHECK)
+    if (r->ask->step != REPAIR_ACTION_CHECK)
         r->node->is_repairing = false;
     r->reply(r->arg, &m, NULL);
     uv_close((uv_handle_t *)&r->timer, on_timer_closed);
@@ -133,7 +133,7 @@ static void on_logged(struct log_append *a, const struct err *err)
     const struct repair_record *record = &r->slots->record;
     enum audit_level level = audit_level_of(r);
     log_info("repair=%s replaced=%s successor=%s slots=%" PRIu64 " entry=%" PRIu64,
-             r->ask->step == REPAIR_STEP_AGREE ? "agreed" : "accepted", record->replaced, record->member.node,
+             r->ask->step == REPAIR_ACTION_AGREE ? "agreed" : "accepted", record->replaced, record->member.node,
              a->entry.count, a->entry_index);
     r->wait = (struct mesh_wait){.done = on_confirmed, .arg = r, .accepts_majority = level == AUDIT_MAJORITY};
     if (level == AUDIT_LOCAL)
@@ -154,7 +154,7 @@ static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_
 static void log_batch(struct request *r)
 {
     struct err err = {.code = 0};
-    unsigned count = repair_proofs_root(r->slots, r->count, r->ask->step == REPAIR_STEP_ACCEPT, r->root);
+    unsigned count = repair_proofs_root(r->slots, r->count, r->ask->step == REPAIR_ACTION_ACCEPT, r->root);
     r->state = LOGGING;
     r->append = (struct log_append){.entry = {.type = ENTRY_REPAIR, .root = BYTES_OF(r->root), .count = count},
                                     .with = with_entry,
@@ -178,10 +178,10 @@ static void resume_after(struct request *r, uint64_t ms)
 
 static void end_asking(struct request *r)
 {
-    const bool agrees = r->ask->step == REPAIR_STEP_AGREE;
+    const bool agrees = r->ask->step == REPAIR_ACTION_AGREE;
     if (agrees && (has_refusal(r) || r->next < r->count))
         postpone(r);
-    else if (agrees || r->ask->step == REPAIR_STEP_ACCEPT)
+    else if (agrees || r->ask->step == REPAIR_ACTION_ACCEPT)
         log_batch(r);
     else
         finish(r, NULL, BYTES_NONE, BYTES_NONE);
@@ -193,7 +193,7 @@ static void on_token(void *arg, const struct message *answer, const struct err *
 static void ask_next(struct request *r)
 {
     const struct queue_load *walks = &r->visits->queue.load[RESOURCE_TOKEN];
-    const bool uses_hsm = r->ask->step > REPAIR_STEP_AGREE;
+    const bool uses_hsm = r->ask->step > REPAIR_ACTION_AGREE;
     const uint64_t now_ms = monotonic_ms(r);
     for (; r->next < r->count && !r->node->draining && !(uses_hsm && now_ms >= r->end_ms); r->next++) {
         struct repair_slot *s = &r->slots[r->next];
@@ -232,20 +232,20 @@ static void on_token(void *arg, const struct message *answer, const struct err *
 
 static int check_batch(const struct request *r, struct err *err)
 {
-    const uint64_t step = r->ask->step;
-    if (step > REPAIR_STEP_AGREE && r->slots->route.method != REPAIR_BY_RESEAL)
+    const uint64_t action = r->ask->step;
+    if (action > REPAIR_ACTION_AGREE && r->slots->route.method != REPAIR_BY_RESEAL)
         TRY(repair_proofs_check(r->slots, r->count, err));
     enum audit_level level = audit_level_of(r);
-    bool logs = step == REPAIR_STEP_AGREE || step == REPAIR_STEP_ACCEPT;
+    bool logs = action == REPAIR_ACTION_AGREE || action == REPAIR_ACTION_ACCEPT;
     return logs && level != AUDIT_LOCAL ? mesh_may_confirm(r->visits->mesh, level, err) : 0;
 }
 
 static void begin_asking(struct request *r)
 {
     struct err err = {.code = 0};
-    if (r->ask->step != REPAIR_STEP_CHECK && has_refusal(r)) {
+    if (r->ask->step != REPAIR_ACTION_CHECK && has_refusal(r)) {
         postpone(r);
-    } else if (r->ask->step != REPAIR_STEP_CHECK && check_batch(r, &err) != 0) {
+    } else if (r->ask->step != REPAIR_ACTION_CHECK && check_batch(r, &err) != 0) {
         fail(r, &err);
     } else {
         r->state = ASKING;
@@ -285,11 +285,11 @@ int repair_request_start(struct visits *visits, uv_loop_t *loop, const struct ca
                          const struct msg_repair_ask *ask, caller_reply reply, void *arg)
 {
     struct node *n = visits->node;
-    const bool only_checks = ask->step == REPAIR_STEP_CHECK;
+    const bool only_checks = ask->step == REPAIR_ACTION_CHECK;
     const size_t count = ask->slots.count;
-    if (ask->step == REPAIR_STEP_CONSENTS && count == 0)
+    if (ask->step == REPAIR_ACTION_CONSENTS && count == 0)
         return repair_consents_start(n, reply, arg);
-    if (ask->step < REPAIR_STEP_CHECK || ask->step > REPAIR_STEP_ACCEPT || count == 0 || count > REPAIR_SLOTS_MAX)
+    if (ask->step < REPAIR_ACTION_CHECK || ask->step > REPAIR_ACTION_ACCEPT || count == 0 || count > REPAIR_SLOTS_MAX)
         return ERR_FORMAT;
     if (!only_checks && (who->rights & (LOGIN_PUBLISH | CALLER_LOCAL)) == 0)
         return ERR_REFUSED;

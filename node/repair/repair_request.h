@@ -1,4 +1,4 @@
-/* repair_request: answers a RepairAsk, which is one step of the repair of a batch of slots. */
+/* repair_request: answers a RepairAsk, which is one action of the repair of a batch of slots. */
 #ifndef ENFILADE_NODE_REPAIR_REPAIR_REQUEST_H
 #define ENFILADE_NODE_REPAIR_REPAIR_REQUEST_H
 

@@ -13,7 +13,7 @@ static struct chain_world world_of(const struct repair_slot *s)
 
 static bool is_query(const struct repair_slot *s)
 {
-    return s->ask->step == REPAIR_STEP_CHECK || s->ask->step == REPAIR_STEP_AGREE;
+    return s->ask->step == REPAIR_ACTION_CHECK || s->ask->step == REPAIR_ACTION_AGREE;
 }
 
 /* ---- checking */
@@ -82,11 +82,11 @@ static int make_route(const struct repair_slot *s, uint64_t consent_ms, uint64_t
 static bool has_part(const struct repair_slot *s, const char *node)
 {
     const struct repair_route *r = &s->route;
-    if (s->ask->step == REPAIR_STEP_ACCEPT)
+    if (s->ask->step == REPAIR_ACTION_ACCEPT)
         return strcmp(r->successor->name, node) == 0;
     if (s->own == NULL || r->method == REPAIR_BY_RESEAL)
         return false;
-    if (s->ask->step == REPAIR_STEP_MOVE)
+    if (s->ask->step == REPAIR_ACTION_MOVE)
         return s->own == r->donor;
     return is_query(s) || r->method == REPAIR_BY_REBUILD;
 }
@@ -100,7 +100,7 @@ int repair_slot_check(struct repair_slot *s, const struct node *n, uint64_t now_
         if (strcmp(s->route.members[i]->node, n->config->name) == 0)
             s->own = s->route.members[i];
     if (!has_part(s, n->config->name))
-        return err_set(err, ERR_STAGE, "this node has no part in this step");
+        return err_set(err, ERR_STAGE, "this node has no part in this action");
     const struct chain_world w = world_of(s);
     s->has_commitment = repair_route_record(&w, &s->route, &s->record);
     return 0;
@@ -108,13 +108,13 @@ int repair_slot_check(struct repair_slot *s, const struct node *n, uint64_t now_
 
 /* ---- tokend */
 
-static enum token_step token_step_of(const struct repair_slot *s)
+static enum token_action token_action_of(const struct repair_slot *s)
 {
-    if (s->ask->step == REPAIR_STEP_ACCEPT)
-        return s->route.method == REPAIR_BY_RESEAL ? TOKEN_STEP_RESEAL : TOKEN_STEP_ACCEPT;
-    if (s->ask->step == REPAIR_STEP_SUM)
-        return TOKEN_STEP_SUM;
-    return s->route.method == REPAIR_BY_MOVE ? TOKEN_STEP_MOVE : TOKEN_STEP_SPLIT;
+    if (s->ask->step == REPAIR_ACTION_ACCEPT)
+        return s->route.method == REPAIR_BY_RESEAL ? TOKEN_ACTION_RESEAL : TOKEN_ACTION_ACCEPT;
+    if (s->ask->step == REPAIR_ACTION_SUM)
+        return TOKEN_ACTION_SUM;
+    return s->route.method == REPAIR_BY_MOVE ? TOKEN_ACTION_MOVE : TOKEN_ACTION_SPLIT;
 }
 
 static struct share_fields share_of(const struct repair_slot *s)
@@ -149,10 +149,10 @@ int repair_slot_ask(const struct repair_slot *s, struct token *token, token_done
 {
     const struct repair_route *route = &s->route;
     const struct share_fields share = share_of(s);
-    const enum token_step step = token_step_of(s);
+    const enum token_action action = token_action_of(s);
     struct msg_token_party helpers[SLOT_MAX];
     uint8_t hashes[SLOT_MAX + 1][HASH_LEN];
-    struct message m = token_repair_for(step, &share);
+    struct message m = token_repair_for(action, &share);
     struct msg_token_repair *r = &m.token_repair;
     r->is_query = is_query(s);
     r->replaced = bytes_str(route->holder->node);
@@ -161,7 +161,7 @@ int repair_slot_ask(const struct repair_slot *s, struct token *token, token_done
     for (size_t i = 0; i < route->member_count; i++)
         if (route->donor == NULL || route->donor == route->members[i])
             helpers[r->helpers.count++] = party_of(s, route->members[i], hashes[i]);
-    if (step == TOKEN_STEP_SUM || step == TOKEN_STEP_ACCEPT) {
+    if (action == TOKEN_ACTION_SUM || action == TOKEN_ACTION_ACCEPT) {
         r->parcels.at = s->asked->parcels.at;
         r->parcels.count = s->asked->parcels.count;
     } else if (!is_query(s)) {
@@ -169,7 +169,7 @@ int repair_slot_ask(const struct repair_slot *s, struct token *token, token_done
         r->sealed = BYTES_OF(s->own->sealed);
         r->encapsulated = s->own->mlkem_ciphertext;
     }
-    if (step == TOKEN_STEP_ACCEPT && s->has_commitment) {
+    if (action == TOKEN_ACTION_ACCEPT && s->has_commitment) {
         r->commitment = BYTES_OF(s->record.member.commitment);
         r->commitment_slot = s->record.member.commitment_slot;
     }
@@ -208,8 +208,9 @@ int repair_slot_take(struct repair_slot *s, const struct msg_token_repaired *ans
         return make_route(s, answer->consent_ms, now_ms, &route, err);
     if (!keep_result(s, answer))
         return err_set(err, ERR_NOMEM, "out of memory");
-    return s->ask->step == REPAIR_STEP_ACCEPT ? repair_route_take_result(&s->result, s->has_commitment, &s->record, err)
-                                              : 0;
+    return s->ask->step == REPAIR_ACTION_ACCEPT
+               ? repair_route_take_result(&s->result, s->has_commitment, &s->record, err)
+               : 0;
 }
 
 void repair_slot_done(struct repair_slot *s)

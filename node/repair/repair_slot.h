@@ -15,7 +15,7 @@ struct repair_slot { /* a zeroed one is empty */
     struct repair_record record;
     bool has_commitment; /* otherwise the successor computes it */
 
-    struct err err;                  /* why the step was refused for this slot */
+    struct err err;                  /* why the action was refused for this slot */
     bool is_done;                    /* tokend has answered, and `result` is set */
     struct msg_repair_result result; /* without code and text; it points into `memory` */
     struct arena memory;
@@ -23,9 +23,9 @@ struct repair_slot { /* a zeroed one is empty */
 
 /* Takes the current documents, and checks the route and this node's part in it. Set the first three members.
  * Errors: those of repair_route_make; ERR_DOCUMENTS (the envelope is not here), ERR_STALE (another node holds the slot
- * here), ERR_STAGE (this node has no part in this step), ERR_FORMAT. */
+ * here), ERR_STAGE (this node has no part in this action), ERR_FORMAT. */
 MUST_CHECK int repair_slot_check(struct repair_slot *s, const struct node *n, uint64_t now_ms, struct err *err);
-/* Sends the step to tokend. For CHECK and AGREE, that is a query for the operator's consent. The errors are the
+/* Sends the action to tokend. For CHECK and AGREE, that is a query for the operator's consent. The errors are the
  * token's. */
 MUST_CHECK int repair_slot_ask(const struct repair_slot *s, struct token *token, token_done done, void *arg);
 /* Takes tokend's answer. ERR_TIME if the policy's waiting time has not passed since the consent. */

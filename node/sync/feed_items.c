@@ -9,18 +9,18 @@
 static bool classify(const struct msg_document_version *entry, struct feed_item *ret)
 {
     enum document_type type = document_type_from(entry->type);
-    bool has_steps = type == DOCUMENT_INVENTORY || type == DOCUMENT_STATUS;
+    bool has_baselines = type == DOCUMENT_INVENTORY || type == DOCUMENT_STATUS;
     bool is_stored = type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_POLICY;
     *ret = (struct feed_item){.row = {.type = type, .version = entry->version}};
-    if (bytes_is(entry->name, SHELF_STEP)) {
-        ret->kind = FEED_KIND_STEP;
-        return has_steps;
+    if (bytes_is(entry->name, SHELF_BASELINE)) {
+        ret->kind = FEED_KIND_BASELINE;
+        return has_baselines;
     }
     if (bytes_is(entry->name, FEED_STORED)) {
         ret->kind = FEED_KIND_STORED;
         return is_stored;
     }
-    return entry->name.len == 0 && (has_steps || is_stored);
+    return entry->name.len == 0 && (has_baselines || is_stored);
 }
 
 static int add_documents(const struct msg_feed *feed, bool stored, struct feed_items *items)
@@ -160,7 +160,7 @@ enum feed_presence feed_item_presence(const struct feed_item *item, const struct
     if (row->type == DOCUMENT_POLICY)
         return shelf_find_hash(shelf, row->type, row->hash) != NULL ? FEED_PRESENT : FEED_MISSING;
     const struct document *held =
-        item->kind == FEED_KIND_STEP ? shelf_step(shelf, row->type) : shelf_find(shelf, row->type, BYTES_NONE);
+        item->kind == FEED_KIND_BASELINE ? shelf_baseline(shelf, row->type) : shelf_find(shelf, row->type, BYTES_NONE);
     /* A different text with the same version counts as missing, so that the conflict is logged. */
     bool is_held = held != NULL && (held->version > row->version || memcmp(held->hash, row->hash, HASH_LEN) == 0);
     return is_held ? FEED_PRESENT : FEED_MISSING;

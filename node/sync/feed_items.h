@@ -8,19 +8,19 @@
 #include "node/documents/papers.h"
 
 /* The name of an entry in Feed.current that is a row of the feed: a stored policy, roster or root, which may be old.
- * The entries for current documents have no name, except for SHELF_STEP. */
+ * The entries for current documents have no name, except for SHELF_BASELINE. */
 #define FEED_STORED "stored"
 
 struct feed_item {
     struct feed_row row;
-    enum feed_kind { FEED_KIND_CURRENT, FEED_KIND_STEP, FEED_KIND_STORED } kind;
+    enum feed_kind { FEED_KIND_CURRENT, FEED_KIND_BASELINE, FEED_KIND_STORED } kind;
     bool was_asked, was_delivered;
     bool may_be_refused; /* it was delivered in a batch of which something was refused */
 };
 
 struct feed_items {
     struct feed_item *at;
-    size_t count, current_count; /* The current documents and steps come before the stored ones. */
+    size_t count, current_count; /* The current documents and baselines come before the stored ones. */
     bool has_newer_root;
     bool lacks_root_pages; /* the listed roots are the tail of a chain, and begin after this node's newest */
 };

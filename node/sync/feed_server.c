@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The roots, the roster, the inventory and the status with their steps, and the policies that the status names. */
+/* The roots, the roster, the inventory and the status with their baselines, and the policies that the status names. */
 #define CURRENT_MAX (SHELF_ROOTS_UNPAGED + 5u + SHELF_POLICIES_MAX)
 #define DOCUMENTS_MAX (CURRENT_MAX + FEED_PAGE_DOCUMENTS)
 #define ENTRIES_PER_TICK 16384u /* a few milliseconds on the loop; further requests wait for the next tick */
@@ -86,12 +86,12 @@ static void add_root(void *arg, struct document *d)
     add_current(arg, d, "");
 }
 
-static void add_with_step(struct feed_server *f, enum document_type type)
+static void add_with_baseline(struct feed_server *f, enum document_type type)
 {
     const struct shelf *shelf = f->papers->node->shelf;
-    const struct document *d = shelf_find(shelf, type, BYTES_NONE), *step = shelf_step(shelf, type);
-    if (step != d)
-        add_current(f, step, SHELF_STEP);
+    const struct document *d = shelf_find(shelf, type, BYTES_NONE), *baseline = shelf_baseline(shelf, type);
+    if (baseline != d)
+        add_current(f, baseline, SHELF_BASELINE);
     add_current(f, d, "");
 }
 
@@ -102,12 +102,12 @@ static void list_current(struct feed_server *f)
     const struct document *status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE);
     f->document_count = 0;
     shelf_roots_each_of_tail(shelf, add_root, f);
-    add_with_step(f, DOCUMENT_ROSTER);
-    add_with_step(f, DOCUMENT_INVENTORY);
+    add_with_baseline(f, DOCUMENT_ROSTER);
+    add_with_baseline(f, DOCUMENT_INVENTORY);
     for (size_t i = 0; status != NULL && i < status->status.document_count && f->document_count < CURRENT_MAX - 2; i++)
         if (status->status.documents[i].type == DOCUMENT_POLICY)
             add_current(f, shelf_find_hash(shelf, DOCUMENT_POLICY, status->status.documents[i].hash), "");
-    add_with_step(f, DOCUMENT_STATUS);
+    add_with_baseline(f, DOCUMENT_STATUS);
     f->current_count = f->document_count;
     sha256(BYTES(f->hashes, f->current_count * HASH_LEN), f->newest.digest);
 }

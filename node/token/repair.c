@@ -1,10 +1,10 @@
-/* repair: fills in a request for one step of a repair. */
+/* repair: fills in a request for one action of a repair. */
 #include "node/token/repair.h"
 
-struct message token_repair_for(enum token_step step, const struct share_fields *f)
+struct message token_repair_for(enum token_action action, const struct share_fields *f)
 {
     const struct msg_token_repair request = {
-        .step = step,
+        .step = action,
         .owner = BYTES_OF(f->owner),
         .policy_name = f->policy_name,
         .envelope_id = BYTES_OF(f->envelope_id),

@@ -1,13 +1,14 @@
 /* repair: the requests with which tokens pass the share of one slot to a successor.
  *
- * Each step is one TokenRepair, sent with `struct token`'s ask and answered with a TokenRepaired. tokend keeps nothing
- * between the steps. Parcels are encrypted and authenticated from one tokend to another, so anybody may carry them.
+ * Each action is one TokenRepair, sent with `struct token`'s ask and answered with a TokenRepaired. tokend keeps
+ * nothing between the actions. Parcels are encrypted and authenticated from one tokend to another, so anybody may carry
+ * them.
  *
  *   a living member, or need 1     donor: MOVE ──> successor: ACCEPT
  *   a dead member of k of m        k helpers: SPLIT ──> the same helpers: SUM ──> successor: ACCEPT
  *   a node's own new seal key      that node: RESEAL
  *
- * All steps of one repair must have the same values in these fields:
+ * All actions of one repair must have the same values in these fields:
  *
  *   owner … template_name   as for a release of the slot (token_repair_for)
  *   replaced                the node that loses the slot
@@ -18,7 +19,7 @@
  * A party's mlkem_hash is the SHA-256 of its ML-KEM key, and is empty if it has none. The key itself, `mlkem`, is
  * needed only for the receivers of a hybrid share.
  *
- *   step     also takes                                        returns
+ *   action   also takes                                        returns
  *   MOVE     point, sealed, encapsulated of the own share      one parcel for the successor
  *   SPLIT    the same                                          parcels[j] for helpers[j], itself included
  *   SUM      parcels[i] from the SPLIT of helpers[i]           one parcel for the successor
@@ -37,10 +38,10 @@
  * fields and the consent, does not use the token, and returns only consent_ms, the time when consent to this successor
  * was first given. Any member may send a query.
  *
- * The step CONSENTS takes no other field. It returns the consents that have not expired, or ERR_FULL.
+ * The action CONSENTS takes no other field. It returns the consents that have not expired, or ERR_FULL.
  *
  * Errors: ERR_REFUSED (no consent covers the request; the text says what is missing), ERR_FORMAT, ERR_STAGE (this node
- * is not the party that the step needs), ERR_KEYS (the token lacks that seal key), ERR_TOKEN (the own share does not
+ * is not the party that the action needs), ERR_KEYS (the token lacks that seal key), ERR_TOKEN (the own share does not
  * open), ERR_INTEGRITY (a parcel does not open; the text names its sender), ERR_COMMITMENT. */
 #ifndef ENFILADE_NODE_TOKEN_REPAIR_H
 #define ENFILADE_NODE_TOKEN_REPAIR_H
@@ -48,17 +49,18 @@
 #include "common/walk/context.h"
 #include "proto/message.h"
 
-enum token_step {
-    TOKEN_STEP_MOVE = 1,
-    TOKEN_STEP_SPLIT,
-    TOKEN_STEP_SUM,
-    TOKEN_STEP_ACCEPT,
-    TOKEN_STEP_RESEAL,
-    TOKEN_STEP_CONSENTS
+/* The values of TokenRepair.step. */
+enum token_action {
+    TOKEN_ACTION_MOVE = 1,
+    TOKEN_ACTION_SPLIT,
+    TOKEN_ACTION_SUM,
+    TOKEN_ACTION_ACCEPT,
+    TOKEN_ACTION_RESEAL,
+    TOKEN_ACTION_CONSENTS
 };
 
 /* Returns a request for the slot f->slot, with the fields from `owner` to `template_name` and successor.slot filled in.
  * They point into f. tokend uses its own network and profile. */
-struct message token_repair_for(enum token_step step, const struct share_fields *f);
+struct message token_repair_for(enum token_action action, const struct share_fields *f);
 
 #endif

@@ -200,7 +200,7 @@ int consent_allows(const struct consent *c, const struct transfer *t, uint64_t n
     if (now_ms >= c->expires_ms)
         return err_set(err, ERR_REFUSED, "the consent to replace %s has expired", c->replaced);
     TRY(check_party(c, &c->successor, 1, &t->successor, "successor", err));
-    if (t->step == TOKEN_STEP_MOVE)
+    if (t->action == TOKEN_ACTION_MOVE)
         return 0;
     for (size_t i = 0; i < t->helper_count; i++)
         if (i != t->own)

@@ -1,4 +1,4 @@
-/* transfer: the steps that move a share to a successor, or rebuild it for one. */
+/* transfer: the actions that move a share to a successor, or rebuild it for one. */
 #include "node/tokend/transfer.h"
 #include "common/base/clock.h"
 #include "common/crypto/keywrap.h"
@@ -11,7 +11,7 @@
 
 #define POINT_TRIES 256 /* each succeeds with a probability of one half */
 
-struct step {
+struct action {
     struct vault *v;
     const struct release_ops *ops;
     const struct transfer *t;
@@ -36,7 +36,7 @@ static int find_seal(struct vault *v, const uint8_t point[EC_POINT_LEN], enum ke
 /* ---- the node's own share */
 
 /* The context differs from that of the repaired slot at most in the slot's number. */
-static int unwrap_own(const struct step *s, struct key_handle *ret, struct err *err)
+static int unwrap_own(const struct action *s, struct key_handle *ret, struct err *err)
 {
     const struct msg_token_repair *m = s->t->request;
     struct share_fields own = s->t->share;
@@ -55,8 +55,8 @@ static int unwrap_own(const struct step *s, struct key_handle *ret, struct err *
     return rc;
 }
 
-static int wrap_for(const struct step *s, const struct derivation *d, struct key_handle share, uint8_t ret[SEALED_LEN],
-                    struct err *err)
+static int wrap_for(const struct action *s, const struct derivation *d, struct key_handle share,
+                    uint8_t ret[SEALED_LEN], struct err *err)
 {
     struct key_handle key = {0};
     TRY(s->ops->derive(s->v, d, &key, err));
@@ -66,7 +66,7 @@ static int wrap_for(const struct step *s, const struct derivation *d, struct key
 }
 
 /* A share cannot be read from a token, so the token wraps it for a key pair that exists only during this call. */
-static int read_share(const struct step *s, struct key_handle share, struct secret **ret, struct err *err)
+static int read_share(const struct action *s, struct key_handle share, struct secret **ret, struct err *err)
 {
     uint8_t point[EC_POINT_LEN], wrapped[SEALED_LEN];
     const struct derivation d = {s->t->share.profile, s->seal, point, s->t->repair, USE_WRAP};
@@ -89,7 +89,7 @@ static int read_share(const struct step *s, struct key_handle share, struct secr
 /* ---- the successor's new share */
 
 /* The context of the repaired slot, for the point that is in the result. Wipe it afterwards. */
-static int new_context(const struct step *s, uint8_t ret[HASH_LEN], struct err *err)
+static int new_context(const struct action *s, uint8_t ret[HASH_LEN], struct err *err)
 {
     if (s->t->is_hybrid && s->v->mlkem.seed == NULL)
         return err_set(err, ERR_KEYS, "the share is hybrid, but this node has no ML-KEM key");
@@ -99,7 +99,7 @@ static int new_context(const struct step *s, uint8_t ret[HASH_LEN], struct err *
 }
 
 /* The point is a hash, so nobody knows its discrete logarithm, and only the token can derive a key from it. */
-static int choose_point(const struct step *s, struct err *err)
+static int choose_point(const struct action *s, struct err *err)
 {
     int rc = ERR_FORMAT;
     for (uint64_t i = 0; rc == ERR_FORMAT && i < POINT_TRIES; i++) {
@@ -110,7 +110,7 @@ static int choose_point(const struct step *s, struct err *err)
     return in_software(rc, err);
 }
 
-static int seal_in_token(const struct step *s, enum key seal, struct key_handle share, struct err *err)
+static int seal_in_token(const struct action *s, enum key seal, struct key_handle share, struct err *err)
 {
     uint8_t ctx[HASH_LEN];
     const struct derivation d = {s->t->share.profile, seal, s->result->point, ctx, USE_WRAP};
@@ -123,7 +123,7 @@ static int seal_in_token(const struct step *s, enum key seal, struct key_handle 
     return rc;
 }
 
-static int seal_in_memory(const struct step *s, const struct secret *share, struct err *err)
+static int seal_in_memory(const struct action *s, const struct secret *share, struct err *err)
 {
     uint8_t ctx[HASH_LEN];
     struct ec_key *r = NULL;
@@ -142,7 +142,7 @@ static int seal_in_memory(const struct step *s, const struct secret *share, stru
     return rc;
 }
 
-static int check_commitment(const struct step *s, const struct secret *share, struct err *err)
+static int check_commitment(const struct action *s, const struct secret *share, struct err *err)
 {
     const struct msg_token_repair *m = s->t->request;
     const struct share_fields *f = &s->t->share;
@@ -157,8 +157,8 @@ static int check_commitment(const struct step *s, const struct secret *share, st
 
 /* ---- parcels */
 
-static int send_to(const struct step *s, enum parcel_kind kind, const struct party *to, const uint8_t nonce[NONCE_LEN],
-                   struct key_handle content, struct err *err)
+static int send_to(const struct action *s, enum parcel_kind kind, const struct party *to,
+                   const uint8_t nonce[NONCE_LEN], struct key_handle content, struct err *err)
 {
     const struct parcel_route route = {s->t, s->seal, kind, s->self, to};
     struct parcel *parcel = &s->result->parcels[s->result->parcel_count++];
@@ -166,7 +166,7 @@ static int send_to(const struct step *s, enum parcel_kind kind, const struct par
     return parcel_seal(s->v, &route, content, parcel, err);
 }
 
-static int receive_from(const struct step *s, enum parcel_kind kind, size_t helper, struct key_handle *ret,
+static int receive_from(const struct action *s, enum parcel_kind kind, size_t helper, struct key_handle *ret,
                         struct err *err)
 {
     const struct parcel_route route = {s->t, s->seal, kind, &s->t->helpers[helper], s->self};
@@ -174,7 +174,7 @@ static int receive_from(const struct step *s, enum parcel_kind kind, size_t help
 }
 
 /* The caller frees *ret_sum, also after an error. */
-static int add_parcels(const struct step *s, enum parcel_kind kind, struct secret **ret_sum, struct err *err)
+static int add_parcels(const struct action *s, enum parcel_kind kind, struct secret **ret_sum, struct err *err)
 {
     TRY(in_software(secret_new(SHARE_LEN + SALT_LEN, ret_sum), err));
     for (size_t i = 0; i < s->t->helper_count; i++) {
@@ -186,9 +186,9 @@ static int add_parcels(const struct step *s, enum parcel_kind kind, struct secre
     return 0;
 }
 
-/* ---- the steps */
+/* ---- the actions */
 
-static int move(const struct step *s, struct err *err)
+static int move(const struct action *s, struct err *err)
 {
     static const uint8_t nonce[NONCE_LEN]; /* there is only one value to send */
     struct key_handle share = {0};
@@ -198,7 +198,7 @@ static int move(const struct step *s, struct err *err)
     return rc;
 }
 
-static int make_summands(const struct step *s, struct secret **ret_summands, struct err *err)
+static int make_summands(const struct action *s, struct secret **ret_summands, struct err *err)
 {
     const struct transfer *t = s->t;
     struct key_handle share = {0};
@@ -216,7 +216,7 @@ static int make_summands(const struct step *s, struct secret **ret_summands, str
     return in_software(rc, err);
 }
 
-static int split(const struct step *s, struct err *err)
+static int split(const struct action *s, struct err *err)
 {
     struct secret *summands[SLOT_MAX] = {NULL};
     uint8_t nonce[NONCE_LEN];
@@ -232,7 +232,7 @@ static int split(const struct step *s, struct err *err)
 }
 
 /* The sum's nonce records which splits went into it. */
-static int sum(const struct step *s, struct err *err)
+static int sum(const struct action *s, struct err *err)
 {
     uint8_t nonces[SLOT_MAX][NONCE_LEN], attempt[NONCE_LEN];
     struct key_handle total = {0};
@@ -246,7 +246,7 @@ static int sum(const struct step *s, struct err *err)
     return rc;
 }
 
-static int accept_moved(const struct step *s, struct err *err)
+static int accept_moved(const struct action *s, struct err *err)
 {
     struct key_handle share = {0};
     TRY(receive_from(s, PARCEL_SHARE, 0, &share, err));
@@ -258,7 +258,7 @@ static int accept_moved(const struct step *s, struct err *err)
 }
 
 /* Sums of different splits add up to a random value, which no commitment might reveal. */
-static int accept_rebuilt(const struct step *s, struct err *err)
+static int accept_rebuilt(const struct action *s, struct err *err)
 {
     const struct msg_token_parcel *parcels = s->t->request->parcels.at;
     struct secret *share = NULL;
@@ -275,12 +275,12 @@ static int accept_rebuilt(const struct step *s, struct err *err)
     return rc;
 }
 
-static int accept_share(const struct step *s, struct err *err)
+static int accept_share(const struct action *s, struct err *err)
 {
     return s->t->helper_count == 1 ? accept_moved(s, err) : accept_rebuilt(s, err);
 }
 
-static int reseal(const struct step *s, struct err *err)
+static int reseal(const struct action *s, struct err *err)
 {
     struct key_handle share = {0};
     enum key new_seal = KEY_SEAL;
@@ -293,14 +293,14 @@ static int reseal(const struct step *s, struct err *err)
     return rc;
 }
 
-/* A step needs consent if something leaves this token for another. */
+/* An action needs consent if something leaves this token for another. */
 static const struct {
-    int (*run)(const struct step *s, struct err *err);
+    int (*run)(const struct action *s, struct err *err);
     bool needs_consent;
-} steps[] = {
-    [TOKEN_STEP_MOVE] = {move, true},      [TOKEN_STEP_SPLIT] = {split, true},
-    [TOKEN_STEP_SUM] = {sum, true},        [TOKEN_STEP_ACCEPT] = {accept_share, false},
-    [TOKEN_STEP_RESEAL] = {reseal, false},
+} actions[] = {
+    [TOKEN_ACTION_MOVE] = {move, true},      [TOKEN_ACTION_SPLIT] = {split, true},
+    [TOKEN_ACTION_SUM] = {sum, true},        [TOKEN_ACTION_ACCEPT] = {accept_share, false},
+    [TOKEN_ACTION_RESEAL] = {reseal, false},
 };
 
 static int check_consent(const struct tokend_config *c, const struct transfer *t, uint64_t *ret_given_ms,
@@ -367,18 +367,18 @@ int transfer_run(struct vault *v, const struct tokend_config *c, const struct ms
     const struct request_self self = vault_self(v, c);
     struct transfer t;
     *ret = (struct msg_token_repaired){.id = 0};
-    if (m->step == TOKEN_STEP_CONSENTS && m->replaced.len == 0)
+    if (m->step == TOKEN_ACTION_CONSENTS && m->replaced.len == 0)
         return list_consents(c, result, ret, err);
     TRY(transfer_request_check(m, &self, &t, err));
-    if (steps[t.step].needs_consent)
+    if (actions[t.action].needs_consent)
         TRY(check_consent(c, &t, &ret->consent_ms, err));
     if (m->is_query != 0)
         return 0;
-    const struct party *party = t.step == TOKEN_STEP_ACCEPT ? &t.successor : &t.helpers[t.own];
-    struct step s = {.v = v, .ops = release_ops_for(v), .t = &t, .self = party, .result = result};
+    const struct party *party = t.action == TOKEN_ACTION_ACCEPT ? &t.successor : &t.helpers[t.own];
+    struct action s = {.v = v, .ops = release_ops_for(v), .t = &t, .self = party, .result = result};
     memset(result, 0, sizeof(*result));
     TRY(find_seal(v, party->seal, &s.seal, err));
-    int rc = steps[t.step].run(&s, err);
+    int rc = actions[t.action].run(&s, err);
     TRY(vault_confirm(v, err)); /* also after an error, so that no other node is blamed for a stale handle */
     TRY(rc);
     describe(result, ret);

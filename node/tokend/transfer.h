@@ -1,7 +1,7 @@
-/* transfer: performs one step of a repair, in which the share of a slot passes to a successor's token.
+/* transfer: performs one action of a repair, in which the share of a slot passes to a successor's token.
  *
- * node/token/repair.h lists the steps, and proto/PROTOCOL.md explains them. A share enters tokend's locked memory only
- * in SPLIT, in the ACCEPT that follows it, and in profile 4. No state is kept, so any step may be repeated. */
+ * node/token/repair.h lists the actions, and proto/PROTOCOL.md explains them. A share enters tokend's locked memory
+ * only in SPLIT, in the ACCEPT that follows it, and in profile 4. No state is kept, so any action may be repeated. */
 #ifndef ENFILADE_NODE_TOKEND_TRANSFER_H
 #define ENFILADE_NODE_TOKEND_TRANSFER_H
 
@@ -22,7 +22,7 @@ struct transfer_result { /* what the reply points to; none of it is secret */
     size_t consent_count;
 };
 
-/* Checks the request and the operator's consent, and performs the step. *ret points into *result. The errors are
+/* Checks the request and the operator's consent, and performs the action. *ret points into *result. The errors are
  * listed in node/token/repair.h. */
 MUST_CHECK int transfer_run(struct vault *v, const struct tokend_config *c, const struct msg_token_repair *m,
                             struct transfer_result *result, struct msg_token_repaired *ret, struct err *err);

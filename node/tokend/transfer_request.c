@@ -1,4 +1,4 @@
-/* transfer_request: validates one step of a repair, and computes the hash that binds all its steps. */
+/* transfer_request: validates one action of a repair, and computes the hash that binds all its actions. */
 #include "node/tokend/transfer_request.h"
 #include "common/crypto/mlkem.h"
 #include <string.h>
@@ -82,9 +82,9 @@ static int take_parties(const struct msg_token_repair *m, struct bytes network, 
 /* Only a single donor can be the replaced node, and then it passes on its own slot. */
 static int check_roles(const struct transfer *t, struct bytes replaced, struct err *err)
 {
-    bool is_rotation = t->step == TOKEN_STEP_RESEAL;
-    bool is_single = is_rotation || t->step == TOKEN_STEP_MOVE;
-    if (t->step != TOKEN_STEP_ACCEPT && is_single != (t->helper_count == 1))
+    bool is_rotation = t->action == TOKEN_ACTION_RESEAL;
+    bool is_single = is_rotation || t->action == TOKEN_ACTION_MOVE;
+    if (t->action != TOKEN_ACTION_ACCEPT && is_single != (t->helper_count == 1))
         return err_set(err, ERR_STAGE, "a share is moved by one member, and rebuilt by at least two");
     if (bytes_equal(t->successor.node, replaced) != is_rotation)
         return err_set(err, ERR_STAGE, "a node is its own successor only when it reseals a share");
@@ -101,7 +101,7 @@ static int check_roles(const struct transfer *t, struct bytes replaced, struct e
 
 static int find_self(struct transfer *t, struct bytes node, struct err *err)
 {
-    if (t->step == TOKEN_STEP_ACCEPT)
+    if (t->action == TOKEN_ACTION_ACCEPT)
         return bytes_equal(t->successor.node, node) ? 0 : err_set(err, ERR_STAGE, "this node is not the successor");
     for (t->own = 0; t->own < t->helper_count; t->own++)
         if (bytes_equal(t->helpers[t->own].node, node))
@@ -120,7 +120,7 @@ static int check_own_share(const struct msg_token_repair *m, struct transfer *t,
 static int check_parcels(const struct msg_token_repair *m, struct transfer *t, struct err *err)
 {
     if (m->parcels.count != t->helper_count)
-        return err_set(err, ERR_FORMAT, "this step needs one parcel from each helper");
+        return err_set(err, ERR_FORMAT, "this action needs one parcel from each helper");
     t->is_hybrid = m->parcels.at[0].encapsulated.len > 0;
     for (size_t i = 0; i < m->parcels.count; i++) {
         const struct msg_token_parcel *parcel = &m->parcels.at[i];
@@ -153,14 +153,14 @@ static void hash_repair(struct transfer *t, const struct request_self *self)
 int transfer_request_check(const struct msg_token_repair *m, const struct request_self *self, struct transfer *ret,
                            struct err *err)
 {
-    if (m->step < TOKEN_STEP_MOVE || m->step > TOKEN_STEP_RESEAL)
-        return err_set(err, ERR_FORMAT, "a repair has no step %llu", (unsigned long long)m->step);
-    struct transfer t = {.request = m, .step = (enum token_step)m->step};
+    if (m->step < TOKEN_ACTION_MOVE || m->step > TOKEN_ACTION_RESEAL)
+        return err_set(err, ERR_FORMAT, "a repair has no action %llu", (unsigned long long)m->step);
+    struct transfer t = {.request = m, .action = (enum token_action)m->step};
     TRY(take_share(m, self, &t.share, err));
     TRY(take_parties(m, self->network, &t, err));
     TRY(check_roles(&t, m->replaced, err));
     TRY(find_self(&t, self->node, err));
-    if (m->is_query == 0 && (t.step == TOKEN_STEP_SUM || t.step == TOKEN_STEP_ACCEPT))
+    if (m->is_query == 0 && (t.action == TOKEN_ACTION_SUM || t.action == TOKEN_ACTION_ACCEPT))
         TRY(check_parcels(m, &t, err));
     else if (m->is_query == 0)
         TRY(check_own_share(m, &t, err));

@@ -1,4 +1,4 @@
-/* transfer_request: validates one step of a repair (node/token/repair.h) without using the token, files or the clock.
+/* transfer_request: validates one action of a repair (node/token/repair.h) without using the token, files or the clock.
  */
 #ifndef ENFILADE_NODE_TOKEND_TRANSFER_REQUEST_H
 #define ENFILADE_NODE_TOKEND_TRANSFER_REQUEST_H
@@ -16,8 +16,8 @@ struct party {
 };
 
 struct transfer {                           /* points into the request */
-    const struct msg_token_repair *request; /* the fields that the step uses have the right lengths and counts */
-    enum token_step step;
+    const struct msg_token_repair *request; /* the fields that the action uses have the right lengths and counts */
+    enum token_action action;
     struct share_fields share; /* of the repaired slot, in this token's profile */
     struct party successor, helpers[SLOT_MAX];
     size_t helper_count;
@@ -26,7 +26,7 @@ struct transfer {                           /* points into the request */
     uint8_t repair[HASH_LEN]; /* context_repair */
 };
 
-/* Errors: ERR_FORMAT; ERR_STAGE if the parties do not fit the step, or this node is not the one that must perform it.
+/* Errors: ERR_FORMAT; ERR_STAGE if the parties do not fit the action, or this node is not the one that must perform it.
  */
 MUST_CHECK int transfer_request_check(const struct msg_token_repair *m, const struct request_self *self,
                                       struct transfer *ret, struct err *err);

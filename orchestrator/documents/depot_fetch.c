@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STEP_WANTS 2u /* that fetch_start adds to a request */
+#define BASELINE_WANTS 2u /* that fetch_start adds to a request */
 
 /* ---- TLS */
 
@@ -263,7 +263,7 @@ static void add_held(void *arg, struct document *doc)
 {
     struct hinted *h = arg;
     uint64_t now = now_ms();
-    if (doc == NULL || h->count >= FETCH_WANTS_MAX - STEP_WANTS || !is_wanted(h->request, doc) ||
+    if (doc == NULL || h->count >= FETCH_WANTS_MAX - BASELINE_WANTS || !is_wanted(h->request, doc) ||
         (doc->type != DOCUMENT_ROOT && (now < doc->issued_ms || now >= doc->expires_ms)))
         return;
     h->wants[h->count] = (struct fetch_want){.hint = WANT_HELD, .by_hash = true};
@@ -280,7 +280,7 @@ static int ask_with_hints(struct depot_request *r, struct err *err)
     for (size_t i = 0; i < r->want_count; i++)
         if (r->wants[i].type == DOCUMENT_ENVELOPE)
             envelope_name = r->wants[i].name;
-    if (envelope_name != NULL && h.count + 1 < FETCH_WANTS_MAX - STEP_WANTS) {
+    if (envelope_name != NULL && h.count + 1 < FETCH_WANTS_MAX - BASELINE_WANTS) {
         const struct client_operation *op = &d->expected;
         const struct document *held =
             op->generation > 0 ? shelf_find_generation(d->shelf, op->owner.public, op->envelope, op->generation)
@@ -291,8 +291,8 @@ static int ask_with_hints(struct depot_request *r, struct err *err)
         (void)snprintf(h.wants[h.count++].name, 2 * ENVELOPE_ID_LEN + 1, "%.*s", 2 * ENVELOPE_ID_LEN, envelope_name);
         h.wants[h.count++] = (struct fetch_want){.hint = WANT_POLICIES};
         shelf_each(d->shelf, add_held, &h);
-        add_held(&h, shelf_step(d->shelf, DOCUMENT_STATUS));
-        add_held(&h, shelf_step(d->shelf, DOCUMENT_INVENTORY));
+        add_held(&h, shelf_baseline(d->shelf, DOCUMENT_STATUS));
+        add_held(&h, shelf_baseline(d->shelf, DOCUMENT_INVENTORY));
     }
     return ask(r, h.wants, h.count, err);
 }

@@ -7,7 +7,7 @@
 struct subject {           /* members that do not apply are zero */
     uint64_t root_version; /* every root is kept, because each verifies the next */
     enum document_type type;
-    bool is_step; /* kept beside the newest, which a shelf may accept only after it (shelf_step) */
+    bool is_baseline; /* kept beside the newest, which a shelf may accept only after it (shelf_baseline) */
     name_text name;
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
 };
@@ -95,7 +95,7 @@ static struct entry *entry_new(const struct document *doc)
 
 static bool is_same(const struct subject *a, const struct subject *b)
 {
-    return a->type == b->type && a->is_step == b->is_step && a->root_version == b->root_version &&
+    return a->type == b->type && a->is_baseline == b->is_baseline && a->root_version == b->root_version &&
            strcmp(a->name, b->name) == 0 && memcmp(a->owner, b->owner, sizeof(a->owner)) == 0 &&
            memcmp(a->id, b->id, sizeof(a->id)) == 0;
 }
@@ -138,23 +138,23 @@ static bool store(struct shared_notes *all, struct entry *e)
 }
 
 static bool put(const struct shared_notes_reader *reader, const struct shelf *shelf, const struct document *doc,
-                bool is_step)
+                bool is_baseline)
 {
     const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
     struct entry *e = entry_new(doc);
     if (e == NULL)
         return true;
-    e->subject.is_step = is_step;
+    e->subject.is_baseline = is_baseline;
     e->newest_root = root != NULL ? root->version : 0;
     return store(reader->notes, e);
 }
 
 bool shared_notes_put(const struct shared_notes_reader *reader, const struct shelf *shelf, const struct document *doc)
 {
-    bool may_have_step = doc->type == DOCUMENT_STATUS || doc->type == DOCUMENT_INVENTORY;
-    const struct document *step = may_have_step ? shelf_step(shelf, doc->type) : NULL;
-    if (step != NULL)
-        (void)put(reader, shelf, step, true);
+    bool may_have_baseline = doc->type == DOCUMENT_STATUS || doc->type == DOCUMENT_INVENTORY;
+    const struct document *baseline = may_have_baseline ? shelf_baseline(shelf, doc->type) : NULL;
+    if (baseline != NULL)
+        (void)put(reader, shelf, baseline, true);
     return put(reader, shelf, doc, false);
 }
 

@@ -81,8 +81,8 @@ static void put_root(void *arg, struct document *d)
     put_note(arg, d->note);
 }
 
-/* Of roots all, in order: the node may lack the one that vouches for the newest. For the same reason the step beside a
- * status or inventory. */
+/* Of roots all, in order: the node may lack the one that vouches for the newest. For the same reason the baseline
+ * beside a status or inventory. */
 size_t documents_find(void *arg, const struct msg_document_want *want, struct msg_note *ret, size_t max)
 {
     const struct walk *w = ((struct attempt *)arg)->walk;
@@ -100,9 +100,9 @@ size_t documents_find(void *arg, const struct msg_document_want *want, struct ms
         d = shelf_find(shelf, type, want->name);
     if (d != NULL)
         put_note(&f, d->note);
-    const struct document *step = want->hash.len == 0 ? shelf_step(shelf, type) : NULL;
-    if (d != NULL && step != NULL && step != d)
-        put_note(&f, step->note);
+    const struct document *baseline = want->hash.len == 0 ? shelf_baseline(shelf, type) : NULL;
+    if (d != NULL && baseline != NULL && baseline != d)
+        put_note(&f, baseline->note);
     return f.count;
 }
 

@@ -39,14 +39,14 @@ static void check_allowed(const struct transfer *t)
 {
     require(bytes_is(t->successor.node, "n3") && t->successor.slot >= 1 && t->successor.slot <= SLOT_MAX);
     require(t->own < t->helper_count && bytes_is(t->helpers[t->own].node, "n1"));
-    if (t->step == TOKEN_STEP_MOVE) {
+    if (t->action == TOKEN_ACTION_MOVE) {
         require(t->helper_count == 1);
         return;
     }
     require(t->helper_count == 2 && bytes_is(t->helpers[1 - t->own].node, "n2"));
     require(t->helpers[0].slot != t->successor.slot && t->helpers[1].slot != t->successor.slot);
     require(bytes_is(t->share.policy_name, "db"));
-    require(t->step == TOKEN_STEP_SPLIT ? t->request->sealed.len == SEALED_LEN : t->request->parcels.count == 2);
+    require(t->action == TOKEN_ACTION_SPLIT ? t->request->sealed.len == SEALED_LEN : t->request->parcels.count == 2);
 }
 
 static void check_request(const struct msg_token_repair *m)
@@ -56,7 +56,7 @@ static void check_request(const struct msg_token_repair *m)
     struct transfer t;
     struct err err;
     require(consent.given_ms != 0 || consent_parse(bytes_str(given), "given", &consent, &err) == 0);
-    if (transfer_request_check(m, &self, &t, &err) != 0 || t.step >= TOKEN_STEP_ACCEPT)
+    if (transfer_request_check(m, &self, &t, &err) != 0 || t.action >= TOKEN_ACTION_ACCEPT)
         return;
     require(consent_allows(&consent, &t, 1000, &err) != 0);
     if (consent_allows(&consent, &t, 999, &err) == 0 && m->is_query == 0)

@@ -17,7 +17,7 @@ static int on_ask(struct token *t, struct message *m, unsigned deadline_ms, toke
 {
     struct repair_world *w = t->self;
     (void)deadline_ms;
-    const bool lists_consents = m->token_repair.step == TOKEN_STEP_CONSENTS;
+    const bool lists_consents = m->token_repair.step == TOKEN_ACTION_CONSENTS;
     assert(m->type == MESSAGE_TOKEN_REPAIR && (lists_consents || bytes_is(m->token_repair.successor.node, "n3")));
     if (m->token_repair.is_query == 0 && !lists_consents) {
         w->transfer_count++;

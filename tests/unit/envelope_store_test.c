@@ -405,7 +405,7 @@ static size_t stored_parts(void)
     return count;
 }
 
-static void the_store_has_the_parts_of_the_newest_and_its_step(void **state)
+static void the_store_has_the_parts_of_the_newest_and_its_baseline(void **state)
 {
     (void)state;
     struct err err;
@@ -422,7 +422,7 @@ static void the_store_has_the_parts_of_the_newest_and_its_step(void **state)
         offer_devices(600 + more, 11 + more, 0, key + 5);
     assert_int_equal(stored_parts(), 1 + 2 + 1 + 4);
     assert_int_equal(case_load(&err), 0);
-    assert_int_equal(shelf_step(world.node.shelf, DOCUMENT_INVENTORY)->parts->row_count, 300);
+    assert_int_equal(shelf_baseline(world.node.shelf, DOCUMENT_INVENTORY)->parts->row_count, 300);
     papers_find(world.node.shelf, false, &want, 1, notes, &count);
     assert_int_equal(count, 1);
     papers_find(world.node.shelf, true, &want, 1, notes, &count); /* a guest is not told who is enrolled */
@@ -450,7 +450,7 @@ int main(void)
         STORY(a_rollback_holds_when_the_shelf_is_partial),
         STORY(older_policies_come_back_by_hash),
         STORY(the_newest_policy_is_found_behind_any_number_of_others),
-        STORY(the_store_has_the_parts_of_the_newest_and_its_step),
+        STORY(the_store_has_the_parts_of_the_newest_and_its_baseline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

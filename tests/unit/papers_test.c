@@ -260,7 +260,7 @@ static void an_expired_status_from_others(void **state)
 static size_t find_statuses(struct msg_note notes[PAPERS_REPLY_MAX])
 {
     const struct msg_document_want wants[] = {{.type = bytes_str("status")},
-                                              {.type = bytes_str("status"), .name = bytes_str(SHELF_STEP)}};
+                                              {.type = bytes_str("status"), .name = bytes_str(SHELF_BASELINE)}};
     size_t count = 0;
     papers_find(world.node.shelf, false, wants, 1, notes, &count);
     assert_int_equal(count, 1); /* who does not ask for it does not get it */
@@ -268,7 +268,7 @@ static size_t find_statuses(struct msg_note notes[PAPERS_REPLY_MAX])
     return count;
 }
 
-static void a_step_is_handed_on_and_kept(void **state)
+static void a_baseline_is_handed_on_and_kept(void **state)
 {
     (void)state;
     struct err err;
@@ -509,7 +509,7 @@ int main(void)
         STORY(age_is_no_mistake),
         STORY(an_expired_revocation_holds),
         STORY(an_expired_status_from_others),
-        STORY(a_step_is_handed_on_and_kept),
+        STORY(a_baseline_is_handed_on_and_kept),
         STORY(a_damaged_status_is_not_lost_silently),
         STORY(a_status_that_takes_something_back_does_not_stop_the_start),
         STORY(nor_does_an_inventory),

@@ -25,7 +25,7 @@ static int agree(void **state)
     member.name = bytes_str("n1");
     for (size_t i = 0; i < SLOTS; i++)
         slots[i] = (struct msg_repair_slot){.envelope_hash = BYTES_OF(world.envelope_hash), .stage = 1, .slot = 3};
-    ask = (struct msg_repair_ask){.step = REPAIR_STEP_AGREE,
+    ask = (struct msg_repair_ask){.step = REPAIR_ACTION_AGREE,
                                   .replaced = bytes_str("gone"),
                                   .successor = bytes_str("n3"),
                                   .members = {&member, 1},
@@ -34,7 +34,7 @@ static int agree(void **state)
     const struct msg_repair_result *first = world.answer->repair_answer.results.at;
     if (world.agreed == NULL)
         fail_msg("%.*s", (int)first->text.len, (const char *)first->text.p);
-    ask.step = REPAIR_STEP_MOVE;
+    ask.step = REPAIR_ACTION_MOVE;
     ask.proofs.at = &world.agreed->repair_answer.proof;
     ask.proofs.count = 1;
     world.work_ms = WORK_MS;

@@ -74,7 +74,7 @@ static const struct {
     unsigned keys;
 } rows[] = {{DOCUMENT_STATUS, status, KEY_BIT(KEY_STATUS)}, {DOCUMENT_INVENTORY, inventory, KEY_BIT(KEY_INVENTORY)}};
 
-static void the_newest_then_its_step(void **state)
+static void the_newest_then_its_baseline(void **state)
 {
     (void)state;
     assert_int_equal(offer(net.status_text, status_keys), 0);
@@ -87,18 +87,18 @@ static void the_newest_then_its_step(void **state)
         assert_int_equal(outcome, SHELF_ACCEPTED);
         assert_int_equal(got->version, 3);
         assert_ptr_equal(shelf_find(shelf, rows[i].type, BYTES_NONE), got);
-        assert_int_equal(shelf_step(shelf, rows[i].type)->version, 2);
+        assert_int_equal(shelf_baseline(shelf, rows[i].type)->version, 2);
     }
 }
 
-static void the_step_then_the_newest(void **state)
+static void the_baseline_then_the_newest(void **state)
 {
     (void)state;
     assert_int_equal(offer(net.status_text, status_keys), 0);
     assert_int_equal(offer(status[2], status_keys | KEYS_ROOT), ERR_EXPIRED);
     assert_int_equal(shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)->version, 1); /* an old one is not in force */
     char *more =
-        network_replace(status[3], "    id: n9\n", "    id: n10\n"); /* a step lets in what it took back, no more */
+        network_replace(status[3], "    id: n9\n", "    id: n10\n"); /* a baseline lets in what it took back, no more */
     assert_int_equal(offer(more, status_keys), ERR_THRESHOLD);
     assert_int_equal(offer(status[3], status_keys), 0);
     free(more);
@@ -109,12 +109,12 @@ static void one_that_comes_late_is_kept_for_others(void **state)
 {
     (void)state;
     assert_int_equal(offer(status[3], status_keys), 0);
-    assert_null(shelf_step(shelf, DOCUMENT_STATUS));
+    assert_null(shelf_baseline(shelf, DOCUMENT_STATUS));
     assert_int_equal(offer(status[2], status_keys | KEYS_ROOT), ERR_STALE);
-    assert_int_equal(shelf_step(shelf, DOCUMENT_STATUS)->version, 2);
+    assert_int_equal(shelf_baseline(shelf, DOCUMENT_STATUS)->version, 2);
     assert_int_equal(shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)->version, 3);
     assert_int_equal(offer(net.status_text, status_keys | KEYS_ROOT), ERR_STALE); /* nor an older one than that */
-    assert_int_equal(shelf_step(shelf, DOCUMENT_STATUS)->version, 2);
+    assert_int_equal(shelf_baseline(shelf, DOCUMENT_STATUS)->version, 2);
 }
 
 static void one_that_was_in_force_stays(void **state)
@@ -124,7 +124,7 @@ static void one_that_was_in_force_stays(void **state)
     assert_int_equal(offer(net.status_text, status_keys), 0);
     assert_int_equal(offer(two, status_keys | KEYS_ROOT), 0);
     assert_int_equal(offer(status[3], status_keys), 0);
-    assert_int_equal(shelf_step(shelf, DOCUMENT_STATUS)->version, 2);
+    assert_int_equal(shelf_baseline(shelf, DOCUMENT_STATUS)->version, 2);
     free(two);
 }
 
@@ -141,21 +141,21 @@ static void new_root_keys_end_it(void **state)
     char *text = network_write(&root);
     assert_int_equal(offer(text, KEYS_ROOT | KEY_BIT(KEY_ROOT_C) | KEY_BIT(KEY_OTHER)), 0);
     assert_int_equal(offer(status[2], status_keys | KEYS_ROOT), ERR_EXPIRED);
-    assert_null(shelf_step(shelf, DOCUMENT_STATUS));
+    assert_null(shelf_baseline(shelf, DOCUMENT_STATUS));
     assert_int_equal(offer(status[2], status_keys | KEY_BIT(KEY_ROOT_C) | KEY_BIT(KEY_OTHER)), 0);
     assert_int_equal(got->version, 3);
     free(text);
 }
 
 /* The root role may take a device out, and give its id to another one later: not both at once. */
-static void a_step_takes_no_id_over(void **state)
+static void a_baseline_takes_no_id_over(void **state)
 {
     (void)state;
     char *two = network_replace(inventory[2], "    ak: 02", "    ak: 12");
     char *three = network_replace(inventory[3], "    ak: 02", "    ak: 12");
     assert_int_equal(offer(net.inventory_text, inventory_keys), 0);
     assert_int_equal(offer(two, inventory_keys | KEYS_ROOT), ERR_EXPIRED);
-    assert_null(shelf_step(shelf, DOCUMENT_INVENTORY));
+    assert_null(shelf_baseline(shelf, DOCUMENT_INVENTORY));
     assert_int_equal(offer(three, inventory_keys), ERR_EQUIVOCATION);
     free(two);
     free(three);
@@ -165,12 +165,12 @@ int main(void)
 {
 #define STORY(name_) cmocka_unit_test_setup_teardown(name_, begin, end)
     const struct CMUnitTest tests[] = {
-        STORY(the_newest_then_its_step),
-        STORY(the_step_then_the_newest),
+        STORY(the_newest_then_its_baseline),
+        STORY(the_baseline_then_the_newest),
         STORY(one_that_comes_late_is_kept_for_others),
         STORY(one_that_was_in_force_stays),
         STORY(new_root_keys_end_it),
-        STORY(a_step_takes_no_id_over),
+        STORY(a_baseline_takes_no_id_over),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

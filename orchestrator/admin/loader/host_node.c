@@ -180,7 +180,7 @@ static int take_type(struct update *u, const struct msg_view *view, enum documen
         if (document_type_from(v->type) != type || has_newer(view, v) != older || !is_needed(u, type, v))
             continue;
         if (type == DOCUMENT_STATUS || type == DOCUMENT_INVENTORY)
-            TRY(take(u, (struct msg_document_want){v->type, bytes_str(SHELF_STEP), BYTES_NONE}, v->version, "-step",
+            TRY(take(u, (struct msg_document_want){v->type, bytes_str(SHELF_BASELINE), BYTES_NONE}, v->version, "-step",
                      err));
         struct msg_document_want want = {v->type, BYTES_NONE, type == DOCUMENT_POLICY ? v->hash : BYTES_NONE};
         TRY(take(u, want, UINT64_MAX, older ? ".in-force" : "", err));

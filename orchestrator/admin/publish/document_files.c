@@ -1,4 +1,4 @@
-/* document_files: chooses file names, and writes parts and steps before the document that needs them. */
+/* document_files: chooses file names, and writes parts and baselines before the document that needs them. */
 #include "orchestrator/admin/publish/document_files.h"
 #include "common/base/yaml.h"
 #include "common/documents/parts_files.h"
@@ -40,20 +40,20 @@ int document_files_copy_parts(const struct shelf *s, struct bytes note, const ch
 
 int document_files_keep_step(const struct shelf *s, enum document_type type, const char *directory, struct err *err)
 {
-    const struct document *step = shelf_step(s, type);
+    const struct document *baseline = shelf_baseline(s, type);
     struct buf there;
     char path[PATH_MAX];
-    if (step == NULL || step == shelf_find(s, type, BYTES_NONE))
+    if (baseline == NULL || baseline == shelf_find(s, type, BYTES_NONE))
         return 0;
     int n = snprintf(path, sizeof(path), "%s/%s-step.note", directory, document_type_name(type));
     if (n < 0 || n >= PATH_MAX)
         return err_set(err, ERR_TOO_LONG, "%s: path too long", directory);
     buf_init(&there, NOTE_MAX);
-    bool same = file_read(path, NOTE_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), step->note);
+    bool same = file_read(path, NOTE_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), baseline->note);
     buf_done(&there);
     if (!same)
-        TRY(document_files_copy_parts(s, step->note, NULL, path, err));
-    return same ? 0 : file_write(path, step->note, 0644, err);
+        TRY(document_files_copy_parts(s, baseline->note, NULL, path, err));
+    return same ? 0 : file_write(path, baseline->note, 0644, err);
 }
 
 /* Older roots, policies and envelopes may still be needed, so they are never overwritten. */

@@ -24,7 +24,7 @@ struct renew_changes {
     const char *halt_nodes[RENEW_CHANGES_MAX], *halt_policies[RENEW_CHANGES_MAX];
     size_t halt_node_count, halt_policy_count;
     bool lift_halts, lift_revocations; /* drop all; such a status needs the root threshold */
-    const struct halt *lifted;         /* drop only these; the shelf needs a step that lacks them */
+    const struct halt *lifted;         /* drop only these; the shelf needs a baseline that lacks them */
     size_t lifted_count;
     const char *lifted_nodes[RENEW_CHANGES_MAX]; /* likewise, the revocations of these nodes */
     size_t lifted_node_count;

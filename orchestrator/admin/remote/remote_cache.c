@@ -113,7 +113,7 @@ static void name_file(const struct remote_state *s, const struct document *d, ch
         (void)snprintf(ret, FILE_NAME_MAX, "policy-%s@%" PRIu64 ".note", d->name, d->version);
     else if (d == shelf_find(s->shelf, d->type, BYTES_NONE) || d == shelf_last_status(s->shelf))
         (void)snprintf(ret, FILE_NAME_MAX, "%s.note", type);
-    else if (d == shelf_step(s->shelf, d->type))
+    else if (d == shelf_baseline(s->shelf, d->type))
         (void)snprintf(ret, FILE_NAME_MAX, "%s-step.note", type);
     else
         (void)snprintf(ret, FILE_NAME_MAX, UNMERGED_PREFIX "%s.note", hex);

@@ -1,4 +1,4 @@
-/* remote_consents: sends the step CONSENTS of a repair to all HSM nodes at once. */
+/* remote_consents: sends the action CONSENTS of a repair to all HSM nodes at once. */
 #include "orchestrator/admin/remote/remote_consents.h"
 #include "common/base/clock.h"
 #include "common/documents/former_nodes.h"
@@ -45,7 +45,7 @@ static int oldest_first(const void *x, const void *y)
 
 int remote_consents_list(struct remote *r, struct remote_consents *ret, struct err *err)
 {
-    const struct message question = {.type = MESSAGE_REPAIR_ASK, .repair_ask.step = REPAIR_STEP_CONSENTS};
+    const struct message question = {.type = MESSAGE_REPAIR_ASK, .repair_ask.step = REPAIR_ACTION_CONSENTS};
     const struct message **questions = (const struct message **)calloc(r->count + 1, sizeof(*questions));
     size_t count = 0;
     *ret = (struct remote_consents){.count = 0};

@@ -97,7 +97,7 @@ static void want_listed(struct fetching *f, const struct remote_node *n, bool po
         else
             add_want(q, type, BYTES_NONE, e->hash);
         if (type == DOCUMENT_STATUS || type == DOCUMENT_INVENTORY)
-            add_want(q, type, bytes_str(SHELF_STEP), BYTES_NONE);
+            add_want(q, type, bytes_str(SHELF_BASELINE), BYTES_NONE);
         q->listed_count++;
     }
 }
@@ -185,7 +185,7 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
     }
 }
 
-/* The nodes that list the document are asked first. A step is in no View. */
+/* The nodes that list the document are asked first. A baseline is in no View. */
 static int complete_parts(void *remote, const struct document *d)
 {
     struct remote *r = remote;

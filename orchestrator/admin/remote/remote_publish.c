@@ -144,8 +144,8 @@ static int collect(struct publishing *p, struct err *err)
 
 /* ---- sending */
 
-/* A node keeps an expired step although it refuses it as a status. What counts is whether it takes the next one. */
-static bool is_step(const struct publishing *p, struct bytes note)
+/* A node keeps an expired baseline although it refuses it as a status. What counts is whether it takes the next one. */
+static bool is_baseline(const struct publishing *p, struct bytes note)
 {
     struct document_claim claim;
     return p->status != NULL && !parts_is_text(note) && document_peek(note, &claim, NULL) == 0 &&
@@ -161,7 +161,7 @@ static void take_outcomes(const struct publishing *p, struct remote_node *n, siz
     if (n->answer->published.outcomes.count != count)
         (void)err_set(&n->err, ERR_FORMAT, "its answer does not match the request");
     for (size_t i = first; n->err.code == 0 && i < count; i++)
-        if (n->answer->published.outcomes.at[i].code != 0 && !is_step(p, m->publish.notes.at[i].text))
+        if (n->answer->published.outcomes.at[i].code != 0 && !is_baseline(p, m->publish.notes.at[i].text))
             (void)remote_connection_set_error(n, &n->answer->published.outcomes.at[i]);
 }
 

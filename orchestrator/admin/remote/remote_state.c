@@ -179,7 +179,7 @@ static void restore_roots(const struct building *b)
 
 /* The expired status that lifts a halt lacks what was revoked after it was planned. Its successor has that. Without
  * one, it must not replace the status that a majority holds, and is only merged. */
-static bool is_lone_step(const struct building *b, const struct remote_candidate *c)
+static bool is_lone_baseline(const struct building *b, const struct remote_candidate *c)
 {
     struct document *d = c->claim.type == DOCUMENT_STATUS ? verify(b, c) : NULL;
     bool is_lone = d != NULL && d->expires_ms <= now_ms();
@@ -192,7 +192,7 @@ static bool is_lone_step(const struct building *b, const struct remote_candidate
     return is_lone;
 }
 
-/* Restores a roster, an inventory or a status. Older candidates come last, and can only become the shelf's step. */
+/* Restores a roster, an inventory or a status. Older candidates come last, and can only become the shelf's baseline. */
 static void restore_single(const struct building *b, enum document_type type)
 {
     const struct remote_candidates *all = b->candidates;
@@ -205,7 +205,7 @@ static void restore_single(const struct building *b, enum document_type type)
             floor = all->at[i].claim.version;
     for (size_t i = 0; i < all->count; i++)
         if (all->at[i].claim.type == type && all->at[i].claim.version >= floor &&
-            (floor == 0 || all->at[i].claim.version == floor || !is_lone_step(b, &all->at[i])))
+            (floor == 0 || all->at[i].claim.version == floor || !is_lone_baseline(b, &all->at[i])))
             (void)restore(b, &all->at[i]);
     for (size_t i = 0; i < all->count; i++)
         if (all->at[i].claim.type == type && all->at[i].claim.version < floor)
@@ -224,11 +224,11 @@ static bool covers(const struct shelf *s, const struct document *current, const 
 /* The root role may have lifted what an older status says, and a node must not be able to bring that back. */
 static bool is_settled(const struct remote_state *s, const struct remote_candidate *c)
 {
-    const struct document *step = shelf_step(s->shelf, DOCUMENT_STATUS);
+    const struct document *baseline = shelf_baseline(s->shelf, DOCUMENT_STATUS);
     for (size_t i = 0; i < s->status_count; i++)
         if (memcmp(s->statuses[i]->hash, c->hash, HASH_LEN) == 0)
             return true;
-    return step != NULL && (c->claim.version < step->version || memcmp(step->hash, c->hash, HASH_LEN) == 0);
+    return baseline != NULL && (c->claim.version < baseline->version || memcmp(baseline->hash, c->hash, HASH_LEN) == 0);
 }
 
 static uint64_t root_version_in(const struct document *status)
@@ -239,7 +239,7 @@ static uint64_t root_version_in(const struct document *status)
     return 0;
 }
 
-/* A new root drops the step that its holders did not sign, so is_settled cannot tell what was lifted before it. */
+/* A new root drops the baseline that its holders did not sign, so is_settled cannot tell what was lifted before it. */
 static bool may_be_replayed(const struct building *b, const struct remote_candidate *c, const struct document *d)
 {
     return !is_confirmed(b, c) && root_version_in(d) < root_version_in(b->state->statuses[0]) &&
@@ -336,12 +336,12 @@ void remote_state_done(struct remote_state *s)
 
 void remote_state_each(const struct remote_state *s, void (*visit)(void *arg, struct document *d), void *arg)
 {
-    static const enum document_type with_steps[] = {DOCUMENT_INVENTORY, DOCUMENT_STATUS};
+    static const enum document_type with_baselines[] = {DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     shelf_each(s->shelf, visit, arg);
-    for (size_t i = 0; i < sizeof(with_steps) / sizeof(with_steps[0]); i++) {
-        struct document *step = shelf_step(s->shelf, with_steps[i]);
-        if (step != NULL && step != shelf_find(s->shelf, with_steps[i], BYTES_NONE))
-            visit(arg, step);
+    for (size_t i = 0; i < sizeof(with_baselines) / sizeof(with_baselines[0]); i++) {
+        struct document *baseline = shelf_baseline(s->shelf, with_baselines[i]);
+        if (baseline != NULL && baseline != shelf_find(s->shelf, with_baselines[i], BYTES_NONE))
+            visit(arg, baseline);
     }
     for (size_t i = 0; i < s->status_count; i++)
         if (s->statuses[i] != shelf_find(s->shelf, DOCUMENT_STATUS, BYTES_NONE))

@@ -49,7 +49,7 @@ struct remote_state_rules {
 MUST_CHECK int remote_state_build(struct remote_candidates *candidates, const struct remote_state_rules *rules,
                                   struct remote_state *ret, struct err *err);
 void remote_state_done(struct remote_state *s);
-/* Visits each document once: those on the shelf, the steps, and the other statuses. */
+/* Visits each document once: those on the shelf, the baselines, and the other statuses. */
 void remote_state_each(const struct remote_state *s, void (*visit)(void *arg, struct document *d), void *arg);
 
 #endif

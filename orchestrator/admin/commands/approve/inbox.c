@@ -81,8 +81,8 @@ static void fetch(struct board_node *s, bool with_network)
 {
     struct msg_document_want network[] = {
         {.type = bytes_str("root")},      {.type = bytes_str("roster")},
-        {.type = bytes_str("inventory")}, {.type = bytes_str("inventory"), .name = bytes_str(SHELF_STEP)},
-        {.type = bytes_str("status")},    {.type = bytes_str("status"), .name = bytes_str(SHELF_STEP)}};
+        {.type = bytes_str("inventory")}, {.type = bytes_str("inventory"), .name = bytes_str(SHELF_BASELINE)},
+        {.type = bytes_str("status")},    {.type = bytes_str("status"), .name = bytes_str(SHELF_BASELINE)}};
     struct missing w;
     find_missing(s, &w);
     if (with_network || w.count > 0)

@@ -18,7 +18,7 @@ struct party {
     struct message question;
     struct msg_repair_slot slots[REPAIR_SLOTS_MAX];
     struct msg_token_parcel parcels[REPAIR_SLOTS_MAX][SLOT_MAX];
-    struct message *answers[REPAIR_STEP_ACCEPT + 1]; /* for each step; each has a result for every slot */
+    struct message *answers[REPAIR_ACTION_ACCEPT + 1]; /* for each action; each has a result for every slot */
 };
 
 struct exchange {
@@ -86,8 +86,8 @@ static void exchange_free(struct exchange *x)
 {
     struct arena memory = x->memory;
     for (size_t i = 0; i <= x->route->member_count; i++)
-        for (size_t step = 0; step <= REPAIR_STEP_ACCEPT; step++)
-            message_free(x->members[i].answers[step]);
+        for (size_t action = 0; action <= REPAIR_ACTION_ACCEPT; action++)
+            message_free(x->members[i].answers[action]);
     arena_done(&memory);
 }
 
@@ -104,9 +104,9 @@ static int check_reachable(const struct exchange *x, struct err *err)
     return 0;
 }
 
-/* ---- one step */
+/* ---- one action */
 
-static void prepare(struct exchange *x, struct party *p, enum repair_step step)
+static void prepare(struct exchange *x, struct party *p, enum repair_action action)
 {
     for (size_t i = 0; i < x->count; i++) {
         const struct repair_task *t = x->tasks[i];
@@ -117,7 +117,7 @@ static void prepare(struct exchange *x, struct party *p, enum repair_step step)
                                                .parcels.at = p->parcels[i]};
     }
     p->question = (struct message){.type = MESSAGE_REPAIR_ASK,
-                                   .repair_ask = {.step = step,
+                                   .repair_ask = {.step = action,
                                                   .replaced = bytes_str(x->route->holder->node),
                                                   .successor = bytes_str(x->route->successor->name),
                                                   .members = {x->names, x->route->member_count},
@@ -183,21 +183,21 @@ static bool send_prepared(struct exchange *x)
     return has_open;
 }
 
-static void prepare_members(struct exchange *x, enum repair_step step)
+static void prepare_members(struct exchange *x, enum repair_action action)
 {
     for (size_t i = 0; i < x->route->member_count; i++)
-        prepare(x, &x->members[i], step);
+        prepare(x, &x->members[i], action);
 }
 
-/* ---- the steps. Each returns true if any slot is still open. */
+/* ---- the actions. Each returns true if any slot is still open. */
 
 static bool agree(struct exchange *x)
 {
-    prepare_members(x, REPAIR_STEP_AGREE);
+    prepare_members(x, REPAIR_ACTION_AGREE);
     if (!send_prepared(x))
         return false;
     for (; x->proof_count < x->route->member_count; x->proof_count++)
-        x->proofs[x->proof_count] = x->members[x->proof_count].answers[REPAIR_STEP_AGREE]->repair_answer.proof;
+        x->proofs[x->proof_count] = x->members[x->proof_count].answers[REPAIR_ACTION_AGREE]->repair_answer.proof;
     return true;
 }
 
@@ -206,29 +206,29 @@ static bool move(struct exchange *x)
     size_t donor = 0;
     while (x->route->members[donor] != x->route->donor)
         donor++;
-    prepare(x, &x->members[donor], REPAIR_STEP_MOVE);
+    prepare(x, &x->members[donor], REPAIR_ACTION_MOVE);
     if (!send_prepared(x))
         return false;
-    prepare(x, x->successor, REPAIR_STEP_ACCEPT);
-    forward(x, x->members[donor].answers[REPAIR_STEP_MOVE], 0, x->successor);
+    prepare(x, x->successor, REPAIR_ACTION_ACCEPT);
+    forward(x, x->members[donor].answers[REPAIR_ACTION_MOVE], 0, x->successor);
     return send_prepared(x);
 }
 
 static bool rebuild(struct exchange *x)
 {
     const size_t count = x->route->member_count;
-    prepare_members(x, REPAIR_STEP_SPLIT);
+    prepare_members(x, REPAIR_ACTION_SPLIT);
     if (!send_prepared(x))
         return false;
-    prepare_members(x, REPAIR_STEP_SUM);
+    prepare_members(x, REPAIR_ACTION_SUM);
     for (size_t to = 0; to < count; to++)
         for (size_t from = 0; from < count; from++)
-            forward(x, x->members[from].answers[REPAIR_STEP_SPLIT], to, &x->members[to]);
+            forward(x, x->members[from].answers[REPAIR_ACTION_SPLIT], to, &x->members[to]);
     if (!send_prepared(x))
         return false;
-    prepare(x, x->successor, REPAIR_STEP_ACCEPT);
+    prepare(x, x->successor, REPAIR_ACTION_ACCEPT);
     for (size_t from = 0; from < count; from++)
-        forward(x, x->members[from].answers[REPAIR_STEP_SUM], 0, x->successor);
+        forward(x, x->members[from].answers[REPAIR_ACTION_SUM], 0, x->successor);
     return send_prepared(x);
 }
 
@@ -236,7 +236,7 @@ static bool transfer(struct exchange *x)
 {
     if (x->route->method != REPAIR_BY_RESEAL)
         return agree(x) && (x->route->method == REPAIR_BY_MOVE ? move(x) : rebuild(x));
-    prepare(x, x->successor, REPAIR_STEP_ACCEPT);
+    prepare(x, x->successor, REPAIR_ACTION_ACCEPT);
     return send_prepared(x);
 }
 
@@ -244,7 +244,7 @@ static bool transfer(struct exchange *x)
 
 static void make_records(struct exchange *x)
 {
-    const struct msg_repair_answer *answer = &x->successor->answers[REPAIR_STEP_ACCEPT]->repair_answer;
+    const struct msg_repair_answer *answer = &x->successor->answers[REPAIR_ACTION_ACCEPT]->repair_answer;
     uint8_t statement[HASH_LEN];
     for (size_t i = 0; i < x->count; i++) {
         struct repair_task *t = x->tasks[i];
@@ -297,8 +297,8 @@ static void attach_record(const struct exchange *x, size_t i, unsigned accepted_
     for (size_t k = 0; k < x->proof_count; k++)
         proofs[k] = proof_of(t, x->route->members[k]->node, &x->proofs[k], (unsigned)i, agreed);
     proofs[x->proof_count] =
-        proof_of(t, record.member.node, &x->successor->answers[REPAIR_STEP_ACCEPT]->repair_answer.proof, accepted_index,
-                 repair_batch_path(&x->accepted, accepted_index, paths[1]));
+        proof_of(t, record.member.node, &x->successor->answers[REPAIR_ACTION_ACCEPT]->repair_answer.proof,
+                 accepted_index, repair_batch_path(&x->accepted, accepted_index, paths[1]));
     record.proofs = proofs;
     record.proof_count = x->proof_count + 1;
     if (repair_record_attach(t->envelope, &record, 1, &note, &t->err) == 0)
@@ -354,11 +354,11 @@ int repair_exchange_check(const struct repair_link *link, struct repair_task *ta
     copy.err = (struct err){.code = 0};
     *ret_refusing = 0;
     if (check_reachable(x, &copy.err) == 0 && x->route->method != REPAIR_BY_RESEAL) {
-        prepare_members(x, REPAIR_STEP_CHECK);
+        prepare_members(x, REPAIR_ACTION_CHECK);
         (void)send_prepared(x);
     }
     for (size_t i = 0; i < x->route->member_count; i++) {
-        const struct message *m = x->members[i].answers[REPAIR_STEP_CHECK];
+        const struct message *m = x->members[i].answers[REPAIR_ACTION_CHECK];
         if (m != NULL && m->repair_answer.results.count == 1 &&
             remote_code(m->repair_answer.results.at[0].code) == ERR_REFUSED)
             *ret_refusing |= UINT32_C(1) << x->route->members[i]->slot;

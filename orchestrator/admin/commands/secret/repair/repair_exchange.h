@@ -1,4 +1,4 @@
-/* repair_exchange: takes one batch of slots through the steps of one route, and publishes the records. */
+/* repair_exchange: takes one batch of slots through the actions of one route, and publishes the records. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_EXCHANGE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_EXCHANGE_H
 
