@@ -299,11 +299,7 @@ static int check_files(const struct node_config *c, struct err *err)
     struct buf identity;
     int rc = file_read(c->identity, 64 * 1024, &identity, err);
     buf_done(&identity);
-    if (rc != 0) {
-        (void)err_wrap(err, rc, "field identity");
-        err->code = ERR_CONFIG;
-    }
-    return rc == 0 ? 0 : ERR_CONFIG;
+    return rc == 0 ? 0 : err_wrap(err, ERR_CONFIG, "field identity");
 }
 
 /* Connections take descriptors; the 1024 that a login gives are meant for programs that use select. */

@@ -44,7 +44,7 @@ int err_wrap(struct err *err, int code, const char *format, ...)
     if (err == NULL)
         return code;
     char old[ERR_TEXT_MAX], head[ERR_TEXT_MAX];
-    bool had = err->code == code && err->text[0] != '\0';
+    bool had = err->code != 0 && err->text[0] != '\0';
     (void)snprintf(old, sizeof(old), "%s", had ? err->text : err_advice_text(code));
     va_list ap;
     va_start(ap, format);

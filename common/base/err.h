@@ -96,7 +96,9 @@ struct err {
 
 /* Set code and text; returns code, so that `return err_set(err, ERR_LINK, "…")` reads well. err may be NULL. */
 int err_set(struct err *err, int code, const char *format, ...) __attribute__((format(printf, 3, 4)));
-/* Put "context: " before the text that is there, unless it begins with it; returns err->code. */
+/* Sets the code, which may differ from the old one, and puts "context: " before the text that is there, unless that
+ * begins with it. If err holds no error, the code's sentence from the table stands for the text. Returns code.
+ * So wrap only the error of the call that has just failed, and give a call whose failure you ignore its own err. */
 int err_wrap(struct err *err, int code, const char *format, ...) __attribute__((format(printf, 3, 4)));
 #ifdef __clang_analyzer__ /* it sees one file at a time, and would try what happens when these return 0 */
 void err_words(const char *format, ...);

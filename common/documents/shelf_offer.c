@@ -477,21 +477,21 @@ static bool holds(const struct row *r, const struct document *d)
     return false;
 }
 
-/* Any held policy of that name may vouch for the owner; whether it opens the envelope is chain_check's business. */
+/* Any held policy of that name may vouch for the owner. Whether that policy opens the envelope is for chain_check. */
 static int open_envelope(const struct offer *o, struct document **ret)
 {
-    int rc = err_set(o->err, ERR_DOCUMENTS, "%s: policy %s is missing; provide it first", o->source, o->claim.policy);
-    for (size_t i = o->s->policies.count; i-- > 0;) {
-        if (strcmp(o->s->policies.at[i]->name, o->claim.policy) != 0)
-            continue;
-        struct document_trust trust = {.policy = o->s->policies.at[i]};
-        if (o->opened != NULL && o->by.policy != trust.policy && holds(&o->s->policies, o->by.policy))
-            continue; /* its turn comes */
-        rc = open_note(o, trust, ret);
-        if (rc == 0)
-            return 0;
+    const struct row *policies = &o->s->policies;
+    const bool is_opened_by_held = o->opened != NULL && holds(policies, o->by.policy);
+    struct err why = {0}; /* what one policy says is no error if another one vouches */
+    struct offer trial = *o;
+    trial.err = &why;
+    int rc = err_set(&why, ERR_DOCUMENTS, "%s: policy %s is missing; provide it first", o->source, o->claim.policy);
+    for (size_t i = policies->count; rc != 0 && i-- > 0;) {
+        const struct document *policy = policies->at[i];
+        if (strcmp(policy->name, o->claim.policy) == 0 && (!is_opened_by_held || policy == o->by.policy))
+            rc = open_note(&trial, (struct document_trust){.policy = policy}, ret);
     }
-    return rc;
+    return rc == 0 ? 0 : err_set(o->err, rc, "%s", why.text);
 }
 
 static int add_records(struct offer *o, const struct document *d)

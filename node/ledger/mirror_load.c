@@ -92,11 +92,9 @@ static int compare_signatures(struct load *l)
     const struct noted *notes[] = {&l->record.newest, &l->record.covered, &l->record.cosigned, &l->record.confirmed};
     struct checkpoint c;
     for (size_t i = 0; i < 4; i++)
-        if (notes[i]->note.len > 0 && checkpoint_open(notes[i]->note, l->key, &c, l->err) != 0) {
-            (void)err_wrap(l->err, ERR_INTEGRITY, "%.*s: the stored checkpoint of size %" PRIu64 " does not verify",
-                           (int)l->log.author.len, l->log.author.p, notes[i]->head.size);
-            return l->err->code = ERR_INTEGRITY;
-        }
+        if (notes[i]->note.len > 0 && checkpoint_open(notes[i]->note, l->key, &c, l->err) != 0)
+            return err_wrap(l->err, ERR_INTEGRITY, "%.*s: the stored checkpoint of size %" PRIu64 " does not verify",
+                            (int)l->log.author.len, l->log.author.p, notes[i]->head.size);
     return 0;
 }
 

@@ -192,9 +192,8 @@ static void compare_checkpoint(struct load *l)
     if (rc == ERR_NOT_FOUND)
         return;
     if (rc == 0 && (checkpoint_open(note, l->key, &c, l->err) != 0 || c.size != size)) {
-        (void)err_wrap(l->err, l->err->code, "the stored checkpoint of size %" PRIu64 " does not verify with key %s",
-                       size, l->key->name);
-        l->rc = l->err->code = ERR_INTEGRITY;
+        l->rc = err_wrap(l->err, ERR_INTEGRITY, "the stored checkpoint of size %" PRIu64 " does not verify with key %s",
+                         size, l->key->name);
         return;
     }
     if (rc != 0)

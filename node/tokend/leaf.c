@@ -175,13 +175,7 @@ int leaf_identity(const struct tokend_config *c, struct buf *ret_der, struct err
     if (rc == 0)
         rc = identity_cert_from_pem(buf_view(&pem), ret_der, err);
     buf_done(&pem);
-    if (rc != 0) {
-        rc = err_wrap(err, rc, "identity: %s", c->identity);
-        if (err != NULL)
-            err->code = ERR_CONFIG;
-        return ERR_CONFIG;
-    }
-    return 0;
+    return rc == 0 ? 0 : err_wrap(err, ERR_CONFIG, "identity: %s", c->identity);
 }
 
 static int check(const struct msg_token_leaf *m, uint64_t now_ms, struct err *err)

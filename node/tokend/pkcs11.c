@@ -377,9 +377,7 @@ int pkcs11_pin(const char *path, struct secret **ret_pin, struct err *err)
     unsigned uid = 0;
     TRY(check_pin_file(path, &read_last, err));
     int rc = file_read_private(path, &text, &uid, err);
-    if (rc != 0 && rc != ERR_NOMEM && err != NULL)
-        err->code = ERR_CONFIG; /* whatever it is: it is empty, went away, or became another file */
-    if (rc != 0)
+    if (rc != 0) /* it is empty, went away, or became another file */
         return err_wrap(err, rc != ERR_NOMEM ? ERR_CONFIG : rc, "pin_file");
     struct bytes pin = bare_pin(secret_borrow(text));
     if (uid != geteuid())

@@ -399,12 +399,10 @@ static int load_all(struct depot *d, bool device, struct err *err)
     if (rc == 0)
         rc = offer_timeless(d, buf_view(&root), c->root, true, err);
     buf_done(&root);
-    if (rc != 0) {
-        (void)err_wrap(err, rc, "root");
-        if (rc == ERR_DOCUMENTS && err != NULL) /* not the one that root_hash pins: a mistake in client.yaml */
-            err->code = rc = ERR_CONFIG;
-        return rc;
-    }
+    if (rc == ERR_DOCUMENTS) /* not the one that root_hash pins: a mistake in client.yaml */
+        rc = ERR_CONFIG;
+    if (rc != 0)
+        return err_wrap(err, rc, "root");
     if (d->keeps)
         TRY(load_folder(d, c->state, true, err));
     if (c->documents != NULL)

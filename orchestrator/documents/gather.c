@@ -335,8 +335,6 @@ static int explain(const struct gather_request *s, const struct answers *a, int 
     const struct err *why = a->fetch_error.code != 0 ? &a->fetch_error : refused;
     if (why->code == 0)
         return rc;
-    if (err != NULL)
-        err->code = rc;
     return err_wrap(err, rc, "%s; with the local documents", why->text);
 }
 

@@ -65,7 +65,7 @@ static int collect(struct verification *q, const char *program, const char *devi
         rc = err_set(q->err, ERR_UNAVAILABLE, "it failed with %s %d", WIFEXITED(status) ? "exit code" : "signal",
                      WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
     if (rc != 0 && rc != ERR_CONFIG)
-        rc = q->err->code = ERR_UNAVAILABLE;
+        rc = ERR_UNAVAILABLE;
     return rc != 0 ? err_wrap(q->err, rc, "%s", program) : 0;
 }
 

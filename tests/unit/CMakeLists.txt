@@ -7,6 +7,7 @@ function(enf_unit name)
   set_tests_properties(unit.${name} PROPERTIES LABELS unit)
 endfunction()
 
+enf_unit(err enf_base)
 enf_unit(worker enf_base)
 enf_unit(io enf_base)
 target_link_options(io_test PRIVATE LINKER:--wrap=read,--wrap=write)
