@@ -25,6 +25,4 @@ MUST_CHECK int change_apply(struct remote *r, const struct change_signatures *s,
 /* Returns true if a majority of the nodes had the newest status at the last remote_sync. */
 bool change_apply_is_stored(const struct remote *r);
 
-int change_apply_verb(int argc, char **argv); /* `enfilade change apply`; a cli_verb */
-
 #endif

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <strings.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -36,6 +37,14 @@ bool terminal_ask(const char *question, char *ret, size_t ret_size)
     ssize_t len = read_line(STDIN_FILENO, (uint8_t *)ret, ret_size);
     ret[len > 0 ? len : 0] = '\0';
     return len >= 0;
+}
+
+bool terminal_confirm(const char *question)
+{
+    char answer[8];
+    if (!terminal_ask(question, answer, sizeof(answer)))
+        return false;
+    return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
 }
 
 static void on_interrupt(int number)

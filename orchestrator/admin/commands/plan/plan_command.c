@@ -15,29 +15,6 @@
 #include <string.h>
 #include <unistd.h>
 
-static const char help[] =
-    "enfilade plan [FILE]: compare a network file with the network, and propose the difference as one change\n"
-    "\n"
-    "The command says what changes, what becomes weaker, which secrets close or lose redundancy, and who must sign.\n"
-    "It then posts the change, and the holders run `enfilade change sign`. The default FILE is network.yaml.\n"
-    "\n"
-    "  --dry-run          Only show the change.\n"
-    "  --out FILE         Write the change to FILE instead of posting it, for holders without a network.\n"
-    "  --sign             Also sign it with your key.\n"
-    "  --" GUARD_OPTION "     Propose it even though secrets would close. The change then lists them.\n"
-    "  --renew            Give the root, the roster, the inventory and expiring policies new dates. It needs no FILE.\n"
-    "  --skip-policies    With --renew, leave the policies as they are, because an owner cannot sign.\n"
-    "  --lift-halt WHAT   Lift the halt of network, node/NAME or policy/NAME, without a FILE. Can be repeated.\n"
-    "  --lift-revocation NODE   Let a removed or revoked node come back, without a FILE. Can be repeated.\n"
-    "  --lose-log         Let it come back even though its log may start over or fork.\n"
-    "  --restore DIR      Write the change for the hosts that wait in `enfilade network restore DIR`, without a FILE.\n"
-    "  --without NODE     With --restore, remove and revoke a node that does not come back. Can be repeated.\n"
-    "  --status-key VKEY  With --restore, give the status role to this public key, because the old keys are lost.\n"
-    "  --lift-withdrawal NAME   Let the versions of a secret that the status withdraws open again. Can be repeated.\n"
-    "  --export           Write FILE and a directory of policies for the network as it is. Without FILE, print it.\n"
-    "  --" LOADER_OFFLINE_OPTION "          Use the documents that were fetched last, and contact no node.\n" //
-    CHANGE_SESSION_HELP "\nWith --sign:\n" CHANGE_SIGNING_HELP "\n" USER_KEY_HELP;
-
 struct invocation {
     struct change_session session;
     struct change_signing signing;
@@ -219,7 +196,7 @@ static int open_session(struct invocation *o, struct err *err)
     return change_session_open(s, o->is_offline, err);
 }
 
-static int run(struct invocation *o, struct err *err)
+static int plan(struct invocation *o, struct err *err)
 {
     struct change_session *s = &o->session;
     struct change *c = NULL;
@@ -248,7 +225,7 @@ static int run(struct invocation *o, struct err *err)
 }
 
 /* No node runs, so the change is in a file from the start. */
-static int run_restore(struct invocation *o, struct err *err)
+static int plan_restore(struct invocation *o, struct err *err)
 {
     struct change_session *s = &o->session;
     struct bytes record = BYTES_NONE;
@@ -293,38 +270,65 @@ static const char *misuse(const struct invocation *o)
     return has_signing_options && !o->signs ? "the options for signing need --sign" : NULL;
 }
 
-int verb_plan(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct invocation o = {.out = NULL};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const struct cli_option options[] = {{"dry-run", .flag = &o.plan.is_dry_run},
-                                         {"out", .value = &o.out},
-                                         {"sign", .flag = &o.signs},
-                                         {GUARD_OPTION, .flag = &o.allows_outage},
-                                         {"renew", .flag = &o.plan.renews},
-                                         {"skip-policies", .flag = &o.plan.skips_policies},
-                                         {"lift-halt", .list = &o.lifts},
-                                         {"lift-revocation", .list = &o.returning},
-                                         {"lift-withdrawal", .list = &o.reopened},
-                                         {"lose-log", .flag = &o.may_lose_log},
-                                         {"restore", .value = &o.restore.backups},
-                                         {"without", .list = &o.restore.without},
-                                         {"status-key", .value = &o.restore.status_key},
-                                         {"export", .flag = &o.exports},
-                                         {LOADER_OFFLINE_OPTION, .flag = &o.is_offline},
-                                         CHANGE_SESSION_OPTIONS(o.session) CHANGE_SIGNING_OPTIONS(o.signing)};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count > 1)
-        return cli_usage("plan: name one network file");
-    o.plan.path = words.at[0];
-    if (misuse(&o) != NULL)
-        return cli_usage("plan: %s", misuse(&o));
-    if (o.restore.backups != NULL)
-        return change_session_finish(&o.session, run_restore(&o, &err), &err);
-    if (o.plan.path == NULL && !o.exports && !o.plan.renews)
-        o.plan.path = "network.yaml";
-    return change_session_finish(&o.session, run(&o, &err), &err);
+    struct invocation *o = arguments;
+    o->plan.path = operands.at[0];
+    if (misuse(o) != NULL)
+        return err_set(err, ERR_USAGE, "plan: %s", misuse(o));
+    if (o->restore.backups != NULL)
+        return change_session_finish(&o->session, plan_restore(o, err));
+    if (o->plan.path == NULL && !o->exports && !o->plan.renews)
+        o->plan.path = "network.yaml";
+    return change_session_finish(&o->session, plan(o, err));
 }
+
+static const struct command_option options[] = {
+    OPTION_FLAG(struct invocation, plan.is_dry_run, "dry-run", "Only show the change."),
+    OPTION_TEXT(struct invocation, out, "out", "FILE",
+                "Write the change to FILE instead of posting it, for holders without a network."),
+    OPTION_FLAG(struct invocation, allows_outage, GUARD_OPTION,
+                "Propose the change even though secrets would close. It then lists them."),
+    OPTION_FLAG(struct invocation, plan.renews, "renew",
+                "Give the root, the roster, the inventory and expiring policies new dates. It needs no FILE."),
+    OPTION_FLAG(struct invocation, plan.skips_policies, "skip-policies",
+                "With --renew, leave the policies as they are, because an owner cannot sign."),
+    OPTION_LIST(struct invocation, lifts, "lift-halt", "WHAT",
+                "Lift the halt of network, node/NAME or policy/NAME, without a FILE. Can be repeated."),
+    OPTION_LIST(struct invocation, returning, "lift-revocation", "NODE",
+                "Let a removed or revoked node come back, without a FILE. Can be repeated."),
+    OPTION_FLAG(struct invocation, may_lose_log, "lose-log",
+                "Let it come back even though its log may start over or fork."),
+    OPTION_LIST(struct invocation, reopened, "lift-withdrawal", "NAME",
+                "Let the versions of a secret that the status withdraws open again. Can be repeated."),
+    OPTION_TEXT(struct invocation, restore.backups, "restore", "DIR",
+                "Write the change for the hosts that wait in `enfilade network restore DIR`, without a FILE."),
+    OPTION_LIST(struct invocation, restore.without, "without", "NODE",
+                "With --restore, remove and revoke a node that does not come back. Can be repeated."),
+    OPTION_TEXT(struct invocation, restore.status_key, "status-key", "VKEY",
+                "With --restore, give the status role to this public key, because the old keys are lost."),
+    OPTION_FLAG(struct invocation, exports, "export",
+                "Write FILE and a directory of policies for the network as it is. Without FILE, print it."),
+    OPTION_FLAG(struct invocation, is_offline, LOADER_OFFLINE_OPTION,
+                "Use the documents that were fetched last, and contact no node."),
+    OPTION_FLAG(struct invocation, signs, "sign",
+                "Also sign the change with your key. The next six options need this one."),
+    CHANGE_SIGNING_ROWS(struct invocation, signing),
+    CHANGE_SESSION_ROWS(struct invocation, session),
+};
+
+static const char description[] =
+    "The command says what changes, what becomes weaker, which secrets close or lose redundancy, and who must sign. It "
+    "then posts the change, and the holders run `enfilade change sign`. The default FILE is network.yaml.";
+
+const struct command command_plan = {
+    .operands = "[FILE]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct invocation, options),
+    .description = description,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade plan network.yaml --dry-run\n"
+               "enfilade plan --renew --sign",
+    .locks_memory = true,
+    .run = run,
+};

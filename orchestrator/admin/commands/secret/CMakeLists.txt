@@ -8,7 +8,6 @@ target_sources(enfilade-admin PRIVATE
   put.c
   put_plan.c
   restore.c
-  secret.c
   status_withdrawal.c
   value.c
   withdraw.c

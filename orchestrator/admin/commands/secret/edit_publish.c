@@ -55,6 +55,7 @@ int edit_publish_prepare(struct edit_job *j, struct err *err)
 {
     const struct remote_secret *held = &j->held;
     struct document next;
+    TRY(named_check_name(j->edit.name, err));
     TRY(cli_span(j->timeout != NULL ? j->timeout : "60s", "timeout", &j->timeout_ms, err));
     TRY(named_connect(&j->options, &j->remote, err));
     if (!closes(&j->edit))
@@ -171,15 +172,13 @@ int edit_publish(struct edit_job *j, struct err *err)
 
 int edit_publish_finish(struct edit_job *j, int rc, const struct err *err, struct buf *out)
 {
-    int exit_code = EXIT_DONE;
+    int result = rc;
     if (rc == 0)
-        exit_code = cli_print(out);
+        result = cli_print(out);
     else if (rc == ERR_APPROVALS)
-        exit_code = named_fail(err, j->options.json, (int)err_exit(rc), "change", j->change_id);
-    else
-        exit_code = cli_fail(err, j->options.json);
+        result = named_fail(err, j->options.json, (int)err_exit(rc), "change", j->change_id);
     buf_done(out);
     remote_secret_done(&j->held);
     remote_close(j->remote);
-    return exit_code;
+    return result;
 }

@@ -6,16 +6,17 @@
 #include "orchestrator/admin/commands/secret/edit.h"
 
 /* clang-format off */
-#define EDIT_OPTIONS(job) NAMED_OPTIONS((job).options), {"timeout", .value = &(job).timeout}
-#define EDIT_HELP \
-    "  --timeout SPAN   How long to wait for other commands, or below level 4 for the signer service (default: 60s).\n" \
-    NAMED_HELP
+#define EDIT_ROWS \
+    OPTION_TEXT(struct edit_job, timeout, "timeout", "SPAN", "How long to wait for other commands, or below level 4 " \
+                "for the signer service (default: 60s)."), \
+    NAMED_ROWS(struct edit_job, options)
 /* clang-format on */
 
-struct edit_job { /* zero it, and then set the first three */
+struct edit_job { /* the arguments of these commands; they also set `edit` */
     struct edit edit;
     struct named_options options;
-    const char *timeout;
+    const char *timeout, *version;
+    bool is_confirmed;
 
     uint64_t timeout_ms;
     struct remote *remote;
@@ -26,13 +27,14 @@ struct edit_job { /* zero it, and then set the first three */
     char change_id[CHANGE_ID_LEN + 1]; /* if the record waits for the policy role; otherwise "" */
 };
 
-/* Connects, reads the secret, and checks that the edit is possible. It changes nothing. Errors: those of named_connect
- * and edit.h; ERR_POLICY if the name belongs to another owner; ERR_VERSION if the network's level is too low. */
+/* Checks the name, connects, reads the secret, and checks that the edit is possible. It changes nothing. Errors: those
+ * of named.h and edit.h; ERR_POLICY if the name belongs to another owner; ERR_VERSION if the network's level is too
+ * low. */
 MUST_CHECK int edit_publish_prepare(struct edit_job *j, struct err *err);
 /* Writes the record, or below level 4 the withdrawal in the status. ERR_APPROVALS: the record waits for the signatures
  * of the policy role. ERR_UNAVAILABLE: the message says whether it may still take effect. */
 MUST_CHECK int edit_publish(struct edit_job *j, struct err *err);
-/* Prints the error if rc is not 0, and otherwise `out`. Frees the job and `out`, and returns the exit code. */
+/* Prints `out` if rc is 0. Frees the job and `out`, and returns the result for the dispatcher. */
 int edit_publish_finish(struct edit_job *j, int rc, const struct err *err, struct buf *out);
 
 #endif

@@ -5,7 +5,6 @@
 #include "common/documents/recovery.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/commands/secret/named.h"
-#include "orchestrator/admin/commands/secret/verbs.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/seal/payload_file.h"
@@ -14,26 +13,6 @@
 #include <string.h>
 
 #define OUTPUT_MAX ((size_t)1024 * 1024 * 1024)
-
-static const char list_help[] =
-    "enfilade secret list [PREFIX]: list the secrets that have a name, with their current versions\n"
-    "\n"
-    "An owner sees their own secrets, and anybody else sees those of all owners.\n"
-    "A future quantum computer could open a value whose SEALING is `classical` or `once-classical`. To prevent that,\n"
-    "change the value under a policy with `post_quantum`.\n"
-    "\n"
-    "  --all            List the secrets of all owners.\n"
-    "  --removed        List the removed and withdrawn versions instead, and until when they can be restored.\n" //
-    NAMED_HELP "\n"
-    "Exit codes: 0 done, 1 internal, 2 usage, 3 the nodes do not know your key, 4 too few nodes answer.\n";
-
-static const char history_help[] =
-    "enfilade secret history NAME: list the versions of a secret, newest first\n"
-    "\n"
-    "Removed and withdrawn versions follow, with the time until which they can be restored. Numbers may have gaps.\n"
-    "\n" NAMED_HELP "\n"
-    "Exit codes: 0 done, 1 internal, 2 usage or no such secret, 3 the nodes do not know your key, 4 too few nodes\n"
-    "answer.\n";
 
 struct row {
     char name[SECRET_NAME_MAX + 1];
@@ -354,48 +333,79 @@ static void write_table(const struct listing *l, struct buf *out)
         (void)fprintf(stderr, "enfilade: no %s were found\n", l->is_of_removed ? "removed versions" : "secrets");
 }
 
-static int run(struct listing *l)
+static int print_listing(struct listing *l, struct err *err)
 {
-    struct err err = {0};
-    struct buf out;
-    buf_init(&out, OUTPUT_MAX);
-    int rc = find(l, &err);
-    if (rc == 0)
+    int result = find(l, err);
+    if (result == 0) {
+        struct buf out;
+        buf_init(&out, OUTPUT_MAX);
         (l->options.json ? write_json : write_table)(l, &out);
-    int exit_code = rc == 0 ? cli_print(&out) : cli_fail(&err, l->options.json);
-    buf_done(&out);
+        result = cli_print(&out);
+    }
     free(l->rows);
     remote_secret_done(&l->secret);
     remote_close(l->remote);
-    return exit_code;
+    return result;
 }
 
-int listing_secrets_command(int argc, char **argv)
+/* ---- the commands */
+
+static int run_list(void *arguments, struct operands operands, struct err *err)
 {
-    struct listing l = {.prefix = ""};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        NAMED_OPTIONS(l.options), {"all", .flag = &l.is_of_all_owners}, {"removed", .flag = &l.is_of_removed}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count > 1)
-        return cli_usage("secret list: give at most one prefix");
-    if (words.count == 1)
-        l.prefix = words.at[0];
-    return run(&l);
+    struct listing *l = arguments;
+    l->prefix = operands.count > 0 ? operands.at[0] : "";
+    return print_listing(l, err);
 }
 
-int listing_history_command(int argc, char **argv)
+static const struct command_option list_options[] = {
+    OPTION_FLAG(struct listing, is_of_all_owners, "all", "List the secrets of all owners."),
+    OPTION_FLAG(struct listing, is_of_removed, "removed",
+                "List the removed and withdrawn versions instead, and until when they can be restored."),
+    NAMED_ROWS(struct listing, options),
+};
+
+static const char list_description[] =
+    "Only secrets that have a name are listed. An owner sees their own secrets, and anybody else sees those of all "
+    "owners.\n"
+    "\n"
+    "A future quantum computer could open a value whose SEALING is `classical` or `once-classical`. To prevent that, "
+    "change the value under a policy with `post_quantum`.";
+
+const struct command command_secret_list = {
+    .operands = "[PREFIX]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct listing, list_options),
+    .description = list_description,
+    .example = "enfilade secret list shop/",
+    .exit_codes = "0 done, 1 internal, 2 usage, 3 the nodes do not know your key, 4 too few nodes answer.",
+    .locks_memory = true,
+    .run = run_list,
+};
+
+static int run_history(void *arguments, struct operands operands, struct err *err)
 {
-    struct listing l = {.prefix = ""};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {NAMED_OPTIONS(l.options)};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), history_help, &words);
-    if (exit_code == CLI_GO)
-        exit_code = named_check_operand("history", &words, l.options.json);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    l.name = words.at[0];
-    return run(&l);
+    struct listing *l = arguments;
+    l->prefix = "";
+    l->name = operands.at[0];
+    TRY(named_check_name(l->name, err));
+    return print_listing(l, err);
 }
+
+static const struct command_option history_options[] = {NAMED_ROWS(struct listing, options)};
+
+static const char history_description[] =
+    "Removed and withdrawn versions follow, with the time until which they can be restored. Numbers may have gaps.";
+static const char history_exit_codes[] =
+    "0 done, 1 internal, 2 usage or no such secret, 3 the nodes do not know your key, 4 too few nodes answer.";
+
+const struct command command_secret_history = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct listing, history_options),
+    .description = history_description,
+    .example = "enfilade secret history shop/db",
+    .exit_codes = history_exit_codes,
+    .locks_memory = true,
+    .run = run_history,
+};

@@ -6,22 +6,16 @@
 #include <signal.h>
 #include <string.h>
 
-int named_check_operand(const char *verb, const struct cli_list *words, bool json)
+/* The message does not repeat the name, because the user may have typed the value in its place. */
+int named_check_name(const char *name, struct err *err)
 {
-    struct err err = {0};
-    if (words->count != 1) /* the operands are not repeated, because one may be the value */
-        err_set(&err, ERR_USAGE, "secret %s: give exactly one name%s", verb,
-                strcmp(verb, "put") == 0 ? "; the value is read from stdin or from a prompt" : "");
-    else if (!secret_name_is_valid(words->at[0]))
-        err_set(&err, ERR_USAGE, "secret %s: the name is not valid: " SECRET_NAME_RULE, verb);
-    return err.code != 0 ? cli_fail(&err, json) : CLI_GO;
+    return secret_name_is_valid(name) ? 0 : err_set(err, ERR_USAGE, "the name is not valid: " SECRET_NAME_RULE);
 }
 
 int named_connect(const struct named_options *o, struct remote **ret, struct err *err)
 {
     const struct remote_source source = {.config = cli_config(o->config), .key = o->key, .is_quiet = o->json};
     (void)signal(SIGPIPE, SIG_IGN);
-    TRY(secret_setup(err));
     TRY(remote_open(&source, ret, err));
     return remote_sync(*ret, err);
 }

@@ -12,12 +12,9 @@ struct named_options {
 };
 
 /* clang-format off */
-#define NAMED_OPTIONS(o) {"config", .value = &(o).config}, {"key", .value = &(o).key}, {"json", .flag = &(o).json}
-
-#define NAMED_HELP \
-    "  --config FILE    The client.yaml to use (default: the one that `enfilade connect` wrote).\n" \
-    "  --key KEY        Use this key instead of the one that client.yaml names.\n" \
-    "  --json           Print the result and errors as JSON.\n"
+#define NAMED_ROWS(type, o) \
+    OPTION_TEXT(type, o.key, "key", "KEY", "Use this key instead of the one that client.yaml names."), \
+    OPTION_CONFIG(type, o.config), OPTION_JSON(type, o.json)
 /* clang-format on */
 
 struct named {
@@ -25,8 +22,7 @@ struct named {
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
 };
 
-/* Checks that the operands are one valid name. Returns CLI_GO, or the exit code after it has printed the error. */
-int named_check_operand(const char *verb, const struct cli_list *words, bool json);
+MUST_CHECK int named_check_name(const char *name, struct err *err); /* ERR_USAGE */
 /* Opens the remote and syncs it. Call remote_close also after an error. */
 MUST_CHECK int named_connect(const struct named_options *o, struct remote **ret, struct err *err);
 

@@ -5,7 +5,6 @@
 #include "orchestrator/admin/commands/secret/fence.h"
 #include "orchestrator/admin/commands/secret/put_plan.h"
 #include "orchestrator/admin/commands/secret/value.h"
-#include "orchestrator/admin/commands/secret/verbs.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
 #include "orchestrator/admin/remote/remote_payload.h"
@@ -20,38 +19,14 @@
 #define CONTENTION_MS 30000 /* for how long it tries again while other commands change the secret */
 #define OUTPUT_MAX ((size_t)256 * 1024)
 
-static const char help[] =
-    "enfilade secret put NAME: store a new secret, or the next version of this one\n"
-    "\n"
-    "The value is read from stdin byte for byte, including any final newline. If stdin is a terminal, the command\n"
-    "asks for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and returns when\n"
-    "they have the new version. Older versions stay readable until you withdraw them.\n"
-    "\n"
-    "  --from PATH      Read the value from this file, or store this directory. `secret get --to` unpacks it.\n"
-    "  --policy NAME    The policy that protects the secret. It is needed only if you have several.\n"
-    "  --operation NAME  The policy's operation that opens the secret (default: its first).\n"
-    "  --weakest TEMPLATE  Seal only for this template of the policy and the stronger ones (default: for all).\n"
-    "  --expires SPAN   How long the version can be opened (default: 3650d).\n"
-    "  --if-version N   Store the value only if N is the current version. With 0, only if the name is new.\n" //
-    NAMED_HELP "\n"
-    "A new version keeps the policy, operation and weakest template of the previous one, unless you give others.\n"
-    "\n"
-    "Example: enfilade secret put shop/db --if-version 4 < password\n"
-    "\n"
-    "Exit codes: 0 stored. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, or --if-version does\n"
-    "not match, 4 too few nodes answer, 5 integrity. 6 stored, but too few nodes are up to open it, or a change\n"
-    "removes nodes that it needs. 7 unknown: too few nodes confirmed it, but it may take effect.\n"
-    "\n" USER_KEY_HELP;
-
 enum stored { STORED_NO, STORED_YES, STORED_UNKNOWN };
 enum { EXIT_STORED = 6, EXIT_UNKNOWN = 7 };
 
 struct put {
     struct named_options options;
     struct put_choices choices;
-    const char *name, *from;
+    const char *name, *from, *expires, *if_version;
     uint64_t lifetime_ms, version;
-    bool has_own_lifetime, is_conditional;
     uint64_t expected; /* the version that must be current, or 0 */
     struct fence fence;
     enum stored stored;
@@ -76,7 +51,7 @@ static int plan_again(struct put *p, struct err *err)
 static int check_condition(const struct put *p, const struct remote_secret *held, struct err *err)
 {
     const uint64_t current = held->current != NULL ? held->current->version : 0;
-    if (!p->is_conditional || (current > 0 && (current == p->expected || current == p->unconfirmed)))
+    if (p->if_version == NULL || (current > 0 && (current == p->expected || current == p->unconfirmed)))
         return 0;
     if (p->expected == 0 && held->count == 0)
         return 0;
@@ -93,7 +68,7 @@ static int reserve(struct put *p, struct err *err)
     const struct named *n = &p->plan.secret;
     const struct remote_reservation plain = {.owner = n->owner, .id = n->id, .least = p->plan.held.highest + 1};
     struct remote_secret held = {.count = 0};
-    if (!p->is_conditional)
+    if (p->if_version == NULL)
         return fence_retry_if_stale(remote_reserve(p->remote, &plain, &p->version, err), err);
     int rc = fence_reserve(&p->fence, p->remote, n, plain.least, &p->version, &held, err);
     if (rc == 0)
@@ -122,7 +97,7 @@ static int seal_value(struct put *p, struct err *err)
                                .write = p->value.payload != NULL ? value_write : NULL,
                                .arg = &p->value};
     order.expires_ms = order.issued_ms + p->lifetime_ms;
-    if (p->bridge_key.is_key && !p->has_own_lifetime)
+    if (p->bridge_key.is_key && p->expires == NULL)
         order.expires_ms = SECRET_KIND_NEVER_MS;
     memcpy(order.id, plan->secret.id, sizeof(order.id));
     TRY(seal(&order, &p->note, err));
@@ -233,7 +208,7 @@ static int attempt(struct put *p, struct err *err)
 static int put(struct put *p, struct err *err)
 {
     TRY(named_connect(&p->options, &p->remote, err));
-    if (p->is_conditional)
+    if (p->if_version != NULL)
         TRY(named_require_records(p->remote, "--if-version", err));
     TRY(put_plan_make(p->remote, p->name, &p->choices, &p->plan, err)); /* before anybody types a value */
     TRY(check_condition(p, &p->plan.held, err));
@@ -305,18 +280,33 @@ static int fail(const struct put *p, struct err *err)
     return named_fail(err, p->options.json, EXIT_UNKNOWN, "stored", "unknown");
 }
 
-static int run(struct put *p)
+/* The dispatcher would print an extra operand, which may be the value. */
+static int read_arguments(struct put *p, struct operands operands, struct err *err)
 {
-    struct err err = {0};
+    if (operands.count != 1)
+        return err_set(err, ERR_USAGE,
+                       "secret put: give exactly one name; the value is read from stdin or from a prompt");
+    p->name = operands.at[0];
+    TRY(named_check_name(p->name, err));
+    TRY(cli_span(p->expires != NULL ? p->expires : "3650d", "expires", &p->lifetime_ms, err));
+    if (p->if_version == NULL)
+        return 0;
+    return cli_value(text_u64(p->if_version, "--if-version", 0, INT64_MAX, &p->expected, err), err);
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    struct put *p = arguments;
     struct buf out;
+    TRY(read_arguments(p, operands, err));
     buf_init(&p->note, NOTE_MAX);
     buf_init(&out, OUTPUT_MAX);
-    int rc = put(p, &err);
+    int rc = put(p, err);
     if (rc == 0)
         (p->options.json ? write_json : write_text)(p, &out);
     if (p->stored != STORED_NO && p->plan.warning != NULL)
         (void)fprintf(stderr, "enfilade: warning: %s\n", p->plan.warning);
-    int exit_code = rc == 0 ? cli_print(&out) : fail(p, &err);
+    int exit_code = rc == 0 ? cli_print(&out) : fail(p, err);
     if (rc == 0 && exit_code != EXIT_DONE) /* only the output has failed */
         exit_code = EXIT_STORED;
     buf_done(&out);
@@ -328,30 +318,42 @@ static int run(struct put *p)
     return exit_code;
 }
 
-int put_command(int argc, char **argv)
-{
-    struct put p = {.name = NULL};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const char *expires = NULL, *expected = NULL;
-    const struct cli_option options[] = {NAMED_OPTIONS(p.options),
-                                         {"from", .value = &p.from},
-                                         {"policy", .value = &p.choices.policy},
-                                         {"operation", .value = &p.choices.operation},
-                                         {"weakest", .value = &p.choices.weakest},
-                                         {"expires", .value = &expires},
-                                         {"if-version", .value = &expected}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code == CLI_GO)
-        exit_code = named_check_operand("put", &words, p.options.json);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (cli_span(expires != NULL ? expires : "3650d", "expires", &p.lifetime_ms, &err) != 0)
-        return cli_fail(&err, p.options.json);
-    p.has_own_lifetime = expires != NULL;
-    p.is_conditional = expected != NULL;
-    if (p.is_conditional && cli_value(text_u64(expected, "--if-version", 0, INT64_MAX, &p.expected, &err), &err) != 0)
-        return cli_fail(&err, p.options.json);
-    p.name = words.at[0];
-    return run(&p);
-}
+static const struct command_option options[] = {
+    OPTION_TEXT(struct put, from, "from", "PATH",
+                "Read the value from this file, or store this directory. `secret get --to` unpacks it."),
+    OPTION_TEXT(struct put, choices.policy, "policy", "NAME",
+                "The policy that protects the secret. It is needed only if you have several."),
+    OPTION_TEXT(struct put, choices.operation, "operation", "NAME",
+                "The policy's operation that opens the secret (default: its first)."),
+    OPTION_TEXT(struct put, choices.weakest, "weakest", "TEMPLATE",
+                "Seal only for this template of the policy and the stronger ones (default: for all)."),
+    OPTION_TEXT(struct put, expires, "expires", "SPAN", "How long the version can be opened (default: 3650d)."),
+    OPTION_TEXT(struct put, if_version, "if-version", "N",
+                "Store the value only if N is the current version. With 0, only if the name is new."),
+    NAMED_ROWS(struct put, options),
+};
+
+static const char description[] =
+    "The value is read from stdin byte for byte, including any final newline. If stdin is a terminal, the command asks "
+    "for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and returns when they "
+    "have the new version. Older versions stay readable until you withdraw them. A new version keeps the policy, "
+    "operation and weakest template of the previous one, unless you give others.\n"
+    "\n"
+    "A NAME such as shop/db has up to 128 of the characters a-z 0-9 . _ - and /. Names are not secret. The command "
+    "needs the configuration that `enfilade connect` writes.";
+static const char exit_codes[] =
+    "0 stored. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, or --if-version does not match, 4 "
+    "too few nodes answer, 5 integrity. 6 stored, but too few nodes are up to open it, or a change removes nodes that "
+    "it needs. 7 unknown: too few nodes confirmed it, but it may take effect.";
+
+const struct command command_secret_put = {
+    .operands = "NAME",
+    .operands_max = OPERANDS_ANY,
+    COMMAND_OPTIONS(struct put, options),
+    .description = description,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade secret put shop/db --if-version 4 < password",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run,
+};

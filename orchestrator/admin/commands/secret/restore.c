@@ -1,42 +1,9 @@
 /* restore: `enfilade secret restore` and `rollback`, which bring earlier versions of a secret back. */
 #include "common/admission/impact.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
-#include "orchestrator/admin/commands/secret/verbs.h"
 #include <inttypes.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024)
-
-/* clang-format off */
-#define WEAKER_HELP \
-    "If that reopens a version with weaker rules than a later one, the policy role must sign too. The command then\n" \
-    "prints an id, and the holders of that role run `enfilade change sign ID` on their own machines.\n"
-#define EXIT_HELP \
-    "\nExit codes: 0 done, 1 internal, 2 usage, no such version or nothing to undo, 3 it waits for the policy role\n" \
-    "(error `approvals`), was refused, or the version cannot be opened any more, 4 too few nodes answer.\n\n" USER_KEY_HELP
-
-static const char restore_help[] =
-    "enfilade secret restore NAME: undo the last removal or withdrawal of a secret\n"
-    "\n"
-    "It works until the nodes delete the versions; `enfilade secret history NAME` shows when that is. A value that was\n"
-    "stored after the removal stays current.\n"
-    WEAKER_HELP "\n"
-    "  --from VERSION   Make this version and all later ones readable, whenever they were removed.\n"
-    EDIT_HELP
-    "\nExample: enfilade secret restore shop/db\n"
-    EXIT_HELP;
-
-static const char rollback_help[] =
-    "enfilade secret rollback NAME VERSION: make the value of an earlier version current\n"
-    "\n"
-    "Nobody reads the value, and no new version is created. It stays current until the next `put` or `rollback`.\n"
-    "The other versions stay readable with `get --version`.\n"
-    "\n"
-    "  --restore        If the version is removed or withdrawn, make it and all later ones readable again.\n"
-    EDIT_HELP "\n"
-    WEAKER_HELP
-    "\nExample: enfilade secret rollback shop/db 3\n"
-    EXIT_HELP;
-/* clang-format on */
 
 /* Removed versions do not hold back a change, so the members of this one may have left since. */
 static int check_opens(const struct edit_job *j, const struct document *envelope, struct err *err)
@@ -93,58 +60,91 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
     return 0;
 }
 
-/* version may be NULL. `what` names it in an error. */
-static int run(struct edit_job *j, const char *version, const char *what)
+static int reopen(struct edit_job *j, struct err *err)
 {
-    struct err err = {0};
     struct buf out;
-    int rc = 0;
     buf_init(&out, OUTPUT_MAX);
-    if (version != NULL)
-        rc = cli_value(text_u64(version, what, 1, INT64_MAX, &j->edit.version, &err), &err);
-    if (rc == 0)
-        rc = edit_publish_prepare(j, &err);
+    int rc = edit_publish_prepare(j, err);
     if (rc == 0 && j->edit.kind == EDIT_ROLLBACK)
-        rc = check_rollback(j, &err);
+        rc = check_rollback(j, err);
     if (rc == 0)
-        rc = edit_publish(j, &err);
+        rc = edit_publish(j, err);
     if (rc == 0)
-        rc = write_result(j, &out, &err);
-    return edit_publish_finish(j, rc, &err, &out);
+        rc = write_result(j, &out, err);
+    return edit_publish_finish(j, rc, err, &out);
 }
 
-int restore_command(int argc, char **argv)
+/* ---- the commands */
+
+static const char notes[] =
+    "If the command reopens a version with weaker rules than a later one, the policy role must sign too. The command "
+    "then prints an id, and the holders of that role run `enfilade change sign ID` on their own machines.\n"
+    "\n" USER_KEY_HELP;
+static const char exit_codes[] =
+    "0 done, 1 internal, 2 usage, no such version or nothing to undo, 3 it waits for the policy role (error "
+    "`approvals`), was refused, or the version cannot be opened any more, 4 too few nodes answer.";
+
+static int run_restore(void *arguments, struct operands operands, struct err *err)
 {
-    struct edit_job j = {.edit.kind = EDIT_RESTORE};
-    struct cli_list words = {.count = 0};
-    const char *from = NULL;
-    const struct cli_option options[] = {EDIT_OPTIONS(j), {"from", .value = &from}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), restore_help, &words);
-    if (exit_code == CLI_GO)
-        exit_code = named_check_operand("restore", &words, j.options.json);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    j.edit.name = words.at[0];
-    return run(&j, from, "--from");
+    struct edit_job *j = arguments;
+    j->edit.kind = EDIT_RESTORE;
+    j->edit.name = operands.at[0];
+    if (j->version != NULL)
+        TRY(cli_value(text_u64(j->version, "--from", 1, INT64_MAX, &j->edit.version, err), err));
+    return reopen(j, err);
 }
 
-int restore_rollback_command(int argc, char **argv)
+static const struct command_option restore_options[] = {
+    OPTION_TEXT(struct edit_job, version, "from", "VERSION",
+                "Make this version and all later ones readable, whenever they were removed."),
+    EDIT_ROWS,
+};
+
+static const char restore_description[] =
+    "This works until the nodes delete the versions; `enfilade secret history NAME` shows when that is. A value that "
+    "was stored after the removal stays current.";
+
+const struct command command_secret_restore = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct edit_job, restore_options),
+    .description = restore_description,
+    .notes = notes,
+    .example = "enfilade secret restore shop/db",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run_restore,
+};
+
+static int run_rollback(void *arguments, struct operands operands, struct err *err)
 {
-    struct edit_job j = {.edit.kind = EDIT_ROLLBACK};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const struct cli_option options[] = {EDIT_OPTIONS(j), {"restore", .flag = &j.edit.restores}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), rollback_help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 2) {
-        err_set(&err, ERR_USAGE, "secret rollback: give a name, and a version from `enfilade secret history`");
-        return cli_fail(&err, j.options.json);
-    }
-    const char *version = words.at[--words.count];
-    exit_code = named_check_operand("rollback", &words, j.options.json);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    j.edit.name = words.at[0];
-    return run(&j, version, "VERSION");
+    struct edit_job *j = arguments;
+    j->edit.kind = EDIT_ROLLBACK;
+    j->edit.name = operands.at[0];
+    TRY(cli_value(text_u64(operands.at[1], "VERSION", 1, INT64_MAX, &j->edit.version, err), err));
+    return reopen(j, err);
 }
+
+static const struct command_option rollback_options[] = {
+    OPTION_FLAG(struct edit_job, edit.restores, "restore",
+                "If the version is removed or withdrawn, make it and all later ones readable again."),
+    EDIT_ROWS,
+};
+
+static const char rollback_description[] =
+    "`enfilade secret history NAME` shows the versions. Nobody reads the value, and no new version is created. The "
+    "version stays current until the next `put` or `rollback`. The other versions stay readable with `get --version`.";
+
+const struct command command_secret_rollback = {
+    .operands = "NAME VERSION",
+    .operands_min = 2,
+    .operands_max = 2,
+    COMMAND_OPTIONS(struct edit_job, rollback_options),
+    .description = rollback_description,
+    .notes = notes,
+    .example = "enfilade secret rollback shop/db 3",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run_rollback,
+};

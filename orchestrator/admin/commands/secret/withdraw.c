@@ -1,52 +1,11 @@
 /* withdraw: `enfilade secret rm`, `withdraw` and `destroy`, which close versions of a secret. */
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
-#include "orchestrator/admin/commands/secret/verbs.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "proto/level.h"
 #include <inttypes.h>
-#include <strings.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024)
-
-/* clang-format off */
-#define UNDO_HELP \
-    "`enfilade secret restore NAME` undoes this for 30 days, or for the policy's `recovery_window_s`. Then the nodes\n" \
-    "delete the versions. In a network below level 4, the signer service enters the withdrawal into the status, and\n" \
-    "only the root role can lift it. A workload that has already read a value still knows it.\n"
-#define YES_HELP "  --yes            Do not ask for confirmation. It is required without a terminal.\n"
-#define EXIT_HELP \
-    "\nExit codes: 0 done, 1 internal, 2 usage or no such secret, 3 the secret is not yours, 4 the signer service or\n" \
-    "too many nodes do not answer.\n\n" USER_KEY_HELP
-
-static const char all_help[] =
-    "enfilade secret rm NAME: remove all versions of a secret\n"
-    "\n"
-    "You can use the name again, and its version numbers then continue.\n"
-    UNDO_HELP "\n" YES_HELP EDIT_HELP
-    "\nExample: enfilade secret rm shop/db --yes\n"
-    EXIT_HELP;
-
-static const char older_help[] =
-    "enfilade secret withdraw NAME --before N: withdraw the versions of a secret that are older than version N\n"
-    "\n"
-    UNDO_HELP "\n"
-    "  --before N       The oldest version that stays readable.\n"
-    EDIT_HELP
-    "\nExample: enfilade secret withdraw shop/db --before 4\n"
-    EXIT_HELP;
-
-static const char destroy_help[] =
-    "enfilade secret destroy NAME: delete the removed and withdrawn versions of a secret now\n"
-    "\n"
-    "Readable versions stay. This is the only way to delete a key of enfilade-bridge. It cannot be undone, so the\n"
-    "policy role must sign too. The command prints an id, and the holders of that role run `enfilade change sign ID`\n"
-    "on their own machines. The last signature deletes the versions. Backups keep their copies.\n"
-    "\n" YES_HELP EDIT_HELP
-    "\nExample: enfilade secret destroy shop/db --yes\n"
-    "\nExit codes: 0 done, 1 internal, 2 usage or nothing to delete, 3 it waits for the policy role (error\n"
-    "`approvals`) or was refused, 4 too few nodes answer.\n\n" USER_KEY_HELP;
-/* clang-format on */
 
 /* Returns a sentence with a space before it, or "". */
 static const char *bridge_warning(const struct edit_job *j)
@@ -60,7 +19,7 @@ static const char *bridge_warning(const struct edit_job *j)
 
 static int confirm(const struct edit_job *j, struct err *err)
 {
-    char question[SECRET_NAME_MAX + 256], answer[8];
+    char question[SECRET_NAME_MAX + 256];
     const bool destroys = j->edit.kind == EDIT_DESTROY;
     const char *consequence = "";
     if (destroys)
@@ -70,8 +29,7 @@ static int confirm(const struct edit_job *j, struct err *err)
     (void)snprintf(question, sizeof(question), "%s %s?%s%s [y/N] ",
                    destroys ? "Delete the removed versions of" : "Remove all versions of", j->edit.name,
                    bridge_warning(j), consequence);
-    if (terminal_ask(question, answer, sizeof(answer)) &&
-        (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0))
+    if (terminal_confirm(question))
         return 0;
     return err_set(err, ERR_USAGE, "nothing was %s", destroys ? "deleted" : "removed");
 }
@@ -121,69 +79,110 @@ static void write_text(const struct edit_job *j, struct buf *out)
     say_how_to_undo(j);
 }
 
-static int run(struct edit_job *j, bool is_confirmed)
+static int close_versions(struct edit_job *j, struct err *err)
 {
-    struct err err = {0};
     struct buf out;
+    if (!j->is_confirmed && !terminal_is_there())
+        return err_set(err, ERR_USAGE, "there is no terminal to ask for confirmation: add --yes to %s the secret",
+                       j->edit.kind == EDIT_DESTROY ? "destroy" : "remove");
     buf_init(&out, OUTPUT_MAX);
-    int rc = edit_publish_prepare(j, &err);
-    if (rc == 0 && !is_confirmed)
-        rc = confirm(j, &err);
+    int rc = edit_publish_prepare(j, err);
+    if (rc == 0 && !j->is_confirmed)
+        rc = confirm(j, err);
     if (rc == 0)
-        rc = edit_publish(j, &err);
+        rc = edit_publish(j, err);
     if (rc == 0)
         (j->options.json ? write_json : write_text)(j, &out);
-    return edit_publish_finish(j, rc, &err, &out);
+    return edit_publish_finish(j, rc, err, &out);
 }
 
 /* ---- the commands */
 
-static int run_with_confirmation(int argc, char **argv, enum edit_kind kind, const char *verb, const char *help)
+#define UNDO_HELP                                                                                                      \
+    "`enfilade secret restore NAME` undoes this for 30 days, or for the policy's `recovery_window_s`. Then the nodes " \
+    "delete the versions. In a network below level 4, the signer service enters a withdrawal into the status, and "    \
+    "only the root role can lift it. A workload that has already read a value still knows it."
+static const char exit_codes[] = "0 done, 1 internal, 2 usage or no such secret, 3 the secret is not yours, 4 the "
+                                 "signer service or too many nodes do not answer.";
+static const struct command_option confirmed_options[] = {
+    OPTION_FLAG(struct edit_job, is_confirmed, "yes",
+                "Do not ask for confirmation. It is required without a terminal."),
+    EDIT_ROWS,
+};
+
+static int run_rm(void *arguments, struct operands operands, struct err *err)
 {
-    struct edit_job j = {.edit.kind = kind};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    bool is_confirmed = false;
-    const struct cli_option options[] = {EDIT_OPTIONS(j), {"yes", .flag = &is_confirmed}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code == CLI_GO)
-        exit_code = named_check_operand(verb, &words, j.options.json);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    j.edit.name = words.at[0];
-    if (is_confirmed || terminal_is_there())
-        return run(&j, is_confirmed);
-    err_set(&err, ERR_USAGE, "secret %s: there is no terminal to ask for confirmation: add --yes to %s '%s'", verb,
-            kind == EDIT_DESTROY ? "destroy" : "remove", j.edit.name);
-    return cli_fail(&err, j.options.json);
+    struct edit_job *j = arguments;
+    j->edit = (struct edit){.kind = EDIT_REMOVE, .name = operands.at[0]};
+    return close_versions(j, err);
 }
 
-int withdraw_all_command(int argc, char **argv)
+const struct command command_secret_rm = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct edit_job, confirmed_options),
+    .description = "You can use the name again, and its version numbers then continue. " UNDO_HELP,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade secret rm shop/db --yes",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run_rm,
+};
+
+static int run_withdraw(void *arguments, struct operands operands, struct err *err)
 {
-    return run_with_confirmation(argc, argv, EDIT_REMOVE, "rm", all_help);
+    struct edit_job *j = arguments;
+    j->edit = (struct edit){.kind = EDIT_WITHDRAW, .name = operands.at[0]};
+    j->is_confirmed = true;
+    if (j->version == NULL)
+        return err_set(err, ERR_USAGE, "secret withdraw: give --before N, the oldest version that stays readable");
+    TRY(cli_value(text_u64(j->version, "--before", 1, INT64_MAX, &j->edit.version, err), err));
+    return close_versions(j, err);
 }
 
-int withdraw_destroy_command(int argc, char **argv)
+static const struct command_option withdraw_options[] = {
+    OPTION_TEXT(struct edit_job, version, "before", "N", "The oldest version that stays readable."),
+    EDIT_ROWS,
+};
+
+const struct command command_secret_withdraw = {
+    .operands = "NAME --before N",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct edit_job, withdraw_options),
+    .description = UNDO_HELP,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade secret withdraw shop/db --before 4",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run_withdraw,
+};
+
+static int run_destroy(void *arguments, struct operands operands, struct err *err)
 {
-    return run_with_confirmation(argc, argv, EDIT_DESTROY, "destroy", destroy_help);
+    struct edit_job *j = arguments;
+    j->edit = (struct edit){.kind = EDIT_DESTROY, .name = operands.at[0]};
+    return close_versions(j, err);
 }
 
-int withdraw_older_command(int argc, char **argv)
-{
-    struct edit_job j = {.edit.kind = EDIT_WITHDRAW};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const char *before = NULL;
-    const struct cli_option options[] = {EDIT_OPTIONS(j), {"before", .value = &before}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), older_help, &words);
-    if (exit_code == CLI_GO)
-        exit_code = named_check_operand("withdraw", &words, j.options.json);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (before == NULL)
-        return cli_usage("secret withdraw: give --before N, the oldest version that stays readable");
-    if (cli_value(text_u64(before, "--before", 1, INT64_MAX, &j.edit.version, &err), &err) != 0)
-        return cli_fail(&err, j.options.json);
-    j.edit.name = words.at[0];
-    return run(&j, true);
-}
+static const char destroy_description[] =
+    "The nodes delete the removed and withdrawn versions, and readable versions stay. This is the only way to delete a "
+    "key of enfilade-bridge. It cannot be undone, so the policy role must sign too. The command prints an id, and the "
+    "holders of that role run `enfilade change sign ID` on their own machines. The last signature deletes the "
+    "versions. Backups keep their copies.";
+static const char destroy_exit_codes[] = "0 done, 1 internal, 2 usage or nothing to delete, 3 it waits for the policy "
+                                         "role (error `approvals`) or was refused, 4 too few nodes answer.";
+
+const struct command command_secret_destroy = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct edit_job, confirmed_options),
+    .description = destroy_description,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade secret destroy shop/db --yes",
+    .exit_codes = destroy_exit_codes,
+    .locks_memory = true,
+    .run = run_destroy,
+};

@@ -1,5 +1,5 @@
 target_sources(enfilade-admin PRIVATE
-  change_apply_verb.c
+  change_apply_command.c
   change_command.c
   change_record_command.c
   change_session.c

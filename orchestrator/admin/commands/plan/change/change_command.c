@@ -1,66 +1,23 @@
 /* change_command: `enfilade change` lists, shows, signs, sends and cancels changes. */
-#include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/commands/plan/change/change_record_command.h"
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-#define ROOT_HASH_HELP                                                                                                 \
-    "  --root-hash HASH   With a FILE on a machine that has no client.yaml: the hash of the root that you trust.\n"
+struct arguments {
+    struct change_session session;
+    struct change_signing signing;
+    const char *out;
+    bool lists_all;
+};
 
-static const char help[] = "enfilade change VERB ...: review and sign the changes that `enfilade plan` has made\n"
-                           "\n"
-                           "  list     List the pending changes, and who has yet to sign them\n"
-                           "  show     Say in words what a change does\n"
-                           "  sign     Sign a change, at the nodes or in a file\n"
-                           "  send     Send a file with a change and its signatures to the nodes\n"
-                           "  cancel   Cancel a change that has not been applied\n"
-                           "  apply    Apply a complete change without the signer service\n"
-                           "\n"
-                           "`list`, `show ID` and `sign ID` also handle an owner's request to destroy or restore\n"
-                           "versions of a secret, which the policy role must sign.\n"
-                           "Run `enfilade change VERB --help` for details.\n";
-
-static const char list_help[] =
-    "enfilade change list: list the pending changes, and who has yet to sign them\n"
-    "\n"
-    "  --all              Also list applied, outdated and cancelled changes that the nodes still have.\n" //
-    CHANGE_SESSION_HELP;
-
-static const char show_help[] =
-    "enfilade change show [ID | FILE]: say in words what a change does\n"
-    "\n"
-    "The words are computed on this machine from the texts that the holders sign. Without an operand, the command\n"
-    "shows the only pending change. A FILE needs no network.\n"
-    "\n"
-    "  --out FILE         Also write the change and its signatures to FILE, for a holder without a network.\n" //
-    ROOT_HASH_HELP CHANGE_SESSION_HELP;
-
-static const char sign_help[] =
-    "enfilade change sign [ID | FILE]: show a change and sign it\n"
-    "\n"
-    "Without an operand, the command takes the only pending change that waits for your key. On a terminal it asks for\n"
-    "confirmation. Elsewhere, an ID or a FILE counts as confirmation. After the last signature it waits until the\n"
-    "signer service has applied the change. With a FILE it needs no network, and adds your signature to that file.\n"
-    "\n" ROOT_HASH_HELP CHANGE_SIGNING_HELP CHANGE_SESSION_HELP "\n" USER_KEY_HELP "\n"
-    "Exit codes: 0 signed, 3 not confirmed or another change was applied, 4 signed but not applied in time.\n";
-
-static const char send_help[] =
-    "enfilade change send FILE: send a change and its signatures to the nodes\n"
-    "\n"
-    "Use it for a file from `plan --out` or `change show --out`, after holders have signed it. If the change is then\n"
-    "complete, the command waits until the signer service has applied it.\n"
-    "\n" CHANGE_WAIT_HELP CHANGE_SESSION_HELP;
-
-static const char cancel_help[] =
-    "enfilade change cancel ID: cancel a change that has not been applied\n"
-    "\n"
-    "A role holder or one of the change's signers may cancel it, unless the change replaces that key. Those who have\n"
-    "signed it can then sign a conflicting change.\n"
-    "\n" CHANGE_SESSION_HELP;
+#define ROOT_HASH_ROW                                                                                                  \
+    OPTION_TEXT(struct arguments, session.root_hash, "root-hash", "HASH",                                              \
+                "With a FILE on a machine that has no client.yaml: the hash of the root that you trust.")
+#define RECORDS_HELP                                                                                                   \
+    "The command also handles an owner's request to destroy or restore versions of a secret, which the policy role "   \
+    "must sign."
 
 /* ---- list */
 
@@ -107,23 +64,30 @@ static int print_list(const struct change_session *s, bool lists_all)
     return diagnostics_output_print(&o);
 }
 
-static int verb_change_list(int argc, char **argv)
+static int run_list(void *arguments, struct operands operands, struct err *err)
 {
-    struct change_session s = {.accepts_minority = true};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    bool lists_all = false;
-    const struct cli_option options[] = {{"all", .flag = &lists_all}, CHANGE_SESSION_OPTIONS(s)};
-    int code = cli_parse(argc, argv, options, COUNT(options), list_help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count > 0)
-        return cli_usage("change list takes only options");
-    int rc = change_session_open(&s, false, &err);
-    int printed = rc == 0 ? print_list(&s, lists_all) : EXIT_DONE;
-    code = change_session_finish(&s, rc, &err);
-    return code != EXIT_DONE ? code : printed;
+    struct arguments *a = arguments;
+    (void)operands;
+    a->session.accepts_minority = true;
+    int result = change_session_open(&a->session, false, err);
+    if (result == 0)
+        result = print_list(&a->session, a->lists_all);
+    return change_session_finish(&a->session, result);
 }
+
+static const struct command_option list_options[] = {
+    OPTION_FLAG(struct arguments, lists_all, "all",
+                "Also list applied, outdated and cancelled changes that the nodes still have."),
+    CHANGE_SESSION_ROWS(struct arguments, session),
+};
+
+const struct command command_change_list = {
+    COMMAND_OPTIONS(struct arguments, list_options),
+    .description = RECORDS_HELP,
+    .example = "enfilade change list --all",
+    .locks_memory = true,
+    .run = run_list,
+};
 
 /* ---- choosing */
 
@@ -167,28 +131,42 @@ static int open_and_choose(struct change_session *s, const char *word, bool sign
 
 /* ---- show and sign */
 
-static int verb_change_show(int argc, char **argv)
+static int run_show(void *arguments, struct operands operands, struct err *err)
 {
-    struct change_session s = {.accepts_minority = true};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const char *out = NULL;
-    const struct cli_option options[] = {
-        {"out", .value = &out}, {"root-hash", .value = &s.root_hash}, CHANGE_SESSION_OPTIONS(s)};
-    int code = cli_parse(argc, argv, options, COUNT(options), show_help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count > 1)
-        return cli_usage("change show: name at most one change");
-    int rc = open_and_choose(&s, words.at[0], false, &err);
+    struct arguments *a = arguments;
+    struct change_session *s = &a->session;
+    s->accepts_minority = true;
+    int rc = open_and_choose(s, operands.at[0], false, err);
     if (rc == 0)
-        rc = change_session_show(&s, &err);
-    if (rc == 0 && out != NULL)
-        rc = change_session_write_file(&s, out, &err);
-    if (out == NULL)
-        rc = change_record_command_run(rc, &s, words.at[0], CHANGE_RECORD_SHOW, &err);
-    return change_session_finish(&s, rc, &err);
+        rc = change_session_show(s, err);
+    if (rc == 0 && a->out != NULL)
+        rc = change_session_write_file(s, a->out, err);
+    if (a->out == NULL)
+        rc = change_record_command_run(rc, s, operands.at[0], CHANGE_RECORD_SHOW, err);
+    return change_session_finish(s, rc);
 }
+
+static const struct command_option show_options[] = {
+    OPTION_TEXT(struct arguments, out, "out", "FILE",
+                "Also write the change and its signatures to FILE, for a holder without a network."),
+    ROOT_HASH_ROW,
+    CHANGE_SESSION_ROWS(struct arguments, session),
+};
+
+static const char show_description[] =
+    "The words are computed on this machine from the texts that the holders sign. Without an operand, the command "
+    "shows the only pending change. A FILE needs no network.\n"
+    "\n" RECORDS_HELP;
+
+const struct command command_change_show = {
+    .operands = "[ID | FILE]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, show_options),
+    .description = show_description,
+    .example = "enfilade change show --out change.txt",
+    .locks_memory = true,
+    .run = run_show,
+};
 
 static int sign(struct change_session *s, const struct change_signing *o, const char *word, struct err *err)
 {
@@ -213,24 +191,40 @@ static int sign(struct change_session *s, const struct change_signing *o, const 
     return 0;
 }
 
-static int verb_change_sign(int argc, char **argv)
+static int run_sign(void *arguments, struct operands operands, struct err *err)
 {
-    struct change_session s = {.config = NULL};
-    struct change_signing o = {.yes = false};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const struct cli_option options[] = {{"root-hash", .value = &s.root_hash},
-                                         CHANGE_SESSION_OPTIONS(s) CHANGE_SIGNING_OPTIONS(o)};
-    int code = cli_parse(argc, argv, options, COUNT(options), sign_help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count > 1)
-        return cli_usage("change sign: name at most one change");
-    int rc = sign(&s, &o, words.at[0], &err);
-    rc =
-        change_record_command_run(rc, &s, words.at[0], o.yes ? CHANGE_RECORD_SIGN_CONFIRMED : CHANGE_RECORD_SIGN, &err);
-    return change_session_finish(&s, rc, &err);
+    struct arguments *a = arguments;
+    const enum change_record_verb verb = a->signing.yes ? CHANGE_RECORD_SIGN_CONFIRMED : CHANGE_RECORD_SIGN;
+    int rc = sign(&a->session, &a->signing, operands.at[0], err);
+    rc = change_record_command_run(rc, &a->session, operands.at[0], verb, err);
+    return change_session_finish(&a->session, rc);
 }
+
+static const struct command_option sign_options[] = {
+    CHANGE_SIGNING_ROWS(struct arguments, signing),
+    ROOT_HASH_ROW,
+    CHANGE_SESSION_ROWS(struct arguments, session),
+};
+
+static const char sign_description[] =
+    "Without an operand, the command takes the only pending change that waits for your key. On a terminal it asks for "
+    "confirmation. Elsewhere, an ID or a FILE counts as confirmation. After the last signature it waits until the "
+    "signer service has applied the change. With a FILE it needs no network, and adds your signature to that file.\n"
+    "\n" RECORDS_HELP;
+static const char sign_exit_codes[] = "0 signed, 1 internal, 2 usage, 3 not confirmed or another change was applied, 4 "
+                                      "signed but not applied in time, or too few nodes answer, 5 integrity.";
+
+const struct command command_change_sign = {
+    .operands = "[ID | FILE]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, sign_options),
+    .description = sign_description,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade change sign",
+    .exit_codes = sign_exit_codes,
+    .locks_memory = true,
+    .run = run_sign,
+};
 
 /* ---- send */
 
@@ -254,20 +248,31 @@ static int send_file(struct change_session *s, const struct change_signing *o, c
     return change_signing_await(s, o, err);
 }
 
-static int verb_change_send(int argc, char **argv)
+static int run_send(void *arguments, struct operands operands, struct err *err)
 {
-    struct change_session s = {.config = NULL};
-    struct change_signing o = {.yes = false};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const struct cli_option options[] = {{"wait", .value = &o.wait}, CHANGE_SESSION_OPTIONS(s)};
-    int code = cli_parse(argc, argv, options, COUNT(options), send_help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1)
-        return cli_usage("change send: name one file");
-    return change_session_finish(&s, send_file(&s, &o, words.at[0], &err), &err);
+    struct arguments *a = arguments;
+    return change_session_finish(&a->session, send_file(&a->session, &a->signing, operands.at[0], err));
 }
+
+static const struct command_option send_options[] = {
+    CHANGE_WAIT_ROW(struct arguments, signing),
+    CHANGE_SESSION_ROWS(struct arguments, session),
+};
+
+static const char send_description[] =
+    "Use this for a file from `plan --out` or `change show --out`, after holders have signed it. If the change is then "
+    "complete, the command waits until the signer service has applied it.";
+
+const struct command command_change_send = {
+    .operands = "FILE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, send_options),
+    .description = send_description,
+    .example = "enfilade change send change.txt",
+    .locks_memory = true,
+    .run = run_send,
+};
 
 /* ---- cancel */
 
@@ -305,26 +310,27 @@ static int cancel(struct change_session *s, const char *id, struct err *err)
     return 0;
 }
 
-static int verb_change_cancel(int argc, char **argv)
+static int run_cancel(void *arguments, struct operands operands, struct err *err)
 {
-    struct change_session s = {.config = NULL};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const struct cli_option options[] = {CHANGE_SESSION_OPTIONS(s)};
-    int code = cli_parse(argc, argv, options, COUNT(options), cancel_help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1)
-        return cli_usage("change cancel: name one change from `enfilade change list`");
-    int rc = cancel(&s, words.at[0], &err);
-    rc = change_record_command_run(rc, &s, words.at[0], CHANGE_RECORD_CANCEL, &err);
-    return change_session_finish(&s, rc, &err);
+    struct arguments *a = arguments;
+    int rc = cancel(&a->session, operands.at[0], err);
+    rc = change_record_command_run(rc, &a->session, operands.at[0], CHANGE_RECORD_CANCEL, err);
+    return change_session_finish(&a->session, rc);
 }
 
-int verb_change(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"list", verb_change_list},     {"show", verb_change_show},
-                                          {"sign", verb_change_sign},     {"send", verb_change_send},
-                                          {"cancel", verb_change_cancel}, {"apply", change_apply_verb}};
-    return cli_dispatch(argc, argv, subs, COUNT(subs), help);
-}
+static const struct command_option cancel_options[] = {CHANGE_SESSION_ROWS(struct arguments, session)};
+
+static const char cancel_description[] =
+    "`enfilade change list` shows the ids. A role holder or one of the change's signers may cancel it, unless the "
+    "change replaces that key. Those who have signed it can then sign a conflicting change.";
+
+const struct command command_change_cancel = {
+    .operands = "ID",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, cancel_options),
+    .description = cancel_description,
+    .example = "enfilade change cancel 3f9c2a7be01d4856a1c0d97e5b24f683",
+    .locks_memory = true,
+    .run = run_cancel,
+};

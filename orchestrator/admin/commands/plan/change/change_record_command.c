@@ -6,7 +6,6 @@
 #include "proto/level.h"
 #include <inttypes.h>
 #include <string.h>
-#include <strings.h>
 
 struct request {
     const struct change_session *session;
@@ -149,11 +148,9 @@ static int print(const struct change_session *s, const struct change_record *c, 
 /* Without a terminal, naming the id counts as confirmation. */
 static int confirm(const struct request *q, struct err *err)
 {
-    char answer[8];
     if (q->verb == CHANGE_RECORD_SIGN_CONFIRMED || q->session->json || !terminal_is_there())
         return 0;
-    if (terminal_ask("Sign this change for the policy role? [y/N] ", answer, sizeof(answer)) &&
-        (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0))
+    if (terminal_confirm("Sign this change for the policy role? [y/N] "))
         return 0;
     return err_set(err, ERR_REFUSED, "nothing was signed");
 }

@@ -22,7 +22,6 @@ int change_session_open(struct change_session *s, bool is_offline, struct err *e
                                          .key = s->key,
                                          .is_offline = is_offline,
                                          .accepts_minority = s->accepts_minority};
-    TRY(secret_setup(err));
     TRY(loader_open(&source, &s->loader, err));
     if (is_offline || (s->loader.remote == NULL && s->accepts_unconnected))
         return 0;
@@ -121,7 +120,6 @@ static int open_pinned(struct change_session *s, struct err *err)
     if (s->config != NULL)
         return err_set(err, ERR_USAGE, "give either --config or --root-hash");
     TRY(cli_value(text_hex(s->root_hash, "--root-hash", hash, sizeof(hash), err), err));
-    TRY(secret_setup(err));
     return shelf_new(s->own.change->network, hash, &s->loader.shelf) == 0 ? 0
                                                                           : err_set(err, ERR_NOMEM, "out of memory");
 }
@@ -282,14 +280,14 @@ static int print_json(const struct change_session *s)
     return diagnostics_output_print(&o);
 }
 
-int change_session_finish(struct change_session *s, int rc, const struct err *err)
+int change_session_finish(struct change_session *s, int rc)
 {
-    int code = rc != 0 ? cli_fail(err, s->json) : s->json && s->chosen != NULL ? print_json(s) : EXIT_DONE;
+    const int result = rc == 0 && s->json && s->chosen != NULL ? print_json(s) : rc;
     change_words_done(&s->words);
     change_signatures_done(&s->own.signatures);
     change_free(s->own.change);
     change_pending_done(&s->pending);
     user_key_close(&s->bare_key);
     loader_close(&s->loader);
-    return code;
+    return result;
 }

@@ -8,13 +8,11 @@
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/cli/cli.h"
 
-/* Rows of a table of struct cli_option, and their help. */
-#define CHANGE_SESSION_OPTIONS(s)                                                                                      \
-    {"config", .value = &(s).config}, {"key", .value = &(s).key}, {"json", .flag = &(s).json},
-#define CHANGE_SESSION_HELP                                                                                            \
-    "  --config FILE      The client.yaml. Default: the one that `enfilade connect` wrote.\n"                          \
-    "  --key KEY          Your key. Default: the one in the client.yaml.\n"                                            \
-    "  --json             Print JSON.\n"
+/* clang-format off */
+#define CHANGE_SESSION_ROWS(type, s) \
+    OPTION_TEXT(type, s.key, "key", "KEY", "Your key (default: the one in client.yaml)."), \
+    OPTION_CONFIG(type, s.config), OPTION_JSON(type, s.json)
+/* clang-format on */
 
 struct change_session { /* zero it, and then set the options */
     const char *config, *key, *root_hash;
@@ -52,7 +50,7 @@ MUST_CHECK int change_session_show(struct change_session *s, struct err *err);
 void change_session_write_json(const struct change_session *s, const struct pending_change *p, struct json *j);
 /* Prints a line on stdout, unless `json` is set. */
 void change_session_say(const struct change_session *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Prints the error, or with `json` the chosen change. Closes the session, and returns the exit code. */
-int change_session_finish(struct change_session *s, int rc, const struct err *err);
+/* If rc is 0 and `json` is set, prints the chosen change. Closes the session, and returns rc or the exit code. */
+int change_session_finish(struct change_session *s, int rc);
 
 #endif

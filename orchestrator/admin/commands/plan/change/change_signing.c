@@ -9,7 +9,6 @@
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/base/words.h"
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #define WAIT_MS 120000u
@@ -77,7 +76,7 @@ static int confirm(const struct change_session *s, const struct change_signing *
                    const struct note_key *key, struct err *err)
 {
     const struct change *c = s->chosen->change;
-    char question[NOTE_NAME_MAX + 64], answer[8];
+    char question[NOTE_NAME_MAX + 64];
     if (o->yes)
         return 0;
     if (s->json || !terminal_is_there())
@@ -85,10 +84,7 @@ static int confirm(const struct change_session *s, const struct change_signing *
                         : err_set(err, ERR_USAGE, "nothing was signed; confirm with `enfilade change sign %s` or --yes",
                                   c->id);
     (void)snprintf(question, sizeof(question), "Sign this change as %s? [y/N] ", change_key_name(c->network, key));
-    if (terminal_ask(question, answer, sizeof(answer)) &&
-        (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0))
-        return 0;
-    return err_set(err, ERR_REFUSED, "nothing was signed");
+    return terminal_confirm(question) ? 0 : err_set(err, ERR_REFUSED, "nothing was signed");
 }
 
 /* ---- new workloads */

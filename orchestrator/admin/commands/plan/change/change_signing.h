@@ -10,17 +10,23 @@ struct change_signing { /* options */
     const char *wait;
     struct join_device_options devices;
 };
-/* Rows of a table of struct cli_option, and their help. */
-#define CHANGE_SIGNING_OPTIONS(o)                                                                                      \
-    {"yes", .flag = &(o).yes}, {"skip-tpm-proof", .flag = &(o).skips_tpm_proof}, {"wait", .value = &(o).wait},         \
-        JOIN_DEVICE_OPTIONS((o).devices)
-#define CHANGE_WAIT_HELP                                                                                               \
-    "  --wait SPAN        After the last signature, wait this long for the change to be applied. Default: 2m.\n"       \
-    "                     With 0, do not wait.\n"
-#define CHANGE_SIGNING_HELP                                                                                            \
-    "  --yes              Do not ask for confirmation.\n" CHANGE_WAIT_HELP                                             \
-    "  --skip-tpm-proof   As the inventory holder, sign without challenging the TPMs of new "                          \
-    "workloads.\n" JOIN_DEVICE_HELP
+
+/* clang-format off */
+#define CHANGE_WAIT_ROW(type, o) \
+    OPTION_TEXT(type, o.wait, "wait", "SPAN", "After the last signature, wait this long for the change to be applied " \
+                "(default: 2m). With 0, do not wait.")
+#define CHANGE_SIGNING_ROWS(type, o) \
+    OPTION_FLAG(type, o.yes, "yes", "Sign without asking for confirmation."), \
+    CHANGE_WAIT_ROW(type, o), \
+    OPTION_FLAG(type, o.skips_tpm_proof, "skip-tpm-proof", "As the inventory holder, sign without challenging the " \
+                "TPMs of new workloads."), \
+    OPTION_LIST(type, o.devices.ek_roots, "ek-roots", "PATH", "A file or directory with the certificates of the TPM " \
+                "vendors that you trust. Can be repeated. Without it, nothing proves that a new workload's TPM is " \
+                "genuine."), \
+    OPTION_TEXT(type, o.devices.ca_certificate, "ca-cert", "FILE", "The device CA that certifies new workloads " \
+                "(default: the one from `connect --device-ca`)."), \
+    OPTION_TEXT(type, o.devices.ca_key, "ca-key", "FILE", "The key of that CA.")
+/* clang-format on */
 
 /* Checks the options before anything is signed. ERR_USAGE. */
 MUST_CHECK int change_signing_check_options(const struct change_signing *o, struct err *err);

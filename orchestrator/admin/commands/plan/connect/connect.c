@@ -17,22 +17,6 @@
 
 #define KEY_FILE "key.pem"
 
-static const char help[] =
-    "enfilade connect INVITATION: set up this machine so that your commands work with the network's nodes\n"
-    "\n"
-    "  --key KEY         your key; default: the one that you already have, or else a new one\n"
-    "  --no-passphrase   do not ask for a passphrase for a new key; none is asked for without a terminal\n"
-    "  --name NAME       your name in the printed line; default: your login name\n"
-    "  --device-ca       also make a CA for the certificates of workloads, and print its line\n"
-    "  --config FILE     where to write; default: $ENFILADE_CONFIG, or else ~/.config/enfilade/client.yaml\n"
-    "  --replace         overwrite a configuration that belongs to another network or is not connected\n"
-    "  --json            print an object with the configuration's path, your public key and its rights\n"
-    "\n"
-    "The command prints a line with your public key. Your key gets a role when that line is in network.yaml and the\n"
-    "change has been signed. Anybody who has a role can print an invitation with `enfilade invite`.\n"
-    "Running the command again is safe. It keeps your key and any lines that you added to the configuration.\n"
-    "\n" USER_KEY_HELP;
-
 struct connecting {
     const char *key_option, *name_option, *config;
     bool no_passphrase, makes_ca, replaces, json;
@@ -184,7 +168,7 @@ static int try_login(struct connecting *c, struct err *err)
     return 0;
 }
 
-static int run(struct connecting *c, const char *invitation, struct err *err)
+static int set_up(struct connecting *c, const char *invitation, struct err *err)
 {
     const struct bytes parent = parts_dir_of(c->config);
     const char *key_setting = NULL;
@@ -250,32 +234,56 @@ static int report(const struct connecting *c)
     return cli_print(&out);
 }
 
-int verb_connect(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct connecting c = {.config = NULL};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"key", .value = &c.key_option},   {"no-passphrase", .flag = &c.no_passphrase},
-                                         {"name", .value = &c.name_option}, {"config", .value = &c.config},
-                                         {"replace", .flag = &c.replaces},  {"json", .flag = &c.json},
-                                         {"device-ca", .flag = &c.makes_ca}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1)
-        return cli_usage("connect: give one invitation");
-    if (c.key_option != NULL && c.no_passphrase)
-        return cli_usage("connect: --no-passphrase is for a new key, and cannot be combined with --key");
-    c.config = cli_named_config(c.config) != NULL ? cli_named_config(c.config) : cli_user_config();
-    if (c.config == NULL)
-        return cli_usage("connect: HOME is not set, so name the file to write with --config");
-    struct err err = {0};
-    buf_init(&c.vkey, (size_t)4 * NOTE_NAME_MAX);
-    exit_code = run(&c, words.at[0], &err) == 0 ? report(&c) : cli_fail(&err, c.json);
-    if (c.new_key == NULL)
-        user_key_close(&c.key);
-    ed25519_key_free(c.new_key);
-    config_free(c.existing);
-    remote_close(c.remote);
-    buf_done(&c.vkey);
-    return exit_code;
+    struct connecting *c = arguments;
+    if (c->key_option != NULL && c->no_passphrase)
+        return err_set(err, ERR_USAGE, "connect: --no-passphrase is for a new key, and cannot be combined with --key");
+    c->config = cli_named_config(c->config) != NULL ? cli_named_config(c->config) : cli_user_config();
+    if (c->config == NULL)
+        return err_set(err, ERR_USAGE, "connect: HOME is not set, so name the file to write with --config");
+    buf_init(&c->vkey, (size_t)4 * NOTE_NAME_MAX);
+    int result = set_up(c, operands.at[0], err);
+    if (result == 0)
+        result = report(c);
+    if (c->new_key == NULL)
+        user_key_close(&c->key);
+    ed25519_key_free(c->new_key);
+    config_free(c->existing);
+    remote_close(c->remote);
+    buf_done(&c->vkey);
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct connecting, key_option, "key", "KEY",
+                "Your key (default: the one that you already have, or else a new one)."),
+    OPTION_FLAG(struct connecting, no_passphrase, "no-passphrase",
+                "Do not ask for a passphrase for a new key. None is asked for without a terminal."),
+    OPTION_TEXT(struct connecting, name_option, "name", "NAME",
+                "Your name in the printed line (default: your login name)."),
+    OPTION_FLAG(struct connecting, makes_ca, "device-ca",
+                "Also make a CA for the certificates of workloads, and print its line."),
+    OPTION_TEXT(struct connecting, config, "config", "FILE",
+                "Where to write (default: $ENFILADE_CONFIG, or else ~/.config/enfilade/client.yaml)."),
+    OPTION_FLAG(struct connecting, replaces, "replace",
+                "Overwrite a configuration that belongs to another network or is not connected."),
+    OPTION_JSON(struct connecting, json),
+};
+
+static const char description[] =
+    "The command prints a line with your public key. Your key gets a role when that line is in network.yaml and the "
+    "change has been signed. Anybody who has a role can print an invitation with `enfilade invite`.\n"
+    "\n"
+    "Running the command again is safe. It keeps your key and any lines that you added to the configuration.";
+
+const struct command command_connect = {
+    .operands = "INVITATION",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct connecting, options),
+    .description = description,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade connect \"$INVITATION\" --name alice",
+    .run = run,
+};

@@ -3,16 +3,6 @@
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/cli/json.h"
 
-static const char help[] =
-    "enfilade invite: print the invitation with which people, nodes and workloads join this network\n"
-    "\n"
-    "  --config FILE   default: your own configuration, or else this host's\n"
-    "  --offline       " LOADER_OFFLINE_HELP "\n"
-    "  --json          print an object with the invitation, the network and the root's hash\n"
-    "\n"
-    "An invitation holds the addresses of some nodes and the hash of the newest root. It is not secret and grants no\n"
-    "rights. Send it in a way that nobody can alter, because its receiver trusts the root that it names.\n";
-
 static int print_invitation(const struct invitation *invitation, bool json)
 {
     char text[INVITATION_TEXT_MAX];
@@ -34,26 +24,41 @@ static int print_invitation(const struct invitation *invitation, bool json)
     return cli_print(&out);
 }
 
-int verb_invite(int argc, char **argv)
+struct arguments {
+    const char *config;
+    bool is_offline, json;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct loader_source source = {.accepts_minority = true, .skips_bad_envelopes = true};
-    struct cli_list words = {.count = 0};
-    bool json = false;
-    const struct cli_option options[] = {{"config", .value = &source.config},
-                                         {LOADER_OFFLINE_OPTION, .flag = &source.is_offline},
-                                         {"json", .flag = &json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 0)
-        return cli_usage("invite takes no arguments");
-    struct err err = {0};
+    const struct arguments *a = arguments;
+    const struct loader_source source = {.config = cli_config(a->config),
+                                         .is_offline = a->is_offline,
+                                         .accepts_minority = true,
+                                         .skips_bad_envelopes = true};
     struct loader documents;
     struct invitation invitation;
-    source.config = cli_config(source.config);
-    if (loader_open(&source, &documents, &err) != 0)
-        return cli_fail(&err, json);
-    int rc = invitation_from_shelf(documents.shelf, &invitation, &err);
+    (void)operands;
+    TRY(loader_open(&source, &documents, err));
+    int rc = invitation_from_shelf(documents.shelf, &invitation, err);
     loader_close(&documents);
-    return rc == 0 ? print_invitation(&invitation, json) : cli_fail(&err, json);
+    return rc == 0 ? print_invitation(&invitation, a->json) : rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_FLAG(struct arguments, is_offline, LOADER_OFFLINE_OPTION,
+                "Use the documents that were fetched last, and contact no node."),
+    OPTION_CONFIG(struct arguments, config),
+    OPTION_JSON(struct arguments, json),
+};
+
+static const char description[] =
+    "An invitation holds the addresses of some nodes and the hash of the newest root. It is not secret and grants no "
+    "rights. Send it in a way that nobody can alter, because its receiver trusts the root that it names.";
+
+const struct command command_invite = {
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = description,
+    .example = "enfilade invite",
+    .run = run,
+};

@@ -3,33 +3,15 @@
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/commands/plan/signer/signer_changes.h"
 #include "orchestrator/admin/commands/plan/signer/signer_lease.h"
 #include "orchestrator/admin/commands/plan/signer/signer_withdrawals.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/base/words.h"
 #include <inttypes.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <time.h>
-
-static const char help[] =
-    "enfilade signer: keep the network's status current, and apply the changes that holders have signed\n"
-    "\n"
-    "  --config FILE   a connected client.yaml\n"
-    "  --key KEY       a status key; the default is the configuration's key\n"
-    "  --status SPAN   the lifetime of a new status; default 3d. It is renewed after a sixth of that\n"
-    "  --json          write the log as JSON lines\n"
-    "\n"
-    "The service also enters owners' withdrawals into the status, merges statuses that have diverged, and proposes "
-    "the\n"
-    "renewal of the root, roster and inventory 60 days before they expire. It runs until SIGTERM or SIGINT.\n"
-    "\n"
-    "Several hosts may run it, each with its own status key. One of them is active, and another takes over about ten\n"
-    "seconds after that one is lost. With a key that the root does not have yet, it waits for the change that adds "
-    "it.\n"
-    "\n" USER_KEY_HELP;
 
 #define POLL_MS 1000u
 #define IDLE_MS 60000u      /* pending items are read at least this often */
@@ -271,10 +253,9 @@ static void serve(struct signer *s)
     log_info("stopped");
 }
 
-static int run(struct signer *s, const struct remote_source *source, const char *span, struct err *err)
+static int start(struct signer *s, const struct remote_source *source, const char *span, struct err *err)
 {
     s->status_span_ms = STATUS_SPAN_MS;
-    TRY(secret_setup(err));
     if (span != NULL)
         TRY(cli_span(span, "status", &s->status_span_ms, err));
     if (s->status_span_ms < STATUS_SPAN_MS_MIN)
@@ -288,28 +269,46 @@ static int run(struct signer *s, const struct remote_source *source, const char 
     return 0;
 }
 
-int verb_signer(int argc, char **argv)
+struct arguments {
+    struct remote_source source;
+    const char *span;
+    bool json;
+    struct signer signer;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct remote_source source = {.is_quiet = true};
-    const char *span = NULL;
-    bool json = false;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", .value = &source.config},
-                                         {"key", .value = &source.key},
-                                         {"status", .value = &span},
-                                         {"json", .flag = &json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 0)
-        return cli_usage("signer: it takes only options; see --help");
-    struct err err = {.code = 0};
-    struct signer *s = calloc(1, sizeof(*s));
-    source.config = cli_config(source.config);
-    log_setup("enfilade-signer", json, LOG_LEVEL_INFO);
-    int rc = s != NULL ? run(s, &source, span, &err) : err_set(&err, ERR_NOMEM, "out of memory");
-    if (s != NULL)
-        remote_close(s->remote);
-    free(s);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
+    struct arguments *a = arguments;
+    (void)operands;
+    a->source.config = cli_config(a->source.config);
+    a->source.is_quiet = true;
+    log_setup("enfilade-signer", a->json, LOG_LEVEL_INFO);
+    int rc = start(&a->signer, &a->source, a->span, err);
+    remote_close(a->signer.remote);
+    return rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, span, "status", "SPAN",
+                "The lifetime of a new status (default: 3d). It is renewed after a sixth of that."),
+    OPTION_TEXT(struct arguments, source.key, "key", "KEY", "A status key (default: the key in client.yaml)."),
+    OPTION_CONFIG(struct arguments, source.config),
+    OPTION_FLAG(struct arguments, json, "json", "Write the log as JSON lines."),
+};
+
+static const char description[] =
+    "The service also enters owners' withdrawals into the status, merges statuses that have diverged, and proposes the "
+    "renewal of the root, roster and inventory 60 days before they expire. It needs a connected configuration, and "
+    "runs until SIGTERM or SIGINT.\n"
+    "\n"
+    "Several hosts may run it, each with its own status key. One of them is active, and another takes over about ten "
+    "seconds after that one is lost. With a key that the root does not have yet, it waits for the change that adds it.";
+
+const struct command command_signer = {
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = description,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade signer --config signer.yaml --key status.pem",
+    .locks_memory = true,
+    .run = run,
+};

@@ -4,7 +4,6 @@ target_sources(enfilade-admin PRIVATE
   export.c
   key_command.c
   open_command.c
-  recover.c
   request.c
   request_command.c
   request_summary.c

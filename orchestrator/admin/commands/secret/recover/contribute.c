@@ -2,8 +2,8 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/secret/recover/contribution.h"
+#include "orchestrator/admin/commands/secret/recover/recover_options.h"
 #include "orchestrator/admin/commands/secret/recover/request_summary.h"
-#include "orchestrator/admin/commands/secret/recover/verbs.h"
 #include "orchestrator/admin/key/recovery_key.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/json.h"
@@ -12,18 +12,6 @@
 
 #define TYPED_MAX 128u
 #define OUTPUT_MAX 1024u
-
-static const char help[] =
-    "enfilade recover contribute REQUEST --key KEY --out FILE: give your shares to the person who made a request\n"
-    "\n"
-    "The command describes the request, and asks for its fingerprint. Get that from the requester in person or in a\n"
-    "call, and never from the message that brought the file. Only the request's key can decrypt your contribution.\n"
-    "\n" RECOVER_KEY_HELP //
-    "  --out FILE         Where to write the contribution.\n"
-    "  --fingerprint HEX  The fingerprint, in place of the question. Read `enfilade recover show REQUEST` first.\n"
-    "  --json             Print the result and errors as JSON.\n"
-    "\n"
-    "Exit codes: 0 done, 1 internal, 2 usage or no share for this key, 5 a wrong fingerprint or an altered envelope.\n";
 
 struct contributing {
     struct recovery_key_source source;
@@ -90,7 +78,6 @@ static int contribute(struct contributing *c, struct err *err)
 {
     if (path_is_file(c->out)) /* it might be the key */
         return err_set(err, ERR_USAGE, "%s exists: name a new file with --out", c->out);
-    TRY(secret_setup(err));
     TRY(recovery_request_read(c->path, &c->request_text, &c->request, err));
     TRY(confirm(c, err));
     TRY(recovery_key_open(&c->source, &c->key, err));
@@ -123,32 +110,48 @@ static int report(const struct contributing *c)
     json_number(&j, "altered", c->altered_count);
     json_close(&j, '}');
     buf_str(&out, "\n");
-    int code = cli_print(&out);
-    buf_done(&out);
-    return code;
+    return cli_print(&out);
 }
 
-int recover_contribute(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct contributing c = {.json = false};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const struct cli_option options[] = {{"key", .value = &c.source.key},
-                                         {"mlkem-key", .value = &c.source.mlkem_key},
-                                         {"out", .value = &c.out},
-                                         {"fingerprint", .value = &c.fingerprint},
-                                         {"json", .flag = &c.json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1 || c.source.key == NULL || c.out == NULL)
-        return cli_usage("recover contribute: one request, --key and --out are required");
-    c.path = words.at[0];
-    buf_init(&c.text, CONTRIBUTION_MAX);
-    code = contribute(&c, &err) == 0 ? report(&c) : cli_fail(&err, c.json);
-    secret_free(c.wrapping_key);
-    recovery_key_close(&c.key);
-    buf_done(&c.text);
-    buf_done(&c.request_text);
-    return code;
+    struct contributing *c = arguments;
+    if (c->source.key == NULL || c->out == NULL)
+        return err_set(err, ERR_USAGE, "recover contribute: --key and --out are required");
+    c->path = operands.at[0];
+    buf_init(&c->text, CONTRIBUTION_MAX);
+    int result = contribute(c, err);
+    if (result == 0)
+        result = report(c);
+    secret_free(c->wrapping_key);
+    recovery_key_close(&c->key);
+    buf_done(&c->text);
+    buf_done(&c->request_text);
+    return result;
 }
+
+static const struct command_option options[] = {
+    RECOVER_KEY_ROWS(struct contributing, source),
+    OPTION_TEXT(struct contributing, out, "out", "FILE", "Where to write the contribution."),
+    OPTION_TEXT(struct contributing, fingerprint, "fingerprint", "HEX",
+                "The fingerprint, in place of the question. Read `enfilade recover show REQUEST` first."),
+    OPTION_JSON(struct contributing, json),
+};
+
+static const char description[] = "The command describes the request, and asks for its fingerprint. Get that from the "
+                                  "requester in person or in a call, and never from the message that brought the file. "
+                                  "Only the request's key can decrypt your contribution. The command needs no network.";
+static const char exit_codes[] =
+    "0 done, 1 internal, 2 usage or no share for this key, 5 a wrong fingerprint or an altered envelope.";
+
+const struct command command_recover_contribute = {
+    .operands = "REQUEST --key KEY --out FILE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct contributing, options),
+    .description = description,
+    .example = "enfilade recover contribute request.txt --key recovery.pem --out alice.txt",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run,
+};

@@ -5,7 +5,6 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/recover/request.h"
-#include "orchestrator/admin/commands/secret/recover/verbs.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/seal/payload_file.h"
 #include <errno.h>
@@ -16,16 +15,6 @@
 
 #define OUTPUT_MAX ((size_t)1 << 30)
 #define HASH_PREFIX_LEN 8u /* in a file's name, because two owners may use one id */
-
-static const char help[] =
-    "enfilade recover export DIR: copy the current version of every secret from the nodes, encrypted as it is\n"
-    "\n"
-    "Recovery keys open only envelopes that you still have, so run this regularly, and keep DIR apart from the nodes.\n"
-    "Files are added, and never removed. The secrets that recovery keys cannot open are listed.\n"
-    "The owners' records are copied too, so that `recover request` follows removals and rollbacks.\n"
-    "\n" NAMED_HELP "\n"
-    "Exit codes: 0 done, 1 internal, 2 usage, 3 the nodes do not know your key, 4 too few nodes answer, or a large\n"
-    "value could not be fetched.\n";
 
 struct exporting {
     struct named_options options;
@@ -188,15 +177,17 @@ static int copy_all(struct exporting *x, struct err *err)
     return rc;
 }
 
-static int run(struct exporting *x)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct err err = {0};
+    struct exporting *x = arguments;
+    x->directory = operands.at[0];
+    buf_init(&x->output, OUTPUT_MAX);
     if (x->options.json) {
         json_start(&x->j, &x->output);
         json_open(&x->j, NULL, '{');
         json_open(&x->j, "secrets", '[');
     }
-    int rc = copy_all(x, &err);
+    int result = copy_all(x, err);
     if (x->options.json) {
         json_close(&x->j, ']');
         json_number(&x->j, "recoverable", x->recoverable_count);
@@ -206,25 +197,31 @@ static int run(struct exporting *x)
                    x->count, x->recoverable_count);
     }
     buf_str(&x->output, "\n");
-    int code = rc == 0 ? cli_print(&x->output) : cli_fail(&err, x->options.json);
-    return code == EXIT_DONE && x->failed_count > 0 ? EXIT_UNAVAILABLE : code;
+    if (result == 0)
+        result = cli_print(&x->output);
+    buf_done(&x->output);
+    remote_envelopes_done(&x->list);
+    remote_close(x->remote);
+    return result == EXIT_DONE && x->failed_count > 0 ? EXIT_UNAVAILABLE : result;
 }
 
-int recover_export(int argc, char **argv)
-{
-    struct exporting x = {.count = 0};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {NAMED_OPTIONS(x.options)};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1)
-        return cli_usage("recover export: name one directory");
-    x.directory = words.at[0];
-    buf_init(&x.output, OUTPUT_MAX);
-    code = run(&x);
-    buf_done(&x.output);
-    remote_envelopes_done(&x.list);
-    remote_close(x.remote);
-    return code;
-}
+static const struct command_option options[] = {NAMED_ROWS(struct exporting, options)};
+
+static const char description[] =
+    "Recovery keys open only envelopes that you still have, so run this regularly, and keep DIR apart from the nodes. "
+    "Files are added, and never removed. The secrets that recovery keys cannot open are listed. The owners' records "
+    "are copied too, so that `recover request` follows removals and rollbacks.";
+static const char exit_codes[] = "0 done, 1 internal, 2 usage, 3 the nodes do not know your key, 4 too few nodes "
+                                 "answer, or a large value could not be fetched.";
+
+const struct command command_recover_export = {
+    .operands = "DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct exporting, options),
+    .description = description,
+    .example = "enfilade recover export /srv/backup/secrets",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run,
+};

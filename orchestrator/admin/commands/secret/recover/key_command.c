@@ -1,20 +1,11 @@
 /* key_command: `enfilade recover key` creates or opens a recovery key, tests it, and prints its line for a policy. */
-#include "orchestrator/admin/commands/secret/recover/verbs.h"
+#include "orchestrator/admin/commands/secret/recover/recover_options.h"
 #include "orchestrator/admin/key/recovery_key.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/seal/recovery_share.h"
 
 #define OUTPUT_MAX 8192u
-
-static const char help[] =
-    "enfilade recover key NAME --key KEY [--new]: test a recovery key, and print its line for a policy\n"
-    "\n"
-    "NAME names the holder. With OpenSSL 3.5 or later, a new key in a file also gets a post-quantum half.\n"
-    "\n" RECOVER_KEY_HELP //
-    "  --new              Create the key. Nothing is overwritten.\n"
-    "  --no-passphrase    With --new, do not encrypt the file.\n"
-    "  --json             Print the result and errors as JSON.\n";
 
 /* A token may have a key that it refuses to derive with. Its holder must learn that before a disaster. */
 static int test_key(const struct recovery_private *own, struct bytes mlkem, struct err *err)
@@ -70,8 +61,9 @@ static void write_json(const char *name, const struct recovery_private *own, str
     buf_str(out, "\n");
 }
 
-static int describe(const char *name, const struct recovery_private *own, bool json, struct buf *out, struct err *err)
+static int describe(const char *name, const struct recovery_private *own, bool json, struct err *err)
 {
+    struct buf out;
     uint8_t public[MLKEM_PUBLIC_LEN];
     struct bytes mlkem = BYTES_NONE;
     if (own->mlkem_seed != NULL && mlkem_require(NULL) != 0) {
@@ -82,41 +74,53 @@ static int describe(const char *name, const struct recovery_private *own, bool j
         mlkem = BYTES_OF(public);
     }
     TRY(test_key(own, mlkem, err));
-    (json ? write_json : write_line)(name, own, mlkem, out);
+    buf_init(&out, OUTPUT_MAX);
+    (json ? write_json : write_line)(name, own, mlkem, &out);
     if (!json)
         (void)fputs("enfilade: the key works. This line belongs under `recovery:` and `keys:` in the policy\n", stderr);
-    return 0;
+    return cli_print(&out);
 }
 
-int recover_key(int argc, char **argv)
+struct arguments {
+    struct recovery_key_source source;
+    bool is_new, is_plain, json;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct recovery_key_source source = {NULL, NULL};
+    const struct arguments *a = arguments;
     struct opened_recovery_key key = {.close = NULL};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    struct buf out;
-    bool is_new = false, is_plain = false, json = false;
-    const struct cli_option options[] = {{"key", .value = &source.key},
-                                         {"mlkem-key", .value = &source.mlkem_key},
-                                         {"new", .flag = &is_new},
-                                         {"no-passphrase", .flag = &is_plain},
-                                         {"json", .flag = &json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1 || source.key == NULL || (is_plain && !is_new))
-        return cli_usage("recover key: give the holder's NAME and --key; --no-passphrase needs --new");
-    buf_init(&out, OUTPUT_MAX);
-    int rc = cli_value(text_name(words.at[0], "NAME", &err), &err);
-    if (rc == 0)
-        rc = secret_setup(&err);
-    if (rc == 0)
-        rc = is_new ? recovery_key_create(&source, mlkem_require(NULL) == 0, !is_plain, &key, &err)
-                    : recovery_key_open(&source, &key, &err);
-    if (rc == 0)
-        rc = describe(words.at[0], &key.private, json, &out, &err);
-    code = rc == 0 ? cli_print(&out) : cli_fail(&err, json);
-    buf_done(&out);
+    if (a->source.key == NULL || (a->is_plain && !a->is_new))
+        return err_set(err, ERR_USAGE, "recover key: --key is required, and --no-passphrase needs --new");
+    TRY(cli_value(text_name(operands.at[0], "NAME", err), err));
+    int result = a->is_new ? recovery_key_create(&a->source, mlkem_require(NULL) == 0, !a->is_plain, &key, err)
+                           : recovery_key_open(&a->source, &key, err);
+    if (result == 0)
+        result = describe(operands.at[0], &key.private, a->json, err);
     recovery_key_close(&key);
-    return code;
+    return result;
 }
+
+static const struct command_option options[] = {
+    RECOVER_KEY_ROWS(struct arguments, source),
+    OPTION_FLAG(struct arguments, is_new, "new", "Create the key. Nothing is overwritten."),
+    OPTION_FLAG(struct arguments, is_plain, "no-passphrase", "With --new, do not encrypt the file."),
+    OPTION_JSON(struct arguments, json),
+};
+
+static const char description[] =
+    "If a policy names recovery keys, `need` of their holders can open its secrets without any node. That bypasses all "
+    "stages, and leaves no entry in the logs.\n"
+    "\n"
+    "NAME names the holder. With OpenSSL 3.5 or later, a new key in a file also gets a post-quantum half.";
+
+const struct command command_recover_key = {
+    .operands = "NAME --key KEY",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = description,
+    .example = "enfilade recover key alice --key recovery.pem --new",
+    .locks_memory = true,
+    .run = run,
+};

@@ -1,10 +1,10 @@
 /* open_command: `enfilade recover open` combines the contributions, envelope by envelope, and writes the values. */
 #include "common/base/file.h"
+#include "common/base/io.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/secret/recover/contribution.h"
-#include "orchestrator/admin/commands/secret/recover/verbs.h"
 #include "orchestrator/admin/key/recovery_key.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
@@ -12,23 +12,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-static const char help[] =
-    "enfilade recover open DIR CONTRIBUTION...: recover the secrets of the request in DIR\n"
-    "\n"
-    "A wrong contribution is named, and the others are used. Run the command again when more have arrived.\n"
-    "Delete DIR afterwards, because its key and the contributions open the secrets again.\n"
-    "\n"
-    "  --out DIR          Write each value to DIR/NAME@VERSION. An existing file is kept. Without this option, the\n"
-    "                     value of a request for one secret is written to stdout.\n"
-    "  --payloads DIR     The directory with the large values, as `recover export` writes it.\n"
-    "  --json             With --out, print the result and errors as JSON.\n"
-    "\n"
-    "Exit codes: 0 all were recovered, 1 internal, 2 usage or a missing large value, 4 too few contributions,\n"
-    "5 too few are right, or a large value is damaged.\n";
 
 struct answer {
     const char *path;
@@ -41,7 +26,7 @@ struct answer {
 };
 
 struct opening {
-    struct cli_list words;
+    struct operands operands; /* the directory, and then the contributions */
     const char *out, *payloads;
     bool json;
 
@@ -70,18 +55,18 @@ static int read_answer(const struct opening *o, struct answer *a, struct err *er
 
 static int read_inputs(struct opening *o, struct err *err)
 {
-    const struct path key = path_in(o->words.at[0], RECOVER_REQUEST_KEY);
-    TRY(secret_setup(err));
-    TRY(recovery_request_read(path_in(o->words.at[0], RECOVER_REQUEST_FILE).text, &o->request_text, &o->request, err));
+    const struct path key = path_in(o->operands.at[0], RECOVER_REQUEST_KEY);
+    TRY(recovery_request_read(path_in(o->operands.at[0], RECOVER_REQUEST_FILE).text, &o->request_text, &o->request,
+                              err));
     if (o->out == NULL && o->request.count > 1)
         return err_set(err, ERR_USAGE, "the request is for %zu secrets: name a directory with --out", o->request.count);
     TRY(recovery_key_open(&(struct recovery_key_source){key.text, NULL}, &o->key, err));
     if (memcmp(o->key.private.point, o->request.key, EC_POINT_LEN) != 0 ||
         (o->request.mlkem_len > 0 && o->key.private.mlkem_seed == NULL))
         return err_set(err, ERR_USAGE, "%s is not the key of this request", key.text);
-    for (size_t i = 1; i < o->words.count; i++) {
+    for (size_t i = 1; i < o->operands.count; i++) {
         struct answer *a = &o->answers[o->answer_count++];
-        a->path = o->words.at[i];
+        a->path = o->operands.at[i];
         TRY(read_answer(o, a, err));
     }
     return 0;
@@ -130,14 +115,7 @@ static int combine(struct opening *o, const struct document *d, struct secret **
 static int write_piece(void *arg, struct bytes piece)
 {
     const int *fd = arg;
-    while (piece.len > 0) {
-        const ssize_t len = write(*fd, piece.p, piece.len);
-        if (len < 0 && errno != EINTR)
-            return ERR_IO;
-        if (len > 0)
-            piece = BYTES(piece.p + len, piece.len - (size_t)len);
-    }
-    return 0;
+    return io_write_all(*fd, piece) == 0 ? 0 : ERR_IO;
 }
 
 static int deliver(const struct opening *o, const struct document *d, const struct secret *key, int fd, struct err *err)
@@ -239,15 +217,13 @@ static void report_wrong(struct opening *o, const struct answer *a)
     (void)fputc('\n', stderr);
 }
 
-static int run(struct opening *o)
+static int recover_all(struct opening *o, struct err *err)
 {
-    struct err err = {0};
-    if (read_inputs(o, &err) != 0)
-        return cli_fail(&err, o->json);
+    TRY(read_inputs(o, err));
     json_start(&o->j, &o->output);
     json_open(&o->j, NULL, '{');
     json_open(&o->j, "secrets", '[');
-    int rc = recovery_request_each(&o->request, recover_one, o, &err);
+    int rc = recovery_request_each(&o->request, recover_one, o, err);
     json_close(&o->j, ']');
     json_open(&o->j, "wrong", '[');
     for (size_t i = 0; i < o->answer_count; i++)
@@ -256,19 +232,24 @@ static int run(struct opening *o)
     json_close(&o->j, ']');
     json_close(&o->j, '}');
     buf_str(&o->output, "\n");
-    if (rc != 0)
-        return cli_fail(&err, o->json);
+    TRY(rc);
     if (o->json && cli_print(&o->output) != EXIT_DONE)
         return EXIT_INTERNAL;
     if (!o->json)
         (void)fprintf(stderr, "enfilade: %zu of %zu recovered%s%s\n", o->recovered_count, o->request.count,
                       o->exit_code == EXIT_DONE ? ". Now delete " : "",
-                      o->exit_code == EXIT_DONE ? o->words.at[0] : "");
+                      o->exit_code == EXIT_DONE ? o->operands.at[0] : "");
     return o->exit_code;
 }
 
-static void opening_free(struct opening *o)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
+    struct opening *o = arguments;
+    if ((o->json && o->out == NULL) || (o->out != NULL && o->out[0] == '\0'))
+        return err_set(err, ERR_USAGE, "recover open: name a directory with --out; --json needs one");
+    o->operands = operands;
+    buf_init(&o->output, RECOVERY_REQUEST_MAX);
+    const int result = recover_all(o, err);
     for (size_t i = 0; i < o->answer_count; i++) {
         secret_free(o->answers[i].key);
         buf_done(&o->answers[i].text);
@@ -276,22 +257,33 @@ static void opening_free(struct opening *o)
     recovery_key_close(&o->key);
     buf_done(&o->request_text);
     buf_done(&o->output);
-    free(o);
+    return result;
 }
 
-int recover_open(int argc, char **argv)
-{
-    struct opening *o = calloc(1, sizeof(*o));
-    if (o == NULL)
-        return EXIT_INTERNAL;
-    const struct cli_option options[] = {
-        {"out", .value = &o->out}, {"payloads", .value = &o->payloads}, {"json", .flag = &o->json}};
-    buf_init(&o->output, RECOVERY_REQUEST_MAX);
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &o->words);
-    if (code == CLI_GO && (o->words.count < 2 || (o->json && o->out == NULL) || (o->out != NULL && o->out[0] == '\0')))
-        code = cli_usage("recover open: name the request's directory and the contributions; --json needs --out DIR");
-    if (code == CLI_GO)
-        code = run(o);
-    opening_free(o);
-    return code;
-}
+static const struct command_option options[] = {
+    OPTION_TEXT(struct opening, out, "out", "DIR",
+                "Write each value to DIR/NAME@VERSION. An existing file is kept. Without this option, the value of a "
+                "request for one secret is written to stdout, and --json cannot be used."),
+    OPTION_TEXT(struct opening, payloads, "payloads", "DIR",
+                "The directory with the large values, as `recover export` writes it."),
+    OPTION_JSON(struct opening, json),
+};
+
+static const char description[] =
+    "DIR is the directory that `recover request` wrote. A wrong contribution is named, and the others are used. Run "
+    "the command again when more have arrived. Delete DIR afterwards, because its key and the contributions open the "
+    "secrets again. The command needs no network.";
+static const char exit_codes[] = "0 all were recovered, 1 internal, 2 usage or a missing large value, 4 too few "
+                                 "contributions, 5 too few are right, or a large value is damaged.";
+
+const struct command command_recover_open = {
+    .operands = "DIR CONTRIBUTION...",
+    .operands_min = 2,
+    .operands_max = CLI_LIST_MAX,
+    COMMAND_OPTIONS(struct opening, options),
+    .description = description,
+    .example = "enfilade recover open request alice.txt bob.txt --out recovered",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run,
+};

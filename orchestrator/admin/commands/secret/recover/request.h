@@ -15,6 +15,10 @@
 #include "common/crypto/mlkem.h"
 #include "common/documents/document.h"
 
+/* The files in the directory of a request. */
+#define RECOVER_REQUEST_FILE "request.txt"
+#define RECOVER_REQUEST_KEY "request.key"
+
 #define RECOVERY_REQUEST_MAX ((size_t)1 << 30) /* bytes */
 #define RECOVERY_REASON_MAX 200u
 #define RECOVERY_FINGERPRINT_LEN 32u /* hex digits of the text's SHA-256 */

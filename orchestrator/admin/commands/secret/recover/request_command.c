@@ -4,34 +4,16 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/secret/recover/request_summary.h"
-#include "orchestrator/admin/commands/secret/recover/verbs.h"
 #include "orchestrator/admin/key/recovery_key.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/base/words.h"
 #include <string.h>
 #include <unistd.h>
 
-static const char request_help[] =
-    "enfilade recover request SOURCE... --out DIR --reason TEXT: ask the holders of recovery keys for secrets\n"
-    "\n"
-    "A SOURCE is an envelope, or a directory such as `recover export` writes. The current version of each secret is\n"
-    "requested. Send DIR/" RECOVER_REQUEST_FILE " to the holders, and tell them its fingerprint over another channel.\n"
-    "DIR/" RECOVER_REQUEST_KEY " decrypts their contributions, and stays on this machine.\n"
-    "\n"
-    "  --out DIR          A new directory for the request and its key.\n"
-    "  --reason TEXT      What the holders should know, in up to 200 ASCII characters.\n"
-    "  --secret NAME      Only this secret: a name, an id, or a prefix that ends with a slash. Can be repeated.\n"
-    "  --owner VKEY       Only the secrets of this owner, as client.yaml and the policy name it. Can be repeated.\n"
-    "  --passphrase       Encrypt the request's key.\n"
-    "  --json             Print the result and errors as JSON.\n";
-
-static const char show_help[] = "enfilade recover show REQUEST: describe a request\n"
-                                "\n"
-                                "  --json             Print the result, with the fingerprint, and errors as JSON.\n";
-
 struct requesting {
     const char *out, *reason;
-    struct cli_list sources, secrets, owners;
+    struct operands sources;
+    struct cli_list secrets, owners;
     bool asks_passphrase, json;
 
     struct note_key owner_keys[CLI_LIST_MAX];
@@ -125,7 +107,6 @@ static int write_request(struct requesting *q, struct recovery_request *r, struc
 static int make_request(struct requesting *q, struct err *err)
 {
     struct recovery_request r;
-    TRY(secret_setup(err));
     TRY(collect(q, err));
     TRY(file_make_folder(q->out, 0700, err));
     if (!path_is_empty_directory(q->out))
@@ -149,50 +130,79 @@ static bool is_reason(const char *text)
     return text[len] == '\0' && len > 0 && len <= RECOVERY_REASON_MAX && text[len - 1] != ' ';
 }
 
-int recover_request(int argc, char **argv)
+static int run_request(void *arguments, struct operands operands, struct err *err)
 {
-    struct requesting q = {.index.verify = verify};
-    struct err err = {0};
-    const struct cli_option options[] = {{"out", .value = &q.out},
-                                         {"reason", .value = &q.reason},
-                                         {"secret", .list = &q.secrets},
-                                         {"owner", .list = &q.owners},
-                                         {"passphrase", .flag = &q.asks_passphrase},
-                                         {"json", .flag = &q.json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), request_help, &q.sources);
-    if (code != CLI_GO)
-        return code;
-    if (q.sources.count == 0 || q.out == NULL || q.reason == NULL)
-        return cli_usage("recover request: envelopes or their directory, --out and --reason are required");
-    if (!is_reason(q.reason))
-        return cli_usage(
-            "recover request: --reason takes 1 to 200 printable ASCII characters, with no space at the end");
-    buf_init(&q.blocks, RECOVERY_REQUEST_MAX);
-    buf_init(&q.text, RECOVERY_REQUEST_MAX);
-    code = make_request(&q, &err) == 0 ? EXIT_DONE : cli_fail(&err, q.json);
-    recovery_key_close(&q.key);
-    envelope_index_done(&q.index);
-    buf_done(&q.blocks);
-    buf_done(&q.text);
-    return code;
+    struct requesting *q = arguments;
+    if (q->out == NULL || q->reason == NULL)
+        return err_set(err, ERR_USAGE, "recover request: --out and --reason are required");
+    if (!is_reason(q->reason))
+        return err_set(err, ERR_USAGE,
+                       "recover request: --reason takes 1 to 200 printable ASCII characters, with no space at the end");
+    q->sources = operands;
+    q->index.verify = verify;
+    buf_init(&q->blocks, RECOVERY_REQUEST_MAX);
+    buf_init(&q->text, RECOVERY_REQUEST_MAX);
+    int rc = make_request(q, err);
+    recovery_key_close(&q->key);
+    envelope_index_done(&q->index);
+    buf_done(&q->blocks);
+    buf_done(&q->text);
+    return rc;
 }
 
-int recover_show(int argc, char **argv)
+static const struct command_option request_options[] = {
+    OPTION_TEXT(struct requesting, out, "out", "DIR", "A new directory for the request and its key."),
+    OPTION_TEXT(struct requesting, reason, "reason", "TEXT",
+                "What the holders should know, in up to 200 ASCII characters."),
+    OPTION_LIST(struct requesting, secrets, "secret", "NAME",
+                "Only this secret: a name, an id, or a prefix that ends with a slash. Can be repeated."),
+    OPTION_LIST(struct requesting, owners, "owner", "VKEY",
+                "Only the secrets of this owner, as client.yaml and the policy name it. Can be repeated."),
+    OPTION_FLAG(struct requesting, asks_passphrase, "passphrase", "Encrypt the request's key."),
+    OPTION_JSON(struct requesting, json),
+};
+
+static const char request_description[] =
+    "A SOURCE is an envelope, or a directory such as `recover export` writes. The current version of each secret is "
+    "requested. Send DIR/" RECOVER_REQUEST_FILE
+    " to the holders, and tell them its fingerprint over another channel. DIR/" RECOVER_REQUEST_KEY
+    " decrypts their contributions, and stays on this machine. The command needs no network.";
+
+const struct command command_recover_request = {
+    .operands = "SOURCE... --out DIR --reason TEXT",
+    .operands_min = 1,
+    .operands_max = OPERANDS_ANY,
+    COMMAND_OPTIONS(struct requesting, request_options),
+    .description = request_description,
+    .example = "enfilade recover request exported --secret shop/db --out request --reason 'All nodes are lost'",
+    .locks_memory = true,
+    .run = run_request,
+};
+
+struct showing {
+    bool json;
+};
+
+static int run_show(void *arguments, struct operands operands, struct err *err)
 {
-    struct cli_list words = {.count = 0};
+    const struct showing *s = arguments;
     struct recovery_request r;
-    struct err err = {0};
     struct buf text = {0};
-    bool json = false;
-    const struct cli_option options[] = {{"json", .flag = &json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), show_help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1)
-        return cli_usage("recover show: name one request");
-    int rc = recovery_request_read(words.at[0], &text, &r, &err);
+    int rc = recovery_request_read(operands.at[0], &text, &r, err);
     if (rc == 0)
-        rc = request_summary_print(&r, json ? SUMMARY_JSON : SUMMARY_TEXT, stdout, &err);
+        rc = request_summary_print(&r, s->json ? SUMMARY_JSON : SUMMARY_TEXT, stdout, err);
     buf_done(&text);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
+    return rc;
 }
+
+static const struct command_option show_options[] = {OPTION_JSON(struct showing, json)};
+
+const struct command command_recover_show = {
+    .operands = "REQUEST",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct showing, show_options),
+    .description = "Read this before you contribute. Only --json also prints the request's fingerprint.",
+    .example = "enfilade recover show request.txt",
+    .run = run_show,
+};

@@ -13,33 +13,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-static const char help[] =
-    "enfilade reseal --owner-key KEY --out DIR [options] FILE|DIR...\n"
-    "\n"
-    "Open this owner's envelopes with ordinary walks, and seal each one again for the current roster as its next\n"
-    "generation. Members that were removed or revoked are replaced, and members with new keys get new shares. Exposed\n"
-    "envelopes, which `network status` lists, get shares that are bound to their template. Run the command where the\n"
-    "policies allow a workload to open the envelopes. It is safe to run again after an interruption.\n"
-    "A DIR may hold any number of envelopes, and its subdirectory `envelopes` is included.\n"
-    "\n"
-    "  --owner-key KEY      the key that signed the envelopes\n"
-    "  --out DIR            where to write the new envelopes and payloads; publish them from there\n"
-    "  --publish            also send them to the nodes, which needs level 3. An envelope that draws a warning about\n"
-    "                       its templates, or has a payload file but no name, is left for you to publish\n"
-    "  --replace OLD[=NEW]  also replace this node, with NEW or with any suitable node (repeatable)\n"
-    "  --drop NODE          remove this member without replacing it (repeatable)\n"
-    "  --all                also reseal envelopes whose members do not change\n"
-    "  --newest             assume that the inputs are the newest generations, as in a server's own directory, and do\n"
-    "                       not ask a server about unchanged ones. Use this for thousands of envelopes\n"
-    "  --expires SPAN       default: the old envelope's expiry\n"
-    "  --dry-run            print what would change, without opening or writing anything\n"
-    "  --attestation FILE   " ATTESTATION_HELP "\n"
-    "  --config FILE        client.yaml; its list of operations is not used\n"
-    "  --json               print one JSON object per line for each envelope\n"
-    "\n"
-    "The command continues after a failure. The exit code is 0, or the highest one among the envelopes that failed.\n"
-    "\n" USER_KEY_HELP;
-
 #define PER_CLIENT 256 /* envelopes, after which the client is recreated to empty its shelf */
 #define MANY 1000      /* envelopes: more requests than a server answers in a minute */
 #define TRIES 8        /* the pauses double and add up to a minute, the period of the nodes' rate limits */
@@ -52,7 +25,8 @@ static const char *const outcomes[] = {[NEXT_GENERATION_UNCHANGED] = "unchanged"
 
 struct batch {
     const char *config, *owner_key, *expires;
-    struct cli_list inputs, replace, drop;
+    struct operands inputs;
+    struct cli_list replace, drop;
     bool json, is_newest;
 
     struct next_generation_options terms;
@@ -154,7 +128,6 @@ static int prepare(struct batch *b, struct err *err)
         TRY(add_override(overrides, b->drop.at[i], true, err));
     if (b->expires != NULL)
         TRY(cli_span(b->expires, "expires", &b->terms.span_ms, err));
-    TRY(secret_setup(err));
     TRY(user_key_open(b->owner_key, &b->owner, err));
     b->terms.owner = &b->owner;
     b->terms.remote = &b->remote;
@@ -260,7 +233,7 @@ static int on_job(void *arg, const struct indexed_envelope *job, struct err *err
     return 0;
 }
 
-static int run(struct batch *b, struct err *err)
+static int reseal_all(struct batch *b, struct err *err)
 {
     TRY(prepare(b, err));
     b->envelopes.is_quiet = true; /* each envelope prints its own line */
@@ -287,29 +260,65 @@ static int run(struct batch *b, struct err *err)
     return 0;
 }
 
-int verb_reseal(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct batch b = {.lock = -1};
-    struct err err = {0};
-    const struct cli_option options[] = {
-        {"owner-key", .value = &b.owner_key},    {"out", .value = &b.terms.directory},
-        {"replace", .list = &b.replace},         {"drop", .list = &b.drop},
-        {"all", .flag = &b.terms.all},           {"newest", .flag = &b.is_newest},
-        {"expires", .value = &b.expires},        {"dry-run", .flag = &b.terms.dry_run},
-        {"config", .value = &b.config},          {"json", .flag = &b.json},
-        {"publish", .flag = &b.terms.publishes}, {ATTESTATION_OPTION, .list = &b.attestation_files},
-    };
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &b.inputs);
-    if (code != CLI_GO)
-        return code;
-    if (b.owner_key == NULL || b.terms.directory == NULL || b.inputs.count == 0)
-        return cli_usage("reseal: --owner-key, --out, and envelopes or their directory are required");
-    code = run(&b, &err) == 0 ? b.exit_code : cli_fail(&err, b.json);
-    remote_close(b.remote);
-    open_free(b.e);
-    envelope_index_done(&b.envelopes);
-    user_key_close(&b.owner);
-    if (b.lock >= 0)
-        (void)close(b.lock);
-    return code;
+    struct batch *b = arguments;
+    if (b->owner_key == NULL || b->terms.directory == NULL)
+        return err_set(err, ERR_USAGE, "reseal: --owner-key and --out are required");
+    b->inputs = operands;
+    b->lock = -1;
+    int rc = reseal_all(b, err);
+    remote_close(b->remote);
+    open_free(b->e);
+    envelope_index_done(&b->envelopes);
+    user_key_close(&b->owner);
+    if (b->lock >= 0)
+        (void)close(b->lock);
+    return rc == 0 ? b->exit_code : rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct batch, owner_key, "owner-key", "KEY", "The key that signed the envelopes."),
+    OPTION_TEXT(struct batch, terms.directory, "out", "DIR",
+                "Where to write the new envelopes and payloads. Publish them from there."),
+    OPTION_FLAG(struct batch, terms.publishes, "publish",
+                "Also send them to the nodes, which needs level 3. An envelope that draws a warning about its "
+                "templates, or has a payload file but no name, is left for you to publish."),
+    OPTION_LIST(struct batch, replace, "replace", "OLD[=NEW]",
+                "Also replace this node, with NEW or with any suitable node. Can be repeated."),
+    OPTION_LIST(struct batch, drop, "drop", "NODE", "Remove this member without replacing it. Can be repeated."),
+    OPTION_FLAG(struct batch, terms.all, "all", "Also reseal envelopes whose members do not change."),
+    OPTION_FLAG(struct batch, is_newest, "newest",
+                "Assume that the inputs are the newest generations, as in a server's own directory, and do not ask a "
+                "server about unchanged ones. Use this for thousands of envelopes."),
+    OPTION_TEXT(struct batch, expires, "expires", "SPAN",
+                "How long the new envelopes can be opened (default: until the old ones expire)."),
+    OPTION_FLAG(struct batch, terms.dry_run, "dry-run",
+                "Print what would change, without opening or writing anything."),
+    OPTION_LIST(struct batch, attestation_files, ATTESTATION_OPTION, "FILE",
+                "A member's key attestation, if it cannot be fetched. Can be repeated."),
+    OPTION_CONFIG(struct batch, config),
+    OPTION_JSON(struct batch, json),
+};
+
+static const char description[] =
+    "The command opens this owner's envelopes with ordinary walks, and seals each one again for the current roster as "
+    "its next generation. Members that were removed or revoked are replaced, and members with new keys get new shares. "
+    "Exposed envelopes, which `network status` lists, get shares that are bound to their template. Run the command "
+    "where the policies allow a workload to open the envelopes. It is safe to run again after an interruption.\n"
+    "\n"
+    "A DIR may hold any number of envelopes, and its subdirectory `envelopes` is included. The list of operations in "
+    "client.yaml is not used. With --json, the command prints one object per line for each envelope.";
+
+const struct command command_reseal = {
+    .operands = "--owner-key KEY --out DIR FILE|DIR...",
+    .operands_min = 1,
+    .operands_max = OPERANDS_ANY,
+    COMMAND_OPTIONS(struct batch, options),
+    .description = description,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade reseal --owner-key owner.pem --out resealed --replace n4=n5 envelopes",
+    .exit_codes = "0, or the highest one among the envelopes that failed. The command continues after a failure.",
+    .locks_memory = true,
+    .run = run,
+};

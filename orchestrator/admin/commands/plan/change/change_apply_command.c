@@ -1,4 +1,4 @@
-/* change_apply_verb: `enfilade change apply` applies a change by hand, where no signer service does it. */
+/* change_apply_command: `enfilade change apply` applies a change by hand, where no signer service does it. */
 #include "common/base/clock.h"
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
@@ -7,21 +7,6 @@
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include <unistd.h>
-
-static const char help[] =
-    "enfilade change apply [ID]: publish a change that has all its signatures, together with the next status\n"
-    "\n"
-    "  --config FILE   a connected client.yaml\n"
-    "  --key KEY       a status key; the default is the configuration's key\n"
-    "  --wait SPAN     how long to wait for new nodes to start, or for another signer; default 2m\n"
-    "  --skip-repair   remove a replaced node even though its shares have not moved; secrets may close\n"
-    "  --" GUARD_OPTION "  go on even though versions would close that the change does not list\n"
-    "  --json          print the result as JSON\n"
-    "\n"
-    "The signer service normally does this. Without an ID, the command applies the change that the service would "
-    "apply\n"
-    "next. It is safe to run it while the service is active, and to run it again after an interruption.\n"
-    "\n" USER_KEY_HELP;
 
 #define WAIT_MS 120000u
 #define RETRY_US 300000u
@@ -109,10 +94,17 @@ static int apply_and_wait(struct remote *r, const struct applying *a, uint64_t w
     }
 }
 
-static int run(struct remote *r, const char *id, uint64_t wait_ms, unsigned skips, bool json, struct err *err)
+struct arguments {
+    struct remote_source source;
+    const char *wait;
+    bool skips_repair, allows_outage, json;
+};
+
+static int apply(struct remote *r, const char *id, uint64_t wait_ms, const struct arguments *given, struct err *err)
 {
     struct change_pending pending = {.count = 0};
-    struct applying a = {.skips = skips};
+    struct applying a = {.skips = (given->skips_repair ? CHANGE_SKIP_REPAIR : 0u) |
+                                  (given->allows_outage ? CHANGE_SKIP_GUARD : 0u)};
     TRY(remote_sync(r, err));
     int rc = change_pending_read(r, r->shelf, &pending, err);
     if (rc == 0)
@@ -120,37 +112,51 @@ static int run(struct remote *r, const char *id, uint64_t wait_ms, unsigned skip
     if (rc == 0)
         rc = apply_and_wait(r, &a, wait_ms, err);
     if (rc == 0)
-        printf(json ? "{\"id\":\"%s\",\"state\":\"applied\"}\n" : "change %s is applied\n", a.chosen->change->id);
+        printf(given->json ? "{\"id\":\"%s\",\"state\":\"applied\"}\n" : "change %s is applied\n",
+               a.chosen->change->id);
     change_pending_done(&pending);
     return rc;
 }
 
-int change_apply_verb(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct remote_source source = {.config = NULL};
-    const char *wait = NULL;
-    bool json = false, skips_repair = false, allows_outage = false;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        {"config", .value = &source.config},    {"key", .value = &source.key},          {"wait", .value = &wait},
-        {"skip-repair", .flag = &skips_repair}, {GUARD_OPTION, .flag = &allows_outage}, {"json", .flag = &json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count > 1)
-        return cli_usage("change apply: give at most one ID");
-    struct err err = {.code = 0};
+    struct arguments *a = arguments;
     struct remote *r = NULL;
     uint64_t wait_ms = WAIT_MS;
-    const unsigned skips = (skips_repair ? CHANGE_SKIP_REPAIR : 0u) | (allows_outage ? CHANGE_SKIP_GUARD : 0u);
-    source.config = cli_config(source.config);
-    int rc = secret_setup(&err);
-    if (rc == 0 && wait != NULL)
-        rc = cli_span(wait, "wait", &wait_ms, &err);
+    if (a->wait != NULL)
+        TRY(cli_span(a->wait, "wait", &wait_ms, err));
+    a->source.config = cli_config(a->source.config);
+    int rc = remote_open(&a->source, &r, err);
     if (rc == 0)
-        rc = remote_open(&source, &r, &err);
-    if (rc == 0)
-        rc = run(r, words.count == 1 ? words.at[0] : NULL, wait_ms, skips, json, &err);
+        rc = apply(r, operands.at[0], wait_ms, a, err);
     remote_close(r);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
+    return rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, wait, "wait", "SPAN",
+                "How long to wait for new nodes to start, or for another signer (default: 2m)."),
+    OPTION_FLAG(struct arguments, skips_repair, "skip-repair",
+                "Remove a replaced node even though its shares have not moved. Secrets may close."),
+    OPTION_FLAG(struct arguments, allows_outage, GUARD_OPTION,
+                "Go on even though versions would close that the change does not list."),
+    OPTION_TEXT(struct arguments, source.key, "key", "KEY", "A status key (default: the key in client.yaml)."),
+    OPTION_CONFIG(struct arguments, source.config),
+    OPTION_JSON(struct arguments, json),
+};
+
+static const char description[] =
+    "The change is published together with the next status. The signer service normally does this. Without an ID, the "
+    "command applies the change that the service would apply next. It is safe to run it while the service is active, "
+    "and to run it again after an interruption.";
+
+const struct command command_change_apply = {
+    .operands = "[ID]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = description,
+    .notes = USER_KEY_HELP,
+    .example = "enfilade change apply --key status.pem",
+    .locks_memory = true,
+    .run = run,
+};
