@@ -12,7 +12,7 @@ WORKLOAD(command_list, "list", TOPIC_WORKLOADS, HIDDEN,
     "Show which secrets this workload can open, and what the others lack")
 WORKLOAD(command_sign, "sign", TOPIC_WORKLOADS, SHOWN, "Sign with a key that stays in an HSM")
 WORKLOAD(command_decrypt, "decrypt", TOPIC_WORKLOADS, SHOWN, "Decrypt with a key that stays in an HSM")
-ADMIN(command_enroll, "enroll", TOPIC_WORKLOADS, SHOWN, "Enrol this machine as a workload")
+WORKLOAD(command_enroll, "enroll", TOPIC_WORKLOADS, SHOWN, "Enrol this machine as a workload")
 WORKLOAD(command_agent, "agent", TOPIC_WORKLOADS, SHOWN,
     "Serve secrets to systemd units, encrypted disks and local programs")
 WORKLOAD(command_agent_get, "agent get", TOPIC_WORKLOADS, HIDDEN, "Ask the agent for a secret and write it to stdout")
@@ -107,7 +107,7 @@ GROUP("node", TOPIC_NODES, "Add, maintain and remove a node")
 ADMIN(command_node_start, "node start", TOPIC_NODES, HIDDEN, "Start or reload the node of this host")
 ADMIN(command_node_stop, "node stop", TOPIC_NODES, HIDDEN, "Stop the node and the other services of this host")
 ADMIN(command_node_wait, "node wait", TOPIC_NODES, HIDDEN, "Wait until the node is admitted, and start it")
-GROUP("node rotate", TOPIC_NODES, "Replace the PIN or a key, keeping the node's name")
+ADMIN(command_node_rotate, "node rotate", TOPIC_NODES, HIDDEN, "Replace the PIN or a key, keeping the node's name")
 ADMIN(command_node_rotate_pin, "node rotate pin", TOPIC_NODES, HIDDEN, "Replace the token's PIN while the node runs")
 ADMIN(command_node_rotate_mirror, "node rotate mirror", TOPIC_NODES, HIDDEN,
     "Replace the key with which the node cosigns logs")

@@ -22,7 +22,8 @@ class Whole(installation.Installed):
         must("cmake", "--build", build, seconds=BUILD_S)
         must("cmake", "--install", build, "--prefix", prefix, "--strip")
         program, library = prefix / "bin/enfilade", next(prefix.rglob("libenfilade.so"))
-        self.assertEqual(sorted(file.name for file in prefix.glob("*bin/enfilade*")), ["enfilade", "enfilade-gpu-evidence"])
+        self.assertEqual(sorted(file.name for file in prefix.glob("*bin/enfilade*")), ["enfilade", "enfilade-admin", "enfilade-gpu-evidence"])
+        self.assertIn("enfilade secret put", must(program, "secret", "put", "--help"))
         self.assertEqual(must(program, "open", "unlock", "--config", self.w.config()), "open sesame")
         workload = self.tmp / "workload"
         flags = must("pkg-config", "--static", "--cflags", "--libs", library.parent / "pkgconfig/enfilade.pc").split()
