@@ -3,10 +3,16 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_JOIN_CHIP_OPTION_H
 
 #include "common/evidence/device.h"
+#include "orchestrator/cli/command.h"
 
 #define CHIP_OPTION_HELP                                                                                               \
     "  --chip CHIP        The CPU or VM that the device's evidence must come from. Give its id in hex, or\n"           \
     "                     a directory that `enfilade device evidence` wrote on that machine.\n"
+
+#define CHIP_OPTION_ROW(type, member)                                                                                  \
+    OPTION_TEXT(type, member, "chip", "CHIP",                                                                          \
+                "The CPU or VM that the device's evidence must come from. Give its id in hex, or a directory that "    \
+                "`enfilade device evidence` wrote on that machine.")
 
 /* Sets the device's chip, unless `given` is NULL. The evidence does not have to verify, because only the nodes may
  * have the vendor's collateral. Errors: ERR_USAGE and those of evidence_file_open. */

@@ -16,7 +16,8 @@ struct node_command {
         struct cli_list helpers, in_memory;
         bool show;
     } consent;
-    uint64_t wait_ms;
+    const char *wait;
+    uint64_t wait_ms; /* its value, or 0 */
     bool undo, yes, dry_run, is_data_only;
     bool waits_for_lock; /* for the host's lock, in place of ERR_BUSY */
     bool existing, post_quantum, status_key, lose_secrets, lose_log, was_removed, allow_outage, is_offline, json;

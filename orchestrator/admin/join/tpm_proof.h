@@ -11,6 +11,19 @@ struct tpm_proof_options {
     struct cli_list roots;
     bool software;
 };
+/* Rows for a command's options, except --tcti. */
+#define TPM_PROOF_ROWS(type, member)                                                                                   \
+    OPTION_LIST(type, member.roots, "ek-roots", "PATH",                                                                \
+                "A file or directory with the certificates of the TPM vendors that you trust. Can be repeated. "       \
+                "Without it, nothing proves that the TPM is genuine."),                                                \
+        OPTION_TEXT(type, member.ek_cert, "ek-cert", "FILE",                                                           \
+                    "The certificate of the endorsement key, if the TPM does not store it."),                          \
+        OPTION_TEXT(type, member.ek, "ek", "TYPE",                                                                     \
+                    "One of p256, p384, rsa2048, rsa3072 and uncertified. The default is a certified key."),           \
+        OPTION_TEXT(type, member.ak, "ak", "KEY",                                                                      \
+                    "The attestation key: one of these four types, or a handle (0x81...)."),                           \
+        OPTION_FLAG(type, member.software, "software-tpm",                                                             \
+                    "Allow a software TPM even if TCTI does not identify it as one.")
 /* Rows of a table of struct cli_option, and their help. */
 #define TPM_PROOF_OPTIONS(o)                                                                                           \
     {"tcti", .value = &(o).tcti}, {"ak", .value = &(o).ak}, {"ek", .value = &(o).ek},                                  \

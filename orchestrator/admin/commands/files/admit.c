@@ -2,8 +2,9 @@
 #include "common/documents/roster_keys.h"
 #include "common/walk/derive.h"
 #include "orchestrator/admin/commands/files/admit_attestation.h"
-#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/join/fork_guard.h"
+#include "orchestrator/admin/join/roster_entry.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "proto/level.h"
 #include <string.h>
@@ -151,7 +152,7 @@ static int replace(struct roster_change *a, const struct roster_node *added, con
     return roster_change_publish(a, added, NULL, err);
 }
 
-int admit_run(struct roster_change *a, struct err *err)
+static int admit(struct roster_change *a, struct err *err)
 {
     const struct node_command *o = a->command;
     const struct roster_node *added = NULL;
@@ -180,7 +181,7 @@ int admit_run(struct roster_change *a, struct err *err)
                                o->replace != NULL ? "; " RESEAL : "");
 }
 
-int admit_remove(struct roster_change *a, struct err *err)
+static int remove_node(struct roster_change *a, struct err *err)
 {
     const char *removed = NULL;
     TRY(check_removed(a, a->command->word, &removed, err));
@@ -190,3 +191,82 @@ int admit_remove(struct roster_change *a, struct err *err)
     return node_command_finish(a->command, (struct node_command_result){.node = a->command->word, .state = "removed"},
                                err, "%sstop the node; " RESEAL, distribution(a));
 }
+
+/* ---- the commands */
+
+static int change_roster(struct node_command *o, const char *word,
+                         int (*change)(struct roster_change *a, struct err *err), struct err *err)
+{
+    struct roster_change a;
+    o->word = word;
+    int rc = roster_change_open(o, &a, err);
+    if (rc == 0)
+        rc = change(&a, err);
+    roster_change_close(&a);
+    return rc;
+}
+
+static int run_admit(void *arguments, struct operands operands, struct err *err)
+{
+    return change_roster(arguments, operands.at[0], admit, err);
+}
+
+static int run_remove(void *arguments, struct operands operands, struct err *err)
+{
+    return change_roster(arguments, operands.at[0], remove_node, err);
+}
+
+#define SIGNER_ROWS                                                                                                    \
+    OPTION_LIST(struct node_command, down, "down", "NAME",                                                             \
+                "Do not contact this node, which you know is down. Can be repeated."),                                 \
+        OPTION_TEXT(struct node_command, keys, "keys", "DIR",                                                          \
+                    "The signing keys: PEM files (*.pem), SSH keys (*.ssh), and files with a PKCS#11 URI (*.uri)."),   \
+        OPTION_CONFIG(struct node_command, config),                                                                    \
+        OPTION_FLAG(struct node_command, is_offline, LOADER_OFFLINE_OPTION,                                            \
+                    "Use the documents that were fetched last, and contact no node."),                                 \
+        OPTION_TEXT(struct node_command, network, "network", "DIR",                                                    \
+                    "A network made by `network init`, in place of --config and --keys."),                             \
+        OPTION_FLAG(struct node_command, lose_secrets, "lose-secrets",                                                 \
+                    "Remove a node even if envelopes cannot open without it."),                                        \
+        OPTION_FLAG(struct node_command, allow_outage, GUARD_OPTION,                                                   \
+                    "Publish the roster even if it closes secrets or breaks a quorum."),                               \
+        OPTION_JSON(struct node_command, json)
+
+static const struct command_option admit_options[] = {
+    OPTION_TEXT(struct node_command, replace, "replace", "NAME",
+                "Remove this node too, in an order that keeps the quorums."),
+    SIGNER_ROWS,
+};
+
+static const struct command_option remove_options[] = {SIGNER_ROWS};
+
+static const char notes[] =
+    "The roster and the next status are written to the documents directory of the client.yaml. If that is connected, "
+    "they are published to the nodes, and its key is the default for --keys. If a key is missing, the command names "
+    "it, and the exit code is 4. The command is safe to run again after an interruption.";
+
+const struct command command_node_admit = {
+    .operands = "ENTRY",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct node_command, admit_options),
+    .description = "First compare `sha256sum ENTRY` with the fingerprint that the node's operator saw. If the entry "
+                   "names a key attestation, ENTRY.attestation must exist too, and is verified.",
+    .notes = notes,
+    .locks_memory = true,
+    .example = "enfilade node admit n5.entry --keys keys",
+    .run = run_admit,
+};
+
+const struct command command_node_remove = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct node_command, remove_options),
+    .description = "The name cannot be used for another node afterwards. The command refuses if a secret would never "
+                   "open again without this node.",
+    .notes = notes,
+    .locks_memory = true,
+    .example = "enfilade node remove n2 --keys keys",
+    .run = run_remove,
+};

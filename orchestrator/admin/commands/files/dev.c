@@ -18,26 +18,6 @@
 #define NODE_COUNT 5u
 #define TOKEND_COUNT (NODE_COUNT - 1)
 
-static const char help[] =
-    "enfilade dev start DIR    create a network for development in DIR if there is none, and start it\n"
-    "enfilade dev stop DIR     stop it; its secrets stay in DIR until you delete that directory\n"
-    "  --json                  print JSON, also in place of the line for the shell\n"
-    "\n"
-    "`start` prints the line that makes the other commands use this network:\n"
-    "\n"
-    "  eval \"$(enfilade dev start DIR)\"\n"
-    "  printf 'open sesame' | enfilade secret put shop/db\n"
-    "  enfilade secret get shop/db\n"
-    "\n"
-    "The network has four HSM nodes with software tokens, a configuration server and a status signer. It runs as the\n"
-    "calling user, on loopback addresses of its own, so several can run at once. `start` starts only the programs "
-    "that\n"
-    "are not running, and returns when all nodes serve. Their logs and process ids are in DIR/run. It needs the "
-    "packages\n"
-    "enfilade-node and softhsm2.\n"
-    "\n"
-    "DIR holds all keys unencrypted, so such a network does not protect its secrets.\n";
-
 static const char *const node_names[NODE_COUNT] = {"n1", "n2", "n3", "n4", "c1"}; /* as in spec_default */
 
 struct programs {
@@ -160,7 +140,6 @@ static int start_network(const char *directory, int *ret_lock, struct path *ret_
     struct programs p;
     size_t count = 0;
     programs_init(&p);
-    TRY(secret_setup(err));
     TRY(check_installed(err));
     TRY(dev_files_enter(directory, true, ret_lock, err));
     if (getcwd(ret_directory->text, sizeof(ret_directory->text) - sizeof("/" DEV_FILES_CLIENT)) == NULL)
@@ -204,65 +183,72 @@ static int print_settings(const char *directory, bool json)
     return cli_print(&out);
 }
 
-/* Without this, `eval "$(enfilade dev start DIR)"` would succeed after a failure. */
-static int fail_in_shell(int exit_code, bool json)
-{
-    if (exit_code != EXIT_DONE && !json && !isatty(STDOUT_FILENO))
-        (void)puts("false");
-    return exit_code;
-}
+struct arguments {
+    bool json;
+};
 
-static int dev_start(int argc, char **argv)
+static int run_start(void *arguments, struct operands operands, struct err *err)
 {
-    bool json = false;
-    struct cli_list words = {.count = 0};
-    int exit_code = cli_parse(argc, argv, &(struct cli_option){"json", .flag = &json}, 1, help, &words);
-    if (exit_code != CLI_GO)
-        return fail_in_shell(exit_code, json);
-    if (words.count != 1 || words.at[0][0] == '\0')
-        return fail_in_shell(cli_usage("dev start: name one directory"), json);
+    const bool json = ((const struct arguments *)arguments)->json;
     struct path directory;
-    struct err err = {0};
     int lock = -1;
     (void)signal(SIGCHLD, SIG_DFL); /* a caller that ignores it would hide how the programs exit */
-    int rc = start_network(words.at[0], &lock, &directory, &err);
+    int rc = start_network(operands.at[0], &lock, &directory, err);
     if (lock >= 0)
         (void)close(lock);
-    return rc == 0 ? print_settings(directory.text, json) : fail_in_shell(cli_fail(&err, json), json);
+    if (rc != 0 && !json && !isatty(STDOUT_FILENO)) /* otherwise `eval "$(enfilade dev start DIR)"` would succeed */
+        (void)puts("false");
+    return rc == 0 ? print_settings(directory.text, json) : rc;
 }
 
 /* ---- stopping */
 
-static int dev_stop(int argc, char **argv)
+static int run_stop(void *arguments, struct operands operands, struct err *err)
 {
-    bool json = false;
-    struct cli_list words = {.count = 0};
-    int exit_code = cli_parse(argc, argv, &(struct cli_option){"json", .flag = &json}, 1, help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1 || words.at[0][0] == '\0')
-        return cli_usage("dev stop: name one directory");
     struct programs p;
-    struct err err = {0};
     size_t count = 0;
     int lock = -1;
     programs_init(&p);
-    int rc = dev_files_enter(words.at[0], false, &lock, &err);
+    int rc = dev_files_enter(operands.at[0], false, &lock, err);
     if (rc == 0)
-        rc = stop_programs(&p, &count, &err);
+        rc = stop_programs(&p, &count, err);
     if (lock >= 0)
         (void)close(lock);
-    if (rc != 0)
-        return cli_fail(&err, json);
-    if (json)
+    TRY(rc);
+    if (((const struct arguments *)arguments)->json)
         (void)printf("{\"stopped\": %zu}\n", count);
     else
         (void)fprintf(stderr, "enfilade: the network %s\n", count > 0 ? "has stopped" : "was not running");
     return EXIT_DONE;
 }
 
-int verb_dev(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"start", dev_start}, {"stop", dev_stop}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option options[] = {OPTION_JSON(struct arguments, json)};
+
+const struct command command_dev_start = {
+    .operands = "DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description =
+        "The command creates the network in DIR if there is none, starts the programs that are not running, and "
+        "returns when all nodes serve. It prints the shell's line that makes the other commands use this network.\n\n"
+        "The network has four HSM nodes with software tokens, a configuration server and a status signer. It runs as "
+        "the calling user, on loopback addresses of its own, so several can run at once. The logs and process ids are "
+        "in DIR/run. It needs the packages enfilade-node and softhsm2.\n\n"
+        "DIR holds all keys unencrypted, so such a network does not protect its secrets.",
+    .locks_memory = true,
+    .example = "eval \"$(enfilade dev start demo)\"\n"
+               "printf 'open sesame' | enfilade secret put shop/db\n"
+               "enfilade secret get shop/db",
+    .run = run_start,
+};
+
+const struct command command_dev_stop = {
+    .operands = "DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "Its secrets stay in DIR until you delete that directory.",
+    .example = "enfilade dev stop demo",
+    .run = run_stop,
+};

@@ -49,6 +49,8 @@ static int check_directory(const char *directory, bool creates, struct err *err)
 
 int dev_files_enter(const char *directory, bool creates, int *ret_lock, struct err *err)
 {
+    if (directory[0] == '\0')
+        return err_set(err, ERR_USAGE, "name the directory of the network");
     if (creates)
         TRY(path_make_directories(directory, 0700, err));
     if (chdir(directory) != 0)

@@ -24,24 +24,6 @@
 #define CA_MS (10 * 365 * DAY_MS)
 #define POLICY_FILE_MAX (256u * 1024u)
 
-static const char help[] =
-    "enfilade network init DIR: create the keys, documents and configuration of a network in a new or empty DIR\n"
-    "\n"
-    "  --from SPEC.yaml   the nodes, owners, devices and policy; deploy/manual/configuration.md describes the format.\n"
-    "                     The default is four HSM nodes and a configuration server on 127.0.0.10 to 127.0.0.14.\n"
-    "                     Without `policy` in the file, only workloads on this machine are admitted\n"
-    "  --set NAME=VALUE   the value for @NAME@ in the policy (repeatable)\n"
-    "  --level N          start below the newest level, so that nodes of an older release can take part. A policy "
-    "that\n"
-    "                     needs a higher level raises it\n"
-    "  --post-quantum     give each HSM node a key for post-quantum sealing; needs OpenSSL 3.5 or later\n"
-    "  --tcti TCTI        the TPM of the first device, which is proved, enrolled and used as the client's "
-    "attester\n" TPM_PROOF_HELP "  --module FILE      the PKCS#11 module (default " NETWORK_INIT_MODULE ")\n"
-    "  --run-dir DIR      where tokend's sockets go (default: each node's directory); paths must be under 100 bytes\n"
-    "  --tokend PROGRAM   the path of enfilade-tokend (default: next to this program, or else from PATH)\n"
-    "\n"
-    "DIR/keys holds the keys of all roles, which suits tests and first steps. A real network keeps the roles apart.\n";
-
 /* Followed by its owners. */
 static const char default_head[] = "enfilade: policy/v1\n"
                                    "network: @network@\n"
@@ -402,7 +384,6 @@ static int fill_folder(struct init *in, struct err *err)
 
 static int make_all(struct init *in, struct err *err)
 {
-    TRY(secret_setup(err));
     TRY(make_folders(in, err));
     int rc = fill_folder(in, err);
     if (rc != 0)
@@ -440,41 +421,65 @@ int network_init_create(const char *directory, const struct spec *s, const struc
     return create(directory, s, o, &(struct cli_list){.count = 0}, &(struct tpm_proof_options){.tcti = NULL}, err);
 }
 
-int network_init(int argc, char **argv)
+struct arguments {
+    const char *from, *level;
+    struct network_options how;
+    struct cli_list set;
+    struct tpm_proof_options tpm;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    const char *from = NULL, *module = NETWORK_INIT_MODULE, *run_dir = NULL, *tokend = NULL;
-    const char *level = NULL;
-    bool post_quantum = false;
-    struct tpm_proof_options tpm = {0};
-    struct cli_list words = {.count = 0}, set = {.count = 0};
-    const struct cli_option options[] = {{"from", .value = &from},
-                                         {"module", .value = &module},
-                                         {"run-dir", .value = &run_dir},
-                                         {"tokend", .value = &tokend},
-                                         {"set", .list = &set},
-                                         {"level", .value = &level},
-                                         {"post-quantum", .flag = &post_quantum},
-                                         TPM_PROOF_OPTIONS(tpm)};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1)
-        return cli_usage("network init: name one directory");
-    char tokend_path[CLI_PROGRAM_MAX];
-    struct err err = {0};
     static struct spec spec;
-    const struct network_options how = {
-        module, run_dir, tokend != NULL ? tokend : cli_program("enfilade-tokend", tokend_path), false, post_quantum};
-    if (post_quantum && mlkem_require(&err) != 0)
-        return cli_fail(&err, false);
-    int rc = 0;
-    if (from != NULL)
-        rc = spec_load(from, &spec, &err);
+    struct arguments *a = arguments;
+    char tokend[CLI_PROGRAM_MAX];
+    struct network_options how = a->how;
+    if (how.module == NULL)
+        how.module = NETWORK_INIT_MODULE;
+    if (how.tokend == NULL)
+        how.tokend = cli_program("enfilade-tokend", tokend);
+    if (how.post_quantum)
+        TRY(mlkem_require(err));
+    if (a->from != NULL)
+        TRY(spec_load(a->from, &spec, err));
     else
         spec_default(&spec);
-    if (rc == 0 && level != NULL)
-        rc = cli_value(text_u64(level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &spec.level, &err), &err);
-    if (rc == 0)
-        rc = create(words.at[0], &spec, &how, &set, &tpm, &err);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    if (a->level != NULL)
+        TRY(cli_value(text_u64(a->level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &spec.level, err), err));
+    return create(operands.at[0], &spec, &how, &a->set, &a->tpm, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, from, "from", "SPEC.yaml",
+                "The nodes, owners, devices and policy; deploy/manual/configuration.md describes the format. The "
+                "default is four HSM nodes and a configuration server on 127.0.0.10 to 127.0.0.14. Without `policy` in "
+                "the file, only workloads on this machine are admitted."),
+    OPTION_LIST(struct arguments, set, "set", "NAME=VALUE", "The value for @NAME@ in the policy. Can be repeated."),
+    OPTION_TEXT(struct arguments, level, "level", "N",
+                "Start below the newest level, so that nodes of an older release can take part. A policy that needs a "
+                "higher level raises it."),
+    OPTION_FLAG(struct arguments, how.post_quantum, "post-quantum",
+                "Give each HSM node a key for post-quantum sealing. This needs OpenSSL 3.5 or later."),
+    OPTION_TEXT(struct arguments, tpm.tcti, "tcti", "TCTI",
+                "The TPM of the first device, which is proved, enrolled and used as the client's attester."),
+    TPM_PROOF_ROWS(struct arguments, tpm),
+    OPTION_TEXT(struct arguments, how.module, "module", "FILE",
+                "The PKCS#11 module. The default is " NETWORK_INIT_MODULE "."),
+    OPTION_TEXT(struct arguments, how.run_dir, "run-dir", "DIR",
+                "Where tokend's sockets go. The default is each node's directory. Paths must be under 100 bytes."),
+    OPTION_TEXT(struct arguments, how.tokend, "tokend", "PROGRAM",
+                "The path of enfilade-tokend. By default it is next to this program, or else in PATH."),
+};
+
+const struct command command_network_init = {
+    .operands = "DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "The command creates the keys, documents and configuration of a network in DIR, which must be new "
+                   "or empty. DIR/keys holds the keys of all roles, which suits tests and first steps. A real network "
+                   "keeps the roles apart, and starts with `enfilade network found`.",
+    .locks_memory = true,
+    .example = "enfilade network init net",
+    .run = run,
+};

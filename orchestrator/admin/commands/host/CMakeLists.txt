@@ -10,11 +10,12 @@ target_sources(enfilade-admin PRIVATE
   entry_hand_out.c
   found.c
   host_background.c
+  host_command.c
   host_network.c
   host_units.c
   join.c
+  legacy_rows.c
   key_dependents.c
-  node.c
   older_roots.c
   post_quantum.c
   restore.c

@@ -1,6 +1,7 @@
 /* attest: `node attest` adds the statements of the node's HSM to its entry. The node keeps running. */
+#include "orchestrator/admin/commands/host/entry_hand_out.h"
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
-#include "orchestrator/admin/commands/host/verbs.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/join/attestation_files.h"
@@ -31,7 +32,7 @@ static int save(struct host *h, struct bytes text, struct err *err)
     return host_has(h, HOST_PENDING) ? host_save_entry(h, err) : 0; /* a new pending entry would hold up `node start` */
 }
 
-int attest_run(struct host *h, struct err *err)
+static int attest_run(struct host *h, struct err *err)
 {
     struct buf text;
     TRY(host_config_read(h, "node.yaml", err));
@@ -50,3 +51,30 @@ int attest_run(struct host *h, struct err *err)
     return entry_hand_out(h, (struct node_command_result){.node = h->name, .state = "attested"},
                           "see `enfilade attestation list`", err);
 }
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    struct node_command *o = arguments;
+    for (size_t i = 0; i < operands.count; i++)
+        o->files.at[o->files.count++] = operands.at[i];
+    return host_command_run(o, operands.at[0], HOST_WAIT, attest_run, err);
+}
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct node_command, vendor, "vendor", "NAME",
+                "Also change the node's vendor, which must be yubihsm, luna or securosys."),
+    HOST_OUT_ROW,
+    HOST_ROWS,
+};
+
+const struct command command_node_attest = {
+    .operands = "FILE...",
+    .operands_min = 1,
+    .operands_max = CLI_LIST_MAX,
+    HOST_COMMAND(options),
+    .description = "Give the files about the keys seal, kem and peer that the tool of a YubiHSM 2, a Luna or a "
+                   "Securosys Primus wrote, with the certificates up to the vendor's root. The command prints a new "
+                   "fingerprint, which is admitted like the first. The node keeps running.",
+    .example = "enfilade node attest seal.pem kem.pem peer.pem device.pem yubico-*.pem --vendor yubihsm",
+    .run = run,
+};

@@ -1,12 +1,13 @@
 /* backup: `node backup` and `node move` save everything that another host needs to become this node.
  *
  * Only a move includes the store, because any other copy of it is outdated by the next log entry. */
+#include "orchestrator/admin/commands/host/backup.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/commands/host/data_import.h"
 #include "orchestrator/admin/commands/host/data_save.h"
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
-#include "orchestrator/admin/commands/host/verbs.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/cli/json.h"
 #include <errno.h>
@@ -172,7 +173,7 @@ static int backup_data_only(struct host *h, struct err *err)
                                saved.envelope_count, saved.payload_count, saved.written_count);
 }
 
-int backup_import(struct host *h, struct err *err)
+static int backup_import(struct host *h, struct err *err)
 {
     struct data_imported imported;
     TRY(host_config_read(h, "node.yaml", err));
@@ -184,7 +185,7 @@ int backup_import(struct host *h, struct err *err)
                                "see `enfilade network status`; skipped files: %zu", imported.skipped_count);
 }
 
-int backup_run(struct host *h, struct err *err)
+static int backup_run(struct host *h, struct err *err)
 {
     const char *to = h->command->word;
     TRY(host_config_read(h, "node.yaml", err));
@@ -209,7 +210,7 @@ static int disable_node(const struct host *h, struct err *err)
     return file_sync_folder(config.text, err);
 }
 
-int backup_move(struct host *h, struct err *err)
+static int backup_move(struct host *h, struct err *err)
 {
     const char *to = h->command->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
     TRY(host_config_read(h, config, err));
@@ -228,3 +229,65 @@ int backup_move(struct host *h, struct err *err)
                                "node restore` there; erase this host once the new one serves%s",
                                hsm_advice(h));
 }
+
+/* ---- the commands */
+
+static int run_backup(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_EXISTING, backup_run, err);
+}
+
+static const struct command_option backup_options[] = {
+    OPTION_FLAG(struct node_command, is_data_only, "data-only",
+                "Save only the data, and no key or PIN, in DIR/NAME. DIR may be shared with other nodes. Each run adds "
+                "what is new. The exit code is 4 if the backup may lack something."),
+    HOST_ROWS,
+};
+
+const struct command command_node_backup = {
+    .operands = "DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    HOST_COMMAND(backup_options),
+    .description = "The backup has the configuration, the PIN, SoftHSM's tokens and the network's data, which is all "
+                   "documents, envelopes, large values and collateral. It does not include the log, which the mirrors "
+                   "have. DIR must be new, and is not encrypted. The node keeps running.",
+    .example = "enfilade node backup --data-only /mnt/enfilade",
+    .run = run_backup,
+};
+
+static int run_import(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_EXISTING, backup_import, err);
+}
+
+static const struct command_option common_options[] = {
+    HOST_ROWS,
+};
+
+const struct command command_node_import = {
+    .operands = "DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    HOST_COMMAND(common_options),
+    .description = "DIR is a backup of either form, or a directory of backups. The node verifies its secrets, large "
+                   "values and collateral, and the other nodes copy what they lack from it. An import never undoes a "
+                   "removal or replaces a newer version.",
+    .example = "enfilade node import /mnt/enfilade",
+    .run = run_import,
+};
+
+static int run_move(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_EXISTING, backup_move, err);
+}
+
+const struct command command_node_move = {
+    .operands = "DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    HOST_COMMAND(common_options),
+    .description = "DIR must be new, and is not encrypted. Pass it to `enfilade node restore` on the new host.",
+    .example = "enfilade node move /root/n1.moved",
+    .run = run_move,
+};

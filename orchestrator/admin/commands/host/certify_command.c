@@ -1,19 +1,14 @@
 /* certify_command: `enfilade device certify`, with which a device CA's holder certifies an enrolled workload. */
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
-#include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/cli/cli.h"
 
-static const char help[] =
-    "enfilade device certify NAME: issue the certificate for a workload that is waiting in `enfilade enroll`\n"
-    "\n"
-    "The inventory must already list the workload. You need this command only if the device CA is not with the holder\n"
-    "of the inventory key, or after the CA was replaced.\n"
-    "\n"
-    "  --config FILE      A connected client.yaml.\n"
-    "  --ca-cert FILE     The device CA. Default: the one from `connect --device-ca`.\n"
-    "  --ca-key FILE      The key of that CA.\n";
+struct arguments {
+    const char *config;
+    struct join_device_options ca;
+};
 
 static int certify(struct remote *r, const char *config, const char *name, const struct join_device_options *o,
                    struct err *err)
@@ -33,28 +28,34 @@ static int certify(struct remote *r, const char *config, const char *name, const
     return rc;
 }
 
-int device_certify(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    const char *config = NULL;
-    struct join_device_options o = {0};
-    struct cli_list words = {.count = 0};
+    const struct arguments *a = arguments;
+    const char *config = cli_config(a->config), *name = operands.at[0];
     struct remote *r = NULL;
-    struct err err = {0};
-    const struct cli_option options[] = {
-        {"config", .value = &config}, {"ca-cert", .value = &o.ca_certificate}, {"ca-key", .value = &o.ca_key}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1)
-        return cli_usage("device certify takes one NAME");
-    config = cli_config(config);
-    int rc = cli_value(text_name(words.at[0], "NAME", &err), &err);
-    if (rc == 0)
-        rc = secret_setup(&err);
-    if (rc == 0)
-        rc = remote_open(&(struct remote_source){.config = config}, &r, &err);
-    if (rc == 0)
-        rc = certify(r, config, words.at[0], &o, &err);
+    TRY(cli_value(text_name(name, "NAME", err), err));
+    TRY(remote_open(&(struct remote_source){.config = config}, &r, err));
+    int rc = certify(r, config, name, &a->ca, err);
     remote_close(r);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    return rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, ca.ca_certificate, "ca-cert", "FILE",
+                "The device CA. The default is the one from `connect --device-ca`."),
+    OPTION_TEXT(struct arguments, ca.ca_key, "ca-key", "FILE", "The key of that CA."),
+    OPTION_CONFIG(struct arguments, config),
+};
+
+const struct command command_device_certify = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description =
+        "The inventory must already list the workload, and the client.yaml must be connected. You need this command "
+        "only if the device CA is not with the holder of the inventory key, or after the CA was replaced.",
+    .locks_memory = true,
+    .example = "enfilade device certify web-1",
+    .run = run,
+};

@@ -1,8 +1,8 @@
 /* consent: `node consent` runs `enfilade-tokend consent` as tokend's user. */
 #include "common/documents/roster_keys.h"
 #include "common/walk/repair_context.h"
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
-#include "orchestrator/admin/commands/host/verbs.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include <assert.h>
@@ -64,7 +64,7 @@ static size_t add_option(struct user_command *c, size_t count, const char *name,
     return value == NULL ? count : add_word(c, add_word(c, count, name), value);
 }
 
-int consent_run(struct host *h, struct err *err)
+static int consent_run(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
     const struct path config = path_in(h->etc.text, "tokend.yaml");
@@ -90,3 +90,36 @@ int consent_run(struct host *h, struct err *err)
     TRY(host_keys_prepare(h, err));
     return user_run(&h->token_user, &c, err);
 }
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_WAIT, consent_run, err);
+}
+
+static const struct command_option options[] = {
+    OPTION_FLAG(struct node_command, consent.show, "show",
+                "Print this node's NAME=FINGERPRINT, which the other operators need."),
+    OPTION_TEXT(struct node_command, replace, "replace", "NAME",
+                "Consent to the replacement of this node. An earlier consent for it ends."),
+    OPTION_TEXT(struct node_command, consent.successor, "successor", "PARTY",
+                "The NAME=FINGERPRINT of the node that gets the shares."),
+    OPTION_LIST(struct node_command, consent.helpers, "helper", "PARTY",
+                "Another member with which this node may rebuild a lost share. Can be repeated."),
+    OPTION_LIST(struct node_command, consent.in_memory, "in-memory", "POLICY",
+                "A policy whose shares may enter tokend's memory for that, or '*' for all. Can be repeated. Leave out "
+                "policies with `shares: in_token`."),
+    OPTION_TEXT(struct node_command, consent.days, "days", "N", "The consent expires after N days. The default is 14."),
+    OPTION_TEXT(struct node_command, consent.withdraw, "withdraw", "NAME",
+                "Withdraw the consent to the replacement of this node."),
+    HOST_ROWS,
+};
+
+const struct command command_node_consent = {
+    HOST_COMMAND(options),
+    .description =
+        "`enfilade repair` needs this from the operators of the surviving members. Get each NAME=FINGERPRINT from that "
+        "node's operator over a second channel. Given only a NAME, the command prints the roster's fingerprint to "
+        "compare, and changes nothing. Without options, it lists the consents of this node.",
+    .example = "enfilade node consent --replace n2 --successor \"n5=$fingerprint\"",
+    .run = run,
+};

@@ -1,23 +1,12 @@
 /* describe: prints the keys that this machine holds, as a row of a device table. */
 #include "common/net/identity.h"
-#include "orchestrator/admin/commands/host/vouch.h"
 #include "orchestrator/admin/join/chip_option.h"
 #include "orchestrator/attest/tpm.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
+#include <stdlib.h>
 
 #define ROW_MAX 1024
-
-static const char help[] =
-    "enfilade device describe --id ID --key FILE: print this machine's keys as a row `ID KEY AK - CHIP`\n"
-    "\n"
-    "Run it on the device, with the same TPM and chip as at its enrolment. The commands `enfilade device vouch`\n"
-    "and `enfilade device enroll many` read such rows.\n"
-    "\n"
-    "  --id ID            The device's id.\n"
-    "  --key FILE         The device's private key, device.key.\n"
-    "  --tcti TCTI        The device's TPM, such as device:/dev/tpmrm0.\n"
-    "  --ak KEY           The TPM's attestation key, if the attester's configuration names one.\n" CHIP_OPTION_HELP;
 
 struct given {
     const char *id, *key, *tcti, *ak, *chip;
@@ -52,7 +41,6 @@ static int gather(const struct given *g, struct device *to, struct err *err)
 {
     TRY(cli_value(text_name(g->id, "--id", err), err));
     words_copy(to->id, sizeof(to->id), g->id);
-    TRY(secret_setup(err));
     TRY(read_key(g->key, to, err));
     TRY(chip_option_read(g->chip, to, err));
     return g->tcti != NULL ? read_ak(g, to, err) : 0;
@@ -65,25 +53,16 @@ static void write_cell(struct bytes value, struct buf *out)
         buf_hex(out, value);
 }
 
-int vouch_describe(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct given g = {.id = NULL};
-    struct cli_list words = {.count = 0};
+    const struct given *g = arguments;
     struct device d = {.chip_id_len = 0};
-    struct err err = {.code = 0};
     struct buf out;
-    const struct cli_option options[] = {{"id", .value = &g.id},
-                                         {"key", .value = &g.key},
-                                         {"tcti", .value = &g.tcti},
-                                         {"ak", .value = &g.ak},
-                                         {"chip", .value = &g.chip}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count > 0 || g.id == NULL || g.key == NULL || (g.ak != NULL && g.tcti == NULL))
-        return cli_usage("device describe: --id and --key are required, and --ak requires --tcti");
-    if (gather(&g, &d, &err) != 0)
-        return cli_fail(&err, false);
+    (void)operands;
+    if (g->id == NULL || g->key == NULL || (g->ak != NULL && g->tcti == NULL))
+        return err_set(err, ERR_USAGE, "device describe: --id and --key are required, and --ak requires --tcti");
+    (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
+    TRY(gather(g, &d, err));
     buf_init(&out, ROW_MAX);
     buf_str(&out, d.id);
     write_cell(BYTES_OF(d.key_hash), &out);
@@ -93,3 +72,20 @@ int vouch_describe(int argc, char **argv)
     buf_str(&out, "\n");
     return cli_print(&out);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct given, id, "id", "ID", "The device's id. Required."),
+    OPTION_TEXT(struct given, key, "key", "FILE", "The device's private key, device.key. Required."),
+    OPTION_TEXT(struct given, tcti, "tcti", "TCTI", "The device's TPM, such as device:/dev/tpmrm0."),
+    OPTION_TEXT(struct given, ak, "ak", "KEY", "The TPM's attestation key, if the attester's configuration names one."),
+    CHIP_OPTION_ROW(struct given, chip),
+};
+
+const struct command command_device_describe = {
+    COMMAND_OPTIONS(struct given, options),
+    .description = "The row is `ID KEY AK - CHIP`. Run the command on the device, with the same TPM and chip as at its "
+                   "enrolment. `enfilade device vouch` and `enfilade device enroll many` read such rows.",
+    .locks_memory = true,
+    .example = "enfilade device describe --id web-1 --key /etc/enfilade/device.key --tcti device:/dev/tpmrm0",
+    .run = run,
+};

@@ -1,5 +1,4 @@
 /* device_evidence: runs the attesters as a visit would, but without a node, and writes their output to files. */
-#include "orchestrator/admin/commands/host/device_evidence.h"
 #include "common/base/file.h"
 #include "common/base/rng.h"
 #include "orchestrator/admin/base/boot_log.h"
@@ -17,27 +16,9 @@
 #define PCR_COUNT 24
 #define REPORT_MAX ((size_t)1 << 20)
 
-static const char help[] =
-    "enfilade device evidence --out DIR: write this machine's evidence to files\n"
-    "\n"
-    "The first piece of each format goes into DIR/FORMAT, further pieces into DIR/FORMAT-2 and so on. The command\n"
-    "prints these directories. Pass them to `enfilade evidence` or `enfilade policy reference`.\n"
-    "It adds the firmware's event log and the name of the cloud from /sys, or from $ENFILADE_SYSFS. Run it as root.\n"
-    "\n"
-    "  --config FILE      Use the attesters of this client.yaml.\n"
-    "  --attester KIND    Or use one of auto (default), tsm, nitro, nitrotpm, gramine, azure, gcp, tpm2 and command.\n"
-    "  --set KEY=VALUE    A setting of that attester. Can be repeated, also once for each item of a list.\n"
-    "  --format FORMAT    Require evidence of this format. Can be repeated. Default: any format.\n"
-    "  --pcrs BANK:LIST   The PCRs that a TPM quotes. Can be repeated. Default: sha256:0-9,11-15\n"
-    "  --boot-age         Have a TPM also sign the time since boot.\n"
-    "  --bind HEX         The 64 bytes that the evidence is bound to. Default: random bytes.\n"
-    "  --json             Print the bound value and the directories as JSON.\n"
-    "\n"
-    "Exit code 4: no evidence could be produced.\n";
-
 struct given {
     const char *out, *config, *kind, *bind;
-    struct cli_list set, formats, pcrs, words;
+    struct cli_list set, formats, pcrs;
     bool json, boot_age;
 };
 
@@ -260,37 +241,54 @@ static int report(const struct given *g, struct bytes bind, const struct attest_
     return rc;
 }
 
-static int run(const struct given *g)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
+    const struct given *g = arguments;
     struct attest_order order = {.bound = true, .as_pieces = true};
     struct attest_result result = {.count = 0};
-    struct err err = {0};
     struct buf out;
+    (void)operands;
+    if (g->out == NULL)
+        return err_set(err, ERR_USAGE, "device evidence: give --out DIR");
+    if (g->config != NULL && (g->kind != NULL || g->set.count > 0))
+        return err_set(err, ERR_USAGE, "device evidence: give either --config, or --attester and --set");
+    (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
+    TRY(make_order(g, &order, err));
     buf_init(&out, REPORT_MAX);
-    int rc = make_order(g, &order, &err);
+    int rc = gather(g, &order, &result, err);
     if (rc == 0)
-        rc = gather(g, &order, &result, &err);
+        rc = report(g, BYTES_OF(order.bind), &result, &out, err);
     if (rc == 0)
-        rc = report(g, BYTES_OF(order.bind), &result, &out, &err);
-    int exit_code = rc == 0 ? cli_print(&out) : cli_fail(&err, g->json);
+        rc = cli_print(&out);
     attest_result_done(&result);
     buf_done(&out);
-    return exit_code;
+    return rc;
 }
 
-int device_evidence(int argc, char **argv)
-{
-    struct given g = {0};
-    const struct cli_option options[] = {
-        {"out", .value = &g.out},   {"config", .value = &g.config}, {"attester", .value = &g.kind},
-        {"set", .list = &g.set},    {"format", .list = &g.formats}, {"pcrs", .list = &g.pcrs},
-        {"bind", .value = &g.bind}, {"json", .flag = &g.json},      {"boot-age", .flag = &g.boot_age}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g.words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (g.out == NULL || g.words.count != 0)
-        return cli_usage("device evidence: give --out DIR");
-    if (g.config != NULL && (g.kind != NULL || g.set.count > 0))
-        return cli_usage("device evidence: give either --config, or --attester and --set");
-    return run(&g);
-}
+static const struct command_option options[] = {
+    OPTION_TEXT(struct given, out, "out", "DIR", "The directory for the evidence. Required."),
+    OPTION_TEXT(struct given, config, "config", "FILE", "Use the attesters of this client.yaml."),
+    OPTION_TEXT(struct given, kind, "attester", "KIND",
+                "Or use one of auto (the default), tsm, nitro, nitrotpm, gramine, azure, gcp, tpm2 and command."),
+    OPTION_LIST(struct given, set, "set", "KEY=VALUE",
+                "A setting of that attester. Can be repeated, also once for each item of a list."),
+    OPTION_LIST(struct given, formats, "format", "FORMAT",
+                "Require evidence of this format. Can be repeated. The default is any format."),
+    OPTION_LIST(struct given, pcrs, "pcrs", "BANK:LIST",
+                "The PCRs that a TPM quotes. Can be repeated. The default is sha256:0-9,11-15."),
+    OPTION_FLAG(struct given, boot_age, "boot-age", "Have a TPM also sign the time since boot."),
+    OPTION_TEXT(struct given, bind, "bind", "HEX",
+                "The 64 bytes that the evidence is bound to. The default is random bytes."),
+    OPTION_JSON(struct given, json),
+};
+
+const struct command command_device_evidence = {
+    COMMAND_OPTIONS(struct given, options),
+    .description = "The first piece of each format goes into DIR/FORMAT, further pieces into DIR/FORMAT-2 and so on. "
+                   "The command prints these directories, and with --json also the bound value. Pass them to `enfilade "
+                   "evidence` or `enfilade policy reference`. The exit code is 4 if no evidence could be produced.\n\n"
+                   "The command adds the firmware's event log and the name of the cloud from /sys, or from "
+                   "$ENFILADE_SYSFS. Run it as root.",
+    .example = "enfilade device evidence --out evidence --attester tpm2 --pcrs sha256:0-7",
+    .run = run,
+};

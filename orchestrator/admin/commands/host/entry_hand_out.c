@@ -1,7 +1,7 @@
 /* entry_hand_out: passes a changed entry to the roster's signers, for a node that keeps running. */
+#include "orchestrator/admin/commands/host/entry_hand_out.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/commands/host/host_network.h"
-#include "orchestrator/admin/commands/host/verbs.h"
 
 int entry_hand_out(struct host *h, struct node_command_result result, const char *next, struct err *err)
 {

@@ -3,9 +3,9 @@
 #include "common/documents/write.h"
 #include "common/walk/derive.h"
 #include "orchestrator/admin/base/network_precheck.h"
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
-#include "orchestrator/admin/commands/host/verbs.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/publish/lifetimes.h"
@@ -177,7 +177,7 @@ static int start_and_invite(struct host *h, struct err *err)
                                     err);
 }
 
-int found_run(struct host *h, struct err *err)
+static int found_run(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
     struct founding f = {.host = h, .now_ms = cli_now_s_ms(), .tag_profile = DEFAULT_TAG_PROFILE};
@@ -191,3 +191,30 @@ int found_run(struct host *h, struct err *err)
     ed25519_key_free(f.status_key);
     return rc == 0 ? start_and_invite(h, err) : rc;
 }
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_CREATE, found_run, err);
+}
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct node_command, name, "name", "NAME", "The name of this server."),
+    HOST_ADDRESS_ROWS,
+    HOST_LABEL_ROWS,
+    OPTION_TEXT(struct node_command, tag_profile, "tag-profile", "N",
+                "The tag profile that all HSMs of the network must support. The default is 2."),
+    HOST_ROWS,
+};
+
+const struct command command_network_found = {
+    .operands = "NETWORK",
+    .operands_min = 1,
+    .operands_max = 1,
+    HOST_COMMAND(options),
+    .description =
+        "The command signs the first documents with a temporary founding key, starts the server and the signer, and "
+        "prints the invitation for nodes, key holders and workloads. The first change passes the roles to their "
+        "holders, and the founding key is then deleted. It needs --name, --address, --region and --operator.",
+    .example = "enfilade network found acme --name c1 --address 10.0.0.10:7600 --region east --operator alice",
+    .run = run,
+};

@@ -1,6 +1,8 @@
 /* join: `node join` turns an empty host into a node that waits to be added to the roster. */
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
-#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/commands/host/post_quantum.h"
+#include "orchestrator/admin/commands/host/start.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/base/words.h"
@@ -82,7 +84,7 @@ static int fetch_documents(struct host *h, struct err *err)
     return host_network_fetch(h, err);
 }
 
-int join_run(struct host *h, struct err *err)
+static int join_run(struct host *h, struct err *err)
 {
     bool has_keys;
     TRY(host_config_check_here(h, err));
@@ -108,3 +110,44 @@ int join_run(struct host *h, struct err *err)
     TRY(host_config_write(h, host_has(h, "node.yaml") ? h->etc.text : NULL, err));
     return start_or_write_entry(h, err);
 }
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    struct node_command *o = arguments;
+    o->invitation = operands.at[1];
+    return host_command_run(o, operands.at[0], HOST_CREATE, join_run, err);
+}
+
+static const struct command_option options[] = {
+    HOST_ADDRESS_ROWS,
+    HOST_GOSSIP_ROW,
+    HOST_LABEL_ROWS,
+    OPTION_TEXT(struct node_command, role, "role", "ROLE", "hsm (the default), or config for a configuration server."),
+    OPTION_FLAG(struct node_command, status_key, "status-key",
+                "For a configuration server: also generate a status key, and run a standby signer."),
+    OPTION_TEXT(struct node_command, vendor, "vendor", "NAME", "The vendor of the HSM. The default is softhsm."),
+    OPTION_FLAG(struct node_command, post_quantum, "post-quantum",
+                "Also generate a key for post-quantum sealing. This needs OpenSSL 3.5 or later."),
+    OPTION_FLAG(struct node_command, existing, "existing",
+                "Use an existing token, as in `enfilade-tokend init --existing`."),
+    OPTION_TEXT(struct node_command, root_hash, "root-hash", "HEX",
+                "The hash of the first root document, from a source that you trust."),
+    HOST_ADMISSION_ROWS,
+    HOST_OUT_ROW,
+    HOST_ROWS,
+};
+
+const struct command command_node_join = {
+    .operands = "NAME [INVITATION]",
+    .operands_min = 1,
+    .operands_max = 2,
+    HOST_COMMAND(options),
+    .description =
+        "The command generates the node's keys, its configuration and its entry for the roster. It needs --address, "
+        "--region and --operator. It uses an existing tokend.yaml. Without one, the keys are stored in SoftHSM.\n\n"
+        "With an INVITATION, the command posts the entry and prints a line for the network file. The node starts when "
+        "that change is in force. A service waits for this; with --dir or --wait, the command itself waits.\n\n"
+        "Without one, give --root-hash and --documents, and pass the entry file to `enfilade node admit`.",
+    .example = "enfilade node join n1 \"$invitation\" --address 10.0.0.11:7600 --region east --operator alice",
+    .run = run,
+};

@@ -1,6 +1,8 @@
 /* post_quantum: `node post-quantum` generates the node's ML-KEM key and adds it to the node's entry. */
+#include "orchestrator/admin/commands/host/post_quantum.h"
+#include "orchestrator/admin/commands/host/entry_hand_out.h"
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
-#include "orchestrator/admin/commands/host/verbs.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include <stdio.h>
@@ -41,7 +43,7 @@ int post_quantum_add_key(struct host *h, struct err *err)
     return roster_entry_check_name(h->loaded.shelf, &h->me.node, err);
 }
 
-int post_quantum_run(struct host *h, struct err *err)
+static int post_quantum_run(struct host *h, struct err *err)
 {
     if (mlkem_require(err) != 0)
         return err_wrap(err, ERR_CONFIG, "no key was generated");
@@ -56,3 +58,22 @@ int post_quantum_run(struct host *h, struct err *err)
     return entry_hand_out(h, (struct node_command_result){.node = h->name, .state = "post-quantum"},
                           "a policy with `post_quantum` can use this node", err);
 }
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_WAIT, post_quantum_run, err);
+}
+
+static const struct command_option options[] = {
+    HOST_OUT_ROW,
+    HOST_ROWS,
+};
+
+const struct command command_node_post_quantum = {
+    HOST_COMMAND(options),
+    .description = "The host needs OpenSSL 3.5 or later. The command adds the key to the node's entry and prints a new "
+                   "fingerprint, which is admitted like the first. The node keeps running. If the roster has the key "
+                   "already, the command checks that the token has it too.",
+    .example = "enfilade node post-quantum",
+    .run = run,
+};

@@ -2,9 +2,12 @@
  *
  * An HSM node gets a new identity key. The roster has one identity for each name, mirrors accept no other, and a
  * node appends nothing before its mirrors have answered. So only one of all existing copies can continue the log. */
+#include "orchestrator/admin/commands/host/restore.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
-#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/commands/host/post_quantum.h"
+#include "orchestrator/admin/commands/host/start.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/join/fork_guard.h"
@@ -270,7 +273,7 @@ int restore_check_backup(const struct host *h, const char *from, struct err *err
     return is_begun(h, from) ? 0 : check_empty(h, err);
 }
 
-int restore_node(struct host *h, struct err *err)
+static int restore_node(struct host *h, struct err *err)
 {
     const char *from = h->command->word;
     bool is_in_place = host_has(h, "node.yaml");
@@ -287,3 +290,38 @@ int restore_node(struct host *h, struct err *err)
     post_quantum_check_token(h);
     return start_or_write_entry(h, err);
 }
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    struct node_command *o = arguments;
+    o->invitation = operands.at[1];
+    return host_command_run(o, operands.at[0], HOST_CREATE, restore_node, err);
+}
+
+static const struct command_option options[] = {
+    HOST_ADDRESS_ROWS,
+    HOST_GOSSIP_ROW,
+    HOST_LABEL_ROWS,
+    OPTION_LIST(struct node_command, down, "down", "NAME",
+                "Do not contact this node, which you know is down. Can be repeated."),
+    OPTION_FLAG(struct node_command, was_removed, "removed",
+                "Bring back a node that was removed. Run `enfilade plan --lift-revocation` first."),
+    OPTION_FLAG(struct node_command, lose_log, "lose-log",
+                "For a node without mirrors: accept that its log starts over."),
+    HOST_ADMISSION_ROWS,
+    HOST_OUT_ROW,
+    HOST_ROWS,
+};
+
+const struct command command_node_restore = {
+    .operands = "DIR [INVITATION]",
+    .operands_min = 1,
+    .operands_max = 2,
+    HOST_COMMAND(options),
+    .description =
+        "The node keeps its name and its shares. A new identity key locks out every other copy of it.\n\n"
+        "A node that joined with an invitation asks the nodes in its backup for the current documents, and continues "
+        "like `node join`. It needs an INVITATION only if none of those answers. Any other node needs --documents.",
+    .example = "enfilade node restore /root/n1.backup --address 10.0.0.21:7600",
+    .run = run,
+};

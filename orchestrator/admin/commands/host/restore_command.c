@@ -4,8 +4,8 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/change/restore_merge.h"
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/restore_host.h"
-#include "orchestrator/admin/commands/host/verbs.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/remote/invitation.h"
@@ -16,25 +16,6 @@
 
 #define POLL_US 500000u
 #define FILE_MAX ((size_t)4 * CHANGE_MAX)
-
-static const char help[] =
-    "enfilade network restore DIR: bring a network back after the loss of all its hosts, or of a majority\n"
-    "\n"
-    "Run this as root on the host of every node, also on those that have survived. DIR holds the backups of the data,\n"
-    "and all hosts share it. The command writes the node's entry there, and waits for DIR/" RESTORE_CHANGE_FILE ".\n"
-    "`enfilade plan --restore DIR` writes that change, and the holders sign it. The command then starts the node, and\n"
-    "imports all backups. It is safe to run again after an interruption.\n"
-    "\n"
-    "  --keys BACKUP      on an empty host: the backup with the node's keys, from `enfilade node backup`\n"
-    "  --address ADDRESS  the HOST:PORT that workloads connect to, if it has changed\n"
-    "  --gossip ADDRESS   the address that other nodes connect to; default: port 7700 of that host\n"
-    "  --listen ADDRESS   a numeric address to listen on; needed if --address is a host name or behind NAT\n"
-    "  --down NAME        continue although something answers at the node's old address\n"
-    "  --wait SPAN        give up after SPAN (such as 1h), with exit code 4\n"
-    "  --dir DIR          use a plain directory in place of /etc/enfilade, its users and its systemd units\n"
-    "  --json             print the result as JSON\n"
-    "\n"
-    "Example: enfilade network restore /mnt/enfilade --keys backup-n1 --address 10.0.0.21:7600\n";
 
 struct restoring {
     struct host *host;
@@ -175,7 +156,7 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
 }
 
 /* The paths are made absolute, because the programs that copy files run in another directory. */
-static int run(struct host *h, struct err *err)
+static int restore_network(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
     struct restoring r = {.host = h,
@@ -189,7 +170,31 @@ static int run(struct host *h, struct err *err)
     return rc;
 }
 
-int network_restore(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    return verbs_run_on_new_host("restore", "DIR", help, run, argc, argv);
+    return host_command_run(arguments, operands.at[0], HOST_CREATE, restore_network, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct node_command, keys, "keys", "BACKUP",
+                "On an empty host: the backup with the node's keys, from `enfilade node backup`."),
+    HOST_ADDRESS_ROWS,
+    HOST_GOSSIP_ROW,
+    OPTION_LIST(struct node_command, down, "down", "NAME",
+                "Continue although something answers at the node's old address."),
+    HOST_GIVE_UP_ROW,
+    HOST_ROWS,
+};
+
+const struct command command_network_restore = {
+    .operands = "DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    HOST_COMMAND(options),
+    .description = "Every node takes part, also those that have survived. DIR holds the backups of the data, and all "
+                   "hosts share it. The command writes the node's entry there, and waits for DIR/" RESTORE_CHANGE_FILE
+                   ". `enfilade plan --restore DIR` writes that change, and the holders sign it. The command then "
+                   "starts the node, and imports all backups. Give the addresses only if they have changed.",
+    .example = "enfilade network restore /mnt/enfilade --keys backup-n1 --address 10.0.0.21:7600",
+    .run = run,
+};

@@ -1,7 +1,9 @@
 /* rotate: `node rotate` replaces the PIN, or a key that is not tied to the node's name. */
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
-#include "orchestrator/admin/commands/host/verbs.h"
+#include "orchestrator/admin/commands/host/rotate_keys.h"
+#include "orchestrator/admin/commands/host/start.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include <string.h>
@@ -47,7 +49,7 @@ static int check_pending(const struct host *h, const char *key, struct err *err)
         h->name);
 }
 
-int rotate_run(struct host *h, struct err *err)
+static int rotate_run(struct host *h, struct err *err)
 {
     const char *key = h->command->word;
     if (strcmp(key, "keys") == 0 || strcmp(key, "seal") == 0 || strcmp(key, "kem") == 0 || strcmp(key, "peer") == 0)
@@ -73,3 +75,79 @@ int rotate_run(struct host *h, struct err *err)
     }
     return start_or_write_entry(h, err);
 }
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_EXISTING, rotate_run, err);
+}
+
+static const struct command_option options[] = {
+    HOST_ADMISSION_ROWS,
+    HOST_OUT_ROW,
+    HOST_ROWS,
+};
+
+const struct command command_node_rotate = {
+    .operands = "KEY",
+    .operands_min = 1,
+    .operands_max = 1,
+    HOST_COMMAND(options),
+    .description = "KEY is pin, mirror, identity or keys. The names kem, seal and peer mean the same as keys. To "
+                   "change the log key, join under a new name.",
+    .example = "enfilade node rotate identity",
+    .run = run,
+};
+
+static int run_pin(void *arguments, struct operands operands, struct err *err)
+{
+    (void)operands;
+    return host_command_run(arguments, "pin", HOST_EXISTING, rotate_run, err);
+}
+
+const struct command command_node_rotate_pin = {
+    HOST_COMMAND(options),
+    .description = "Make a new backup afterwards, because older ones have the old PIN.",
+    .example = "enfilade node rotate pin",
+    .run = run_pin,
+};
+
+static int run_mirror(void *arguments, struct operands operands, struct err *err)
+{
+    (void)operands;
+    return host_command_run(arguments, "mirror", HOST_EXISTING, rotate_run, err);
+}
+
+const struct command command_node_rotate_mirror = {
+    HOST_COMMAND(options),
+    .description = "The node stops until its new entry is admitted. It keeps its name, its log and its shares.",
+    .example = "enfilade node rotate mirror",
+    .run = run_mirror,
+};
+
+static int run_identity(void *arguments, struct operands operands, struct err *err)
+{
+    (void)operands;
+    return host_command_run(arguments, "identity", HOST_EXISTING, rotate_run, err);
+}
+
+const struct command command_node_rotate_identity = {
+    HOST_COMMAND(options),
+    .description = "The node stops until its new entry is admitted. It keeps its name, its log and its shares. This is "
+                   "the only key of a configuration server.",
+    .example = "enfilade node rotate identity",
+    .run = run_identity,
+};
+
+static int run_keys(void *arguments, struct operands operands, struct err *err)
+{
+    (void)operands;
+    return host_command_run(arguments, "keys", HOST_EXISTING, rotate_run, err);
+}
+
+const struct command command_node_rotate_keys = {
+    HOST_COMMAND(options),
+    .description = "The node keeps running. Once its new entry is admitted, secrets are sealed to the new key, and the "
+                   "old keys serve until `enfilade node retire-keys`.",
+    .example = "enfilade node rotate keys",
+    .run = run_keys,
+};

@@ -6,11 +6,13 @@
  *   node destroy-keys    new         new
  *
  * The steps keep no state of their own. Each derives its entry from the token and the roster, so it can be repeated. */
+#include "orchestrator/admin/commands/host/rotate_keys.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
+#include "orchestrator/admin/commands/host/entry_hand_out.h"
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/key_dependents.h"
-#include "orchestrator/admin/commands/host/verbs.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "proto/level.h"
@@ -105,7 +107,7 @@ static int retire(struct host *h, struct key_dependents *dependents, struct err 
     return entry_hand_out(h, result, "check that the secrets open, then run `enfilade node destroy-keys`", err);
 }
 
-int rotate_keys_retire(struct host *h, struct err *err)
+static int rotate_keys_retire(struct host *h, struct err *err)
 {
     struct key_dependents dependents = {.count = 0};
     int rc = retire(h, &dependents, err);
@@ -160,10 +162,56 @@ static int destroy(struct host *h, struct key_dependents *dependents, struct err
         "run `enfilade node backup`, and destroy all older backups of the node and its HSM: they hold the old keys");
 }
 
-int rotate_keys_destroy(struct host *h, struct err *err)
+static int rotate_keys_destroy(struct host *h, struct err *err)
 {
     struct key_dependents dependents = {.count = 0};
     int rc = destroy(h, &dependents, err);
     free(dependents.at);
     return rc;
 }
+
+/* ---- the commands */
+
+static int run_retire(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_EXISTING, rotate_keys_retire, err);
+}
+
+static const struct command_option retire_options[] = {
+    OPTION_FLAG(struct node_command, undo, "undo", "Write the entry that has both sets of keys again."),
+    HOST_DOCUMENTS_ROW,
+    HOST_OUT_ROW,
+    HOST_ROWS,
+};
+
+const struct command command_node_retire_keys = {
+    HOST_COMMAND(retire_options),
+    .description = "This follows `enfilade node rotate keys`. The command lists the published envelopes that still "
+                   "need the old keys. Once the entry is admitted, the node no longer uses those keys, but its token "
+                   "keeps them. The node must be running.",
+    .example = "enfilade node retire-keys",
+    .run = run_retire,
+};
+
+static int run_destroy(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_EXISTING, rotate_keys_destroy, err);
+}
+
+static const struct command_option destroy_options[] = {
+    OPTION_FLAG(struct node_command, dry_run, "dry-run", "Only list the envelopes."),
+    OPTION_FLAG(struct node_command, yes, "yes", "Destroy the keys."),
+    OPTION_FLAG(struct node_command, lose_secrets, "lose-secrets",
+                "Do so even if a listed envelope would never open again."),
+    HOST_DOCUMENTS_ROW,
+    HOST_ROWS,
+};
+
+const struct command command_node_destroy_keys = {
+    HOST_COMMAND(destroy_options),
+    .description =
+        "The command lists the published envelopes that would close or lose a member. It cannot know unpublished ones. "
+        "It destroys nothing unless the roster has only the new keys and they pass a test. The node must be running.",
+    .example = "enfilade node destroy-keys --dry-run",
+    .run = run_destroy,
+};

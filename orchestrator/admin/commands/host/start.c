@@ -1,9 +1,10 @@
 /* start: `node start` and `node wait` start a node once the roster lists its current entry. */
+#include "orchestrator/admin/commands/host/start.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
-#include "orchestrator/admin/commands/host/verbs.h"
 #include "orchestrator/admin/host/host_config.h"
 #include <sys/file.h>
 #include <unistd.h>
@@ -172,7 +173,7 @@ static int start_or_post_entry(struct host *h, struct err *err)
     return h->loaded.pinned_root->root.is_founding ? host_units_start_waiting(h, err) : 0;
 }
 
-int start_wait(struct host *h, struct err *err)
+static int start_wait(struct host *h, struct err *err)
 {
     if (!h->is_connected)
         return err_set(err, ERR_USAGE, "this host has not joined with an invitation: use `enfilade node start --wait`");
@@ -202,7 +203,7 @@ int start_or_write_entry(struct host *h, struct err *err)
     return o->wait_ms > 0 ? start(h, err) : 0;
 }
 
-int start_run(struct host *h, struct err *err)
+static int start_run(struct host *h, struct err *err)
 {
     TRY(host_config_read(h, "node.yaml", err));
     TRY(host_network_import(h, err));
@@ -210,10 +211,65 @@ int start_run(struct host *h, struct err *err)
     return host_network_is_used(h) ? start_or_post_entry(h, err) : start(h, err);
 }
 
-int start_stop(struct host *h, struct err *err)
+static int start_stop(struct host *h, struct err *err)
 {
     TRY(host_config_read(h, "node.yaml", err));
     TRY(host_units_stop_all(h, err));
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "stopped"}, err,
                                "`enfilade node start` starts it again");
 }
+
+/* ---- the commands */
+
+static int run_start(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_EXISTING, start_run, err);
+}
+
+static const struct command_option start_options[] = {
+    HOST_ADMISSION_ROWS,
+    HOST_ROWS,
+};
+
+const struct command command_node_start = {
+    HOST_COMMAND(start_options),
+    .description = "The command first imports the newest documents. A host that joined with an invitation fetches them "
+                   "itself. If it has no systemd, or with --dir, its programs run in the background.\n\n"
+                   "The exit code is 4 while the roster lacks the node's entry or its mirrors do not answer.",
+    .example = "enfilade node start",
+    .run = run_start,
+};
+
+static int run_stop(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_EXISTING, start_stop, err);
+}
+
+static const struct command_option stop_options[] = {
+    HOST_ROWS,
+};
+
+const struct command command_node_stop = {
+    HOST_COMMAND(stop_options),
+    .description = "They stay off until the next `enfilade node start`, also after a reboot.",
+    .example = "enfilade node stop",
+    .run = run_stop,
+};
+
+static int run_wait(void *arguments, struct operands operands, struct err *err)
+{
+    return host_command_run(arguments, operands.at[0], HOST_WAIT, start_wait, err);
+}
+
+static const struct command_option wait_options[] = {
+    HOST_GIVE_UP_ROW,
+    HOST_ROWS,
+};
+
+const struct command command_node_wait = {
+    HOST_COMMAND(wait_options),
+    .description = "The unit enfilade-join runs this command. In a new network it also waits for the first change, "
+                   "deletes the founding key, and pins the new root.",
+    .example = "enfilade node wait --wait 1h",
+    .run = run_wait,
+};

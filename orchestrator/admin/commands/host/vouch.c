@@ -1,5 +1,4 @@
 /* vouch: signs a voucher for each row of a device table. */
-#include "orchestrator/admin/commands/host/vouch.h"
 #include "common/base/file.h"
 #include "common/documents/voucher.h"
 #include "orchestrator/admin/key/user_key.h"
@@ -7,26 +6,6 @@
 #include "orchestrator/cli/cli.h"
 #include <limits.h>
 #include <string.h>
-
-static const char help[] =
-    "enfilade device vouch TABLE --network NAME --key FILE --name KEYNAME --out DIR\n"
-    "\n"
-    "Confirms the keys of devices, for policies with the `vouched` factor. For each row of TABLE it writes\n"
-    "DIR/ID.voucher and prints that path. Append each voucher to the file that the device's client.yaml names as\n"
-    "`device.vouchers`. The command needs no network and no configuration.\n"
-    "\n"
-    "Get the rows by running `enfilade device describe` on the devices themselves. Rows from the inventory, or\n"
-    "from the person who enrols devices, would only confirm the keys that this person chose.\n"
-    "\n"
-    "  --network NAME     The network's name, as in client.yaml.\n"
-    "  --key FILE         Your Ed25519 key, in PEM or OpenSSH format, or the public half of a key in ssh-agent.\n"
-    "  --name KEYNAME     The key's name in the policy, which is the text before the first +.\n"
-    "  --out DIR          The output directory, created if necessary. Earlier vouchers of these devices are replaced.\n"
-    "  --expires SPAN     The lifetime of the vouchers, such as 365d. Default: they never expire.\n"
-    "  --module FILE      Use a key in a PKCS#11 token, through this library.\n"
-    "  --token LABEL, --key-label LABEL, --pin-file FILE   With --module, select the token, the key and the PIN.\n"
-    "\n"
-    "To cancel a voucher, run `enfilade document status ... --revoke-device ID`.\n";
 
 struct signing {
     const char *table, *network, *name, *out, *expires;
@@ -70,7 +49,6 @@ static int prepare(struct signing *s, struct err *err)
         s->expires_ms += cli_now_s_ms();
     }
     TRY(device_table_read(s->table, true, &s->rows, &count, err));
-    TRY(secret_setup(err));
     TRY(user_key_open_source(&s->key_source, &s->user_key, err));
     if (note_key_make(s->name, s->user_key.signer.public, &s->signer) != 0)
         return err_set(err, ERR_USAGE, "--name: give the key's name alone, without + or spaces");
@@ -97,28 +75,48 @@ static int sign_all(struct signing *s, struct err *err)
     return 0;
 }
 
-int vouch_sign(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct signing s = {.table = NULL};
-    struct cli_list words = {.count = 0};
-    struct err err = {.code = 0};
-    const struct cli_option options[] = {{"network", .value = &s.network},
-                                         {"name", .value = &s.name},
-                                         {"out", .value = &s.out},
-                                         {"expires", .value = &s.expires},
-                                         {"key", .value = &s.key_source.key},
-                                         {"module", .value = &s.key_source.module},
-                                         {"token", .value = &s.key_source.token},
-                                         {"key-label", .value = &s.key_source.label},
-                                         {"pin-file", .value = &s.key_source.pin_file}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1 || s.network == NULL || s.name == NULL || s.out == NULL)
-        return cli_usage("device vouch: give TABLE, --network, --key, --name and --out");
-    s.table = words.at[0];
-    int rc = sign_all(&s, &err);
-    user_key_close(&s.user_key);
-    buf_done(&s.rows);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    struct signing *s = arguments;
+    if (s->network == NULL || s->name == NULL || s->out == NULL)
+        return err_set(err, ERR_USAGE, "device vouch: give TABLE, --network, --key, --name and --out");
+    s->table = operands.at[0];
+    int rc = sign_all(s, err);
+    user_key_close(&s->user_key);
+    buf_done(&s->rows);
+    return rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct signing, network, "network", "NAME", "The network's name, as in client.yaml."),
+    OPTION_TEXT(struct signing, key_source.key, "key", "FILE",
+                "Your Ed25519 key, in PEM or OpenSSH format, or the public half of a key in ssh-agent."),
+    OPTION_TEXT(struct signing, name, "name", "KEYNAME",
+                "The key's name in the policy, which is the text before the first +."),
+    OPTION_TEXT(struct signing, out, "out", "DIR",
+                "The output directory, which is created if necessary. Earlier vouchers of these devices are replaced."),
+    OPTION_TEXT(struct signing, expires, "expires", "SPAN",
+                "The lifetime of the vouchers, such as 365d. By default they never expire."),
+    OPTION_TEXT(struct signing, key_source.module, "module", "FILE",
+                "Use a key in a PKCS#11 token, through this library."),
+    OPTION_TEXT(struct signing, key_source.token, "token", "LABEL", "With --module: the token."),
+    OPTION_TEXT(struct signing, key_source.label, "key-label", "LABEL", "With --module: the key."),
+    OPTION_TEXT(struct signing, key_source.pin_file, "pin-file", "FILE", "With --module: the file with the PIN."),
+};
+
+const struct command command_device_vouch = {
+    .operands = "TABLE --network NAME --key FILE --name KEYNAME --out DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct signing, options),
+    .description =
+        "This is for policies with the `vouched` factor. For each row of TABLE, the command writes DIR/ID.voucher and "
+        "prints that path. Append each voucher to the file that the device's client.yaml names as `device.vouchers`. "
+        "The command needs no network and no configuration.\n\n"
+        "Get the rows by running `enfilade device describe` on the devices themselves. Rows from the inventory, or "
+        "from the person who enrols devices, would only confirm the keys that this person chose.\n\n"
+        "To cancel a voucher, revoke the device with `enfilade revoke`.",
+    .locks_memory = true,
+    .example = "enfilade device vouch rows.txt --network acme --key carol.pem --name carol --out vouchers",
+    .run = run,
+};

@@ -1,0 +1,53 @@
+/* host_command: what the commands that run on a node's host have in common. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_HOST_COMMAND_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_HOST_COMMAND_H
+
+#include "orchestrator/admin/guard/guard_report.h"
+#include "orchestrator/admin/host/host.h"
+
+/* Rows for their tables of options. */
+#define HOST_ROWS                                                                                                      \
+    OPTION_TEXT(struct node_command, dir, "dir", "DIR",                                                                \
+                "Use a plain directory in place of /etc/enfilade, its users and its systemd units."),                  \
+        OPTION_JSON(struct node_command, json)
+#define HOST_DOCUMENTS_ROW                                                                                             \
+    OPTION_TEXT(struct node_command, documents, "documents", "DIR",                                                    \
+                "A copy of the network's documents. Those that verify are imported.")
+#define HOST_ADMISSION_ROWS                                                                                            \
+    HOST_DOCUMENTS_ROW,                                                                                                \
+        OPTION_TEXT(struct node_command, wait, "wait", "SPAN",                                                         \
+                    "Wait up to SPAN, such as 1h, for a roster that admits the node."),                                \
+        OPTION_FLAG(struct node_command, allow_outage, GUARD_OPTION,                                                   \
+                    "Import a new root or roster even if it closes secrets or breaks a quorum.")
+#define HOST_GIVE_UP_ROW                                                                                               \
+    OPTION_TEXT(struct node_command, wait, "wait", "SPAN", "Give up after SPAN, such as 1h, with exit code 4.")
+#define HOST_OUT_ROW                                                                                                   \
+    OPTION_TEXT(struct node_command, out, "out", "FILE", "Where to write the entry. The default is NAME.entry.")
+#define HOST_ADDRESS_ROWS                                                                                              \
+    OPTION_TEXT(struct node_command, address, "address", "ADDRESS", "The HOST:PORT at which others reach the node."),  \
+        OPTION_TEXT(struct node_command, listen, "listen", "ADDRESS",                                                  \
+                    "A numeric address to listen on. It is needed if --address is a host name or behind NAT.")
+#define HOST_GOSSIP_ROW                                                                                                \
+    OPTION_TEXT(struct node_command, gossip, "gossip", "ADDRESS",                                                      \
+                "The address at which other nodes copy its log. The default is port 7700 of --address.")
+#define HOST_LABEL_ROWS                                                                                                \
+    OPTION_TEXT(struct node_command, region, "region", "NAME", "The node's region, which policies can require."),      \
+        OPTION_TEXT(struct node_command, operator_, "operator", "NAME",                                                \
+                    "The node's operator, which policies can require. It also affects the choice of mirrors.")
+
+/* Members of their `struct command`. */
+#define HOST_NOTES                                                                                                     \
+    "Run this as root on the node's host. It prints the next step, and is safe to run again after an interruption."
+#define HOST_COMMAND(table) COMMAND_OPTIONS(struct node_command, table), .locks_memory = true, .notes = HOST_NOTES
+
+enum host_access {
+    HOST_EXISTING, /* ERR_BUSY if another command has locked the host */
+    HOST_CREATE,   /* the same, and the host's directory may be created */
+    HOST_WAIT,     /* waits for that lock */
+};
+
+/* Opens the host that the options name, calls `on_host`, and closes it. `word` is the command's operand, or NULL. */
+MUST_CHECK int host_command_run(struct node_command *o, const char *word, enum host_access access,
+                                int (*on_host)(struct host *h, struct err *err), struct err *err);
+
+#endif
