@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/host/host_supervised.h"
 #include <signal.h>
 #include <unistd.h>
 
@@ -38,6 +39,8 @@ static bool is_running(const struct host *h, enum host_program program)
 
 int host_background_start(const struct host *h, enum host_program program, struct err *err)
 {
+    if (host_supervised_is_used(h))
+        return host_supervised_start(h, names[program], err);
     static const char *const configs[] = {"tokend.yaml", "node.yaml", "operator.yaml", ""};
     char found[CLI_PROGRAM_MAX];
     const char *file = cli_program(program <= HOST_NODE ? names[program] : "enfilade", found);
@@ -59,6 +62,8 @@ int host_background_start(const struct host *h, enum host_program program, struc
 
 int host_background_stop(const struct host *h, enum host_program program, struct err *err)
 {
+    if (host_supervised_is_used(h))
+        return host_supervised_stop(h, names[program], err);
     const uint64_t until_ms = clock_system_monotonic_ms() + STOP_MS;
     pid_t pid = user_find_started(pid_file(h, program).text);
     if (pid == 0)
@@ -76,7 +81,7 @@ int host_background_stop(const struct host *h, enum host_program program, struct
 
 int host_background_check(const struct host *h, enum host_program program, struct err *err)
 {
-    if (is_running(h, program))
+    if (host_supervised_is_used(h) || is_running(h, program))
         return 0;
     return err_set(err, ERR_CONFIG, "%s did not start: %s shows why", names[program], log_file(h, program).text);
 }
@@ -102,7 +107,7 @@ int host_background_await_node(const struct host *h, unsigned timeout_s, struct 
         if (clock_system_monotonic_ms() >= until_ms)
             return err_set(err, ERR_DEADLINE,
                            "%s does not serve yet, and keeps trying: %s shows what it is waiting for", h->name,
-                           log_file(h, HOST_NODE).text);
+                           host_supervised_is_used(h) ? "the log of its container" : log_file(h, HOST_NODE).text);
         (void)usleep(POLL_US);
     }
     return 0;
