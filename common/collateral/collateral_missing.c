@@ -11,7 +11,7 @@ void collateral_missing_note(void *notes, const char *name, const struct piece *
     struct collateral_label label = {.serial = 0};
     struct piece sample = {.format = evidence->format};
     struct collateral_item *item;
-    if (f == NULL || f->fetch == NULL || n->count == COLLATERAL_NOTES_MAX)
+    if (f == NULL || evidence_verifier_of(f)->fetch == NULL || n->count == COLLATERAL_NOTES_MAX)
         return;
     (void)snprintf(label.name, sizeof(label.name), "%s", name);
     piece_add(&sample, COLLATERAL_MISSING_PART, bytes_str(label.name));

@@ -1,13 +1,28 @@
 /* evidence: the table of formats, and the frame around each of their functions. */
 #include "common/evidence/evidence.h"
+#include "common/base/abort_unless.h"
 #include "common/base/clock.h"
 
 /* EVIDENCE_FORMATS is ROW(name) for each name in CMakeLists.txt. */
-#define ROW(name) extern const struct evidence_format name##_format;
+#define ROW(name)                                                                                                      \
+    extern const struct evidence_format name##_format;                                                                 \
+    extern const struct evidence_verifier name##_verifier;
 EVIDENCE_FORMATS
 #undef ROW
 #define ROW(name) &name##_format,
 const struct evidence_format *const evidence_formats[] = {EVIDENCE_FORMATS NULL};
+#undef ROW
+#define ROW(name) &name##_verifier,
+static const struct evidence_verifier *const verifiers[] = {EVIDENCE_FORMATS NULL};
+
+const struct evidence_verifier *evidence_verifier_of(const struct evidence_format *f)
+{
+    size_t i = 0;
+    while (evidence_formats[i] != NULL && evidence_formats[i] != f)
+        i++;
+    ABORT_UNLESS(verifiers[i] != NULL);
+    return verifiers[i];
+}
 
 const struct evidence_format *evidence_find(struct bytes name)
 {
@@ -37,7 +52,7 @@ static void note_missing(const struct verification *q)
 int evidence_verify(const struct evidence_format *f, struct verification *q)
 {
     verification_begin(q);
-    int rc = verification_end(q, f->verify(q));
+    int rc = verification_end(q, evidence_verifier_of(f)->verify(q));
     note_missing(q);
     return rc == 0 ? 0 : err_wrap(q->err, rc, "%s", f->name);
 }
@@ -54,10 +69,10 @@ int evidence_endorse(const struct piece *item, uint64_t now_ms, struct collatera
     const struct evidence_format *f = evidence_find(item->format);
     struct collateral_label label = {.expires_ms = UINT64_MAX};
     struct verification q = {.piece = item, .now_ms = now_ms, .err = err};
-    if (f == NULL || f->endorse == NULL)
+    if (f == NULL || evidence_verifier_of(f)->endorse == NULL)
         return err_set(err, ERR_FORMAT, "collateral of an unknown format");
     verification_begin(&q);
-    int rc = verification_end(&q, f->endorse(&q, &label));
+    int rc = verification_end(&q, evidence_verifier_of(f)->endorse(&q, &label));
     claims_done(&q.claims);
     if (rc != 0)
         return err_wrap(err, rc, "%s", f->name);

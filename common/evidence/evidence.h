@@ -20,6 +20,7 @@ struct registers { /* which ones a policy reads, where an attester can choose: a
 extern const struct evidence_format *const evidence_formats[];  /* ends with NULL */
 const struct evidence_format *evidence_find(struct bytes name); /* NULL when unknown */
 void evidence_names(struct buf *out);                           /* of all formats, for people: "tpm2, snp" */
+const struct evidence_verifier *evidence_verifier_of(const struct evidence_format *f);
 
 /* The caller sets piece, now_ms and what else it has, and owes claims_done(&q->claims) whatever
  * comes of it. ERR_EVIDENCE, ERR_FORMAT, ERR_TOO_LONG, ERR_SIGNATURE, ERR_BIND: claims.failed has

@@ -91,8 +91,6 @@ struct evidence_format { /* Each format defines <name>_format in the directory <
     enum evidence_binding binding;
     const char *const *parts; /* the names of its parts, the evidence itself first */
     const char *bare_part;    /* NULL, or the part that may be sent without a Pieces message around it */
-    /* Writes the claims, sets is_read, and then authenticates them. */
-    MUST_CHECK int (*verify)(struct verification *q);
 
     unsigned level; /* 0, or the level that every policy needs which names this format */
     const struct claim_rule *rules;
@@ -103,9 +101,16 @@ struct evidence_format { /* Each format defines <name>_format in the directory <
     /* All NULL for a format without collateral. */
     const char *const *items; /* the prefixes of its items' names */
     const char *const *item_parts;
+    const char *manifests; /* NULL, or a glob for files with signed reference values */
+};
+/* Each format also defines <name>_verifier. Nothing in struct evidence_format points to it, so the linker leaves the
+ * verifiers out of a program that only reads policies, such as libenfilade. */
+struct evidence_verifier {
+    /* Writes the claims, sets is_read, and then authenticates them. */
+    MUST_CHECK int (*verify)(struct verification *q);
+    /* Both NULL for a format without collateral. */
     MUST_CHECK int (*endorse)(struct verification *q, struct collateral_label *label); /* q->piece is an item */
     MUST_CHECK int (*fetch)(struct verification *q, const struct fetcher *f);          /* q->piece is evidence */
-    const char *manifests; /* NULL, or a glob for files with signed reference values */
 };
 #define LIST_OF(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define CAVEATS_OF(...) ((const struct caveat *const[]){__VA_ARGS__, NULL})

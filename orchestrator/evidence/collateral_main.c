@@ -96,7 +96,7 @@ static int fetch_for_file(struct command *c, struct evidence_file *x, const char
         return fetch_for_manifest(c, xml, err);
     }
     TRY(evidence_file_open(x, path, NULL, err));
-    if (x->format->fetch == NULL) {
+    if (evidence_verifier_of(x->format)->fetch == NULL) {
         fprintf(stderr, "%s: %s has no collateral\n", path, x->format->name);
         return 0;
     }

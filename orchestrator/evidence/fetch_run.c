@@ -108,10 +108,10 @@ int fetch_run_piece(struct fetch_run *run, const struct piece *piece, struct err
     const struct evidence_format *f = evidence_find(piece->format);
     struct verification q = {.piece = piece, .now_ms = clock_system_now_ms(), .err = err};
     (void)json_object_clear(run->renewable);
-    if (f == NULL || f->fetch == NULL)
+    if (f == NULL || evidence_verifier_of(f)->fetch == NULL)
         return err_set(err, ERR_EVIDENCE, "its format has no collateral");
     verification_begin(&q);
-    int rc = verification_end(&q, f->fetch(&q, &(struct fetcher){ask, keep, run}));
+    int rc = verification_end(&q, evidence_verifier_of(f)->fetch(&q, &(struct fetcher){ask, keep, run}));
     claims_done(&q.claims);
     return rc;
 }

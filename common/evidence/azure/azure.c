@@ -167,11 +167,10 @@ const struct evidence_format azure_format = {
     .binding = BY_SHA256,
     .parts = LIST_OF("hcl_report.bin", "tpm_quote.msg", "tpm_quote.sig", "pcrs.bin", "evidence.json", "td_quote.bin",
                      "vcek.der", "intermediate.pem", "root_ark.pem"),
-    .verify = verify,
     .rules = rules,
     .chips = LIST_OF("machine_id", "snp.chip_id", "tdx.pck.ppid", "tdx.pck.platform_instance"),
     .allowable = CAVEATS_OF(&no_secure_boot, &tpm_persisted, SNP_CAVEATS, TDX_CAVEATS),
     .items = LIST_OF("snp-", "tdx-"),
     .item_parts = LIST_OF("crl.der", DCAP_ITEM_PARTS),
-    .fetch = fetch,
 };
+const struct evidence_verifier azure_verifier = {.verify = verify, .fetch = fetch};

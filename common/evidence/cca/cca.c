@@ -137,8 +137,8 @@ const struct evidence_format cca_format = {
     .title = "Arm CCA token",
     .subject = OF_TEE,
     .parts = LIST_OF("token.cbor"),
-    .verify = verify,
     .rules = rules,
     .chips = LIST_OF("instance_id"),
     .allowable = CAVEATS_OF(&caveat_debug),
 };
+const struct evidence_verifier cca_verifier = {.verify = verify};

@@ -115,6 +115,6 @@ const struct evidence_format ear_format = {
     .title = "EAT attestation result",
     .subject = OF_TEE,
     .parts = LIST_OF("token.jwt"),
-    .verify = verify,
     .rules = rules,
 };
+const struct evidence_verifier ear_verifier = {.verify = verify};

@@ -256,9 +256,8 @@ const struct evidence_format jwt_format = {
     .binding = BY_SHA256,
     .level = LEVEL_TOKENS,
     .parts = LIST_OF("token.jwt"),
-    .verify = verify,
     .rules = rules,
     .items = LIST_OF(ISSUER_KEYS_PREFIX),
     .item_parts = LIST_OF(ISSUER_KEYS_PART),
-    .endorse = endorse,
 };
+const struct evidence_verifier jwt_verifier = {.verify = verify, .endorse = endorse};

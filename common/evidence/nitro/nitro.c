@@ -160,10 +160,10 @@ const struct evidence_format nitro_format = {
     .title = "AWS Nitro attestation document",
     .subject = OF_TEE,
     .parts = LIST_OF("attestation.cbor"),
-    .verify = verify_enclave,
     .rules = rules,
     .chips = LIST_OF("machine_id"),
 };
+const struct evidence_verifier nitro_verifier = {.verify = verify_enclave};
 
 static const struct claim_rule tpm_rules[] = {
     /* Suggested: the boot binaries, Secure Boot, what GRUB loads, and what systemd-stub takes from outside the image.
@@ -179,8 +179,8 @@ const struct evidence_format nitrotpm_format = {
     .title = "AWS NitroTPM attestation document",
     .subject = OF_DEVICE,
     .parts = LIST_OF("attestation.cbor"),
-    .verify = verify_tpm,
     .level = LEVEL_NITROTPM,
     .rules = tpm_rules,
     .chips = LIST_OF("machine_id"),
 };
+const struct evidence_verifier nitrotpm_verifier = {.verify = verify_tpm};

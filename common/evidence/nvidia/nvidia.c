@@ -235,11 +235,9 @@ const struct evidence_format nvidia_format = {
     .subject = OF_ACCESSORY,
     .binding = BY_SHA256,
     .parts = LIST_OF("report.bin", "chain.pem"),
-    .verify = verify,
     .rules = rules,
     .allowable = CAVEATS_OF(&no_fwid, &caveat_no_revocation, &caveat_stale_collateral),
     .items = LIST_OF("nvidia-"),
-    .endorse = nvidia_ocsp_endorse,
-    .fetch = fetch,
     .manifests = "rim_*.xml",
 };
+const struct evidence_verifier nvidia_verifier = {.verify = verify, .endorse = nvidia_ocsp_endorse, .fetch = fetch};

@@ -102,8 +102,8 @@ const struct evidence_format psa_format = {
     .name = "psa",
     .title = "PSA attestation token",
     .parts = LIST_OF("token.cbor"),
-    .verify = verify,
     .rules = rules,
     .chips = LIST_OF("instance_id"),
     .allowable = CAVEATS_OF(&caveat_debug),
 };
+const struct evidence_verifier psa_verifier = {.verify = verify};

@@ -40,12 +40,10 @@ const struct evidence_format sgx_format = {
     .subject = OF_TEE,
     .binding = BY_FIELD,
     .parts = LIST_OF("quote.bin"),
-    .verify = verify,
     .rules = rules,
     .chips = LIST_OF("pck.ppid", "pck.platform_instance"),
     .allowable = CAVEATS_OF(DCAP_CAVEATS),
     .items = LIST_OF("sgx-"),
     .item_parts = LIST_OF(DCAP_ITEM_PARTS),
-    .endorse = dcap_collateral_endorse,
-    .fetch = fetch,
 };
+const struct evidence_verifier sgx_verifier = {.verify = verify, .endorse = dcap_collateral_endorse, .fetch = fetch};

@@ -66,12 +66,10 @@ const struct evidence_format snp_format = {
     .subject = OF_TEE,
     .binding = BY_FIELD,
     .parts = LIST_OF("report.bin", "leaf.der", "intermediate.pem", "root_ark.pem"),
-    .verify = verify,
     .rules = rules,
     .chips = LIST_OF("chip_id"),
     .allowable = CAVEATS_OF(&caveat_debug, &caveat_migration, &caveat_stale_collateral, SNP_CAVEATS),
     .items = LIST_OF("snp-"),
     .item_parts = LIST_OF("crl.der"),
-    .endorse = snp_keys_endorse,
-    .fetch = fetch,
 };
+const struct evidence_verifier snp_verifier = {.verify = verify, .endorse = snp_keys_endorse, .fetch = fetch};

@@ -106,12 +106,10 @@ const struct evidence_format tdx_format = {
     .subject = OF_TEE,
     .binding = BY_FIELD,
     .parts = LIST_OF("quote.bin"),
-    .verify = verify,
     .rules = rules,
     .chips = LIST_OF("pck.ppid", "pck.platform_instance"),
     .allowable = CAVEATS_OF(TDX_CAVEATS),
     .items = LIST_OF("tdx-"),
     .item_parts = LIST_OF(DCAP_ITEM_PARTS),
-    .endorse = dcap_collateral_endorse,
-    .fetch = fetch,
 };
+const struct evidence_verifier tdx_verifier = {.verify = verify, .endorse = dcap_collateral_endorse, .fetch = fetch};

@@ -246,9 +246,9 @@ const struct evidence_format tpm2_format = {
         LIST_OF("quote.bin", "sig.bin", "pcrs.bin", "pcrs_keylime.bin", "ak_tpmt_public.bin", "ak_tpm2b_public.bin",
                 "ak_cert.der", "ak_cert.pem", "intermediate.pem", "root.pem", "time.bin", "time_sig.bin"),
     .bare_part = "evidence.bin", /* a message TpmEvidence */
-    .verify = verify,
     .rules = rules,
     .chips = LIST_OF("machine_id"),
     .allowable = CAVEATS_OF(&caveat_unmarked_ak),
     .is_enrolled = true,
 };
+const struct evidence_verifier tpm2_verifier = {.verify = verify};

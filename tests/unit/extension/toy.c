@@ -19,6 +19,6 @@ const struct evidence_format toy_format = {
     .name = "toy",
     .title = "toy report",
     .parts = LIST_OF("toy.bin"),
-    .verify = verify,
     .rules = rules,
 };
+const struct evidence_verifier toy_verifier = {.verify = verify};
