@@ -1,4 +1,4 @@
-/* vendor_http: sends one request to a vendor's service through libcurl. Redirects are not followed. */
+/* vendor_http: sends one request to a vendor's service; redirects are not followed. */
 #ifndef ENFILADE_ORCHESTRATOR_EVIDENCE_VENDOR_HTTP_H
 #define ENFILADE_ORCHESTRATOR_EVIDENCE_VENDOR_HTTP_H
 

@@ -2,11 +2,13 @@
 #include "orchestrator/jwt/issuers.h"
 #include "common/evidence/jwt/jwt.h"
 #include "common/evidence/kit/jws.h"
-#include "orchestrator/jwt/issuer_http.h"
+#include "orchestrator/evidence/http_client.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define TIMEOUT_MS 7500L /* less than the attester's default, so that our message is the one that is shown */
+#define BODY_MAX ((size_t)128 * 1024)
 #define TEXT_MAX ((size_t)32 * 1024)
 #define KUBERNETES_CREDENTIALS "/var/run/secrets/kubernetes.io/serviceaccount"
 #define KUBERNETES_LIFETIME_S 600 /* the shortest that the API server grants */
@@ -25,12 +27,12 @@ __attribute__((format(printf, 2, 3))) static const char *text_of(struct verifica
 }
 
 /* Takes over the reference to `json`. */
-static const char *body_of(struct verification *q, json_t *json)
+static struct bytes body_of(struct verification *q, json_t *json)
 {
     const char *text = verification_own(q, json_dumps(json, JSON_COMPACT), free);
     json_decref(json);
     q->is_out_of_memory |= text == NULL;
-    return text != NULL ? text : "";
+    return bytes_str(text != NULL ? text : "");
 }
 
 static int read_variable(struct verification *q, const char *name, const char *advice, const char **ret)
@@ -38,6 +40,44 @@ static int read_variable(struct verification *q, const char *name, const char *a
     *ret = getenv(name);
     if (*ret == NULL || (*ret)[0] == '\0')
         return err_set(q->err, ERR_CONFIG, "%s is not set: %s", name, advice);
+    return 0;
+}
+
+/* Kubernetes and GitHub put their reason into the member `message`. Google's launcher answers in plain text. */
+static int report_status(struct verification *q, const char *advice, long status, struct bytes body)
+{
+    const char *message = jose_text(jose_parse(q, body), "message");
+    struct bytes reason = message[0] != '\0' ? bytes_str(message) : body;
+    bool has_advice = advice != NULL && (status == 401 || status == 403);
+    struct buf text;
+    buf_init(&text, 1024);
+    buf_printable(&text, BYTES(reason.p, reason.len < 100 ? reason.len : 100));
+    struct bytes shown = verification_take_buf(q, &text);
+    return err_set(q->err, ERR_UNAVAILABLE, "status %ld: %.*s%s%s", status, (int)shown.len, (const char *)shown.p,
+                   has_advice ? "; " : "", has_advice ? advice : "");
+}
+
+/* Returns the body of a 2xx answer. `advice` is NULL, or says what to do after status 401 or 403. */
+static int send_request(struct verification *q, struct http_client_request r, const char *advice,
+                        struct bytes *ret_body)
+{
+    if (r.socket == NULL && strncmp(r.url, "https://", strlen("https://")) != 0)
+        return err_set(q->err, ERR_CONFIG, "the issuer's address must begin with https://");
+    if (r.bearer != NULL && strpbrk(r.bearer, "\r\n") != NULL)
+        return err_set(q->err, ERR_CONFIG, "the credential contains a line break");
+    r.protocols = r.socket != NULL ? "http" : "https";
+    r.user_agent = "enfilade-jwt";
+    r.content_type = "application/json";
+    r.timeout_ms = TIMEOUT_MS;
+    r.body_max = BODY_MAX;
+
+    const char *place = r.socket != NULL ? r.socket : r.url;
+    struct http_client_answer answer;
+    if (http_client_send(q, &r, &answer) != 0)
+        return err_wrap(q->err, ERR_UNAVAILABLE, "%.*s", (int)strcspn(place, "?"), place);
+    if (answer.status / 100 != 2)
+        return report_status(q, advice, answer.status, answer.body);
+    *ret_body = answer.body;
     return 0;
 }
 
@@ -82,9 +122,8 @@ static int ask_kubernetes(struct verification *q, const struct issuer_options *o
                           struct bytes *ret_token)
 {
     const char *directory = o->credentials != NULL ? o->credentials : KUBERNETES_CREDENTIALS, *server = o->server;
-    struct issuer_request r = {.ca_file = o->ca != NULL ? o->ca : text_of(q, "%s/ca.crt", directory),
-                               .is_direct = true,
-                               .advice = "allow the service account to create its own serviceaccounts/token"};
+    struct http_client_request r = {.ca_file = o->ca != NULL ? o->ca : text_of(q, "%s/ca.crt", directory),
+                                    .is_direct = true};
     const json_t *identity = NULL;
     struct bytes body;
     if (server == NULL)
@@ -101,7 +140,7 @@ static int ask_kubernetes(struct verification *q, const struct issuer_options *o
     r.url = text_of(q, "%s/api/v1/namespaces/%s/serviceaccounts/%s/token", server, space, account);
     r.post = body_of(q, json_pack("{s{s[s]siso*}}", "spec", "audiences", binding, "expirationSeconds",
                                   KUBERNETES_LIFETIME_S, "boundObjectRef", bound));
-    TRY(issuer_http_request(q, &r, &body));
+    TRY(send_request(q, r, "allow the service account to create its own serviceaccounts/token", &body));
     *ret_token = bytes_str(jose_text(json_object_get(jose_parse(q, body), "status"), "token"));
     return 0;
 }
@@ -111,12 +150,12 @@ static int ask_kubernetes(struct verification *q, const struct issuer_options *o
 static int ask_confidential_space(struct verification *q, const struct issuer_options *o, const char *binding,
                                   struct bytes *ret_token)
 {
-    const struct issuer_request r = {
+    const struct http_client_request r = {
         .url = "http://localhost/v1/token",
         .socket = o->socket != NULL ? o->socket : LAUNCHER_SOCKET,
         .post = body_of(q, json_pack("{sss[s]ss}", "audience", JWT_AUDIENCE, "nonces", binding, "token_type", "PKI")),
         .is_direct = true};
-    return issuer_http_request(q, &r, ret_token);
+    return send_request(q, r, NULL, ret_token);
 }
 
 /* ---- GitHub Actions: the job's OpenID Connect endpoint */
@@ -125,12 +164,12 @@ static int ask_github(struct verification *q, const struct issuer_options *o, co
                       struct bytes *ret_token)
 {
     const char *advice = "give the job the permission `id-token: write`", *url;
-    struct issuer_request r = {.ca_file = o->ca, .advice = advice};
+    struct http_client_request r = {.ca_file = o->ca};
     struct bytes body;
     TRY(read_variable(q, "ACTIONS_ID_TOKEN_REQUEST_URL", advice, &url));
     TRY(read_variable(q, "ACTIONS_ID_TOKEN_REQUEST_TOKEN", advice, &r.bearer));
     r.url = text_of(q, "%s%caudience=%s", url, strchr(url, '?') != NULL ? '&' : '?', binding);
-    TRY(issuer_http_request(q, &r, &body));
+    TRY(send_request(q, r, advice, &body));
     *ret_token = bytes_str(jose_text(jose_parse(q, body), "value"));
     return 0;
 }

@@ -1,0 +1,71 @@
+/* http_client: the only file that calls libcurl. */
+#include "orchestrator/evidence/http_client.h"
+#include <curl/curl.h>
+#include <string.h>
+
+#define SET(option, value) (curl_easy_setopt(curl, CURLOPT_##option, value) == CURLE_OK)
+
+static size_t on_data(char *data, size_t size, size_t count, void *body)
+{
+    buf_put(body, BYTES(data, size * count));
+    return buf_ok(body) ? size * count : 0;
+}
+
+static void release_list(void *list)
+{
+    curl_slist_free_all(list);
+}
+
+static bool set_content_type(struct verification *q, CURL *curl, const char *type)
+{
+    char line[128];
+    (void)snprintf(line, sizeof(line), "Content-Type: %s", type);
+    struct curl_slist *headers = verification_own(q, curl_slist_append(NULL, line), release_list);
+    return headers != NULL && SET(HTTPHEADER, headers);
+}
+
+static bool set_options(struct verification *q, CURL *curl, const struct http_client_request *r, struct buf *body)
+{
+    bool ok = SET(URL, r->url) && SET(PROTOCOLS_STR, r->protocols) && SET(UNIX_SOCKET_PATH, r->socket) &&
+              SET(TIMEOUT_MS, r->timeout_ms) && SET(USERAGENT, r->user_agent) && SET(WRITEFUNCTION, on_data) &&
+              SET(WRITEDATA, body);
+    if (r->is_direct)
+        ok = ok && SET(PROXY, "");
+    if (r->ca_file != NULL)
+        ok = ok && SET(CAINFO, r->ca_file) && SET(CAPATH, NULL);
+    if (r->bearer != NULL)
+        ok = ok && SET(HTTPAUTH, CURLAUTH_BEARER) && SET(XOAUTH2_BEARER, r->bearer);
+    if (r->content_type != NULL)
+        ok = ok && set_content_type(q, curl, r->content_type);
+    if (r->post.len > 0)
+        ok = ok && SET(POSTFIELDSIZE, (long)r->post.len) && SET(POSTFIELDS, r->post.p);
+    return ok;
+}
+
+static void read_head(struct verification *q, CURL *curl, const char *name, struct http_client_answer *ret)
+{
+    curl_off_t retry_after_s = 0;
+    struct curl_header *header;
+    (void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &ret->status);
+    (void)curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after_s);
+    ret->retry_after_s = retry_after_s;
+    if (name != NULL && curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK)
+        ret->header = verification_own(q, curl_easy_unescape(curl, header->value, 0, NULL), curl_free);
+}
+
+int http_client_send(struct verification *q, const struct http_client_request *r, struct http_client_answer *ret)
+{
+    struct buf body;
+    buf_init(&body, r->body_max);
+    CURL *curl = curl_easy_init();
+    CURLcode code = curl != NULL && set_options(q, curl, r, &body) ? curl_easy_perform(curl) : CURLE_FAILED_INIT;
+    if (code == CURLE_OK) {
+        *ret = (struct http_client_answer){.body = verification_take_buf(q, &body)};
+        read_head(q, curl, r->header, ret);
+    }
+    buf_done(&body);
+    curl_easy_cleanup(curl); /* now, because it holds descriptors, and a run may make thousands of requests */
+    if (code == CURLE_WRITE_ERROR)
+        return err_set(q->err, ERR_TOO_LONG, "the answer is too long");
+    return code == CURLE_OK ? 0 : err_set(q->err, ERR_CLOSED, "%s", curl_easy_strerror(code));
+}
