@@ -35,19 +35,38 @@ struct connecting {
 
 /* ---- an existing configuration */
 
-/* Nodes forget a founding root, which a machine still pins if it has not been used since the first change. */
-static bool follows_pinned_root(const struct connecting *c, const struct client_config *existing)
+/* A root that a node has sent counts only if it follows from the pinned one. */
+static bool leads_to_invitation(const struct connecting *c, const struct client_config *existing, struct bytes pinned,
+                                const struct msg_documents *sent)
 {
-    const struct document *invited = shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, c->invitation.root_hash);
-    const struct document *held = NULL;
+    const struct document *newest = shelf_find(c->remote->shelf, DOCUMENT_ROOT, BYTES_NONE), *held = NULL;
     enum shelf_outcome outcome;
     struct shelf *shelf = NULL;
-    struct buf pinned;
-    bool follows = file_read(existing->root, NOTE_MAX, &pinned, NULL) == 0 && invited != NULL &&
-                   shelf_new(existing->network, existing->root_hash, &shelf) == 0 &&
-                   shelf_restore(shelf, buf_view(&pinned), existing->root, &outcome, &held, NULL) == 0 &&
-                   shelf_restore(shelf, invited->note, "the invitation", &outcome, &held, NULL) == 0;
+    if (shelf_new(existing->network, existing->root_hash, &shelf) != 0)
+        return false;
+    (void)!shelf_restore(shelf, pinned, existing->root, &outcome, &held, NULL);
+    for (size_t i = 0; i < sent->notes.count; i++)
+        (void)!shelf_restore(shelf, sent->notes.at[i].text, "a node's root", &outcome, &held, NULL);
+    const bool leads = shelf_find_hash(shelf, DOCUMENT_ROOT, c->invitation.root_hash) != NULL ||
+                       shelf_find_hash(shelf, DOCUMENT_ROOT, newest->hash) != NULL;
     shelf_free(shelf);
+    return leads;
+}
+
+/* Nodes forget a founding root, which a machine still pins if it has not been used since the first change. They send
+ * the later roots to anybody who has an invitation. */
+static bool follows_pinned_root(const struct connecting *c, const struct client_config *existing)
+{
+    const struct message question = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(c->invitation.root_hash)}};
+    struct remote *r = c->remote;
+    struct buf pinned = {0};
+    bool follows = false;
+    if (file_read(existing->root, NOTE_MAX, &pinned, NULL) == 0) {
+        (void)remote_ask_all(r, &question, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
+        for (size_t i = 0; !follows && i < r->count; i++)
+            follows = r->nodes[i]->answer != NULL &&
+                      leads_to_invitation(c, existing, buf_view(&pinned), &r->nodes[i]->answer->documents);
+    }
     buf_done(&pinned);
     return follows;
 }
