@@ -39,6 +39,13 @@ class Keys(Case):
         self.assert_opens()
         self.assert_unchanged()
 
+    def test_2b_a_machine_that_still_pins_the_founding_root_accepts_a_new_invitation(self):
+        config = self.w.home("grace") / ".config/enfilade/client.yaml"
+        self.assertIn("root: root-1-", config.read_text())  # it has not been used since she signed the first change
+        invitation = self.w.on("alice", "invite").out.strip()
+        self.w.on("grace", "connect", invitation)
+        self.assertIn(invitation[-64:], config.read_text())
+
     def test_3_root_holders_lift_one_halt_and_later_revocations_stay(self):
         w = self.w
         w.enroll("web-2", tpm=False)
@@ -95,6 +102,7 @@ class Keys(Case):
 
     def test_6_a_renewal_changes_only_dates(self):
         w = self.w
+        self.assertRegex(w.on("judy", "plan", "--renew", "--sign", code=2).err, "nothing was proposed.* leave out --sign.* does not need your key")
         change = json.loads(w.on("alice", "plan", "--renew", "--sign", "--json").out)
         self.assertEqual([line.split(" of ")[1].split(",")[0] for line in change["changes"]], ["the root", "the roster", "the inventory"])
         self.assertEqual(change["weaker"], [])

@@ -165,8 +165,10 @@ static int deliver(struct invocation *o, struct err *err)
     const struct change *c = s->chosen->change;
     struct bytes record = BYTES_NONE;
     TRY(check_deliverable(o, err));
-    if (o->signs)
-        TRY(change_signing_sign(s, &o->signing, true, &record, err));
+    const int rc = o->signs ? change_signing_sign(s, &o->signing, true, &record, err) : 0;
+    if (rc != 0 && s->chosen == &s->own)
+        return err_wrap(err, rc, "nothing was proposed; to propose the change unsigned, leave out --sign");
+    TRY(rc);
     if (o->out != NULL) {
         TRY(change_session_write_file(s, o->out, err));
         change_signing_say_missing(s);
