@@ -2,12 +2,14 @@
 #include "orchestrator/admin/change/describe.h"
 #include "common/base/clock.h"
 #include "common/documents/former_nodes.h"
+#include "common/documents/revoked.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/join/roster_entry.h"
+#include "orchestrator/admin/remote/remote_secret.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -187,7 +189,25 @@ static int describe_document(const struct change *c, const struct change_documen
     }
 }
 
-static void describe_edit(const struct change *c, const struct change_edit *e, struct change_words *w)
+/* A change has only the id. That is a hash of the name, so a node cannot make up another name. */
+static void describe_lifted_withdrawal(const struct change *c, struct remote *r, const char *id, struct change_words *w)
+{
+    const struct withdrawal *row = change_find_withdrawal(c->base_status, id);
+    struct remote_secret held = {.count = 0};
+    const char *kind = "envelope", *name = id;
+    if (r != NULL && row != NULL &&
+        remote_secret_get_latest(r, row->owner, row->envelope, &held, NULL, &(struct err){0}) == 0 && held.count > 0 &&
+        revoked_names_withdrawal(c->network, held.envelopes[0]->envelope.secret_name, row)) {
+        kind = "secret";
+        name = held.envelopes[0]->envelope.secret_name;
+    }
+    change_words_add(w, WORDS_CHANGES, "Lift the withdrawal of %s %s in the status.", kind, name);
+    change_words_add(w, WORDS_WEAKER, "All versions of %s %s that only the status withdraws can be opened again.", kind,
+                     name);
+    remote_secret_done(&held);
+}
+
+static void describe_edit(const struct change *c, struct remote *r, const struct change_edit *e, struct change_words *w)
 {
     char issued[CLOCK_TEXT_LEN + 1];
     if (e->kind == CHANGE_REVOKE_NODE || e->kind == CHANGE_REVOKE_DEVICE)
@@ -200,11 +220,8 @@ static void describe_edit(const struct change *c, const struct change_edit *e, s
         change_words_add(w, WORDS_WEAKER,
                          "Whoever has the keys of %s can use its shares again while a roster lists it.", e->name);
     }
-    if (e->kind == CHANGE_LIFT_WITHDRAWAL) {
-        change_words_add(w, WORDS_CHANGES, "Lift the withdrawal of envelope %s in the status.", e->name);
-        change_words_add(w, WORDS_WEAKER,
-                         "All versions of envelope %s that only the status withdraws can be opened again.", e->name);
-    }
+    if (e->kind == CHANGE_LIFT_WITHDRAWAL)
+        describe_lifted_withdrawal(c, r, e->name, w);
     if (e->kind != CHANGE_LIFT_HALT)
         return;
     clock_text(c->base_status->issued_ms, issued);
@@ -232,7 +249,7 @@ static void describe_restore(const struct change *c, struct change_words *w)
     change_words_add(w, WORDS_SECRETS, "Versions that were stored since %s may be missing.", since);
 }
 
-int describe_change(const struct change *c, struct change_words *w, struct err *err)
+int describe_change(const struct change *c, struct remote *r, struct change_words *w, struct err *err)
 {
     if (c->restore_since_ms != 0)
         describe_restore(c, w);
@@ -242,7 +259,7 @@ int describe_change(const struct change *c, struct change_words *w, struct err *
         for (size_t i = 0; i < phase->document_count; i++)
             TRY(describe_document(c, &phase->documents[i], w, err));
         for (size_t i = 0; i < phase->edit_count; i++)
-            describe_edit(c, &phase->edits[i], w);
+            describe_edit(c, r, &phase->edits[i], w);
     }
     return 0;
 }

@@ -7,8 +7,10 @@
 
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/change/change_words.h"
+#include "orchestrator/admin/remote/remote.h"
 
-/* Fills all sections but WORDS_SECRETS. ERR_DOCUMENTS: the change lacks a part that it replaces or adds. */
-MUST_CHECK int describe_change(const struct change *c, struct change_words *w, struct err *err);
+/* Fills all sections but WORDS_SECRETS. `r` may be NULL, and is only asked for the names that belong to the ids of
+ * secrets. ERR_DOCUMENTS: the change lacks a part that it replaces or adds. */
+MUST_CHECK int describe_change(const struct change *c, struct remote *r, struct change_words *w, struct err *err);
 
 #endif

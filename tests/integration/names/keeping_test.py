@@ -54,6 +54,7 @@ class Keeping(unittest.TestCase):
         status.run("document", "status", "--lift-withdrawal", "shop/db", code=2)
         self.net.person("root-a").run("plan", "--lift-withdrawal", "shop/other", code=2)
         change = json.loads(self.net.person("root-a").run("plan", "--lift-withdrawal", "shop/db", "--sign", "--json").out)
+        self.assertIn("Lift the withdrawal of secret shop/db in the status.", change["changes"])
         with subprocess.Popen([BIN / "enfilade", "signer"], env=status.env, stderr=subprocess.DEVNULL) as signer:
             try:
                 self.net.person("root-b").run("change", "sign", change["id"], "--yes")

@@ -213,7 +213,7 @@ int change_session_show(struct change_session *s, struct err *err)
     struct buf out;
     change_words_init(&s->words);
     s->has_words = true;
-    TRY(describe_change(p->change, &s->words, err));
+    TRY(describe_change(p->change, s->loader.remote, &s->words, err));
     if (change_pending_is_open(p))
         TRY(change_impact(p->change, p->progress.phases_done, &s->loader, &s->words, NULL, err));
     else
