@@ -14,14 +14,6 @@ struct join_device_options {
     struct cli_list ek_roots;
     const char *ca_certificate, *ca_key; /* NULL: the files that join_ca.h made next to the configuration */
 };
-/* Rows of a table of struct cli_option, and their help. */
-#define JOIN_DEVICE_OPTIONS(o)                                                                                         \
-    {"ek-roots", .list = &(o).ek_roots}, {"ca-cert", .value = &(o).ca_certificate}, {"ca-key", .value = &(o).ca_key},
-#define JOIN_DEVICE_HELP                                                                                               \
-    "  --ek-roots PATH    A file or directory with the certificates of the TPM vendors that you trust. Can be\n"       \
-    "                     repeated. Without it, nothing proves that a new workload's TPM is genuine.\n"                \
-    "  --ca-cert FILE     The device CA that certifies new workloads. Default: the one from `connect --device-ca`.\n"  \
-    "  --ca-key FILE      The key of that CA.\n"
 
 /* Call this before signing, for each device that the next inventory adds or whose TPM it changes. It challenges the
  * device's TPM and waits up to 30 s for the answer. It does nothing for a device without a TPM.
