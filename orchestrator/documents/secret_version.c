@@ -35,7 +35,7 @@ static int explain_closed(struct depot *d, const struct client_operation *wanted
 {
     const struct document *record = shelf_find_record(depot_shelf(d), wanted->owner.public, wanted->envelope);
     const char *name = config_secret_name(wanted);
-    char advice[ADVICE_MAX] = ", and has destroyed it";
+    char advice[ADVICE_MAX] = ". The owner has destroyed it";
     if (record != NULL && !record->record.destroys && record->record.secret_name[0] != '\0')
         (void)snprintf(advice, sizeof(advice),
                        ". Until its recovery window ends, `enfilade secret restore %s` undoes that",
@@ -43,14 +43,12 @@ static int explain_closed(struct depot *d, const struct client_operation *wanted
     else if (record != NULL && !record->record.destroys)
         (void)snprintf(advice, sizeof(advice),
                        ". Until its recovery window ends, `enfilade document record` undoes that");
+    const char *verb = wanted->generation < state->bounds.withdrawn_below ? "withdrawn" : "removed";
     if (wanted->generation > 0)
-        return err_set(err, ERR_REVOKED, "the owner has withdrawn version %" PRIu64 " of the secret '%s'%s",
+        return err_set(err, ERR_REVOKED, "the owner has %s version %" PRIu64 " of the secret '%s'%s", verb,
                        wanted->generation, name, advice);
-    return err_set(err, wanted->is_derived ? ERR_NOT_FOUND : ERR_REVOKED,
-                   "the secret '%s' was removed: its owner has withdrawn all versions below %" PRIu64 "%s", name,
-                   state->bounds.removed_below > state->bounds.withdrawn_below ? state->bounds.removed_below
-                                                                               : state->bounds.withdrawn_below,
-                   advice);
+    return err_set(err, wanted->is_derived ? ERR_NOT_FOUND : ERR_REVOKED, "the secret '%s' was removed by its owner%s",
+                   name, advice);
 }
 
 /* A server sends no removed envelope, so the origin of a wanted generation is usually unknown. */
@@ -75,17 +73,14 @@ static int explain_absence(struct depot *d, const struct client_operation *wante
     const char *guest = depot_is_guest(d) ? ". This client.yaml has no `device`, so it sees only secrets whose policy "
                                             "admits guests"
                                           : "";
-    const uint64_t least = secret->state.blocked_below;
     if (is_closed(d, wanted, secret))
         return explain_closed(d, wanted, &secret->state, err);
     if (wanted->generation > 0)
         return err_set(err, ERR_NOT_FOUND, "the secret '%s' has no version %" PRIu64 "%s%s", name, wanted->generation,
                        secret->state.bounds.removed_below > 0 ? ", or that is a resealed copy of a removed value" : "",
                        guest);
-    if (least > 1)
-        return err_set(err, ERR_NOT_FOUND,
-                       "the secret '%s' was removed: its owner has withdrawn all versions up to %" PRIu64 "%s", name,
-                       least - 1, guest);
+    if (secret->state.blocked_below > 1)
+        return err_set(err, ERR_NOT_FOUND, "the secret '%s' was removed by a withdrawal in the status%s", name, guest);
     if (secret->state.current > 0)
         return err_set(err, ERR_DOCUMENTS,
                        "version %" PRIu64 " of the secret '%s' is current, but no server has sent it%s",

@@ -175,8 +175,11 @@ class Records(unittest.TestCase):
         name = "shop/unserved"
         self.put(name, "one")
         envelope = self.envelope(name, 1)
-        self.owner.run("secret", "rm", name, "--yes")
+        said = self.owner.run("secret", "rm", name, "--yes").out + self.owner.run("secret", "history", name).out
         self.await_stored(name, [1], 2)
+        said += self.owner.run("secret", "rm", name, "--yes", code=2).err + self.get(name).err + self.get(name, "--version", "1").err
+        self.assertIn("has removed version 1", said)
+        self.assertNotRegex(said, "withdrawn|up to|below")
         device = self.w.net / "devices/web-1"
         with logins.Line(self.w, "n1", certificate=replicas.load_pair(device / "device.pem", device / "device.key")) as line:
             wants = [{"type": "envelope", "name": self.secret(name)["id"].hex() + suffix} for suffix in ("", "-1")]

@@ -150,6 +150,16 @@ static int roll_back(const struct edit *e, const struct remote_secret *s, struct
 
 /* ---- all kinds */
 
+const char *edit_noun(const struct edit *e)
+{
+    static const char *const nouns[] = {[EDIT_REMOVE] = "the removal",
+                                        [EDIT_WITHDRAW] = "the withdrawal",
+                                        [EDIT_RESTORE] = "the restore",
+                                        [EDIT_ROLLBACK] = "the rollback",
+                                        [EDIT_DESTROY] = "the request to destroy"};
+    return nouns[e->kind];
+}
+
 int edit_check_effect(const struct edit *e, const struct remote_secret *s, struct err *err)
 {
     const size_t closed_count = count_closed(s, s->state.bounds);

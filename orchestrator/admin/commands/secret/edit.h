@@ -14,6 +14,7 @@ struct edit {
     bool restores; /* rollback: the version may be removed or withdrawn */
 };
 
+const char *edit_noun(const struct edit *e); /* for messages, such as "the removal" */
 /* Returns ERR_NOT_FOUND, with advice, if the secret has nothing that a removal or restore would change. */
 MUST_CHECK int edit_check_effect(const struct edit *e, const struct remote_secret *s, struct err *err);
 /* Changes `next`, which comes from owner_record_begin. s must have all versions. Errors: ERR_NOT_FOUND (there is no

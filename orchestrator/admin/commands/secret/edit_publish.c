@@ -165,8 +165,8 @@ int edit_publish(struct edit_job *j, struct err *err)
     err->code = ERR_UNAVAILABLE;
     if (closes(&j->edit))
         return err_wrap(err, ERR_UNAVAILABLE,
-                        "the withdrawal is signed, but '%s' may stay readable until more nodes have received it",
-                        j->edit.name);
+                        "%s is signed, but '%s' may stay readable until more nodes have received it",
+                        edit_noun(&j->edit), j->edit.name);
     return err_wrap(err, ERR_UNAVAILABLE, "too few nodes have confirmed this, but it may still take effect; repeat it");
 }
 

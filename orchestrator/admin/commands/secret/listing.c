@@ -251,6 +251,18 @@ static void write_json(const struct listing *l, struct buf *out)
     json_close(&j, '}');
 }
 
+/* The bound of a removal is not printed, because it is the number of a record and not of a version. */
+static void write_bounds(const struct listing *l, struct buf *out)
+{
+    const struct secret_state *state = &l->secret.state;
+    const uint64_t by_owner = state->bounds.withdrawn_below;
+    const uint64_t first = by_owner > state->blocked_below ? by_owner : state->blocked_below;
+    if (l->count == 0 && named_withdrawn_up_to(state) > 0)
+        buf_str(out, "The secret was removed.\n");
+    else if (first > 1)
+        buf_printf(out, "The versions before %" PRIu64 " are withdrawn.\n", first);
+}
+
 static void write_closed(const struct listing *l, struct buf *out)
 {
     char until[CLOCK_TEXT_LEN + 1];
@@ -324,10 +336,7 @@ static void write_table(const struct listing *l, struct buf *out)
                        row->version, row->name);
     }
     write_recovery(l, out);
-    const uint64_t last = named_withdrawn_up_to(&l->secret.state);
-    if (last > 0)
-        buf_printf(out, "%sAll versions up to %" PRIu64 " are withdrawn.\n",
-                   l->count == 0 ? "The secret was removed. " : "", last);
+    write_bounds(l, out);
     write_closed(l, out);
     if (l->name == NULL && l->count + l->closed_count == 0)
         (void)fprintf(stderr, "enfilade: no %s were found\n", l->is_of_removed ? "removed versions" : "secrets");

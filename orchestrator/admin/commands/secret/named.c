@@ -2,7 +2,6 @@
 #include "orchestrator/admin/commands/secret/named.h"
 #include "common/documents/secret_name.h"
 #include "proto/level.h"
-#include <inttypes.h>
 #include <signal.h>
 #include <string.h>
 
@@ -64,18 +63,17 @@ uint64_t named_withdrawn_up_to(const struct secret_state *state)
 int named_absent(const char *name, const struct remote_secret *s, struct err *err)
 {
     char advice[SECRET_NAME_MAX + 96] = "";
-    const uint64_t last = named_withdrawn_up_to(&s->state);
-    if (last == 0)
+    if (named_withdrawn_up_to(&s->state) == 0)
         return err_set(err, ERR_NOT_FOUND, "there is no secret '%s'; `enfilade secret list` shows the names", name);
     if (s->record != NULL && s->record->record.destroys && s->state.blocked_below == 0)
         (void)snprintf(advice, sizeof(advice), " and destroyed");
     else if (s->latest != NULL && secret_state_is_closed(&s->state, secret_version_of(s->latest)))
         (void)snprintf(advice, sizeof(advice), ". `enfilade secret restore %s` undoes that", name);
     else if (s->latest != NULL)
-        (void)snprintf(advice, sizeof(advice),
-                       " in the status. Only the root role can lift that (`enfilade plan --lift-withdrawal`)");
-    return err_set(err, ERR_NOT_FOUND, "the secret '%s' was removed: all versions up to %" PRIu64 " are withdrawn%s",
-                   name, last, advice);
+        (void)snprintf(
+            advice, sizeof(advice),
+            " by a withdrawal in the status. Only the root role can lift that (`enfilade plan --lift-withdrawal`)");
+    return err_set(err, ERR_NOT_FOUND, "the secret '%s' was removed%s", name, advice);
 }
 
 int named_require_records(const struct remote *r, const char *what, struct err *err)

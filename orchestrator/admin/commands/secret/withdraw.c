@@ -43,7 +43,7 @@ static void write_json(const struct edit_job *j, struct buf *out)
     json_open(&json, NULL, '{');
     json_text(&json, "name", j->edit.name);
     json_number(&json, "withdrawn_up_to", named_withdrawn_up_to(&j->state));
-    named_report_missing(j->remote, "the withdrawal", &json);
+    named_report_missing(j->remote, edit_noun(&j->edit), &json);
     json_close(&json, '}');
 }
 
@@ -63,19 +63,19 @@ static void say_how_to_undo(const struct edit_job *j)
 static void write_text(const struct edit_job *j, struct buf *out)
 {
     const char *name = j->edit.name;
-    const uint64_t last = named_withdrawn_up_to(&j->state);
-    if (last == 0) {
+    if (j->edit.kind == EDIT_WITHDRAW && j->edit.version == 1) {
         buf_printf(out, "%s has no version before 1, so nothing was withdrawn.\n", name);
         return;
     }
-    named_report_missing(j->remote, "the withdrawal", NULL);
+    named_report_missing(j->remote, edit_noun(&j->edit), NULL);
     if (j->edit.kind == EDIT_DESTROY) {
         buf_printf(out, "The nodes delete the removed and withdrawn versions of %s.\n", name);
         return;
     }
     if (j->edit.kind == EDIT_REMOVE)
-        buf_printf(out, "Removed %s. ", name);
-    buf_printf(out, "All versions of %s up to %" PRIu64 " are withdrawn.%s\n", name, last, bridge_warning(j));
+        buf_printf(out, "Removed %s.%s\n", name, bridge_warning(j));
+    else
+        buf_printf(out, "The versions of %s before %" PRIu64 " are withdrawn.\n", name, j->edit.version);
     say_how_to_undo(j);
 }
 
