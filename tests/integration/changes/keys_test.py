@@ -39,13 +39,6 @@ class Keys(Case):
         self.assert_opens()
         self.assert_unchanged()
 
-    def test_2b_a_machine_that_still_pins_the_founding_root_accepts_a_new_invitation(self):
-        config = self.w.home("grace") / ".config/enfilade/client.yaml"
-        self.assertIn("root: root-1-", config.read_text())  # it has not been used since she signed the first change
-        invitation = self.w.on("alice", "invite").out.strip()
-        self.w.on("grace", "connect", invitation)
-        self.assertIn(invitation[-64:], config.read_text())
-
     def test_3_root_holders_lift_one_halt_and_later_revocations_stay(self):
         w = self.w
         w.enroll("web-2", tpm=False)

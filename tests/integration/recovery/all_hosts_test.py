@@ -88,6 +88,9 @@ class AllHosts(unittest.TestCase):
         self.follow(sign)
         for job in self.waiting.values():
             net.notice(job.wait(seconds=90))
+        newest = net.do("c1", "invite").out.strip()  # it names the restored root, and the printed one names an older root
+        for name in ("alice", "grace"):  # grace still pins the founding root
+            net[name].run(f"cp -r ~/.config/enfilade copy && enfilade connect {newest} --config copy/client.yaml")
         self.follow(reconnect)
 
         self.assertEqual(net["web-1"].run("enfilade secret get shop/db").out, VALUE)
