@@ -58,8 +58,8 @@ struct change_edit {
  * has new keys.
  *
  * A phase that lifts halts has exactly one document, a status that the root role signs. That status has a version far
- * above the current one and has already expired, so it never becomes current. It only serves as the step (shelf_step)
- * after which the next status may omit those halts. */
+ * above the current one and has already expired, so it never becomes current. It only serves as the baseline
+ * (shelf_baseline) after which the next status may omit those halts. */
 struct change_document {
     struct document *next; /* parsed from the unsigned text; a policy's owner_signed is as it will be when published */
     const struct document *before; /* the version in the base or in an earlier phase; NULL for a new policy */

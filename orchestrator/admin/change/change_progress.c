@@ -109,13 +109,14 @@ static void compare_documents(struct comparing *k)
 /* Edits leave no version behind. Without this, a change could be applied again after the root role has undone it. */
 static bool was_status_overridden(const struct change *c, const struct shelf *live)
 {
-    const struct document *step = shelf_step(live, DOCUMENT_STATUS);
+    const struct document *baseline = shelf_baseline(live, DOCUMENT_STATUS);
     bool has_edits = false;
     for (size_t i = 0; i < c->phase_count; i++)
         has_edits = has_edits || c->phases[i].edit_count > 0;
     if (shelf_last_status(live)->version > c->base_status->version + CHANGE_LIFT_GAP / 2)
         return has_edits;
-    return has_edits && step != NULL && step->version > c->base_status->version && !is_published_by(c, step);
+    return has_edits && baseline != NULL && baseline->version > c->base_status->version &&
+           !is_published_by(c, baseline);
 }
 
 struct change_progress change_progress_of(const struct change_signatures *s, const struct shelf *live)

@@ -162,7 +162,6 @@ int edit_publish(struct edit_job *j, struct err *err)
     int rc = write_record(j, err);
     if (rc == 0 || !j->may_have_effect)
         return rc;
-    err->code = ERR_UNAVAILABLE;
     if (closes(&j->edit))
         return err_wrap(err, ERR_UNAVAILABLE,
                         "%s is signed, but '%s' may stay readable until more nodes have received it",

@@ -59,8 +59,7 @@ static int check_condition(const struct put *p, const struct remote_secret *held
         return err_set(err, ERR_STALE, "--if-version %" PRIu64 ": the current version of '%s' is %" PRIu64, p->expected,
                        p->name, current);
     (void)named_absent(p->name, held, err);
-    (void)err_wrap(err, ERR_NOT_FOUND, "--if-version %" PRIu64, p->expected);
-    return err->code = ERR_STALE;
+    return err_wrap(err, ERR_STALE, "--if-version %" PRIu64, p->expected);
 }
 
 static int reserve(struct put *p, struct err *err)

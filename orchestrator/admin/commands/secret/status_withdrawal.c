@@ -95,12 +95,10 @@ int status_withdrawal_run(const struct status_withdrawal *w, struct err *err)
         if (rc == 0)
             return 0;
         /* Nodes that have an even newer status refuse this one. That one should list the withdrawal too. */
-        if (rc != ERR_BUSY || clock_system_monotonic_ms() >= until_ms) {
-            err->code = ERR_UNAVAILABLE;
+        if (rc != ERR_BUSY || clock_system_monotonic_ms() >= until_ms)
             return err_wrap(err, ERR_UNAVAILABLE,
                             "the withdrawal is signed, but '%s' may stay readable until more nodes have received it",
                             w->name);
-        }
         (void)poll(NULL, 0, POLL_MS);
         (void)!remote_sync(w->remote, &(struct err){0});
     }
