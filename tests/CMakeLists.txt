@@ -56,19 +56,23 @@ add_test(NAME structure.calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_structur
          COMMAND_EXPAND_LISTS)
 set_tests_properties(structure structure.calls structure.self-test PROPERTIES LABELS unit)
 
-# What the process that holds the PIN may contain. A sanitizer's runtime adds exports, libraries and code of its own.
-function(enf_check_tokend what)
-  add_test(NAME tokend.${what} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_tokend ${what} $<TARGET_FILE:enfilade-tokend> ${ARGN}
+# What the process that holds the PIN, the thin program and the library may contain.
+function(enf_check_program name target what)
+  add_test(NAME ${name}.${what} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_program ${what} $<TARGET_FILE:${target}> ${ARGN}
            COMMAND_EXPAND_LISTS)
-  set_tests_properties(tokend.${what} PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
+  set_tests_properties(${name}.${what} PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 endfunction()
-enf_check_tokend(files ${CMAKE_BINARY_DIR} ${objects})
-if(NOT SANITIZE)
-  enf_check_tokend(exports)
-  enf_check_tokend(libraries)
+enf_check_program(tokend enfilade-tokend files ${CMAKE_BINARY_DIR} ${objects})
+if(NOT SANITIZE) # a sanitizer's runtime adds exports, libraries and code of its own
+  enf_check_program(tokend enfilade-tokend exports)
+  enf_check_program(tokend enfilade-tokend libraries)
 endif()
-if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SANITIZE AND NOT COVERAGE) # the limit is for the code that is shipped
-  enf_check_tokend(size)
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SANITIZE AND NOT COVERAGE) # only here the linker leaves out unused functions
+  enf_check_program(tokend enfilade-tokend size)
+  enf_check_program(client enfilade size)
+  enf_check_program(client enfilade libraries)
+  enf_check_program(client enfilade files ${CMAKE_BINARY_DIR} ${objects})
+  enf_check_program(library libenfilade verifiers)
 endif()
 
 add_library(coverage_exit OBJECT EXCLUDE_FROM_ALL lib/coverage_exit.c)
