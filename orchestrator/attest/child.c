@@ -1,10 +1,9 @@
-/* child: uses posix_spawn, which does not run the host program's fork handlers. */
+/* child: keeps the end of the program's output, and kills its process group. */
 #include "orchestrator/attest/child.h"
+#include "common/base/subprocess.h"
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -12,54 +11,15 @@
 #define BLOCK_LEN 4096
 #define PIPE_BLOCKS 16 /* a full pipe */
 
-/* Returns 0 or an errno value. Our thread blocks every signal, and the program must not inherit that. */
-static int spawn(const char *const *argv, int input, int output, pid_t *ret_pid)
-{
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t how;
-    sigset_t none, all;
-    sigemptyset(&none);
-    sigfillset(&all);
-    posix_spawn_file_actions_init(&files);
-    posix_spawnattr_init(&how);
-    posix_spawnattr_setsigmask(&how, &none);
-    posix_spawnattr_setsigdefault(&how, &all);
-    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    int error = ENOMEM;
-    if (posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO) == 0 &&
-        posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO) == 0 &&
-        posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO) == 0 &&
-        posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1) == 0)
-        error = posix_spawnp(ret_pid, argv[0], &files, &how, (char *const *)argv, environ);
-    posix_spawn_file_actions_destroy(&files);
-    posix_spawnattr_destroy(&how);
-    return error;
-}
-
-static void drop(int *fd)
-{
-    if (*fd >= 0)
-        (void)close(*fd);
-    *fd = -1;
-}
-
 int child_start(struct child *c, const char *const *argv, struct bytes input, struct err *err)
 {
-    int in[2] = {-1, -1}, out[2] = {-1, -1};
-    *c = (struct child){.output = -1};
-    bool ready = pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 && write(in[1], input.p, input.len) >= 0;
-    int error = ready ? spawn(argv, in[0], out[1], &c->pid) : errno;
-    drop(&in[0]);
-    drop(&in[1]);
-    drop(&out[1]);
-    if (ready && error == 0) {
-        c->output = out[0];
-        return 0;
-    }
-    drop(&out[0]);
-    if (error == ENOENT || error == EACCES || error == ENOEXEC || error == ENOTDIR)
-        return err_set(err, ERR_CONFIG, "cannot be run: %s: check its path, mode and #! line", strerror(error));
-    return err_set(err, ERR_IO, "cannot be run: %s", strerror(error));
+    const struct subprocess_options options = {
+        .words = argv, .has_input_pipe = true, .input = input, .output = SUBPROCESS_OUTPUT_PIPE, .is_isolated = true};
+    struct subprocess started;
+    TRY(subprocess_start(&options, &started, err));
+    subprocess_close_pipe(&started.input);
+    *c = (struct child){.pid = started.pid, .output = started.output};
+    return 0;
 }
 
 /* Returns false if nothing was read. */
@@ -73,7 +33,7 @@ static bool read_output(struct child *c, int wait_ms)
     memcpy(text, c->message, len + 1);
     ssize_t n = read(c->output, text + len, BLOCK_LEN);
     if (n <= 0) {
-        drop(&c->output);
+        subprocess_close_pipe(&c->output);
         return false;
     }
     for (; n > 0; n--, len++)
@@ -110,7 +70,7 @@ int child_stop(struct child *c)
     }
     for (int i = 0; i < PIPE_BLOCKS && read_output(c, 0); i++)
         continue;
-    drop(&c->output);
+    subprocess_close_pipe(&c->output);
     for (size_t len = strlen(c->message); len > 0 && c->message[len - 1] == ' '; len--)
         c->message[len - 1] = '\0';
     return status;

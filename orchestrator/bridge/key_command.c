@@ -1,15 +1,12 @@
 /* key_command: stores a new key by running `enfilade secret`, and never reads an existing one. */
 #include "orchestrator/bridge/key_command.h"
 #include "common/base/clock.h"
-#include "common/base/io.h"
 #include "common/base/options.h"
+#include "common/base/subprocess.h"
 #include "orchestrator/bridge/wrapping_key.h"
-#include <errno.h>
-#include <fcntl.h>
 #include <jansson.h>
 #include <libgen.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -51,49 +48,20 @@ static const char *find_enfilade(char room[PATH_MAX])
     return "enfilade";
 }
 
-/* Returns 0 or an errno. */
-static int spawn(const struct words *w, int input, int output, pid_t *ret_pid)
+/* Returns as key_command does. */
+static int run(const struct command *c, struct words w, struct bytes input, struct buf *output, struct err *err)
 {
     char room[PATH_MAX];
-    posix_spawn_file_actions_t actions;
-    TRY(posix_spawn_file_actions_init(&actions));
-    int error = posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-    if (error == 0)
-        error = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    if (error == 0)
-        error = posix_spawnp(ret_pid, find_enfilade(room), &actions, NULL, (char *const *)w->at, environ);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return error;
-}
-
-/* The input is short enough to wait in its pipe. */
-static int start(const struct words *w, struct bytes input, pid_t *ret_pid, int *ret_output, struct err *err)
-{
-    int in[2] = {-1, -1}, out[2] = {-1, -1};
-    bool has_pipes = pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 && io_write_all(in[1], input) == 0;
-    int error = has_pipes ? spawn(w, in[0], out[1], ret_pid) : errno;
-    const int unused[] = {in[0], in[1], out[1], error != 0 ? out[0] : -1};
-    for (size_t i = 0; i < sizeof(unused) / sizeof(unused[0]); i++)
-        if (unused[i] >= 0)
-            (void)close(unused[i]);
-    if (error != 0)
-        return err_set(err, ERR_CONFIG, "cannot run `enfilade`, which must be installed too: %s", strerror(error));
-    *ret_output = out[0];
-    return 0;
-}
-
-/* Returns as key_command does. */
-static int run(const struct command *c, struct words *w, struct bytes input, struct buf *output, struct err *err)
-{
-    pid_t pid = 0;
-    int fd = -1, status = 0;
-    add_option(w, "--config", c->config);
-    add_option(w, "--key", c->owner_key);
-    TRY(start(w, input, &pid, &fd, err));
-    int rc = io_read_all(fd, output);
-    (void)close(fd);
-    if (waitpid(pid, &status, 0) != pid || !WIFEXITED(status) || rc != 0)
-        return err_set(err, ERR_IO, "`enfilade secret %s` did not finish", w->at[2]);
+    int status = 0;
+    w.at[0] = find_enfilade(room);
+    add_option(&w, "--config", c->config);
+    add_option(&w, "--key", c->owner_key);
+    int rc = subprocess_capture((struct subprocess_options){.words = w.at, .has_input_pipe = true, .input = input},
+                                output, &status, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "`enfilade`, which must be installed too");
+    if (!WIFEXITED(status))
+        return err_set(err, ERR_IO, "`enfilade secret %s` did not finish", w.at[2]);
     return WEXITSTATUS(status);
 }
 
@@ -114,7 +82,7 @@ static int list(struct command *c, bool is_of_removed, struct err *err)
     if (is_of_removed)
         w.at[w.count++] = "--removed";
     buf_init(&output, OUTPUT_MAX);
-    int rc = run(c, &w, BYTES_NONE, &output, err);
+    int rc = run(c, w, BYTES_NONE, &output, err);
     if (rc == 0 && output.len > 0)
         listing = json_loadb((const char *)output.p, output.len, 0, NULL);
     if (rc == 0 && json_array_extend(c->rows, json_object_get(listing, is_of_removed ? "removed" : "secrets")) != 0)
@@ -183,7 +151,7 @@ static int put(const struct command *c, const char *name, struct err *err)
     if (c->json)
         w.at[w.count++] = "--json";
     buf_init(&output, OUTPUT_MAX);
-    int rc = run(c, &w, secret_borrow(c->value), &output, err);
+    int rc = run(c, w, secret_borrow(c->value), &output, err);
     if (rc == 0 && !c->json && output.len > 0)
         (void)fwrite(output.p, 1, output.len, stdout);
     buf_done(&output);

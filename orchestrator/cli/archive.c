@@ -5,24 +5,21 @@
 #include "orchestrator/cli/archive.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/subprocess.h"
 #include <errno.h>
-#include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define MAGIC_OFFSET 257u /* of "ustar" in the first header (POSIX pax, "ustar Interchange Format") */
 
 struct archive {
-    pid_t pid; /* 0: tar is not running */
-    int fd;
+    struct subprocess tar;
     bool has_data;
     char target[PATH_MAX];
     char scratch[PATH_MAX + 16]; /* "" when packing */
@@ -30,41 +27,14 @@ struct archive {
 };
 
 /* tar gets no environment, because TAR_OPTIONS would change what it does. */
-static int run_tar(struct archive *a, const char *const *words, int child_fd, struct err *err)
+static int run_tar(struct archive *a, struct subprocess_options options, struct err *err)
 {
-    static char *const environment[] = {NULL};
-    posix_spawn_file_actions_t actions;
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return err_set(err, ERR_IO, "cannot create a pipe: %s", strerror(errno));
-    int theirs = ends[child_fd == STDOUT_FILENO], error = posix_spawn_file_actions_init(&actions);
-    a->fd = ends[child_fd != STDOUT_FILENO];
-    if (error == 0) {
-        mode_t before = umask(077);
-        error = posix_spawn_file_actions_adddup2(&actions, theirs, child_fd);
-        if (error == 0)
-            error = posix_spawnp(&a->pid, "tar", &actions, NULL, (char *const *)(uintptr_t)words, environment);
-        (void)umask(before);
-        (void)posix_spawn_file_actions_destroy(&actions);
-    }
-    (void)close(theirs);
-    if (error == 0)
-        return 0;
-    a->pid = 0;
-    return err_set(err, ERR_IO, "cannot run tar, which directories need: %s", strerror(error));
-}
-
-/* Returns true if tar has succeeded. */
-static bool wait_for_tar(struct archive *a)
-{
-    int status = -1;
-    if (a->fd >= 0)
-        (void)close(a->fd);
-    while (a->pid > 0 && waitpid(a->pid, &status, 0) < 0 && errno == EINTR)
-        continue;
-    a->fd = -1;
-    a->pid = 0;
-    return status == 0;
+    static const char *const environment[] = {NULL};
+    options.environment = environment;
+    const mode_t before = umask(077);
+    int rc = subprocess_start(&options, &a->tar, err);
+    (void)umask(before);
+    return rc == 0 ? 0 : err_wrap(err, ERR_IO, "tar, which directories need");
 }
 
 /* `how` is FTS_LOGICAL to follow symbolic links, or FTS_PHYSICAL. Names from an archive are not printed. */
@@ -107,7 +77,7 @@ static int start_packing(struct archive *a, struct err *err)
         "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--no-unquote",  "--directory",
         a->target,     ".",         NULL};
     TRY(check_tree(a->target, FTS_LOGICAL, err));
-    return run_tar(a, words, STDOUT_FILENO, err);
+    return run_tar(a, (struct subprocess_options){.words = words, .output = SUBPROCESS_OUTPUT_PIPE}, err);
 }
 
 static int prepare_unpacking(struct archive *a, struct err *err)
@@ -135,7 +105,6 @@ static int archive_new(const char *directory, int (*start)(struct archive *a, st
     struct archive *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    a->fd = -1;
     memcpy(a->target, directory, len);
     int rc = start(a, err);
     if (rc != 0)
@@ -157,7 +126,7 @@ int archive_unpack(const char *directory, struct archive **ret, struct err *err)
 
 int archive_fd(const struct archive *a)
 {
-    return a->fd;
+    return a->tar.output;
 }
 
 static int not_an_archive(struct err *err)
@@ -181,10 +150,10 @@ int archive_write(struct archive *a, struct bytes piece, struct err *err)
     if (!a->has_data) {
         if (piece.len < 512 || memcmp(piece.p + MAGIC_OFFSET, "ustar", 5) != 0)
             return not_an_archive(err);
-        TRY(run_tar(a, words, STDIN_FILENO, err));
+        TRY(run_tar(a, (struct subprocess_options){.words = words, .has_input_pipe = true}, err));
         a->has_data = true;
     }
-    return io_write_all(a->fd, piece) == 0 ? 0 : err_set(err, ERR_IO, "tar could not unpack the secret");
+    return io_write_all(a->tar.input, piece) == 0 ? 0 : err_set(err, ERR_IO, "tar could not unpack the secret");
 }
 
 int archive_finish(struct archive *a, struct err *err)
@@ -192,7 +161,7 @@ int archive_finish(struct archive *a, struct err *err)
     bool is_packing = a->scratch[0] == '\0';
     if (!is_packing && !a->has_data)
         return not_an_archive(err);
-    if (!wait_for_tar(a))
+    if (subprocess_wait(&a->tar) != 0)
         return is_packing ? err_set(err, ERR_IO, "tar could not read all of %s, or a file changed meanwhile", a->target)
                           : err_set(err, ERR_IO, "tar could not unpack the secret");
     if (is_packing)
@@ -207,9 +176,9 @@ void archive_free(struct archive *a)
 {
     if (a == NULL)
         return;
-    if (a->pid > 0)
-        (void)kill(a->pid, SIGKILL);
-    (void)wait_for_tar(a);
+    if (a->tar.pid > 0)
+        (void)kill(a->tar.pid, SIGKILL);
+    (void)subprocess_wait(&a->tar);
     if (a->scratch[0] != '\0')
         remove_tree(a->scratch);
     free(a);

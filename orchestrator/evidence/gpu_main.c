@@ -2,11 +2,10 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/options.h"
+#include "common/base/subprocess.h"
 #include "orchestrator/evidence/evidence_file.h"
 #include "orchestrator/evidence/nvattest_output.h"
-#include <fcntl.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -30,24 +29,8 @@ static const char help[] =
 /* The workload that runs this program enforces the time limit on both. */
 static int run_program(const char *const *argv, struct buf *out, int *ret_status, struct err *err)
 {
-    posix_spawn_file_actions_t actions;
-    int ends[2];
-    pid_t child = 0;
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return err_set(err, ERR_IO, "cannot create a pipe");
-    posix_spawn_file_actions_init(&actions);
-    int error = posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    if (error == 0)
-        error = posix_spawnp(&child, argv[0], &actions, NULL, (char *const *)argv, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    (void)close(ends[1]);
-    int rc = io_read_all(ends[0], out);
-    (void)close(ends[0]);
-    if (error != 0)
-        return err_set(err, ERR_CONFIG, "%s: install NVIDIA's attestation CLI, or give --nvattest", strerror(error));
-    if (waitpid(child, ret_status, 0) != child || rc != 0)
-        return err_set(err, ERR_UNAVAILABLE, "its output is too long or cannot be read");
-    return 0;
+    int rc = subprocess_capture((struct subprocess_options){.words = argv}, out, ret_status, err);
+    return rc == ERR_CONFIG ? err_wrap(err, rc, "install NVIDIA's attestation CLI, or give --nvattest") : rc;
 }
 
 static int collect(struct verification *q, const char *program, const char *device, const char *nonce,

@@ -4,6 +4,7 @@
  * only this process can reach. Every signed text begins with "enfilade: ", so it cannot be mistaken for an SSH
  * message. */
 #include "common/base/normalize.h"
+#include "common/base/subprocess.h"
 #include "common/base/yaml.h"
 #include "orchestrator/admin/key/user_key.h"
 #include <errno.h>
@@ -14,7 +15,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define KEY_TYPE "ssh-ed25519"
@@ -28,10 +28,10 @@ enum { REQUEST_IDENTITIES = 11, IDENTITIES_ANSWER = 12, SIGN_REQUEST = 13, SIGN_
 struct agent {
     int socket;
     uint8_t blob[BLOB_LEN]; /* the public key in SSH's wire format */
-    /* Both are 0 for the user's agent. Our own agent lives as long as its child `keeper`, which exits when
-     * keeper_input is closed. */
-    pid_t own, keeper;
-    int keeper_input;
+    /* Both are empty for the user's agent. Our own agent lives as long as its child `keeper`, which exits when its
+     * input is closed. */
+    pid_t own;
+    struct subprocess keeper;
     uint8_t answer[MESSAGE_MAX];
 };
 
@@ -115,10 +115,7 @@ static void agent_close(void *holder)
         (void)close(a->socket);
     if (a->own > 0)
         (void)kill(a->own, SIGTERM);
-    if (a->keeper_input >= 0)
-        (void)close(a->keeper_input);
-    if (a->keeper > 0)
-        (void)waitpid(a->keeper, NULL, 0);
+    (void)subprocess_wait(&a->keeper);
     free(a);
 }
 
@@ -126,7 +123,7 @@ static struct agent *agent_new(struct user_key *user_key)
 {
     struct agent *a = calloc(1, sizeof(*a));
     if (a != NULL)
-        a->socket = a->keeper_input = -1;
+        a->socket = -1;
     *user_key = (struct user_key){.signer = {.sign = agent_sign, .holder = a}, .close = agent_close};
     return a;
 }
@@ -188,40 +185,21 @@ int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err 
  * even if we crash. */
 static int start_agent(struct agent *a, const char *path, struct err *err)
 {
-    int keeper_input[2], pid_pipe[2];
+    const char *const words[] = {"ssh-agent", "-a", path, "sh", "-c", "echo $SSH_AGENT_PID; exec cat", NULL};
+    const struct subprocess_options options = {
+        .words = words, .has_input_pipe = true, .output = SUBPROCESS_OUTPUT_PIPE};
     char pid[24] = "";
-    if (pipe2(keeper_input, O_CLOEXEC) != 0)
-        return err_set(err, ERR_IO, "cannot create a pipe: %s", strerror(errno));
-    a->keeper_input = keeper_input[1];
-    if (pipe2(pid_pipe, O_CLOEXEC) != 0) {
-        (void)close(keeper_input[0]);
-        return err_set(err, ERR_IO, "cannot create a pipe: %s", strerror(errno));
-    }
-    a->keeper = fork();
-    if (a->keeper == 0) {
-        if (dup2(keeper_input[0], STDIN_FILENO) >= 0 && dup2(pid_pipe[1], STDOUT_FILENO) >= 0)
-            (void)execlp("ssh-agent", "ssh-agent", "-a", path, "sh", "-c", "echo $SSH_AGENT_PID; exec cat",
-                         (char *)NULL);
-        _exit(EXIT_FAILURE);
-    }
-    (void)close(keeper_input[0]);
-    (void)close(pid_pipe[1]);
-    if (read(pid_pipe[0], pid, sizeof(pid) - 1) > 0)
+    if (subprocess_start(&options, &a->keeper, NULL) == 0 && read(a->keeper.output, pid, sizeof(pid) - 1) > 0)
         a->own = (pid_t)strtol(pid, NULL, 10);
-    (void)close(pid_pipe[0]);
     return a->own > 0 ? 0 : err_set(err, ERR_CONFIG, "ssh-agent cannot be started: install openssh-client");
 }
 
 static int add_key(const char *socket_path, const char *key_path, struct err *err)
 {
-    int status = -1;
-    pid_t child = fork();
-    if (child == 0) {
-        if (setenv("SSH_AUTH_SOCK", socket_path, 1) == 0)
-            (void)execlp("ssh-add", "ssh-add", "-q", "-k", "--", key_path, (char *)NULL);
-        _exit(EXIT_FAILURE);
-    }
-    if (child < 0 || waitpid(child, &status, 0) != child || status != 0)
+    char setting[128];
+    (void)snprintf(setting, sizeof(setting), "SSH_AUTH_SOCK=%s", socket_path);
+    const char *const words[] = {"/usr/bin/env", setting, "ssh-add", "-q", "-k", "--", key_path, NULL};
+    if (subprocess_run(words, NULL, &(struct err){0}) != 0)
         return err_set(err, ERR_CONFIG, "ssh-add did not load %s; a passphrase needs a terminal", key_path);
     return 0;
 }
