@@ -69,8 +69,8 @@ ADMIN(command_signer, "signer", TOPIC_CHANGES, HIDDEN, "Run the service that ren
 
 ADMIN(command_network_status, "network status", TOPIC_OPERATING, SHOWN,
     "Show whether the nodes serve and the secrets can be opened")
-ADMIN(command_revoke, "revoke", TOPIC_OPERATING, SHOWN, "Revoke a workload, a node or another name at once")
-ADMIN(command_halt, "halt", TOPIC_OPERATING, SHOWN, "Stop all opens under a policy, or in the whole network")
+ADMIN(command_revoke, "revoke", TOPIC_OPERATING, SHOWN, "Revoke a workload, a node, an approver or a build at once")
+ADMIN(command_halt, "halt", TOPIC_OPERATING, SHOWN, "Stop all opens in the network, under a policy or at a node")
 ADMIN(command_repair, "repair", TOPIC_OPERATING, SHOWN,
     "Give the shares of lost, leaving or rotated nodes to their successors")
 ADMIN(command_node_backup, "node backup", TOPIC_OPERATING, SHOWN, "Save this host's node and the network's data")
@@ -173,7 +173,7 @@ ADMIN(command_issuer_publish, "issuer publish", TOPIC_EVIDENCE, HIDDEN,
 ADMIN(command_network_init, "network init", TOPIC_FILES, HIDDEN,
     "Create a test network, with all its keys, in a directory")
 ADMIN(command_network_publish, "network publish", TOPIC_FILES, HIDDEN,
-    "Copy signed documents into a test network's directories")
+    "Send signed documents to the nodes, or to a test network")
 GROUP("document", TOPIC_FILES, "Sign and inspect documents in files")
 ADMIN(command_document_show, "document show", TOPIC_FILES, HIDDEN,
     "Print a document and its signers, without verifying it")
@@ -185,6 +185,8 @@ ADMIN(command_document_status, "document status", TOPIC_FILES, HIDDEN,
     "Sign the next status, which lists the active documents, revocations and halts")
 ADMIN(command_document_renew, "document renew", TOPIC_FILES, HIDDEN,
     "Sign a document again with the next version and new dates")
+ADMIN(command_document_record, "document record", TOPIC_FILES, HIDDEN,
+    "Remove or restore a secret that is kept in files")
 ADMIN(command_renew, "renew", TOPIC_FILES, HIDDEN, "Renew the documents that are due, with the local keys")
 ADMIN(command_seal, "seal", TOPIC_FILES, HIDDEN, "Seal a secret into an envelope file")
 ADMIN(command_node_admit, "node admit", TOPIC_FILES, HIDDEN, "Sign the next roster with a node's entry")

@@ -5,10 +5,6 @@
 #include "common/evidence/device.h"
 #include "orchestrator/cli/command.h"
 
-#define CHIP_OPTION_HELP                                                                                               \
-    "  --chip CHIP        The CPU or VM that the device's evidence must come from. Give its id in hex, or\n"           \
-    "                     a directory that `enfilade device evidence` wrote on that machine.\n"
-
 #define CHIP_OPTION_ROW(type, member)                                                                                  \
     OPTION_TEXT(type, member, "chip", "CHIP",                                                                          \
                 "The CPU or VM that the device's evidence must come from. Give its id in hex, or a directory that "    \

@@ -24,17 +24,6 @@ struct tpm_proof_options {
                     "The attestation key: one of these four types, or a handle (0x81...)."),                           \
         OPTION_FLAG(type, member.software, "software-tpm",                                                             \
                     "Allow a software TPM even if TCTI does not identify it as one.")
-/* Rows of a table of struct cli_option, and their help. */
-#define TPM_PROOF_OPTIONS(o)                                                                                           \
-    {"tcti", .value = &(o).tcti}, {"ak", .value = &(o).ak}, {"ek", .value = &(o).ek},                                  \
-        {"ek-cert", .value = &(o).ek_cert}, {"ek-roots", .list = &(o).roots}, {"software-tpm", .flag = &(o).software},
-#define TPM_PROOF_HELP                                                                                                 \
-    "  --ek-roots PATH    A file or directory with the certificates of the TPM vendors that you trust. Can be\n"       \
-    "                     repeated. Without it, nothing proves that the TPM is genuine.\n"                             \
-    "  --ek-cert FILE     The certificate of the endorsement key, if the TPM does not store it.\n"                     \
-    "  --ek TYPE          One of p256, p384, rsa2048, rsa3072 and uncertified. Default: a certified key.\n"            \
-    "  --ak KEY           The attestation key: one of these four types, or a handle (0x81...).\n"                      \
-    "  --software-tpm     Allow a software TPM even if TCTI does not identify it as one.\n"
 
 /* Runs on the device, and fills ek, ak and ek_certificates. Returns ERR_EVIDENCE for a software TPM that the user
  * did not declare, or if roots are given and do not certify the TPM. */

@@ -343,6 +343,7 @@ static int load(struct loader *l, bool syncs, struct err *err)
         TRY(config_load(config, &l->config, err));
     }
     TRY(find_directory(l, source, err));
+    l->is_test_network = source->mode == LOADER_STRICT;
     if (l->remote != NULL && l->config != NULL)
         return load_cache(l, source, err);
     if (source->locks)
@@ -377,7 +378,7 @@ bool loader_is_connected(const char *config, const char *network)
 
 int loader_open_empty(const char *network, const char *name, struct loader *ret, struct err *err)
 {
-    *ret = (struct loader){.network = network};
+    *ret = (struct loader){.network = network, .is_test_network = true};
     TRY(find_directory(ret, &(struct loader_source){.network = network}, err));
     return new_shelf(ret, name, NULL, err);
 }

@@ -15,6 +15,8 @@
 /* The option of every command that signs with a connected configuration, and its line in the help. */
 #define LOADER_OFFLINE_OPTION "offline"
 #define LOADER_OFFLINE_HELP "use the documents that were fetched last, and contact no node"
+#define LOADER_OFFLINE_ROW(type, member)                                                                               \
+    OPTION_FLAG(type, member, LOADER_OFFLINE_OPTION, "Use the documents that were fetched last, and contact no node.")
 
 enum loader_mode {
     /* Loads what a workload would use today: the directories of `config`, including its state directory, and then
@@ -71,11 +73,13 @@ struct loader {
     struct err skipped;                 /* why the last skipped document was refused; code 0 if none was */
     struct remote *remote;              /* NULL unless the configuration is connected and the user is not offline */
     struct err sync_error;              /* with accepts_minority; code 0 if the documents are known to be current */
+    const char *network;                /* source.network */
+    bool is_test_network;               /* LOADER_STRICT or loader_open_empty: changes go to all its directories */
 
     /* Private to this directory. */
     struct loader_source source;
     struct user_key key;
-    const char *network, *extra_directory;
+    const char *extra_directory;
     struct depot *depot; /* if set, it owns the shelf */
     int lock;
     bool is_locked;

@@ -1,11 +1,11 @@
 target_sources(enf_admin PRIVATE
-  build_revoke.c
   capacity.c
   device_table.c
   document_files.c
   fault_tolerance.c
   hold_back.c
   issued_archive.c
+  issuing.c
   keyring.c
   level_check.c
   next_inventory.c
@@ -13,6 +13,9 @@ target_sources(enf_admin PRIVATE
   next_version.c
   publication.c
   renew.c
+  renew_due.c
+  renew_envelopes.c
+  revoke_names.c
   signing.c
   status_publish.c
 )

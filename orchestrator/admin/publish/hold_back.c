@@ -101,6 +101,26 @@ static void print_held_back(const struct holding *h, const struct guard_report *
         (void)fputs("enfilade: to activate it anyway: `enfilade document status --" GUARD_OPTION "`\n", stderr);
 }
 
+static void hold_harmful(struct holding *h, const struct hold_back_options *o)
+{
+    struct guard_report r;
+    bool is_harmful = has_findings(h, &r);
+    if (!is_harmful || !o->allows_outage)
+        guard_report_warn(&r);
+    if (is_harmful && o->allows_outage) {
+        for (size_t i = 0; i < h->next->document_count; i++)
+            r.blames[i] = r.blames[i] && o->is_approved != NULL && !o->is_approved(o->approval, &h->newest[i]);
+        hold_blamed_policies(h, &r);
+        (void)!guard_report_refuse(&r, true, false, NULL);
+    } else if (is_harmful) {
+        hold_blamed_policies(h, &r);
+        if (!o->is_roster_checked)
+            hold_roster_if_harmful(h);
+        print_held_back(h, &r);
+    }
+    guard_report_done(&r);
+}
+
 /* Nodes with the previous root may refuse what was signed under the new one, so all new documents wait with it. If the
  * status key has changed, no status can be signed under the previous root. */
 static bool hold_root(const struct shelf *s, bool is_allowed, const struct document *last, struct document *next)
@@ -138,23 +158,13 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
         .after = {.roster = after, .status = next},
         .last = &last->status,
         .next = &next->status};
-    struct guard_report r;
     find_new(&h);
-    bool is_harmful = has_findings(&h, &r);
-    if (!is_harmful || !o->allows_outage)
-        guard_report_warn(&r);
-    if (is_harmful && o->allows_outage) {
+    if (o->is_emergency) {
         for (size_t i = 0; i < h.next->document_count; i++)
-            r.blames[i] = r.blames[i] && o->is_approved != NULL && !o->is_approved(o->approval, &h.newest[i]);
-        hold_blamed_policies(&h, &r);
-        (void)!guard_report_refuse(&r, true, false, NULL);
-    } else if (is_harmful) {
-        hold_blamed_policies(&h, &r);
-        if (!o->is_roster_checked)
-            hold_roster_if_harmful(&h);
-        print_held_back(&h, &r);
+            keep_previous(&h, i);
+    } else {
+        hold_harmful(&h, o);
     }
-    guard_report_done(&r);
     document_unref(before);
     document_unref(after);
 }

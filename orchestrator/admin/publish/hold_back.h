@@ -8,12 +8,12 @@
 #include "orchestrator/admin/loader/loader.h"
 
 struct hold_back_options {
-
     bool allows_outage;     /* only warn */
     bool is_roster_checked; /* the caller has run guard_check on the newest roster */
     /* If not NULL, allows_outage covers only the policies that this accepts. */
     bool (*is_approved)(const void *arg, const struct status_entry *policy);
     const void *approval;
+    bool is_emergency; /* holds back every new roster and policy without asking the guard, which can take minutes */
 };
 
 /* `next` is the draft of the status after `last`, and names the newest documents. Its entries are changed in place

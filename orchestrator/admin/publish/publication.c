@@ -41,13 +41,14 @@ static int verify_envelope(const struct shelf *s, const struct publication_note 
     return rc;
 }
 
-static int offer(struct shelf *s, const struct publication_note *n, struct err *err)
+int publication_offer(struct shelf *s, const struct publication_note *n, const struct document **ret_held,
+                      struct err *err)
 {
-    const struct document *d = NULL;
     enum shelf_outcome outcome;
     if (loader_has_type(n->note, DOCUMENT_INVENTORY) || loader_has_type(n->note, DOCUMENT_STATUS))
         shelf_search_parts_near(s, n->source);
-    TRY(shelf_offer(s, n->note, n->source, now_ms(), &outcome, &d, err));
+    TRY(shelf_offer(s, n->note, n->source, now_ms(), &outcome, ret_held, err));
+    const struct document *d = *ret_held;
     int rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, NULL, err) : parts_load_all(d->parts, err);
     return rc == 0 ? 0 : err_wrap(err, rc, "%s", n->source);
 }
@@ -57,6 +58,7 @@ static int offer_all(const struct sending *p, struct err *err)
     for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_RECORD; type++)
         for (size_t i = 0; i < p->count; i++) {
             const struct publication_note *n = &p->notes[i];
+            const struct document *held = NULL;
             struct document_claim claim;
             if (type != DOCUMENT_ROOT && !loader_has_type(n->note, type))
                 continue;
@@ -68,7 +70,7 @@ static int offer_all(const struct sending *p, struct err *err)
                                document_type_name(claim.type));
             if (claim.type == type)
                 TRY(type == DOCUMENT_ENVELOPE ? verify_envelope(p->documents->shelf, n, &claim, err)
-                                              : offer(p->documents->shelf, n, err));
+                                              : publication_offer(p->documents->shelf, n, &held, err));
         }
     return 0;
 }

@@ -16,6 +16,9 @@ struct publication_options {
     bool *ret_lacks_signatures; /* if not NULL, it is set when that is why nothing was sent */
 };
 
+/* Verifies one note and its parts as a node would, and puts it on the shelf. *ret_held is borrowed from there. */
+MUST_CHECK int publication_offer(struct shelf *s, const struct publication_note *n, const struct document **ret_held,
+                                 struct err *err);
 /* Publishes all notes or none through l->remote, and prints what was published on stderr. The notes may come in any
  * order, and are on l's shelf afterwards, except envelopes. A status that revokes, halts or withdraws something must
  * reach every node, and anything else a majority.

@@ -517,11 +517,16 @@ static int needs_level(const struct status_entry *e, unsigned level, struct err 
                    level, level);
 }
 
-static bool cannot_wait(const struct renew_changes *c)
+bool renew_stops_something(const struct renew_changes *c)
 {
-    return c->is_renewal || c->halt_network || c->withdraw_older || c->revoke_rows.len > 0 || c->withdrawal_count > 0 ||
+    return c->halt_network || c->withdraw_older || c->revoke_rows.len > 0 || c->withdrawal_count > 0 ||
            c->revoke_node_count + c->revoke_device_count + c->revoke_hash_count > 0 ||
            c->halt_node_count + c->halt_policy_count > 0;
+}
+
+static bool cannot_wait(const struct renew_changes *c)
+{
+    return c->is_renewal || renew_stops_something(c);
 }
 
 /* Policies that need a higher level keep their previous version, or are left out if they are new. */
@@ -634,7 +639,7 @@ int renew_status(const struct loader *l, const struct renew_changes *changes, ui
     if (rc == 0 && last != NULL)
         hold_back(l,
                   &(struct hold_back_options){changes->allows_outage, changes->is_roster_checked, changes->is_approved,
-                                              changes->approval},
+                                              changes->approval, changes->is_emergency},
                   last, &d);
     for (size_t i = 0; rc == 0 && i < changes->merged_count; i++) /* what some node already uses cannot be held back */
         if (is_other(changes->merged[i], last))

@@ -41,6 +41,7 @@ struct renew_changes {
     const void *approval;
     bool is_roster_checked; /* the caller has run guard_check on the newest roster */
     bool is_renewal;        /* like a revocation, it does not wait for a policy that needs a higher level */
+    bool is_emergency;      /* names no new roster or policy, so that it need not wait for the guard */
     bool are_names_checked; /* nodes and policies need not be in the documents, as when a roster drops the node */
     bool first;             /* begins anew: version 1, whatever was before */
 
@@ -49,6 +50,9 @@ struct renew_changes {
     struct document *const *merged; /* statuses whose entries the next one must also have */
     size_t merged_count;
 };
+
+/* Returns whether the changes revoke, halt or withdraw something. */
+bool renew_stops_something(const struct renew_changes *c);
 
 /* Names root, roster, inventory and the newest version of every policy that the shelf holds, and of those that it does
  * not hold what the last status names, unless they are halted. Revocations, halts and withdrawals go on from the last

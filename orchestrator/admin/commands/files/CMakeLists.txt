@@ -18,7 +18,6 @@ target_sources(enfilade-admin PRIVATE
   parts_diff.c
   record_command.c
   renew_command.c
-  renew_envelopes.c
   roster_change.c
   status_document.c
   withdrawal_report.c

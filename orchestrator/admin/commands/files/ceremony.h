@@ -10,6 +10,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_CEREMONY_H
 
 #include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/admin/publish/keyring.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/next_inventory.h"
 #include "orchestrator/admin/publish/renew.h"
@@ -25,6 +26,7 @@ struct ceremony {
     name_text network;
     struct loader documents; /* of DIR/config */
     struct shelf *shelf;     /* documents.shelf; NULL while the network is being created */
+    struct keyring ring;     /* of DIR/keys; empty until something is signed */
 };
 
 /* Waits until nobody else changes DIR; ceremony_close lets the next one. */
@@ -42,29 +44,19 @@ MUST_CHECK int ceremony_folder(const struct ceremony *c, const char *name, struc
 
 /* Key "ROLE" is DIR/keys/ROLE.pem; its name in signatures is "<network>/" and the role, '-' as '/'. */
 MUST_CHECK int ceremony_key_new(const struct ceremony *c, const char *role, struct note_key *ret_vkey, struct err *err);
-/* The role whose key here has this name; false when none has. */
-bool ceremony_role(const struct ceremony *c, const struct note_key *key, char ret[NOTE_NAME_MAX + 1]);
-/* Appends the signatures of these roles to text. ret_note is initialised here. */
-MUST_CHECK int ceremony_sign(const struct ceremony *c, struct bytes text, const char *const *roles, size_t role_count,
-                             struct buf *ret_note, struct err *err);
-/* Puts a note under its own name ("policy-x.note") into DIR/config, the client's and all nodes' documents, after its
- * parts. */
-MUST_CHECK int ceremony_publish(const struct ceremony *c, struct bytes note, struct err *err);
+/* Opens c->ring, unless it is open. */
+MUST_CHECK int ceremony_open_keys(struct ceremony *c, struct err *err);
+/* Signs a text in place with the keys that it needs, takes it into the shelf and publishes it (publish/issuing.h). */
+MUST_CHECK int ceremony_issue(struct ceremony *c, struct buf *text, struct err *err);
 /* Next status: makes, signs (with the root keys too: whatever its reader has missed, it is taken) and publishes it. It
  * follows the newest in any folder of documents here; without one it has to be the `first`. */
 MUST_CHECK int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uint64_t span_ms,
                                struct err *err);
-/* Gives every folder of documents the policies in force, where a newer version has taken their file
- * (active_versions_serve). */
-MUST_CHECK int ceremony_serve_named(struct ceremony *c, struct err *err);
 /* Next inventory, signed and published; then the status, compacted if devices may leave. The root keys sign too: a
  * device of `network init` may get its first TPM. */
 MUST_CHECK int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct err *err);
-/* Takes a note into the shelf. ret_held, borrowed from there, is what to publish: a policy's has the signatures of
- * owners that came before, too. */
-MUST_CHECK int ceremony_offer(struct ceremony *c, struct bytes note, const struct document **ret_held, struct err *err);
-/* Signs a text by these roles, takes it into the shelf and publishes it. */
-MUST_CHECK int ceremony_issue(struct ceremony *c, struct bytes text, const char *const *roles, size_t role_count,
-                              struct err *err);
+
+#include "orchestrator/admin/publish/issuing.h"
+#define ceremony_publish(c, note, err) issuing_distribute(&(c)->documents, note, err) /* TRANSITION */
 
 #endif

@@ -8,21 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char help[] =
-    "enfilade chain show FILE             print a chain definition\n"
-    "enfilade chain check FILE            check that the current documents allow the chain (exit code 3 if not)\n"
-    "enfilade chain generate              generate a chain that the policy allows, and print it\n"
-    "  --operation NAME                   the operation that the chain is for\n"
-    "  --lifetime SPAN                    default 1h, limited by the policy\n"
-    "  --avoid NODE                       rank this node last (repeatable)\n"
-    "  --need KEY=VALUE                   a requirement of the workload, as for `enfilade open` (repeatable)\n"
-    "  --explain                          explain on stderr why this chain was chosen, or why none was\n"
-    "  --out FILE                         write the chain to this file\n"
-    "\n"
-    "  --config FILE                      the client.yaml that names the documents, state and configuration servers\n"
-    "  --offline                          do not ask a configuration server\n"
-    "  --documents FILE                   an additional policy or envelope (repeatable)\n";
-
 static int load_chain(const char *path, struct document **ret, struct err *err)
 {
     struct buf text;
@@ -58,22 +43,25 @@ static void print_chain(const struct document *d)
     }
 }
 
-static int chain_show(int argc, char **argv)
+static int chain_show(void *arguments, struct operands operands, struct err *err)
 {
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
     struct document *d = NULL;
-    int exit_code = cli_parse(argc, argv, NULL, 0, help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1)
-        return cli_usage("chain show: name one file");
-    if (load_chain(words.at[0], &d, &err) != 0)
-        return cli_fail(&err, false);
+    (void)arguments;
+    TRY(load_chain(operands.at[0], &d, err));
     print_chain(d);
     document_unref(d);
-    return EXIT_DONE;
+    return 0;
 }
+
+const struct command command_chain_show = {
+    .operands = "FILE",
+    .operands_min = 1,
+    .operands_max = 1,
+    .description =
+        "For each stage, the command prints the nodes that a workload visits, and how many of them it needs.",
+    .example = "enfilade chain show unlock.chain",
+    .run = chain_show,
+};
 
 static struct chain_world world(const struct shelf *s, struct document *policy, struct document *envelope)
 {
@@ -90,35 +78,48 @@ static int load_documents(const char *config, const struct cli_list *files, stru
     return loader_open(&source, ret, err);
 }
 
-static int chain_judge(int argc, char **argv)
+struct request {
+    const char *config, *operation, *lifetime, *out;
+    struct cli_list files, avoid, needs;
+    bool offline, explain;
+    struct buf explanation;
+};
+
+static int chain_judge(void *arguments, struct operands operands, struct err *err)
 {
-    const char *config = NULL;
-    struct cli_list words = {.count = 0}, files = {.count = 0};
-    const struct cli_option options[] = {{"config", .value = &config}, {"documents", .list = &files}};
-    int exit_code = cli_parse(argc, argv, options, 2, help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1)
-        return cli_usage("chain check: name one file");
-    struct err err = {0};
+    const struct request *r = arguments;
     struct document *d = NULL;
     struct loader shelf = {0};
-    int rc = load_chain(words.at[0], &d, &err);
-    if (rc == 0)
-        rc = load_documents(config, &files, &shelf, &err);
+    TRY(load_chain(operands.at[0], &d, err));
+    int rc = load_documents(r->config, &r->files, &shelf, err);
     if (rc == 0) {
         struct chain_world w = world(shelf.shelf, shelf_find_hash(shelf.shelf, DOCUMENT_POLICY, d->chain.policy_hash),
                                      shelf_find_hash(shelf.shelf, DOCUMENT_ENVELOPE, d->chain.envelope_hash));
         rc = w.policy == NULL || w.envelope == NULL || w.roster == NULL || w.status == NULL
-                 ? err_set(&err, ERR_DOCUMENTS, "the policy, envelope, roster or status for this chain is missing")
-                 : chain_check(&w, d, now_ms(), &err);
+                 ? err_set(err, ERR_DOCUMENTS, "the policy, envelope, roster or status for this chain is missing")
+                 : chain_check(&w, d, now_ms(), err);
     }
     if (rc == 0)
         puts("admissible");
     document_unref(d);
     loader_close(&shelf);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    return rc;
 }
+
+static const struct command_option check_options[] = {
+    OPTION_LIST(struct request, files, "documents", "FILE", "An additional policy or envelope. Can be repeated."),
+    OPTION_CONFIG(struct request, config),
+};
+
+const struct command command_chain_check = {
+    .operands = "FILE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct request, check_options),
+    .description = "The command checks that the current documents allow the chain. The exit code is 3 if they do not.",
+    .example = "enfilade chain check unlock.chain --config client.yaml",
+    .run = chain_judge,
+};
 
 /* The envelope that the configuration expects for the operation; any one for it without a configuration. */
 struct search {
@@ -138,13 +139,6 @@ static void on_document(void *arg, struct document *d)
         (s->found == NULL || d->version > s->found->version))
         s->found = d;
 }
-
-struct request {
-    const char *config, *operation, *lifetime, *out;
-    struct cli_list files, avoid, needs;
-    bool offline, explain;
-    struct buf explanation;
-};
 
 /* Those of client.yaml, changed by the options. */
 static int take_needs(const struct request *r, const struct client_operation *known, struct needs *ret, struct err *err)
@@ -240,38 +234,46 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
     return rc;
 }
 
-static int chain_make(int argc, char **argv)
+static int chain_make(void *arguments, struct operands operands, struct err *err)
 {
-    struct request r = {.config = NULL};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        {"config", .value = &r.config}, {"operation", .value = &r.operation}, {"lifetime", .value = &r.lifetime},
-        {"out", .value = &r.out},       {"documents", .list = &r.files},      {"avoid", .list = &r.avoid},
-        {"need", .list = &r.needs},     {"offline", .flag = &r.offline},      {"explain", .flag = &r.explain}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 0 || r.operation == NULL)
-        return cli_usage("chain generate: --operation is needed");
-    struct err err = {0};
+    struct request *r = arguments;
     struct buf text;
+    (void)operands;
+    if (r->operation == NULL)
+        return cli_usage("chain generate: --operation is needed");
     buf_init(&text, CHAIN_MAX);
-    buf_init(&r.explanation, CHAIN_MAX);
-    bool online = !r.offline && r.files.count == 0 && r.lifetime == NULL && r.avoid.count == 0;
-    int rc = online ? generate_online(&r, &text, &err) : generate_offline(&r, &text, &err);
-    if (r.explain && r.explanation.len > 0)
-        fprintf(stderr, "%.*s", (int)r.explanation.len, (const char *)r.explanation.p);
-    buf_done(&r.explanation);
-    if (rc == 0 && r.out != NULL)
-        rc = file_write(r.out, buf_view(&text), 0644, &err);
-    if (rc == 0 && r.out == NULL)
+    buf_init(&r->explanation, CHAIN_MAX);
+    bool online = !r->offline && r->files.count == 0 && r->lifetime == NULL && r->avoid.count == 0;
+    int rc = online ? generate_online(r, &text, err) : generate_offline(r, &text, err);
+    if (r->explain && r->explanation.len > 0)
+        fprintf(stderr, "%.*s", (int)r->explanation.len, (const char *)r->explanation.p);
+    buf_done(&r->explanation);
+    if (rc == 0 && r->out == NULL)
         return cli_print(&text);
+    if (rc == 0)
+        rc = file_write(r->out, buf_view(&text), 0644, err);
     buf_done(&text);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    return rc;
 }
 
-int verb_chain(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"show", chain_show}, {"check", chain_judge}, {"generate", chain_make}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option generate_options[] = {
+    OPTION_TEXT(struct request, operation, "operation", "NAME", "The operation that the chain is for."),
+    OPTION_TEXT(struct request, lifetime, "lifetime", "SPAN", "Default: 1h. The policy limits it."),
+    OPTION_LIST(struct request, avoid, "avoid", "NODE", "Rank this node last. Can be repeated."),
+    OPTION_LIST(struct request, needs, "need", "KEY=VALUE",
+                "A requirement of the workload, as for `enfilade open`. Can be repeated."),
+    OPTION_FLAG(struct request, explain, "explain", "Explain on stderr why this chain was chosen, or why none was."),
+    OPTION_TEXT(struct request, out, "out", "FILE", "Write the chain to this file."),
+    OPTION_FLAG(struct request, offline, "offline", "Do not ask a configuration server."),
+    OPTION_LIST(struct request, files, "documents", "FILE", "An additional policy or envelope. Can be repeated."),
+    OPTION_CONFIG(struct request, config),
+};
+
+const struct command command_chain_generate = {
+    .operands = "--operation NAME",
+    COMMAND_OPTIONS(struct request, generate_options),
+    .description = "The command prints a chain that the policy allows, using the documents, state and configuration "
+                   "servers that client.yaml names.",
+    .example = "enfilade chain generate --operation unlock --avoid n3 --out unlock.chain",
+    .run = chain_make,
+};

@@ -1,11 +1,8 @@
-/* device: the verb: enrolment on one machine or by files between device and operator; renewal. */
+/* device: enrolment on one machine or by files between device and operator; renewal. */
 #include "common/base/file.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/commands/files/device_bulk.h"
-#include "orchestrator/admin/commands/host/device_evidence.h"
-#include "orchestrator/admin/commands/host/vouch.h"
 #include "orchestrator/admin/join/chip_option.h"
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/join/tpm_proof.h"
@@ -14,79 +11,39 @@
 #include <string.h>
 #include <sys/stat.h>
 
-static const char help[] =
-    "enfilade device enroll local --id ID --network DIR [--tcti TCTI]\n"
-    "    Enrol this machine in a network that `network init` created. This checks the TPM, creates a key and a\n"
-    "    certificate in DIR/devices/ID unless they exist, and signs and publishes the inventory and the status.\n"
-    "enfilade device enroll local --id ID --out DIR --ca-cert FILE --ca-key FILE --inventory FILE\n"
-    "    Do the same with separate files. --inventory names the current signed inventory. DIR receives\n"
-    "    device.pem, device.key and inventory.yaml, the next inventory, to sign with `enfilade document sign`.\n"
-    "\n"
-    "To enrol step by step (TCTI is for example device:/dev/tpmrm0 or swtpm:path=SOCKET):\n"
-    "  1 device    enfilade device enroll request --id ID --tcti TCTI --key FILE --out REQUEST\n"
-    "              This creates the device key in FILE, with mode 0600.\n"
-    "  2 operator  enfilade device enroll challenge REQUEST --out CHALLENGE --secret FILE\n"
-    "  3 device    enfilade device enroll answer CHALLENGE --tcti TCTI --out ANSWER\n"
-    "  4 operator  enfilade device enroll accept REQUEST ANSWER --secret FILE --ca-cert FILE\n"
-    "                --ca-key FILE --certificate OUT --inventory FILE --inventory-out TEXT\n"
-    "              This checks the answer, certifies the device key and writes the next inventory.\n"
-    "\n"
-    "For a TPM (step by step, give --ek-roots in step 2, --ak in steps 1 and 3, and the others in step "
-    "1):\n" TPM_PROOF_HELP "For a TEE (step by step, give it in step 4):\n" CHIP_OPTION_HELP "\n"
-    "enfilade device renew --id ID --network DIR\n"
-    "    Renew DIR/devices/ID/device.pem for a year. The key, the id and the inventory stay the same.\n"
-    "enfilade device renew CERTIFICATE --ca-cert FILE --ca-key FILE [--out FILE]\n"
-    "    Do the same on the machine that has the CA's key. Copy CERTIFICATE there (it is not secret), and copy\n"
-    "    the new one back. It replaces CERTIFICATE unless you give --out. If a different CA issued the old\n"
-    "    certificate, name the current inventory with --inventory FILE.\n"
-    "A workload reads the new certificate before its next walk.\n"
-    "\n"
-    "Each of the following commands has its own --help.\n"
-    "enfilade device enroll many TABLE ...\n"
-    "    Enrol any number of devices whose keys are known.\n"
-    "enfilade device certify NAME\n"
-    "    Issue the certificate for a workload that is waiting in `enfilade enroll`.\n"
-    "enfilade device list ...\n"
-    "    List the enrolled devices, and mark the revoked ones.\n"
-    "enfilade device compact ...\n"
-    "    Remove revoked devices whose certificates have expired.\n"
-    "enfilade device describe ...\n"
-    "    Print the keys of this machine.\n"
-    "enfilade device vouch TABLE ...\n"
-    "    Sign such keys, for policies that do not trust enrolment alone.\n"
-    "enfilade device evidence --out DIR\n"
-    "    Write this machine's evidence to files.\n"
-    "\n"
-    "To retire a device, run `enfilade document status ... --revoke-device ID`. Its id stays in the inventory and\n"
-    "cannot be reused. Removing the id requires the signatures of the root role.\n"
-    "\n"
-    "Exit code 3: the TPM is refused or does not have that key, or the id is enrolled with other keys.\n";
-
 struct given {
     const char *id, *network, *out, *ca_cert, *ca_key, *inventory, *key, *secret, *certificate, *inventory_out, *chip;
     struct tpm_proof_options tpm;
-    struct cli_list words;
-    bool takes_chip;
 };
 
-static int parse(int argc, char **argv, struct given *g)
+/* Each of these commands accepts the options of all, and its help lists those that it uses. */
+#define ACCEPTED(member, name) OPTION_TEXT(struct given, member, name, "TEXT", NULL)
+#define ACCEPTED_ROWS                                                                                                  \
+    ACCEPTED(id, "id"), ACCEPTED(network, "network"), ACCEPTED(out, "out"), ACCEPTED(ca_cert, "ca-cert"),              \
+        ACCEPTED(ca_key, "ca-key"), ACCEPTED(inventory, "inventory"), ACCEPTED(key, "key"),                            \
+        ACCEPTED(secret, "secret"), ACCEPTED(certificate, "certificate"), ACCEPTED(inventory_out, "inventory-out"),    \
+        ACCEPTED(tpm.tcti, "tcti"), ACCEPTED(tpm.ak, "ak"), ACCEPTED(tpm.ek, "ek"), ACCEPTED(tpm.ek_cert, "ek-cert"),  \
+        OPTION_LIST(struct given, tpm.roots, "ek-roots", "PATH", NULL),                                                \
+        OPTION_FLAG(struct given, tpm.software, "software-tpm", NULL)
+#define ID_ROW OPTION_TEXT(struct given, id, "id", "ID", "The device's id.")
+#define TCTI_ROW                                                                                                       \
+    OPTION_TEXT(struct given, tpm.tcti, "tcti", "TCTI",                                                                \
+                "The device's TPM, such as device:/dev/tpmrm0 or swtpm:path=SOCKET.")
+#define CA_ROWS                                                                                                        \
+    OPTION_TEXT(struct given, ca_cert, "ca-cert", "FILE", "The certificate of the device CA."),                        \
+        OPTION_TEXT(struct given, ca_key, "ca-key", "FILE", "The key of the device CA.")
+#define INVENTORY_ROW OPTION_TEXT(struct given, inventory, "inventory", "FILE", "The current signed inventory.")
+
+static const char refusal_notes[] =
+    "The exit code is 3 if the TPM is refused or does not have that key, or if the id is enrolled with other keys.\n\n"
+    "To retire a device, revoke it with `enfilade revoke ID`, or without a connection with `enfilade document status "
+    "--revoke-device ID`. Its id stays in the inventory and cannot be reused. Removing the id requires the signatures "
+    "of the root role.";
+
+/* Our errors include the TPM's message. */
+static void silence_tpm_library(void)
 {
-    const struct cli_option options[] = {{"id", .value = &g->id},
-                                         {"network", .value = &g->network},
-                                         {"out", .value = &g->out},
-                                         {"ca-cert", .value = &g->ca_cert},
-                                         {"ca-key", .value = &g->ca_key},
-                                         {"inventory", .value = &g->inventory},
-                                         {"key", .value = &g->key},
-                                         {"secret", .value = &g->secret},
-                                         {"certificate", .value = &g->certificate},
-                                         {"inventory-out", .value = &g->inventory_out},
-                                         {"chip", .value = &g->chip},
-                                         TPM_PROOF_OPTIONS(g->tpm)};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
-    if (code == CLI_GO && g->chip != NULL && !g->takes_chip)
-        return cli_usage("--chip is only valid with `device enroll local` and `device enroll accept`");
-    return code;
+    (void)setenv("TSS2_LOG", "all+NONE", 0);
 }
 
 /* ---- local */
@@ -178,30 +135,56 @@ static int local_files(const struct given *g, struct err *err)
     return rc;
 }
 
-static int enroll_local(int argc, char **argv)
+static int enroll_local(void *arguments, struct operands operands, struct err *err)
 {
-    struct given g = {.takes_chip = true};
-    struct err err = {0};
-    int exit_code = parse(argc, argv, &g);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    bool files = g.out != NULL || g.ca_cert != NULL || g.ca_key != NULL || g.inventory != NULL;
-    bool all = g.out != NULL && g.ca_cert != NULL && g.ca_key != NULL && g.inventory != NULL;
-    if (g.words.count != 0 || g.id == NULL || (g.network != NULL ? files : !all))
+    const struct given *g = arguments;
+    bool files = g->out != NULL || g->ca_cert != NULL || g->ca_key != NULL || g->inventory != NULL;
+    bool all = g->out != NULL && g->ca_cert != NULL && g->ca_key != NULL && g->inventory != NULL;
+    (void)operands;
+    if (g->id == NULL || (g->network != NULL ? files : !all))
         return cli_usage("device enroll local: give --id, and either --network or all of --out, --ca-cert, --ca-key "
                          "and --inventory");
-    int rc = secret_setup(&err);
-    if (rc == 0)
-        rc = files ? local_files(&g, &err) : local_network(&g, &err);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    silence_tpm_library();
+    return files ? local_files(g, err) : local_network(g, err);
 }
+
+static const struct command_option local_options[] = {
+    ID_ROW,
+    OPTION_TEXT(struct given, network, "network", "DIR", "A network that `network init` created."),
+    OPTION_TEXT(struct given, out, "out", "DIR", "The directory for the key, the certificate and the next inventory."),
+    CA_ROWS,
+    INVENTORY_ROW,
+    TCTI_ROW,
+    TPM_PROOF_ROWS(struct given, tpm),
+    CHIP_OPTION_ROW(struct given, chip),
+    ACCEPTED_ROWS,
+};
+
+const struct command command_device_enroll_local = {
+    .operands = "--id ID",
+    COMMAND_OPTIONS(struct given, local_options),
+    .description =
+        "With --network, the command checks the TPM, creates a key and a certificate in DIR/devices/ID unless they "
+        "exist, and signs and publishes the inventory and the status.\n\n"
+        "With --out, --ca-cert, --ca-key and --inventory, it does the same with separate files. DIR then receives "
+        "device.pem, device.key and inventory.yaml, the next inventory, to sign with `enfilade document sign`.",
+    .notes = refusal_notes,
+    .example = "enfilade device enroll local --id web-1 --network net --tcti device:/dev/tpmrm0",
+    .locks_memory = true,
+    .run = enroll_local,
+};
 
 /* ---- step by step */
 
-static int make_request(const struct given *g, struct err *err)
+static int make_request(void *arguments, struct operands operands, struct err *err)
 {
+    const struct given *g = arguments;
     struct enroll_file f;
     void *key = NULL;
+    (void)operands;
+    if (g->id == NULL || g->tpm.tcti == NULL || g->key == NULL || g->out == NULL)
+        return cli_usage("device enroll request: give --id, --tcti, --key and --out");
+    silence_tpm_library();
     enroll_file_init(&f);
     words_copy(f.id, sizeof(f.id), g->id);
     int rc = cli_value(text_name(g->id, "--id", err), err);
@@ -222,29 +205,37 @@ static int make_request(const struct given *g, struct err *err)
     return rc;
 }
 
-static int enroll_request(int argc, char **argv)
-{
-    struct given g = {0};
-    struct err err = {0};
-    int exit_code = parse(argc, argv, &g);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (g.words.count != 0 || g.id == NULL || g.tpm.tcti == NULL || g.key == NULL || g.out == NULL)
-        return cli_usage("device enroll request: give --id, --tcti, --key and --out");
-    int rc = secret_setup(&err);
-    if (rc == 0)
-        rc = make_request(&g, &err);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
-}
+static const struct command_option request_options[] = {
+    ID_ROW,
+    OPTION_TEXT(struct given, key, "key", "FILE", "Where to create the device key, with mode 0600."),
+    OPTION_TEXT(struct given, out, "out", "REQUEST", "Where to write the request."),
+    TCTI_ROW,
+    TPM_PROOF_ROWS(struct given, tpm),
+    ACCEPTED_ROWS,
+};
 
-static int make_challenge(const struct given *g, struct err *err)
+const struct command command_device_enroll_request = {
+    .operands = "--id ID --tcti TCTI --key FILE --out REQUEST",
+    COMMAND_OPTIONS(struct given, request_options),
+    .description = "Give the request to the operator, who runs `enfilade device enroll challenge`. The exit code is 3 "
+                   "if the TPM is refused.",
+    .example = "enfilade device enroll request --id web-1 --tcti device:/dev/tpmrm0 --key device.key --out request",
+    .locks_memory = true,
+    .run = make_request,
+};
+
+static int make_challenge(void *arguments, struct operands operands, struct err *err)
 {
+    const struct given *g = arguments;
     struct enroll_file request, out, kept;
     struct secret *secret = NULL;
+    if (g->out == NULL || g->secret == NULL)
+        return cli_usage("device enroll challenge: give --out and --secret");
+    silence_tpm_library();
     enroll_file_init(&request);
     enroll_file_init(&out);
     enroll_file_init(&kept);
-    int rc = enroll_file_read(g->words.at[0], "request", &request, err);
+    int rc = enroll_file_read(operands.at[0], "request", &request, err);
     if (rc == 0)
         rc = tpm_proof_challenge(&g->tpm, &request, &out, &secret, err);
     if (rc == 0) {
@@ -263,28 +254,38 @@ static int make_challenge(const struct given *g, struct err *err)
     return rc;
 }
 
-static int enroll_challenge(int argc, char **argv)
-{
-    struct given g = {0};
-    struct err err = {0};
-    int exit_code = parse(argc, argv, &g);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (g.words.count != 1 || g.out == NULL || g.secret == NULL)
-        return cli_usage("device enroll challenge: give REQUEST, --out and --secret");
-    int rc = secret_setup(&err);
-    if (rc == 0)
-        rc = make_challenge(&g, &err);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
-}
+static const struct command_option challenge_options[] = {
+    OPTION_TEXT(struct given, out, "out", "CHALLENGE", "Where to write the challenge."),
+    OPTION_TEXT(struct given, secret, "secret", "FILE", "Where to keep the expected answer until step 4."),
+    OPTION_LIST(struct given, tpm.roots, "ek-roots", "PATH",
+                "A file or directory with the certificates of the TPM vendors that you trust. Can be repeated. Without "
+                "it, nothing proves that the TPM is genuine."),
+    ACCEPTED_ROWS,
+};
 
-static int make_answer(const struct given *g, struct err *err)
+const struct command command_device_enroll_challenge = {
+    .operands = "REQUEST --out CHALLENGE --secret FILE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct given, challenge_options),
+    .description = "Give the challenge to the device, which runs `enfilade device enroll answer`. The exit code is 3 "
+                   "if the TPM is refused.",
+    .example = "enfilade device enroll challenge request --out challenge --secret expected --ek-roots vendors",
+    .locks_memory = true,
+    .run = make_challenge,
+};
+
+static int make_answer(void *arguments, struct operands operands, struct err *err)
 {
+    const struct given *g = arguments;
     struct enroll_file challenge, out;
     struct secret *secret = NULL;
+    if (g->tpm.tcti == NULL || g->out == NULL)
+        return cli_usage("device enroll answer: give --tcti and --out");
+    silence_tpm_library();
     enroll_file_init(&challenge);
     enroll_file_init(&out);
-    int rc = enroll_file_read(g->words.at[0], "challenge", &challenge, err);
+    int rc = enroll_file_read(operands.at[0], "challenge", &challenge, err);
     if (rc == 0)
         rc = tpm_proof_answer(&g->tpm, &challenge, &secret, err);
     if (rc == 0) {
@@ -298,29 +299,33 @@ static int make_answer(const struct given *g, struct err *err)
     return rc;
 }
 
-static int enroll_answer(int argc, char **argv)
-{
-    struct given g = {0};
-    struct err err = {0};
-    int exit_code = parse(argc, argv, &g);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (g.words.count != 1 || g.tpm.tcti == NULL || g.out == NULL)
-        return cli_usage("device enroll answer: give CHALLENGE, --tcti and --out");
-    int rc = secret_setup(&err);
-    if (rc == 0)
-        rc = make_answer(&g, &err);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
-}
+static const struct command_option answer_options[] = {
+    OPTION_TEXT(struct given, out, "out", "ANSWER", "Where to write the answer."),
+    TCTI_ROW,
+    OPTION_TEXT(struct given, tpm.ak, "ak", "KEY", "The attestation key, if step 1 named one."),
+    ACCEPTED_ROWS,
+};
 
-static int accept_files(const struct given *g, const struct enroll_file *request, const struct enroll_file *answer,
-                        const struct enroll_file *kept, struct err *err)
+const struct command command_device_enroll_answer = {
+    .operands = "CHALLENGE --tcti TCTI --out ANSWER",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct given, answer_options),
+    .description = "Give the answer to the operator, who runs `enfilade device enroll accept`. The exit code is 3 if "
+                   "the TPM does not have the keys of the request.",
+    .example = "enfilade device enroll answer challenge --tcti device:/dev/tpmrm0 --out answer",
+    .locks_memory = true,
+    .run = make_answer,
+};
+
+static int accept_files(const struct given *g, const char *request_path, const struct enroll_file *request,
+                        const struct enroll_file *answer, const struct enroll_file *kept, struct err *err)
 {
     struct device d = {.chip_id_len = 0};
     struct document *old = NULL;
     if (!bytes_equal(BYTES_OF(request->hash), buf_view(&kept->request)))
         return err_set(err, ERR_EVIDENCE, "%s is not the request that was challenged: accept that one, or start again",
-                       g->words.at[0]);
+                       request_path);
     bool same = strcmp(request->id, answer->id) == 0 && strcmp(request->id, kept->id) == 0 && kept->secret.len == 32 &&
                 bytes_equal(buf_view(&answer->secret), buf_view(&kept->secret));
     if (!same)
@@ -338,43 +343,54 @@ static int accept_files(const struct given *g, const struct enroll_file *request
     return rc == 0 ? enroll_certify(g->ca_cert, g->ca_key, d.id, buf_view(&request->spki), g->certificate, err) : rc;
 }
 
-static int enroll_accept(int argc, char **argv)
+static int enroll_accept(void *arguments, struct operands operands, struct err *err)
 {
-    struct given g = {.takes_chip = true};
-    struct err err = {0};
+    const struct given *g = arguments;
     struct enroll_file request, answer, kept;
-    int exit_code = parse(argc, argv, &g);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (g.words.count != 2 || g.secret == NULL || g.ca_cert == NULL || g.ca_key == NULL || g.certificate == NULL ||
-        g.inventory == NULL || g.inventory_out == NULL)
-        return cli_usage("device enroll accept: give REQUEST, ANSWER, --secret, --ca-cert, --ca-key, --certificate, "
-                         "--inventory and --inventory-out");
+    if (g->secret == NULL || g->ca_cert == NULL || g->ca_key == NULL || g->certificate == NULL ||
+        g->inventory == NULL || g->inventory_out == NULL)
+        return cli_usage(
+            "device enroll accept: give --secret, --ca-cert, --ca-key, --certificate, --inventory and --inventory-out");
+    silence_tpm_library();
     enroll_file_init(&request);
     enroll_file_init(&answer);
     enroll_file_init(&kept);
-    int rc = secret_setup(&err);
+    int rc = enroll_file_read(operands.at[0], "request", &request, err);
     if (rc == 0)
-        rc = enroll_file_read(g.words.at[0], "request", &request, &err);
+        rc = enroll_file_read(operands.at[1], "answer", &answer, err);
     if (rc == 0)
-        rc = enroll_file_read(g.words.at[1], "answer", &answer, &err);
+        rc = enroll_file_read(g->secret, "secret", &kept, err);
     if (rc == 0)
-        rc = enroll_file_read(g.secret, "secret", &kept, &err);
-    if (rc == 0)
-        rc = accept_files(&g, &request, &answer, &kept, &err);
+        rc = accept_files(g, operands.at[0], &request, &answer, &kept, err);
     enroll_file_done(&request);
     enroll_file_done(&answer);
     enroll_file_done(&kept);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    return rc;
 }
 
-static int enroll(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"local", enroll_local},         {"request", enroll_request},
-                                          {"challenge", enroll_challenge}, {"answer", enroll_answer},
-                                          {"accept", enroll_accept},       {"many", device_bulk_enroll}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option accept_options[] = {
+    OPTION_TEXT(struct given, secret, "secret", "FILE", "The expected answer, from step 2."),
+    CA_ROWS,
+    OPTION_TEXT(struct given, certificate, "certificate", "OUT", "Where to write the device's certificate."),
+    INVENTORY_ROW,
+    OPTION_TEXT(struct given, inventory_out, "inventory-out", "TEXT", "Where to write the next inventory."),
+    CHIP_OPTION_ROW(struct given, chip),
+    ACCEPTED_ROWS,
+};
+
+const struct command command_device_enroll_accept = {
+    .operands = "REQUEST ANSWER",
+    .operands_min = 2,
+    .operands_max = 2,
+    COMMAND_OPTIONS(struct given, accept_options),
+    .description = "The command checks the answer, certifies the device key and writes the next inventory, to sign "
+                   "with `enfilade document sign`. All options except --chip are required.",
+    .notes = refusal_notes,
+    .example = "enfilade device enroll accept request answer --secret expected --ca-cert ca.pem --ca-key ca.key \\\n"
+               "  --certificate device.pem --inventory inventory.note --inventory-out inventory.yaml",
+    .locks_memory = true,
+    .run = enroll_accept,
+};
 
 /* ---- renewal */
 
@@ -389,45 +405,47 @@ static int renew_in_network(const struct given *g, struct err *err)
     return enroll_renew(ca_cert, ca_key, certificate, NULL, certificate, err);
 }
 
-static int renew_file(const struct given *g, struct err *err)
+static int renew_file(const struct given *g, const char *certificate, struct err *err)
 {
     struct document *inventory = NULL;
     if (g->inventory != NULL)
         TRY(enroll_inventory(g->inventory, &inventory, err));
-    int rc =
-        enroll_renew(g->ca_cert, g->ca_key, g->words.at[0], inventory, g->out != NULL ? g->out : g->words.at[0], err);
+    int rc = enroll_renew(g->ca_cert, g->ca_key, certificate, inventory, g->out != NULL ? g->out : certificate, err);
     document_unref(inventory);
     return rc;
 }
 
-static int renew(int argc, char **argv)
+static int renew(void *arguments, struct operands operands, struct err *err)
 {
-    struct given g = {0};
-    struct err err = {0};
-    int exit_code = parse(argc, argv, &g);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    bool files = g.words.count == 1 && g.ca_cert != NULL && g.ca_key != NULL && g.id == NULL && g.network == NULL;
-    bool network = g.words.count == 0 && g.id != NULL && g.network != NULL && g.ca_cert == NULL && g.ca_key == NULL &&
-                   g.out == NULL && g.inventory == NULL;
+    const struct given *g = arguments;
+    bool files = operands.count == 1 && g->ca_cert != NULL && g->ca_key != NULL && g->id == NULL && g->network == NULL;
+    bool network = operands.count == 0 && g->id != NULL && g->network != NULL && g->ca_cert == NULL &&
+                   g->ca_key == NULL && g->out == NULL && g->inventory == NULL;
     if (!files && !network)
         return cli_usage("device renew: give --id and --network, or CERTIFICATE, --ca-cert and --ca-key");
-    int rc = secret_setup(&err);
-    if (rc == 0)
-        rc = files ? renew_file(&g, &err) : renew_in_network(&g, &err);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    return files ? renew_file(g, operands.at[0], err) : renew_in_network(g, err);
 }
 
-int verb_device(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"enroll", enroll},
-                                          {"renew", renew},
-                                          {"list", device_bulk_list},
-                                          {"compact", device_bulk_compact},
-                                          {"describe", vouch_describe},
-                                          {"vouch", vouch_sign},
-                                          {"evidence", device_evidence},
-                                          {"certify", device_certify}};
-    (void)setenv("TSS2_LOG", "all+NONE", 0); /* our error has the TPM's words */
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option renew_options[] = {
+    CA_ROWS,
+    OPTION_TEXT(struct given, out, "out", "FILE", "Write the new certificate here, and do not replace CERTIFICATE."),
+    OPTION_TEXT(struct given, inventory, "inventory", "FILE",
+                "The current inventory, which is needed if a different CA issued the old certificate."),
+    OPTION_TEXT(struct given, network, "network", "DIR",
+                "With --id, in place of CERTIFICATE and the other options: renew DIR/devices/ID/device.pem in a "
+                "network that `network init` created."),
+    ID_ROW,
+    ACCEPTED_ROWS,
+};
+
+const struct command command_device_renew = {
+    .operands = "[CERTIFICATE]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct given, renew_options),
+    .description = "The new certificate is valid for a year. The key, the id and the inventory stay the same. Run the "
+                   "command on the machine that has the CA's key: copy CERTIFICATE there (it is not secret), and copy "
+                   "the new one back. A workload reads the new certificate before its next walk.",
+    .example = "enfilade device renew device.pem --ca-cert ca.pem --ca-key ca.key",
+    .locks_memory = true,
+    .run = renew,
+};

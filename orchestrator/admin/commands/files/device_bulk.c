@@ -16,52 +16,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CONNECTED_HELP                                                                                                 \
-    "  --config FILE       Or a connected configuration, which is the default. The inventory comes from the nodes.\n"  \
-    "  --offline           Use the inventory that was fetched last, and contact no node.\n"
-#define WHERE_HELP                                                                                                     \
-    "  --network DIR       A network that `network init` created. The result is signed and published there.\n"         \
-    "  --inventory FILE    Or the current signed inventory, in its directory of documents.\n" CONNECTED_HELP           \
-    "  --out TEXT          The file for the next inventory. Sign it with `enfilade document sign`. Without this\n"     \
-    "                      option, a connected configuration signs the inventory with its key and publishes it.\n"
-
-static const char enroll_help[] =
-    "enfilade device enroll many TABLE: add devices whose keys are known to the inventory\n"
-    "\n" WHERE_HELP "  --new-keys          Allow a new key for a device that has the same ak, ek or chip as before.\n"
-    "\n"
-    "TABLE has one row `ID KEY [AK [EK [CHIP]]]` for each device, with hex values as in the inventory. KEY is the\n"
-    "SHA-256 hash of the certificate's public key (SPKI, DER). Separate the columns with spaces, commas, semicolons\n"
-    "or tabs, and write `-` for a missing value. The first row may name the columns. The table may include devices\n"
-    "that are already enrolled. This command does not verify the keys, so the signer is responsible for them.\n"
-    "\n"
-    "Exit code 3: an id is enrolled with other keys, or two devices share a key. Nothing is written then.\n";
-
-static const char list_help[] =
-    "enfilade device list: list the enrolled devices, in the format that `device enroll many` reads\n"
-    "\n"
-    "  --network DIR       A network that `network init` created.\n"
-    "  --inventory FILE    Or this inventory. Its signatures are not verified.\n" CONNECTED_HELP
-    "  --json              Print one JSON object per line.\n"
-    "\n"
-    "Devices are marked as revoked if the status in the inventory's directory revokes them.\n";
-
-static const char compact_help[] =
-    "enfilade device compact: remove revoked devices whose certificates have all expired\n"
-    "\n" WHERE_HELP
-    "  --issued DIR        A directory with EVERY certificate that was issued to these devices (*.pem, *.crt).\n"
-    "                      With --network, the default is DIR/devices.\n"
-    "\n"
-    "A device that is not in the inventory cannot be revoked, and a valid certificate would still pass the stages\n"
-    "that have no `device` factor. A device therefore stays if DIR has no certificate for it. The id of a removed\n"
-    "device can be used again. At level 2, a long inventory is also split into parts.\n"
-    "The root role must sign the result too. Afterwards, `enfilade document status --compact` drops the\n"
-    "revocations of the removed devices. With --network, this happens automatically.\n";
-
 struct given {
     const char *network, *inventory, *out, *issued, *config;
     bool new_keys, json, is_offline, only_reads;
-    struct cli_list words;
 };
+
+#define SOURCE_ROWS                                                                                                    \
+    OPTION_TEXT(struct given, network, "network", "DIR", "Use this network, which `network init` created."),           \
+        OPTION_TEXT(struct given, inventory, "inventory", "FILE",                                                      \
+                    "Use this inventory, in its directory of documents. Its signatures are not verified. Without "     \
+                    "--network and --inventory, it comes from the nodes."),                                            \
+        LOADER_OFFLINE_ROW(struct given, is_offline), OPTION_CONFIG(struct given, config)
+#define OUT_ROW                                                                                                        \
+    OPTION_TEXT(struct given, out, "out", "TEXT",                                                                      \
+                "Write the next inventory to this file, to sign it with `enfilade document sign`. Otherwise it is "    \
+                "signed and published, in DIR or with a connected configuration.")
 
 /* ---- the current documents */
 
@@ -158,33 +127,48 @@ static bool has_one_target(const struct given *g)
 
 /* ---- enroll many */
 
-int device_bulk_enroll(int argc, char **argv)
+static int enroll_many(void *arguments, struct operands operands, struct err *err)
 {
-    struct given g = {.network = NULL};
-    const struct cli_option options[] = {
-        {"network", .value = &g.network}, {"inventory", .value = &g.inventory},
-        {"config", .value = &g.config},   {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
-        {"out", .value = &g.out},         {"new-keys", .flag = &g.new_keys}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), enroll_help, &g.words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (g.words.count != 1 || !has_one_target(&g))
-        return cli_usage("device enroll many: give TABLE, and either --network or both --inventory and --out");
+    const struct given *g = arguments;
     struct start s = {.inventory = NULL};
-    struct err err = {0};
     struct buf rows;
     size_t count = 0;
-    int rc = device_table_read(g.words.at[0], true, &rows, &count, &err);
+    if (!has_one_target(g))
+        return cli_usage("device enroll many: give either --network or both --inventory and --out");
+    int rc = device_table_read(operands.at[0], true, &rows, &count, err);
     if (rc == 0) {
         fprintf(stderr, "enfilade: enrolling %zu device%s\n", count, count == 1 ? "" : "s");
-        rc = start_open(&g, &s, &err);
+        rc = start_open(g, &s, err);
     }
     if (rc == 0)
-        rc = make_next(&g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g.new_keys}, &err);
+        rc = make_next(g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g->new_keys}, err);
     start_close(&s);
     buf_done(&rows);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    return rc;
 }
+
+static const struct command_option enroll_options[] = {
+    OPTION_FLAG(struct given, new_keys, "new-keys",
+                "Allow a new key for a device that has the same ak, ek or chip as before."),
+    OUT_ROW,
+    SOURCE_ROWS,
+};
+
+const struct command command_device_enroll_many = {
+    .operands = "TABLE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct given, enroll_options),
+    .description = "TABLE has one row `ID KEY [AK [EK [CHIP]]]` for each device, with hex values as in the inventory. "
+                   "KEY is the SHA-256 hash of the certificate's public key (SPKI, DER). Separate the columns with "
+                   "spaces, commas, semicolons or tabs, and write `-` for a missing value. The first row may name the "
+                   "columns. The table may include devices that are already enrolled. This command does not verify the "
+                   "keys, so the signer is responsible for them.",
+    .notes =
+        "The exit code is 3 if an id is enrolled with other keys, or two devices share a key. Nothing is written then.",
+    .example = "enfilade device enroll many rack-7.txt --network net",
+    .run = enroll_many,
+};
 
 /* ---- list */
 
@@ -249,39 +233,45 @@ static int put_sorted(struct bytes rows, const struct document *status, bool jso
     return 0;
 }
 
-int device_bulk_list(int argc, char **argv)
+static int list(void *arguments, struct operands operands, struct err *err)
 {
-    struct given g = {.only_reads = true};
-    const struct cli_option options[] = {{"network", .value = &g.network},
-                                         {"inventory", .value = &g.inventory},
-                                         {"config", .value = &g.config},
-                                         {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
-                                         {"json", .flag = &g.json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &g.words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (g.words.count != 0 || !has_one_target(&g))
-        return cli_usage("device list: give either --network or --inventory");
+    struct given *g = arguments;
     struct start s = {.inventory = NULL};
-    struct err err = {0};
     struct buf rows, out;
+    (void)operands;
+    g->only_reads = true;
+    if (!has_one_target(g))
+        return cli_usage("device list: give either --network or --inventory");
     buf_init(&rows, PARTS_PACKED_MAX);
     buf_init(&out, 2 * PARTS_PACKED_MAX);
-    int rc = start_open(&g, &s, &err);
+    int rc = start_open(g, &s, err);
     if (rc == 0 && s.status != NULL)
-        rc = parts_load_all(s.status->parts, &err);
+        rc = parts_load_all(s.status->parts, err);
     if (rc == 0)
-        rc = devices_each(s.inventory, pack, &rows, &err);
+        rc = devices_each(s.inventory, pack, &rows, err);
     if (rc == 0)
-        rc = buf_ok(&rows) ? put_sorted(buf_view(&rows), s.status, g.json, &out, &err)
-                           : err_set(&err, ERR_NOMEM, "out of memory");
+        rc = buf_ok(&rows) ? put_sorted(buf_view(&rows), s.status, g->json, &out, err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
     start_close(&s);
     buf_done(&rows);
     if (rc == 0)
         return cli_print(&out);
     buf_done(&out);
-    return cli_fail(&err, g.json);
+    return rc;
 }
+
+static const struct command_option list_options[] = {
+    SOURCE_ROWS,
+    OPTION_JSON(struct given, json),
+};
+
+const struct command command_device_list = {
+    COMMAND_OPTIONS(struct given, list_options),
+    .description = "The list has the format that `enfilade device enroll many` reads, or with --json one object per "
+                   "line. Devices are marked as revoked if the status in the inventory's directory revokes them.",
+    .example = "enfilade device list --network net",
+    .run = list,
+};
 
 /* ---- compact */
 
@@ -322,23 +312,36 @@ static int compact(const struct given *g, struct start *s, struct compaction *co
     return 0;
 }
 
-int device_bulk_compact(int argc, char **argv)
+static int run_compact(void *arguments, struct operands operands, struct err *err)
 {
-    struct given g = {.network = NULL};
-    const struct cli_option options[] = {
-        {"network", .value = &g.network}, {"inventory", .value = &g.inventory},
-        {"config", .value = &g.config},   {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
-        {"out", .value = &g.out},         {"issued", .value = &g.issued}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), compact_help, &g.words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (g.words.count != 0 || !has_one_target(&g))
-        return cli_usage("device compact: give --network, or --inventory and --out");
+    const struct given *g = arguments;
     struct start s = {.inventory = NULL};
     struct compaction compaction = {.status = NULL};
-    struct err err = {0};
-    int rc = compact(&g, &s, &compaction, &err);
+    (void)operands;
+    if (!has_one_target(g))
+        return cli_usage("device compact: give --network, or --inventory and --out");
+    int rc = compact(g, &s, &compaction, err);
     issued_archive_done(&compaction.expired);
     start_close(&s);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    return rc;
 }
+
+static const struct command_option compact_options[] = {
+    OPTION_TEXT(struct given, issued, "issued", "DIR",
+                "A directory with EVERY certificate that was issued to these devices (*.pem, *.crt). With --network, "
+                "the default is the network's directory `devices`."),
+    OUT_ROW,
+    SOURCE_ROWS,
+};
+
+const struct command command_device_compact = {
+    COMMAND_OPTIONS(struct given, compact_options),
+    .description =
+        "A device that is not in the inventory cannot be revoked, and a valid certificate would still pass the stages "
+        "that have no `device` factor. A device therefore stays if --issued has no certificate for it. The id of a "
+        "removed device can be used again. At level 2, a long inventory is also split into parts.\n\n"
+        "The root role must sign the result too. Afterwards, `enfilade document status --compact` drops the "
+        "revocations of the removed devices. With --network, this happens automatically.",
+    .example = "enfilade device compact --network net --issued net/devices",
+    .run = run_compact,
+};

@@ -4,10 +4,6 @@
 
 #include "orchestrator/admin/publish/next_inventory.h"
 
-int device_bulk_enroll(int argc, char **argv); /* device enroll many */
-int device_bulk_list(int argc, char **argv);
-int device_bulk_compact(int argc, char **argv);
-
 /* Writes the unsigned successor of the inventory `old` to the file `out`, and its parts into the same directory.
  * old_path is the file of `old`. The status in that directory determines the network's level. */
 MUST_CHECK int device_bulk_write_next(const struct document *old, const char *old_path, struct device_changes changes,

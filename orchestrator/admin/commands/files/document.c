@@ -25,40 +25,6 @@
 
 #define ROWS_SHOWN_MAX 20u /* to a signer: so many that left, and as many that came */
 
-int document_status(int argc, char **argv); /* status_document.c */
-int document_renew(int argc, char **argv);  /* document_renew_command.c */
-int document_record(int argc, char **argv); /* record_command.c */
-
-static const char help[] =
-    "enfilade document show FILE [--json]     print a document, its hash and its signers, without verifying it\n"
-    "enfilade document show FILE --since OLD  print the rows that changed in the parts of an inventory or a status\n"
-    "enfilade document sign [--key KEY] [--name KEYNAME] IN [OUT]\n"
-    "                                         sign a text, or add a signature to a note; OUT may be IN\n"
-    "enfilade document key --name KEYNAME [--encrypt] OUT\n"
-    "                                         generate an Ed25519 key in OUT (mode 0600) and print its vkey;\n"
-    "                                         --encrypt asks for a passphrase that protects it\n"
-    "enfilade document vkey --key KEY --name KEYNAME\n"
-    "                                         print the vkey (the public key) of an existing key\n"
-    "enfilade document verify FILE...         verify each file against the ones before it, starting with the root,\n"
-    "                                         or with --config against the documents of that client.yaml\n"
-    "enfilade document status ...             sign the next status; see its --help\n"
-    "enfilade document renew FILE ...         sign a document again with a new version and dates; see its --help\n"
-    "enfilade document record ENVELOPE ...    remove or restore a secret that is kept in files; see its --help\n"
-    "\n"
-    "With a connected configuration, `sign` uses your key and its name in the root, writes to IN by default, and\n"
-    "publishes the document once it has enough signatures. Otherwise it needs --key, --name and OUT.\n"
-    "  --no-publish      only sign; `enfilade network publish` can then send several documents together\n"
-    "  --allow-outage    publish even if that closes a secret or breaks a quorum\n"
-    "  --offline         " LOADER_OFFLINE_HELP "\n"
-    "\n"
-    "`sign` checks the text before it signs it. It refuses a policy that no workload can meet or that contains\n"
-    "unknown names, and prints how many node failures the policy tolerates with the roster of --config.\n"
-    "A draft may be any YAML. If it is not in the signed form, `sign` rewrites it without its comments and prints\n"
-    "the result on stderr. `show` prints the same result without signing.\n"
-    "The parts of a large inventory or status are stored in the directory `parts` next to it. `sign` copies them\n"
-    "next to OUT. It prints how they differ from the version in OUT, or else from the one that --config names.\n"
-    "\n" USER_KEY_HELP;
-
 /* The text of a note or a bare text. */
 static struct bytes text_of(struct bytes file)
 {
@@ -173,61 +139,78 @@ static struct document *read_quietly(const char *path, struct err *err)
     return d;
 }
 
-static int show_since(const struct document *d, const char *path, const char *since)
+static int show_since(const struct document *d, const char *path, const char *since, struct err *err)
 {
-    struct err err = {0};
-    struct document *old = read_quietly(since, &err);
+    struct document *old = read_quietly(since, err);
+    if (old == NULL)
+        return err->code;
     parts_search_near(d->parts, path);
-    if (old != NULL && (old->type != d->type || (d->type != DOCUMENT_INVENTORY && d->type != DOCUMENT_STATUS)))
-        (void)err_set(&err, ERR_USAGE, "--since compares two inventories, or two statuses");
-    else if (old != NULL)
-        (void)!parts_diff_print(old->parts, d->parts, SIZE_MAX, stdout, &err);
+    bool is_comparable = old->type == d->type && (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS);
+    int rc = is_comparable ? parts_diff_print(old->parts, d->parts, SIZE_MAX, stdout, err)
+                           : err_set(err, ERR_USAGE, "--since compares two inventories, or two statuses");
     document_unref(old);
-    return err.code == 0 ? EXIT_DONE : cli_fail(&err, false);
+    return rc;
 }
 
-static int show(int argc, char **argv)
+struct showing {
+    const char *since;
+    bool json, hash_only;
+};
+
+static int show_document(const struct showing *a, const struct document *d, const char *path, struct bytes file,
+                         struct err *err)
 {
-    bool json = false, hash_only = false;
-    const char *since = NULL;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        {"json", .flag = &json}, {"hash", .flag = &hash_only}, {"since", .value = &since}};
-    struct err err = {0};
-    struct buf file;
-    struct document *d = NULL;
-    int exit_code = cli_parse(argc, argv, options, 3, help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1)
-        return cli_usage("document show: name one file");
-    if (since != NULL && (json || hash_only))
-        return cli_usage("document show: --since cannot be combined with --json or --hash");
-    if (cli_read_typed(words.at[0], &file, &d, &err) != 0) {
-        buf_done(&file);
-        return cli_fail(&err, json);
-    }
     char hex[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(d->hash), hex);
-    exit_code = EXIT_DONE;
-    if (since != NULL) {
-        exit_code = show_since(d, words.at[0], since);
-    } else if (json) {
-        exit_code = show_json(d, buf_view(&file));
-    } else if (hash_only) {
+    if (a->since != NULL)
+        return show_since(d, path, a->since, err);
+    if (a->json)
+        return show_json(d, file);
+    if (a->hash_only) {
         puts(hex);
-    } else {
-        fwrite(d->text.p, 1, d->text.len, stdout);
-        printf("# %s%s%s, version %" PRIu64 ", hash %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
-               d->name, d->version, hex);
-        print_approval_texts(d, stdout);
-        print_repairs(buf_view(&file));
-        each_signer(buf_view(&file), print_signer, NULL);
+        return 0;
     }
+    fwrite(d->text.p, 1, d->text.len, stdout);
+    printf("# %s%s%s, version %" PRIu64 ", hash %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
+           d->name, d->version, hex);
+    print_approval_texts(d, stdout);
+    print_repairs(file);
+    each_signer(file, print_signer, NULL);
+    return 0;
+}
+
+static int show(void *arguments, struct operands operands, struct err *err)
+{
+    const struct showing *a = arguments;
+    struct buf file;
+    struct document *d = NULL;
+    if (a->since != NULL && (a->json || a->hash_only))
+        return cli_usage("document show: --since cannot be combined with --json or --hash");
+    int result = cli_read_typed(operands.at[0], &file, &d, err);
+    if (result == 0)
+        result = show_document(a, d, operands.at[0], buf_view(&file), err);
     document_unref(d);
     buf_done(&file);
-    return exit_code;
+    return result;
 }
+
+static const struct command_option show_options[] = {
+    OPTION_FLAG(struct showing, hash_only, "hash", "Print only the document's hash."),
+    OPTION_TEXT(struct showing, since, "since", "OLD",
+                "Print the rows that changed in the parts of an inventory or a status since the version in this file."),
+    OPTION_JSON(struct showing, json),
+};
+
+const struct command command_document_show = {
+    .operands = "FILE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct showing, show_options),
+    .description = "FILE is a signed note or a draft. A draft is printed in the form in which `enfilade document sign` "
+                   "would sign it.",
+    .example = "enfilade document show status.note",
+    .run = show,
+};
 
 /* ---- keys and signatures */
 
@@ -251,51 +234,74 @@ static int print_vkey(const struct note_key *vkey)
     return cli_print(&b);
 }
 
-static int make_key(int argc, char **argv)
+struct key_arguments {
+    const char *name, *key;
+    bool encrypts;
+};
+
+static int make_key(void *arguments, struct operands operands, struct err *err)
 {
-    const char *name = NULL;
-    struct cli_list words = {.count = 0};
-    bool encrypt = false;
-    const struct cli_option options[] = {{"name", .value = &name}, {"encrypt", .flag = &encrypt}};
-    struct err err = {0};
+    const struct key_arguments *a = arguments;
+    const char *out = operands.at[0];
     struct ed25519_key *key = NULL;
     struct note_key vkey;
-    int exit_code = cli_parse(argc, argv, options, 2, help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 1 || name == NULL)
-        return cli_usage("document key: --name and one file are required");
-    int rc = secret_setup(&err);
-    if (rc == 0 && ed25519_key_new(&key) != 0)
-        rc = err_set(&err, ERR_INTERNAL, "cannot generate a key");
-    if (rc == 0) {
-        const struct ed25519_signer signer = ed25519_key_signer(key);
-        rc = make_vkey(&signer, name, &vkey, &err);
-    }
+    if (a->name == NULL)
+        return cli_usage("document key: --name is required");
+    if (ed25519_key_new(&key) != 0)
+        return err_set(err, ERR_INTERNAL, "cannot generate a key");
+    const struct ed25519_signer signer = ed25519_key_signer(key);
+    int rc = make_vkey(&signer, a->name, &vkey, err);
     if (rc == 0)
-        rc = encrypt ? user_key_save_encrypted(key, words.at[0], &err) : ed25519_key_save(key, words.at[0], &err);
+        rc = a->encrypts ? user_key_save_encrypted(key, out, err) : ed25519_key_save(key, out, err);
     ed25519_key_free(key);
-    return rc == 0 ? print_vkey(&vkey) : cli_fail(&err, false);
+    return rc == 0 ? print_vkey(&vkey) : rc;
 }
 
-static int show_vkey(int argc, char **argv)
+static const struct command_option key_options[] = {
+    OPTION_TEXT(struct key_arguments, name, "name", "KEYNAME", "The key's name in the documents that list it."),
+    OPTION_FLAG(struct key_arguments, encrypts, "encrypt", "Ask for a passphrase that protects the key."),
+};
+
+const struct command command_document_key = {
+    .operands = "--name KEYNAME OUT",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct key_arguments, key_options),
+    .description = "The command writes a new Ed25519 key to OUT, with mode 0600, and prints its vkey. A vkey is the "
+                   "name and the public key, as documents list them.",
+    .example = "enfilade document key --name example.net/status status.pem",
+    .locks_memory = true,
+    .run = make_key,
+};
+
+static int show_vkey(void *arguments, struct operands operands, struct err *err)
 {
-    const char *name = NULL, *path = NULL;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"name", .value = &name}, {"key", .value = &path}};
-    struct err err = {0};
-    struct user_key key = {.close = NULL};
+    const struct key_arguments *a = arguments;
+    struct user_key key;
     struct note_key vkey;
-    int exit_code = cli_parse(argc, argv, options, 2, help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 0 || name == NULL || path == NULL)
+    (void)operands;
+    if (a->name == NULL || a->key == NULL)
         return cli_usage("document vkey: --name and --key are required");
-    bool done = secret_setup(&err) == 0 && user_key_open(path, &key, &err) == 0 &&
-                make_vkey(&key.signer, name, &vkey, &err) == 0;
+    TRY(user_key_open(a->key, &key, err));
+    int rc = make_vkey(&key.signer, a->name, &vkey, err);
     user_key_close(&key);
-    return done ? print_vkey(&vkey) : cli_fail(&err, false);
+    return rc == 0 ? print_vkey(&vkey) : rc;
 }
+
+static const struct command_option vkey_options[] = {
+    OPTION_TEXT(struct key_arguments, key, "key", "KEY", "An existing key."),
+    OPTION_TEXT(struct key_arguments, name, "name", "KEYNAME", "The key's name in the documents that list it."),
+};
+
+const struct command command_document_vkey = {
+    .operands = "--key KEY --name KEYNAME",
+    COMMAND_OPTIONS(struct key_arguments, vkey_options),
+    .description = "The command prints a vkey, which is the name and the public key, as documents list them.",
+    .notes = USER_KEY_HELP,
+    .example = "enfilade document vkey --key ~/.ssh/id_ed25519 --name example.net/alice",
+    .locks_memory = true,
+    .run = show_vkey,
+};
 
 /* Signers work offline too: without client.yaml less is known. Only one that was named can refuse. */
 static int fit_network(const struct document *policy, const char *source, const char *config, struct err *err)
@@ -443,32 +449,52 @@ static int sign_file(struct signing *g, struct err *err)
     return rc;
 }
 
-static int sign(int argc, char **argv)
+static int sign(void *arguments, struct operands operands, struct err *err)
 {
-    struct signing g = {.in = NULL};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"key", .value = &g.key},
-                                         {"name", .value = &g.name},
-                                         {"config", .value = &g.config},
-                                         {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
-                                         {"no-publish", .flag = &g.no_publish},
-                                         {GUARD_OPTION, .flag = &g.allows_outage}};
-    struct err err = {0};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    bool is_explicit = words.count == 2 && g.key != NULL && g.name != NULL;
-    if (words.count < 1 || words.count > 2 || (!is_explicit && !loader_is_connected(cli_config(g.config), NULL)))
+    struct signing *g = arguments;
+    g->in = operands.at[0];
+    g->out = operands.at[1];
+    bool is_explicit = g->out != NULL && g->key != NULL && g->name != NULL;
+    if (!is_explicit && !loader_is_connected(cli_config(g->config), NULL))
         return cli_usage("document sign: --key, --name, IN and OUT are required");
-    g.in = words.at[0];
-    g.out = words.count == 2 ? words.at[1] : NULL;
-    buf_init(&g.note, NOTE_MAX);
-    bool done = secret_setup(&err) == 0 && sign_file(&g, &err) == 0;
-    document_unref(g.document);
-    buf_done(&g.file);
-    buf_done(&g.note);
-    return done ? EXIT_DONE : cli_fail(&err, false);
+    buf_init(&g->note, NOTE_MAX);
+    int rc = sign_file(g, err);
+    document_unref(g->document);
+    buf_done(&g->file);
+    buf_done(&g->note);
+    return rc;
 }
+
+static const struct command_option sign_options[] = {
+    OPTION_TEXT(struct signing, key, "key", "KEY", "The key that signs."),
+    OPTION_TEXT(struct signing, name, "name", "KEYNAME", "The key's name in the documents that list it."),
+    OPTION_FLAG(struct signing, no_publish, "no-publish",
+                "Only sign. `enfilade network publish` can then send several documents together."),
+    OPTION_FLAG(struct signing, allows_outage, GUARD_OPTION,
+                "Publish even if that closes a secret or breaks a quorum."),
+    LOADER_OFFLINE_ROW(struct signing, is_offline),
+    OPTION_CONFIG(struct signing, config),
+};
+
+const struct command command_document_sign = {
+    .operands = "IN [OUT]",
+    .operands_min = 1,
+    .operands_max = 2,
+    COMMAND_OPTIONS(struct signing, sign_options),
+    .description = "With a connected configuration, the command uses your key and its name in the root, writes to IN "
+                   "by default, and publishes the document once it has enough signatures. Otherwise it needs --key, "
+                   "--name and OUT, which may be IN.",
+    .notes = "The text is checked before it is signed. The command refuses a policy that no workload can meet or that "
+             "contains unknown names, and prints how many node failures the policy tolerates with the roster of "
+             "--config. A draft may be any YAML. If it is not in the signed form, the command rewrites it without its "
+             "comments and prints the result on stderr.\n\n"
+             "The parts of a large inventory or status are stored in the directory `parts` next to it, and are copied "
+             "next to OUT. The command prints how they differ from the version in OUT, or else from the one that "
+             "--config names.\n\n" USER_KEY_HELP,
+    .example = "enfilade document sign --key policy.pem --name example.net/policy policy.yaml policy.note",
+    .locks_memory = true,
+    .run = sign,
+};
 
 /* ---- verify */
 
@@ -492,39 +518,33 @@ static int verify_parts(const struct loader *l, struct err *err)
     return 0;
 }
 
-static int verify(int argc, char **argv)
+struct verifying {
+    const char *config;
+};
+
+static int verify(void *arguments, struct operands operands, struct err *err)
 {
-    const char *config = NULL;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", .value = &config}};
-    struct err err = {0};
-    struct loader shelf = {0};
-    int exit_code = cli_parse(argc, argv, options, 1, help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count == 0)
-        return cli_usage("document verify: name the files");
-    if (loader_open(
-            &(struct loader_source){
-                .config = config, .accepts_minority = true, .paths = words.at, .path_count = words.count},
-            &shelf, &err) != 0)
-        return cli_fail(&err, false);
-    int rc = verify_parts(&shelf, &err);
-    for (size_t i = 0; rc == 0 && i < words.count; i++)
-        printf("%s: ok\n", words.at[i]);
-    loader_close(&shelf);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    const struct verifying *a = arguments;
+    const struct loader_source source = {
+        .config = a->config, .accepts_minority = true, .paths = operands.at, .path_count = operands.count};
+    struct loader documents;
+    TRY(loader_open(&source, &documents, err));
+    int rc = verify_parts(&documents, err);
+    for (size_t i = 0; rc == 0 && i < operands.count; i++)
+        printf("%s: ok\n", operands.at[i]);
+    loader_close(&documents);
+    return rc;
 }
 
-int verb_document(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"show", show},
-                                          {"sign", sign},
-                                          {"key", make_key},
-                                          {"vkey", show_vkey},
-                                          {"verify", verify},
-                                          {"status", document_status},
-                                          {"renew", document_renew},
-                                          {"record", document_record}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option verify_options[] = {OPTION_CONFIG(struct verifying, config)};
+
+const struct command command_document_verify = {
+    .operands = "FILE...",
+    .operands_min = 1,
+    .operands_max = OPERANDS_ANY,
+    COMMAND_OPTIONS(struct verifying, verify_options),
+    .description = "Each file is verified against the ones before it, so the root comes first. With --config, the "
+                   "files are verified against the documents of that configuration. No default configuration is used.",
+    .example = "enfilade document verify root.note roster.note status.note",
+    .run = verify,
+};

@@ -1,45 +1,18 @@
 /* document_renew_command: `enfilade document renew` signs the next version of one document, or of all in a test
  * network. */
-#include "common/base/clock.h"
 #include "common/documents/repair_record.h"
-#include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
-#include "orchestrator/admin/commands/files/renew_envelopes.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/document_files.h"
 #include "orchestrator/admin/publish/publication.h"
+#include "orchestrator/admin/publish/renew_due.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>
-
-int document_renew(int argc, char **argv);
-
-static const char help[] =
-    "enfilade document renew FILE --key KEY ...: sign a document again with the next version and new dates\n"
-    "\n"
-    "  --key KEY         a key that must sign it (repeatable). Add --name NAME for each key unless the root document\n"
-    "                    has its name. A root needs its role's threshold. A policy also needs each owner, because\n"
-    "                    a secret sealed under an older version opens only under a version that its owner signed\n"
-    "  --expires SPAN    the new lifetime; default: the same as before\n"
-    "  --out FILE        default: FILE itself, once all signatures are present. A root goes to root-VERSION.note next\n"
-    "                    to FILE, because configurations pin the first one. With --out, a partly signed note is\n"
-    "                    written too, and the other signers complete it with `enfilade document sign`\n"
-    "  --config FILE     a client.yaml to verify FILE with, if FILE is not stored with the network's documents\n"
-    "  --offline         " LOADER_OFFLINE_HELP "\n"
-    "or\n"
-    "  --network DIR     for a network made by `network init`, which has all keys: renew and publish every document\n"
-    "                    that is past half of its lifetime, the status, and config/envelopes. Running nodes pick\n"
-    "                    them up automatically\n"
-    "\n"
-    "With a connected configuration, the default key is yours, and the new version is published once it has all\n"
-    "signatures. In place of FILE, you can then write root, roster, inventory, the name of a policy, or envelope-ID.\n"
-    "An envelope keeps its generation and secret, and only its dates change. A version becomes active when a status\n"
-    "names it, so run `enfilade document status` afterwards. Renew at half of the lifetime to leave time for delays.\n"
-    "\n" USER_KEY_HELP;
 
 struct arguments {
     const char *file, *network, *out, *config, *expires;
@@ -48,16 +21,6 @@ struct arguments {
     bool is_offline;
     bool is_cached; /* `file` is in the cache of a connected configuration */
 };
-
-static void print_renewed(const struct document *d, const char *path)
-{
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(d->expires_ms, time);
-    fprintf(stderr, "enfilade: %s%s%s: %s %llu, until %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
-            d->name, d->type == DOCUMENT_ENVELOPE ? "generation" : "version", (unsigned long long)d->version, time);
-    if (path != NULL)
-        fprintf(stderr, "enfilade: written to %s\n", path);
-}
 
 /* ---- one document */
 
@@ -129,7 +92,8 @@ static int write_next(const struct arguments *g, struct loader *l, const struct 
     if (g->out == NULL)
         TRY(document_files_keep_step(l->shelf, d->type, l->directory, err));
     TRY(file_write(out, note, 0644, err));
-    print_renewed(next, out);
+    renew_due_print("renewed", next);
+    fprintf(stderr, "enfilade: written to %s\n", out);
     return 0;
 }
 
@@ -285,137 +249,72 @@ static int renew_named(struct arguments *g, struct err *err)
 
 /* ---- a test network */
 
-#define DUE_MAX (SHELF_POLICIES_MAX + SHELF_ENVELOPES_MAX + 3)
-#define ROLES_MAX 64
-
-struct due {
-    struct document *at[DUE_MAX];
-    size_t count;
-};
-
-static void add_due(void *arg, struct document *d)
-{
-    struct due *due = arg;
-    if (due->count < DUE_MAX)
-        due->at[due->count++] = document_ref(d);
-}
-
-struct roles {
-    char name[ROLES_MAX][NOTE_NAME_MAX + 1];
-    const char *at[ROLES_MAX];
-    size_t count;
-};
-
-/* Adds up to `need` of these keys, if the network's directory has them. */
-static void add_roles(const struct ceremony *c, const struct note_key *keys, size_t count, size_t need, struct roles *r)
-{
-    for (size_t i = 0; i < count && need > 0 && r->count < ROLES_MAX; i++)
-        if (ceremony_role(c, &keys[i], r->name[r->count])) {
-            r->at[r->count] = r->name[r->count];
-            r->count++;
-            need--;
-        }
-}
-
-/* The root role also signs inventories, as in ceremony_inventory. */
-static int renew_one(struct ceremony *c, const struct document *d, struct roles *r, struct err *err)
-{
-    struct required_signers who;
-    struct buf text;
-    const struct role_keys *root = &shelf_find(c->shelf, DOCUMENT_ROOT, BYTES_NONE)->root.role[ROLE_ROOT];
-    TRY(next_version_signers(c->shelf, d, &who, err));
-    r->count = 0;
-    add_roles(c, who.keys, who.count, who.need, r);
-    add_roles(c, who.owners, who.owner_count, who.owner_count, r);
-    if (d->type == DOCUMENT_INVENTORY)
-        add_roles(c, root->keys, root->count, root->threshold, r);
-    TRY(next_version_text(c->shelf, d, now_ms(), 0, &text, err));
-    int rc = network_precheck_text(buf_view(&text), now_ms(), err);
-    if (rc == 0)
-        rc = ceremony_issue(c, buf_view(&text), r->at, r->count, err);
-    buf_done(&text);
-    if (rc == 0)
-        print_renewed(shelf_find(c->shelf, d->type, bytes_str(d->name)), NULL);
-    return rc;
-}
-
-static int renew_due(struct ceremony *c, struct err *err)
-{
-    struct due *due = calloc(1, sizeof(*due));
-    struct roles *roles = calloc(1, sizeof(*roles));
-    int rc = due != NULL && roles != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0)
-        next_version_each_due(c->shelf, now_ms(), add_due, due);
-    for (size_t i = 0; due != NULL && i < due->count; i++) {
-        if (rc == 0)
-            rc = renew_one(c, due->at[i], roles, err);
-        document_unref(due->at[i]);
-    }
-    free(due);
-    free(roles);
-    return rc;
-}
-
-static int renew_envelope_directory(struct ceremony *c, struct err *err)
-{
-    char keys[PATH_MAX];
-    struct keyring ring;
-    struct renew_envelopes_counts counts;
-
-    TRY(ceremony_path(c, keys, err, "keys"));
-    if (!renew_envelopes_exist(&c->documents))
-        return 0;
-    TRY(keyring_open(keys, &ring, err));
-    ceremony_unlock(c);
-    int rc = renew_envelopes(&c->documents, &ring, now_ms(), &counts, err);
-    keyring_close(&ring);
-    if (rc == 0 && counts.urgent > 0)
-        rc = err_set(err, counts.urgent_code, "documents that expire soon and could not be renewed: %zu; see above",
-                     counts.urgent);
-    return rc;
-}
-
-static int renew_network(const char *folder, struct err *err)
+/* Unlike `enfilade renew --network`, this always signs a status, and writes to the nodes' directories too. */
+static int renew_network(struct ceremony *c, struct err *err)
 {
     static const struct renew_changes none;
+    struct renewal r = {.documents = &c->documents, .ring = &c->ring};
+    TRY(ceremony_open_keys(c, err));
+    TRY(renew_due_documents(&r, err));
+    TRY(ceremony_status(c, &none, STATUS_SPAN_MS, err));
+    renew_due_print("renewed", shelf_find(c->shelf, DOCUMENT_STATUS, BYTES_NONE));
+    ceremony_unlock(c);
+    return renew_due_envelopes(&r, err);
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    struct arguments *g = arguments;
     struct ceremony c;
-    TRY(ceremony_open(folder, &c, err));
-    int rc = renew_due(&c, err);
-    if (rc == 0)
-        rc = ceremony_status(&c, &none, STATUS_SPAN_MS, err);
-    if (rc == 0) {
-        print_renewed(shelf_find(c.shelf, DOCUMENT_STATUS, BYTES_NONE), NULL);
-        rc = renew_envelope_directory(&c, err);
-    }
+    bool has_file_options = g->keys.count > 0 || g->names.count > 0 || g->expires != NULL || g->out != NULL ||
+                            g->config != NULL || g->is_offline;
+    bool has_signer = g->keys.count > 0 || g->out != NULL || loader_is_connected(cli_config(g->config), NULL);
+    if (g->network != NULL ? operands.count != 0 || has_file_options : operands.count != 1 || !has_signer)
+        return cli_usage("document renew: give one file and --key, or only --network");
+    g->file = operands.at[0];
+    if (g->expires != NULL)
+        TRY(cli_span(g->expires, "expires", &g->span_ms, err));
+    if (g->network == NULL)
+        return renew_named(g, err);
+    TRY(ceremony_open(g->network, &c, err));
+    int rc = renew_network(&c, err);
     ceremony_close(&c);
     return rc;
 }
 
-int document_renew(int argc, char **argv)
-{
-    struct arguments g = {.file = NULL};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const struct cli_option options[] = {{"network", .value = &g.network},
-                                         {"key", .list = &g.keys},
-                                         {"name", .list = &g.names},
-                                         {"expires", .value = &g.expires},
-                                         {"out", .value = &g.out},
-                                         {"config", .value = &g.config},
-                                         {LOADER_OFFLINE_OPTION, .flag = &g.is_offline}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    bool more =
-        g.keys.count > 0 || g.names.count > 0 || g.expires != NULL || g.out != NULL || g.config != NULL || g.is_offline;
-    bool has_signer = g.keys.count > 0 || g.out != NULL || loader_is_connected(cli_config(g.config), NULL);
-    if (g.network != NULL ? words.count != 0 || more : words.count != 1 || !has_signer)
-        return cli_usage("document renew: give one file and --key, or only --network");
-    g.file = words.at[0];
-    int rc = secret_setup(&err);
-    if (rc == 0 && g.expires != NULL)
-        rc = cli_span(g.expires, "expires", &g.span_ms, &err);
-    if (rc == 0)
-        rc = g.network != NULL ? renew_network(g.network, &err) : renew_named(&g, &err);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
-}
+static const struct command_option options[] = {
+    OPTION_LIST(
+        struct arguments, keys, "key", "KEY",
+        "A key that must sign the document. Can be repeated. A root needs its role's threshold. A policy also needs "
+        "each owner, because a secret sealed under an older version opens only under a version that its owner signed."),
+    OPTION_LIST(struct arguments, names, "name", "NAME",
+                "The name of each key, in the same order, unless the root document has their names."),
+    OPTION_TEXT(struct arguments, expires, "expires", "SPAN", "The new lifetime. Default: the same as before."),
+    OPTION_TEXT(struct arguments, out, "out", "FILE",
+                "Default: FILE itself, once all signatures are present. A root goes to root-VERSION.note next to FILE, "
+                "because configurations pin the first one. With --out, a partly signed note is written too, and the "
+                "other signers complete it with `enfilade document sign`."),
+    OPTION_TEXT(
+        struct arguments, network, "network", "DIR",
+        "In place of FILE and all other options: in a network made by `network init`, renew and publish every document "
+        "that is past half of its lifetime, the status, and config/envelopes. Running nodes pick them up."),
+    LOADER_OFFLINE_ROW(struct arguments, is_offline),
+    OPTION_CONFIG(struct arguments, config),
+};
+
+const struct command command_document_renew = {
+    .operands = "[FILE]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "FILE is verified with the documents next to it. If it is not stored with the network's documents, "
+                   "give --config. With a connected configuration, the default key is yours, and the new version is "
+                   "published once it has all signatures. In place of FILE, you can then write root, roster, "
+                   "inventory, the name of a policy, or envelope-ID.\n\n"
+                   "An envelope keeps its generation and secret, and only its dates change. A version becomes active "
+                   "when a status names it, so run `enfilade document status` afterwards. Renew at half of the "
+                   "lifetime to leave time for delays.",
+    .notes = USER_KEY_HELP,
+    .example = "enfilade document renew documents/roster.note --key roster.pem",
+    .locks_memory = true,
+    .run = run,
+};

@@ -1,35 +1,14 @@
-/* network: enfilade network: init, status and publish. */
-#include "common/documents/devices.h"
+/* network: enfilade network publish. */
 #include "common/documents/folder.h"
-#include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/guard/guard_root.h"
 #include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/admin/publish/publication.h"
 #include <stdlib.h>
-#include <string.h>
-
-static const char help[] =
-    "enfilade network found NETWORK ...      start a new network, with this host as its configuration server\n"
-    "enfilade network restore DIR ...        bring a network back from backups, after the loss of most hosts\n"
-    "enfilade network init DIR ...           create the keys, documents and configuration of a test network\n"
-    "enfilade network status ...             show the state of every node on this host\n"
-    "enfilade network publish FILE...        send signed documents, or those in a directory, to the nodes\n"
-    "  --config FILE, --key KEY              with that form: a connected configuration, and another key to log in "
-    "with\n"
-    "enfilade network publish DIR FILE...    publish signed documents and chains in a network made by `init`\n"
-    "  --allow-outage                        with publish: publish even if that closes a secret or breaks a quorum\n"
-    "\n"
-    "`publish` writes all files or none, and running nodes pick them up automatically.\n"
-    "To replace an envelope, seal it with a higher generation (`seal --generation`). A policy needs a higher version.\n"
-    "When a new root changes a role's keys, publish the re-signed documents in the same command. When it changes the\n"
-    "root role's keys, include the next roster.\n"
-    "A roster may add or remove one node at a time, unless the root role signs it too.\n"
-    "A roster or status that would close a secret or break a quorum is refused, unless the status revokes, halts or\n"
-    "withdraws something.\n";
 
 static int not_newer(const struct document_claim *claim, uint64_t held, struct err *err)
 {
@@ -47,22 +26,22 @@ static int not_newer(const struct document_claim *claim, uint64_t held, struct e
 
 /* The shelf keeps older policies and envelopes beside newer ones; the folder has one file for all, and a secret is lost
  * with its envelope. Under one generation it takes the same secret alone, with other dates. */
-static int offer_newer(struct ceremony *c, const struct document_claim *claim, struct bytes note,
+static int offer_newer(struct ceremony *c, const struct document_claim *claim, const struct publication_note *note,
                        const struct document **ret_held, struct err *err)
 {
     const struct document *there = shelf_find(c->shelf, claim->type, bytes_str(claim->name));
     bool envelope = claim->type == DOCUMENT_ENVELOPE;
     uint64_t version = there != NULL && (envelope || claim->type == DOCUMENT_POLICY) ? there->version : 0;
     if (claim->version < version)
-        return not_newer(claim, version, err);
+        return err_wrap(err, not_newer(claim, version, err), "%s", note->source);
     if (envelope && there == NULL && claim->version > 1)
         fprintf(stderr, "enfilade: warning: envelope %s replaces nothing: no earlier generation was found\n",
                 claim->name);
-    int rc = ceremony_offer(c, note, ret_held, err);
+    int rc = publication_offer(c->shelf, note, ret_held, err);
     bool other =
         envelope && claim->version == version &&
         (rc == ERR_EQUIVOCATION || (rc == 0 && shelf_find(c->shelf, claim->type, bytes_str(claim->name)) != *ret_held));
-    return other ? not_newer(claim, version, err) : rc;
+    return other ? err_wrap(err, not_newer(claim, version, err), "%s", note->source) : rc;
 }
 
 /* Signed documents must hold under what is there already; chains are put there as they are. ret: what to publish. */
@@ -73,20 +52,15 @@ static int take_file(struct ceremony *c, const char *path, struct buf *ret, stru
     int rc = cli_read_note(path, ret, err);
     if (rc == 0)
         rc = document_peek(buf_view(ret), &claim, err);
-    if (rc == 0 && (claim.type == DOCUMENT_INVENTORY || claim.type == DOCUMENT_STATUS))
-        shelf_search_parts_near(c->shelf, path);
-    if (rc == 0 && claim.type != DOCUMENT_CHAIN)
-        rc = offer_newer(c, &claim, buf_view(ret), &held, err);
-    if (rc == 0 && held != NULL)
-        rc = held->type == DOCUMENT_INVENTORY ? devices_check_distinct(held, NULL, err)
-                                              : parts_load_all(held->parts, err);
-    if (rc == 0 && held != NULL) {
-        buf_done(ret);
-        buf_init(ret, NOTE_MAX);
-        buf_put(ret, held->note);
-        rc = buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    }
-    return rc != 0 ? err_wrap(err, rc, "%s", path) : 0;
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    if (claim.type == DOCUMENT_CHAIN)
+        return 0;
+    TRY(offer_newer(c, &claim, &(struct publication_note){buf_view(ret), path}, &held, err));
+    buf_done(ret);
+    buf_init(ret, NOTE_MAX);
+    buf_put(ret, held->note);
+    return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 /* A root that gives a role other keys ends what the old ones signed: without its successor nobody could go on. */
@@ -135,7 +109,7 @@ static int check_outage(const struct publication *p, struct err *err)
     int rc = guard_check(&change, &r, err);
     if (rc == 0)
         rc = guard_report_refuse(&r, p->allows_outage || (stops && !has_other_roster), false, err);
-    if (rc != 0 && stops && ceremony_publish(&p->ceremony, status->note, err) == 0)
+    if (rc != 0 && stops && issuing_distribute(&p->ceremony.documents, status->note, err) == 0)
         (void)err_set(err, rc,
                       "the status was published, because it revokes, halts or withdraws; the other files were not: %s. "
                       "--" GUARD_OPTION " publishes them anyway",
@@ -160,7 +134,8 @@ static void warn_of_unsigned(const struct shelf *s, struct bytes note)
 }
 
 /* All of them or none. */
-static int publish_files(struct publication *p, char **files, size_t count, struct buf *notes, struct err *err)
+static int publish_files(struct publication *p, const char *const *files, size_t count, struct buf *notes,
+                         struct err *err)
 {
     struct ceremony *c = &p->ceremony;
     struct document *roster = shelf_find(c->shelf, DOCUMENT_ROSTER, BYTES_NONE);
@@ -179,51 +154,66 @@ static int publish_files(struct publication *p, char **files, size_t count, stru
     }
     TRY(check_outage(p, err));
     for (size_t i = 0; i < count; i++) {
-        TRY(ceremony_publish(c, buf_view(&notes[i]), err));
+        TRY(issuing_distribute(&c->documents, buf_view(&notes[i]), err));
         warn_of_unsigned(c->shelf, buf_view(&notes[i]));
     }
-    return ceremony_serve_named(c, err);
+    return issuing_serve_active(&c->documents, err);
 }
 
-static int network_publish(int argc, char **argv)
+struct arguments {
+    const char *config, *key;
+    bool allows_outage;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct err err = {0};
-    struct publication p = {.roster = NULL};
-    const char *config = NULL, *key = NULL;
-    const struct cli_option options[] = {
-        {GUARD_OPTION, .flag = &p.allows_outage}, {"config", .value = &config}, {"key", .value = &key}};
-    size_t count = 0;
-    /* There may be more files than a cli_list holds, so the operands are moved to the front of argv. */
-    int exit_code = cli_parse_many(argc, argv, options, 3, help, (void *)argv, (size_t)argc, &count);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (count > 0 && !path_exists(argv[0], "config") && loader_is_connected(cli_config(config), NULL)) {
-        const struct publication_options how = {.allows_outage = p.allows_outage};
-        int sent = publication_send_files(cli_config(config), key, (const char *const *)argv, count, &how, &err);
-        return sent == 0 ? EXIT_DONE : cli_fail(&err, false);
+    const struct arguments *a = arguments;
+    const size_t count = operands.count;
+    struct publication p = {.allows_outage = a->allows_outage};
+    if (!path_exists(operands.at[0], "config") && loader_is_connected(cli_config(a->config), NULL)) {
+        const struct publication_options how = {.allows_outage = a->allows_outage};
+        return publication_send_files(cli_config(a->config), a->key, operands.at, count, &how, err);
     }
-    if (count < 2 || config != NULL || key != NULL)
+    if (count < 2 || a->config != NULL || a->key != NULL)
         return cli_usage(
             "network publish: name the network's directory and the files, or run `enfilade connect` first");
     struct buf *notes = calloc(count, sizeof(*notes));
-    int rc = notes != NULL ? ceremony_open(argv[0], &p.ceremony, &err) : err_set(&err, ERR_NOMEM, "out of memory");
+    if (notes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = ceremony_open(operands.at[0], &p.ceremony, err);
     if (rc == 0)
-        rc = publish_files(&p, argv + 1, count - 1, notes, &err);
-    for (size_t i = 0; notes != NULL && i < count; i++)
+        rc = publish_files(&p, operands.at + 1, count - 1, notes, err);
+    for (size_t i = 0; i < count; i++)
         buf_done(&notes[i]);
     free(notes);
     document_unref(p.roster);
     document_unref(p.status);
     ceremony_close(&p.ceremony);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    return rc;
 }
 
-int verb_network(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"found", network_found},
-                                          {"restore", network_restore},
-                                          {"init", network_init},
-                                          {"status", network_status},
-                                          {"publish", network_publish}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option options[] = {
+    OPTION_FLAG(struct arguments, allows_outage, GUARD_OPTION,
+                "Publish even if that closes a secret or breaks a quorum."),
+    OPTION_TEXT(struct arguments, key, "key", "KEY", "With a connected configuration: another key to log in with."),
+    OPTION_CONFIG(struct arguments, config),
+};
+
+const struct command command_network_publish = {
+    .operands = "[DIR] FILE...",
+    .operands_min = 1,
+    .operands_max = OPERANDS_ANY,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "With a connected configuration, the command sends signed documents, or those in a directory, to "
+                   "the nodes. With DIR, a network made by `network init`, it copies signed documents and chains into "
+                   "that network's directories, where running nodes pick them up. It publishes all files or none.",
+    .notes = "To replace an envelope, seal it with a higher generation (`seal --generation`). A policy needs a higher "
+             "version. When a new root changes a role's keys, publish the re-signed documents in the same command. "
+             "When it changes the root role's keys, include the next roster. A roster may add or remove one node at a "
+             "time, unless the root role signs it too.\n\n"
+             "A roster or status that would close a secret or break a quorum is refused, unless the status revokes, "
+             "halts or withdraws something.",
+    .example = "enfilade network publish root-2.note roster.note\n"
+               "enfilade network publish net policy.note",
+    .run = run,
+};

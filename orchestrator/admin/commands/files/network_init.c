@@ -158,15 +158,14 @@ static struct document new_document(const struct init *in, enum document_type ty
     return d;
 }
 
-static int issue_document(struct init *in, const struct document *d, const char *const *roles, size_t count,
-                          struct err *err)
+static int issue_document(struct init *in, const struct document *d, struct err *err)
 {
     struct buf text;
     TRY(network_precheck(d, in->now_ms, err));
     TRY(document_write(d, &text, err));
     if (d->type == DOCUMENT_ROOT)
         sha256(buf_view(&text), in->root_hash);
-    int rc = ceremony_issue(&in->c, buf_view(&text), roles, count, err);
+    int rc = ceremony_issue(&in->c, &text, err);
     buf_done(&text);
     return rc;
 }
@@ -187,7 +186,6 @@ static size_t list_owners(const struct init *in, struct root_owner ret[SPEC_NAME
 
 static int issue_root(struct init *in, struct err *err)
 {
-    static const char *const roles[] = {"root-a", "root-b"};
     struct certificate ca = {in->ca.p, in->ca.len};
     struct document d = new_document(in, DOCUMENT_ROOT, ROOT_MS);
     struct root_owner owners[SPEC_NAMES_MAX];
@@ -203,25 +201,23 @@ static int issue_root(struct init *in, struct err *err)
                                             .keys = in->role[r],
                                             .count = r == ROLE_ROOT ? CEREMONY_ROOT_KEYS : 1};
     TRY(ceremony_begin(&in->c, err));
-    return issue_document(in, &d, roles, CEREMONY_ROOT_THRESHOLD, err);
+    return issue_document(in, &d, err);
 }
 
 static int issue_roster(struct init *in, struct err *err)
 {
-    static const char *const roles[] = {"roster"};
     struct document d = new_document(in, DOCUMENT_ROSTER, ROSTER_MS);
     d.roster.nodes = in->nodes;
     d.roster.count = in->spec.node_count;
-    return issue_document(in, &d, roles, 1, err);
+    return issue_document(in, &d, err);
 }
 
 static int issue_inventory(struct init *in, struct err *err)
 {
-    static const char *const roles[] = {"inventory"};
     struct document d = new_document(in, DOCUMENT_INVENTORY, ROSTER_MS);
     d.inventory.devices = in->devices;
     d.inventory.count = in->spec.device_count;
-    return issue_document(in, &d, roles, 1, err);
+    return issue_document(in, &d, err);
 }
 
 /* Texts that values of the policy's template point into. */
@@ -296,12 +292,6 @@ static int issue_policy(struct init *in, struct document **ret, struct err *err)
     struct buf filled, text = {0};
     char said[USER_TEXT_NOTICE_MAX];
     const char *source = in->spec.policy[0] != '\0' ? in->spec.policy : "policy";
-    const char *roles[SPEC_NAMES_MAX + 1] = {"policy"};
-    char names[SPEC_NAMES_MAX][NAME_MAX_LEN + 8];
-    for (size_t i = 0; i < in->spec.owner_count; i++) {
-        snprintf(names[i], sizeof(names[i]), "owner-%s", in->spec.owners[i]);
-        roles[i + 1] = names[i];
-    }
     buf_init(&filled, DOCUMENT_MAX);
     int rc = fill_policy(in, &filled, err);
     if (rc == 0)
@@ -309,7 +299,7 @@ static int issue_policy(struct init *in, struct document **ret, struct err *err)
     if (rc == 0)
         rc = precheck_document(*ret, source, err);
     if (rc == 0)
-        rc = ceremony_issue(&in->c, buf_view(&text), roles, in->spec.owner_count + 1, err);
+        rc = ceremony_issue(&in->c, &text, err);
     buf_done(&filled);
     buf_done(&text);
     return rc;

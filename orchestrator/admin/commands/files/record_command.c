@@ -2,8 +2,8 @@
 #include "common/base/file.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/secret_state.h"
-#include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -11,28 +11,6 @@
 #include <unistd.h>
 
 #define OUTPUT_MAX 1024u
-
-int document_record(int argc, char **argv); /* for document.c */
-
-static const char help[] =
-    "enfilade document record ENVELOPE... --key KEY --out FILE: remove or restore a secret that is kept in files\n"
-    "\n"
-    "This is `enfilade secret rm`, `withdraw` and `restore` for an envelope without a name, and for a network that is\n"
-    "run with files. The network must be at level 4. Give the envelopes of one secret, including the newest.\n"
-    "\n"
-    "  --remove       Remove all versions.\n"
-    "  --before N     Withdraw the versions that are older than N.\n"
-    "  --restore      Undo the record in FILE.\n"
-    "  --destroy      Have the nodes delete the closed versions at once, and not after the recovery window.\n"
-    "  --key KEY      The owner's key.\n"
-    "  --out FILE     The secret's record. The new one follows the one that is there, so always use the same file.\n"
-    "  --json         Print the result as JSON.\n"
-    "\n"
-    "Put FILE into a configuration server's documents directory, or run `enfilade network publish FILE`. If the\n"
-    "command says that the policy role must sign too, its holders first run `enfilade document sign` on FILE.\n"
-    "\n"
-    "Example: enfilade document record db.note --remove --key owner.pem --out record-db.note\n"
-    "\n" USER_KEY_HELP;
 
 struct job {
     const char *key, *out, *before;
@@ -63,14 +41,14 @@ static int compare_generations(const void *x, const void *y)
     return (a->version < b->version) - (a->version > b->version);
 }
 
-static int read_files(struct job *j, const struct cli_list *paths, struct err *err)
+static int read_files(struct job *j, struct operands paths, struct err *err)
 {
-    while (j->count < paths->count) {
+    while (j->count < paths.count) {
         const size_t i = j->count++;
-        TRY(read_document(paths->at[i], DOCUMENT_ENVELOPE, &j->envelopes[i], err));
+        TRY(read_document(paths.at[i], DOCUMENT_ENVELOPE, &j->envelopes[i], err));
         const struct envelope *first = &j->envelopes[0]->envelope, *e = &j->envelopes[i]->envelope;
         if (memcmp(first->id, e->id, sizeof(e->id)) != 0 || memcmp(first->owner, e->owner, sizeof(e->owner)) != 0)
-            return err_set(err, ERR_USAGE, "%s: belongs to another secret than %s", paths->at[i], paths->at[0]);
+            return err_set(err, ERR_USAGE, "%s: belongs to another secret than %s", paths.at[i], paths.at[0]);
     }
     qsort(j->envelopes, j->count, sizeof(struct document *), compare_generations);
     if (access(j->out, F_OK) != 0)
@@ -110,11 +88,10 @@ static int make_record(struct job *j, struct err *err)
     return 0;
 }
 
-static int sign_record(struct job *j, const struct cli_list *paths, struct err *err)
+static int sign_record(struct job *j, struct operands paths, struct err *err)
 {
     struct user_key key = {0};
     struct buf note = {0};
-    TRY(secret_setup(err));
     TRY(read_files(j, paths, err));
     TRY(make_record(j, err));
     TRY(user_key_open(j->key, &key, err));
@@ -149,26 +126,47 @@ static int print_result(const struct job *j)
     return exit_code;
 }
 
-int document_record(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct job j = {.key = NULL};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const struct cli_option options[] = {{"key", .value = &j.key},         {"out", .value = &j.out},
-                                         {"remove", .flag = &j.removes},   {"before", .value = &j.before},
-                                         {"restore", .flag = &j.restores}, {"destroy", .flag = &j.destroys},
-                                         {"json", .flag = &j.json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    const bool closes = j.removes || j.before != NULL || j.destroys;
-    if (words.count == 0 || j.key == NULL || j.out == NULL)
-        return cli_usage("document record: ENVELOPE, --key and --out are required");
-    if (closes == j.restores)
+    struct job *j = arguments;
+    const bool closes = j->removes || j->before != NULL || j->destroys;
+    if (j->key == NULL || j->out == NULL)
+        return cli_usage("document record: --key and --out are required");
+    if (closes == j->restores)
         return cli_usage("document record: give either --restore, or any of --remove, --before and --destroy");
-    exit_code = sign_record(&j, &words, &err) == 0 ? print_result(&j) : cli_fail(&err, j.json);
-    for (size_t i = 0; i < j.count; i++)
-        document_unref(j.envelopes[i]);
-    document_unref(j.previous);
-    return exit_code;
+    int result = sign_record(j, operands, err);
+    if (result == 0)
+        result = print_result(j);
+    for (size_t i = 0; i < j->count; i++)
+        document_unref(j->envelopes[i]);
+    document_unref(j->previous);
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_FLAG(struct job, removes, "remove", "Remove all versions."),
+    OPTION_TEXT(struct job, before, "before", "N", "Withdraw the versions that are older than N."),
+    OPTION_FLAG(struct job, restores, "restore", "Undo the record in FILE."),
+    OPTION_FLAG(struct job, destroys, "destroy",
+                "Have the nodes delete the closed versions at once, and not after the recovery window."),
+    OPTION_TEXT(struct job, key, "key", "KEY", "The owner's key."),
+    OPTION_TEXT(struct job, out, "out", "FILE",
+                "The secret's record. The new one follows the one that is there, so always use the same file."),
+    OPTION_JSON(struct job, json),
+};
+
+const struct command command_document_record = {
+    .operands = "ENVELOPE... --key KEY --out FILE",
+    .operands_min = 1,
+    .operands_max = CLI_LIST_MAX,
+    COMMAND_OPTIONS(struct job, options),
+    .description =
+        "This is `enfilade secret rm`, `withdraw` and `restore` for an envelope without a name, and for a network that "
+        "is run with files. The network must be at level 4. Give the envelopes of one secret, including the newest.",
+    .notes = "Put FILE into a configuration server's documents directory, or run `enfilade network publish FILE`. If "
+             "the command says that the policy role must sign too, its holders first run `enfilade document sign` on "
+             "FILE.\n\n" USER_KEY_HELP,
+    .example = "enfilade document record db.note --remove --key owner.pem --out record-db.note",
+    .locks_memory = true,
+    .run = run,
+};

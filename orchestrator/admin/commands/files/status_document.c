@@ -1,16 +1,14 @@
 /* status_document: enfilade document status: the next status document, signed. */
-#include "common/factors/approvals.h"
-#include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/commands/files/withdrawal_report.h"
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/active_versions.h"
-#include "orchestrator/admin/publish/build_revoke.h"
 #include "orchestrator/admin/publish/device_table.h"
 #include "orchestrator/admin/publish/document_files.h"
 #include "orchestrator/admin/publish/issued_archive.h"
 #include "orchestrator/admin/publish/level_check.h"
+#include "orchestrator/admin/publish/revoke_names.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "proto/level.h"
@@ -19,57 +17,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-int document_status(int argc, char **argv);
-
-static const char help[] =
-    "enfilade document status: sign the next status, which lists the active documents, revocations and halts\n"
-    "\n"
-    "With a connected configuration (`enfilade connect`), the command fetches the current state from the nodes and\n"
-    "publishes the new status to them. After a revocation or a halt, the exit code is 0 only if every node has it.\n"
-    "\n"
-    "  --config FILE            the client.yaml that names the current documents\n"
-    "  --key KEY                the status key; default: the configuration's\n"
-    "  --name NAME              the key's name; default: as in the root document\n"
-    "  --out FILE               where to write the signed status; required unless it is published to the nodes\n"
-    "  --offline                " LOADER_OFFLINE_HELP "\n"
-    "  --root-key KEY           a key of the root role (repeatable). Add --root-name NAME for each key unless the\n"
-    "                           root document has its name\n"
-    "or\n"
-    "  --network DIR            a network made by `network init`: sign the status and publish it there\n"
-    "\n"
-    "  --expires SPAN           default 3d. Renew it twice a day, which leaves days to fix a failing renewal\n"
-    "  --revoke-node NAME, --revoke-device ID, --halt-node NAME, --halt-policy NAME   each is repeatable\n"
-    "  --revoke-devices TABLE   revoke any number of devices: one id per line, or rows of `enfilade device list`\n"
-    "  --revoke-approver NAME, --revoke-standing HASH   repeatable; `enfilade approve show` prints the "
-    "hash\n" BUILD_REVOKE_HELP "  --halt-network           stop all releases\n"
-    "  --withdraw-older         stop the earlier generations of each envelope here from opening; none is deleted.\n"
-    "                           The command lists them, and warns if there are none\n"
-    "  --lift-halts, --lift-revocations    remove all halts or revocations. The root threshold must also sign: give\n"
-    "                           --root-key, or use `document sign` afterwards. With --network it always signs\n"
-    "  --lift-withdrawal NAME   likewise for the withdrawal of a secret, an envelope's id, or '*' for all\n"
-    "  --compact                drop the revocations of devices that are no longer in the inventory (see `enfilade\n"
-    "                           device compact`), and from level 2 on move a long text into parts. The root\n"
-    "                           threshold must also sign\n"
-    "  --issued DIR             with --compact: a directory with EVERY envelope that was ever sealed or renewed. A\n"
-    "                           withdrawal is dropped if each generation that it withdraws is there and has expired\n"
-    "  --level N                raise the network's level permanently. Every node must answer and support the level\n"
-    "  --allow-outage           name the newest roster and policies even if that closes secrets or breaks a quorum\n"
-    "  --first                  start over with version 1, and forget all earlier revocations and halts\n"
-    "\n"
-    "The new status follows the newest one, even if that has expired. The command looks for it in the documents and\n"
-    "state directories of client.yaml, in the --out file, or in the directories of DIR. The first status of a new\n"
-    "network does not need --first.\n"
-    "A name that appears neither in the documents nor in the last status is refused.\n"
-    "Revocations and halts carry over. A policy whose document is missing stays listed until it is halted.\n"
-    "A new version that would close a secret or break a quorum is held back: the status names the previous one, and a\n"
-    "message explains why. Revocations, halts and withdrawals are still included, and the exit code is 0.\n"
-    "Running nodes pick up the status automatically, from their own directory or from a configuration server.\n"
-    "\n" USER_KEY_HELP;
-
 struct given {
     const char *network, *config, *key, *name, *out, *expires, *level, *table, *issued;
-    struct cli_list root_keys, root_names, approvers, standings;
-    struct build_revoke builds;
+    struct cli_list root_keys, root_names, revoked[REVOKE_KIND_COUNT], halt_nodes, halt_policies, lifted;
     struct renew_changes changes;
     bool is_offline;
 };
@@ -81,62 +31,12 @@ static size_t copy_list(const char **to, const struct cli_list *from)
     return from->count;
 }
 
-/* ---- what is revoked by key or hash */
-
-struct search { /* for one approver */
-    const char *name;
-    struct renew_changes *changes;
-    bool found, is_full;
-};
-
-static bool revoke_hash(void *changes, enum revoked_kind kind, const uint8_t hash[HASH_LEN])
+static int add_revocations(struct given *g, const struct shelf *shelf, struct err *err)
 {
-    struct renew_changes *c = changes;
-    struct revocation r = {.kind = kind};
-    memcpy(r.hash, hash, HASH_LEN);
-    for (size_t i = 0; i < c->revoke_hash_count; i++)
-        if (c->revoke_hashes[i].kind == kind && memcmp(c->revoke_hashes[i].hash, hash, HASH_LEN) == 0)
-            return true;
-    if (c->revoke_hash_count == RENEW_CHANGES_MAX)
-        return false;
-    c->revoke_hashes[c->revoke_hash_count++] = r;
-    return true;
-}
-
-static void revoke_keys(struct search *s, const struct approver_set *set)
-{
-    for (size_t i = 0; i < set->count; i++) {
-        if (strcmp(set->people[i].key.name, s->name) != 0)
-            continue;
-        s->found = true;
-        s->is_full = s->is_full || !revoke_hash(s->changes, REVOKED_APPROVER, set->people[i].key.public);
-    }
-}
-
-static void revoke_in_policy(void *arg, struct document *d)
-{
-    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.approver_set_count; i++)
-        revoke_keys(arg, &d->policy.approver_sets[i]);
-}
-
-/* Of a person every key that any policy here has under that name. */
-static int find_hashes(struct given *g, const struct shelf *shelf, struct err *err)
-{
-    struct search s = {.changes = &g->changes};
-    TRY(build_revoke_add(&g->builds, shelf, err));
-    for (size_t i = 0; i < g->approvers.count; i++) {
-        s.name = g->approvers.at[i];
-        s.found = false;
-        shelf_each(shelf, revoke_in_policy, &s);
-        if (!s.found)
-            return err_set(err, ERR_NOT_FOUND, "no policy here has an approver '%.70s'", s.name);
-    }
-    for (size_t i = 0; i < g->standings.count; i++) {
-        uint8_t hash[HASH_LEN];
-        TRY(cli_value(text_hex(g->standings.at[i], "--revoke-standing", hash, HASH_LEN, err), err));
-        s.is_full = s.is_full || !revoke_hash(&g->changes, REVOKED_STANDING, hash);
-    }
-    return s.is_full ? err_set(err, ERR_USAGE, "more than %d keys and hashes at once", RENEW_CHANGES_MAX) : 0;
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++)
+        for (size_t i = 0; i < g->revoked[kind].count; i++)
+            TRY(revoke_names_add(shelf, kind, g->revoked[kind].at[i], &g->changes, err));
+    return 0;
 }
 
 /* ---- what was before */
@@ -263,19 +163,14 @@ static int write_incomplete(void *given, const struct loader *l, struct bytes no
     return 0;
 }
 
-static bool is_urgent(const struct renew_changes *c)
-{
-    return c->halt_network || c->withdraw_older || c->revoke_rows.len > 0 || c->revoke_node_count > 0 ||
-           c->revoke_device_count > 0 || c->revoke_hash_count > 0 || c->halt_node_count > 0 || c->halt_policy_count > 0;
-}
-
 static int publish_status(struct given *g, const struct loader *l, uint64_t span_ms, struct err *err)
 {
     const struct status_request request = {.changes = &g->changes,
                                            .span_ms = span_ms,
                                            .root_keys = &g->root_keys,
                                            .root_names = &g->root_names,
-                                           .wait = is_urgent(&g->changes) ? REMOTE_WAIT_ALL : REMOTE_WAIT_MAJORITY,
+                                           .wait = renew_stops_something(&g->changes) ? REMOTE_WAIT_ALL
+                                                                                      : REMOTE_WAIT_MAJORITY,
                                            .on_incomplete = write_incomplete,
                                            .arg = g};
     struct status_result result;
@@ -309,7 +204,7 @@ static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms
     TRY(loader_add_statuses(l, g->out, err));
     if (!g->changes.first && shelf_last_status(l->shelf) == NULL)
         TRY(check_new(l->shelf, &l->skipped, err));
-    TRY(find_hashes(g, l->shelf, err));
+    TRY(add_revocations(g, l->shelf, err));
     if (g->changes.withdraw_older)
         TRY(withdrawal_report_print(l, err));
     return sign_status(g, l, span_ms, err);
@@ -317,7 +212,7 @@ static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms
 
 static int sign_for_nodes(struct given *g, struct loader *l, uint64_t span_ms, struct err *err)
 {
-    TRY(find_hashes(g, l->remote->shelf, err));
+    TRY(add_revocations(g, l->remote->shelf, err));
     if (g->changes.withdraw_older)
         TRY(withdrawal_report_print(l, err));
     return publish_status(g, l, span_ms, err);
@@ -341,9 +236,9 @@ static int by_network(struct given *g, uint64_t span_ms, struct err *err)
 {
     struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
-    int rc = level_check_nodes(NULL, c.shelf, &g->changes, err);
+    int rc = add_revocations(g, c.shelf, err);
     if (rc == 0)
-        rc = find_hashes(g, c.shelf, err);
+        rc = level_check_nodes(NULL, c.shelf, &g->changes, err);
     if (rc == 0 && g->changes.withdraw_older)
         rc = withdrawal_report_print(&c.documents, err);
     if (rc == 0)
@@ -370,66 +265,102 @@ static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)
     return rc;
 }
 
-int document_status(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct given g = {.expires = "3d", .builds = {.add = revoke_hash, .arg = &g.changes}};
-    struct renew_changes *c = &g.changes;
-    struct cli_list words = {.count = 0}, nodes = words, devices = words, halt_nodes = words, halt_policies = words;
-    struct cli_list lifted = words;
-    const struct cli_option options[] = {{"network", .value = &g.network},
-                                         {"config", .value = &g.config},
-                                         {"key", .value = &g.key},
-                                         {"name", .value = &g.name},
-                                         {"out", .value = &g.out},
-                                         {"expires", .value = &g.expires},
-                                         {"level", .value = &g.level},
-                                         {"root-key", .list = &g.root_keys},
-                                         {"root-name", .list = &g.root_names},
-                                         {"revoke-node", .list = &nodes},
-                                         {"revoke-device", .list = &devices},
-                                         {"revoke-devices", .value = &g.table},
-                                         {"compact", .flag = &c->compacts},
-                                         {"issued", .value = &g.issued},
-                                         {"revoke-approver", .list = &g.approvers},
-                                         {"revoke-standing", .list = &g.standings},
-                                         {"revoke-build", .list = &g.builds.builds},
-                                         {"revoke-build-signer", .list = &g.builds.signers},
-                                         {"revoke-issuer-signer", .list = &g.builds.signers},
-                                         {"revoke-pcr11", .list = &g.builds.pcrs},
-                                         {"halt-node", .list = &halt_nodes},
-                                         {"halt-policy", .list = &halt_policies},
-                                         {"halt-network", .flag = &c->halt_network},
-                                         {"withdraw-older", .flag = &c->withdraw_older},
-                                         {"lift-halts", .flag = &c->lift_halts},
-                                         {"lift-revocations", .flag = &c->lift_revocations},
-                                         {"lift-withdrawal", .list = &lifted},
-                                         {GUARD_OPTION, .flag = &c->allows_outage},
-                                         {LOADER_OFFLINE_OPTION, .flag = &g.is_offline},
-                                         {"first", .flag = &c->first}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != 0 || (g.network == NULL && g.out == NULL && access(cli_config(g.config), F_OK) != 0))
+    struct given *g = arguments;
+    struct renew_changes *c = &g->changes;
+    uint64_t span_ms = STATUS_SPAN_MS, level = 0;
+    (void)operands;
+    if (g->network == NULL && g->out == NULL && access(cli_config(g->config), F_OK) != 0)
         return cli_usage(
             "document status: give --network, or --key, --name and --out, or run `enfilade connect` first");
-    if (g.network != NULL && g.is_offline)
+    if (g->network != NULL && g->is_offline)
         return cli_usage("document status: --offline cannot be combined with --network");
-    if (g.issued != NULL && !c->compacts)
+    if (g->issued != NULL && !c->compacts)
         return cli_usage("document status: --issued requires --compact");
-    c->revoke_node_count = copy_list(c->revoke_nodes, &nodes);
-    c->revoke_device_count = copy_list(c->revoke_devices, &devices);
-    c->halt_node_count = copy_list(c->halt_nodes, &halt_nodes);
-    c->halt_policy_count = copy_list(c->halt_policies, &halt_policies);
-    c->lifted_withdrawal_count = copy_list(c->lifted_withdrawals, &lifted);
-    struct err err = {0};
-    uint64_t span_ms, level = 0;
-    int rc = secret_setup(&err);
-    if (rc == 0 && g.level != NULL)
-        rc = cli_value(text_u64(g.level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &level, &err), &err);
+    c->halt_node_count = copy_list(c->halt_nodes, &g->halt_nodes);
+    c->halt_policy_count = copy_list(c->halt_policies, &g->halt_policies);
+    c->lifted_withdrawal_count = copy_list(c->lifted_withdrawals, &g->lifted);
+    if (g->level != NULL)
+        TRY(cli_value(text_u64(g->level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &level, err), err));
     c->level = (unsigned)level;
-    if (rc == 0)
-        rc = cli_span(g.expires, "expires", &span_ms, &err);
-    if (rc == 0)
-        rc = read_and_sign(&g, span_ms, &err);
-    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+    if (g->expires != NULL)
+        TRY(cli_span(g->expires, "expires", &span_ms, err));
+    return read_and_sign(g, span_ms, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct given, key, "key", "KEY", "The status key. Default: the configuration's."),
+    OPTION_TEXT(struct given, name, "name", "NAME", "The key's name. Default: as in the root document."),
+    OPTION_TEXT(struct given, out, "out", "FILE",
+                "Where to write the signed status. Required unless it is published to the nodes."),
+    OPTION_LIST(struct given, root_keys, "root-key", "KEY", "A key of the root role."),
+    OPTION_LIST(struct given, root_names, "root-name", "NAME",
+                "The name of each --root-key, in the same order, unless the root document has their names."),
+    OPTION_TEXT(
+        struct given, network, "network", "DIR",
+        "Sign and publish the status in this network, which `network init` made. The root role then always signs too."),
+    OPTION_TEXT(struct given, expires, "expires", "SPAN",
+                "The lifetime. Default: 3d. Renew it twice a day, which leaves days to fix a failing renewal."),
+    OPTION_LIST(struct given, revoked[REVOKE_NODE], "revoke-node", "NAME", "Revoke a node."),
+    OPTION_LIST(struct given, revoked[REVOKE_WORKLOAD], "revoke-device", "ID", "Revoke a device."),
+    OPTION_TEXT(struct given, table, "revoke-devices", "TABLE",
+                "Revoke any number of devices: one id per line, or rows of `enfilade device list`."),
+    OPTION_LIST(struct given, revoked[REVOKE_APPROVER], "revoke-approver", "NAME", "Revoke an approver."),
+    OPTION_LIST(struct given, revoked[REVOKE_STANDING], "revoke-standing", "HASH",
+                "Revoke a standing approval. `enfilade approve show` prints the hash."),
+    OPTION_LIST(struct given, revoked[REVOKE_BUILD], "revoke-build", "NAME@VERSION",
+                "Revoke a signed build. See `enfilade build list`."),
+    OPTION_LIST(struct given, revoked[REVOKE_SIGNER], "revoke-build-signer", "NAME|KEY", "Revoke a signer of builds."),
+    OPTION_LIST(struct given, revoked[REVOKE_SIGNER], "revoke-issuer-signer", "NAME|KEY",
+                "Revoke a signer of issuer keys."),
+    OPTION_LIST(struct given, revoked[REVOKE_PCR11], "revoke-pcr11", "FILE|HEX",
+                "Revoke every value in a file from `systemd-measure sign`, or one value."),
+    OPTION_LIST(struct given, halt_nodes, "halt-node", "NAME", "Stop all releases by a node."),
+    OPTION_LIST(struct given, halt_policies, "halt-policy", "NAME", "Stop all releases under a policy."),
+    OPTION_FLAG(struct given, changes.halt_network, "halt-network", "Stop all releases."),
+    OPTION_FLAG(struct given, changes.withdraw_older, "withdraw-older",
+                "Stop the earlier generations of each envelope here from opening; none is deleted. The command lists "
+                "them, and warns if there are none."),
+    OPTION_FLAG(struct given, changes.lift_halts, "lift-halts", "Remove all halts."),
+    OPTION_FLAG(struct given, changes.lift_revocations, "lift-revocations", "Remove all revocations."),
+    OPTION_LIST(struct given, lifted, "lift-withdrawal", "NAME",
+                "Remove the withdrawal of a secret, of an envelope's id, or with '*' of all."),
+    OPTION_FLAG(struct given, changes.compacts, "compact",
+                "Drop the revocations of devices that are no longer in the inventory (see `enfilade device compact`), "
+                "and from level 2 on move a long text into parts."),
+    OPTION_TEXT(struct given, issued, "issued", "DIR",
+                "With --compact: a directory with EVERY envelope that was ever sealed or renewed. A withdrawal is "
+                "dropped if each generation that it withdraws is there and has expired."),
+    OPTION_TEXT(struct given, level, "level", "N",
+                "Raise the network's level permanently. Every node must answer and support the level."),
+    OPTION_FLAG(struct given, changes.allows_outage, GUARD_OPTION,
+                "Name the newest roster and policies even if that closes secrets or breaks a quorum."),
+    OPTION_FLAG(struct given, changes.first, "first",
+                "Start over with version 1, and forget all earlier revocations and halts. The first status of a new "
+                "network does not need this."),
+    LOADER_OFFLINE_ROW(struct given, is_offline),
+    OPTION_CONFIG(struct given, config),
+};
+
+const struct command command_document_status = {
+    COMMAND_OPTIONS(struct given, options),
+    .description = "With a connected configuration (`enfilade connect`), the command fetches the current state from "
+                   "the nodes and publishes the new status to them. After a revocation or a halt, the exit code is 0 "
+                   "only if every node has it. In an emergency, `enfilade revoke` and `enfilade halt` are quicker.\n\n"
+                   "The new status follows the newest one, even if that has expired. The command looks for it in the "
+                   "documents and state directories of client.yaml, in the --out file, or in the directories of DIR. "
+                   "Running nodes pick up the status from their own directory or from a configuration server.",
+    .notes = "The options that name a root key, or one thing to revoke, halt or lift, can be repeated. A name that "
+             "appears neither in the documents nor in the last status is refused. Revocations and halts carry over. A "
+             "policy whose document is missing stays listed until it is halted.\n\n"
+             "The --lift options and --compact also need the threshold of the root role: give --root-key, or use "
+             "`enfilade document sign` afterwards.\n\n"
+             "A new version that would close a secret or break a quorum is held back: the status names the previous "
+             "one, and a message explains why. Revocations, halts and withdrawals are still included, and the exit "
+             "code is 0.\n\n" USER_KEY_HELP,
+    .example = "enfilade document status --level 4\n"
+               "enfilade document status --network net --revoke-device web-2",
+    .locks_memory = true,
+    .run = run,
+};

@@ -1,5 +1,5 @@
 /* renew_envelopes: processes one envelope at a time, without putting it on the shelf. */
-#include "orchestrator/admin/commands/files/renew_envelopes.h"
+#include "orchestrator/admin/publish/renew_envelopes.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"

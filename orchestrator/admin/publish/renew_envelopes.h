@@ -1,6 +1,6 @@
 /* renew_envelopes: renews the envelopes in the directory `envelopes` that are due, each in its own file. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_RENEW_ENVELOPES_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_RENEW_ENVELOPES_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_RENEW_ENVELOPES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_PUBLISH_RENEW_ENVELOPES_H
 
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/publish/keyring.h"

@@ -1,0 +1,5 @@
+target_sources(enfilade-admin PRIVATE
+  emergency.c
+  halt.c
+  revoke.c
+)

@@ -1,0 +1,149 @@
+/* emergency: publishes a status that stops something, and says what to do if that fails. */
+#include "orchestrator/admin/commands/emergency/emergency.h"
+#include "orchestrator/admin/publish/signing.h"
+#include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/cli/json.h"
+#include <inttypes.h>
+
+#define OUTPUT_MAX ((size_t)1 << 20)
+
+struct job {
+    const struct emergency *command;
+    struct loader documents;
+    struct renew_changes changes;
+    struct emergency_target targets[RENEW_CHANGES_MAX];
+    size_t count;
+    struct buf holders;    /* the names of the status role's keys, each after a space */
+    struct buf equivalent; /* the options of `document status` that have the same effect, each after a space */
+    struct status_result result;
+};
+
+static int resolve_all(struct job *j, struct operands operands, struct err *err)
+{
+    for (; j->count < operands.count; j->count++) {
+        struct emergency_target *t = &j->targets[j->count];
+        TRY(j->command->resolve(j->command->arg, j->documents.shelf, operands.at[j->count], &j->changes, t, err));
+        buf_printf(&j->equivalent, " --%s", t->option);
+        if (t->name != NULL)
+            buf_printf(&j->equivalent, " %s", t->name);
+    }
+    return 0;
+}
+
+static int check_signer(struct job *j, struct err *err)
+{
+    const struct role_keys *role = &shelf_find(j->documents.shelf, DOCUMENT_ROOT, BYTES_NONE)->root.role[ROLE_STATUS];
+    const struct user_key *key = j->documents.remote->key;
+    for (size_t i = 0; i < role->count; i++)
+        buf_printf(&j->holders, " %s", role->keys[i].name);
+    if (role->threshold > 1)
+        return err_set(err, ERR_USAGE,
+                       "nothing was %s, because %u of these must sign:%.*s. One runs `enfilade document status%.*s "
+                       "--out FILE`, and the others `enfilade document sign FILE`",
+                       j->command->verb, role->threshold, (int)j->holders.len, (const char *)j->holders.p,
+                       (int)j->equivalent.len, (const char *)j->equivalent.p);
+    if (key != NULL && signing_find_name(role->keys, role->count, key->signer.public) != NULL)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "nothing was %s, because your key is not a status key. One of these must run this command:%.*s. "
+                   "On a host that runs the signer, run it as root",
+                   j->command->verb, (int)j->holders.len, (const char *)j->holders.p);
+}
+
+/* Only a majority can reserve the status's version. Signing without that is the user's decision. */
+static int check_majority(const struct job *j, struct err *err)
+{
+    const struct err *why = &j->documents.sync_error;
+    if (why->code == 0)
+        return 0;
+    if (why->code != ERR_UNAVAILABLE && why->code != ERR_STALE)
+        return err_set(err, why->code, "nothing was %s: %s", j->command->verb, why->text);
+    return err_set(err, why->code,
+                   "nothing was %s, because no majority of the nodes is available. To reach the others now, run "
+                   "`enfilade document status --offline%.*s --out urgent.note` and `enfilade network publish "
+                   "urgent.note`. Run this command again when a majority is back",
+                   j->command->verb, (int)j->equivalent.len, (const char *)j->equivalent.p);
+}
+
+static int publish(struct job *j, struct err *err)
+{
+    const struct status_request request = {.changes = &j->changes, .wait = REMOTE_WAIT_ALL};
+    struct err why = {0};
+    int rc = status_publish(j->documents.remote, &request, &j->result, &why);
+    if (rc == 0)
+        return 0;
+    if (j->result.status == NULL)
+        return err_set(err, rc, "%s", why.text);
+    return err_set(err, rc,
+                   "%.600s. Run this command again until it succeeds. If a node will not come back, revoke it with "
+                   "`enfilade revoke NODE`",
+                   why.text);
+}
+
+static void put_json(const struct job *j, struct buf *out)
+{
+    struct json json;
+    json_start(&json, out);
+    json_open(&json, NULL, '{');
+    json_open(&json, j->command->verb, '[');
+    for (const struct emergency_target *t = j->targets; t < j->targets + j->count; t++) {
+        json_open(&json, NULL, '{');
+        json_text(&json, "kind", t->kind);
+        if (t->name != NULL)
+            json_text(&json, "name", t->name);
+        json_text(&json, "undo", t->undo);
+        json_close(&json, '}');
+    }
+    json_close(&json, ']');
+    json_number(&json, "status", j->result.status->version);
+    json_number(&json, "nodes", j->result.outcome.stored_count);
+    json_close(&json, '}');
+    buf_str(out, "\n");
+}
+
+static void put_text(const struct job *j, struct buf *out)
+{
+    for (const struct emergency_target *t = j->targets; t < j->targets + j->count; t++)
+        buf_printf(out, "The %s%s%s is %s. %s\n", t->kind, t->name != NULL ? " " : "", t->name != NULL ? t->name : "",
+                   j->command->verb, t->undo);
+    buf_printf(out, "%zu of %zu nodes have status %" PRIu64 ". `enfilade network status` shows what still opens.\n",
+               j->result.outcome.stored_count, j->result.outcome.voter_count, j->result.status->version);
+}
+
+static int run(struct job *j, bool json, struct operands operands, struct err *err)
+{
+    struct buf out;
+    TRY(resolve_all(j, operands, err));
+    TRY(check_signer(j, err));
+    TRY(check_majority(j, err));
+    TRY(publish(j, err));
+    buf_init(&out, OUTPUT_MAX);
+    (json ? put_json : put_text)(j, &out);
+    return cli_print(&out);
+}
+
+int emergency_run(const struct emergency *e, const struct emergency_options *o, struct operands operands,
+                  struct err *err)
+{
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
+                                         .config = cli_config(o->config),
+                                         .key = o->key,
+                                         .accepts_minority = true, /* check_majority explains it */
+                                         .skips_bad_envelopes = true};
+    struct job j = {.command = e, .changes = {.is_emergency = true}};
+    if (!loader_is_connected(source.config, NULL))
+        return err_set(err, ERR_USAGE,
+                       "%s cannot be read, or is not connected. Run this command as root on a host that runs the "
+                       "signer, or after `enfilade connect`. In a network that is run with files, use `enfilade "
+                       "document status` with %s",
+                       source.config, e->by_file);
+    TRY(loader_open(&source, &j.documents, err));
+    buf_init(&j.holders, ERR_TEXT_MAX / 2);
+    buf_init(&j.equivalent, OUTPUT_MAX);
+    int result = run(&j, o->json, operands, err);
+    document_unref(j.result.status);
+    buf_done(&j.holders);
+    buf_done(&j.equivalent);
+    loader_close(&j.documents);
+    return result;
+}

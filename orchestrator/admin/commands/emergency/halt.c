@@ -1,0 +1,75 @@
+/* halt: `enfilade halt`, which stops the network, a policy or a node until the root role lifts the halt. */
+#include "orchestrator/admin/commands/emergency/emergency.h"
+#include "orchestrator/admin/publish/revoke_names.h"
+#include <string.h>
+
+struct arguments {
+    struct emergency_options common;
+};
+
+/* Returns what follows the prefix, or NULL. */
+static const char *after(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+/* The operands are those of `plan --lift-halt`. A name alone is enough if it has one meaning. */
+static int resolve(const void *arg, const struct shelf *s, const char *operand, struct renew_changes *changes,
+                   struct emergency_target *ret, struct err *err)
+{
+    const char *node = after(operand, "node/"), *policy = after(operand, "policy/");
+    const bool is_network = strcmp(operand, "network") == 0;
+    (void)arg;
+    if (!is_network && node == NULL && policy == NULL) {
+        node = revoke_names_is_known(s, REVOKE_NODE, operand) ? operand : NULL;
+        policy = shelf_find(s, DOCUMENT_POLICY, bytes_str(operand)) != NULL ? operand : NULL;
+    }
+    if (node != NULL && policy != NULL)
+        return err_set(err, ERR_USAGE, "nothing was halted, because '%s' has two meanings: write node/%s or policy/%s",
+                       operand, operand, operand);
+    if (is_network) {
+        changes->halt_network = true;
+        *ret = (struct emergency_target){.kind = "network", .option = "halt-network"};
+    } else if (node != NULL) {
+        changes->halt_nodes[changes->halt_node_count++] = node;
+        *ret = (struct emergency_target){.kind = "node", .name = node, .option = "halt-node"};
+    } else if (policy != NULL) {
+        changes->halt_policies[changes->halt_policy_count++] = policy;
+        *ret = (struct emergency_target){.kind = "policy", .name = policy, .option = "halt-policy"};
+    } else {
+        return err_set(err, ERR_NOT_FOUND,
+                       "nothing was halted, because no policy or node has the name '%.70s'. `enfilade halt network` "
+                       "stops everything, and `enfilade revoke` stops a workload",
+                       operand);
+    }
+    (void)snprintf(ret->undo, sizeof(ret->undo),
+                   "The root holders can undo this with `enfilade plan --lift-halt %s%s%.70s --sign`.", ret->kind,
+                   is_network ? "" : "/", is_network ? "" : ret->name);
+    return 0;
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    static const struct emergency command = {
+        .verb = "halted", .by_file = "--halt-network, --halt-policy or --halt-node", .resolve = resolve};
+    const struct arguments *a = arguments;
+    return emergency_run(&command, &a->common, operands, err);
+}
+
+static const struct command_option options[] = {EMERGENCY_ROWS(struct arguments, common)};
+
+const struct command command_halt = {
+    .operands = "network|POLICY|NODE...",
+    .operands_min = 1,
+    .operands_max = RENEW_CHANGES_MAX,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description =
+        "The nodes release nothing more in the whole network, under that policy, or at that node. Nothing is "
+        "deleted. If a name has two meanings, write policy/NAME or node/NAME.\n\n"
+        "The command needs the status key, and can be repeated. Lifting a halt needs the root holders, who "
+        "sign `enfilade plan --lift-halt`.",
+    .example = "enfilade halt network\nenfilade halt policy/shop",
+    .exit_codes = EMERGENCY_EXIT_CODES,
+    .locks_memory = true,
+    .run = run,
+};

@@ -1,0 +1,103 @@
+/* revoke: `enfilade revoke`, which finds out what each name is, and revokes it. */
+#include "orchestrator/admin/commands/emergency/emergency.h"
+#include "orchestrator/admin/publish/revoke_names.h"
+
+struct arguments {
+    struct emergency_options common;
+    bool is_kind[REVOKE_KIND_COUNT];
+};
+
+static const struct {
+    const char *word;   /* in the report */
+    const char *flag;   /* of this command */
+    const char *option; /* of `document status` */
+    const char *remedy; /* in place of undoing the revocation */
+} kinds[REVOKE_KIND_COUNT] = {
+    [REVOKE_WORKLOAD] = {"workload", "workload", "revoke-device", "enrol the machine again under a new name"},
+    [REVOKE_NODE] = {"node", "node", "revoke-node", NULL},
+    [REVOKE_APPROVER] = {"approver", "approver", "revoke-approver", "put a new key into the policy"},
+    [REVOKE_SIGNER] = {"signer", "signer", "revoke-build-signer", "put a new key into the policy"},
+    [REVOKE_BUILD] = {"build", "build", "revoke-build", "sign a higher version"},
+    [REVOKE_STANDING] = {"standing approval", "standing", "revoke-standing", "give a new one"},
+    [REVOKE_PCR11] = {"value of PCR 11", "pcr11", "revoke-pcr11", "build and sign a new image"},
+};
+
+/* A revocation is permanent, so a name with two meanings is never guessed. */
+static int find_kind(const struct arguments *a, const struct shelf *s, const char *name, enum revoke_kind *ret,
+                     struct err *err)
+{
+    for (*ret = 0; *ret < REVOKE_KIND_COUNT; (*ret)++)
+        if (a->is_kind[*ret])
+            return 0;
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++) {
+        if (!revoke_names_is_known(s, kind, name))
+            continue;
+        if (*ret != REVOKE_KIND_COUNT)
+            return err_set(err, ERR_USAGE, "nothing was revoked, because '%.70s' has two meanings: add --%s or --%s",
+                           name, kinds[*ret].flag, kinds[kind].flag);
+        *ret = kind;
+    }
+    if (*ret != REVOKE_KIND_COUNT)
+        return 0;
+    return err_set(err, ERR_NOT_FOUND,
+                   "nothing was revoked, because no workload, node, approver, signer or build has the name '%.70s'. "
+                   "`enfilade device list` and `enfilade network status` show the names. A hash needs --standing or "
+                   "--pcr11, and the key of a holder or an owner is replaced with `enfilade plan`",
+                   name);
+}
+
+static int resolve(const void *arguments, const struct shelf *s, const char *name, struct renew_changes *changes,
+                   struct emergency_target *ret, struct err *err)
+{
+    enum revoke_kind kind;
+    TRY(find_kind(arguments, s, name, &kind, err));
+    *ret = (struct emergency_target){.kind = kinds[kind].word, .name = name, .option = kinds[kind].option};
+    if (kind == REVOKE_NODE)
+        (void)snprintf(ret->undo, sizeof(ret->undo),
+                       "The root holders can undo this with `enfilade plan --lift-revocation %.70s --sign`.", name);
+    else
+        (void)snprintf(ret->undo, sizeof(ret->undo), "This is permanent. If it was a mistake, %s.", kinds[kind].remedy);
+    return revoke_names_add(s, kind, name, changes, err);
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    const struct arguments *a = arguments;
+    const struct emergency command = {
+        .verb = "revoked", .by_file = "--revoke-device or --revoke-node", .resolve = resolve, .arg = a};
+    size_t flag_count = 0;
+    for (size_t i = 0; i < REVOKE_KIND_COUNT; i++)
+        flag_count += a->is_kind[i];
+    if (flag_count > 1)
+        return err_set(err, ERR_USAGE, "give at most one option that says what the names are");
+    return emergency_run(&command, &a->common, operands, err);
+}
+
+static const struct command_option options[] = {
+    OPTION_FLAG(struct arguments, is_kind[REVOKE_WORKLOAD], "workload", "NAME is a workload."),
+    OPTION_FLAG(struct arguments, is_kind[REVOKE_NODE], "node", "NAME is a node."),
+    OPTION_FLAG(struct arguments, is_kind[REVOKE_APPROVER], "approver", "NAME is an approver in a policy."),
+    OPTION_FLAG(struct arguments, is_kind[REVOKE_SIGNER], "signer",
+                "NAME is a signer of builds or issuer keys, or its whole key."),
+    OPTION_FLAG(struct arguments, is_kind[REVOKE_BUILD], "build", "NAME is a signed build, such as web@41."),
+    OPTION_FLAG(struct arguments, is_kind[REVOKE_STANDING], "standing", "NAME is the hash of a standing approval."),
+    OPTION_FLAG(struct arguments, is_kind[REVOKE_PCR11], "pcr11",
+                "NAME is a value of PCR 11, or a file from `systemd-measure sign`."),
+    EMERGENCY_ROWS(struct arguments, common),
+};
+
+const struct command command_revoke = {
+    .operands = "NAME...",
+    .operands_min = 1,
+    .operands_max = RENEW_CHANGES_MAX,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "The nodes refuse what is revoked at once, even if secrets then no longer open. The command needs "
+                   "the status key, and can be repeated. It finds out what NAME is, unless that is a hash or has two "
+                   "meanings.\n\n"
+                   "A revocation is permanent, except that of a node. It does not take back a secret that was already "
+                   "opened, so replace those.",
+    .example = "enfilade revoke web-1",
+    .exit_codes = EMERGENCY_EXIT_CODES,
+    .locks_memory = true,
+    .run = run,
+};
