@@ -11,18 +11,6 @@
 
 #define POLICY_CONTEXT_GROUPS_MAX 4096u
 
-#define POLICY_CONTEXT_HELP                                                                                            \
-    "  --config FILE      Use the network's documents that this client.yaml names.\n"                                  \
-    "  --documents PATH   A file or directory with more documents, such as envelopes. Can be repeated.\n"              \
-    "  --spec FILE        Or use the nodes of a network that `network init` would create from this "                   \
-    "file.\n" POLICY_CONTEXT_SET_HELP
-#define POLICY_CONTEXT_SET_HELP "  --set NAME=VALUE   The value for @NAME@ in a draft. Can be repeated.\n"
-#define POLICY_CONTEXT_OPTIONS(s_)                                                                                     \
-    {"config", .value = &(s_)->config}, {"documents", .list = &(s_)->documents}, {"spec", .value = &(s_)->spec},       \
-    {                                                                                                                  \
-        "set", .list = &(s_)->set                                                                                      \
-    }
-
 /* Envelopes that are analysed together. Each of the first POLICY_CONTEXT_GROUPS_MAX / 4 envelopes has its own group.
  * A later one joins a group if it equals the group's envelope in everything that a policy checks. */
 struct envelope_group {
@@ -48,6 +36,16 @@ struct policy_context { /* zero it, and then set the options */
     struct roster planned;
     struct envelope_index envelopes;
 };
+
+#define POLICY_CONTEXT_SET_ROW(type, member)                                                                           \
+    OPTION_LIST(type, member.set, "set", "NAME=VALUE", "The value for @NAME@ in a draft. Can be repeated.")
+#define POLICY_CONTEXT_ROWS(type, member)                                                                              \
+    OPTION_CONFIG(type, member.config),                                                                                \
+        OPTION_LIST(type, member.documents, "documents", "PATH",                                                       \
+                    "A file or directory with more documents, such as envelopes. Can be repeated."),                   \
+        OPTION_TEXT(type, member.spec, "spec", "FILE",                                                                 \
+                    "Use the nodes of the network that `network init` would create from this file."),                  \
+        POLICY_CONTEXT_SET_ROW(type, member), OPTION_JSON(type, member.json)
 
 /* Reads a signed policy, an unsigned one, or a draft for `network init`, whose dates and keys get placeholder
  * values. If ret_file is not NULL, it receives the text, and the caller calls buf_done on it, also after an error. */

@@ -1,7 +1,8 @@
 /* html_text: writes text, numbers and times as HTML. */
+#include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/base/assets.h"
-#include "orchestrator/admin/commands/audit/html.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <time.h>
 
 #define LAST_S INT64_C(253402300799) /* of the year 9999 */
@@ -42,19 +43,6 @@ void html_time(struct buf *out, enum html_time form, uint64_t ms)
                  : form == HTML_CLOCK    ? strftime(text, sizeof(text), "%H:%M:%S", &t)
                                          : strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &t);
     buf_put(out, BYTES(text, len));
-}
-
-void html_tally(struct buf *out, const uint64_t count[OUTCOME_COUNT])
-{
-    const char *comma = "";
-    for (enum outcome o = 0; o < OUTCOME_COUNT; o++) {
-        if (count[o] == 0)
-            continue;
-        buf_printf(out, "%s<span class=\"%s\">", comma, walk_history_outcome_name(o));
-        html_number(out, count[o]);
-        buf_printf(out, " %s</span>", walk_history_outcome_name(o));
-        comma = ", ";
-    }
 }
 
 void html_head(struct buf *out, const char *kind, const char *heading, const char *network, struct bytes more_css)

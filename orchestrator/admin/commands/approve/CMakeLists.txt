@@ -1,6 +1,7 @@
 target_sources(enfilade-admin PRIVATE
   answer.c
   approve.c
+  approve_commands.c
   board_client.c
   display.c
   inbox.c

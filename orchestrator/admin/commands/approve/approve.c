@@ -1,4 +1,5 @@
 /* approve: `enfilade approve`, with which an approver lists, answers and watches requests. */
+#include "orchestrator/admin/commands/approve/approve.h"
 #include "common/base/unicode_line.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/approve/answer.h"
@@ -11,49 +12,6 @@
 
 #define CLOSE_MS 500u
 #define JSON_MAX ((size_t)16 * 1024 * 1024)
-
-static const char help[] =
-    "enfilade approve [--watch]               List the requests that wait for you, and the standing approvals.\n"
-    "                                         --watch keeps running and shows each new request. On a terminal\n"
-    "                                         it also asks for your answer.\n"
-    "enfilade approve yes ID                  Approve a request, or add your signature to a standing approval.\n"
-    "enfilade approve no ID --comment TEXT    Refuse a request. Its walk fails at once and shows your comment.\n"
-    "enfilade approve show ID                 Print the exact text that an approval would sign.\n"
-    "enfilade approve standing --operation OP --uses N --until TIME --comment TEXT\n"
-    "                                         Approve up to N future requests. TIME is a date such as\n"
-    "                                         2027-01-08T17:00:00Z, or a duration such as 4d.\n"
-    "enfilade approve withdraw ID             Withdraw a standing approval.\n"
-    "enfilade approve key --name NAME         Print your public key in the form that a policy's `approvers` needs.\n"
-    "\n"
-    "  --key FILE               Your Ed25519 key, in PEM or OpenSSH format, with or without a passphrase. If\n"
-    "                           FILE is a .pub file, your ssh-agent signs. Default: $ENFILADE_APPROVER_KEY,\n"
-    "                           or else the key of `enfilade connect`.\n"
-    "  --module FILE            Use a PKCS#11 token through this library instead. If there are several tokens\n"
-    "                           or keys, add --token LABEL and --key-label LABEL. The command asks for the\n"
-    "                           PIN, or reads it from --pin-file FILE.\n"
-    "  --config FILE            A client.yaml. It does not need to name a device or operations.\n"
-    "  --comment TEXT           Your comment, in any language. It is signed together with the answer.\n"
-    "  --json                   Print JSON. With --watch, print one object per line.\n"
-    "Only for standing approvals:\n"
-    "  --device ID              Limit the approval to this device. Can be repeated.\n"
-    "  --secret NAME            Select the secret by its name or id, if the operation has several.\n"
-    "  --stage NAME             Select the stage, if several allow standing approvals.\n"
-    "  --node NAME              A member that counts the uses. Can be repeated.\n"
-    "\n"
-    "On a terminal, the command shows what you sign and asks you to confirm it, and a prefix of an ID is enough.\n"
-    "Without a terminal, give the full ID. It is a hash of the session, the device and the reason.\n";
-
-struct approve_run { /* one run */
-    const char *config_path, *name, *id;
-    bool as_json, watches;
-    struct user_key_source key_source;
-    struct standing_options options; /* its comment applies to every kind of answer */
-    approval_string comment;         /* encoded for signing */
-    struct user_key user_key;
-    struct client_config *config;
-    struct board_client client;
-    struct inbox inbox;
-};
 
 static bool is_interactive(const struct approve_run *d)
 {
@@ -331,127 +289,109 @@ static int do_watch(struct approve_run *d, struct err *err)
     return err_set(err, failure.code, "%s", failure.text);
 }
 
-/* ---- the command */
-
-static int do_key(struct approve_run *d, struct err *err)
-{
-    struct note_key key;
-    struct buf out;
-    if (strlen(d->name) > NAME_MAX_LEN || note_key_make(d->name, d->user_key.signer.public, &key) != 0)
-        return err_set(err, ERR_USAGE, "--name: at most %d ASCII characters, without spaces and '+'", NAME_MAX_LEN);
-    buf_init(&out, APPROVAL_MAX);
-    note_key_text(&key, &out);
-    buf_str(&out, "\n");
-    (void)cli_print(&out);
-    return 0;
-}
+/* ---- the commands */
 
 typedef int (*action)(struct approve_run *d, struct err *err);
 
-static int run(struct approve_run *d, action act, struct err *err)
+static int read_options(struct approve_run *d, struct err *err)
+{
+    if (unicode_line_encode(bytes_str(d->options.comment), d->comment, err) != 0)
+        return err_wrap(err, ERR_USAGE, "--comment");
+    if (d->options.comment != NULL)
+        d->options.comment = d->comment;
+    if (d->key_source.key == NULL && d->key_source.module == NULL)
+        d->key_source.key = getenv("ENFILADE_APPROVER_KEY");
+    return 0;
+}
+
+static int open_inbox(struct approve_run *d, struct err *err)
 {
     struct board_client *r = &d->client;
-    TRY(secret_setup(err));
-    if (act != do_key)
-        TRY(config_load(cli_config(d->config_path), &d->config, err));
-    if (act != do_key && d->key_source.key == NULL && d->key_source.module == NULL)
+    TRY(read_options(d, err));
+    TRY(config_load(cli_config(d->config_path), &d->config, err));
+    if (d->key_source.key == NULL && d->key_source.module == NULL)
         d->key_source.key = d->config->key;
     TRY(user_key_open_source(&d->key_source, &d->user_key, err));
-    if (act == do_key)
-        return act(d, err);
     r->config = d->config;
     r->user_key = &d->user_key;
     if (loop_new(&r->loop) != 0)
         return err_set(err, ERR_NOMEM, "no event loop");
     TRY(depot_open(d->config, r->loop, true, &r->depot, err));
     depot_save_no_envelopes(r->depot);
-    d->inbox.is_for_draft = act == do_standing;
-    TRY(refresh(d, false, err));
-    return act(d, err);
+    return refresh(d, false, err);
 }
 
-/* Returns NULL if the operands are wrong, and then *ret_why is the correct usage. */
-static action choose(struct approve_run *d, const struct cli_list *words, const char **ret_why)
+static int with_inbox(struct approve_run *d, struct operands operands, action act, struct err *err)
 {
+    d->id = operands.at[0];
+    int rc = open_inbox(d, err);
+    if (rc == 0)
+        rc = act(d, err);
+    inbox_done(&d->inbox);
+    board_client_close(&d->client);
+    if (d->client.depot != NULL)
+        depot_close(d->client.depot);
+    loop_free(d->client.loop, CLOSE_MS);
+    config_free(d->config);
+    user_key_close(&d->user_key);
+    return rc;
+}
+
+int approve_list(void *arguments, struct operands operands, struct err *err)
+{
+    struct approve_run *d = arguments;
+    return with_inbox(d, operands, d->watches ? do_watch : do_list, err);
+}
+
+int approve_yes(void *arguments, struct operands operands, struct err *err)
+{
+    return with_inbox(arguments, operands, do_yes, err);
+}
+
+int approve_no(void *arguments, struct operands operands, struct err *err)
+{
+    struct approve_run *d = arguments;
+    if (d->options.comment == NULL)
+        return err_set(err, ERR_USAGE, "approve no: give your reason with --comment TEXT");
+    return with_inbox(d, operands, do_no, err);
+}
+
+int approve_show(void *arguments, struct operands operands, struct err *err)
+{
+    return with_inbox(arguments, operands, do_show, err);
+}
+
+int approve_withdraw(void *arguments, struct operands operands, struct err *err)
+{
+    return with_inbox(arguments, operands, do_withdraw, err);
+}
+
+int approve_standing(void *arguments, struct operands operands, struct err *err)
+{
+    struct approve_run *d = arguments;
     const struct standing_options *w = &d->options;
-    const struct {
-        const char *word, *usage;
-        action act;
-        size_t count;
-        bool is_complete;
-    } actions[] = {
-        {"yes", "yes ID", do_yes, 2, true},
-        {"no", "no ID --comment TEXT", do_no, 2, w->comment != NULL},
-        {"show", "show ID", do_show, 2, true},
-        {"withdraw", "withdraw ID", do_withdraw, 2, true},
-        {"key", "key --name NAME", do_key, 1, d->name != NULL},
-        {"standing", "standing --operation OP --uses N --until TIME --comment TEXT", do_standing, 1,
-         w->operation != NULL && w->uses != NULL && w->until != NULL && w->comment != NULL},
-    };
-    if (words->count == 0)
-        return d->watches ? do_watch : do_list;
-    *ret_why = "[yes | no | show | standing | withdraw | key]";
-    for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
-        if (strcmp(words->at[0], actions[i].word) != 0)
-            continue;
-        *ret_why = actions[i].usage;
-        d->id = words->at[words->count - 1];
-        return words->count == actions[i].count && actions[i].is_complete && !d->watches ? actions[i].act : NULL;
-    }
-    return NULL;
+    if (w->operation == NULL || w->uses == NULL || w->until == NULL || w->comment == NULL)
+        return err_set(err, ERR_USAGE, "approve standing needs --operation OP --uses N --until TIME --comment TEXT");
+    d->inbox.is_for_draft = true;
+    return with_inbox(d, operands, do_standing, err);
 }
 
-static int parse_and_run(struct approve_run *d, int argc, char **argv)
+int approve_key(void *arguments, struct operands operands, struct err *err)
 {
-    struct standing_options *w = &d->options;
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const char *usage = "";
-    const struct cli_option options[] = {{"config", .value = &d->config_path},
-                                         {"key", .value = &d->key_source.key},
-                                         {"module", .value = &d->key_source.module},
-                                         {"token", .value = &d->key_source.token},
-                                         {"key-label", .value = &d->key_source.label},
-                                         {"pin-file", .value = &d->key_source.pin_file},
-                                         {"name", .value = &d->name},
-                                         {"comment", .value = &w->comment},
-                                         {"operation", .value = &w->operation},
-                                         {"secret", .value = &w->secret},
-                                         {"stage", .value = &w->stage},
-                                         {"uses", .value = &w->uses},
-                                         {"until", .value = &w->until},
-                                         {"device", .list = &w->devices},
-                                         {"node", .list = &w->nodes},
-                                         {"watch", .flag = &d->watches},
-                                         {"json", .flag = &d->as_json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    action act = choose(d, &words, &usage);
-    if (act == NULL)
-        return cli_usage("usage: enfilade approve %s", usage);
-    if (act != do_standing && (w->operation != NULL || w->secret != NULL || w->stage != NULL || w->uses != NULL ||
-                               w->until != NULL || w->devices.count + w->nodes.count > 0))
-        return cli_usage("--operation, --secret, --stage, --uses, --until, --device and --node are only valid with "
-                         "`approve standing`");
-    if (unicode_line_encode(bytes_str(w->comment), d->comment, &err) != 0)
-        return cli_usage("--comment: %s", err.text);
-    w->comment = w->comment != NULL ? d->comment : NULL;
-    if (d->key_source.key == NULL && d->key_source.module == NULL)
-        d->key_source.key = getenv("ENFILADE_APPROVER_KEY");
-    return run(d, act, &err) == 0 ? EXIT_DONE : cli_fail(&err, d->as_json);
-}
-
-int verb_approve(int argc, char **argv)
-{
-    static struct approve_run d;
-    int exit_code = parse_and_run(&d, argc, argv);
-    inbox_done(&d.inbox);
-    board_client_close(&d.client);
-    if (d.client.depot != NULL)
-        depot_close(d.client.depot);
-    loop_free(d.client.loop, CLOSE_MS);
-    config_free(d.config);
-    user_key_close(&d.user_key);
-    return exit_code;
+    struct approve_run *d = arguments;
+    struct note_key key;
+    struct buf out;
+    (void)operands;
+    if (d->name == NULL)
+        return err_set(err, ERR_USAGE, "approve key needs --name NAME");
+    TRY(read_options(d, err));
+    TRY(user_key_open_source(&d->key_source, &d->user_key, err));
+    bool is_valid = strlen(d->name) <= NAME_MAX_LEN && note_key_make(d->name, d->user_key.signer.public, &key) == 0;
+    user_key_close(&d->user_key);
+    if (!is_valid)
+        return err_set(err, ERR_USAGE, "--name: at most %d ASCII characters, without spaces and '+'", NAME_MAX_LEN);
+    buf_init(&out, APPROVAL_MAX);
+    note_key_text(&key, &out);
+    buf_str(&out, "\n");
+    return cli_print(&out);
 }

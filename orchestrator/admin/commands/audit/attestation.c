@@ -9,38 +9,6 @@
 
 #define OUTPUT_MAX ((size_t)4 * 1024 * 1024)
 
-static const char help[] =
-    "enfilade attestation COMMAND: check that keys were generated in an HSM and cannot leave it\n"
-    "\n"
-    "  verify FILE…   verify the statements of a YubiHSM 2, a Luna or a Securosys Primus\n"
-    "  list           fetch and verify the key attestations of all nodes\n"
-    "\n"
-    "Each command has its own --help. `enfilade node attest` gives a node its attestation.\n";
-
-static const char verify_help[] =
-    "enfilade attestation verify FILE…: verify an HSM's statements, and print the keys that they are about\n"
-    "\n"
-    "Give the files of the vendor's tool in any order, with the certificates up to the vendor's root, or a node's\n"
-    "key attestation. Each statement must say that its key was generated in the device and cannot be exported.\n"
-    "\n"
-    "  --root HEX   also trust the root certificate with this SHA-256 (repeatable)\n"
-    "  --json       print the result as JSON\n"
-    "\n"
-    "Exit codes: 0 verified, 2 usage or an unknown kind of file, 3 the root is not trusted, 5 a statement is false.\n";
-
-static const char list_help[] =
-    "enfilade attestation list: verify the key attestation of each HSM node in the roster\n"
-    "\n"
-    "It trusts the vendors' roots and the hsm_roots of the network's policies. With a connected configuration it\n"
-    "fetches the attestations and keeps them, so that `enfilade seal --offline` has them.\n"
-    "\n"
-    "  --config FILE   the client.yaml that provides the roster\n"
-    "  --out DIR       also write each one as NODE.attestation, for `enfilade seal --attestation`\n"
-    "  --offline       " LOADER_OFFLINE_HELP "\n"
-    "  --json          print the result as JSON\n"
-    "\n"
-    "Exit codes: 0 all that the roster names are verified, 3 one is missing or has an unknown root, 5 one is false.\n";
-
 static void write_device_json(const struct key_statement *s, struct json *j)
 {
     json_text(j, "device", s->device);
@@ -106,33 +74,50 @@ static int verify_files(const struct cli_list *files, const struct cli_list *giv
     return rc;
 }
 
-static int verb_verify(int argc, char **argv)
+struct verify_arguments {
+    struct cli_list roots;
+    bool json;
+};
+
+static int run_verify(void *arguments, struct operands operands, struct err *err)
 {
-    struct cli_list files = {.count = 0}, roots = {.count = 0};
+    const struct verify_arguments *a = arguments;
+    struct cli_list files = {.count = operands.count};
     struct key_statements statements = {.count = 0};
-    struct err err = {0};
     struct buf out;
-    bool json = false;
-    const struct cli_option options[] = {{"root", .list = &roots}, {"json", .flag = &json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), verify_help, &files);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (files.count == 0)
-        return cli_usage("attestation verify needs at least one FILE");
-    if (verify_files(&files, &roots, &statements, &err) != 0)
-        return cli_fail(&err, json);
+    memcpy((void *)files.at, (const void *)operands.at, operands.count * sizeof(files.at[0]));
+    TRY(verify_files(&files, &a->roots, &statements, err));
     buf_init(&out, OUTPUT_MAX);
-    (json ? write_statements_json : write_statements)(&statements, &out);
-    exit_code = cli_print(&out);
-    buf_done(&out);
-    return exit_code;
+    (a->json ? write_statements_json : write_statements)(&statements, &out);
+    return cli_print(&out);
 }
+
+static const struct command_option verify_options[] = {
+    OPTION_LIST(struct verify_arguments, roots, "root", "HEX",
+                "Also trust the root certificate with this SHA-256. Can be repeated."),
+    OPTION_JSON(struct verify_arguments, json),
+};
+
+const struct command command_attestation_verify = {
+    .operands = "FILE...",
+    .operands_min = 1,
+    .operands_max = CLI_LIST_MAX,
+    COMMAND_OPTIONS(struct verify_arguments, verify_options),
+    .description =
+        "Verifies the statements of a YubiHSM 2, a Luna or a Securosys Primus. Give the files of the vendor's tool in "
+        "any order, with the certificates up to the vendor's root, or a node's key attestation. Each statement must "
+        "say that its key was generated in the device and cannot be exported.",
+    .example = "enfilade attestation verify n1.attestation",
+    .exit_codes = "0 verified, 2 usage or an unknown kind of file, 3 the root is not trusted, 5 a statement is false.",
+    .run = run_verify,
+};
 
 /* ---- list */
 
 struct listing {
-    const char *directory;
-    bool json;
+    const char *config, *directory;
+    bool is_offline, json;
+
     struct attestation_source source;
     struct buf roots, out;
     struct json j;
@@ -205,38 +190,44 @@ static int list_nodes(struct listing *l, const struct loader *loaded, struct err
     return 0;
 }
 
-static int verb_list_nodes(int argc, char **argv)
+static int run_list(void *arguments, struct operands operands, struct err *err)
 {
-    struct listing l = {.json = false};
-    struct loader_source source = {.accepts_minority = true};
-    struct loader loaded = {0};
-    struct cli_list words = {.count = 0};
-    struct err err = {0};
-    const struct cli_option options[] = {{"config", .value = &source.config},
-                                         {"out", .value = &l.directory},
-                                         {LOADER_OFFLINE_OPTION, .flag = &source.is_offline},
-                                         {"json", .flag = &l.json}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count > 0)
-        return cli_usage("attestation list takes only options");
-    source.config = cli_config(source.config);
-    buf_init(&l.out, OUTPUT_MAX);
-    int rc = secret_setup(&err);
-    if (rc == 0)
-        rc = loader_open(&source, &loaded, &err);
-    if (rc == 0)
-        rc = list_nodes(&l, &loaded, &err);
-    exit_code = rc == 0 ? cli_print(&l.out) : cli_fail(&err, l.json);
+    struct listing *l = arguments;
+    const struct loader_source source = {
+        .config = cli_config(l->config), .is_offline = l->is_offline, .accepts_minority = true};
+    struct loader loaded;
+    (void)operands;
+    TRY(loader_open(&source, &loaded, err));
+    buf_init(&l->out, OUTPUT_MAX);
+    int result = list_nodes(l, &loaded, err);
+    if (result == 0)
+        result = cli_print(&l->out);
     loader_close(&loaded);
-    buf_done(&l.roots);
-    buf_done(&l.out);
-    return exit_code == EXIT_DONE && l.worst.code != 0 ? cli_fail(&l.worst, l.json) : exit_code;
+    buf_done(&l->roots);
+    buf_done(&l->out);
+    if (result != EXIT_DONE)
+        return result;
+    *err = l->worst;
+    return err->code;
 }
 
-int verb_attestation(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"verify", verb_verify}, {"list", verb_list_nodes}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option list_options[] = {
+    OPTION_TEXT(struct listing, directory, "out", "DIR",
+                "Also write each one as NODE.attestation, for `enfilade seal --attestation`."),
+    OPTION_FLAG(struct listing, is_offline, "offline",
+                "Use the documents that were fetched last, and contact no node."),
+    OPTION_CONFIG(struct listing, config),
+    OPTION_JSON(struct listing, json),
+};
+
+const struct command command_attestation_list = {
+    COMMAND_OPTIONS(struct listing, list_options),
+    .description = "It trusts the vendors' roots and the hsm_roots of the network's policies. With a connected "
+                   "configuration it fetches the attestations and keeps them, so that `enfilade seal --offline` has "
+                   "them. `enfilade node attest` gives a node its attestation.",
+    .example = "enfilade attestation list --out attestations",
+    .exit_codes =
+        "0 all that the roster names are verified, 2 usage, 3 one is missing or has an unknown root, 5 one is false.",
+    .locks_memory = true,
+    .run = run_list,
+};

@@ -13,102 +13,16 @@
 #define JSON_MAX (64u * 1024u * 1024u)
 #define READ_COUNT 1000u
 
-const char audit_help[] =
-    "enfilade audit status [--pairs]\n"
-    "    Print one line for each node: how much of its log is confirmed, and which peers are lost or frozen.\n"
-    "    --pairs also shows how much of each log every node holds.\n"
-    "enfilade audit verify [DIR...] [--policy FILE...] [--all] [--state DIR] [--without NODE...]\n"
-    "    Recompute exported logs and compare them with their checkpoints. With --policy, this works offline and\n"
-    "    requires that policy's quorum. Without DIR, compare all copies of all logs that the configured nodes hold,\n"
-    "    including the logs of removed nodes. An altered log gives exit code 5, and the output names the node, the\n"
-    "    entry and both hashes. A copy that ends early is INCOMPLETE. A log without a complete copy is MISSING and\n"
-    "    gives exit code 4.\n"
-    "    For a long log, a run resumes where the last one ended or was interrupted, and skips the older entries for\n"
-    "    30 days. --all reads them again. Progress is saved in client.yaml's state directory, or in --state DIR.\n"
-    "enfilade audit show NODE [--author A] [--from N] [--count N]\n"
-    "    Print entries of a running node's log. With --author, print NODE's copy of the log of A.\n"
-    "enfilade audit tail NODE [--count N]\n"
-    "    Print the last N entries (default 10), and then each new entry until interrupted.\n"
-    "enfilade audit explain ID [--node NODE] [--event-log LOG...]\n"
-    "    Show why a request was denied. Only auditors and that node's operator can see this.\n"
-    "    With two machines' event logs, name the component that changed a register.\n"
-    "enfilade audit receipt FILE [--entry FILE] [--policy FILE...]\n"
-    "    Verify the receipts in a walk's report, or a single receipt and its entry. Without --entry, the entry is\n"
-    "    taken from the receipt's `extra` line. With --policy, verify offline against that C2SP tlog-policy.\n"
-    "enfilade audit policy NODE [--roster VERSION] [--out DIR] [--quorum confirmed|majority]\n"
-    "    Print the C2SP tlog-policy of NODE's log under the current roster. An old receipt needs the policy of its\n"
-    "    time, which --roster selects. --out writes a file NODE-VERSION.policy for every known roster.\n"
-    "    Receipts of a stage with `audit: majority` need --quorum majority.\n"
-    "enfilade audit evidence [FILE...] [--policy FILE...] [--out DIR]\n"
-    "    Verify and explain proofs that a node has forked its log. Without FILE, fetch the nodes' proofs.\n"
-    "    --out saves each proof as a file.\n"
-    "enfilade audit report --out FILE [--since TIME] [--until TIME] [--device PATTERN] [--operation PATTERN]\n"
-    "                      [--node PATTERN] [--outcome granted|refused|unfinished] [--use open|sign|decrypt]\n"
-    "                      [--count N] [--without NODE...]\n"
-    "    Write one HTML page with statistics, the walks and their outcomes, and the state of mirrors and forks. It\n"
-    "    lists the newest N walks (default 20000). TIME is 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days\n"
-    "    ago. With --json, --out is optional. The exit code is 4 if a log is missing, and 5 if a log was altered or\n"
-    "    an approval or a key's input does not verify.\n"
-    "enfilade audit lookup [FILE] [--digest HEX] [--since TIME] [--until TIME] [--device PATTERN]\n"
-    "                      [--operation PATTERN] [--node PATTERN] [--count N] [--without NODE...]\n"
-    "    List the walks that asked a token key to sign this file or SHA-2 digest, or to decrypt this JWE.\n"
-    "    The exit code is 0 if one of them was granted and 3 if none was. It is 4 if a log is missing, or if none\n"
-    "    was found but the input of some walks is unknown on this host. It is 5 in the same cases as for a report.\n"
-    "enfilade audit export NODE DIR [--until signed|confirmed|witnessed] [--policy FILE]\n"
-    "    Export a log as C2SP tlog-tiles for a web server, with its policy (or FILE) and a web page that finds and\n"
-    "    verifies entries. --until stops at the newest checkpoint of that kind. Default: signed.\n"
-    "\n"
-    "  --config FILE    the client.yaml whose root verifies the rosters, and whose `nodes` list the control sockets.\n"
-    "                   If it is connected, all nodes are asked.\n"
-    "  --key KEY        log in with this key\n"
-    "  --offline        " LOADER_OFFLINE_HELP "\n"
-    "  --json           print JSON\n";
+const char audit_notes[] = "The root in client.yaml verifies the rosters. If client.yaml is connected, all nodes are "
+                           "asked. Otherwise the command uses the control sockets that it lists under `nodes`.";
 
-static int parse(int argc, char **argv, struct audit_given *g)
+static int load(const struct audit_given *g, enum audit_needs needs, struct loader *shelf, struct err *err)
 {
-#define VALUE(option, bit) {#option, .value = &g->option},
-    const struct cli_option options[] = {AUDIT_VALUES(VALUE){"config", .value = &g->config},
-                                         {"key", .value = &g->key},
-                                         {LOADER_OFFLINE_OPTION, .flag = &g->is_offline},
-                                         {"policy", .list = &g->policies},
-                                         {"without", .list = &g->without},
-                                         {"event-log", .list = &g->event_logs},
-                                         {"pairs", .flag = &g->pairs},
-                                         {"all", .flag = &g->all},
-                                         {"json", .flag = &g->json}};
-#undef VALUE
-    return cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), audit_help, &g->words);
-}
-
-/* An option that means nothing here was meant for something. */
-static int refuse_options(const struct audit_given *g, const struct audit_frame *f)
-{
-    const struct {
-        const char *name;
-        bool given;
-        unsigned bit;
-    } rows[] = {
-#define ROW(option, bit) {#option, g->option != NULL, bit},
-        AUDIT_VALUES(ROW){"policy", g->policies.count > 0, AUDIT_policies},
-        {"without", g->without.count > 0, AUDIT_without},
-        {"event-log", g->event_logs.count > 0, AUDIT_event_logs},
-        {"pairs", g->pairs, AUDIT_pairs},
-        {"all", g->all, AUDIT_all},
-#undef ROW
-    };
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if (rows[i].given && (f->options & rows[i].bit) == 0)
-            return cli_usage("%.*s: takes no --%s", (int)strcspn(f->usage, ":"), f->usage, rows[i].name);
-    return CLI_GO;
-}
-
-static int load(const struct audit_given *g, const struct audit_frame *f, struct loader *shelf, struct err *err)
-{
-    if (f->offline && g->policies.count > 0)
+    if (needs == AUDIT_NEEDS_TRUST && g->policies.count > 0)
         return 0;
     const struct loader_source source = {
         .config = cli_config(g->config), .key = g->key, .is_offline = g->is_offline, .accepts_minority = true};
-    if (!f->documents) {
+    if (needs == AUDIT_NEEDS_NODES) {
         TRY(config_load(source.config, &shelf->config, err));
         if (!shelf->config->is_connected)
             return 0;
@@ -118,42 +32,29 @@ static int load(const struct audit_given *g, const struct audit_frame *f, struct
     return node_access_open(shelf, &g->without, err);
 }
 
-int audit_run(int argc, char **argv, const struct audit_frame *f)
+int audit_run(struct audit_given *g, struct operands operands, enum audit_needs needs, audit_work work, struct err *err)
 {
-    struct audit_given g = {0};
     struct loader shelf = {0};
-    struct err err = {0};
     struct buf b;
     struct json j;
-    int exit_code = parse(argc, argv, &g), ret_exit = EXIT_DONE;
-    if (exit_code != CLI_GO)
-        return exit_code;
-    exit_code = refuse_options(&g, f);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (g.words.count < f->least || g.words.count > f->most)
-        return cli_usage("%s", f->usage);
-    if (load(&g, f, &shelf, &err) != 0) {
-        node_access_close();
-        loader_close(&shelf);
-        return cli_fail(&err, g.json);
-    }
-    if (!g.json || isatty(STDERR_FILENO))
-        progress_begin();
+    int exit_code = EXIT_DONE;
+    g->words = operands;
     buf_init(&b, JSON_MAX);
     json_start(&j, &b);
     json_open(&j, NULL, '[');
-    int rc = f->work(&g, &shelf, g.json ? &j : NULL, &ret_exit, &err);
+    int rc = load(g, needs, &shelf, err);
+    if (rc == 0 && (!g->json || isatty(STDERR_FILENO)))
+        progress_begin();
+    if (rc == 0)
+        rc = work(g, &shelf, g->json ? &j : NULL, &exit_code, err);
     json_close(&j, ']');
     buf_str(&b, "\n");
     node_access_close();
     loader_close(&shelf);
-    if (rc == 0 && g.json) {
-        int printed = cli_print(&b);
-        return printed != EXIT_DONE ? printed : ret_exit;
-    }
+    if (rc == 0 && g->json && cli_print(&b) != EXIT_DONE)
+        exit_code = EXIT_INTERNAL;
     buf_done(&b);
-    return rc == 0 ? ret_exit : cli_fail(&err, g.json);
+    return rc != 0 ? rc : exit_code;
 }
 
 const struct client_node *audit_node(const struct client_config *c, const char *name)

@@ -10,65 +10,39 @@
 #include "orchestrator/cli/json.h"
 #include "proto/message.h"
 
-/* X(option, bit): what a subverb may be given besides --config, --json, --help. */
-#define AUDIT_VALUES(X)                                                                                                \
-    X(from, 0x01)                                                                                                      \
-    X(count, 0x02)                                                                                                     \
-    X(node, 0x04)                                                                                                      \
-    X(author, 0x08)                                                                                                    \
-    X(entry, 0x10)                                                                                                     \
-    X(out, 0x20)                                                                                                       \
-    X(roster, 0x80)                                                                                                    \
-    X(since, 0x200)                                                                                                    \
-    X(until, 0x400)                                                                                                    \
-    X(device, 0x800)                                                                                                   \
-    X(operation, 0x1000)                                                                                               \
-    X(outcome, 0x2000)                                                                                                 \
-    X(state, 0x4000)                                                                                                   \
-    X(use, 0x10000)                                                                                                    \
-    X(digest, 0x20000)                                                                                                 \
-    X(quorum, 0x100000)
-enum audit_option {
-#define AUDIT_BIT(option, bit) AUDIT_##option = (bit),
-    AUDIT_VALUES(AUDIT_BIT)
-#undef AUDIT_BIT
-        AUDIT_policies = 0x40,
-    AUDIT_pairs = 0x100,
-    AUDIT_all = 0x8000,
-    AUDIT_without = 0x40000,
-    AUDIT_event_logs = 0x1000000
-};
-
 struct audit_given {
     const char *config, *key, *from, *count, *node, *author, *entry, *out, *roster;
     const char *since, *until, *device, *operation, *outcome, *state, *use, *digest, *quorum;
     struct cli_list policies, without, event_logs;
     bool json, pairs, all, is_offline;
-    struct cli_list words;
+    struct operands words;
 };
 
-/* A subverb: its words are counted, options that it does not take are refused, client.yaml (and the documents, when it
- * wants them) is loaded, its JSON is printed as one array. work returns 0 or an error; *ret_exit may be set to another
- * exit code than 0 for "done, but". */
-struct audit_frame {
-    size_t least, most;
-    const char *usage; /* "audit show: …": begins with the words that were given */
-    unsigned options;  /* enum audit_option, or'ed */
-    bool documents;
-    bool offline; /* with --policy no client.yaml is read: shelf->config and shelf->shelf are NULL */
-    int (*work)(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err);
-};
-int audit_run(int argc, char **argv, const struct audit_frame *frame);
-extern const char audit_help[]; /* of all subverbs */
+#define AUDIT_NODE_ROWS                                                                                                \
+    OPTION_CONFIG(struct audit_given, config),                                                                         \
+        OPTION_TEXT(struct audit_given, key, "key", "KEY", "Log in at the nodes with this key."),                      \
+        OPTION_FLAG(struct audit_given, is_offline, "offline",                                                         \
+                    "Use the documents that were fetched last, and contact no node.")
+#define AUDIT_ROWS AUDIT_NODE_ROWS, OPTION_JSON(struct audit_given, json)
+#define AUDIT_POLICY_ROW                                                                                               \
+    OPTION_LIST(struct audit_given, policies, "policy", "FILE",                                                        \
+                "Verify offline against this C2SP tlog-policy and its quorum. Can be repeated.")
+#define AUDIT_WITHOUT_ROW                                                                                              \
+    OPTION_LIST(struct audit_given, without, "without", "NODE",                                                        \
+                "Accept that the log of this node is missing. Can be repeated.")
+extern const char audit_notes[]; /* for the help of every command */
 
-int audit_verify(int argc, char **argv);
-int audit_status(int argc, char **argv);
-int audit_receipt(int argc, char **argv);
-int audit_evidence(int argc, char **argv);
-int audit_policy(int argc, char **argv);
-int audit_report(int argc, char **argv);
-int audit_lookup(int argc, char **argv);
-int audit_export(int argc, char **argv);
+enum audit_needs {
+    AUDIT_NEEDS_NODES,     /* client.yaml, and the documents only if it is connected */
+    AUDIT_NEEDS_DOCUMENTS, /* both */
+    AUDIT_NEEDS_TRUST,     /* both, or with --policy neither: shelf->config and shelf->shelf are then NULL */
+};
+/* Returns 0 or an error, and may set *ret_exit to another exit code than 0. j is NULL without --json. */
+typedef int (*audit_work)(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
+                          struct err *err);
+/* Loads what the command needs, does its work, and prints its JSON as one array. Returns what command.run returns. */
+int audit_run(struct audit_given *g, struct operands operands, enum audit_needs needs, audit_work work,
+              struct err *err);
 
 const struct client_node *audit_node(const struct client_config *c, const char *name); /* NULL */
 const struct document *audit_roster(const struct loader *shelf, struct err *err);      /* NULL and ERR_DOCUMENTS */

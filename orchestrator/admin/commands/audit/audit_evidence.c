@@ -188,10 +188,24 @@ static int evidence_work(const struct audit_given *g, struct loader *shelf, stru
     return rc;
 }
 
-int audit_evidence(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {
-        0,    CLI_LIST_MAX, "audit evidence: name files, or nothing", AUDIT_policies | AUDIT_out, true,
-        true, evidence_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_TRUST, evidence_work, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct audit_given, out, "out", "DIR", "Save each proof as a file in this directory."),
+    AUDIT_POLICY_ROW,
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_evidence = {
+    .operands = "[FILE...]",
+    .operands_max = OPERANDS_ANY,
+    COMMAND_OPTIONS(struct audit_given, options),
+    .description = "Verifies and explains proofs that a node has forked its log. Without FILE, it fetches the proofs "
+                   "that the nodes have.",
+    .notes = audit_notes,
+    .example = "enfilade audit evidence --out proofs",
+    .run = run,
+};

@@ -207,9 +207,27 @@ static int export_work(const struct audit_given *g, struct loader *shelf, struct
     return rc;
 }
 
-int audit_export(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {
-        2, 2, "audit export: name a node and a directory", AUDIT_until | AUDIT_policies, false, false, export_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, export_work, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct audit_given, until, "until", "KIND",
+                "Stop at the newest checkpoint that is signed, confirmed or witnessed. Default: signed."),
+    OPTION_LIST(struct audit_given, policies, "policy", "FILE",
+                "Export this C2SP tlog-policy instead of the one that the roster gives."),
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_export = {
+    .operands = "NODE DIR",
+    .operands_min = 2,
+    .operands_max = 2,
+    COMMAND_OPTIONS(struct audit_given, options),
+    .description = "Exports NODE's log to DIR as C2SP tlog-tiles for a web server, with its policy and a web page that "
+                   "finds and verifies entries.",
+    .notes = audit_notes,
+    .example = "enfilade audit export n1 /var/www/logs/n1 --until confirmed",
+    .run = run,
+};

@@ -139,13 +139,26 @@ static int lookup_work(const struct audit_given *g, struct loader *shelf, struct
     return rc;
 }
 
-int audit_lookup(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {.most = 1,
-                                             .usage = "audit lookup: name one file, or give --digest HEX",
-                                             .options = AUDIT_digest | AUDIT_since | AUDIT_until | AUDIT_device |
-                                                        AUDIT_operation | AUDIT_node | AUDIT_count | AUDIT_without,
-                                             .documents = true,
-                                             .work = lookup_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_DOCUMENTS, lookup_work, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct audit_given, digest, "digest", "HEX", "Look for this SHA-2 digest instead of a file."),
+    REPORT_FILTER_ROWS,
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_lookup = {
+    .operands = "[FILE]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct audit_given, options),
+    .description = "Lists the walks that asked a token key to sign this file or digest, or to decrypt this JWE.",
+    .notes = audit_notes,
+    .example = "enfilade audit lookup release.tar.gz",
+    .exit_codes =
+        "0 one of the walks was granted, 2 usage, 3 none was, 4 a log is missing, or none was found but the input of "
+        "some walks is unknown on this host, 5 a log was altered, or an approval or a key's input does not verify.",
+    .run = run,
+};

@@ -145,9 +145,27 @@ static int policy_work(const struct audit_given *g, struct loader *shelf, struct
     return rc;
 }
 
-int audit_policy(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {
-        1, 1, "audit policy: name one node", AUDIT_roster | AUDIT_out | AUDIT_quorum, true, false, policy_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_DOCUMENTS, policy_work, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct audit_given, roster, "roster", "VERSION",
+                "Use this roster. An old receipt needs the policy of its time."),
+    OPTION_TEXT(struct audit_given, out, "out", "DIR", "Write a file NODE-VERSION.policy for every known roster."),
+    OPTION_TEXT(struct audit_given, quorum, "quorum", "KIND",
+                "confirmed or majority. Receipts of a stage with `audit: majority` need majority."),
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_policy = {
+    .operands = "NODE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct audit_given, options),
+    .description = "Prints the C2SP tlog-policy of NODE's log under the current roster.",
+    .notes = audit_notes,
+    .example = "enfilade audit policy n1 > n1.policy",
+    .run = run,
+};

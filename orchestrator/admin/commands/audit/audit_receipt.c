@@ -61,7 +61,7 @@ static void tell(struct json *j, const char *name, const struct seen *s, const s
     if (j != NULL) {
         json_open(j, NULL, '{');
         json_text(j, "receipt", name);
-        json_text(j, "result", enf_error_name(err->code));
+        json_text(j, "result", err_name(err->code));
         if (err->code != 0)
             json_text(j, "text", err->text);
         json_text(j, "log", s->node);
@@ -213,14 +213,25 @@ static int receipt_work(const struct audit_given *g, struct loader *shelf, struc
     return rc;
 }
 
-int audit_receipt(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {1,
-                                             1,
-                                             "audit receipt: name one file: a walk's report, or a receipt",
-                                             AUDIT_entry | AUDIT_policies,
-                                             true,
-                                             true,
-                                             receipt_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_TRUST, receipt_work, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct audit_given, entry, "entry", "FILE",
+                "The entry of a single receipt. Default: the one in the receipt's `extra` line."),
+    AUDIT_POLICY_ROW,
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_receipt = {
+    .operands = "FILE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct audit_given, options),
+    .description = "FILE is a walk's report, of which all receipts are verified, or a single receipt.",
+    .notes = audit_notes,
+    .example = "enfilade audit receipt report.json",
+    .run = run,
+};

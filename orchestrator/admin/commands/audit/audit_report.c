@@ -356,13 +356,28 @@ static int report_work(const struct audit_given *g, struct loader *shelf, struct
     return rc;
 }
 
-int audit_report(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {.usage = "audit report: takes no names",
-                                             .options = AUDIT_out | AUDIT_since | AUDIT_until | AUDIT_device |
-                                                        AUDIT_operation | AUDIT_node | AUDIT_outcome | AUDIT_count |
-                                                        AUDIT_use | AUDIT_without,
-                                             .documents = true,
-                                             .work = report_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_DOCUMENTS, report_work, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct audit_given, out, "out", "FILE", "Write the page to this file. With --json, it is optional."),
+    OPTION_TEXT(struct audit_given, outcome, "outcome", "OUTCOME",
+                "Only walks that are granted, refused or unfinished."),
+    OPTION_TEXT(struct audit_given, use, "use", "USE", "Only walks with this use: open, sign or decrypt."),
+    REPORT_FILTER_ROWS,
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_report = {
+    .operands = "--out FILE",
+    COMMAND_OPTIONS(struct audit_given, options),
+    .description =
+        "Writes one HTML page with statistics, the walks and their outcomes, and the state of mirrors and forks.",
+    .notes = audit_notes,
+    .example = "enfilade audit report --since 7d --out week.html",
+    .exit_codes =
+        "0 done, 2 usage, 4 a log is missing, 5 a log was altered, or an approval or a key's input does not verify.",
+    .run = run,
+};

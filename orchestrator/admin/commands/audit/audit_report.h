@@ -6,6 +6,16 @@
 #include "orchestrator/admin/commands/audit/walk_history.h"
 #include "orchestrator/admin/loader/loader.h"
 
+#define REPORT_FILTER_ROWS                                                                                             \
+    OPTION_TEXT(struct audit_given, since, "since", "TIME",                                                            \
+                "Only walks from this time on: 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago."),          \
+        OPTION_TEXT(struct audit_given, until, "until", "TIME", "Only walks up to this time."),                        \
+        OPTION_TEXT(struct audit_given, device, "device", "PATTERN", "Only walks of these devices."),                  \
+        OPTION_TEXT(struct audit_given, operation, "operation", "PATTERN", "Only walks for these operations."),        \
+        OPTION_TEXT(struct audit_given, node, "node", "PATTERN", "Only walks that visited these nodes."),              \
+        OPTION_TEXT(struct audit_given, count, "count", "N", "List the newest N walks. Default: 20000."),              \
+        AUDIT_WITHOUT_ROW
+
 /* Reads the logs, and lists the walks that match the options and the digest or point in c->filter. The rest of *c
  * must be zeroed. Missing and altered logs are reported on stderr and in *ret_exit. If j is not NULL, it receives
  * the gaps and then the walks. Call walk_history_done afterwards, also after an error. */

@@ -228,9 +228,21 @@ static int status_work(const struct audit_given *g, struct loader *shelf, struct
                     : err_set(err, ERR_UNAVAILABLE, "no configured node holds a log: run this on an HSM node's host");
 }
 
-int audit_status(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {0,     0,          "audit status: takes no names", AUDIT_pairs, false,
-                                             false, status_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, status_work, err);
 }
+
+static const struct command_option options[] = {
+    OPTION_FLAG(struct audit_given, pairs, "pairs", "Also show how much of each log every node holds."),
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_status = {
+    COMMAND_OPTIONS(struct audit_given, options),
+    .description =
+        "Prints one line for each node: how much of its log is confirmed, and which peers are lost or frozen.",
+    .notes = audit_notes,
+    .example = "enfilade audit status --pairs",
+    .run = run,
+};

@@ -1,4 +1,4 @@
-/* audit_verbs: the table of `enfilade audit`; show, tail and explain; the others have files of their own. */
+/* audit_verbs: `enfilade audit show`, `tail` and `explain`. */
 #include "common/base/clock.h"
 #include "common/base/unicode_line.h"
 #include "common/ledger/entry.h"
@@ -86,12 +86,28 @@ static int show_work(const struct audit_given *g, struct loader *shelf, struct j
     return 0;
 }
 
-static int audit_show(int argc, char **argv)
+static int run_show(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {
-        1, 1, "audit show: name one node", AUDIT_author | AUDIT_from | AUDIT_count, false, false, show_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, show_work, err);
 }
+
+static const struct command_option show_options[] = {
+    OPTION_TEXT(struct audit_given, author, "author", "A", "Print NODE's copy of the log of the node A."),
+    OPTION_TEXT(struct audit_given, from, "from", "N", "Begin at this entry."),
+    OPTION_TEXT(struct audit_given, count, "count", "N", "Print this many entries. Default: 20."),
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_show = {
+    .operands = "NODE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct audit_given, show_options),
+    .description = "Prints entries of a running node's log.",
+    .notes = audit_notes,
+    .example = "enfilade audit show n1 --from 100 --count 5",
+    .run = run_show,
+};
 
 static int tail_size(const struct client_node *n, uint64_t *ret, struct err *err)
 {
@@ -110,9 +126,7 @@ static int tail_work(const struct audit_given *g, struct loader *shelf, struct j
     uint64_t size = 0, last = 10;
     size_t count = 0;
     (void)ret_exit;
-    if (j != NULL)
-        return err_set(err, ERR_USAGE,
-                       "audit tail: does not support --json, because its output never ends; use audit show");
+    (void)j;
     TRY(with_socket(shelf, g->words.at[0], &n, err));
     if (g->count != NULL)
         TRY(cli_value(text_u64(g->count, "--count", 1, 10000, &last, err), err));
@@ -128,11 +142,27 @@ static int tail_work(const struct audit_given *g, struct loader *shelf, struct j
     }
 }
 
-static int audit_tail(int argc, char **argv)
+static int run_tail(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {1, 1, "audit tail: name one node", AUDIT_count, false, false, tail_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, tail_work, err);
 }
+
+static const struct command_option tail_options[] = {
+    OPTION_TEXT(struct audit_given, count, "count", "N", "Begin with the last N entries. Default: 10."),
+    AUDIT_NODE_ROWS,
+};
+
+const struct command command_audit_tail = {
+    .operands = "NODE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct audit_given, tail_options),
+    .description = "Prints the last entries of NODE's log, and then each new entry until it is interrupted. For JSON, "
+                   "use `audit show`.",
+    .notes = audit_notes,
+    .example = "enfilade audit tail n1",
+    .run = run_tail,
+};
 
 /* ---- explain */
 
@@ -275,18 +305,26 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
                    asked ? "no node on this host has a record of that denial" : "no node on this host answers");
 }
 
-static int audit_explain(int argc, char **argv)
+static int run_explain(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {
-        1, 1, "audit explain: give one denial id", AUDIT_node | AUDIT_event_logs, false, false, explain_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, explain_work, err);
 }
 
-int verb_audit(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {
-        {"status", audit_status},   {"verify", audit_verify},   {"show", audit_show},     {"tail", audit_tail},
-        {"explain", audit_explain}, {"receipt", audit_receipt}, {"policy", audit_policy}, {"evidence", audit_evidence},
-        {"report", audit_report},   {"export", audit_export},   {"lookup", audit_lookup}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), audit_help);
-}
+static const struct command_option explain_options[] = {
+    OPTION_TEXT(struct audit_given, node, "node", "NODE", "Ask only this node."),
+    OPTION_LIST(struct audit_given, event_logs, "event-log", "LOG",
+                "A machine's event log. Given two, the command names the component that changed a register."),
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_explain = {
+    .operands = "ID",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct audit_given, explain_options),
+    .description = "ID is the denial id that the workload printed. Only auditors and the operator of the node that "
+                   "denied the request can see the reason.",
+    .notes = audit_notes,
+    .example = "enfilade audit explain 5f0c9a7be1d24c36a8b07e4d19f3c2a1",
+    .run = run_explain,
+};

@@ -48,7 +48,7 @@ static void tell_verdict(struct verifying *v, const char *node, const struct til
     if (v->json != NULL) {
         json_open(v->json, NULL, '{');
         json_text(v->json, "node", node);
-        json_text(v->json, "result", enf_error_name(err->code));
+        json_text(v->json, "result", err_name(err->code));
         json_number(v->json, "entries", r->checkpoint.size);
         json_number(v->json, "minimum", r->minimum);
         json_hex(v->json, "root", BYTES_OF(r->checkpoint.root));
@@ -287,14 +287,34 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
     return rc;
 }
 
-int audit_verify(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    static const struct audit_frame frame = {0,
-                                             CLI_LIST_MAX,
-                                             "audit verify: name exported directories, or nothing",
-                                             AUDIT_policies | AUDIT_all | AUDIT_state | AUDIT_without,
-                                             true,
-                                             true,
-                                             verify_work};
-    return audit_run(argc, argv, &frame);
+    return audit_run(arguments, operands, AUDIT_NEEDS_TRUST, verify_work, err);
 }
+
+static const struct command_option options[] = {
+    AUDIT_POLICY_ROW,
+    OPTION_FLAG(struct audit_given, all, "all", "Also read the entries that an earlier run has verified."),
+    OPTION_TEXT(struct audit_given, state, "state", "DIR",
+                "Save the progress here. Default: client.yaml's state directory."),
+    AUDIT_WITHOUT_ROW,
+    AUDIT_ROWS,
+};
+
+const struct command command_audit_verify = {
+    .operands = "[DIR...]",
+    .operands_max = OPERANDS_ANY,
+    COMMAND_OPTIONS(struct audit_given, options),
+    .description = "Recomputes the logs that were exported to each DIR, and compares them with their checkpoints. "
+                   "Without DIR, it compares all copies of all logs that the configured nodes hold, including the logs "
+                   "of removed nodes. For an altered log, the output names the node, the entry and both hashes. A copy "
+                   "that ends early is INCOMPLETE, and a log without a complete copy is MISSING.\n"
+                   "\n"
+                   "For a long log, a run resumes where the last one ended or was interrupted, and skips the older "
+                   "entries for 30 days.",
+    .notes = audit_notes,
+    .example = "enfilade audit verify\n"
+               "enfilade audit verify export/n1 --policy n1.policy",
+    .exit_codes = "0 verified, 2 usage, 4 a log is missing, 5 a log was altered.",
+    .run = run,
+};

@@ -248,6 +248,20 @@ static uint64_t day_of(const struct walk_record *p)
     return p->events[0]->time_ms / DAY_MS;
 }
 
+/* "7 granted, 2 refused" */
+static void html_tally(struct buf *out, const uint64_t count[OUTCOME_COUNT])
+{
+    const char *comma = "";
+    for (enum outcome o = 0; o < OUTCOME_COUNT; o++) {
+        if (count[o] == 0)
+            continue;
+        buf_printf(out, "%s<span class=\"%s\">", comma, walk_history_outcome_name(o));
+        html_number(out, count[o]);
+        buf_printf(out, " %s</span>", walk_history_outcome_name(o));
+        comma = ", ";
+    }
+}
+
 /* Writes up to SECTION_MAX walks of one day, starting at `first`, and returns how many it wrote. */
 static size_t put_section(const struct listing *l, size_t first)
 {

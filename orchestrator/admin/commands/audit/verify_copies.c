@@ -177,7 +177,7 @@ static void print_copy(struct verifying *v, const char *holder, const struct rea
         json_open(v->json, NULL, '{');
         json_text(v->json, "node", c->author->name);
         json_text(v->json, "holder", holder);
-        json_text(v->json, "result", err->code == 0 && r->incomplete ? "incomplete" : enf_error_name(err->code));
+        json_text(v->json, "result", err->code == 0 && r->incomplete ? "incomplete" : err_name(err->code));
         json_number(v->json, "entries", size);
         json_number(v->json, "minimum", minimum);
         if (r->resumed.from > 0)
@@ -207,7 +207,7 @@ static void print_unreachable(struct verifying *v, const char *holder, const str
     }
     json_open(v->json, NULL, '{');
     json_text(v->json, "holder", holder);
-    json_text(v->json, "result", enf_error_name(err->code));
+    json_text(v->json, "result", err_name(err->code));
     json_text(v->json, "text", err->text);
     json_close(v->json, '}');
 }

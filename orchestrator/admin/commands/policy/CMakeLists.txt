@@ -1,9 +1,9 @@
 target_sources(enfilade-admin PRIVATE
   cases.c
+  diff.c
   lint.c
   new.c
   object.c
-  policy.c
   test.c
 )
 add_subdirectory(builds)

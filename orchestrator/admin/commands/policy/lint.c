@@ -3,21 +3,8 @@
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/recovery_findings.h"
 #include "orchestrator/admin/base/precheck.h"
-#include "orchestrator/admin/commands/policy/verbs.h"
 #include "orchestrator/cli/description.h"
 #include <inttypes.h>
-
-static const char help[] =
-    "enfilade policy lint POLICY: explain what a policy allows before you sign it\n"
-    "\n"
-    "Reports the easiest way to pass the policy, who could open a secret alone, the single points of failure, and\n"
-    "the effect of losing one node. POLICY is an unsigned text, a signed note or a draft. If envelopes of the policy\n"
-    "are known, the command analyses their members. Otherwise it analyses what could be sealed to the roster.\n"
-    "Warnings are marked with an exclamation mark.\n"
-    "\n" POLICY_CONTEXT_HELP "  --strict           Exit with code 3 if there is a warning.\n"
-    "  --json             Print JSON.\n"
-    "\n"
-    "Exit code 2: signing would refuse the policy.\n";
 
 static void write_text(const struct policy_context *s, const struct diagnostics *r, struct buf *out)
 {
@@ -75,24 +62,39 @@ static int report(const struct policy_context *s, const char *path, bool is_stri
     return code == EXIT_DONE && is_strict && r.warning_count > 0 ? EXIT_DENIED : code;
 }
 
-int policy_lint(int argc, char **argv)
+struct arguments {
+    struct policy_context context;
+    bool is_strict;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct policy_context s = {.config = NULL};
-    struct cli_list words = {.count = 0};
+    struct arguments *a = arguments;
     struct document *policy = NULL;
-    struct err err = {.code = 0};
-    bool is_strict = false;
-    const struct cli_option options[] = {
-        POLICY_CONTEXT_OPTIONS(&s), {"strict", .flag = &is_strict}, {"json", .flag = &s.json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1)
-        return cli_usage("policy lint: name one policy");
-    bool is_read = policy_context_read_policy(&s, words.at[0], NULL, &policy, &err) == 0 &&
-                   policy_context_load(&s, policy, &err) == 0;
-    code = is_read ? report(&s, words.at[0], is_strict, s.json) : cli_fail(&err, s.json);
-    policy_context_done(&s);
+    TRY(policy_context_read_policy(&a->context, operands.at[0], NULL, &policy, err));
+    int result = policy_context_load(&a->context, policy, err);
+    if (result == 0)
+        result = report(&a->context, operands.at[0], a->is_strict, a->context.json);
+    policy_context_done(&a->context);
     document_unref(policy);
-    return code;
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_FLAG(struct arguments, is_strict, "strict", "Exit with code 3 if there is a warning."),
+    POLICY_CONTEXT_ROWS(struct arguments, context),
+};
+
+const struct command command_policy_lint = {
+    .operands = "POLICY",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "Reports the easiest way to pass the policy, who could open a secret alone, the single points of "
+                   "failure, and the effect of losing one node. POLICY is an unsigned text, a signed note or a draft. "
+                   "If envelopes of the policy are known, the command analyses their members. Otherwise it analyses "
+                   "what could be sealed to the roster. Warnings are marked with an exclamation mark.",
+    .example = "enfilade policy lint shop.yaml --strict",
+    .exit_codes = "0 done, 2 usage, or signing would refuse the policy, 3 there is a warning and --strict was given.",
+    .run = run,
+};

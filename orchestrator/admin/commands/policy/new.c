@@ -6,7 +6,6 @@
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/base/precheck.h"
-#include "orchestrator/admin/commands/policy/verbs.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include <stdlib.h>
@@ -18,38 +17,6 @@
 #define LIFE_MS (UINT64_C(90) * 86400000)
 #define SOURCE "answers"
 #define SAMPLE_KEY "example+22873f1b+AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
-
-static const char help[] =
-    "enfilade policy new [--out FILE]: ask questions and write a first policy\n"
-    "\n"
-    "Each option answers one question in advance. Separate list items with commas or spaces. Answer \"none\" to\n"
-    "omit a condition.\n"
-    "\n"
-    "  --network NAME      The network's name, as in client.yaml.\n"
-    "  --name NAME         The policy's name.\n"
-    "  --operations LIST   The operations that workloads may request.\n"
-    "  --owners LIST       The keys of the people who seal secrets, as `document vkey` prints them.\n"
-    "  --needs LIST        How many nodes must agree in each stage. Default: 1,2\n"
-    "  --devices LIST      Device ids, or patterns like web-*. With none, every enrolled device is allowed.\n"
-    "  --evidence FILE     The output of `policy reference`.\n"
-    "  --guests            Admit workloads that nobody enrolled, on their evidence alone. Requires --evidence.\n"
-    "  --networks LIST     The allowed source networks, like 10.1.0.0/16.\n"
-    "  --hours WINDOW      The allowed hours, like 08:00-18:00.\n"
-    "  --days LIST         With --hours, the allowed days, like mon,tue. Default: Monday to Friday.\n"
-    "  --zone NAME         With --hours, the time zone, like Europe/Berlin. Default: UTC\n"
-    "  --approvers LIST    The keys of the people who approve in the last stage.\n"
-    "  --approvals N       How many of them must approve. Default: 1\n"
-    "  --per-day N         The daily limit of releases to one device, at each node of the first stage.\n"
-    "  --vouchers LIST     The keys of signers who confirm each device's keys, or the word owners. Without\n"
-    "                      vouchers, the person who enrols devices can open the secrets. Requires level 3.\n"
-    "  --vouches N         How many of them must vouch. Default: 1\n"
-    "  --repair allowed    Let the nodes' operators move shares to a new node without the owners, who consent by\n"
-    "                      signing the policy. Requires level 3, and workloads of release 0.3 or later.\n"
-    "  --repair-operators LIST\n"
-    "                      With --repair, the operators whose nodes may receive shares. Default: any\n"
-    "  --repair-wait-s N   With --repair, the seconds in which an owner can object to a replacement.\n"
-    "  --defaults          Ask only the questions that have no default.\n"
-    "  --out FILE          Write the policy to FILE, which must not exist. Default: stdout.\n";
 
 enum {
     NETWORK,
@@ -74,31 +41,72 @@ enum {
     QUESTION_COUNT
 };
 
+struct arguments {
+    const char *given[QUESTION_COUNT], *out;
+    bool admits_guests, takes_defaults;
+};
+
+/* A question's option has the question's index. */
+#define ANSWER(question, ...) [question] = OPTION_TEXT(struct arguments, given[question], __VA_ARGS__)
+static const struct command_option options[] = {
+    ANSWER(NETWORK, "network", "NAME", "The network's name, as in client.yaml."),
+    ANSWER(NAME, "name", "NAME", "The policy's name."),
+    ANSWER(OPERATIONS, "operations", "LIST", "The operations that workloads may request."),
+    ANSWER(OWNERS, "owners", "LIST", "The keys of the people who seal secrets, as `document vkey` prints them."),
+    ANSWER(NEEDS, "needs", "LIST", "How many nodes must agree in each stage. Default: 1,2"),
+    ANSWER(DEVICES, "devices", "LIST",
+           "Device ids, or patterns like web-*. With none, every enrolled device is allowed."),
+    ANSWER(EVIDENCE, "evidence", "FILE", "The output of `policy reference`."),
+    ANSWER(NETWORKS, "networks", "LIST", "The allowed source networks, like 10.1.0.0/16."),
+    ANSWER(HOURS, "hours", "WINDOW", "The allowed hours, like 08:00-18:00."),
+    ANSWER(DAYS, "days", "LIST", "With --hours, the allowed days, like mon,tue. Default: Monday to Friday."),
+    ANSWER(ZONE, "zone", "NAME", "With --hours, the time zone, like Europe/Berlin. Default: UTC"),
+    ANSWER(APPROVERS, "approvers", "LIST", "The keys of the people who approve in the last stage."),
+    ANSWER(APPROVALS, "approvals", "N", "How many of them must approve. Default: 1"),
+    ANSWER(PER_DAY, "per-day", "N", "The daily limit of releases to one device, at each node of the first stage."),
+    ANSWER(VOUCHERS, "vouchers", "LIST",
+           "The keys of signers who confirm each device's keys, or the word owners. Without vouchers, the person who "
+           "enrols devices can open the secrets. Requires level 3."),
+    ANSWER(VOUCHES, "vouches", "N", "How many of them must vouch. Default: 1"),
+    ANSWER(REPAIR, "repair", "allowed",
+           "Let the nodes' operators move shares to a new node without the owners, who consent by signing the policy. "
+           "Requires level 3, and workloads of release 0.3 or later."),
+    ANSWER(REPAIR_OPERATORS, "repair-operators", "LIST",
+           "With --repair, the operators whose nodes may receive shares. Default: any"),
+    ANSWER(REPAIR_WAIT, "repair-wait-s", "N",
+           "With --repair, the seconds in which an owner can object to a replacement."),
+    OPTION_FLAG(struct arguments, admits_guests, "guests",
+                "Admit workloads that nobody enrolled, on their evidence alone. Requires --evidence."),
+    OPTION_FLAG(struct arguments, takes_defaults, "defaults", "Ask only the questions that have no default."),
+    OPTION_TEXT(struct arguments, out, "out", "FILE",
+                "Write the policy to FILE, which must not exist. Default: stdout."),
+};
+
 static const struct question {
-    const char *option, *words;
+    const char *words;
     const char *default_answer; /* NULL: it must be answered */
     int with;                   /* it is asked only if this other question was answered */
 } questions[QUESTION_COUNT] = {
-    {"network", "The network's name, as in client.yaml", NULL, NETWORK},
-    {"name", "A name for the policy", NULL, NETWORK},
-    {"operations", "Which operations may workloads request (like unlock-db)", NULL, NETWORK},
-    {"owners", "Who seals secrets (keys as `enfilade document vkey` prints them)", NULL, NETWORK},
-    {"needs", "How many nodes must agree in each stage", "1,2", NETWORK},
-    {"devices", "Only enrolled devices with these ids (like web-*)", "none", NETWORK},
-    {"evidence", "A file with the workload's reference values, from `enfilade policy reference`", "none", NETWORK},
-    {"networks", "Only from these networks (like 10.1.0.0/16)", "none", NETWORK},
-    {"hours", "Only at these hours (like 08:00-18:00)", "none", NETWORK},
-    {"days", "On these days", "mon,tue,wed,thu,fri", HOURS},
-    {"zone", "In this time zone (like Europe/Berlin)", "UTC", HOURS},
-    {"approvers", "People who must approve (their keys)", "none", NETWORK},
-    {"approvals", "How many of them", "1", APPROVERS},
-    {"per-day", "The most releases to one device in a day", "none", NETWORK},
-    {"vouchers", "Who must confirm a device's keys, so that enrolling one is not enough (keys, or: owners)", "none",
-     NETWORK},
-    {"vouches", "How many of them", "1", VOUCHERS},
-    {"repair", "May operators replace a lost node without the owners (allowed, or: none)", "none", NETWORK},
-    {"repair-operators", "Only by nodes of these operators", "none", REPAIR},
-    {"repair-wait-s", "Seconds in which an owner can object first (like 86400)", "none", REPAIR},
+    [NETWORK] = {"The network's name, as in client.yaml", NULL, NETWORK},
+    [NAME] = {"A name for the policy", NULL, NETWORK},
+    [OPERATIONS] = {"Which operations may workloads request (like unlock-db)", NULL, NETWORK},
+    [OWNERS] = {"Who seals secrets (keys as `enfilade document vkey` prints them)", NULL, NETWORK},
+    [NEEDS] = {"How many nodes must agree in each stage", "1,2", NETWORK},
+    [DEVICES] = {"Only enrolled devices with these ids (like web-*)", "none", NETWORK},
+    [EVIDENCE] = {"A file with the workload's reference values, from `enfilade policy reference`", "none", NETWORK},
+    [NETWORKS] = {"Only from these networks (like 10.1.0.0/16)", "none", NETWORK},
+    [HOURS] = {"Only at these hours (like 08:00-18:00)", "none", NETWORK},
+    [DAYS] = {"On these days", "mon,tue,wed,thu,fri", HOURS},
+    [ZONE] = {"In this time zone (like Europe/Berlin)", "UTC", HOURS},
+    [APPROVERS] = {"People who must approve (their keys)", "none", NETWORK},
+    [APPROVALS] = {"How many of them", "1", APPROVERS},
+    [PER_DAY] = {"The most releases to one device in a day", "none", NETWORK},
+    [VOUCHERS] = {"Who must confirm a device's keys, so that enrolling one is not enough (keys, or: owners)", "none",
+                  NETWORK},
+    [VOUCHES] = {"How many of them", "1", VOUCHERS},
+    [REPAIR] = {"May operators replace a lost node without the owners (allowed, or: none)", "none", NETWORK},
+    [REPAIR_OPERATORS] = {"Only by nodes of these operators", "none", REPAIR},
+    [REPAIR_WAIT] = {"Seconds in which an owner can object first (like 86400)", "none", REPAIR},
 };
 
 struct answers {
@@ -322,54 +330,54 @@ static int interview(struct answers *a, const char *const *given, bool takes_def
         int rc = 0;
         if (given[i] != NULL)
             rc = applies ? take(a, i, given[i], err)
-                         : err_set(err, ERR_USAGE, "this option requires --%s", questions[q->with].option);
+                         : err_set(err, ERR_USAGE, "this option requires --%s", options[q->with].name);
         else if (is_asked)
             rc = ask(a, i, err);
         has_person |= is_asked && isatty(STDIN_FILENO);
         if (rc != 0)
-            return err_wrap(err, rc, "--%s", q->option);
+            return err_wrap(err, rc, "--%s", options[i].name);
     }
     return 0;
 }
 
-static int deliver(const struct answers *a, const char *path)
+static int deliver(const struct answers *a, const char *path, struct err *err)
 {
-    struct err err = {.code = 0};
     struct buf text;
     write_policy(a, &text);
     if (path == NULL)
         return cli_print(&text);
-    int rc = file_write(path, buf_view(&text), 0644, &err);
+    int rc = file_write(path, buf_view(&text), 0644, err);
     buf_done(&text);
-    if (rc != 0)
-        return cli_fail(&err, false);
-    fprintf(stderr, "enfilade: wrote %s; next: enfilade policy lint %s\n", path, path);
-    return EXIT_DONE;
+    if (rc == 0)
+        fprintf(stderr, "enfilade: wrote %s; next: enfilade policy lint %s\n", path, path);
+    return rc;
 }
 
-int policy_new(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    const char *given[QUESTION_COUNT] = {NULL}, *out = NULL;
-    bool takes_defaults = false;
-    struct answers a = {.evidence.p = NULL};
-    struct cli_option options[QUESTION_COUNT + 3] = {
-        {"out", .value = &out}, {"defaults", .flag = &takes_defaults}, {"guests", .flag = &a.admits_guests}};
-    struct cli_list words = {.count = 0};
-    struct err err = {.code = 0};
+    struct arguments *a = arguments;
+    const char **given = a->given;
+    struct answers answers = {.admits_guests = a->admits_guests};
     struct stat st;
-    for (size_t i = 0; i < QUESTION_COUNT; i++)
-        options[3 + i] = (struct cli_option){questions[i].option, .value = &given[i]};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count > 0)
-        return cli_usage("policy new takes only options; --out names the file");
-    if (a.admits_guests && (given[EVIDENCE] == NULL || strcmp(given[EVIDENCE], "none") == 0 || given[DEVICES] != NULL))
-        return cli_usage("--guests needs --evidence FILE, and cannot be combined with --devices");
-    given[DEVICES] = a.admits_guests ? "none" : given[DEVICES];
-    if (out != NULL && stat(out, &st) == 0 && S_ISREG(st.st_mode))
-        return cli_usage("--out: %s exists; name another file", out);
-    code = interview(&a, given, takes_defaults, &err) == 0 ? deliver(&a, out) : cli_fail(&err, false);
-    buf_done(&a.evidence);
-    return code;
+    (void)operands;
+    if (a->admits_guests) {
+        if (given[EVIDENCE] == NULL || strcmp(given[EVIDENCE], "none") == 0 || given[DEVICES] != NULL)
+            return err_set(err, ERR_USAGE, "--guests needs --evidence FILE, and cannot be combined with --devices");
+        given[DEVICES] = "none";
+    }
+    if (a->out != NULL && stat(a->out, &st) == 0 && S_ISREG(st.st_mode))
+        return err_set(err, ERR_USAGE, "--out: %s exists; name another file", a->out);
+    int result = interview(&answers, given, a->takes_defaults, err);
+    if (result == 0)
+        result = deliver(&answers, a->out, err);
+    buf_done(&answers.evidence);
+    return result;
 }
+
+const struct command command_policy_new = {
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "The command asks questions, and each option answers one of them in advance. Separate list items "
+                   "with commas or spaces. Answer \"none\" to omit a condition.",
+    .example = "enfilade policy new --name shop --devices 'web-*' --out shop.yaml",
+    .run = run,
+};

@@ -1,25 +1,10 @@
 /* object: `enfilade policy object`, with which an owner stops the repairs of their secrets under one policy. */
 #include "common/documents/objection.h"
-#include "orchestrator/admin/commands/policy/verbs.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <inttypes.h>
-
-static const char help[] =
-    "enfilade policy object NAME: as an owner, stop all repairs of your secrets under a policy\n"
-    "\n"
-    "Signs an objection to the active version of the policy NAME and sends it to every node. From then on, the nodes\n"
-    "give no share of your secrets to another node. Finished repairs stay valid, and nodes can still rotate their own\n"
-    "keys. To allow repairs again, sign the next version of the policy.\n"
-    "\n"
-    "  --config FILE   The connected client.yaml.\n"
-    "  --key KEY       The owner's key. Default: the one in client.yaml.\n"
-    "  --json          Print JSON.\n"
-    "\n"
-    "The command fails if a node has not stored the objection. Run it again when that node is back.\n"
-    "\n" USER_KEY_HELP;
 
 static int send_objection(struct loader *l, const struct document *policy, struct err *err)
 {
@@ -75,23 +60,42 @@ static int report(const char *name, uint64_t version, bool json)
     return diagnostics_output_print(&o);
 }
 
-int policy_object(int argc, char **argv)
+struct arguments {
+    const char *config, *key;
+    bool json;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct loader_source source = {.mode = LOADER_WITH_EXPIRED, .accepts_minority = true};
-    struct cli_list words = {.count = 0};
-    struct loader l = {.shelf = NULL};
-    struct err err = {.code = 0};
+    const struct arguments *a = arguments;
+    const struct loader_source source = {
+        .mode = LOADER_WITH_EXPIRED, .config = cli_config(a->config), .key = a->key, .accepts_minority = true};
+    struct loader l;
     uint64_t version = 0;
-    bool json = false;
-    const struct cli_option options[] = {
-        {"config", .value = &source.config}, {"key", .value = &source.key}, {"json", .flag = &json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1)
-        return cli_usage("policy object: name one policy");
-    source.config = cli_config(source.config);
-    bool is_done = loader_open(&source, &l, &err) == 0 && object(&l, words.at[0], &version, &err) == 0;
+    TRY(loader_open(&source, &l, err));
+    int rc = object(&l, operands.at[0], &version, err);
     loader_close(&l);
-    return is_done ? report(words.at[0], version, json) : cli_fail(&err, json);
+    return rc == 0 ? report(operands.at[0], version, a->json) : rc;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, key, "key", "KEY", "The owner's key. Default: the one in client.yaml."),
+    OPTION_CONFIG(struct arguments, config),
+    OPTION_JSON(struct arguments, json),
+};
+
+const struct command command_policy_object = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description =
+        "An owner signs an objection to the active version of the policy NAME, and sends it to every node. From then "
+        "on, the nodes give no share of that owner's secrets to another node. Finished repairs stay valid, and nodes "
+        "can still rotate their own keys. To allow repairs again, sign the next version of the policy.\n"
+        "\n"
+        "The command fails if a node has not stored the objection. Run it again when that node is back.",
+    .notes = USER_KEY_HELP,
+    .example = "enfilade policy object shop",
+    .run = run,
+};

@@ -5,20 +5,9 @@
 #include "common/factors/quota.h"
 #include "orchestrator/admin/analysis/policy_context.h"
 #include "orchestrator/admin/commands/policy/cases.h"
-#include "orchestrator/admin/commands/policy/verbs.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <string.h>
-
-static const char help[] =
-    "enfilade policy test POLICY CASES...: evaluate example workloads with the nodes' own code\n"
-    "\n"
-    "POLICY is an unsigned text, a signed note or a draft. Each case describes a workload's device, address, time,\n"
-    "evidence and approvers, and the expected verdict. policies.md in the manual describes the format. The command\n"
-    "assumes that signatures are valid and quotas are not used up. It also lists the factors that no case fails.\n"
-    "\n" POLICY_CONTEXT_SET_HELP "  --json             Print JSON.\n"
-    "\n"
-    "Exit code 3: a case did not get the expected verdict.\n";
 
 struct run {
     const struct document *policy;
@@ -161,11 +150,10 @@ static void finish(struct run *run)
     diagnostics_done(&r);
 }
 
-static int run_files(const struct document *policy, const struct cli_list *words, bool json)
+static int run_files(const struct document *policy, struct operands files, bool json, struct err *err)
 {
     struct json j;
     struct run run = {.policy = policy, .json = json ? &j : NULL};
-    struct err err = {.code = 0};
     int rc = 0;
     buf_init(&run.out, DIAGNOSTICS_OUTPUT_MAX);
     if (json) {
@@ -173,33 +161,46 @@ static int run_files(const struct document *policy, const struct cli_list *words
         json_open(&j, NULL, '{');
         json_open(&j, "cases", '[');
     }
-    for (size_t i = 1; rc == 0 && i < words->count; i++)
-        rc = cases_each(words->at[i], policy, on_case, &run, &err);
+    for (size_t i = 0; rc == 0 && i < files.count; i++)
+        rc = cases_each(files.at[i], policy, on_case, &run, err);
     finish(&run);
     if (rc != 0) {
         buf_done(&run.out);
-        return cli_fail(&err, json);
+        return rc;
     }
     int code = cli_print(&run.out);
     return code == EXIT_DONE && run.failed_count > 0 ? EXIT_DENIED : code;
 }
 
-int policy_test(int argc, char **argv)
+struct arguments {
+    struct policy_context context;
+};
+
+static int run_test(void *arguments, struct operands operands, struct err *err)
 {
-    struct policy_context s = {.config = NULL};
-    struct cli_list words = {.count = 0};
+    struct policy_context *s = &((struct arguments *)arguments)->context;
     struct document *policy = NULL;
-    struct err err = {.code = 0};
-    bool json = false;
-    const struct cli_option options[] = {{"set", .list = &s.set}, {"json", .flag = &json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count < 2)
-        return cli_usage("policy test: name a policy and a file of cases");
-    if (policy_context_read_policy(&s, words.at[0], NULL, &policy, &err) != 0)
-        return cli_fail(&err, json);
-    code = run_files(policy, &words, json);
+    TRY(policy_context_read_policy(s, operands.at[0], NULL, &policy, err));
+    int result = run_files(policy, (struct operands){operands.at + 1, operands.count - 1}, s->json, err);
     document_unref(policy);
-    return code;
+    return result;
 }
+
+static const struct command_option options[] = {
+    POLICY_CONTEXT_SET_ROW(struct arguments, context),
+    OPTION_JSON(struct arguments, context.json),
+};
+
+const struct command command_policy_test = {
+    .operands = "POLICY CASES...",
+    .operands_min = 2,
+    .operands_max = OPERANDS_ANY,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description =
+        "POLICY is an unsigned text, a signed note or a draft. Each case describes a workload's device, address, time, "
+        "evidence and approvers, and the expected verdict. policies.md in the manual describes the format. The command "
+        "assumes that signatures are valid and quotas are not used up. It also lists the factors that no case fails.",
+    .example = "enfilade policy test shop.yaml shop-cases.yaml",
+    .exit_codes = "0 all cases passed, 2 usage, 3 a case did not get the expected verdict.",
+    .run = run_test,
+};

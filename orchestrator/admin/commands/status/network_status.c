@@ -11,35 +11,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-static const char help[] =
-    "enfilade network status: show whether the nodes serve and the secrets can be opened\n"
-    "\n"
-    "  --config FILE    with a connected client.yaml, report on the whole network. With any other, report on the\n"
-    "                   nodes of this host, whose control sockets it lists under `nodes`\n"
-    "  --all, --local   report on the whole network, or on the nodes of this host, with either kind of client.yaml\n"
-    "  --key KEY        log in at the nodes with this key; implies --all\n"
-    "  --html FILE      also write the report as one page that needs no other file; implies --all\n"
-    "  --watch          refresh the report every two seconds\n"
-    "  --envelopes      list only the secrets, each with the number of further node failures that it tolerates.\n"
-    "                   The exit code is 4 if one cannot be opened\n"
-    "  --without NODE   for the secrets, treat this node as lost too (repeatable)\n"
-    "  --json           print JSON\n"
-    "\n"
-    "The report on the whole network needs level 3. A node counts as serving if its port for workloads answers this\n"
-    "machine and the node reports no obstacle. The report shows nodes that lag or disagree, the status signer, "
-    "pending\n"
-    "changes, expiries, and each secret at risk with its owner. The exit code is 0 if its last line begins with `ok` "
-    "or\n"
-    "`warning`, and 4 for `degraded` or `outage`.\n"
-    "\n"
-    "In the report on this host, the exit code is 4 if a node does not answer, has no token, lacks mirrors, refuses "
-    "all\n"
-    "workloads, holds a secret that the current documents do not open, or runs a release below the network's level.\n"
-    "Below each node are the documents that it skipped, and everything that expires within 14 days (or soon, for a\n"
-    "short lifetime) with the command that renews it. Then come the envelopes and keys that their owner alone could\n"
-    "move to a weaker template. The last lines show how many more node failures the network tolerates, and its "
-    "level.\n";
-
 static void print_row(const struct msg_status *s)
 {
     char until[CLOCK_TEXT_LEN + 1];
@@ -145,44 +116,75 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
     return exit_code;
 }
 
-static int show_local(const struct client_config *c, const struct survey_options *o)
+static int show_local(const struct client_config *c, const struct survey_options *o, struct err *err)
 {
     if (o->watch && o->without.count > 0)
-        return cli_usage("network status: --watch can be combined only with --config");
+        return err_set(err, ERR_USAGE, "network status: --watch can be combined only with --config");
     if (o->json && o->without.count > 0 && !o->envelopes)
-        return cli_usage("network status: with --json, --without needs --envelopes");
+        return err_set(err, ERR_USAGE, "network status: with --json, --without needs --envelopes");
     if (o->watch)
         return network_watch(c);
     return o->envelopes ? margin_report_list(c, &o->without, o->json) : show_nodes(c, &o->without, o->json);
 }
 
-int network_status(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct survey_options o = {.config = NULL};
-    bool all = false, local = false;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", .value = &o.config}, {"key", .value = &o.key},
-                                         {"html", .value = &o.html},     {"all", .flag = &all},
-                                         {"local", .flag = &local},      {"json", .flag = &o.json},
-                                         {"watch", .flag = &o.watch},    {"envelopes", .flag = &o.envelopes},
-                                         {"without", .list = &o.without}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    all = all || o.key != NULL || o.html != NULL;
-    if (o.watch && (o.json || o.envelopes))
-        return cli_usage("network status: --watch cannot be combined with --json or --envelopes");
-    if (local && all)
-        return cli_usage("network status: --local cannot be combined with --all, --key or --html");
-    struct err err = {0};
+    struct survey_options *o = arguments;
     struct client_config *c = NULL;
-    o.config = cli_config(o.config);
-    if (config_load(o.config, &c, &err) != 0)
-        return cli_fail(&err, o.json);
-    if (local && c->node_count == 0)
-        exit_code = cli_usage("network status: --local needs a client.yaml with `nodes`, and %s has none", o.config);
+    const bool all = o->all || o->key != NULL || o->html != NULL;
+    (void)operands;
+    if (o->watch && (o->json || o->envelopes))
+        return err_set(err, ERR_USAGE, "network status: --watch cannot be combined with --json or --envelopes");
+    if (o->local && all)
+        return err_set(err, ERR_USAGE, "network status: --local cannot be combined with --all, --key or --html");
+    o->config = cli_config(o->config);
+    TRY(config_load(o->config, &c, err));
+    int result;
+    if (o->local && c->node_count == 0)
+        result = err_set(err, ERR_USAGE, "network status: --local needs a client.yaml with `nodes`, and %s has none",
+                         o->config);
+    else if (all || (c->is_connected && !o->local))
+        result = survey_command_run(c, o);
     else
-        exit_code = all || (c->is_connected && !local) ? survey_command_run(c, &o) : show_local(c, &o);
+        result = show_local(c, o, err);
     config_free(c);
-    return exit_code;
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_FLAG(struct survey_options, all, "all", "Report on the whole network, with either kind of client.yaml."),
+    OPTION_FLAG(struct survey_options, local, "local",
+                "Report on the nodes of this host, with either kind of client.yaml."),
+    OPTION_TEXT(struct survey_options, key, "key", "KEY", "Log in at the nodes with this key. Implies --all."),
+    OPTION_TEXT(struct survey_options, html, "html", "FILE",
+                "Also write the report as one page that needs no other file. Implies --all."),
+    OPTION_FLAG(struct survey_options, watch, "watch", "Refresh the report every two seconds."),
+    OPTION_FLAG(struct survey_options, envelopes, "envelopes",
+                "List only the secrets, each with the number of further node failures that it tolerates. The exit code "
+                "is 4 if one cannot be opened."),
+    OPTION_LIST(struct survey_options, without, "without", "NODE",
+                "For the secrets, treat this node as lost too. Can be repeated."),
+    OPTION_CONFIG(struct survey_options, config),
+    OPTION_JSON(struct survey_options, json),
+};
+
+const struct command command_network_status = {
+    .operands_max = OPERANDS_ANY, /* earlier releases ignored operands */
+    COMMAND_OPTIONS(struct survey_options, options),
+    .description = "With a connected client.yaml, the command reports on the whole network. With any other, it reports "
+                   "on the nodes of this host, whose control sockets the file lists under `nodes`.",
+    .notes = "The report on the whole network needs level 3. A node counts as serving if its port for workloads "
+             "answers this machine and the node reports no obstacle. The report shows nodes that lag or disagree, the "
+             "status signer, pending changes, expiries, and each secret at risk with its owner. The exit code is 0 if "
+             "its last line begins with `ok` or `warning`, and 4 for `degraded` or `outage`.\n"
+             "\n"
+             "In the report on this host, the exit code is 4 if a node does not answer, has no token, lacks mirrors, "
+             "refuses all workloads, holds a secret that the current documents do not open, or runs a release below "
+             "the network's level. Below each node are the documents that it skipped, and everything that expires "
+             "within 14 days (or soon, for a short lifetime) with the command that renews it. Then come the envelopes "
+             "and keys that their owner alone could move to a weaker template. The last lines show how many more node "
+             "failures the network tolerates, and its level.",
+    .example = "enfilade network status\n"
+               "enfilade network status --envelopes --without n2",
+    .run = run,
+};

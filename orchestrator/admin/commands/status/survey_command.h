@@ -6,7 +6,7 @@
 
 struct survey_options {
     const char *config, *key, *html; /* key and html may be NULL */
-    bool json, watch, envelopes;
+    bool all, local, json, watch, envelopes;
     struct cli_list without;
 };
 

@@ -1,7 +1,7 @@
 /* survey_picture: builds the pictures from boxes, so that they wrap on a narrow screen. Colour is never the only sign.
  */
 #include "orchestrator/admin/commands/status/survey_picture.h"
-#include "orchestrator/admin/commands/audit/html.h"
+#include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_secrets.h"
 #include "orchestrator/admin/commands/status/survey_text.h"

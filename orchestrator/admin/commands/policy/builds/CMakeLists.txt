@@ -1,5 +1,4 @@
 target_sources(enfilade-admin PRIVATE
-  build.c
   build_file.c
   build_list.c
   build_nodes.c

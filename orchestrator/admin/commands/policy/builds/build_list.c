@@ -2,7 +2,6 @@
 #include "common/base/clock.h"
 #include "common/collateral/collateral_builds.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/commands/policy/builds/build.h"
 #include "orchestrator/admin/commands/policy/builds/build_nodes.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
@@ -10,23 +9,13 @@
 
 #define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
 
-static const char help[] =
-    "enfilade build list [NAME]: list the build statements that a node holds, by signer and version\n"
-    "\n"
-    "It lists the signers that current policies name. The state is one of valid, revoked and expired. Whether a valid\n"
-    "statement admits a workload also depends on the policy's threshold and least version.\n"
-    "\n"
-    "  --config FILE   A connected configuration.\n"
-    "  --node NAME     The node to ask. Default: the first one that answers.\n"
-    "  --json          Print JSON, with the signed note of each statement.\n";
-
 struct listing {
     struct remote *remote;
     struct remote_node *node;
     const char *name;       /* NULL: all */
     struct buf out, listed; /* listed: the names of the series so far */
     struct json *json;      /* NULL: text */
-    struct err err;
+    struct err *err;
 };
 
 static const char *state_of(const struct listing *l, const struct build_statement *b)
@@ -72,7 +61,7 @@ static int put_batch(struct listing *l, struct msg_collateral_name *names, size_
     const struct message question = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names, count}}};
     struct message *answer = NULL;
     struct build_statement b;
-    TRY(remote_ask(l->remote, l->node, &question, MESSAGE_COLLATERAL, &answer, &l->err));
+    TRY(remote_ask(l->remote, l->node, &question, MESSAGE_COLLATERAL, &answer, l->err));
     for (size_t i = 0; i < answer->collateral.items.count; i++)
         if (build_nodes_read(l->remote, &answer->collateral.items.at[i], &b) &&
             memcmp(b.signer.public, signer->public, ED25519_PUBLIC_LEN) == 0)
@@ -90,7 +79,7 @@ static int put_series(struct listing *l, const char *series, const struct note_k
     struct message *page = NULL;
     size_t count = 0;
     int rc = 0;
-    TRY(remote_ask(l->remote, l->node, &question, MESSAGE_COLLATERAL_LIST, &page, &l->err));
+    TRY(remote_ask(l->remote, l->node, &question, MESSAGE_COLLATERAL_LIST, &page, l->err));
     for (size_t i = 0; i < page->collateral_list.labels.count && count < BUILD_SERIES_MAX; i++) {
         struct bytes name = page->collateral_list.labels.at[i].name;
         if (name.len > BUILD_SERIES_LEN && memcmp(name.p, series, BUILD_SERIES_LEN) == 0)
@@ -106,60 +95,77 @@ static void put_factor(void *arg, const struct reference *want)
 {
     struct listing *l = arg;
     const struct build_terms *t = want->builds;
-    for (size_t i = 0; i < t->signer_count && l->err.code == 0; i++) {
+    for (size_t i = 0; i < t->signer_count && l->err->code == 0; i++) {
         name_text series;
         build_statement_series(t->name, want->format, t->signers[i].public, series);
         if ((l->name != NULL && strcmp(l->name, t->name) != 0) ||
             (l->listed.len > 0 && memmem(l->listed.p, l->listed.len, series, BUILD_SERIES_LEN) != NULL))
             continue;
         buf_str(&l->listed, series);
-        l->err.code = put_series(l, series, &t->signers[i]);
+        l->err->code = put_series(l, series, &t->signers[i]);
     }
 }
 
 static int list(struct listing *l, const char *config, const char *node)
 {
-    TRY(remote_open(&(struct remote_source){.config = config}, &l->remote, &l->err));
-    TRY(remote_sync(l->remote, &l->err));
+    TRY(remote_open(&(struct remote_source){.config = config}, &l->remote, l->err));
+    TRY(remote_sync(l->remote, l->err));
     for (size_t i = 0; i < l->remote->count && l->node == NULL; i++)
         if (node != NULL ? strcmp(node, l->remote->nodes[i]->name) == 0 : l->remote->nodes[i]->view != NULL)
             l->node = l->remote->nodes[i];
     if (l->node == NULL)
-        return err_set(&l->err, ERR_USAGE, "--node: the roster has no such node");
+        return err_set(l->err, ERR_USAGE, "--node: the roster has no such node");
     collateral_builds_each(l->remote->shelf, put_factor, l);
-    if (l->err.code == 0 && l->name != NULL && l->listed.len == 0)
-        return err_set(&l->err, ERR_NOT_FOUND, "no current policy has a build named '%.64s'", l->name);
-    return l->err.code;
+    if (l->err->code == 0 && l->name != NULL && l->listed.len == 0)
+        return err_set(l->err, ERR_NOT_FOUND, "no current policy has a build named '%.64s'", l->name);
+    return l->err->code;
 }
 
-int build_list(int argc, char **argv)
+struct arguments {
+    const char *config, *node;
+    bool json;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    const char *config = NULL, *node = NULL;
-    bool wants_json = false;
-    struct cli_list words = {.count = 0};
+    const struct arguments *a = arguments;
     struct json j;
-    const struct cli_option options[] = {
-        {"config", .value = &config}, {"node", .value = &node}, {"json", .flag = &wants_json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count > 1)
-        return cli_usage("build list: give at most one name");
-    struct listing l = {.name = words.count > 0 ? words.at[0] : NULL, .json = wants_json ? &j : NULL};
+    struct listing l = {.name = operands.at[0], .json = a->json ? &j : NULL, .err = err};
     buf_init(&l.out, OUTPUT_MAX);
     buf_init(&l.listed, OUTPUT_MAX);
-    if (wants_json) {
+    if (a->json) {
         json_start(&j, &l.out);
         json_open(&j, NULL, '[');
     }
-    int rc = list(&l, cli_config(config), node);
-    if (wants_json)
+    int result = list(&l, cli_config(a->config), a->node);
+    if (a->json) {
         json_close(&j, ']');
-    buf_str(&l.out, wants_json ? "\n" : l.out.len == 0 ? "no builds\n" : "");
-    code = rc == 0 ? cli_print(&l.out) : cli_fail(&l.err, wants_json);
-    if (rc != 0)
-        buf_done(&l.out);
+        buf_str(&l.out, "\n");
+    } else if (l.out.len == 0) {
+        buf_str(&l.out, "no builds\n");
+    }
+    if (result == 0)
+        result = cli_print(&l.out);
+    buf_done(&l.out);
     buf_done(&l.listed);
     remote_close(l.remote);
-    return code;
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, node, "node", "NAME", "The node to ask. Default: the first one that answers."),
+    OPTION_CONFIG(struct arguments, config),
+    OPTION_JSON(struct arguments, json),
+};
+
+const struct command command_build_list = {
+    .operands = "[NAME]",
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "Lists the statements of the signers that current policies name, by signer and version. The state "
+                   "is one of valid, revoked and expired. Whether a valid statement admits a workload also depends on "
+                   "the policy's threshold and least version. The JSON includes the signed note of each statement. The "
+                   "configuration must be connected.",
+    .example = "enfilade build list web",
+    .run = run,
+};

@@ -2,7 +2,6 @@
 #include "common/base/file.h"
 #include "common/collateral/collateral_builds.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/commands/policy/builds/build.h"
 #include "orchestrator/admin/commands/policy/builds/build_nodes.h"
 #include "orchestrator/admin/commands/policy/builds/build_values.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
@@ -12,31 +11,9 @@
 
 #define UNNAMED_SIGNER "builder" /* nodes compare only the key */
 
-static const char help[] =
-    "enfilade build sign NAME VERSION: sign the measurements of a build, and publish them to every node\n"
-    "\n"
-    "NAME is `builds.name` of a policy that lists your key. VERSION is a whole number that rises with each build.\n"
-    "If the policy needs several signers, each runs this command alone. It is safe to run it again.\n"
-    "\n"
-    "  --format FORMAT     The format of the evidence, such as snp, tdx, nitro or tpm2.\n"
-    "  --value KEY=HEX     A measurement, such as measurement=HEX or pcrs.4=HEX. Repeatable, also for one KEY.\n"
-    "  --from FILE         Take the format and the measurements from the output of `enfilade policy reference`.\n"
-    "                      Repeatable.\n"
-    "  --key KEY           Your key. Default: the configuration's.\n"
-    "  --expires SPAN      The statement's lifetime, such as 90d. Default: it never expires.\n"
-    "  --invitation TEXT   Reach the network by this invitation, without a configuration or any other state.\n"
-    "  --config FILE       Reach it by this connected configuration.\n"
-    "  --network NAME      Only sign, for this network. Publish the --out file with `enfilade collateral import`.\n"
-    "  --out FILE          Write the signed statement to this file.\n"
-    "  --json              Print JSON.\n"
-    "\n"
-    "Exit codes: 0 every node has it, 2 wrong use, 3 no policy lists the key, 4 a node does not answer, 5 this\n"
-    "version was published with other measurements.\n"
-    "\n" USER_KEY_HELP;
-
 struct signing {
     const char *format, *key, *expires, *invitation, *config, *network, *out;
-    struct cli_list words, values, files;
+    struct cli_list values, files;
     bool json;
 
     struct build_statement statement;
@@ -46,17 +23,17 @@ struct signing {
     size_t stored_count;
 };
 
-static int describe(struct signing *s, struct err *err)
+static int describe(struct signing *s, struct operands operands, struct err *err)
 {
     struct build_statement *b = &s->statement;
     uint64_t span_ms = 0;
-    TRY(cli_value(text_name(s->words.at[0], "NAME", err), err));
-    TRY(cli_value(text_u64(s->words.at[1], "VERSION", 1, INT64_MAX, &b->version, err), err));
+    TRY(cli_value(text_name(operands.at[0], "NAME", err), err));
+    TRY(cli_value(text_u64(operands.at[1], "VERSION", 1, INT64_MAX, &b->version, err), err));
     if (s->expires != NULL)
         TRY(cli_span(s->expires, "expires", &span_ms, err));
     TRY(expectation_format(s->format, &b->format, err));
     TRY(build_values_collect(&s->values, &s->files, &b->format, &s->lines, err));
-    (void)snprintf(b->name, sizeof(b->name), "%s", s->words.at[0]);
+    (void)snprintf(b->name, sizeof(b->name), "%s", operands.at[0]);
     b->values = buf_view(&s->lines);
     b->issued_ms = cli_now_s_ms();
     b->expires_ms = s->expires != NULL ? b->issued_ms + span_ms : BUILD_NEVER_MS;
@@ -134,9 +111,9 @@ static int sign_and_publish(struct signing *s, struct err *err)
     return build_nodes_publish(s->remote, buf_view(&s->note), &s->stored_count, err);
 }
 
-static int run(struct signing *s, struct err *err)
+static int sign_build(struct signing *s, struct operands operands, struct err *err)
 {
-    TRY(describe(s, err));
+    TRY(describe(s, operands, err));
     TRY(open_network(s, err));
     int rc = sign_and_publish(s, err);
     return rc != ERR_REFUSED
@@ -172,32 +149,62 @@ static int report(const struct signing *s)
     return cli_print(&out);
 }
 
-int build_sign(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct signing s = {.format = NULL};
-    struct err err = {.code = 0};
-    const struct cli_option options[] = {{"format", .value = &s.format},   {"value", .list = &s.values},
-                                         {"from", .list = &s.files},       {"key", .value = &s.key},
-                                         {"expires", .value = &s.expires}, {"invitation", .value = &s.invitation},
-                                         {"config", .value = &s.config},   {"network", .value = &s.network},
-                                         {"out", .value = &s.out},         {"json", .flag = &s.json}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &s.words);
-    if (code != CLI_GO)
-        return code;
-    if (s.words.count != 2)
-        return cli_usage("build sign: give the build's NAME and VERSION");
-    if ((s.invitation != NULL) + (s.config != NULL) + (s.network != NULL) > 1)
-        return cli_usage("build sign: give only one of --invitation, --config and --network");
-    if ((s.invitation != NULL || s.network != NULL) && s.key == NULL)
-        return cli_usage("build sign: --invitation and --network require --key");
-    if (s.network != NULL && s.out == NULL)
-        return cli_usage("build sign: --network publishes nothing, so it requires --out");
-    buf_init(&s.lines, BUILD_STATEMENT_MAX);
-    buf_init(&s.note, BUILD_STATEMENT_MAX);
-    code = run(&s, &err) == 0 ? report(&s) : cli_fail(&err, s.json);
-    remote_close(s.remote);
-    user_key_close(&s.own_key);
-    buf_done(&s.lines);
-    buf_done(&s.note);
-    return code;
+    struct signing *s = arguments;
+    if ((s->invitation != NULL) + (s->config != NULL) + (s->network != NULL) > 1)
+        return err_set(err, ERR_USAGE, "build sign: give only one of --invitation, --config and --network");
+    if ((s->invitation != NULL || s->network != NULL) && s->key == NULL)
+        return err_set(err, ERR_USAGE, "build sign: --invitation and --network require --key");
+    if (s->network != NULL && s->out == NULL)
+        return err_set(err, ERR_USAGE, "build sign: --network publishes nothing, so it requires --out");
+    buf_init(&s->lines, BUILD_STATEMENT_MAX);
+    buf_init(&s->note, BUILD_STATEMENT_MAX);
+    int result = sign_build(s, operands, err);
+    if (result == 0)
+        result = report(s);
+    remote_close(s->remote);
+    user_key_close(&s->own_key);
+    buf_done(&s->lines);
+    buf_done(&s->note);
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct signing, format, "format", "FORMAT",
+                "The format of the evidence, such as snp, tdx, nitro or tpm2."),
+    OPTION_LIST(struct signing, values, "value", "KEY=HEX",
+                "A measurement, such as measurement=HEX or pcrs.4=HEX. Can be repeated, also for one KEY."),
+    OPTION_LIST(
+        struct signing, files, "from", "FILE",
+        "Take the format and the measurements from the output of `enfilade policy reference`. Can be repeated."),
+    OPTION_TEXT(struct signing, key, "key", "KEY", "Your key. Default: the configuration's."),
+    OPTION_TEXT(struct signing, expires, "expires", "SPAN",
+                "The statement's lifetime, such as 90d. Default: it never expires."),
+    OPTION_TEXT(struct signing, invitation, "invitation", "TEXT",
+                "Reach the network by this invitation, without a configuration or any other state."),
+    OPTION_TEXT(struct signing, network, "network", "NAME",
+                "Only sign, for this network. Publish the --out file with `enfilade collateral import`."),
+    OPTION_TEXT(struct signing, out, "out", "FILE", "Write the signed statement to this file."),
+    OPTION_CONFIG(struct signing, config),
+    OPTION_JSON(struct signing, json),
+};
+
+const struct command command_build_sign = {
+    .operands = "NAME VERSION",
+    .operands_min = 2,
+    .operands_max = 2,
+    COMMAND_OPTIONS(struct signing, options),
+    .description =
+        "A policy with `builds` admits the builds that its signers have signed, so a new image needs no new policy. "
+        "NAME is `builds.name` of a policy that lists your key. VERSION is a whole number that rises with each build. "
+        "If the policy needs several signers, each runs this command alone. It is safe to run it again.\n"
+        "\n"
+        "The measurements of a published version cannot be changed. To revoke a version, run `enfilade document status "
+        "--revoke-build NAME@VERSION`.",
+    .notes = USER_KEY_HELP,
+    .example = "enfilade build sign web 42 --from reference.yaml",
+    .exit_codes = "0 every node has it, 2 usage, 3 no policy lists the key, 4 a node does not answer, 5 this version "
+                  "was published with other measurements.",
+    .run = run,
+};

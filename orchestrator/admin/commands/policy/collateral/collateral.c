@@ -1,26 +1,9 @@
-/* collateral: `enfilade collateral`, which runs a subverb at each node of this host. */
+/* collateral: `enfilade collateral`, whose commands do the same at each node. */
 #include "orchestrator/admin/commands/policy/collateral/collateral.h"
 #include "orchestrator/admin/base/admin.h"
 #include <string.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
-
-static const char help[] =
-    "enfilade collateral import FILE    Load a file from `enfilade-collateral` into running nodes.\n"
-    "enfilade collateral list           List the collateral that the nodes have, and when it expires.\n"
-    "enfilade collateral missing        List the items that workloads needed and the nodes did not have.\n"
-    "\n"
-    "  --config FILE       The client.yaml whose `nodes` list names the control sockets of this host. With a\n"
-    "                      connected configuration that has a key, every node of the network is used.\n"
-    "  --control SOCKET    Use only this node's socket (STATE/control), without a client.yaml.\n"
-    "  --out FILE          With `missing`, write those workloads' evidence for `enfilade-collateral --missing`.\n"
-    "  --json              Print JSON.\n"
-    "\n"
-    "Each node verifies each item against its vendor's root certificate and keeps the newest version. Items that\n"
-    "a configuration server accepts reach the other nodes in about a minute. An outdated item is not an error.\n"
-    "If a node refuses an item, the other items are still imported.\n"
-    "\n"
-    "Exit codes: 3 or 5 an item was refused, 4 a node does not answer.\n";
 
 typedef int (*collateral_action)(const struct collateral_job *job, struct err *err);
 
@@ -89,56 +72,98 @@ static int load_nodes(const char *path, bool needs_no_key, struct client_config 
     return 0;
 }
 
-static int run(int argc, char **argv, collateral_action action, size_t file_count)
+struct arguments {
+    const char *config, *control, *out;
+    bool json;
+};
+
+/* `job` has the input or the output of the action. */
+static int run(const struct arguments *a, collateral_action action, struct collateral_job job, struct err *err)
 {
-    const char *config = NULL, *control = NULL, *out = NULL;
-    bool json = false;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        {"config", .value = &config}, {"control", .value = &control}, {"json", .flag = &json}, {"out", .value = &out}};
-    size_t option_count = sizeof(options) / sizeof(options[0]) - (action != missing_list); /* only it has --out */
-    int exit_code = cli_parse(argc, argv, options, option_count, help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    if (words.count != file_count)
-        return cli_usage("collateral: import takes one file, and list and missing take no argument");
-    struct err err = {0};
     struct client_config *c = NULL;
-    struct remote *remote = NULL;
-    struct buf file = {0}, samples;
-    buf_init(&samples, OUTPUT_MAX);
-    int rc = file_count > 0 ? import_read(words.at[0], &file, &err) : 0;
-    if (rc == 0 && control == NULL)
-        rc = load_nodes(cli_config(config), action == missing_list, &c, &remote, &err);
-    struct collateral_job job = {
-        .node = control, .socket = control, .remote = remote, .file = buf_view(&file), .samples = &samples};
-    exit_code = rc == 0 ? at_nodes(action, job, c, json) : cli_fail(&err, json);
-    if (rc == 0 && out != NULL && file_write(out, buf_view(&samples), 0644, &err) != 0)
-        exit_code = cli_fail(&err, false);
-    buf_done(&samples);
-    remote_close(remote);
+    int result = 0;
+    job.node = job.socket = a->control;
+    if (a->control == NULL)
+        result = load_nodes(cli_config(a->config), action == missing_list, &c, &job.remote, err);
+    if (result == 0)
+        result = at_nodes(action, job, c, a->json);
+    remote_close(job.remote);
     config_free(c);
+    return result;
+}
+
+static int run_import(void *arguments, struct operands operands, struct err *err)
+{
+    struct buf file;
+    int result = import_read(operands.at[0], &file, err);
+    if (result == 0)
+        result = run(arguments, import_into, (struct collateral_job){.file = buf_view(&file)}, err);
     buf_done(&file);
-    return exit_code;
+    return result;
 }
 
-static int run_import(int argc, char **argv)
+static int run_list(void *arguments, struct operands operands, struct err *err)
 {
-    return run(argc, argv, import_into, 1);
+    (void)operands;
+    return run(arguments, list_collateral, (struct collateral_job){.node = NULL}, err);
 }
 
-static int run_list(int argc, char **argv)
+static int run_missing(void *arguments, struct operands operands, struct err *err)
 {
-    return run(argc, argv, list_collateral, 0);
+    const struct arguments *a = arguments;
+    struct buf samples;
+    (void)operands;
+    buf_init(&samples, OUTPUT_MAX);
+    int result = run(a, missing_list, (struct collateral_job){.samples = &samples}, err);
+    if (result >= 0 && a->out != NULL && file_write(a->out, buf_view(&samples), 0644, err) != 0)
+        result = err->code;
+    buf_done(&samples);
+    return result;
 }
 
-static int run_missing(int argc, char **argv)
-{
-    return run(argc, argv, missing_list, 0);
-}
+#define NODE_ROWS                                                                                                      \
+    OPTION_TEXT(struct arguments, control, "control", "SOCKET",                                                        \
+                "Use only this node's socket (STATE/control), without a client.yaml."),                                \
+        OPTION_CONFIG(struct arguments, config), OPTION_JSON(struct arguments, json)
 
-int verb_collateral(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"import", run_import}, {"list", run_list}, {"missing", run_missing}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option options[] = {NODE_ROWS};
+static const struct command_option missing_options[] = {
+    OPTION_TEXT(struct arguments, out, "out", "FILE",
+                "Write those workloads' evidence for `enfilade-collateral --missing`."),
+    NODE_ROWS,
+};
+
+static const char which_nodes[] =
+    "With a connected configuration that has a key, the command uses every node of the network. Otherwise it uses the "
+    "nodes of this host, whose control sockets client.yaml lists under `nodes`.";
+
+const struct command command_collateral_import = {
+    .operands = "FILE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "Each node verifies each item against its vendor's root certificate and keeps the newest version. "
+                   "Items that a configuration server accepts reach the other nodes in about a minute. An outdated "
+                   "item is not an error. If a node refuses an item, the other items are still imported. FILE may also "
+                   "be the --out file of `build sign` or `issuer publish`.",
+    .notes = which_nodes,
+    .example = "enfilade collateral import collateral.bin",
+    .exit_codes = "0 done, 2 usage, 3 or 5 an item was refused, 4 a node does not answer.",
+    .run = run_import,
+};
+
+const struct command command_collateral_list = {
+    COMMAND_OPTIONS(struct arguments, options),
+    .description = "Prints a line for each item at each node, with the times at which it was issued and expires.",
+    .notes = which_nodes,
+    .example = "enfilade collateral list --json",
+    .run = run_list,
+};
+
+const struct command command_collateral_missing = {
+    COMMAND_OPTIONS(struct arguments, missing_options),
+    .description = "Lists the items that workloads needed and the nodes did not have.",
+    .notes = which_nodes,
+    .example = "enfilade collateral missing --out missing.bin",
+    .run = run_missing,
+};

@@ -1,27 +1,10 @@
-/* evidence: `enfilade evidence` and its subverb `show`. */
+/* evidence: `enfilade evidence show`, which prints the claims of evidence without verifying it. */
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/policy/evidence/show_log.h"
 #include "orchestrator/admin/commands/policy/evidence/verify.h"
 #include "orchestrator/evidence/evidence_file.h"
 #include <jansson.h>
 #include <string.h>
-
-static const char help[] = "enfilade evidence show | verify\n"
-                           "\n"
-                           "  show     Print the claims in a piece of evidence of any supported format.\n"
-                           "  verify   Check that a piece of evidence is genuine and acceptable.\n";
-
-static const char show_help[] =
-    "enfilade evidence show [--event-log LOG] [--compare OTHER] [--json] FILE\n"
-    "\n"
-    "Detects the format of a report, quote or token, and prints its claims. FILE may also be a directory with all\n"
-    "parts of the evidence. The claims are not verified. Use `evidence verify` for that.\n"
-    "\n"
-    "For a TPM or TDX, it also replays the event log and lists the components in each register.\n"
-    "\n"
-    "  --event-log LOG   The firmware's binary log. Default: eventlog.bin in the directory, if it exists.\n"
-    "  --compare OTHER   List only the components that differ from this earlier log or directory of evidence.\n"
-    "  --json            Print the format, caveats, claims and events as JSON.\n";
 
 static void show_value(const char *name, json_t *value, int depth, struct buf *out)
 {
@@ -55,37 +38,50 @@ static int show_text(const struct evidence_format *f, const struct claims *c, co
     return cli_print(&out);
 }
 
-static int show(int argc, char **argv)
+struct arguments {
+    struct show_log_paths logs;
+    bool json;
+};
+
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    bool json = false;
-    struct cli_list words = {.count = 0};
-    struct show_log_paths logs = {NULL, NULL};
-    const struct cli_option options[] = {
-        {"json", .flag = &json}, {"event-log", .value = &logs.log}, {"compare", .value = &logs.before}};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), show_help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (words.count != 1)
-        return cli_usage("evidence show needs one file");
-    struct err err = {.code = 0};
+    const struct arguments *a = arguments;
     struct evidence_file x = {.format = NULL};
-    struct verification q = evidence_file_inquiry(&x, cli_now_s_ms(), &err);
+    struct verification q = evidence_file_inquiry(&x, cli_now_s_ms(), err);
     json_t *log = NULL;
-    if (evidence_file_open(&x, words.at[0], NULL, &err) != 0 || evidence_verify(x.format, &q) == ERR_NOMEM ||
-        show_log_read(&x, &q.claims, logs, &log, &err) != 0)
-        code = cli_fail(&err, json);
-    else if (json)
-        code = verify_print(json_pack("{sO*}", "event_log", log), x.format, &q.claims) ? EXIT_DONE : EXIT_INTERNAL;
-    else
-        code = show_text(x.format, &q.claims, log);
+    int result = evidence_file_open(&x, operands.at[0], NULL, err);
+    if (result == 0 && evidence_verify(x.format, &q) == ERR_NOMEM)
+        result = ERR_NOMEM;
+    if (result == 0)
+        result = show_log_read(&x, &q.claims, a->logs, &log, err);
+    if (result == 0 && a->json)
+        result = verify_print(json_pack("{sO*}", "event_log", log), x.format, &q.claims) ? EXIT_DONE : EXIT_INTERNAL;
+    else if (result == 0)
+        result = show_text(x.format, &q.claims, log);
     json_decref(log);
     claims_done(&q.claims);
     evidence_file_close(&x);
-    return code;
+    return result;
 }
 
-int verb_evidence(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"show", show}, {"verify", verify_verb}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option options[] = {
+    OPTION_TEXT(struct arguments, logs.log, "event-log", "LOG",
+                "The firmware's binary log. Default: eventlog.bin in the directory, if it exists."),
+    OPTION_TEXT(struct arguments, logs.before, "compare", "OTHER",
+                "List only the components that differ from this earlier log or directory of evidence."),
+    OPTION_JSON(struct arguments, json),
+};
+
+const struct command command_evidence_show = {
+    .operands = "FILE",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct arguments, options),
+    .description =
+        "Detects the format of a report, quote or token, and prints its claims. FILE may also be a directory with all "
+        "parts of the evidence. The claims are not verified. Use `evidence verify` for that.\n"
+        "\n"
+        "For a TPM or TDX, it also replays the event log and lists the components in each register.",
+    .example = "enfilade evidence show today/tpm2 --compare yesterday/tpm2",
+    .run = run,
+};

@@ -1,5 +1,4 @@
 /* reference: `enfilade policy reference`, which prints a policy factor that matches some evidence or an image. */
-#include "orchestrator/admin/commands/policy/evidence/reference.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/suggest.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
@@ -9,24 +8,6 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-
-static const char help[] =
-    "enfilade policy reference --from FILE... [--platform P] [--allow CAVEAT...] [--format F] [--at UNIX]\n"
-    "                          [--trust-given]\n"
-    "\n"
-    "Prints a factor for a policy that admits the machines which run the same image. It leaves out registers that\n"
-    "vary between machines or at run time. Where a cloud's TEE measures only firmware, it adds the VM's virtual TPM,\n"
-    "and refuses if there is none. If the evidence has a weakness, a comment says what you would have to allow.\n"
-    "\n"
-    "  --from FILE     The input. It can be the directory that `device evidence` wrote, one piece of evidence, a\n"
-    "                  measurement that was computed for an image (hex, base64 or JSON), or a signed manifest\n"
-    "                  (*.xml). Repeat the option for several manifests, or for up to 16 machines or images.\n"
-    "  --platform P    Where the machines run, if the evidence does not show it: aws, azure, google, or own for a\n"
-    "                  host whose launch measurement covers your kernel.\n"
-    "  --allow CAVEAT  Allow this weakness. Can be repeated.\n"
-    "  --format F      The format of a computed measurement, or the one to take from a directory.\n"
-    "  --at UNIX       The time at which certificates must be valid, in seconds since 1970. Default: now.\n"
-    "  --trust-given   Trust the roots and keys in the directory, as `evidence verify` does.\n";
 
 struct request {
     struct cli_list from, allow;
@@ -308,25 +289,49 @@ static int check_allowed(const struct request *r, struct err *err)
     return 0;
 }
 
-int policy_reference(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct request r = {.format = NULL};
-    struct cli_list words = {.count = 0};
-    struct err err = {.code = 0};
-    const struct cli_option options[] = {
-        {"from", .list = &r.from},      {"allow", .list = &r.allow}, {"platform", .value = &r.platform},
-        {"format", .value = &r.format}, {"at", .value = &r.at},      {"trust-given", .flag = &r.options.trust_given},
-    };
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (r.from.count == 0 || words.count > 0)
-        return cli_usage("policy reference needs --from FILE, and that option before each further file");
-    buf_init(&r.out, SUGGEST_MAX);
-    code = write_reference(&r, &err) == 0 && check_allowed(&r, &err) == 0 ? cli_print(&r.out) : cli_fail(&err, false);
-    buf_done(&r.out);
-    for (size_t i = 0; r.samples != NULL && i < FLEET_MAX; i++)
-        sample_close(&r.samples[i]);
-    free(r.samples);
-    return code;
+    struct request *r = arguments;
+    (void)operands;
+    if (r->from.count == 0)
+        return err_set(err, ERR_USAGE, "policy reference needs --from FILE");
+    buf_init(&r->out, SUGGEST_MAX);
+    int result = write_reference(r, err);
+    if (result == 0)
+        result = check_allowed(r, err);
+    if (result == 0)
+        result = cli_print(&r->out);
+    buf_done(&r->out);
+    for (size_t i = 0; r->samples != NULL && i < FLEET_MAX; i++)
+        sample_close(&r->samples[i]);
+    free(r->samples);
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_LIST(struct request, from, "from", "FILE",
+                "The input. It can be the directory that `device evidence` wrote, one piece of evidence, a measurement "
+                "that was computed for an image (hex, base64 or JSON), or a signed manifest (*.xml). Repeat the option "
+                "for several manifests, or for up to 16 machines or images."),
+    OPTION_TEXT(struct request, platform, "platform", "P",
+                "Where the machines run, if the evidence does not show it: aws, azure, google, or own for a host whose "
+                "launch measurement covers your kernel."),
+    OPTION_LIST(struct request, allow, "allow", "CAVEAT", "Allow this weakness. Can be repeated."),
+    OPTION_TEXT(struct request, format, "format", "F",
+                "The format of a computed measurement, or the one to take from a directory."),
+    OPTION_TEXT(struct request, at, "at", "UNIX",
+                "The time at which certificates must be valid, in seconds since 1970. Default: now."),
+    OPTION_FLAG(struct request, options.trust_given, "trust-given",
+                "Trust the roots and keys in the directory, as `evidence verify` does."),
+};
+
+const struct command command_policy_reference = {
+    .operands = "--from FILE",
+    COMMAND_OPTIONS(struct request, options),
+    .description = "Prints a factor for a policy that admits the machines which run the same image. It leaves out "
+                   "registers that vary between machines or at run time. Where a cloud's TEE measures only firmware, "
+                   "it adds the VM's virtual TPM, and refuses if there is none. If the evidence has a weakness, a "
+                   "comment says what you would have to allow.",
+    .example = "enfilade policy reference --from web-1 --from web-2 > reference.yaml",
+    .run = run,
+};

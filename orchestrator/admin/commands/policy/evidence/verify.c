@@ -7,22 +7,6 @@
 #include "orchestrator/evidence/evidence_file.h"
 #include <string.h>
 
-static const char help[] =
-    "enfilade evidence verify --format F --at UNIX [options] DIR\n\nVerifies the evidence in DIR, which has one file "
-    "for each part, against the built-in vendor roots. Without a\npolicy, debugging must be off, the VMPL 0, the TCB "
-    "UpToDate and Intel's collateral complete.\n\n  --format F          One of tpm2, snp, tdx, sgx, nitro, nitrotpm, "
-    "cca, psa, "
-    "ear, jwt, azure and nvidia.\n  --at UNIX           The time of the verification, in seconds since 1970.\n  "
-    "--nonce HEX "
-    "        The value that the evidence must be bound to.\n  --policy FILE       A policy, or one factor as `policy "
-    "reference` prints it.\n  --collateral FILE   Use this output of enfilade-collateral instead of the collateral in "
-    "DIR.\n  --trust-given       Also trust root*.pem, ak_pub.pem, iak_pub.pem, verifier_pub.pem and\n                 "
-    "     platform_key.jwk in DIR.\n  --allow-tcb STATUS  Also accept this Intel TCB status. Can be repeated.\n  "
-    "--allow-vmpl N      Accept a VMPL up to N.\n  --allow-debug       Accept a TEE that can be debugged.\n  "
-    "--no-collateral     Verify only signatures and certificates.\n\nIt prints JSON with the keys verdict, reason, "
-    "text, checks, format, caveats and claims.\nExit codes: 0 accepted, 3 rejected, 2 unreadable input or wrong "
-    "usage.\n";
-
 #define ITEMS_MAX (256u * 1024u * 1024u)
 
 struct verify_command {
@@ -36,7 +20,7 @@ struct verify_command {
     struct expectation wanted;
     struct message *items;
     struct verification q;
-    struct err err;
+    struct err *err;
 };
 
 /* Expired collateral counts as genuine, because the policy decides whether to accept it. */
@@ -63,9 +47,9 @@ static bool find_item(const void *arg, const char *name, struct piece *ret)
 static int read_items(struct verify_command *t)
 {
     struct buf file;
-    int rc = file_read(t->collateral, ITEMS_MAX, &file, &t->err);
+    int rc = file_read(t->collateral, ITEMS_MAX, &file, t->err);
     if (rc == 0)
-        rc = message_unpack(MESSAGE_PIECES, buf_view(&file), &t->items, &t->err);
+        rc = message_unpack(MESSAGE_PIECES, buf_view(&file), &t->items, t->err);
     buf_done(&file);
     for (size_t i = 0; rc == 0 && i < t->items->pieces.pieces.count; i++) {
         struct err why = {0};
@@ -73,14 +57,14 @@ static int read_items(struct verify_command *t)
             (void)fprintf(stderr, "enfilade: %s: item %zu is not used: %s\n", t->collateral, i + 1, why.text);
     }
     t->q.collateral = (struct collateral){.find = find_item, .arg = t};
-    return rc != 0 ? err_wrap(&t->err, rc, "%s", t->collateral) : 0;
+    return rc != 0 ? err_wrap(t->err, rc, "%s", t->collateral) : 0;
 }
 
 static int read_nonce(struct verify_command *t)
 {
     t->nonce = jose_hex(&t->x.owner, t->nonce_hex);
     if (t->nonce.len == 0)
-        return err_set(&t->err, ERR_USAGE, "--nonce: must be bytes in hex");
+        return err_set(t->err, ERR_USAGE, "--nonce: must be bytes in hex");
     uint8_t *field = verification_alloc(&t->x.owner, 64);
     if (field != NULL && t->x.format->binding == BY_FIELD && t->nonce.len < 64)
         t->nonce = BYTES(memcpy(field, t->nonce.p, t->nonce.len), 64);
@@ -89,25 +73,25 @@ static int read_nonce(struct verify_command *t)
 
 static int read_policy(struct verify_command *t)
 {
-    TRY(expectation_read(&t->wanted, t->policy, &t->err));
+    TRY(expectation_read(&t->wanted, t->policy, t->err));
     if (!evidence_is_asked(&t->wanted.all, t->x.format))
-        return err_set(&t->err, ERR_USAGE, "%s asks for no evidence of format %s", t->policy, t->format);
+        return err_set(t->err, ERR_USAGE, "%s asks for no evidence of format %s", t->policy, t->format);
     if (evidence_anchors(&t->wanted.all, t->x.format, &t->x.anchors) != 0)
-        return err_set(&t->err, ERR_USAGE, "%s has too many keys: give one stage's factor", t->policy);
+        return err_set(t->err, ERR_USAGE, "%s has too many keys: give one stage's factor", t->policy);
     return 0;
 }
 
 static int prepare(struct verify_command *t, const char *folder)
 {
     const struct evidence_format *f;
-    t->q = evidence_file_inquiry(&t->x, 0, &t->err);
+    t->q = evidence_file_inquiry(&t->x, 0, t->err);
     t->overrides.tcb = t->tcb.at;
     t->overrides.tcb_count = t->tcb.count;
-    TRY(expectation_format(t->format, &f, &t->err));
-    TRY(expectation_time(t->at, &t->q.now_ms, &t->err));
-    TRY(evidence_file_open(&t->x, folder, f, &t->err));
+    TRY(expectation_format(t->format, &f, t->err));
+    TRY(expectation_time(t->at, &t->q.now_ms, t->err));
+    TRY(evidence_file_open(&t->x, folder, f, t->err));
     if (t->vmpl != NULL)
-        TRY(text_u64(t->vmpl, "--allow-vmpl", 0, 3, &t->overrides.vmpl, &t->err));
+        TRY(text_u64(t->vmpl, "--allow-vmpl", 0, 3, &t->overrides.vmpl, t->err));
     if (t->nonce_hex != NULL)
         TRY(read_nonce(t));
     if (t->policy != NULL)
@@ -116,15 +100,15 @@ static int prepare(struct verify_command *t, const char *folder)
         TRY(read_items(t));
     if (t->overrides.no_collateral)
         t->q.collateral = (struct collateral){.find = NULL};
-    return t->trust_given ? evidence_file_trust(&t->x, &t->err) : 0;
+    return t->trust_given ? evidence_file_trust(&t->x, t->err) : 0;
 }
 
 static int note(struct verify_command *t, enum check passed, enum check failed, const struct explanation *found)
 {
     if (failed == CHECK_NONE)
         return verification_record(&t->q, passed, 0);
-    return verification_record(
-        &t->q, failed, err_set(&t->err, ERR_EVIDENCE, "expected %s; found: %s", found->expected, found->actual));
+    return verification_record(&t->q, failed,
+                               err_set(t->err, ERR_EVIDENCE, "expected %s; found: %s", found->expected, found->actual));
 }
 
 static int check_against(struct verify_command *t, const struct reference *want)
@@ -162,11 +146,11 @@ static int check_manifest(struct verify_command *t, const char *path)
     struct explanation found = {"", ""};
     struct buf text;
     buf_init(&text, SUGGEST_MAX);
-    int rc = expectation_from_manifests(LIST_OF(path), t->q.now_ms, &text, &t->err);
+    int rc = expectation_from_manifests(LIST_OF(path), t->q.now_ms, &text, t->err);
     if (rc == 0 || rc == ERR_EVIDENCE)
         rc = verification_record(&t->q, CHECK_MANIFEST, rc);
     if (rc == 0)
-        rc = expectation_parse(&w, buf_view(&text), path, &t->err);
+        rc = expectation_parse(&w, buf_view(&text), path, t->err);
     if (rc == 0)
         rc = note(t, CHECK_MEASUREMENT, match_values(&w.references[0], &t->q.claims, &found), &found);
     expectation_done(&w);
@@ -179,7 +163,7 @@ static int check_all(struct verify_command *t, const char *folder)
     const char **path;
     TRY(prepare(t, folder));
     TRY(t->policy != NULL ? check_tree(t, &t->wanted.all) : check_against(t, NULL));
-    TRY(evidence_file_list(&t->x, t->x.format->manifests, &path, &t->err));
+    TRY(evidence_file_list(&t->x, t->x.format->manifests, &path, t->err));
     for (; *path != NULL; path++)
         TRY(check_manifest(t, *path));
     return 0;
@@ -206,44 +190,60 @@ static int print_verdict(const struct verify_command *t, bool accepts)
         if (k == c->failed || (c->passed >> k & 1) != 0)
             (void)json_object_set_new(checks, check_code(k), json_boolean(k != c->failed));
     json_t *head = json_pack("{ssssso?so}", "verdict", accepts ? "accept" : "reject", "reason", check_code(c->failed),
-                             "text", json_string(accepts ? "" : t->err.text), "checks", checks);
+                             "text", json_string(accepts ? "" : t->err->text), "checks", checks);
     if (!verify_print(head, t->x.format, c))
         return EXIT_INTERNAL;
     return accepts ? EXIT_DONE : EXIT_DENIED;
 }
 
-int verify_verb(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct verify_command t = {.format = NULL};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        {"format", .value = &t.format},
-        {"at", .value = &t.at},
-        {"nonce", .value = &t.nonce_hex},
-        {"policy", .value = &t.policy},
-        {"collateral", .value = &t.collateral},
-        {"trust-given", .flag = &t.trust_given},
-        {"allow-tcb", .list = &t.tcb},
-        {"allow-vmpl", .value = &t.vmpl},
-        {"allow-debug", .flag = &t.overrides.debug},
-        {"no-collateral", .flag = &t.overrides.no_collateral},
-        {"json", .flag = &t.json},
-    };
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (t.format == NULL || t.at == NULL || words.count != 1)
-        return cli_usage("evidence verify needs --format, --at and one directory");
-    int rc = check_all(&t, words.at[0]);
-    if (rc == 0 || t.q.claims.failed != CHECK_NONE) {
-        code = print_verdict(&t, rc == 0);
-    } else {
-        t.err.code = rc == ERR_NOMEM ? rc : ERR_USAGE;
-        code = cli_fail(&t.err, t.json);
-    }
-    claims_done(&t.q.claims);
-    message_free(t.items);
-    expectation_done(&t.wanted);
-    evidence_file_close(&t.x);
-    return code;
+    struct verify_command *t = arguments;
+    if (t->format == NULL || t->at == NULL)
+        return err_set(err, ERR_USAGE, "evidence verify needs --format and --at");
+    t->err = err;
+    int result = check_all(t, operands.at[0]);
+    if (result == 0 || t->q.claims.failed != CHECK_NONE)
+        result = print_verdict(t, result == 0);
+    else
+        result = err->code = result == ERR_NOMEM ? ERR_NOMEM : ERR_USAGE;
+    claims_done(&t->q.claims);
+    message_free(t->items);
+    expectation_done(&t->wanted);
+    evidence_file_close(&t->x);
+    return result;
 }
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct verify_command, format, "format", "F",
+                "One of tpm2, snp, tdx, sgx, nitro, nitrotpm, cca, psa, ear, jwt, azure and nvidia."),
+    OPTION_TEXT(struct verify_command, at, "at", "UNIX", "The time of the verification, in seconds since 1970."),
+    OPTION_TEXT(struct verify_command, nonce_hex, "nonce", "HEX", "The value that the evidence must be bound to."),
+    OPTION_TEXT(struct verify_command, policy, "policy", "FILE",
+                "A policy, or one factor as `policy reference` prints it."),
+    OPTION_TEXT(struct verify_command, collateral, "collateral", "FILE",
+                "Use this output of enfilade-collateral instead of the collateral in DIR."),
+    OPTION_FLAG(struct verify_command, trust_given, "trust-given",
+                "Also trust root*.pem, ak_pub.pem, iak_pub.pem, verifier_pub.pem and platform_key.jwk in DIR."),
+    OPTION_LIST(struct verify_command, tcb, "allow-tcb", "STATUS",
+                "Also accept this Intel TCB status. Can be repeated."),
+    OPTION_TEXT(struct verify_command, vmpl, "allow-vmpl", "N", "Accept a VMPL up to N."),
+    OPTION_FLAG(struct verify_command, overrides.debug, "allow-debug", "Accept a TEE that can be debugged."),
+    OPTION_FLAG(struct verify_command, overrides.no_collateral, "no-collateral",
+                "Verify only signatures and certificates."),
+    OPTION_JSON(struct verify_command, json),
+};
+
+const struct command command_evidence_verify = {
+    .operands = "--format F --at UNIX DIR",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct verify_command, options),
+    .description =
+        "Verifies the evidence in DIR, which has one file for each part, against the built-in vendor roots. Without a "
+        "policy, debugging must be off, the VMPL 0, the TCB UpToDate and Intel's collateral complete. The result is "
+        "always JSON, with the keys verdict, reason, text, checks, format, caveats and claims.",
+    .example = "enfilade evidence verify --format snp --at \"$(date +%s)\" evidence/snp",
+    .exit_codes = "0 accepted, 2 usage or unreadable input, 3 rejected.",
+    .run = run,
+};

@@ -9,24 +9,6 @@
 
 #define VALID_DEFAULT "30d"
 
-static const char help[] =
-    "enfilade issuer publish --name NAME --issuer URL --jwks FILE [options]\n"
-    "\n"
-    "Signs the keys with which an issuer signs its tokens, and sends them to all nodes. They replace what you have\n"
-    "published under this name before. A policy in force must list your key under `issuer_keys`. Run it daily.\n"
-    "\n"
-    "  --name NAME     The `name` under `issuer_keys` in the policy.\n"
-    "  --issuer URL    The claim `iss` of the issuer's tokens.\n"
-    "  --jwks FILE     The issuer's JSON Web Key Set, which you have downloaded yourself.\n"
-    "  --valid SPAN    How long the keys count, such as 12h or 7d, and at most 366d. Default: " VALID_DEFAULT "\n"
-    "  --out FILE      Also save them, for `evidence verify --collateral` or `collateral import`.\n"
-    "  --key KEY       Your key. Default: the one in the configuration.\n"
-    "  --config FILE   Your connected client.yaml.\n"
-    "  --json          Print JSON.\n"
-    "\n"
-    "Exit codes: 2 wrong usage or an unusable key set, 3 no policy lists your key, 4 a node does not answer.\n"
-    "\n" USER_KEY_HELP;
-
 struct publication {
     const char *name, *issuer, *jwks, *valid, *out, *key, *config;
     bool json;
@@ -146,31 +128,45 @@ static int print_result(const struct publication *p)
     return diagnostics_output_print(&o);
 }
 
-static int run_publish(int argc, char **argv)
+static int run(void *arguments, struct operands operands, struct err *err)
 {
-    struct err err = {.code = 0};
-    struct publication p = {.q = {.err = &err}};
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {
-        {"name", .value = &p.name},     {"issuer", .value = &p.issuer}, {"jwks", .value = &p.jwks},
-        {"valid", .value = &p.valid},   {"out", .value = &p.out},       {"key", .value = &p.key},
-        {"config", .value = &p.config}, {"json", .flag = &p.json},
-    };
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
-    if (code != CLI_GO)
-        return code;
-    if (p.name == NULL || p.issuer == NULL || p.jwks == NULL || words.count > 0)
-        return cli_usage("issuer publish needs --name, --issuer and --jwks, and takes no other argument");
-    buf_init(&p.note, ISSUER_KEYS_NOTE_MAX);
-    code = publish(&p, &err) == 0 ? print_result(&p) : cli_fail(&err, p.json);
-    buf_done(&p.note);
-    remote_close(p.remote);
-    verification_release(&p.q);
-    return code;
+    struct publication *p = arguments;
+    (void)operands;
+    if (p->name == NULL || p->issuer == NULL || p->jwks == NULL)
+        return err_set(err, ERR_USAGE, "issuer publish needs --name, --issuer and --jwks");
+    p->q.err = err;
+    buf_init(&p->note, ISSUER_KEYS_NOTE_MAX);
+    int result = publish(p, err);
+    if (result == 0)
+        result = print_result(p);
+    buf_done(&p->note);
+    remote_close(p->remote);
+    verification_release(&p->q);
+    return result;
 }
 
-int verb_issuer(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"publish", run_publish}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
-}
+static const struct command_option options[] = {
+    OPTION_TEXT(struct publication, name, "name", "NAME", "The `name` under `issuer_keys` in the policy."),
+    OPTION_TEXT(struct publication, issuer, "issuer", "URL", "The claim `iss` of the issuer's tokens."),
+    OPTION_TEXT(struct publication, jwks, "jwks", "FILE",
+                "The issuer's JSON Web Key Set, which you have downloaded yourself."),
+    OPTION_TEXT(struct publication, valid, "valid", "SPAN",
+                "How long the keys count, such as 12h or 7d, and at most 366d. Default: " VALID_DEFAULT),
+    OPTION_TEXT(struct publication, out, "out", "FILE",
+                "Also save them, for `evidence verify --collateral` or `collateral import`."),
+    OPTION_TEXT(struct publication, key, "key", "KEY", "Your key. Default: the one in the configuration."),
+    OPTION_CONFIG(struct publication, config),
+    OPTION_JSON(struct publication, json),
+};
+
+const struct command command_issuer_publish = {
+    .operands = "--name NAME --issuer URL --jwks FILE",
+    COMMAND_OPTIONS(struct publication, options),
+    .description = "Signs the keys with which an issuer signs its tokens, and sends them to all nodes. They replace "
+                   "what you have published under this name before. An active policy must list your key under "
+                   "`issuer_keys`, and the configuration must be connected. Run it daily.",
+    .notes = USER_KEY_HELP,
+    .example = "enfilade issuer publish --name ci --issuer https://ci.example.com --jwks keys.json",
+    .exit_codes = "0 done, 2 usage or an unusable key set, 3 no policy lists your key, 4 a node does not answer.",
+    .run = run,
+};
