@@ -2,6 +2,7 @@
  */
 #include "common/collateral/collateral_builds.h"
 #include "common/factors/evidence.h"
+#include <inttypes.h>
 #include <string.h>
 
 /* ---- the current policies */
@@ -85,11 +86,30 @@ int collateral_builds_check(const struct shelf *s, const struct collateral_set *
     return 0;
 }
 
+/* Machines may be running the version, so its measurements never change, whoever sends the item and whenever it was
+ * issued. Only the dates may differ. */
+static int check_same_values(const struct collateral_set *set, const struct collateral_item *item, struct err *err)
+{
+    const struct collateral_item *held = collateral_set_find(set, bytes_str(item->label.name));
+    struct build_statement was, now;
+    if (held == NULL || held->piece.parts.count == 0)
+        return 0;
+    TRY(build_statement_peek(held->parts[0].data, &was, err));
+    TRY(build_statement_peek(item->parts[0].data, &now, err));
+    if (bytes_equal(was.values, now.values))
+        return 0;
+    return err_set(err, ERR_EQUIVOCATION,
+                   "the node holds %s %" PRIu64 " from this key with other measurements; use a higher version",
+                   now.name, now.version);
+}
+
 int collateral_builds_put(const struct shelf *s, struct collateral_set *set, struct collateral_item *item,
                           uint64_t now_ms, bool *ret_is_new, struct err *err)
 {
     const char *name = item->label.name;
     TRY(collateral_builds_check(s, set, name, err));
+    if (is_statement(name))
+        TRY(check_same_values(set, item, err));
     TRY(collateral_set_put(set, item, now_ms, ret_is_new, err));
     if (is_statement(name) && index_after(set, name, INT64_MAX) - index_after(set, name, 0) > BUILD_SERIES_MAX)
         collateral_set_remove(set, index_after(set, name, 0));

@@ -20,7 +20,8 @@ void collateral_builds_each(const struct shelf *s, void (*visit)(void *arg, cons
  * ERR_POLICY, or ERR_STALE if the series is full of higher versions. */
 MUST_CHECK int collateral_builds_check(const struct shelf *s, const struct collateral_set *set, const char *item_name,
                                        struct err *err);
-/* Like collateral_set_put, with the check above. It drops the lowest version of a series that has grown too long. */
+/* Like collateral_set_put, with the check above. It returns ERR_EQUIVOCATION if the set has the
+ * version with other values, and drops the lowest version of a series that has grown too long. */
 MUST_CHECK int collateral_builds_put(const struct shelf *s, struct collateral_set *set, struct collateral_item *item,
                                      uint64_t now_ms, bool *ret_is_new, struct err *err);
 

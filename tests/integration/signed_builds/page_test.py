@@ -83,6 +83,10 @@ class Builds(PageTest):
         again = self.sign(f"web 42 --format snp --value measurement={IMAGES[42].hex().upper()} --json")
         self.assertEqual(json.loads(again.out)["hash"], hash_42)
         self.assertIn("use a higher version", self.sign("web 42 --format snp --value measurement=MEASUREMENT_41", code=5).err)
+        offline = ("enfilade build sign web 42 --format snp --value measurement=MEASUREMENT_{} --key ../ci/ci.pem --network example.net "
+                   "--expires 90d --out web.build && enfilade collateral import web.build")
+        self.assertIn("this key has already published web 42", self.on("frank", offline.format(41), code=5).err)
+        self.on("frank", offline.format(42))
         self.assertIn("no current policy lists this key", self.sign("db 1 --format snp --value measurement=MEASUREMENT_41", code=3).err)
         self.assertIn("96 lower-case hex digits", self.sign("web 43 --format snp --value measurement=abcd", code=2).err)
         self.assertIn("which has: measurement", self.sign("web 43 --format snp --value mrtd=MEASUREMENT_41", code=2).err)

@@ -1,5 +1,6 @@
 /* build_nodes: uses the messages for collateral, and verifies every statement that a node returns. */
 #include "orchestrator/admin/commands/policy/builds/build_nodes.h"
+#include "common/collateral/collateral_file.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
 #include <inttypes.h>
 #include <string.h>
@@ -37,9 +38,21 @@ int build_nodes_find_same(struct remote *r, const struct build_statement *s, str
         return err_set(err, ERR_EQUIVOCATION,
                        "this key has already published %s %" PRIu64 " with other measurements; use a higher version",
                        s->name, s->version);
-    if (newest.issued_ms != 0 && newest.expires_ms == s->expires_ms)
+    if (ret_note != NULL && newest.issued_ms != 0 && newest.expires_ms == s->expires_ms)
         buf_put(ret_note, newest.note);
     return 0;
+}
+
+int build_nodes_check_file(struct remote *r, struct bytes file, struct err *err)
+{
+    struct message *batch = NULL;
+    struct build_statement s;
+    int rc = 0;
+    TRY(collateral_file_next_batch(&(struct cursor){file}, &batch, err));
+    if (batch->pieces.pieces.count == 1 && build_nodes_read(r, batch->pieces.pieces.at, &s))
+        rc = build_nodes_find_same(r, &s, NULL, err);
+    message_free(batch);
+    return rc;
 }
 
 int build_nodes_publish(struct remote *r, struct bytes note, size_t *ret_stored, struct err *err)

@@ -1,6 +1,7 @@
 /* collateral: `enfilade collateral`, whose commands do the same at each node. */
 #include "orchestrator/admin/commands/policy/collateral/collateral.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/policy/builds/build_nodes.h"
 #include <string.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
@@ -85,6 +86,8 @@ static int run(const struct arguments *a, collateral_action action, struct colla
     job.node = job.socket = a->control;
     if (a->control == NULL)
         result = load_nodes(cli_config(a->config), action == missing_list, &c, &job.remote, err);
+    if (result == 0 && action == import_into && job.remote != NULL)
+        result = build_nodes_check_file(job.remote, job.file, err);
     if (result == 0)
         result = at_nodes(action, job, c, a->json);
     remote_close(job.remote);
