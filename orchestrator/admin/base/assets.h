@@ -4,11 +4,6 @@
 
 #include "common/base/bytes.h"
 
-struct bytes asset_index_html(void);
-struct bytes asset_page_css(void);
-struct bytes asset_page_js(void);
 struct bytes asset_report_css(void);
-struct bytes asset_status_css(void);
-struct bytes asset_tlog_js(void);
 
 #endif

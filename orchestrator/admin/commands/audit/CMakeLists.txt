@@ -31,3 +31,4 @@ target_sources(enfilade-admin PRIVATE
   walk_history_outcomes.c
   walk_history_stats.c
 )
+enf_assets(enfilade-admin index.html page.css page.js tlog.js)

@@ -4,10 +4,8 @@
 #include "orchestrator/admin/join/attestation_files.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/loader/loader.h"
-#include "orchestrator/cli/json.h"
+#include "orchestrator/cli/diagnostics.h"
 #include <string.h>
-
-#define OUTPUT_MAX ((size_t)4 * 1024 * 1024)
 
 static void write_device_json(const struct key_statement *s, struct json *j)
 {
@@ -18,29 +16,24 @@ static void write_device_json(const struct key_statement *s, struct json *j)
 
 /* ---- verify */
 
-static void write_statements_json(const struct key_statements *all, struct buf *out)
+static void write_statements_json(const struct key_statements *all, struct json *j, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
-    json_open(&j, "statements", '[');
+    json_open(j, "statements", '[');
     for (const struct key_statement *s = all->at; s < all->at + all->count; s++) {
         struct buf point;
         buf_init(&point, (size_t)2 * EC_POINT_LEN);
         buf_base64(&point, BYTES_OF(s->point));
-        json_open(&j, NULL, '{');
-        json_text(&j, "vendor", s->vendor);
-        write_device_json(s, &j);
-        json_hex(&j, "key_sha256", BYTES_OF(s->key_hash));
+        json_open(j, NULL, '{');
+        json_text(j, "vendor", s->vendor);
+        write_device_json(s, j);
+        json_hex(j, "key_sha256", BYTES_OF(s->key_hash));
         if (s->point[0] != 0)
-            json_bytes(&j, "point", buf_view(&point));
-        json_close(&j, '}');
+            json_bytes(j, "point", buf_view(&point));
+        json_close(j, '}');
         out->failed |= !buf_ok(&point);
         buf_done(&point);
     }
-    json_close(&j, ']');
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_close(j, ']');
 }
 
 static void write_statements(const struct key_statements *all, struct buf *out)
@@ -84,12 +77,15 @@ static int run_verify(void *arguments, struct operands operands, struct err *err
     const struct verify_arguments *a = arguments;
     struct cli_list files = {.count = operands.count};
     struct key_statements statements = {.count = 0};
-    struct buf out;
+    struct diagnostics_output o;
     memcpy((void *)files.at, (const void *)operands.at, operands.count * sizeof(files.at[0]));
     TRY(verify_files(&files, &a->roots, &statements, err));
-    buf_init(&out, OUTPUT_MAX);
-    (a->json ? write_statements_json : write_statements)(&statements, &out);
-    return cli_print(&out);
+    diagnostics_output_begin(&o, a->json);
+    if (a->json)
+        write_statements_json(&statements, o.json, &o.out);
+    else
+        write_statements(&statements, &o.out);
+    return diagnostics_output_print(&o);
 }
 
 static const struct command_option verify_options[] = {
@@ -119,8 +115,8 @@ struct listing {
     bool is_offline, json;
 
     struct attestation_source source;
-    struct buf roots, out;
-    struct json j;
+    struct buf roots;
+    struct diagnostics_output o;
     struct err worst; /* a false attestation takes precedence over a missing one */
 };
 
@@ -147,20 +143,20 @@ static void list_node(struct listing *l, const struct roster_node *n)
     if (rc != 0 && (l->worst.code == 0 || l->worst.code == ERR_DOCUMENTS || l->worst.code == ERR_POLICY))
         l->worst = why;
     if (!l->json) {
-        buf_printf(&l->out, "%-16s %-12s %-12s %s%s%s%s\n", n->name, n->vendor,
+        buf_printf(&l->o.out, "%-16s %-12s %-12s %s%s%s%s\n", n->name, n->vendor,
                    roster_attestation_exists(n) ? n->attestation.device : "-", state, rc != 0 ? ": " : "", why.text,
                    s.vendor != NULL && !s.is_vendor_root ? ", under a root that a policy names" : "");
         return;
     }
-    json_open(&l->j, NULL, '{');
-    json_text(&l->j, "node", n->name);
-    json_text(&l->j, "vendor", n->vendor);
-    json_text(&l->j, "attestation", state);
+    json_open(l->o.json, NULL, '{');
+    json_text(l->o.json, "node", n->name);
+    json_text(l->o.json, "vendor", n->vendor);
+    json_text(l->o.json, "attestation", state);
     if (rc != 0)
-        json_text(&l->j, "reason", why.text);
+        json_text(l->o.json, "reason", why.text);
     else if (s.vendor != NULL)
-        write_device_json(&s, &l->j);
-    json_close(&l->j, '}');
+        write_device_json(&s, l->o.json);
+    json_close(l->o.json, '}');
 }
 
 static int list_nodes(struct listing *l, const struct loader *loaded, struct err *err)
@@ -172,21 +168,15 @@ static int list_nodes(struct listing *l, const struct loader *loaded, struct err
         TRY(path_make_directories(l->directory, 0755, err));
     l->source = (struct attestation_source){.config = loaded->config, .remote = loaded->remote};
     attestation_source_roots(loaded->shelf, &l->roots);
-    json_start(&l->j, &l->out);
-    if (l->json) {
-        json_open(&l->j, NULL, '{');
-        json_open(&l->j, "nodes", '[');
-    } else {
-        buf_printf(&l->out, "%-16s %-12s %-12s ATTESTATION\n", "NODE", "VENDOR", "DEVICE");
-    }
+    if (l->json)
+        json_open(l->o.json, "nodes", '[');
+    else
+        buf_printf(&l->o.out, "%-16s %-12s %-12s ATTESTATION\n", "NODE", "VENDOR", "DEVICE");
     for (size_t i = 0; i < roster->roster.count; i++)
         if ((roster->roster.nodes[i].roles & NODE_HSM) != 0)
             list_node(l, &roster->roster.nodes[i]);
-    if (l->json) {
-        json_close(&l->j, ']');
-        json_close(&l->j, '}');
-        buf_str(&l->out, "\n");
-    }
+    if (l->json)
+        json_close(l->o.json, ']');
     return 0;
 }
 
@@ -198,13 +188,13 @@ static int run_list(void *arguments, struct operands operands, struct err *err)
     struct loader loaded;
     (void)operands;
     TRY(loader_open(&source, &loaded, err));
-    buf_init(&l->out, OUTPUT_MAX);
+    diagnostics_output_begin(&l->o, l->json);
     int result = list_nodes(l, &loaded, err);
     if (result == 0)
-        result = cli_print(&l->out);
+        result = diagnostics_output_print(&l->o);
     loader_close(&loaded);
     buf_done(&l->roots);
-    buf_done(&l->out);
+    buf_done(&l->o.out);
     if (result != EXIT_DONE)
         return result;
     *err = l->worst;

@@ -2,7 +2,7 @@
 #include "common/ledger/checkpoint_set.h"
 #include "common/ledger/tiles.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/assets.h"
+#include "orchestrator/admin/commands/audit/assets.h"
 #include "orchestrator/admin/commands/audit/audit_trust.h"
 #include "orchestrator/admin/commands/audit/ledger_export.h"
 #include <inttypes.h>

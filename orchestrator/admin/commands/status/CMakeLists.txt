@@ -15,3 +15,4 @@ target_sources(enfilade-admin PRIVATE
   survey_take.c
   survey_text.c
 )
+enf_assets(enfilade-admin status.css)

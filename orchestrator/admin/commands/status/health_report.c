@@ -86,7 +86,7 @@ void health_report_print(const struct health_report *sum)
                health_report_is_ok(sum) ? "so the level cannot be raised" : "below the network's level: upgrade now");
 }
 
-static uint64_t counter(const struct msg_status *s, const char *name)
+uint64_t health_report_counter(const struct msg_status *s, const char *name)
 {
     for (size_t i = 0; i < s->counters.count; i++)
         if (bytes_is(s->counters.at[i].name, name))
@@ -96,17 +96,17 @@ static uint64_t counter(const struct msg_status *s, const char *name)
 
 uint64_t health_report_owner_names_percent(const struct msg_status *s)
 {
-    return counter(s, "owner_names_percent");
+    return health_report_counter(s, "owner_names_percent");
 }
 
 uint64_t health_report_closed_secrets(const struct msg_status *s)
 {
-    return counter(s, "closed_secrets");
+    return health_report_counter(s, "closed_secrets");
 }
 
 uint64_t health_report_backup_ms(const struct msg_status *s)
 {
-    return counter(s, "backup_time_ms");
+    return health_report_counter(s, "backup_time_ms");
 }
 
 void health_report_print_node(const struct msg_status *s, const struct msg_health *h)

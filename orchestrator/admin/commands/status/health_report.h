@@ -28,6 +28,7 @@ void health_report_print_endings(const struct msg_endings *m);
 void health_report_status_json(struct json *j, const struct msg_status *s, const struct msg_endings *endings,
                                const struct msg_health *health);
 
+uint64_t health_report_counter(const struct msg_status *s, const char *name); /* 0 if the node has none */
 /* Returns how many published secrets cannot be opened with the node's documents. */
 uint64_t health_report_closed_secrets(const struct msg_status *s);
 /* How many of the names that an owner may ever use has the busiest owner used? */

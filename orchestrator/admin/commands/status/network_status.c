@@ -144,7 +144,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         result = err_set(err, ERR_USAGE, "network status: --local needs a client.yaml with `nodes`, and %s has none",
                          o->config);
     else if (all || (c->is_connected && !o->local))
-        result = survey_command_run(c, o);
+        result = survey_command_run(c, o, err);
     else
         result = show_local(c, o, err);
     config_free(c);

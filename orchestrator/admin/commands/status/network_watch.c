@@ -7,8 +7,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define PAUSE_S 2
-#define CLEAR_SCREEN "\033[H\033[J"
 #define TEXT(b) (int)(b).len, (const char *)(b).p
 
 struct node_snapshot { /* the answers of one node; NULL where it did not answer */
@@ -30,18 +28,10 @@ static void poll_node(const struct client_node *n, struct node_snapshot *s)
     s->audit = control_get(n->control, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, NULL);
 }
 
-static uint64_t counter(const struct msg_status *s, const char *name)
-{
-    for (size_t i = 0; i < s->counters.count; i++)
-        if (bytes_is(s->counters.at[i].name, name))
-            return s->counters.at[i].value;
-    return 0;
-}
-
 static void print_counter(const struct node_snapshot *s, const char *name)
 {
-    uint64_t now = counter(&s->status->status, name);
-    uint64_t before = s->before != NULL ? counter(&s->before->status, name) : now;
+    uint64_t now = health_report_counter(&s->status->status, name);
+    uint64_t before = s->before != NULL ? health_report_counter(&s->before->status, name) : now;
     printf(" %9" PRIu64 " +%-4" PRIu64, now, now >= before ? now - before : now);
 }
 
@@ -94,7 +84,6 @@ static void print_remote(const struct client_config *c, const char *observer, co
 
 static void draw(const struct client_config *c, const struct node_snapshot *all)
 {
-
     struct health_report sum;
     char now[CLOCK_TEXT_LEN + 1];
     size_t observer = 0;
@@ -119,7 +108,7 @@ static void draw(const struct client_config *c, const struct node_snapshot *all)
 int network_watch(const struct client_config *c)
 {
     static struct node_snapshot all[CONFIG_NODES_MAX];
-    for (;; (void)sleep(PAUSE_S)) {
+    for (;; (void)sleep(WATCH_PAUSE_S)) {
         for (size_t i = 0; i < c->node_count; i++)
             poll_node(&c->nodes[i], &all[i]);
         draw(c, all);

@@ -3,6 +3,7 @@
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/commands/status/network_watch.h"
 #include "orchestrator/admin/commands/status/survey_json.h"
 #include "orchestrator/admin/commands/status/survey_page.h"
 #include "orchestrator/admin/commands/status/survey_take.h"
@@ -14,9 +15,7 @@
 #include <unistd.h>
 
 #define OUTPUT_MAX ((size_t)64 * 1024 * 1024)
-#define WATCH_PAUSE_S 2
 #define WATCH_SECRETS 10u
-#define CLEAR_SCREEN "\033[H\033[J"
 
 /* ---- a configuration that is not connected */
 
@@ -80,11 +79,11 @@ static int write_page(const struct survey *s, const char *path, struct err *err)
     return rc;
 }
 
-static int print_secrets(const struct survey *s, bool json)
+static int print_secrets(const struct survey *s, bool json, struct err *err)
 {
     struct buf out;
     if (s->secrets_error.code != 0 && s->secret_count == 0)
-        return cli_fail(&s->secrets_error, json);
+        return err_set(err, s->secrets_error.code, "%s", s->secrets_error.text);
     buf_init(&out, OUTPUT_MAX);
     (json ? survey_json_write_secrets : survey_text_write_secrets)(s, &out);
     int exit_code = cli_print(&out);
@@ -110,41 +109,51 @@ static int print_report(const struct survey *s, const struct survey_options *o)
     return exit_code == EXIT_DONE && s->state >= SURVEY_DEGRADED ? EXIT_UNAVAILABLE : exit_code;
 }
 
-static int report(struct remote *r, const struct survey_options *o)
+static int report(struct remote *r, const struct survey_options *o, struct err *err)
 {
     struct survey s;
-    struct err err = {0};
-    int rc = survey_take(r, &o->without, &s, &err);
-    if (rc == 0 && o->html != NULL)
-        rc = write_page(&s, o->html, &err);
-    int exit_code = EXIT_DONE;
-    if (rc != 0)
-        exit_code = cli_fail(&err, o->json);
-    else
-        exit_code = o->envelopes ? print_secrets(&s, o->json) : print_report(&s, o);
+    int result = survey_take(r, &o->without, &s, err);
+    if (result == 0 && o->html != NULL)
+        result = write_page(&s, o->html, err);
+    if (result == 0)
+        result = o->envelopes ? print_secrets(&s, o->json, err) : print_report(&s, o);
     survey_take_done(&s);
-    return exit_code;
+    return result;
 }
 
-int survey_command_run(const struct client_config *c, const struct survey_options *o)
+/* A watch outlasts an unavailable network, so it prints that error itself. */
+static int watch(struct remote *r, const struct survey_options *o)
+{
+    for (;; (void)sleep(WATCH_PAUSE_S)) {
+        struct err err = {0};
+        int result = report(r, o, &err);
+        if (result < 0)
+            result = cli_fail(&err, false);
+        if (result != EXIT_DONE && result != EXIT_UNAVAILABLE)
+            return result;
+    }
+}
+
+static int survey(const char *config, const struct survey_options *o, struct err *err)
+{
+    struct remote *r = NULL;
+    int result = remote_open(&(struct remote_source){.config = config, .key = o->key, .is_quiet = true}, &r, err);
+    if (result == 0)
+        result = o->watch ? watch(r, o) : report(r, o, err);
+    remote_close(r);
+    return result;
+}
+
+int survey_command_run(const struct client_config *c, const struct survey_options *o, struct err *err)
 {
     struct path temporary = {""};
-    struct remote *r = NULL;
-    struct err err = {0};
-    int rc = secret_setup(&err);
-    if (rc == 0 && !c->is_connected)
-        rc = make_temporary(o, &temporary, &err);
-    const struct path other = path_in(temporary.text, "client.yaml");
-    const struct remote_source source = {c->is_connected ? o->config : other.text, .key = o->key, .is_quiet = true};
-    if (rc == 0)
-        rc = remote_open(&source, &r, &err);
-    int exit_code = rc == 0 ? report(r, o) : cli_fail(&err, o->json);
-    while (rc == 0 && o->watch && (exit_code == EXIT_DONE || exit_code == EXIT_UNAVAILABLE) && fflush(stdout) == 0) {
-        (void)sleep(WATCH_PAUSE_S);
-        exit_code = report(r, o);
-    }
-    remote_close(r);
+    TRY(secret_setup(err));
+    if (c->is_connected)
+        return survey(o->config, o, err);
+    int result = make_temporary(o, &temporary, err);
+    if (result == 0)
+        result = survey(path_in(temporary.text, "client.yaml").text, o, err);
     if (temporary.text[0] != '\0')
         cli_remove_folder(temporary.text);
-    return exit_code;
+    return result;
 }

@@ -11,7 +11,7 @@ struct survey_options {
 };
 
 /* c is the file o->config. If it is not connected, the login comes from one of its control sockets, or from o->key.
- * Returns the exit code. */
-int survey_command_run(const struct client_config *c, const struct survey_options *o);
+ * Returns an exit code or an error. */
+int survey_command_run(const struct client_config *c, const struct survey_options *o, struct err *err);
 
 #endif

@@ -1,7 +1,7 @@
 /* survey_page: begins with the verdict and the findings, so that nobody has to scroll for them. */
 #include "orchestrator/admin/commands/status/survey_page.h"
-#include "orchestrator/admin/base/assets.h"
 #include "orchestrator/admin/base/html_text.h"
+#include "orchestrator/admin/commands/status/assets.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/commands/status/survey_picture.h"

@@ -5,7 +5,7 @@
 #include "orchestrator/admin/commands/policy/builds/build_nodes.h"
 #include "orchestrator/admin/commands/policy/builds/build_values.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
-#include "orchestrator/cli/json.h"
+#include "orchestrator/cli/diagnostics.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -125,28 +125,23 @@ static int report(const struct signing *s)
 {
     const struct build_statement *b = &s->statement;
     uint8_t hash[HASH_LEN];
-    struct buf out;
-    struct json j;
-    sha256(b->text, hash);
-    buf_init(&out, BUILD_STATEMENT_MAX);
+    struct diagnostics_output o;
+    diagnostics_output_begin(&o, s->json);
     if (s->json) {
-        json_start(&j, &out);
-        json_open(&j, NULL, '{');
-        json_text(&j, "name", b->name);
-        json_number(&j, "version", b->version);
-        json_text(&j, "format", b->format->name);
-        json_hex(&j, "hash", BYTES_OF(hash));
-        json_number(&j, "nodes", s->stored_count);
-        json_close(&j, '}');
+        sha256(b->text, hash);
+        json_text(o.json, "name", b->name);
+        json_number(o.json, "version", b->version);
+        json_text(o.json, "format", b->format->name);
+        json_hex(o.json, "hash", BYTES_OF(hash));
+        json_number(o.json, "nodes", s->stored_count);
     } else {
-        buf_printf(&out, "%s %" PRIu64 " (%s) is signed", b->name, b->version, b->format->name);
+        buf_printf(&o.out, "%s %" PRIu64 " (%s) is signed", b->name, b->version, b->format->name);
         if (s->remote != NULL)
-            buf_printf(&out, ", and all %zu nodes have it", s->stored_count);
+            buf_printf(&o.out, ", and all %zu nodes have it\n", s->stored_count);
         else
-            buf_printf(&out, "; publish it with `enfilade collateral import %s`", s->out);
+            buf_printf(&o.out, "; publish it with `enfilade collateral import %s`\n", s->out);
     }
-    buf_str(&out, "\n");
-    return cli_print(&out);
+    return diagnostics_output_print(&o);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
