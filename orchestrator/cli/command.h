@@ -34,7 +34,7 @@ enum option_kind { OPTION_KIND_FLAG, OPTION_KIND_TEXT, OPTION_KIND_LIST };
 struct command_option {
     const char *name;  /* without the dashes */
     const char *value; /* what the help calls the value, such as "FILE"; NULL for a flag */
-    const char *help;  /* full sentences */
+    const char *help;  /* full sentences; NULL for an option that is only accepted for the sake of older scripts */
     enum option_kind kind;
     size_t offset;       /* of the member that receives it */
     char letter;         /* the short form, or 0 */
@@ -82,6 +82,7 @@ struct command {
     const char *exit_codes;  /* follows "Exit codes: "; NULL for the usual ones */
     bool locks_memory;       /* call secret_setup first, because the command handles keys or secrets */
     bool keeps_dashes;       /* the first `--` is an operand too, because what follows it is another program */
+    bool is_evaluated; /* a shell evaluates the output, so a failure prints `false` unless a person or JSON reads it */
     /* Returns an exit code, or a negative error code with `err` set. The dispatcher then prints the error, as JSON if
      * --json was given, and exits with the error's exit code. */
     int (*run)(void *arguments, struct operands operands, struct err *err);

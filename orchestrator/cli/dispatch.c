@@ -6,6 +6,7 @@
 #include "orchestrator/cli/help.h"
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* What a command's options make of the arguments after its path. */
 struct parsed {
@@ -101,6 +102,8 @@ static int run_command(const struct command_row *row, const struct command *comm
         result = check_and_run(row, command, &p, &err);
     if (result < 0)
         result = cli_fail(&err, p.wants_json);
+    if (result != EXIT_DONE && command->is_evaluated && !p.wants_json && !isatty(STDOUT_FILENO))
+        (void)puts("false");
     parsed_done(&p);
     return result;
 }

@@ -36,6 +36,10 @@ def options_of(path):
     return set(re.findall(r"^  (--[a-z0-9-]+)", section[1], re.M)) if section else set()
 
 
+def accepts(program, path, option):
+    return enfilade(*path.split(), option, "1", "--help", program=program).returncode == 0
+
+
 class HelpTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -107,8 +111,7 @@ class HelpTest(unittest.TestCase):
                 is_alone = has_own_text and sum(rows[other] == words for other in rows) == 1 and path in self.commands
                 known = set().union(*map(options_of, [path] if is_alone else family), {"--help"})
                 missing = [option for option in words.split() if option.startswith("--") and option not in known]
-                accepted = [option for option in missing if enfilade(*path.split(), option, "1", "--help", program=old / "enfilade").returncode == 0]
-                self.assertEqual(accepted, [])
+                self.assertEqual([option for option in missing if accepts(old / "enfilade", path, option) and not accepts(ENFILADE, path, option)], [])
 
 
 if __name__ == "__main__":
