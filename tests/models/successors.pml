@@ -1,26 +1,26 @@
 /* successors: who may take over a slot, over several repairs of two stages that are apart by operator.
  *
  * Each stage has one member: node 0 of operator A, and node 1 of operator B. The nodes 2 and 3 belong to operator C, and
- * node 4 to operator A. Operators consent to everything, and the coordinator asks for anything. The roster's signers remove
- * any node that holds no slot, bring it back, and name successors. A token keeps every share that it has ever had.
- * Left out: quorums and consent (records.pml), revocation, and nodes whose operator changes.
+ * node 4 to operator A. Operators consent to everything. The coordinator asks for anything and withholds any record, and the
+ * successors help it. The roster's signers remove node 0 once it is replaced, and add up to LINES lines that name successors.
+ * A token keeps every share that it has ever had.
+ * Left out: quorums and consent (records.pml), nodes whose operator changes, and rosters that drop a line.
  *
  *   single    no node gets shares of both stages
  *   apart     no operator gets shares of both stages
- *   reserved  a node that the roster names as a successor gets no other slot while it could take that one
- *   reached   must break: both slots are repaired, after a former holder has left the roster
+ *   reached   must break: both slots are repaired, one by a successor without a line, and node 0 has left the roster
  *
- * With WITHHELD the coordinator hides records, and the successors help it. The two stages have no member in common, so
- * `single` and `apart` then hold only if the roster names every successor (NAMED). The MUT_ switches remove one rule each. */
-#define NONE 5
+ * With LEVEL3 the roster has no lines, and the properties hold only if every record is PUBLISHED.
+ * The MUT_ switches remove one rule each. */
+#define LINES 3
 #define HAS(set, i) ((set) >> (i) & 1)
 #define OPERATOR(n) (n == 1 -> 2 : (n == 2 || n == 3 -> 12 : 17)) /* the set of that operator's nodes */
 
 byte listed = 31;             /* the nodes of the roster */
+byte revoked;                 /* by the status key; this is one node at most */
 byte holder[2];               /* according to the published records */
 byte recorded[2], shares[2];  /* the nodes that those records show, and those that really have a share */
-byte named[2], first = NONE;  /* the roster's successor for each holder, and the stage that was named first */
-bool used_up;
+byte count, stage[LINES], replaced[LINES], successor[LINES]; /* the roster's lines, in their order */
 
 /* common/admission/successor.c */
 #ifdef MUT_PRESENT_ONLY
@@ -30,38 +30,47 @@ bool used_up;
 #else
 #define KNOWN(s) recorded[s]
 #endif
-#define IS_ELIGIBLE(s, n) (HAS(listed, n) && n != holder[s] && !HAS(recorded[1 - (s)], n) && (KNOWN(1 - (s)) & OPERATOR(n)) == 0)
-#define IS_NAMED(s) (named[s] != NONE && IS_ELIGIBLE(s, named[s]))
-#define YIELDS(s, n) (IS_NAMED(1 - s) && (named[s] != n || first != s))
+#define IS_ELIGIBLE(s, n) (!HAS(recorded[1 - (s)], n) && (KNOWN(1 - (s)) & OPERATOR(n)) == 0)
+#define NAMES(i) (i < count && stage[i] == s && replaced[i] == holder[s] && successor[i] == n)
+#ifdef MUT_NO_RESERVATION
+#define COUNTS(i) false
+#elif defined(MUT_LINE_ENDS_WITH_REPAIR)
+#define COUNTS(i) (replaced[i] == holder[stage[i]])
+#elif defined(MUT_LINE_ENDS_WITH_REVOCATION)
+#define COUNTS(i) (!HAS(revoked, successor[i]))
+#else
+#define COUNTS(i) true
+#endif
+#define BLOCKS(i) (i < count && stage[i] != s && COUNTS(i) && IS_ELIGIBLE(1 - s, successor[i]) && HAS(OPERATOR(n), successor[i]))
+#if defined(LEVEL3) || defined(MUT_NO_LINE_NEEDED)
+#define NEEDS_NO_LINE true
+#else
+#define NEEDS_NO_LINE HAS(OPERATOR(holder[s]), n)
+#endif
+#define IS_ALLOWED (NAMES(0) || !BLOCKS(0) && (NAMES(1) || !BLOCKS(1) && (NAMES(2) || !BLOCKS(2) && NEEDS_NO_LINE)))
 
 active proctype network()
 {
     byte s, n;
-    atomic {
-        holder[1] = 1; recorded[0] = 1; recorded[1] = 2; shares[0] = 1; shares[1] = 2; named[0] = NONE; named[1] = NONE
-    }
+    atomic { holder[1] = 1; recorded[0] = 1; recorded[1] = 2; shares[0] = 1; shares[1] = 2 }
 end:
     do
+    :: holder[0] != 0 -> listed = 30
+#ifdef MUT_LINE_ENDS_WITH_REVOCATION /* otherwise a revocation only prevents repairs */
+    :: revoked = 4
+#endif
     :: atomic {
         if :: s = 0 :: s = 1 fi;
-        if :: n = 0 :: n = 1 :: n = 2 :: n = 3 :: n = 4 fi;
+        if :: n = 2 :: n = 3 :: n = 4 fi;
         if
-        :: n != holder[0] && n != holder[1] && n != named[0] && n != named[1] -> listed = listed & ~(1 << n)
-        :: !HAS(listed, n) && s == 0 -> listed = listed | 1 << n
-        :: named[s] == NONE && HAS(listed, n) && n != holder[s] -> named[s] = n; first = (first == NONE -> s : first)
-        :: (IS_ELIGIBLE(s, n)
-#ifndef MUT_NO_RESERVATION
-           && !(YIELDS(s, n) && HAS(OPERATOR(n), named[1 - s]))
+#ifndef LEVEL3
+        :: count < LINES && n != holder[s] -> stage[count] = s; replaced[count] = holder[s]; successor[count] = n; count++
 #endif
-#ifdef NAMED
-           && named[s] == n
-#endif
-           ) -> shares[s] = shares[s] | 1 << n;
-           used_up = used_up || (named[1 - s] == n && named[s] != n && IS_NAMED(1 - s));
+        :: n != holder[s] && !HAS(revoked, n) && IS_ELIGIBLE(s, n) && IS_ALLOWED ->
+           shares[s] = shares[s] | 1 << n;
            if
-           :: recorded[s] = recorded[s] | 1 << n; holder[s] = n; named[s] = NONE;
-              first = (named[1 - s] != NONE -> 1 - s : NONE)
-#ifdef WITHHELD
+           :: recorded[s] = recorded[s] | 1 << n; holder[s] = n
+#ifndef PUBLISHED
            :: skip
 #endif
            fi
@@ -78,6 +87,5 @@ end:
 
 ltl single { [] SINGLE }
 ltl apart { [] APART }
-ltl reserved { [] !used_up }
-ltl rest { [] (SINGLE && APART && !used_up) }
-ltl reached { [] !(holder[0] == 4 && holder[1] == 2 && !HAS(listed, 0)) }
+ltl rest { [] (SINGLE && APART) }
+ltl reached { [] !(holder[0] == 4 && holder[1] == 2 && count <= 1 && !HAS(listed, 0)) }
