@@ -34,6 +34,7 @@ sys.dont_write_bytecode = True
 import builds
 import devices
 import hybrid
+import key_types
 import login
 import owner
 import quotes
@@ -116,7 +117,8 @@ VARIANTS = [  # name, family, changes, attack expected
     ("sealed-policy-role-stolen", SEALED, {"ROLE": "stolen"}, False),
     ("sealed-policy-role-stolen-no-consent", SEALED, {"ROLE": "stolen", "CONSENT": "off"}, True),
 ]
-VARIANTS += [(name, m.FLAGS, changes, attack) for m in (owner, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified)
+VARIANTS += [(name, m.FLAGS, changes, attack)
+             for m in (owner, key_types, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified)
              for name, changes, attack in m.VARIANTS]
 
 
@@ -319,6 +321,7 @@ def make(name):
         if n == name:
             f = dict(family, **changes)
             return {id(FLAGS): walk, id(BIND): connection, id(SEALED): sealed, id(owner.FLAGS): owner.model,
+                    id(key_types.FLAGS): key_types.model,
                     id(builds.FLAGS): builds.model,
                     id(devices.FLAGS): devices.model, id(login.FLAGS): login.model, id(quotes.FLAGS): quotes.model,
                     id(hybrid.FLAGS): hybrid.model, id(transfer.FLAGS): transfer.model, id(verified.FLAGS): verified.model,

@@ -2,7 +2,9 @@
 """The reference against real nodes, in both directions: one side seals and the other opens, with templates, pins, token keys and approvals.
 
 The network `w` is of level 2. The class Level3 has its own."""
+import base64
 import concurrent.futures
+import hashlib
 import json
 import os
 import pathlib
@@ -15,7 +17,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 import testnet
 import world
-from enfilade_ref import approvals, chain, client, envelope, note, proto, vouchers, walk, wire, wrap
+from enfilade_ref import approvals, chain, client, envelope, key_types, note, proto, vouchers, walk, wire, wrap
+from enfilade_ref.refuse import Refused
 from enfilade_ref.th import sha256
 
 NETWORK, DEVICE, SECRET = "reference.example", "web-1", b"open sesame"
@@ -312,6 +315,22 @@ class Level3(Case):
         python_seals(self.w, name, ["routine", "guarded"], plain=wrap.point_spki(point), key=("sign", point), is_bound=True)
         self.denied("policy", finished, self.vouched(name, sign=sha256(b"release 1.4")))
         self.assertEqual(len(finished(approved(past_gate(self.w, name, "guarded", sign=sha256(b"release 1.4")))).result()), 64)
+
+    def test_python_seals_keys_of_other_types_and_verifies_their_signatures(self):
+        message = b"release 1.4"
+        inputs = {"p384": [{"scheme": "ecdsa-p384", "sign": hashlib.sha384(message).digest()}],
+                  "ed25519": [{"scheme": "ed25519", "sign": sha256(message), "message": message}],
+                  "rsa2048": [{"scheme": "rsa-pkcs1", "sign": sha256(message)}, {"scheme": "rsa-pss", "sign": hashlib.sha512(message).digest()}]}
+        for kind, chains in inputs.items():
+            made = self.w.token_key("n2", self.w.secrets[name := new_secret(self.w)].id, "sign", "--type", kind)
+            spki = base64.b64decode("".join(made.out.splitlines()[1:-1]))
+            public = spki.removesuffix(b"\x02\x03\x01\x00\x01")[-key_types.PUBLIC_LENGTHS[kind]:]  # an RSA key ends with its exponent
+            python_seals(self.w, name, ["routine"], plain=spki, key=("sign", public), key_type=kind, is_bound=True)
+            for given in chains:
+                session = finished(self.vouched(name, **given))
+                signature = session.result()
+                with self.assertRaisesRegex(Refused, "no signature"):
+                    key_types.verify(session.envelope["key"], session.chain, signature[:-1] + bytes([signature[-1] ^ 1]))
 
     def test_only_a_voucher_for_this_row_counts(self):
         python_seals(self.w, name := new_secret(self.w), ["routine"], is_bound=True)

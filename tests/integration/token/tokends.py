@@ -29,7 +29,11 @@ class Party:
 
     def __init__(self, name):
         self.name, self.key, self.profile, self.mlkem = name, wrap.key_from_scalar(os.urandom(31).rjust(32, b"\0")), 1, b""
-        self.seal = wrap.key_point(self.key)
+        self.seal, self.seed = wrap.key_point(self.key), None
+
+    def add_mlkem(self):
+        self.seed = os.urandom(64)
+        self.mlkem = mlkem.expand(self.seed)[0]
 
     def mlkem_hash(self):
         return hashlib.sha256(self.mlkem).digest() if self.mlkem else b""
@@ -177,14 +181,15 @@ class Repair:
     def accept(self, parcels, **changes):
         return self.ask(self.successor, ACCEPT, parcels=parcels, **changes)
 
-    def key(self, holder, kind, sender, receiver, nonce):
-        """The key of a parcel, as a party in software at one of its ends derives it. sender and receiver are slots."""
-        source, target = self.helpers[sender], self.helpers[receiver] if kind == transfer.SUMMAND else self.successor
-        other = target if holder.name == source.name else source
-        return transfer.parcel_key(self.tag_profile, holder.key, other.seal, self.hash, kind, (sender, source.name), (receiver, target.name), nonce)
+    def route(self, kind, sender, receiver):
+        """sender and receiver are slots."""
+        ends = (sender, self.helpers[sender]), (receiver, self.helpers[receiver] if kind == transfer.SUMMAND else self.successor)
+        return transfer.Route(self.tag_profile, self.hash, self.successor.mlkem != b"", kind,
+                              *(transfer.End(slot, party.name, party.seal, party.mlkem) for slot, party in ends))
 
     def make(self, holder, kind, sender, receiver, nonce, value):
-        return {"nonce": nonce, "wrapped": wrap.keywrap(self.key(holder, kind, sender, receiver, nonce), value)}
+        """holder is the party in software that sends the parcel, and in open() the one that receives it."""
+        return transfer.parcel_make(self.route(kind, sender, receiver), holder.key, nonce, value, os.urandom(32))
 
     def open(self, holder, kind, sender, receiver, parcel):
-        return wrap.keyunwrap(self.key(holder, kind, sender, receiver, parcel["nonce"]), parcel["wrapped"])
+        return transfer.parcel_open(self.route(kind, sender, receiver), holder.key, parcel, holder.seed)

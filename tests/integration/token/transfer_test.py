@@ -18,7 +18,7 @@ import post_quantum
 import search
 import testnet
 import world
-from enfilade_ref import transfer
+from enfilade_ref import shamir, transfer
 from tokends import ACCEPT, MOVE, RESEAL, SPLIT, SUM, Failed, Party, Repair, Stage, Tokend
 
 OTHER_FIELDS = {"owner": bytes(32), "policy_name": "other", "envelope_id": bytes(16), "generation": 4, "stage": 2, "pin": b"",
@@ -96,6 +96,29 @@ class Hybrid(Tokens):
     def test_shares_move_and_are_rebuilt(self):
         self.check_moves()
         self.check_rebuilds()
+
+    def party(self, name):
+        party = Party(name)
+        party.add_mlkem()
+        return party
+
+    def test_the_reference_opens_and_makes_a_parcel_with_a_share(self):
+        stage, node, other = Stage(2), self.nodes[0], self.party("n9")
+        r = self.repair(stage, 1, other, {1: node}, "n1")
+        self.assertEqual(r.open(other, transfer.SHARE, 1, 1, *r.move()), stage.values[1])
+        r = self.repair(stage, 1, node, {1: other}, "n9")
+        done = r.accept([r.make(other, transfer.SHARE, 1, 1, bytes(32), stage.values[1])])
+        self.assertEqual(node.release(stage, 1, done), stage.values[1])
+
+    def test_the_reference_helps_to_rebuild_a_share_and_receives_it(self):
+        stage, helper, successor = Stage(2), self.party("n8"), self.party("n9")
+        r = self.repair(stage, 3, successor, {1: self.nodes[0], 2: helper})
+        own, given = r.give(SPLIT, 1)
+        summand = os.urandom(64)
+        sent = r.make(helper, transfer.SUMMAND, 2, 1, os.urandom(32), summand)
+        total = r.open(successor, transfer.SUM, 1, 3, r.sum(1, [[own], [sent]]))
+        weighted = xor([total, summand, r.open(helper, transfer.SUMMAND, 1, 2, given)])
+        self.assertEqual(weighted, bytes(shamir.multiply(byte, shamir.inverse(3)) for byte in stage.values[1]))  # (3 - 2) / (1 - 2) in GF(256)
 
     def test_a_hybrid_share_cannot_become_classical(self):
         n1, _, n3 = self.nodes

@@ -1,5 +1,8 @@
 # features: documents with every key of levels 2 and 3, and edits of them, for the cross-test.
 """An edit is (old text, new text, whether the result must be accepted)."""
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+
 from enfilade_ref import approvals, chain, documents, envelope, mlkem, note, strict, th, wrap
 from world import DAY, NET, NOW, SECRET, b64, head
 
@@ -132,6 +135,17 @@ def approval_texts():
     return [(approvals.text_of(kind, fields), common + edits) for kind, edits in own.items()]
 
 
+TYPED_KEYS = {"p384": ec.derive_private_key(7, ec.SECP384R1()).public_key().public_bytes(Encoding.X962, PublicFormat.UncompressedPoint),
+              "ed25519": note.seed_key(bytes(32), "key")[1].public, **{f"rsa{bits}": b"\xc5" * (bits // 8) for bits in (2048, 3072, 4096)}}
+
+
+def typed_key_edits(kind):
+    public = TYPED_KEYS[kind]
+    return [AS_IT_IS, ("use: sign", "use: decrypt", False), (f" type: {kind},", "", False), (f"type: {kind}", "type: p256", False),
+            (f"type: {kind}", "type: rsa3072", False), (b64(public), b64(public[:-1] + bytes([public[-1] ^ 1])), kind == "ed25519"),
+            (b64(public), b64(b"\x06" + public[1:]), kind == "ed25519")]
+
+
 class Features:
     """Documents for the people and nodes of a world.World."""
 
@@ -144,21 +158,42 @@ class Features:
         text = self.w.found["status"].text.decode().replace(self.w.found["policy"].hash.hex(), self.policy.hash.hex())
         return documents.verify(self.w.sign("status", text + STATUS_LINES.replace("level: 2", f"level: {level}")), self.w.root)
 
-    def envelope(self, members=MEMBERS, pinned=(), key=None, mlkem_key=None):
+    def envelope(self, members=MEMBERS, pinned=(), key=None, mlkem_key=None, key_type=None):
         """pinned: (template, stage) pairs."""
         stages = [{"template": template, "name": name, "need": 1, "pin": PIN if (template, name) in pinned else None, "members": [
             {"slot": slot, "node": node, "profile": 1, "seal": wrap.key_point(self.w.nodes[node].seal), "mlkem_key": mlkem_key}
             for slot, node in enumerate(nodes, 1)]}
             for template, listed in members.items() for name, nodes in listed]
         made, _ = envelope.make(self.w.stream.take, NET, self.w.owner, self.policy, "unlock-db", self.w.stream.take(16), 1, stages, SECRET,
-                                NOW - DAY, NOW + DAY, key=key)
+                                NOW - DAY, NOW + DAY, key=key, key_type=key_type)
         return documents.verify(made, self.w.root, [self.policy])
+
+    def typed(self, kind):
+        return self.envelope(key=("sign", TYPED_KEYS[kind]), key_type=kind)
+
+    def typed_chains(self):
+        """Rows for chains(): each scheme with each type, and then the inputs that a scheme takes."""
+        sealed = {kind: self.typed(kind) for kind in TYPED_KEYS} | {None: self.envelope(key=("sign", POINT))}
+        fitting = {None: [None], "p384": ["ecdsa-p384"], "ed25519": ["ed25519"]}
+        sign, message = f"sign: {th.sha256(SECRET).hex()}\n", f"message: {b64(SECRET)}\n"
+        for kind, one in sealed.items():
+            for scheme in (None, "ecdsa-p384", "ed25519", "rsa-pkcs1", "rsa-pss"):
+                lines = sign + (f"scheme: {scheme}\n" if scheme else "") + (message if scheme == "ed25519" else "")
+                yield one, "routine", lines, 3, scheme in fitting.get(kind, ["rsa-pkcs1", "rsa-pss"])
+        for kind, lines, level, accepted in (
+                ("p384", sign + "scheme: ecdsa-p384\n", 2, False), ("p384", f"sign: {'ab' * 48}\nscheme: ecdsa-p384\n", 3, True),
+                ("rsa2048", f"sign: {'ab' * 64}\nscheme: rsa-pss\n", 3, True), ("rsa2048", f"sign: {'ab' * 20}\nscheme: rsa-pss\n", 3, False),
+                (None, f"sign: {'ab' * 48}\n", 3, False), ("rsa2048", "scheme: rsa-pss\n", 3, False),
+                ("rsa2048", sign + "scheme: rsa-pss\n" + message, 3, False), ("ed25519", sign + "scheme: ed25519\n", 3, False),
+                ("ed25519", f"sign: {H32}\nscheme: ed25519\n" + message, 3, False)):
+            yield sealed[kind], "routine", lines, level, accepted
 
     def documents(self):
         """(type, text, edits)"""
         return [("policy", self.policy.text, POLICY_EDITS), ("status", self.status().text, STATUS_EDITS),
                 ("envelope", self.envelope(pinned=[("routine", "gate")]).text, PINNED_EDITS),
                 ("envelope", self.envelope(key=("sign", POINT)).text, KEY_EDITS),
+                *(("envelope", self.typed(kind).text, typed_key_edits(kind)) for kind in ("p384", "ed25519", "rsa2048")),
                 ("envelope", self.envelope({"guarded": CLASHING["guarded"]}, mlkem_key=MLKEM).text, HYBRID_EDITS),
                 ("roster", self.w.found["roster"].text + ROSTER_LINES.encode(), ROSTER_EDITS)]
 
@@ -176,7 +211,7 @@ class Features:
                 (plain, "routine", "lineup: judged\n", 1, False), (keyed, "routine", sign, 2, True), (keyed, "routine", "", 2, True),
                 (keyed, "routine", decrypt, 2, False), (keyed, "routine", sign + decrypt, 2, False), (keyed, "routine", sign, 1, False),
                 (plain, "routine", sign, 2, False), (pinned, "routine", "", 2, True), (pinned, "routine", "", 1, False),
-                (pinned, "guarded", "", 2, False)):
+                (pinned, "guarded", "", 2, False), *self.typed_chains()):
             listed = template if documents.sealed_stages(sealed, template) else "guarded"
             text = chain.make(self.policy, sealed, NOW + DAY // 2, listed).text
             text = edited(text, f"template: {listed}\n", (f"template: {template}\n" if template else "") + lines)

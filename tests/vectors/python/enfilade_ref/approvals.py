@@ -45,6 +45,8 @@ def pass_text(network, bearer, expires_ms):
 
 
 def input_words(chain):
+    if chain["message"]:
+        return f"signs the message with the SHA-256 {chain['sign'].hex()}"
     if chain["sign"]:
         return f"signs the digest {chain['sign'].hex()}"
     return f"decrypts for the sender key {chain['decrypt'].hex()}" if chain["decrypt"] else None

@@ -3,7 +3,7 @@
 import base64
 import itertools
 
-from enfilade_ref import documents, reference_values, strict
+from enfilade_ref import documents, key_types, reference_values, strict
 from enfilade_ref.refuse import need
 
 
@@ -75,6 +75,8 @@ def check_key_and_pins(w, chain):
     need(key is None or w.status.level >= 2, "policy", "a key needs level 2")
     for use in ("sign", "decrypt"):
         need(chain[use] is None or (key and key["use"] == use), "chain", f"the envelope has no key to {use} with")
+    need(key is None or key["type"] is None or w.status.level >= 3, "policy", "a key of this type needs level 3")
+    need(chain["sign"] is None or chain["scheme"] in key_types.SCHEMES[key["type"]], "chain", "the scheme does not fit the key")
     for _, sealed, rule in zip(*stages_of(w, chain)):
         if sealed["pin"]:
             need(w.status.level >= 2, "policy", "a pin needs level 2")
@@ -153,11 +155,12 @@ def check(w, chain, now_ms):
     need(chain["not_after"] <= now_ms + 1000 * w.policy["chain_lifetime_s"], "chain", "chain lives longer than the policy allows")
 
 
-def make(policy, envelope, not_after_ms, template=None, sign=None, decrypt=None):
+def make(policy, envelope, not_after_ms, template=None, sign=None, decrypt=None, scheme=None, message=None):
     """A chain that lists all of the envelope's members for one template. sign: a digest; decrypt: a point."""
     fields = {"enfilade": "chain/v1", "network": envelope["network"], "operation": envelope["operation"], "policy": policy.hash.hex(),
               "envelope": envelope.hash.hex(), "not_after": strict.time_text(not_after_ms), "template": template,
-              "sign": sign and sign.hex(), "decrypt": decrypt and base64.b64encode(decrypt).decode()}
+              "sign": sign and sign.hex(), "scheme": scheme, "message": message and base64.b64encode(message).decode(),
+              "decrypt": decrypt and base64.b64encode(decrypt).decode()}
     text = "".join(f"{key}: {value}\n" for key, value in fields.items() if value) + "stages:\n"
     for stage in documents.sealed_stages(envelope, template):
         members = ", ".join(f"{{slot: {m['slot']}, node: {m['node']}}}" for m in stage["members"])

@@ -7,7 +7,7 @@ import re
 from cryptography import x509
 
 from enfilade_ref import note as notes
-from enfilade_ref import mlkem, reference_values, strict, th, walk, wrap
+from enfilade_ref import key_types, mlkem, reference_values, strict, th, walk, wrap
 from enfilade_ref.refuse import Refused, need
 from enfilade_ref.strict import base64_of, hex_of, mapping, matching, name, number, one_of, sequence, text, time_ms, vkey
 
@@ -305,7 +305,15 @@ def stage_check(stage, path):
 PIN = mapping({"format": matching(r"[a-z0-9_.-]{1,31}"), "claim": matching(r"[a-z0-9_.-]{1,63}"), "value": matching(r"[0-9a-f]{1,128}")})
 ENVELOPE_STAGE = mapping({"name": name, "need": COUNT, "members": sequence(MEMBER, 1, 16)},
                          {"template": name, "pin": sequence(PIN, 1, 80)}, check=stage_check)
-ENVELOPE_OPTIONAL = {"payload": base64_of(most=PAYLOAD_INLINE_MAX), "key": mapping({"use": one_of("sign", "decrypt"), "public": point}),
+
+
+def key_check(key, path):
+    need(key["type"] is None or key["use"] == "sign", "format", f"{path}: only a P-256 key can decrypt")
+    key_types.load(key["type"], key["public"])
+
+
+KEY = mapping({"use": one_of("sign", "decrypt"), "public": base64_of(most=512)}, {"type": one_of(*filter(None, key_types.SCHEMES))}, check=key_check)
+ENVELOPE_OPTIONAL = {"payload": base64_of(most=PAYLOAD_INLINE_MAX), "key": KEY,
                      "templates": sequence(mapping({"name": name, "key": base64_of(40)}), 1, 8, **BY_NAME)}
 CHAIN_STAGE = mapping({"name": name, "need": COUNT, "members": sequence(mapping({"slot": COUNT, "node": name}), 1, 16)},
                       check=stage_check)
@@ -318,6 +326,10 @@ def sealed_stages(envelope, template):
 
 def chain_check(chain, path):
     need(not (chain["sign"] and chain["decrypt"]), "format", "both sign and decrypt")
+    need(chain["sign"] or not chain["scheme"], "format", "scheme: without sign")
+    need((chain["scheme"] == "ed25519") == (chain["message"] is not None), "format", "message: only and always with the scheme ed25519")
+    need(not chain["sign"] or chain["scheme"] or len(chain["sign"]) == 32, "format", "sign: not 32 bytes")
+    need(not chain["message"] or th.sha256(chain["message"]) == chain["sign"], "format", "sign: not the hash of the message")
 
 
 def envelope_check(envelope, path):
@@ -384,7 +396,8 @@ SCHEMAS = {
                 "halts": sequence(halt), "withdrawn": sequence(WITHDRAWAL, most=65536)}, {}, status_check),
     "chain": ({"operation": name, "policy": HASH, "envelope": HASH, "not_after": time_ms,
                "stages": sequence(CHAIN_STAGE, 1, 15, **BY_NAME)},
-              {"template": name, "class": name, "lineup": one_of("judged"), "sign": HASH, "decrypt": point}, chain_check),
+              {"template": name, "class": name, "lineup": one_of("judged"), "sign": hex_of(*key_types.HASHES), "decrypt": point,
+               "scheme": one_of("ecdsa-p384", "ed25519", *key_types.RSA_SCHEMES), "message": base64_of(most=key_types.MESSAGE_MAX)}, chain_check),
 }
 
 

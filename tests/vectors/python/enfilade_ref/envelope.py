@@ -69,10 +69,10 @@ def seal_templates(take, stages, identity, network, bound_operation):
 
 
 def make(take, network, signer, policy, operation, envelope_id, generation, stages, plain, issued_ms, expires_ms, inline=True,
-         key=None, is_bound=False, shares_salts=False, frames=None):
+         key=None, is_bound=False, shares_salts=False, frames=None, key_type=None):
     """signer: (private, Key) of the owner; policy: a Document; stages: [{name, need, members: [{slot, node, profile, seal}]}], each
     optionally with `template` and `pin`, and each member with `mlkem_key` for a hybrid envelope;
-    key: (use, point) of a token key; is_bound: as at level 3; shares_salts: as
+    key: (use, public key) of a token key, and key_type its type; is_bound: as at level 3; shares_salts: as
     from release 0.3 on; frames: a dict that receives {(position in `stages` from 1, slot): share ‖ salt}. -> (note, sealed payload)"""
     stages = [dict(stage, shares_salts=shares_salts) for stage in stages]
     identity = (signer[1].public, policy["name"], envelope_id, generation)
@@ -82,7 +82,8 @@ def make(take, network, signer, policy, operation, envelope_id, generation, stag
     if shares_salts:
         more.append(documents.SHARED_SALTS_LINE)
     if key:
-        more.append(f"key: {{use: {key[0]}, public: {base64.b64encode(key[1]).decode()}}}")
+        typed = f" type: {key_type}," if key_type else ""
+        more.append(f"key: {{use: {key[0]},{typed} public: {base64.b64encode(key[1]).decode()}}}")
     if is_bound:
         more.append(documents.BOUND_LINE)
     payload = wrap.payload_seal(walk.payload_key(dek), walk.payload_aad(signer[1].public, envelope_id, generation), plain)

@@ -3,12 +3,8 @@
 fixed: sid, and per visit the node, its kem key and profile."""
 import hmac
 
-from cryptography.exceptions import InvalidSignature
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec, utils
-
-from enfilade_ref import documents, proto, shamir, th, walk, wrap
-from enfilade_ref.refuse import Refused, need
+from enfilade_ref import documents, key_types, proto, shamir, th, walk, wrap
+from enfilade_ref.refuse import need
 
 
 class Visit:
@@ -41,18 +37,15 @@ def kek(session_key, sid, visit, visits, tags):
 
 
 def result(envelope, chain, session_key, sid, visit, visits, tags):
-    """Of the last visit for a token key: x of the ECDH, or r ‖ s, verified against the envelope's key."""
-    wrapped, node = proto.unpack("Answer", visit.answer)["result"], visit.node
-    need(len(wrapped) == (72 if chain["sign"] else 40), "format", "answer: length of the result")
+    """Of the last visit for a token key: x of the ECDH, or a signature, verified against the envelope's key."""
+    kind, node = envelope["key"]["type"], visit.node
+    wrapped = proto.unpack("Answer", visit.answer)["signature" if kind else "result"]
+    need(len(wrapped) == 8 + (key_types.SIGNATURE_LENGTHS[kind] if chain["sign"] else 32), "format", "answer: length of the result")
     if not chain["sign"]:
         return wrap.keyunwrap(kek(session_key, sid, visit, visits, tags), wrapped)
     cover = walk.signature_cover(node["profile"], session_key, node["kem"], context(sid, visit, visits, tags), node["name"])
     raw = wrap.keyunwrap(cover, wrapped)
-    signature = utils.encode_dss_signature(int.from_bytes(raw[:32], "big"), int.from_bytes(raw[32:], "big"))
-    try:
-        wrap.point_load(envelope["key"]["public"]).verify(signature, chain["sign"], ec.ECDSA(utils.Prehashed(hashes.SHA256())))
-    except InvalidSignature as error:
-        raise Refused("signature", "the result is no signature by the envelope's key") from error
+    key_types.verify(envelope["key"], chain, raw)
     return raw
 
 
