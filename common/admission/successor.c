@@ -5,6 +5,7 @@
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
+#include "common/documents/roster_successors.h"
 #include <string.h>
 
 /* Returns owner_count if the envelope's owner is not one of the policy's. */
@@ -154,21 +155,45 @@ static bool find_traits(const struct candidate *c, const char *name, struct rost
     return true;
 }
 
-/* Applies `apart` and `distinct` to the successor and a holder in another stage. An operator who replaces its own node
- * gains nothing, so a trait that the successor shares with the present holder is not compared. */
-static int check_apart(const struct candidate *c, size_t stage, const char *name, struct err *err)
+/* Returns a different node that has all of the successor's traits. */
+static struct roster_node twin_of(const struct candidate *c)
 {
-    struct roster_node successor = *c->node, other = *c->node, holder = {.name = ""};
-    memcpy(other.name, name, sizeof(other.name));
-    memset(other.seal, 0, sizeof(other.seal));
-    if (stage == c->stage || rules_check_pair(c->template, c->stage, &successor, stage, &other, NULL) == 0)
-        return 0; /* the policy allows even equal traits */
+    struct roster_node twin = *c->node;
+    memset(twin.name, 0, sizeof(twin.name));
+    memset(twin.seal, 0, sizeof(twin.seal));
+    return twin;
+}
+
+/* Returns true if the policy forbids the node's traits in the repaired stage together with the successor's in this one.
+ */
+static bool conflicts_with_twin(const struct candidate *c, const struct roster_node *node, size_t stage)
+{
+    const struct roster_node twin = twin_of(c);
+    return rules_check_pair(c->template, c->stage, node, stage, &twin, NULL) != 0;
+}
+
+/* Returns the successor without the traits that it shares with the present holder. An operator who replaces its own
+ * node gains nothing, so those are not compared. */
+static struct roster_node with_new_traits(const struct candidate *c)
+{
+    struct roster_node successor = *c->node, holder = {.name = ""};
     (void)find_traits(c, c->holder->node, &holder);
     char *const own[] = {successor.region, successor.operator_, successor.vendor};
     const char *const replaced[] = {holder.region, holder.operator_, holder.vendor};
     for (size_t i = 0; i < TRAIT_COUNT; i++)
         if (strcmp(own[i], replaced[i]) == 0)
             own[i][0] = '\0';
+    return successor;
+}
+
+/* Applies `apart` and `distinct` to the successor and a holder in another stage. */
+static int check_apart(const struct candidate *c, size_t stage, const char *name, struct err *err)
+{
+    if (stage == c->stage || !conflicts_with_twin(c, c->node, stage))
+        return 0;
+    const struct roster_node successor = with_new_traits(c);
+    struct roster_node other = twin_of(c);
+    memcpy(other.name, name, sizeof(other.name));
     const bool is_known = find_traits(c, name, &other);
     int rc = rules_check_pair(c->template, c->stage, &successor, stage, &other, is_known ? err : NULL);
     if (rc == 0 || is_known)
@@ -242,6 +267,11 @@ static int check_need(const struct candidate *c, struct err *err)
                    rules->name, need, rules->need);
 }
 
+static bool holds_token_key(const struct candidate *c, size_t stage)
+{
+    return c->w->envelope->envelope.key.use != KEY_USE_NONE && stage + 1 == c->sharing->stage_count;
+}
+
 static int check_replacement(const struct candidate *c, struct err *err)
 {
     const struct chain_world *w = c->w;
@@ -251,7 +281,7 @@ static int check_replacement(const struct candidate *c, struct err *err)
     if (p->owner_objects[owner])
         return err_set(err, ERR_REFUSED, "owner %s objects to repairs under this version of policy %s",
                        p->owners[owner].name, p->name);
-    if (w->envelope->envelope.key.use != KEY_USE_NONE && c->stage + 1 == c->sharing->stage_count)
+    if (holds_token_key(c, c->stage))
         return err_set(err, ERR_POLICY, "stage %s holds a key in its tokens, which cannot be moved", stage);
     if (!c->request->replaced_takes_part && repair_is_in_service(c->holder, w->roster, w->status))
         return err_set(err, ERR_CHAIN, "stage %s: node %s is still in service; it must take part, or be revoked first",
@@ -264,40 +294,57 @@ static int check_replacement(const struct candidate *c, struct err *err)
     return check_holders(c, check_other_traits, err);
 }
 
-/* ---- repairs of other slots that are still to come */
+/* ---- repairs of other slots that are still to come, or whose record is withheld */
 
-/* Returns true if the pair's successor could take over a slot of the template, and then the stage of that slot. */
-static bool is_possible(const struct candidate *c, const struct successor_pair *pair, size_t *ret_stage)
+struct pair_check {
+    const struct candidate *candidate;
+    const struct successor_pair *pair;
+    bool is_named; /* by the roster */
+    struct err *err;
+};
+
+/* The successor may already have the share, so this leaves out the rules whose result can change without the policy's
+ * or the roster's signers: revocations, and the diversity of the present members. */
+static bool may_have_share(const struct candidate *c)
 {
-    for (size_t s = 0; s < c->sharing->stage_count; s++)
-        for (size_t i = 0; i < c->sharing->stages[s].count; i++) {
-            const struct envelope_member *m = &c->sharing->stages[s].members[i];
-            if (m == c->holder || strcmp(m->node, pair->replaced) != 0)
-                continue;
-            const struct successor_request request = {.stage = first_stage_of(c) + s,
-                                                      .slot = m->slot,
-                                                      .successor = pair->successor,
-                                                      .replaced_takes_part = true,
-                                                      .past = c->request->past};
-            struct candidate other = {.w = c->w, .request = &request};
-            *ret_stage = s;
-            return look_up(&request, &other, NULL) == 0 && check_node(&other, NULL) == 0 &&
-                   check_replacement(&other, NULL) == 0;
-        }
-    return false;
+    return !holds_token_key(c, c->stage) && rules_filters(&c->template->stages[c->stage], c->node, NULL) == 0 &&
+           check_operator(c, NULL) == 0 && check_holders(c, check_other_node, NULL) == 0 &&
+           check_holders(c, check_other_traits, NULL) == 0;
 }
 
-/* Within one stage, the members themselves remember whom they have given a share, so only the roster reserves there. */
-static int check_pair(const struct candidate *c, const struct successor_pair *pair, bool is_named, struct err *err)
+/* Returns true if the pair's successor counts as a holder of the slot that m holds or once held. Within one stage, the
+ * members themselves remember whom they have given a share, so only the roster reserves there. */
+static bool is_reserved(const struct pair_check *k, size_t stage, const struct envelope_member *m)
 {
-    size_t stage = 0;
-    if (!is_possible(c, pair, &stage) || (stage == c->stage && !is_named))
+    const struct candidate *c = k->candidate;
+    const struct successor_request request = {.stage = stage,
+                                              .slot = m->slot,
+                                              .successor = k->pair->successor,
+                                              .replaced_takes_part = true,
+                                              .past = c->request->past};
+    struct candidate other = {.w = c->w, .request = &request};
+    if (strcmp(m->node, k->pair->replaced) != 0 || look_up(&request, &other, NULL) != 0 || other.holder == c->holder)
+        return false;
+    if (other.stage != c->stage && k->is_named)
+        return may_have_share(&other);
+    if (other.stage == c->stage && !k->is_named)
+        return false;
+    return strcmp(other.holder->node, m->node) == 0 && check_node(&other, NULL) == 0 &&
+           check_replacement(&other, NULL) == 0;
+}
+
+static int check_pair(void *arg, size_t stage, const struct envelope_member *m)
+{
+    const struct pair_check *k = arg;
+    const struct candidate *c = k->candidate;
+    const struct successor_pair *pair = k->pair;
+    if (!is_reserved(k, stage, m))
         return 0;
     if (strcmp(pair->successor, c->node->name) == 0)
-        return err_set(err, ERR_CHAIN, "stage %s: node %s is reserved for the share of %s; add another node",
+        return err_set(k->err, ERR_CHAIN, "stage %s: node %s is reserved for the share of %s; add another node",
                        c->template->stages[c->stage].name, pair->successor, pair->replaced);
-    int rc = check_apart(c, stage, pair->successor, err);
-    return rc != 0 ? err_wrap(err, rc, "%s is to get the share of %s", pair->successor, pair->replaced) : 0;
+    int rc = check_apart(c, stage - first_stage_of(c), pair->successor, k->err);
+    return rc != 0 ? err_wrap(k->err, rc, "%s is to get the share of %s", pair->successor, pair->replaced) : 0;
 }
 
 static int check_pairs(const struct candidate *c, struct err *err)
@@ -307,11 +354,67 @@ static int check_pairs(const struct candidate *c, struct err *err)
     for (size_t i = 0; i < named_count + c->request->planned_count; i++) {
         const struct successor_pair *pair =
             i < named_count ? &roster->successors[i] : &c->request->planned[i - named_count];
+        struct pair_check k = {.candidate = c, .pair = pair, .is_named = i < named_count, .err = err};
         if (strcmp(pair->replaced, c->holder->node) == 0 && strcmp(pair->successor, c->node->name) == 0)
             break;
-        TRY(check_pair(c, pair, i < named_count, err));
+        TRY(repair_each_holder(c->w->envelope, c->request->stage, check_pair, &k));
     }
     return 0;
+}
+
+/* ---- a successor that the roster does not name: if its record is withheld, the other stages know nothing of it */
+
+static bool is_apart_from_members(const struct candidate *c, size_t stage)
+{
+    const struct envelope_stage *s = &c->sharing->stages[stage];
+    for (size_t i = 0; i < s->count; i++) {
+        struct roster_node member = twin_of(c);
+        (void)find_traits(c, s->members[i].node, &member);
+        if (rules_check_pair(c->template, c->stage, c->node, stage, &member, NULL) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Returns true if the other stage's own checks would let it give a share to the successor, or to a node that the policy
+ * keeps apart from the successor. They do not if the present holder has all the traits that matter. */
+static bool could_join(const struct candidate *c, size_t stage)
+{
+    const struct roster_node successor = with_new_traits(c);
+    if (stage == c->stage || holds_token_key(c, stage))
+        return false;
+    if (conflicts_with_twin(c, &successor, stage))
+        return true;
+    if (conflicts_with_twin(c, c->node, stage))
+        return !is_apart_from_members(c, stage);
+    return rules_filters(&c->template->stages[stage], c->node, NULL) == 0;
+}
+
+static bool needs_line(const struct candidate *c)
+{
+    for (size_t stage = 0; stage < c->sharing->stage_count; stage++)
+        if (could_join(c, stage))
+            return true;
+    return false;
+}
+
+bool successor_needs_line(const struct chain_world *w, const struct successor_request *r)
+{
+    struct candidate c = {.w = w, .request = r};
+    return look_up(r, &c, NULL) == 0 && strcmp(c.holder->node, c.node->name) != 0 && needs_line(&c);
+}
+
+static int check_named(const struct candidate *c, struct err *err)
+{
+    const char *replaced = c->holder->node, *successor = c->node->name;
+    if (c->w->status->status.level < LEVEL_SUCCESSORS ||
+        roster_successors_has(&c->w->roster->roster, replaced, successor) || !needs_line(c))
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "the roster must name %s as a successor of %s, so that no repair joins two stages: in the network "
+                   "file, add `succeeds: [%s]` to node %s and run `enfilade plan`; without that file, run `enfilade "
+                   "node admit %s --succeeds %s`",
+                   successor, replaced, replaced, successor, successor, replaced);
 }
 
 /* ---- all rules */
@@ -336,5 +439,6 @@ int successor_check(const struct chain_world *w, const struct successor_request 
         return 0;
     TRY(check_replacement(&c, err));
     TRY(check_pairs(&c, err));
+    TRY(check_named(&c, err));
     return check_waiting_time(&w->policy->policy, r->consent_ms, now_ms, err);
 }

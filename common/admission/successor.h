@@ -36,15 +36,21 @@ MUST_CHECK int successor_check_envelope(const struct chain_world *w, uint64_t no
  *   - The policy's diversity rules hold with the successor. `apart` and `distinct` also hold between it and everybody
  *     who once held a slot of another stage, except for the properties that it shares with the present holder.
  *   - A successor that is named for another slot, or planned for another stage, and could take that slot, counts as
- *     its holder. Of two such pairs that conflict, the first one counts.
+ *     its holder. Of two such pairs that conflict, the first one counts. A line of the roster for another stage also
+ *     counts after its successor is revoked, and after another node has taken the slot.
+ *   - At level 4, the roster names the successor if successor_needs_line says so.
  *   - The waiting time has passed. This is checked last.
  *
  * For `hsm_keys: attested` it only checks that the roster names an attestation, as chain_check does.
- * Further errors: ERR_CHAIN, ERR_REVOKED, ERR_REFUSED (the owner objects), ERR_TIME (the waiting time has not passed).
+ * Further errors: ERR_CHAIN, ERR_REVOKED, ERR_REFUSED (the owner objects), ERR_CONFIG (only the roster's line is
+ * missing), ERR_TIME (the waiting time has not passed).
  */
 MUST_CHECK int successor_check(const struct chain_world *w, const struct successor_request *r, uint64_t now_ms,
                                struct err *err);
 /* Checks only the rules about those who hold or once held other slots. ERR_CHAIN, ERR_POLICY. */
 MUST_CHECK int successor_check_holders(const struct chain_world *w, const struct successor_request *r, struct err *err);
+/* Returns true if, with this repair's record withheld, only a line in the roster can keep the successor or its operator
+ * from getting a share of another stage too. */
+bool successor_needs_line(const struct chain_world *w, const struct successor_request *r);
 
 #endif

@@ -1,6 +1,7 @@
 /* roster_successors: reads, writes, chooses and carries over the roster's successors. */
 #include "common/documents/roster_successors.h"
 #include "common/documents/former_nodes.h"
+#include "proto/level.h"
 #include <string.h>
 
 static const struct successor_pair *find_pair(const struct successor_pair *pairs, size_t count, const char *replaced,
@@ -12,19 +13,30 @@ static const struct successor_pair *find_pair(const struct successor_pair *pairs
     return NULL;
 }
 
-const char *roster_successors_find(const struct roster *roster, const char *replaced)
+bool roster_successors_has(const struct roster *roster, const char *replaced, const char *successor)
 {
-    const struct successor_pair *pair = find_pair(roster->successors, roster->successor_count, replaced, "");
-    return pair != NULL ? pair->successor : NULL;
+    for (size_t i = 0; i < roster->successor_count; i++)
+        if (strcmp(roster->successors[i].replaced, replaced) == 0 &&
+            strcmp(roster->successors[i].successor, successor) == 0)
+            return true;
+    return false;
 }
 
-/* Appends the pair if its successor is in the roster and neither node has a line yet. So a roster has at most one line
- * for each of its nodes. */
-static void add_line(struct roster *roster, const struct successor_pair *pair)
+static size_t lines_max(const struct roster *roster)
 {
-    if (former_nodes_find_hsm(roster, pair->successor) != NULL && strcmp(pair->replaced, pair->successor) != 0 &&
-        find_pair(roster->successors, roster->successor_count, pair->replaced, pair->successor) == NULL)
-        roster->successors[roster->successor_count++] = *pair;
+    return ROSTER_SUCCESSORS_PER_NODE * roster->count;
+}
+
+/* Appends the pair if it is new and its successor is in the roster. Returns false if there is no room for it. */
+static bool add_line(struct roster *roster, const struct successor_pair *pair)
+{
+    if (former_nodes_find_hsm(roster, pair->successor) == NULL || strcmp(pair->replaced, pair->successor) == 0 ||
+        roster_successors_has(roster, pair->replaced, pair->successor))
+        return true;
+    if (roster->successor_count == lines_max(roster))
+        return false;
+    roster->successors[roster->successor_count++] = *pair;
+    return true;
 }
 
 static bool parse_line(struct bytes line, struct successor_pair *ret)
@@ -54,8 +66,9 @@ int roster_successors_read(struct reader *r, struct roster *roster)
         if (!parse_line(line, &pair))
             continue;
         if (roster->successors == NULL)
-            TRY(read_array(r, roster->count, sizeof(*roster->successors), &roster->successors));
-        add_line(roster, &pair);
+            TRY(read_array(r, lines_max(roster), sizeof(*roster->successors), &roster->successors));
+        if (!add_line(roster, &pair))
+            break; /* nodes refuse the successors of later lines, as they do without a line */
     }
     return 0;
 }
@@ -67,18 +80,42 @@ void roster_successors_write(const struct roster *roster, struct buf *out)
                    roster->successors[i].successor);
 }
 
+static bool has_had_node(const struct roster *roster, const char *name)
+{
+    for (size_t i = 0; i < roster->former_count; i++)
+        if (strcmp(roster->former[i].name, name) == 0)
+            return true;
+    return former_nodes_find_hsm(roster, name) != NULL;
+}
+
+int roster_successors_check(const struct roster *last, const struct roster *next, const struct document *status,
+                            const char *replaced, const char *successor, struct err *err)
+{
+    if (status == NULL || status->status.level < LEVEL_SUCCESSORS)
+        return err_set(err, ERR_CONFIG, "only a network of level %u names successors; raise the level first",
+                       LEVEL_SUCCESSORS);
+    if (!has_had_node(last, replaced) && !status_revokes(status, REVOKED_NODE, bytes_str(replaced)))
+        return err_set(err, ERR_CONFIG, "the network has no HSM node %s, and has not removed one", replaced);
+    if (former_nodes_find_hsm(next, successor) == NULL || strcmp(replaced, successor) == 0)
+        return err_set(err, ERR_CONFIG, "the successor of %s must be another HSM node of the roster", replaced);
+    return 0;
+}
+
 int roster_successors_inherit(const struct roster *last, const struct successor_pair *pairs, size_t count,
                               struct roster *next, struct arena *memory, struct err *err)
 {
     next->successor_count = 0;
-    next->successors = arena_alloc(memory, next->count + 1, sizeof(*next->successors));
+    next->successors = arena_alloc(memory, lines_max(next) + 1, sizeof(*next->successors));
     if (next->successors == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t i = 0; i < last->successor_count; i++)
-        if (former_nodes_find_hsm(next, last->successors[i].replaced) == NULL)
-            add_line(next, &last->successors[i]);
-    for (size_t i = 0; i < count; i++)
-        add_line(next, &pairs[i]);
+    for (size_t i = 0; i < last->successor_count + count; i++) {
+        const bool is_kept = i < last->successor_count;
+        if (!add_line(next, is_kept ? &last->successors[i] : &pairs[i - last->successor_count]))
+            return err_set(err, ERR_CONFIG,
+                           "a roster of %zu nodes has room for %zu lines `# successor`; delete those of finished "
+                           "repairs from its text, and sign it with `enfilade document sign`",
+                           next->count, lines_max(next));
+    }
     return 0;
 }
 
@@ -128,7 +165,8 @@ int roster_successors_pair(const struct roster *before, const struct roster *aft
     pair_removed_nodes(&p, false);
     for (size_t i = before->former_count; i-- > 0 && p.count < added_count;) {
         const char *former = before->former[i].name;
-        if (former_nodes_find_hsm(after, former) == NULL && roster_successors_find(before, former) == NULL)
+        if (former_nodes_find_hsm(after, former) == NULL &&
+            find_pair(before->successors, before->successor_count, former, "") == NULL)
             pair_node(&p, former, NULL);
     }
     *ret = p.pairs;

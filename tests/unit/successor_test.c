@@ -22,11 +22,13 @@ static struct repair_case c;
 static struct document *envelope;
 static struct successor_request request; /* n4 gives its slot to n7, which has the same region and operator */
 static struct err err;
+static unsigned level; /* most cases use level 3, at which no successor needs a line in the roster */
 
 static int open_case(void **state)
 {
     (void)state;
     repair_case_init(&c, &net);
+    level = LEVEL_ONLINE;
     envelope = document_ref(net.envelope);
     request = (struct successor_request){.stage = VAULT, .slot = 1, .successor = "n7", .replaced_takes_part = true};
     return 0;
@@ -43,6 +45,7 @@ static int close_case(void **state)
 static int check(void)
 {
     struct document *effective = NULL;
+    c.status->status.level = level;
     assert_int_equal(repair_apply(envelope, c.roster, c.status, &effective), 0);
     int rc =
         successor_check(&(struct chain_world){c.policy, effective, c.roster, c.status}, &request, NETWORK_NOW_MS, &err);
@@ -75,9 +78,9 @@ static void the_status_can_stop_it(void **state)
     (void)state;
     struct status *s = &c.status->status;
     struct withdrawal withdrawal = {.least_generation = 2};
-    s->level = LEVEL_SECOND;
+    level = LEVEL_SECOND;
     assert_refused(ERR_POLICY, "level 3");
-    s->level = LEVEL_NEWEST;
+    level = LEVEL_ONLINE;
     s->halts = &(struct halt){.policy = "db-policy"};
     s->halt_count = 1;
     assert_refused(ERR_HALTED, "halted");
@@ -232,6 +235,57 @@ static void a_successor_is_reserved_while_it_could_take_its_own_slot(void **stat
     assert_int_equal(check(), 0);
 }
 
+static void name_successors(struct successor_pair *pairs, size_t count)
+{
+    level = LEVEL_SUCCESSORS;
+    c.roster->roster.successors = pairs;
+    c.roster->roster.successor_count = count;
+}
+
+static void level_4_needs_a_line_where_stages_could_be_joined(void **state)
+{
+    (void)state;
+    struct successor_pair pairs[] = {{"n4", "n8"}, {"n4", "n7"}};
+    name_successors(pairs, 1);
+    assert_refused(ERR_CONFIG, "add `succeeds: [n4]` to node n7");
+    name_successors(pairs, 2);
+    assert_int_equal(check(), 0);
+    name_successors(NULL, 0);
+    request.successor = "n4"; /* a rotation */
+    assert_int_equal(check(), 0);
+}
+
+static void an_operator_replaces_its_own_node_without_a_line(void **state)
+{
+    (void)state;
+    hand_over_a_share_of_the_vault();
+    name_successors(NULL, 0);
+    request.successor = "n11";
+    assert_refused(ERR_CONFIG, "must name n11");
+    (void)snprintf(c.nodes[11].operator_, sizeof(name_text), "op1");
+    repair_case_roster(&c, FIRST_THIRTEEN);
+    name_successors(NULL, 0);
+    assert_int_equal(check(), 0);
+}
+
+/* n11 and n12 have one operator. n12 may have got the share of n4 in a repair whose record was withheld. */
+static void a_line_outlasts_a_revocation_and_another_repair(void **state)
+{
+    (void)state;
+    struct successor_pair pairs[] = {{"n4", "n12"}, {"n1", "n11"}};
+    hand_over_a_share_of_the_vault();
+    (void)snprintf(c.nodes[6].operator_, sizeof(name_text), "op5"); /* the vault allows only op4 to op6 */
+    (void)snprintf(c.nodes[11].operator_, sizeof(name_text), "op6");
+    (void)snprintf(c.nodes[12].operator_, sizeof(name_text), "op6");
+    repair_case_roster(&c, FIRST_THIRTEEN);
+    repair_case_status(&c, NODE(12));
+    request.successor = "n11";
+    name_successors(pairs, 2);
+    assert_refused(ERR_CHAIN, "n12 is to get the share of n4");
+    name_successors(&pairs[1], 1);
+    assert_int_equal(check(), 0);
+}
+
 static void new_nodes_are_paired_within_their_operator_and_keep_their_line(void **state)
 {
     (void)state;
@@ -249,7 +303,7 @@ static void new_nodes_are_paired_within_their_operator_and_keep_their_line(void 
     repair_case_roster(&c, (NODE(10) - NODE(4)) | NODE(11) | NODE(15));
     struct roster later = c.roster->roster;
     const struct successor_pair left_over = {"n3", "n15"};
-    assert_string_equal(roster_successors_find(&after, "n1"), "n14");
+    assert_true(roster_successors_has(&after, "n1", "n14"));
     assert_int_equal(roster_successors_inherit(&after, &left_over, 1, &later, &memory, NULL), 0);
     buf_init(&lines, NOTE_MAX);
     roster_successors_write(&later, &lines);
@@ -343,6 +397,9 @@ int main(void)
         CASE(a_holder_counts_after_the_roster_has_dropped_a_log_key),
         CASE(need_must_reach_the_policys),
         CASE(a_successor_is_reserved_while_it_could_take_its_own_slot),
+        CASE(level_4_needs_a_line_where_stages_could_be_joined),
+        CASE(an_operator_replaces_its_own_node_without_a_line),
+        CASE(a_line_outlasts_a_revocation_and_another_repair),
         CASE(new_nodes_are_paired_within_their_operator_and_keep_their_line),
         CASE(it_waits_after_the_consent_except_for_a_rotation),
         CASE(an_objection_lasts_until_the_owner_signs_again),

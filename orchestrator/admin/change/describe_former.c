@@ -35,23 +35,33 @@ static void describe_former_nodes(const struct roster *before, const struct rost
 
 static bool has_line(const struct roster *roster, const struct successor_pair *pair)
 {
-    const char *successor = roster_successors_find(roster, pair->replaced);
-    return successor != NULL && strcmp(successor, pair->successor) == 0;
+    return roster_successors_has(roster, pair->replaced, pair->successor);
 }
 
-/* The sentence that adds a node also says whom it succeeds. */
+/* The sentence that adds a node also says whom it succeeds, but it names only one. */
+static bool is_only_line_of_new_node(const struct roster *before, const struct roster *next,
+                                     const struct successor_pair *pair)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < next->successor_count; i++)
+        count += strcmp(next->successors[i].successor, pair->successor) == 0;
+    return count == 1 && former_nodes_find_hsm(before, pair->successor) == NULL;
+}
+
 static void describe_successors(const struct roster *before, const struct roster *next, struct change_words *w)
 {
     for (size_t i = 0; i < next->successor_count; i++) {
         const struct successor_pair *pair = &next->successors[i];
-        if (!has_line(before, pair) && former_nodes_find_hsm(before, pair->successor) != NULL)
+        if (!has_line(before, pair) && !is_only_line_of_new_node(before, next, pair))
             change_words_add(w, WORDS_CHANGES, "Node %s becomes the successor of %s.", pair->successor, pair->replaced);
     }
     for (size_t i = 0; i < before->successor_count; i++) {
         const struct successor_pair *pair = &before->successors[i];
         if (!has_line(next, pair) && former_nodes_find_hsm(next, pair->successor) != NULL)
-            change_words_add(w, WORDS_CHANGES, "Node %s is no longer reserved for the shares of %s.", pair->successor,
-                             pair->replaced);
+            change_words_add(w, WORDS_WEAKER,
+                             "Node %s is no longer reserved for the shares of %s. If it has received some, a repair "
+                             "can now give it those of another stage too.",
+                             pair->successor, pair->replaced);
     }
 }
 

@@ -9,7 +9,7 @@ struct node_command {
     const char *invitation, *name, *tag_profile;
     const char *dir, *documents, *root_hash, *out;
     const char *role, *address, *listen, *gossip, *region, *operator_, *vendor;
-    const char *config, *keys, *network, *replace;
+    const char *config, *keys, *network, *replace, *succeeds;
     struct cli_list down, files; /* files: all arguments */
     struct {
         const char *successor, *days, *withdraw;

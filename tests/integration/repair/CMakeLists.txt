@@ -1,5 +1,6 @@
 enf_test(repair.command PYTHON command_test.py TIMEOUT 300)
 enf_test(repair.rules PYTHON rules_test.py TIMEOUT 300)
+enf_test(repair.named PYTHON named_test.py TIMEOUT 300)
 if(NOT SANITIZE)
   enf_test(repair.kills PYTHON kills_test.py TIMEOUT 400)
   enf_test(drill.every_node PYTHON every_node_test.py TIMEOUT 900)

@@ -106,7 +106,10 @@ class Rules(unittest.TestCase):
         self.assertEqual(self.repair(code=0)["repaired"], 0)  # a consent alone moves nothing
 
     def test_04_the_status_shows_it_too(self):
-        self.assertIn("consented to give shares of n1 to n7", self.owner.run("network", "status", code=None).out)
+        said = self.owner.run("network", "status", code=None).out
+        self.assertIn("consented to give shares of n1 to n7", said)
+        self.assertIn("below level 4, whoever runs a repair", said)
+        self.assertIn("Below level 4, whoever runs a repair", self.person.run("repair", "--dry-run", "--replace", "n1=n7").out)
 
     def test_05_a_consent_from_an_earlier_run_keeps_its_successor(self):
         """n1 has no share of the other secret, but a consent for that one would cover the first too."""

@@ -1,5 +1,6 @@
 /* admit: `node admit` and `node remove` check a change to the roster and publish it. */
 #include "common/documents/roster_keys.h"
+#include "common/documents/roster_successors.h"
 #include "common/walk/derive.h"
 #include "orchestrator/admin/commands/files/admit_attestation.h"
 #include "orchestrator/admin/guard/guard_report.h"
@@ -152,6 +153,23 @@ static int replace(struct roster_change *a, const struct roster_node *added, con
     return roster_change_publish(a, added, NULL, err);
 }
 
+static bool lacks_line(const struct roster_change *a, const char *successor)
+{
+    const struct document *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    return a->command->succeeds != NULL &&
+           (roster == NULL || !roster_successors_has(&roster->roster, a->command->succeeds, successor));
+}
+
+static int name_successor(struct roster_change *a, const struct roster_node *listed, struct err *err)
+{
+    const struct node_command *o = a->command;
+    if (lacks_line(a, o->word))
+        TRY(roster_change_publish(a, listed, NULL, err));
+    TRY(roster_change_publish_status(a, err));
+    return node_command_finish(o, (struct node_command_result){.node = o->word, .state = "admitted"}, err,
+                               "%srun `enfilade repair --replace %s=%s`", distribution(a), o->succeeds, o->word);
+}
+
 static int admit(struct roster_change *a, struct err *err)
 {
     const struct node_command *o = a->command;
@@ -159,11 +177,18 @@ static int admit(struct roster_change *a, struct err *err)
     const char *removed = NULL;
     char fingerprint[2 * HASH_LEN + 1];
     struct roster_entry entry;
+    const struct roster_node *listed = roster_entry_current(a->shelf, o->word);
+    if (o->succeeds != NULL && o->replace != NULL)
+        return err_set(err, ERR_USAGE, "--replace already names the successor, so leave out --succeeds");
+    if (o->succeeds != NULL && listed != NULL)
+        return name_successor(a, listed, err);
     TRY(roster_entry_read(o->word, a->network, &entry, err));
     TRY(roster_entry_write(&entry, a->network, NULL, fingerprint, err));
     if (bytes_is(bytes_str(o->replace), entry.node.name))
         return err_set(err, ERR_USAGE, "%s cannot replace itself: join under a new name", o->replace);
     TRY(check_added(a, &entry.node, &added, err));
+    if (lacks_line(a, entry.node.name))
+        added = &entry.node;
     if (o->replace != NULL)
         TRY(check_removed(a, o->replace, &removed, err));
     if (added != NULL)
@@ -235,6 +260,9 @@ static int run_remove(void *arguments, struct operands operands, struct err *err
 static const struct command_option admit_options[] = {
     OPTION_TEXT(struct node_command, replace, "replace", "NAME",
                 "Remove this node too, in an order that keeps the quorums."),
+    OPTION_TEXT(struct node_command, succeeds, "succeeds", "NAME",
+                "Name the node as a successor of this one, so that `enfilade repair` may give it those shares. ENTRY "
+                "may then be the name of a node that is already in the roster."),
     SIGNER_ROWS,
 };
 

@@ -240,10 +240,13 @@ static int name_successor(const struct roster_change *a, const struct roster *la
 {
     struct successor_pair named, *pairs = &named;
     size_t count = 0;
+    const char *replaced = a->command->replace != NULL ? a->command->replace : a->command->succeeds;
+    if (added != NULL && a->command->succeeds != NULL)
+        TRY(roster_successors_check(last, &next->roster, shelf_last_status(a->shelf), replaced, added->name, err));
     if (shelf_level(a->shelf) < LEVEL_SUCCESSORS)
         return 0;
-    if (added != NULL && a->command->replace != NULL) {
-        words_copy(named.replaced, sizeof(named.replaced), a->command->replace);
+    if (added != NULL && replaced != NULL) {
+        words_copy(named.replaced, sizeof(named.replaced), replaced);
         words_copy(named.successor, sizeof(named.successor), added->name);
         count = 1;
     } else {

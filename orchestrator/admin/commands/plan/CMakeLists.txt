@@ -8,7 +8,7 @@ target_sources(enfilade-admin PRIVATE
   plan_inventory.c
   plan_policies.c
   plan_root.c
-  plan_roster.c
+  plan_roster.c plan_successors.c
   returning_node.c
 )
 add_subdirectory(change)

@@ -3,6 +3,7 @@
 #include "common/base/file.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
+#include "common/documents/roster_successors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -98,6 +99,17 @@ static void write_root(struct exporting *e)
 
 /* ---- nodes and workloads */
 
+/* The roster keeps the lines for nodes that have left, so the file need not repeat them. */
+static void write_succeeds(const struct roster *roster, const char *node, struct buf *out)
+{
+    size_t count = 0;
+    for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
+        if (roster_successors_has(roster, n->name, node))
+            buf_printf(out, "%s%s", count++ == 0 ? ", succeeds: [" : ", ", n->name);
+    if (count > 0)
+        buf_str(out, "]");
+}
+
 static int write_nodes(struct exporting *e, const struct document *roster, struct err *err)
 {
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
@@ -110,7 +122,9 @@ static int write_nodes(struct exporting *e, const struct document *roster, struc
         join_request_fingerprint(buf_view(&entry), fingerprint);
         buf_done(&entry);
         TRY(rc);
-        buf_printf(&e->body, "  - {name: %s, fingerprint: %s}\n", n->name, fingerprint);
+        buf_printf(&e->body, "  - {name: %s, fingerprint: %s", n->name, fingerprint);
+        write_succeeds(&roster->roster, n->name, &e->body);
+        buf_str(&e->body, "}\n");
     }
     return 0;
 }

@@ -35,6 +35,9 @@ static const cyaml_schema_field_t ca_fields[] = {OPTIONAL(fingerprint, file_ca),
                                                  CYAML_FIELD_END};
 static const cyaml_schema_field_t member_fields[] = {NEEDED(name, file_member), OPTIONAL(fingerprint, file_member),
                                                      CYAML_FIELD_END};
+static const cyaml_schema_field_t node_fields[] = {NEEDED(name, file_member), OPTIONAL(fingerprint, file_member),
+                                                   LIST(succeeds, file_member, name_item, 1000), CYAML_FIELD_END};
+static const cyaml_schema_value_t node_item = ITEM(file_member, node_fields);
 static const cyaml_schema_value_t holder_item = ITEM(file_holder, holder_fields);
 static const cyaml_schema_value_t owner_item = ITEM(file_owner, owner_fields);
 static const cyaml_schema_value_t ca_item = ITEM(file_ca, ca_fields);
@@ -47,7 +50,7 @@ static const cyaml_schema_field_t fields[] = {
     LIST(auditors, network_file, name_item, ROOT_AUDITORS_MAX),
     LIST(owners, network_file, owner_item, ROOT_OWNERS_MAX),
     LIST(device_cas, network_file, ca_item, 16),
-    LIST(nodes, network_file, member_item, 1000),
+    LIST(nodes, network_file, node_item, 1000),
     LIST(workloads, network_file, member_item, NETWORK_FILE_WORKLOADS_MAX),
     OPTIONAL(policies, network_file),
     OPTIONAL(retention_days, network_file),
@@ -170,6 +173,8 @@ static int check_members(struct file_member *members, size_t count, const char *
             if (strcmp(members[k].name, members[i].name) == 0)
                 return err_set(err, ERR_CONFIG, "%s: %s is listed twice", field, members[i].name);
         TRY(check_fingerprint(members[i].fingerprint, field_of(list, i, ".fingerprint", field), err));
+        for (size_t k = 0; k < members[i].succeeds_count; k++)
+            TRY(text_name(members[i].succeeds[k], field_of(list, i, ".succeeds", field), err));
     }
     return 0;
 }

@@ -27,6 +27,8 @@ struct file_ca {
 };
 struct file_member {          /* a node or a workload */
     char *name, *fingerprint; /* fingerprint is lower case, or NULL */
+    char **succeeds;          /* the nodes whose shares a node may take over */
+    unsigned succeeds_count;
 };
 struct file_roles {
     struct file_role at[ROLE_COUNT];

@@ -10,10 +10,10 @@
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/commands/plan/plan_successors.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/roster_entry.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,9 +23,8 @@ struct building {
     struct join_request *requests; /* for each node of the file; empty if its entry stays */
     struct document next, trial;   /* the roster of the open phase, and the same with one more edit */
     struct guard_nodes nodes;
-    size_t edit_count;            /* in `next` */
-    struct successor_pair *pairs; /* of the whole change; none below LEVEL_SUCCESSORS */
-    size_t pair_count;
+    size_t edit_count;    /* in `next` */
+    struct roster wanted; /* the file's nodes and successors */
 };
 
 /* ---- what the file wants */
@@ -142,19 +141,17 @@ static int end_phase(struct building *b, struct err *err)
         return err_set(err, ERR_CONFIG, "this needs more than %u rosters in turn; change fewer nodes at once",
                        CHANGE_PHASES_MAX);
     const struct document *last = plan_final_roster(p);
-    TRY(roster_successors_inherit(&last->roster, b->pairs, b->pair_count, &b->next.roster, &p->memory, err));
+    TRY(roster_successors_inherit(&b->wanted, NULL, 0, &b->next.roster, &p->memory, err));
     TRY(plan_next_version(p, last, b->next, &p->rosters[p->roster_count], err));
     p->roster_count++;
     b->edit_count = 0;
     return 0;
 }
 
-static int pair_nodes(struct building *b, struct err *err)
+static int find_wanted(struct building *b, struct err *err)
 {
     struct planning *p = b->plan;
     struct roster wanted = {.count = p->file->nodes_count};
-    if (shelf_level(p->live->shelf) < LEVEL_SUCCESSORS)
-        return 0;
     wanted.nodes = arena_alloc(&p->memory, wanted.count, sizeof(*wanted.nodes));
     if (wanted.nodes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -162,8 +159,16 @@ static int pair_nodes(struct building *b, struct err *err)
         const struct roster_node *fetched = b->requests[i].node;
         wanted.nodes[i] = fetched != NULL ? *fetched : *roster_entry_current(p->live->shelf, p->file->nodes[i].name);
     }
-    return roster_successors_pair(&plan_current(p, DOCUMENT_ROSTER)->roster, &wanted, &p->memory, &b->pairs,
-                                  &b->pair_count, err);
+    b->wanted = wanted;
+    return plan_successors(p, &b->wanted, err);
+}
+
+static bool has_same_successors(const struct roster *a, const struct roster *b)
+{
+    for (size_t i = 0; i < a->successor_count; i++)
+        if (!roster_successors_has(b, a->successors[i].replaced, a->successors[i].successor))
+            return false;
+    return a->successor_count == b->successor_count;
 }
 
 static int add_edit(struct building *b, const char *name, const struct roster_node *entry, struct err *err)
@@ -211,7 +216,7 @@ static int build(struct building *b, struct err *err)
         TRY(fetch_entry(p, &f->nodes[i], &b->requests[i], err));
         has_edits |= b->requests[i].node != NULL;
     }
-    TRY(pair_nodes(b, err));
+    TRY(find_wanted(b, err));
     const struct guard_question now = {.documents = p->live, .before.roster = current, .is_untrusted = true};
     if (has_edits)
         TRY(guard_nodes_ask(&now, &b->nodes, err));
@@ -229,7 +234,8 @@ static int build(struct building *b, struct err *err)
     for (size_t i = 0; i < f->nodes_count; i++)
         if (b->requests[i].node != NULL)
             TRY(check_entry(b, b->requests[i].node, err));
-    bool differs = has_edits || b->next.roster.retention_days != current->roster.retention_days;
+    bool differs = has_edits || b->next.roster.retention_days != current->roster.retention_days ||
+                   !has_same_successors(&b->wanted, &current->roster);
     return differs || plan_must_reissue(p, current, ROLE_ROSTER) ? end_phase(b, err) : 0;
 }
 

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
+#include "proto/level.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -200,6 +201,7 @@ static bool covers_secret(const struct survey *s, const struct remote_consent *c
 static void find_waiting_repairs(struct survey *s)
 {
     struct remote_rosters rosters = {.first = NULL};
+    bool is_any_shown = false;
     for (size_t i = 0; i < s->consents.count; i++) {
         const struct remote_consent *c = &s->consents.at[i];
         bool is_shown = s->secret_total > s->secret_count;
@@ -212,7 +214,12 @@ static void find_waiting_repairs(struct survey *s)
                 "the operator of %s has consented to give shares of %s to %s, at %s; `enfilade repair --dry-run` shows "
                 "what is left of that repair",
                 c->node, c->pair.replaced, c->pair.successor, given);
+        is_any_shown = is_any_shown || is_shown;
     }
+    if (is_any_shown && s->status->status.level < LEVEL_SUCCESSORS)
+        add(s, SURVEY_WARNING, NULL,
+            "below level 4, whoever runs a repair can give one node or operator shares of two stages; raise the level "
+            "first");
     remote_rosters_done(&rosters);
 }
 

@@ -25,6 +25,7 @@ struct invocation {
     bool json;
     struct repair_wishes wishes;
     struct repair_report report;
+    struct path test_config; /* the client.yaml for --network */
     struct remote *remote;
 };
 
@@ -151,7 +152,50 @@ static int give_consents(const struct invocation *c, bool *ret_has_given, struct
     return 0;
 }
 
+static int name_successor(const char *network, const struct successor_pair *pair, struct err *err)
+{
+    char program[CLI_PROGRAM_MAX];
+    const char *argv[] = {cli_program("enfilade-admin", program),
+                          "node",
+                          "admit",
+                          pair->successor,
+                          "--succeeds",
+                          pair->replaced,
+                          "--network",
+                          network,
+                          "--json",
+                          NULL};
+    int rc = cli_run_program((char *const *)(uintptr_t)argv, err);
+    return rc != 0 ? err_wrap(err, rc, "cannot name %s as a successor of %s", pair->successor, pair->replaced) : 0;
+}
+
 /* ---- the passes */
+
+static int open_remote(struct invocation *c, struct err *err)
+{
+    struct remote_source source = c->source;
+    remote_close(c->remote);
+    c->remote = NULL;
+    if (c->network != NULL)
+        TRY(connect_to_test_network(c->network, &c->test_config, err));
+    source.config = c->network != NULL ? c->test_config.text : cli_config(source.config);
+    TRY(remote_open(&source, &c->remote, err));
+    if (c->network != NULL)
+        send_documents(c->remote);
+    return 0;
+}
+
+/* In a test network, does what the report asks of the roster role and the operators. */
+static int act_for_others(struct invocation *c, bool *ret_has_acted, struct err *err)
+{
+    TRY(give_consents(c, ret_has_acted, err));
+    if (c->report.unnamed_count == 0)
+        return 0;
+    for (size_t i = 0; i < c->report.unnamed_count; i++)
+        TRY(name_successor(c->network, &c->report.unnamed[i], err));
+    *ret_has_acted = true;
+    return open_remote(c, err);
+}
 
 static int run_passes(struct invocation *c, struct err *err)
 {
@@ -170,7 +214,7 @@ static int run_passes(struct invocation *c, struct err *err)
         }
         fruitless_count = c->report.counts[REPAIR_DONE] > repaired_before ? 0 : fruitless_count + 1;
         if (c->network != NULL && fruitless_count <= CONSENT_PASSES_MAX)
-            TRY(give_consents(c, &has_given, err));
+            TRY(act_for_others(c, &has_given, err));
         if (!has_given)
             break;
     }
@@ -179,14 +223,7 @@ static int run_passes(struct invocation *c, struct err *err)
 
 static int repair(struct invocation *c, struct err *err)
 {
-    struct remote_source source = c->source;
-    struct path config;
-    if (c->network != NULL)
-        TRY(connect_to_test_network(c->network, &config, err));
-    source.config = c->network != NULL ? config.text : cli_config(source.config);
-    TRY(remote_open(&source, &c->remote, err));
-    if (c->network != NULL)
-        send_documents(c->remote);
+    TRY(open_remote(c, err));
     TRY(run_passes(c, err));
     if (c->network != NULL && !c->wishes.is_dry_run)
         TRY(repair_files_update(c->remote, path_in(c->network, "config").text, err));
@@ -220,7 +257,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct invocation, update, "update", "DIR",
                 "Afterwards, add the repair records to the envelope files in this directory of documents."),
     OPTION_TEXT(struct invocation, network, "network", "DIR",
-                "Work on a test network from `network init`, and consent for all its operators."),
+                "Work on a test network from `network init`, consent for all its operators, and name successors in its "
+                "roster."),
     OPTION_TEXT(struct invocation, source.key, "key", "KEY",
                 "The key of any role holder or owner (default: the one in client.yaml)."),
     OPTION_CONFIG(struct invocation, source.config),

@@ -1,6 +1,7 @@
 /* repair_report: keeps one line for each slot that is not repaired. */
 #include "orchestrator/admin/commands/secret/repair/repair_report.h"
 #include "common/admission/impact.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
@@ -43,7 +44,8 @@ int repair_report_add(struct repair_report *r, const struct repair_task *t, enum
     const struct envelope_stage *stage = &e->stages[t->stage];
     const struct note_key *owner = impact_owner(t->world.policy, e->owner);
     r->counts[outcome]++;
-    if (outcome == REPAIR_FAILED && (why->code == ERR_STALE || why->code == ERR_DOCUMENTS || why->code == ERR_PROOF))
+    if (outcome == REPAIR_FAILED &&
+        (why->code == ERR_STALE || why->code == ERR_DOCUMENTS || why->code == ERR_PROOF || why->code == ERR_CONFIG))
         r->may_be_outdated = true;
     if (outcomes[outcome].heading == NULL || r->listed_count == REPAIR_LISTED_MAX)
         return 0;
@@ -62,13 +64,27 @@ int repair_report_add(struct repair_report *r, const struct repair_task *t, enum
     return 0;
 }
 
+void repair_report_add_unnamed(struct repair_report *r, const char *replaced, const char *successor)
+{
+    for (size_t i = 0; i < r->unnamed_count; i++)
+        if (strcmp(r->unnamed[i].replaced, replaced) == 0 && strcmp(r->unnamed[i].successor, successor) == 0)
+            return;
+    if (r->unnamed_count == REPAIR_UNNAMED_MAX)
+        return;
+    words_copy(r->unnamed[r->unnamed_count].replaced, sizeof(name_text), replaced);
+    words_copy(r->unnamed[r->unnamed_count].successor, sizeof(name_text), successor);
+    r->unnamed_count++;
+}
+
 void repair_report_clear(struct repair_report *r)
 {
     const size_t repaired_count = r->counts[REPAIR_DONE];
+    const bool needs_level = r->needs_level;
     consent_list_done(&r->consents);
     arena_done(&r->memory);
     memset(r, 0, sizeof(*r));
     r->counts[REPAIR_DONE] = repaired_count;
+    r->needs_level = needs_level;
 }
 
 /* ---- JSON */
@@ -111,6 +127,7 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
     json_start(&j, out);
     json_open(&j, NULL, '{');
     json_flag(&j, "dry_run", is_dry_run);
+    json_flag(&j, "needs_level", r->needs_level);
     json_number(&j, "envelopes", r->envelope_count);
     for (size_t i = 0; i < REPAIR_OUTCOMES; i++)
         json_number(&j, outcomes[i].key, r->counts[i]);
@@ -186,6 +203,9 @@ static void write_text(const struct repair_report *r, bool is_dry_run, struct bu
     if (r->counts[REPAIR_NEEDS_CONSENT] > 0)
         buf_printf(out, ", of which %zu need consent", r->counts[REPAIR_NEEDS_CONSENT]);
     buf_str(out, ".\n");
+    if (r->needs_level)
+        buf_str(out, "Below level 4, whoever runs a repair can give one node or operator shares of two stages; raise "
+                     "the level first.\n");
     write_consents(&r->consents, out);
     write_leftovers(r, REPAIR_WAITING, out);
     write_leftovers(r, REPAIR_FAILED, out);

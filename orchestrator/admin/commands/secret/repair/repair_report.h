@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/secret/repair/repair_exchange.h"
 
 #define REPAIR_LISTED_MAX 200000u /* slots that are not repaired; further ones are only counted */
+#define REPAIR_UNNAMED_MAX 64u
 
 enum repair_outcome { /* from the best to the worst */
                       REPAIR_DONE,
@@ -20,7 +21,10 @@ struct repair_report { /* a zeroed one is empty */
     size_t envelope_count;
     size_t counts[REPAIR_OUTCOMES]; /* of slots */
     bool may_be_outdated;           /* a node had other documents than this program, so another pass may get further */
+    bool needs_level;               /* only a line in the roster would make a repair safe, and the level has none */
     struct consent_list consents;
+    struct successor_pair unnamed[REPAIR_UNNAMED_MAX]; /* the first lines that the roster lacks */
+    size_t unnamed_count;
 
     struct repair_leftover *first, *last;
     size_t listed_count;
@@ -29,7 +33,8 @@ struct repair_report { /* a zeroed one is empty */
 
 MUST_CHECK int repair_report_add(struct repair_report *r, const struct repair_task *t, enum repair_outcome outcome,
                                  const struct err *why, struct err *err); /* ERR_NOMEM */
-/* Frees and forgets everything except the number of repaired slots. */
+void repair_report_add_unnamed(struct repair_report *r, const char *replaced, const char *successor);
+/* Frees and forgets everything except the number of repaired slots, and needs_level. */
 void repair_report_clear(struct repair_report *r);
 /* Prints the report, and returns the command's exit code. */
 int repair_report_print(const struct repair_report *r, bool is_dry_run, bool json);

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
+#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,6 +24,7 @@ struct progress { /* of one task */
     struct repair_route route; /* to the successor with the most consents; its method is 0 if there is none */
     uint32_t refusing;
     unsigned consenting_count;
+    const char *unnamed; /* the first successor that lacks only its line in the roster, or NULL */
 };
 
 struct batch {
@@ -122,6 +124,16 @@ static struct successor_request request_of(const struct batch *b, const struct r
     return repair_plans_request(b->routing->plans, t->stage, t->slot, successor);
 }
 
+/* The report proposes a missing line in place of the reasons against other successors. */
+static void note_refusal(struct progress *p, const struct repair_task *t, const char *successor)
+{
+    if (t->err.code == ERR_CONFIG && p->unnamed == NULL && p->outcome == REPAIR_IMPOSSIBLE) {
+        p->unnamed = successor;
+        p->why = t->err;
+    }
+    note_outcome(p, REPAIR_IMPOSSIBLE, t);
+}
+
 /* Returns the tasks that are not repaired yet and that the policy allows to take this route. */
 static size_t select_tasks(struct batch *b, const char *successor, uint32_t members, struct repair_task **ret)
 {
@@ -136,10 +148,13 @@ static size_t select_tasks(struct batch *b, const char *successor, uint32_t memb
         t->err = (struct err){.code = 0};
         int rc = members != 0 ? repair_route_make(&t->world, &request, members, now_ms, &t->route, &t->err)
                               : repair_route_first(&t->world, &request, now_ms, &t->route, &t->err);
-        if (rc == 0)
-            ret[count++] = t;
-        else
-            note_outcome(&b->progress[i], REPAIR_IMPOSSIBLE, t);
+        if (rc != 0) {
+            note_refusal(&b->progress[i], t, successor);
+            continue;
+        }
+        ret[count++] = t;
+        if (t->world.status->status.level < LEVEL_SUCCESSORS && successor_needs_line(&t->world, &request))
+            b->routing->report->needs_level = true;
     }
     return count;
 }
@@ -312,9 +327,13 @@ static int report_task(struct repair_routing *r, const struct repair_task *t, st
         (void)err_set(&p->why, ERR_CHAIN, "no node is left to take the share; add one");
     if (find_consent(r, t, &p->why))
         p->outcome = REPAIR_WAITING;
-    if (p->outcome == REPAIR_IMPOSSIBLE && t->is_removed)
+    if (p->outcome == REPAIR_IMPOSSIBLE && t->is_removed && p->unnamed == NULL)
         return 0;
     TRY(repair_report_add(r->report, t, p->outcome, &p->why, err));
+    if (p->unnamed != NULL && p->why.code == ERR_CONFIG) {
+        repair_plans_add(r->plans, holder_of(t)->node, p->unnamed, false);
+        repair_report_add_unnamed(r->report, holder_of(t)->node, p->unnamed);
+    }
     if (p->route.method == 0 || p->outcome == REPAIR_DONE)
         return 0;
     repair_plans_add(r->plans, p->route.holder->node, p->route.successor->name, true);

@@ -1,0 +1,90 @@
+#!/usr/bin/python3
+# named_test: at level 4 the roster must name a successor that could join two stages. The cases share one network, and run in order.
+import hashlib
+import re
+import shutil
+import unittest
+
+import connected
+import repairs
+import testnet
+import world
+from testnet import stage, stages
+
+CHECK = 1
+RULES = repairs.ALLOWED + "apart: [{stages: [gate, vault], by: operator}]\n" + stages(stage("gate"), stage("vault"))
+OPERATORS = {"n4": "op3", "n5": "op1"}  # like n3 and n1
+STAGES = {"n1": 1, "n2": 2}
+NO_CONSENT = "has not run `enfilade node consent"
+
+
+class Named(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        entries = {node: {"operator": operator} for node, operator in OPERATORS.items()}
+        cls.w = w = testnet.Network("repair-named", 6, level=4, mirrors=False, entries=entries, rules=RULES, sealed_to=("gate:1:n1", "vault:1:n2"))
+        cls.addClassCleanup(w.close)
+        (sealed,) = (file for file in w.served.rglob("*.note") if "envelope/v1" in file.read_text())
+        cls.envelope_hash = hashlib.sha256((sealed.read_text().partition("\n\n")[0] + "\n").encode()).digest()
+        cls.net = connected.Connected(network=w)
+        cls.person = cls.net.person("roster")
+
+    def verdict(self, replaced, successor):
+        """What the replaced node says to a coordinator that skips the command's own checks."""
+        slot = {"envelope_hash": self.envelope_hash, "stage": STAGES[replaced], "slot": 1}
+        request = {"step": CHECK, "replaced": replaced, "successor": successor, "members": [{"name": replaced}], "slots": [slot]}
+        return self.net.ask(replaced, "RepairAsk", request, "RepairAnswer")["results"][0]["text"]
+
+    def planned(self, edit, code=0):
+        file = self.person.home / "network.yaml"
+        file.unlink(missing_ok=True)
+        shutil.rmtree(self.person.home / "policies", ignore_errors=True)
+        self.person.run("plan", "--export", file)
+        file.write_text(edit(file.read_text()))
+        done = self.person.run("plan", "--dry-run", code=code)
+        return " ".join((done.out + done.err).split())
+
+    def test_1_neither_stage_gives_its_share_to_a_spare_node(self):
+        for replaced in STAGES:
+            self.assertIn(f"the roster must name n3 as a successor of {replaced}", self.verdict(replaced, "n3"))
+
+    def test_2_an_operator_replaces_its_own_node_without_a_line(self):
+        self.assertIn(NO_CONSENT, self.verdict("n1", "n5"))
+        self.assertIn("same operator, op1", self.verdict("n2", "n5"))
+
+    def test_3_the_command_says_what_to_add(self):
+        report = repairs.report(self.person.run("repair", "--replace", "n2=n3", "--json", code=3))
+        self.assertEqual((report["impossible"], report["consents"], report["needs_level"]), (1, [], False))
+        self.assertRegex(report["shares"][0]["reason"], r"add `succeeds: \[n2\]` to node n3 .* `enfilade node admit n3 --succeeds n2`")
+
+    def test_4_the_network_file_names_a_spare_node(self):
+        def succeeding(name):
+            return lambda text: text.replace("{name: n3,", f"{{name: n3, succeeds: [{name}],")
+        self.assertIn("Node n3 becomes the successor of n2.", self.planned(succeeding("n2")))
+        self.assertIn("has no HSM node n9", self.planned(succeeding("n9"), code=2))
+        self.assertIn("must be another HSM node", self.planned(succeeding("n3"), code=2))
+
+    def test_5_a_named_successor_and_its_operator_get_no_other_stage(self):
+        for replaced, successor in (("n2", "n3"), ("n1", "n3"), ("n1", "n4")):
+            self.w.run("node", "admit", successor, "--succeeds", replaced, "--network", self.w.net)
+        self.w.run("repair", "--network", self.w.net, "--dry-run")  # it sends the documents to the nodes
+        world.until(lambda: NO_CONSENT in self.verdict("n2", "n3"), 10, "n2 has the roster")
+        world.until(lambda: "same operator, op3" in self.verdict("n1", "n4"), 10, "n1 has the roster")
+        self.assertIn("n3 is reserved for the share of n2", self.verdict("n1", "n3"))
+
+    def test_6_a_plan_keeps_the_lines_or_warns(self):
+        self.assertIn("no changes", self.planned(lambda text: text))
+        weaker = self.planned(lambda text: re.sub(r", succeeds: \[.*?\]", "", text)).partition("What becomes weaker")[2]
+        self.assertIn("Node n3 is no longer reserved for the shares of n2.", weaker)
+
+    def test_7_a_test_network_names_its_successors_itself(self):
+        for replacement in ("n2=n3", "n3=n6"):
+            report = repairs.report(self.w.run("repair", "--network", self.w.net, "--replace", replacement, "--json"))
+            self.assertEqual(report["repaired"], 1)
+        self.assertIn("# successor: n3 n6\n", self.net.document("n1", "roster"))
+        self.w.localnet("kill", "n2", "n3")
+        self.assertEqual(self.w.run("open", "unlock", config="client").out, testnet.SECRET)
+
+
+if __name__ == "__main__":
+    unittest.main()
