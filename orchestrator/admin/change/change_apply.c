@@ -153,7 +153,7 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
                                            .span_ms = span_ms,
                                            .notes = notes,
                                            .note_count = lifts ? 0 : count,
-                                           .step = lifts ? buf_view(&signed_notes[0]) : BYTES_NONE,
+                                           .baseline = lifts ? buf_view(&signed_notes[0]) : BYTES_NONE,
                                            .before_signing = before_signing,
                                            .arg = a};
     int rc = status_publish(a->remote, &request, NULL, err);

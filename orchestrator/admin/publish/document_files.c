@@ -38,7 +38,7 @@ int document_files_copy_parts(const struct shelf *s, struct bytes note, const ch
     return rc == 0 || rc == ERR_DOCUMENTS ? 0 : err_set(err, rc, "%s", why.text);
 }
 
-int document_files_keep_step(const struct shelf *s, enum document_type type, const char *directory, struct err *err)
+int document_files_keep_baseline(const struct shelf *s, enum document_type type, const char *directory, struct err *err)
 {
     const struct document *baseline = shelf_baseline(s, type);
     struct buf there;
@@ -72,7 +72,7 @@ static struct path choose_path(const struct loader *l, const struct document *d,
 int document_files_add(const struct loader *l, const struct document *d, const char *directory, struct err *err)
 {
     if (d->type == DOCUMENT_STATUS || d->type == DOCUMENT_INVENTORY)
-        TRY(document_files_keep_step(l->shelf, d->type, directory, err));
+        TRY(document_files_keep_baseline(l->shelf, d->type, directory, err));
     if (loader_path_of(l, d, directory) != NULL)
         return 0;
     const struct path path = choose_path(l, d, directory);

@@ -8,8 +8,8 @@
 /* Call this before the shelf's newest status or inventory overwrites the previous one in `directory`. If the root role
  * signed the previous one but not the newest, it is kept as TYPE-step.note for readers that missed it (shelf_baseline).
  */
-MUST_CHECK int document_files_keep_step(const struct shelf *s, enum document_type type, const char *directory,
-                                        struct err *err);
+MUST_CHECK int document_files_keep_baseline(const struct shelf *s, enum document_type type, const char *directory,
+                                            struct err *err);
 /* Call this before a document is written to `path`. It saves the document's parts (p may be NULL) next to it. */
 MUST_CHECK int document_files_save_parts(struct parts *p, const char *path, struct err *err);
 /* The same for the parts that a note names. They come from the shelf or from next to the file `from`; either may be

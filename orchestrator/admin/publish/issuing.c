@@ -92,7 +92,7 @@ static int replace_file(const struct loader *l, const struct document *old, cons
 {
     struct named_note n = {.note = next->note};
     const char *previous = old != NULL && next->type != DOCUMENT_ROOT ? loader_path_of(l, old, NULL) : NULL;
-    TRY(document_files_keep_step(l->shelf, next->type, l->directory, err));
+    TRY(document_files_keep_baseline(l->shelf, next->type, l->directory, err));
     if (previous != NULL)
         return file_write(previous, next->note, 0644, err);
     TRY(name_file(&n, err));

@@ -42,7 +42,8 @@ static int evaluate(const struct roster *r, const struct node_probe *all, const 
                       (int)older.len, (const char *)older.p);
     if (rc == ERR_UNAVAILABLE)
         (void)err_set(err, rc,
-                      "level %u is refused: no answer from%.*s; start those nodes, or halt them first (--halt-node)",
+                      "level %u is refused: no answer from%.*s; start those nodes, or halt them first (`enfilade halt "
+                      "NODE`, or --halt-node)",
                       level, (int)silent.len, (const char *)silent.p);
     buf_done(&older);
     buf_done(&silent);

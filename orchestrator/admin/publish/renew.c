@@ -589,7 +589,9 @@ static int check_room(const struct status *s, const struct status *last, bool ha
     if (has_too_many_policies)
         return err_set(err, ERR_FULL, "too many policies; halt one and remove its document");
     if (s->halt_count > last->halt_count && s->halt_count - halts_network >= HALTS_MAX)
-        return err_set(err, ERR_FULL, "the status has no room for more halts: revoke the node, or give --halt-network");
+        return err_set(err, ERR_FULL,
+                       "the status has no room for more halts: revoke the node, or halt the network (`enfilade halt "
+                       "network`, or --halt-network)");
     if (s->revocation_count > STATUS_LISTED_MAX)
         return err_set(err, ERR_FULL, "the text of the status has no room for more than %d revocations: %s",
                        STATUS_LISTED_MAX,

@@ -52,21 +52,23 @@ static int offer_notes(const struct attempt *a, struct err *err)
     return 0;
 }
 
-static int offer_step(const struct attempt *a, struct err *err)
+static int offer_baseline(const struct attempt *a, struct err *err)
 {
     const struct document *d = NULL;
     enum shelf_outcome outcome;
     struct err why = {0};
-    int rc = shelf_offer(a->documents.shelf, a->request->step, "the root role's status", now_ms(), &outcome, &d, &why);
+    int rc =
+        shelf_offer(a->documents.shelf, a->request->baseline, "the root role's status", now_ms(), &outcome, &d, &why);
     return rc == 0 || rc == ERR_EXPIRED ? 0 : err_set(err, rc, "%s", why.text);
 }
 
-static bool is_lacking_somewhere(const struct remote *r, const struct document *d, bool is_step)
+static bool is_lacking_somewhere(const struct remote *r, const struct document *d, bool is_baseline)
 {
     for (size_t i = 0; d != NULL && i < r->count; i++) {
         const struct remote_node *n = r->nodes[i];
         const struct msg_document_version *held = remote_view_entry(n, d->type);
-        if (n->view != NULL && (is_step ? held != NULL && held->version < d->version : !remote_view_lists(n, d->hash)))
+        if (n->view != NULL &&
+            (is_baseline ? held != NULL && held->version < d->version : !remote_view_lists(n, d->hash)))
             return true;
     }
     return false;
@@ -87,15 +89,15 @@ static void add_if_lacking(void *arg, struct document *d)
         p->notes[p->count++] = d->note;
 }
 
-/* A node that was restored from a backup may lack a document that the status names, or the step that it follows. A
+/* A node that was restored from a backup may lack a document that the status names, or the baseline that it follows. A
  * failure here shows when the status itself is published, or is repaired by replication. */
 static void repair_nodes(struct remote *r)
 {
-    static const enum document_type with_steps[] = {DOCUMENT_INVENTORY, DOCUMENT_STATUS};
+    static const enum document_type with_baselines[] = {DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     struct repair p = {.remote = r};
-    for (size_t i = 0; i < sizeof(with_steps) / sizeof(with_steps[0]); i++)
-        if (is_lacking_somewhere(r, shelf_step(r->shelf, with_steps[i]), true))
-            p.notes[p.count++] = shelf_step(r->shelf, with_steps[i])->note;
+    for (size_t i = 0; i < sizeof(with_baselines) / sizeof(with_baselines[0]); i++)
+        if (is_lacking_somewhere(r, shelf_baseline(r->shelf, with_baselines[i]), true))
+            p.notes[p.count++] = shelf_baseline(r->shelf, with_baselines[i])->note;
     shelf_each(r->shelf, add_if_lacking, &p);
     if (p.count > 0)
         (void)!remote_publish(r, &(struct remote_batch){.notes = p.notes, .count = p.count}, NULL, NULL);
@@ -120,10 +122,10 @@ static uint64_t highest_version(const struct attempt *a, const struct document *
 {
     const struct document_trust trust = {.root = root};
     const struct document *current = shelf_find(a->documents.shelf, DOCUMENT_STATUS, BYTES_NONE);
-    const struct document *step = shelf_step(a->documents.shelf, DOCUMENT_STATUS);
+    const struct document *baseline = shelf_baseline(a->documents.shelf, DOCUMENT_STATUS);
     uint64_t highest = current != NULL ? current->version : 0;
-    if (step != NULL && step->version > highest)
-        highest = step->version;
+    if (baseline != NULL && baseline->version > highest)
+        highest = baseline->version;
     for (size_t i = 0; i < a->remote->status_count; i++) {
         const struct document *d = a->remote->statuses[i];
         struct document *verified = NULL; /* the versions of a key that has lost the role do not count */
@@ -184,8 +186,8 @@ static int publish(struct attempt *a, struct document *status, struct err *err)
     for (size_t i = 0; i < q->note_count; i++)
         notes[i] = q->notes[i];
     size_t count = q->note_count;
-    if (q->step.len > 0)
-        notes[count++] = q->step;
+    if (q->baseline.len > 0)
+        notes[count++] = q->baseline;
     notes[count++] = status->note;
     const struct remote_batch batch = {
         .notes = notes, .count = count, .parts_shelf = a->documents.shelf, .wait = q->wait};
@@ -207,8 +209,8 @@ static int run(struct attempt *a, struct err *err)
     struct err why = {0};
     TRY(loader_open(&source, &a->documents, err));
     TRY(offer_notes(a, err));
-    if (a->request->step.len > 0)
-        TRY(offer_step(a, err));
+    if (a->request->baseline.len > 0)
+        TRY(offer_baseline(a, err));
     TRY(write_and_sign(a, err));
     int rc = shelf_offer(a->documents.shelf, buf_view(&a->note), SOURCE, now_ms(), &outcome, &status, &why);
     if (rc == ERR_THRESHOLD && a->request->on_incomplete != NULL)

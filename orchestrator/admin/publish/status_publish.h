@@ -13,8 +13,8 @@ struct status_request {                  /* unused members are zero */
      * in one batch with it. Those that the nodes already have are fine. */
     const struct bytes *notes;
     size_t note_count;
-    /* An expired status that the root role has signed, or empty. The next status follows it (shelf_step). */
-    struct bytes step;
+    /* An expired status that the root role has signed, or empty. The next status follows it (shelf_baseline). */
+    struct bytes baseline;
     const struct cli_list *root_keys, *root_names; /* keys of the root role that sign too */
     enum remote_wait wait;                         /* REMOTE_WAIT_ALL for a revocation or a halt */
     /* If set, it is called after each reservation and before the signature. An error ends the call. */

@@ -90,7 +90,7 @@ static int write_next(const struct arguments *g, struct loader *l, const struct 
     }
     TRY(shelf_offer(l->shelf, note, out, now_ms(), &outcome, &next, err));
     if (g->out == NULL)
-        TRY(document_files_keep_step(l->shelf, d->type, l->directory, err));
+        TRY(document_files_keep_baseline(l->shelf, d->type, l->directory, err));
     TRY(file_write(out, note, 0644, err));
     renew_due_print("renewed", next);
     fprintf(stderr, "enfilade: written to %s\n", out);

@@ -130,7 +130,7 @@ static int sign_status(const struct given *g, const struct loader *l, uint64_t s
     if (rc == 0)
         rc = check_note(g, s, buf_view(&note), err);
     if (rc == 0 && is_among(g->out, l->directory))
-        rc = document_files_keep_step(s, DOCUMENT_STATUS, l->directory, err);
+        rc = document_files_keep_baseline(s, DOCUMENT_STATUS, l->directory, err);
     if (rc == 0)
         rc = document_files_copy_parts(s, buf_view(&note), NULL, g->out, err);
     if (rc == 0)

@@ -24,7 +24,7 @@ struct founding {
     struct ed25519_key *key, *status_key;
     struct note_key keys[2]; /* the founding key and the status key */
     /* The founding key has another name in the root role. Otherwise that role would have signed the first inventory,
-     * and the server would keep it as a step (shelf_step) that it cannot verify once it pins the next root. */
+     * and the server would keep it as a baseline (shelf_baseline) that it cannot verify once it pins the next root. */
     struct note_key root_key;
     struct status_entry named[3];
     size_t named_count;
