@@ -5,13 +5,9 @@ set(dracut lib/dracut/modules.d/91enfilade) # after crypt, which writes the imag
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME boot)
 
 install(FILES ../systemd/enfilade-agent.service DESTINATION lib/systemd/system)
-install(PROGRAMS clevis/clevis-encrypt-enfilade clevis/clevis-decrypt-enfilade DESTINATION ${CMAKE_INSTALL_BINDIR})
-# It has the name of a program of clevis, so it is left out where sbin and bin are one directory.
-install(CODE "
-  get_filename_component(sbin \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/sbin\" REALPATH)
-  if(sbin MATCHES \"/sbin$\")
-    file(INSTALL \"${CMAKE_CURRENT_SOURCE_DIR}/clevis/clevis-luks-list\" DESTINATION \"\${CMAKE_INSTALL_PREFIX}/sbin\" TYPE PROGRAM)
-  endif()")
+install(PROGRAMS clevis/clevis-encrypt-enfilade clevis/clevis-decrypt-enfilade clevis/clevis-enfilade
+        DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(PROGRAMS clevis/clevis-luks-list DESTINATION lib/enfilade/clevis) # outside PATH, because clevis has a program of this name
 install(PROGRAMS decrypt_enfilade DESTINATION lib/cryptsetup/scripts)
 install(FILES initramfs-tools/conf DESTINATION ${tools}/conf-hooks.d RENAME enfilade)
 install(PROGRAMS initramfs-tools/hook DESTINATION ${tools}/hooks RENAME enfilade)
@@ -19,6 +15,6 @@ install(PROGRAMS initramfs-tools/premount DESTINATION ${tools}/scripts/init-prem
 install(PROGRAMS initramfs-tools/bottom DESTINATION ${tools}/scripts/init-bottom RENAME enfilade)
 install(PROGRAMS dracut/module-setup.sh DESTINATION ${dracut})
 install(FILES dracut/enfilade-initrd.service DESTINATION ${dracut})
-foreach(name encrypt decrypt)
-  install(FILES clevis/clevis-encrypt-enfilade.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 RENAME clevis-${name}-enfilade.1)
+foreach(name clevis-encrypt-enfilade clevis-decrypt-enfilade clevis-enfilade)
+  install(FILES clevis/clevis-encrypt-enfilade.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 RENAME ${name}.1)
 endforeach()

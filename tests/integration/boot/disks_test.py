@@ -6,13 +6,13 @@ import json
 import pathlib
 import re
 import shutil
+import subprocess
 import unittest
 import zlib
 
 import boot_network
 from boot_network import SECRETS
 from world import BIN, execute
-from world import TOP
 
 PIN = '{"secret": "disk"}'
 DAY = 86400
@@ -24,7 +24,10 @@ class Disks(unittest.TestCase):
         cls.w = boot_network.network("disks", ["disk", "tiny"])
         cls.addClassCleanup(cls.w.close)
         cls.client = boot_network.install_client(cls.w, cls.w.dir / "etc")
-        cls.env = {**cls.w.env, "PATH": f"{TOP}/deploy/boot/clevis:{cls.w.env['PATH']}:/usr/sbin", "ENFILADE_CONFIG": str(cls.client)}
+        cls.usr = cls.w.dir / "usr"  # what an initramfs has of the product: the scripts, and no enfilade-admin
+        for component in ("client", "boot"):
+            subprocess.run(["cmake", "--install", BIN.parent, "--component", component, "--prefix", cls.usr], check=True, capture_output=True)
+        cls.env = {**cls.w.env, "PATH": f"{cls.usr}/sbin:{cls.usr}/bin:/usr/sbin:/usr/bin", "ENFILADE_CONFIG": str(cls.client)}
         cls.w.localnet("start")
 
     def do(self, *words, stdin=b"", code=0):
@@ -35,7 +38,7 @@ class Disks(unittest.TestCase):
         return done
 
     def files(self, client, code=0):
-        done = self.do(BIN / "enfilade", "agent", "files", "--config", client, code=code)
+        done = self.do("enfilade", "agent", "files", "--config", client, code=code)
         return [line.split(" ", 1) for line in done.out.splitlines()] if code == 0 else done.err
 
     def variant(self, pattern, replacement):
@@ -71,13 +74,18 @@ class Disks(unittest.TestCase):
         self.do("cryptsetup", "open", "--test-passphrase", "--key-slot=1", "--key-file=-", image, stdin=passphrase)
         for secret in (passphrase, SECRETS["disk"], base64.urlsafe_b64encode(SECRETS["disk"])[:40]):
             self.assertNotIn(secret, image.read_bytes())
-        self.do("clevis", "luks", "regen", "-q", "-d", image, "-s", "1")
+        self.do("clevis", "enfilade", "luks", "regen", "-q", "-d", image, "-s", "1")
         renewed = self.do("clevis", "luks", "pass", "-d", image, "-s", "1").out.encode()
         self.assertNotEqual(renewed, passphrase)
         self.do("cryptsetup", "open", "--test-passphrase", "--key-slot=1", "--key-file=-", image, stdin=renewed)
         shared = '{"t":2,"pins":{"enfilade":[{"secret":"disk"},{"secret":"disk"}]}}'
         self.do("clevis", "luks", "bind", "-y", "-k", key, "-d", image, "sss", shared)
-        self.assertEqual(self.do("clevis", "luks", "list", "-d", image).out, f"1: enfilade '{PIN.replace(' ', '')}'\n2: sss '{shared}'\n")
+        listing = f"1: enfilade '{PIN.replace(' ', '')}'\n2: sss '{shared}'\n"
+        self.assertEqual(self.do("clevis", "enfilade", "luks", "list", "-d", image).out, listing)
+        self.assertIn("1: unknown pin 'enfilade'", self.do("clevis", "luks", "list", "-d", image).out)  # clevis's own program runs
+        (self.usr / "sbin").mkdir(exist_ok=True)
+        (self.usr / "sbin/clevis-luks-list").symlink_to(self.usr / "lib/enfilade/clevis/clevis-luks-list")  # as the manual offers
+        self.assertEqual(self.do("clevis", "luks", "list", "-d", image).out, listing)
         self.env["ENFILADE_CONFIG"] = str(self.variant(r"\Z", 'source: "192.0.2.1"\ndeadline_s: 1\n'))  # an address that we lack
         self.addCleanup(self.env.update, ENFILADE_CONFIG=str(self.client))
         self.do("clevis", "luks", "pass", "-d", image, "-s", "1", code=1)
@@ -88,6 +96,7 @@ class Disks(unittest.TestCase):
         tcti, = [path for kind, path in listed if kind == "program"]
         self.assertIn("libtss2-tcti-device", tcti)
         self.assertIn(["module", "tpm_crb"], listed)
+        self.assertFalse(list(self.usr.rglob("enfilade-admin")))
         program = self.w.dir / "enfilade"
         self.do("strip", "-o", program, BIN / "enfilade")
 
@@ -100,6 +109,15 @@ class Disks(unittest.TestCase):
             print(f"\ninitramfs, {title}: {sum(sizes[p][0] for p in part) / 1e6:.1f} MB, "
                   f"{sum(sizes[p][1] for p in part) / 1e6:.1f} MB with gzip", end="", flush=True)
         self.assertFalse([path for path in whole if re.search("curl|xml|nng|lmdb|p11", path.name)], "libraries of nodes and helpers")
+
+    def test_3b_the_scripts_run_only_commands_of_the_thin_program(self):
+        scripts = [path for path in self.usr.rglob("*") if path.is_file() and path.name != "enfilade" and "man" not in path.parts]
+        text = "".join(path.read_text() for path in scripts)
+        self.assertNotIn("enfilade-admin", text)
+        commands = set(re.findall(r"(?m)(?:^ *|[({] ?|^ExecStart=\S*)enfilade ([a-z]+(?: [a-z]+)?)\b", text))
+        self.assertEqual(commands, {"open", "agent", "agent files"})
+        for command in commands:
+            self.do("enfilade", *command.split(), "--help")
 
     def test_4_what_would_not_boot_is_refused(self):
         self.assertIn("has no `state`", self.files(self.variant(r"state: .*\n", ""), 2))
@@ -125,9 +143,9 @@ class Disks(unittest.TestCase):
         self.w.set_clock(passed_s=40 * DAY)  # roster, inventory and status have ended
         self.w.run("renew", "--config", operator, "--keys", self.w.net / "keys")
         self.w.localnet("start")
-        done = self.do("sh", "-c", '"$0" open disk --wait=60s --config "$1" | base64', BIN / "enfilade", image("whole"))
+        done = self.do("sh", "-c", '"$0" open disk --wait=60s --config "$1" | base64', "enfilade", image("whole"))
         self.assertEqual(base64.b64decode(done.out), SECRETS["disk"], done.err)
-        done = self.do("sh", "-c", '"$0" open disk --config "$1" | base64', BIN / "enfilade", image("stateless", "/state/"))
+        done = self.do("sh", "-c", '"$0" open disk --config "$1" | base64', "enfilade", image("stateless", "/state/"))
         self.assertEqual(base64.b64decode(done.out), SECRETS["disk"], done.err)
 
 
