@@ -3,7 +3,13 @@
 
 host fresh 10.0.0.11
 on fresh <<'S'
-apt-get install ./enfilade_*.deb
+apt-get install ./enfilade-client_*.deb ./enfilade-disks_*.deb
+test "$(echo /usr/bin/enfilade*)" = /usr/bin/enfilade
+enfilade enroll --help >/dev/null
+enfilade secret list 2>&1 | grep 'Install the package' || test "${PIPESTATUS[*]}" = '2 0'
+systemd-analyze verify --man=no enfilade-agent.service
+apt-get install --purge ./enfilade_*.deb
+enfilade secret list --help >/dev/null
 for program in /usr/bin/enfilade*; do "$program" --help >/dev/null; done
 test -z "$(getent group enfilade)"
 test -d /etc/enfilade
@@ -12,9 +18,9 @@ systemctl start enfilade-agent || : # its confinement lets it come as far as its
 eventually sh -c 'journalctl -u enfilade-agent | grep /etc/enfilade/agent.yaml'
 systemctl reset-failed enfilade-agent
 rmdir /var/lib/enfilade-agent
-apt-get install ./enfilade-disks_*.deb
 clevis-encrypt-enfilade '{"secret": "disk"}' 2>&1 | grep client.yaml || test "${PIPESTATUS[*]}" = '2 0'
 test -x /lib/cryptsetup/scripts/decrypt_enfilade
+test -x /usr/lib/enfilade/clevis/clevis-luks-list
 S
 blocks packages Install | on fresh
 on fresh <<'S'
