@@ -11,7 +11,9 @@
 
 /* The option of the commands that seal, and its line in the help. */
 #define ATTESTATION_OPTION "attestation"
-#define ATTESTATION_HELP "a member's key attestation, if it cannot be fetched (repeatable)"
+#define ATTESTATION_ROW(type, member)                                                                                  \
+    OPTION_LIST(type, member, ATTESTATION_OPTION, "FILE",                                                              \
+                "A member's key attestation, if it cannot be fetched. Can be repeated.")
 
 struct attestation_source { /* all members are borrowed, and may be NULL */
     const struct cli_list *files;

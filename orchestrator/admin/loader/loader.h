@@ -14,7 +14,6 @@
 
 /* The option of every command that signs with a connected configuration, and its line in the help. */
 #define LOADER_OFFLINE_OPTION "offline"
-#define LOADER_OFFLINE_HELP "use the documents that were fetched last, and contact no node"
 #define LOADER_OFFLINE_ROW(type, member)                                                                               \
     OPTION_FLAG(type, member, LOADER_OFFLINE_OPTION, "Use the documents that were fetched last, and contact no node.")
 

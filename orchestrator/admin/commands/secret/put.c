@@ -279,7 +279,7 @@ static int fail(const struct put *p, struct err *err)
     return named_fail(err, p->options.json, EXIT_UNKNOWN, "stored", "unknown");
 }
 
-/* The dispatcher would print an extra operand, which may be the value. */
+/* An extra operand is usually the value, so this counts the operands and says where the value belongs. */
 static int read_arguments(struct put *p, struct operands operands, struct err *err)
 {
     if (operands.count != 1)

@@ -46,8 +46,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
-    OPTION_FLAG(struct arguments, is_offline, LOADER_OFFLINE_OPTION,
-                "Use the documents that were fetched last, and contact no node."),
+    LOADER_OFFLINE_ROW(struct arguments, is_offline),
     OPTION_CONFIG(struct arguments, config),
     OPTION_JSON(struct arguments, json),
 };

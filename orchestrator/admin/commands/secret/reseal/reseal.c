@@ -295,8 +295,7 @@ static const struct command_option options[] = {
                 "How long the new envelopes can be opened (default: until the old ones expire)."),
     OPTION_FLAG(struct batch, terms.dry_run, "dry-run",
                 "Print what would change, without opening or writing anything."),
-    OPTION_LIST(struct batch, attestation_files, ATTESTATION_OPTION, "FILE",
-                "A member's key attestation, if it cannot be fetched. Can be repeated."),
+    ATTESTATION_ROW(struct batch, attestation_files),
     OPTION_CONFIG(struct batch, config),
     OPTION_JSON(struct batch, json),
 };

@@ -313,10 +313,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct given, expires, "expires", "SPAN", "How long the envelope can be opened (default: 365d)."),
     OPTION_LIST(struct given, documents, "documents", "FILE",
                 "In place of --config, once for each document: the root first, then the roster and status."),
-    OPTION_LIST(struct given, attestations, ATTESTATION_OPTION, "FILE",
-                "A member's key attestation, if it cannot be fetched. Can be repeated."),
-    OPTION_FLAG(struct given, is_offline, LOADER_OFFLINE_OPTION,
-                "Use the documents that were fetched last, and contact no node."),
+    ATTESTATION_ROW(struct given, attestations),
+    LOADER_OFFLINE_ROW(struct given, is_offline),
     OPTION_CONFIG(struct given, config),
     OPTION_JSON(struct given, json),
 };
