@@ -233,7 +233,7 @@ def a_release_train(fx):
     fx.approve("carol", "yes", id_)
     assert opens()
     fx.crash("n1")
-    hash_ = re.search(r"--revoke-standing (\w{64})", fx.approve("alice", "withdraw", id_, code=4).err)[1]
+    hash_ = re.search(r"revoke --standing (\w{64})", fx.approve("alice", "withdraw", id_, code=4).err)[1]
     fx.w.localnet("start", "n1")
     assert opens() and fx.listed()[id_]["ended_by"] == "alice"  # n1 has not heard of it
     fx.revoke("--revoke-standing", hash_)

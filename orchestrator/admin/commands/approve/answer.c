@@ -98,7 +98,7 @@ int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_ye
     if (a.kind == APPROVAL_WITHDRAWAL)
         return err_set(err, code,
                        "the other members may still accept this standing approval: try again, or have it revoked with "
-                       "`enfilade document status --revoke-standing %s`",
+                       "`enfilade revoke --standing %s`",
                        hash);
     return err_set(err, code, "only %zu of %zu members stored the answer, which is too few: try again", taken,
                    m->member_count);

@@ -188,11 +188,3 @@ const struct command command_network_status = {
                "enfilade network status --envelopes --without n2",
     .run = run,
 };
-
-/* TRANSITION: verb_network still names this, but the dispatcher runs the command above. */
-int network_status(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return EXIT_INTERNAL;
-}

@@ -195,8 +195,8 @@ const struct command command_build_sign = {
         "NAME is `builds.name` of a policy that lists your key. VERSION is a whole number that rises with each build. "
         "If the policy needs several signers, each runs this command alone. It is safe to run it again.\n"
         "\n"
-        "The measurements of a published version cannot be changed. To revoke a version, run `enfilade document status "
-        "--revoke-build NAME@VERSION`.",
+        "The measurements of a published version cannot be changed. To revoke a version, run `enfilade revoke "
+        "NAME@VERSION`.",
     .notes = USER_KEY_HELP,
     .example = "enfilade build sign web 42 --from reference.yaml",
     .exit_codes = "0 every node has it, 2 usage, 3 no policy lists the key, 4 a node does not answer, 5 this version "
