@@ -1,12 +1,13 @@
 /* collateral_poll: polls each server in turn, over one connection at a time.
  *
- *   IDLE ──▶ LISTING ──▶ GETTING ──▶ STORING      an empty page ends the call
+ *   idle ──▶ listing ──▶ getting ──▶ storing      an empty page ends the call
  *            next page ◀─ next batch ◀──┘ */
 #include "node/collateral/collateral_poll.h"
 #include "common/base/log.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/collateral/collateral_expiry.h"
 #include "common/collateral/collateral_issuers.h"
+#include "common/dial/dial_ask.h"
 #include "node/documents/log_once.h"
 #include "node/documents/updater_plan.h"
 #include <stdlib.h>
@@ -18,7 +19,7 @@ struct collateral_poll {
     struct collateral_batch_queue *to;
     const struct node *node;
     uv_loop_t *loop;
-    enum { IDLE, LISTING, GETTING, STORING } state;
+    bool is_calling;
     uint64_t next_ms; /* monotonic time of the next round */
     size_t tried;     /* servers in this round */
     /* for each server, the digest of its set when it last had nothing new */
@@ -26,7 +27,8 @@ struct collateral_poll {
     struct log_once logged;
     struct call {
         name_text server;
-        struct dial *dial;
+        struct dial_ask ask;
+        uint64_t began_ms;
         struct message *page;
         size_t next_label, asked, taken;
         uint8_t digest[HASH_LEN]; /* of the first page */
@@ -34,12 +36,6 @@ struct collateral_poll {
         struct err why;           /* the first thing that went wrong */
     } call;
 };
-
-static void disconnect(struct call *c)
-{
-    dial_close(c->dial);
-    c->dial = NULL;
-}
 
 static void end_call(struct collateral_poll *r)
 {
@@ -50,28 +46,30 @@ static void end_call(struct collateral_poll *r)
         log_once_forget(&r->logged, c->server);
     else if (log_once_is_new(&r->logged, c->server))
         log_warn("cannot fetch collateral from %s: %s; retrying periodically", c->server, c->why.text);
-    disconnect(c);
+    dial_ask_close(&c->ask);
     message_free(c->page);
-    *c = (struct call){.dial = NULL};
-    r->state = IDLE;
+    *c = (struct call){.page = NULL};
+    r->is_calling = false;
     r->tried++;
 }
 
 /* ---- requests */
 
-static void ask(struct collateral_poll *r, const struct message *m)
+static void ask(struct collateral_poll *r, const struct message *m, enum message_type expected)
 {
-    struct err err = {.code = 0};
-    r->state = m->type == MESSAGE_COLLATERAL_GET ? GETTING : LISTING;
-    int rc = conn_send(dial_conn(r->call.dial), m, &err);
+    struct call *c = &r->call;
+    const uint64_t spent_ms = clock_monotonic_ms(&r->node->clock) - c->began_ms;
+    int rc = spent_ms < SERVER_MS ? dial_ask(&c->ask, m, expected, SERVER_MS - (unsigned)spent_ms, &c->why)
+                                  : err_set(&c->why, ERR_DEADLINE, "the transfer did not finish within a minute");
     if (rc != 0)
-        conn_abort(dial_conn(r->call.dial), rc, err.text);
+        end_call(r);
 }
 
 static void ask_page(struct collateral_poll *r, struct bytes after)
 {
-    ask(r, &(struct message){.type = MESSAGE_COLLATERAL_LIST_GET,
-                             .collateral_list_get = {after, BYTES_OF(r->known_digests[r->tried])}});
+    const struct message m = {.type = MESSAGE_COLLATERAL_LIST_GET,
+                              .collateral_list_get = {after, BYTES_OF(r->known_digests[r->tried])}};
+    ask(r, &m, MESSAGE_COLLATERAL_LIST);
 }
 
 /* An expired item is skipped permanently, so this uses only a time that the status confirms. */
@@ -107,7 +105,8 @@ static void ask_next(struct collateral_poll *r)
         bytes += label->size;
     }
     if (c->asked > 0)
-        ask(r, &(struct message){.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names, c->asked}}});
+        ask(r, &(struct message){.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names, c->asked}}},
+            MESSAGE_COLLATERAL);
     else
         ask_page(r, page->labels.at[page->labels.count - 1].name);
 }
@@ -125,7 +124,7 @@ static void on_stored(void *arg, const struct msg_collateral_taken *taken)
             (void)err_set(&c->why, err_from_wire((unsigned)o->code), "an item was not accepted: %.*s", (int)o->text.len,
                           (const char *)o->text.p);
     }
-    if (c->dial != NULL)
+    if (c->ask.dial != NULL)
         ask_next(r);
     else
         end_call(r);
@@ -135,7 +134,6 @@ static void on_items(struct collateral_poll *r, struct message *m)
 {
     if (m->collateral.items.count < r->call.asked)
         (void)err_set(&r->call.why, ERR_NOT_FOUND, "it sent fewer items than it had listed");
-    r->state = STORING;
     int rc = collateral_batch_start(r->to, &m->collateral, NULL, on_stored, r);
     message_free(m);
     if (rc == 0)
@@ -161,52 +159,35 @@ static void on_page(struct collateral_poll *r, struct message *m)
     end_call(r);
 }
 
-/* ---- the connection */
-
-static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
-{
-    (void)peer;
-    conn_deadline(c, SERVER_MS, "the transfer did not finish within a minute");
-    if (tls_level(conn_tls(c)) >= LEVEL_COLLATERAL)
-        ask_page(arg, BYTES_NONE);
-    else
-        conn_abort(c, ERR_VERSION, "that server's release does not serve collateral: upgrade it");
-}
-
-static void on_message(void *arg, struct message *m)
-{
-    if (m->type == MESSAGE_COLLATERAL)
-        on_items(arg, m);
-    else
-        on_page(arg, m);
-}
-
-static void on_close(void *arg, const struct err *why)
+static void on_answer(void *arg, struct message *m, const struct err *why)
 {
     struct collateral_poll *r = arg;
-    r->call.why = *why;
-    disconnect(&r->call);
-    if (r->state != STORING)
+    if (m == NULL) {
+        r->call.why = *why;
         end_call(r);
-}
-
-static bool allowed(void *arg, enum message_type type)
-{
-    const struct collateral_poll *r = arg;
-    return (r->state == LISTING && type == MESSAGE_COLLATERAL_LIST) ||
-           (r->state == GETTING && type == MESSAGE_COLLATERAL);
+    } else if (m->type == MESSAGE_COLLATERAL) {
+        on_items(r, m);
+    } else {
+        on_page(r, m);
+    }
 }
 
 static int call(struct collateral_poll *r, const struct leaf *l, const struct roster_node *server)
 {
-    static const struct dial_events events = {on_ready, on_message, on_close, allowed};
     struct call *c = &r->call;
     struct tls_context *tls = NULL;
     memcpy(c->server, server->name, sizeof(c->server));
-    r->state = LISTING;
+    c->began_ms = clock_monotonic_ms(&r->node->clock);
+    c->ask = (struct dial_ask){.on_answer = on_answer,
+                               .arg = r,
+                               .level = LEVEL_COLLATERAL,
+                               .too_old = "that server's release does not serve collateral: upgrade it"};
+    r->is_calling = true;
     TRY(tls_context_toward(leaf_context(l), BYTES(server->identity.der, server->identity.len), &tls, &c->why));
-    int rc = dial_start(r->loop, tls, &(struct dial_target){.node = server}, &events, r, &c->dial, &c->why);
+    int rc = dial_ask_open(&c->ask, r->loop, tls, &(struct dial_target){.node = server}, &c->why);
     tls_context_unref(tls);
+    if (rc == 0)
+        ask_page(r, BYTES_NONE);
     return rc;
 }
 
@@ -233,7 +214,7 @@ static void end_round(struct collateral_poll *r)
 void collateral_poll_tick(struct collateral_poll *r, const struct leaf *l)
 {
     const struct node *n = r->node;
-    if (r->state != IDLE || l == NULL || leaf_context(l) == NULL || clock_monotonic_ms(&r->node->clock) < r->next_ms ||
+    if (r->is_calling || l == NULL || leaf_context(l) == NULL || clock_monotonic_ms(&r->node->clock) < r->next_ms ||
         !collateral_is_needed(n->shelf))
         return;
     const struct roster_node *server =
@@ -256,7 +237,7 @@ int collateral_poll_new(struct collateral_batch_queue *to, uv_loop_t *loop, stru
 
 void collateral_poll_stop(struct collateral_poll *r)
 {
-    disconnect(&r->call);
+    dial_ask_close(&r->call.ask);
 }
 
 void collateral_poll_free(struct collateral_poll *r)

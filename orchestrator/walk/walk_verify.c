@@ -3,6 +3,7 @@
  *   Begin{opened_with, the links of all stages} ─▶ each member that served the share's stage ─▶ Release{entry, receipt}
  *   Documents{the envelope with the record}     ─▶ the same members, which pass it on to all nodes */
 #include "common/admission/holders.h"
+#include "common/dial/dial_ask.h"
 #include "common/documents/repair_record.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/walk/walk_inside.h"
@@ -15,7 +16,7 @@ struct reporting;
 
 struct call { /* to one member */
     struct reporting *all;
-    struct dial *dial;
+    struct dial_ask ask;
     struct message begin;
     struct message *release;
 };
@@ -30,53 +31,16 @@ struct reporting {
     uint8_t path[REPAIR_PATH_MAX * HASH_LEN];
 };
 
-/* ---- one connection */
-
-static void fail(struct call *c)
-{
-    dial_close(c->dial);
-    c->dial = NULL;
-    c->all->is_waiting = false; /* the record needs every member's entry */
-}
-
-static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
+static void on_answer(void *arg, struct message *m, const struct err *why)
 {
     struct call *c = arg;
-    (void)peer;
-    conn_deadline(conn, VERIFY_MS, "waiting for the entry of a verified share");
-    if (conn_send(conn, &c->begin, &(struct err){0}) != 0)
-        fail(c);
-}
-
-static void on_message(void *arg, struct message *m)
-{
-    struct call *c = arg;
-    if (m->type == MESSAGE_RELEASE)
-        c->release = m;
-    if (m->type != MESSAGE_WORKING && --c->all->awaited_count == 0)
+    if (why != NULL || --c->all->awaited_count == 0) /* the record needs every member's entry */
         c->all->is_waiting = false;
-    if (m != c->release)
+    if (c->release == NULL)
+        c->release = m;
+    else
         message_free(m);
 }
-
-static void on_close(void *arg, const struct err *why)
-{
-    (void)why;
-    fail(arg);
-}
-
-static bool allowed(void *arg, enum message_type type)
-{
-    const struct call *c = arg;
-    if (!c->all->is_waiting)
-        return false;
-    return type == MESSAGE_WORKING || type == (c->release == NULL ? MESSAGE_RELEASE : MESSAGE_DOCUMENTS);
-}
-
-static const struct dial_events events = {
-    .on_ready = on_ready, .on_message = on_message, .on_close = on_close, .allowed = allowed};
-
-/* ---- one stage */
 
 static int await_answers(struct walk *w, struct reporting *v)
 {
@@ -98,11 +62,13 @@ static int report(struct walk *w, unsigned stage, const struct envelope_member *
         if (to.node == NULL)
             return ERR_NOT_FOUND;
         c->all = v;
+        c->ask = (struct dial_ask){.on_answer = on_answer, .arg = c};
         walk_begin_fill_session(w, g->node, stage, g->slot, &c->begin);
         c->begin.begin.opened_with = BYTES_OF(rebuilt->commitment);
         memcpy(v->proofs[i].node, g->node, sizeof(name_text));
         memcpy(v->proofs[i].log_key, to.node->log.public, ED25519_PUBLIC_LEN);
-        TRY(dial_start(w->in.loop, tls, &to, &events, c, &c->dial, &(struct err){0}));
+        TRY(dial_ask_open(&c->ask, w->in.loop, tls, &to, &(struct err){0}));
+        TRY(dial_ask(&c->ask, &c->begin, MESSAGE_RELEASE, VERIFY_MS, NULL));
     }
     return await_answers(w, v);
 }
@@ -138,10 +104,8 @@ static int publish(struct walk *w, struct bytes note, struct reporting *v)
     const struct message offer = {.type = MESSAGE_DOCUMENTS, .documents.notes = {notes, 1}};
     const struct message request = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&nothing, 1}};
     for (size_t i = 0; i < v->count; i++) {
-        if (v->calls[i].dial == NULL)
-            return ERR_CLOSED;
-        TRY(conn_send(dial_conn(v->calls[i].dial), &offer, &(struct err){0}));
-        TRY(conn_send(dial_conn(v->calls[i].dial), &request, &(struct err){0}));
+        TRY(dial_ask_tell(&v->calls[i].ask, &offer, NULL));
+        TRY(dial_ask(&v->calls[i].ask, &request, MESSAGE_DOCUMENTS, VERIFY_MS, NULL));
     }
     return await_answers(w, v);
 }
@@ -162,7 +126,7 @@ static void verify_stage(struct walk *w, unsigned stage, const struct envelope_m
     if (rc == 0)
         (void)!depot_offer(w->in.depot, buf_view(&note), "the envelope with its verified share", NULL);
     for (size_t i = 0; i < v->count; i++) {
-        (rc == 0 ? dial_park : dial_close)(v->calls[i].dial);
+        (rc == 0 ? dial_ask_park : dial_ask_close)(&v->calls[i].ask);
         message_free(v->calls[i].release);
     }
     buf_done(&note);
