@@ -1,9 +1,16 @@
 #!/usr/bin/python3
 # one_flight_test: a visit needs no Challenge, members share quotes, and a walk falls back where that would not be safe.
-"""Each stage asks for another PCR of a software TPM. The nodes run on a fake clock, and the workloads on the real one."""
+"""Each stage asks for another PCR of a software TPM. The nodes run on a fake clock.
+
+A workload waits half a second for a slow member, and then makes another quote or connection, which rightly changes the counts.
+So the workloads' timers stand still, and the counts are the same on a busy machine."""
+import concurrent.futures
 import json
 import re
 import shutil
+import struct
+import threading
+import time
 import unittest
 
 import quote_hook
@@ -18,6 +25,7 @@ STAGES = testnet.stages(*(testnet.stage(name, testnet.all_of(testnet.ENROLLED, t
 PER_WALK = "quotes: per_walk\n" + STAGES
 SEALED_TO = ["gate:1:n1", "vault:2:n2,n3,n4", "final:1:n5"]
 ASKED = ("n1", "n2", "n3", "n5")
+QUOTE_WAIT_NS = 510_000_000  # just over SHARED_QUOTES_WAIT_MS
 
 
 class OneFlight(unittest.TestCase):
@@ -33,7 +41,9 @@ class OneFlight(unittest.TestCase):
         w.localnet("start")
         cls.reference = Client(w.config())
         cls.reference.fetch("unlock")
-        cls.env = {key: value for key, value in w.env.items() if key not in w.shifted}
+        cls.clock = w.dir / "stop-clock"
+        cls.clock.touch()
+        cls.env = w.env | {"LD_PRELOAD": str(world.SHIMS / "libstop_clock.so"), "ENFILADE_STOP_CLOCK": str(cls.clock)}
         cls.start_counting_tpm()
 
     @classmethod
@@ -44,31 +54,32 @@ class OneFlight(unittest.TestCase):
         assert found == 1, text
         w.config("counted").write_text(text.replace(w.tcti, cls.tpm.tcti))
 
+    def setUp(self):
+        shutil.rmtree(self.w.dir / "counted-state", ignore_errors=True)  # it remembers which members were slow
+        self.stop_clock(time.monotonic_ns())
+
+    def stop_clock(self, at_ns):
+        self.stopped_ns = at_ns
+        with open(self.clock, "r+b") as file:
+            file.write(struct.pack("q", at_ns))
+
     def counters(self, nodes):
         rows = self.w.status()
         return {name: sum(rows[node]["counters"][name] for node in nodes) for name in ("challenges", "releases")}
 
-    def count(self, walk, during_first_quote=None):
-        """Returns how many quotes, Challenges and releases the walk took."""
+    def count(self, walk, during=None):
+        """Returns how many quotes, Challenges and releases the walk took. `during` maps a quote's number to a function."""
         quotes = []
 
         def on_quote():
-            if during_first_quote and not quotes:
-                during_first_quote()
             quotes.append(1)
+            if during and len(quotes) in during:
+                during[len(quotes)]()
         self.tpm.on_quote = on_quote
         before = self.counters(self.w.nodes)
         walk()
         after = self.counters(self.w.nodes)
         return {"quotes": len(quotes), **{name: after[name] - before[name] for name in after}}
-
-    def assert_counts(self, expected, measure):
-        """A member that stalls for half a second is not waited for, which rightly changes the counts. So a busy machine gets more tries."""
-        counts = []
-        while len(counts) < 4 and expected not in counts:
-            shutil.rmtree(self.w.dir / "counted-state", ignore_errors=True)  # it remembers which members were slow
-            counts.append(measure())
-        self.assertIn(expected, counts)
 
     def running_program(self, name):
         """Returns a function that opens the secret on the connections that the program has kept from its first walk."""
@@ -100,32 +111,34 @@ class OneFlight(unittest.TestCase):
         return session
 
     def test_a_new_process_gets_its_nonces_with_the_handshakes(self):
-        def measure():
-            counted = self.count(lambda: self.new_process("unlock"))
-            return counted["challenges"], counted["releases"]
-        self.assert_counts((0, 4), measure)
+        self.assertEqual(self.count(lambda: self.new_process("unlock")), {"quotes": 3, "challenges": 0, "releases": 4})
 
     def test_one_quote_for_each_stage(self):
-        self.assert_counts({"quotes": 3, "challenges": 0, "releases": 4}, lambda: self.count(self.running_program("unlock")))
+        self.assertEqual(self.count(self.running_program("unlock")), {"quotes": 3, "challenges": 0, "releases": 4})
 
     def test_one_quote_for_the_walk_has_the_registers_of_every_stage(self):
-        self.assert_counts({"quotes": 1, "challenges": 0, "releases": 4}, lambda: self.count(self.running_program("once")))
+        self.assertEqual(self.count(self.running_program("once")), {"quotes": 1, "challenges": 0, "releases": 4})
 
-    def test_the_quote_does_not_wait_for_a_member_that_never_connects(self):
+    def test_the_quote_does_not_wait_long_for_a_member_that_does_not_connect(self):
+        silent, has_second_quote = [self.w.pid("n3")], threading.Event()
+
         def walk():
-            self.w.freeze([self.w.pid("n3")])
-            try:
-                self.new_process("unlock")
-            finally:
-                self.w.thaw([self.w.pid("n3")])
-        self.assert_counts({"quotes": 4, "challenges": 0, "releases": 4}, lambda: self.count(walk))
+            self.w.freeze(silent)
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                opened = pool.submit(self.new_process, "unlock")
+                # Time may pass before the wait has begun, so it passes up to four times. That is too little to give n3 up.
+                for patience_s in (1, 3, 9, 27):
+                    if not has_second_quote.wait(patience_s):
+                        self.stop_clock(self.stopped_ns + QUOTE_WAIT_NS)
+                has_second_quote.wait(30)
+                self.w.thaw(silent)
+                opened.result()
+        self.assertEqual(self.count(walk, during={2: has_second_quote.set}), {"quotes": 4, "challenges": 0, "releases": 4})
 
     def test_a_program_that_was_idle_has_fresh_nonces(self):
-        def measure():
-            walk, session = self.running_program("unlock"), self.reference_session()
-            self.let_nonces_expire([self.connection_with_nonce(session, node) for node in ASKED])
-            return self.count(walk)
-        self.assert_counts({"quotes": 3, "challenges": 0, "releases": 4}, measure)
+        walk, session = self.running_program("unlock"), self.reference_session()
+        self.let_nonces_expire([self.connection_with_nonce(session, node) for node in ASKED])
+        self.assertEqual(self.count(walk), {"quotes": 3, "challenges": 0, "releases": 4})
 
     def test_an_expired_nonce_is_answered_with_a_challenge(self):
         session = self.reference_session()
@@ -137,8 +150,8 @@ class OneFlight(unittest.TestCase):
         self.assertEqual(session.ask_at_once(connection, begin, old, attest)[0], "Challenge")
 
     def test_nonces_that_expire_during_the_quote_cost_further_quotes(self):
-        self.assert_counts({"quotes": 5, "challenges": 4, "releases": 4},
-                           lambda: self.count(self.running_program("once"), during_first_quote=lambda: self.w.jump(31)))
+        counted = self.count(self.running_program("once"), during={1: lambda: self.w.jump(31)})
+        self.assertEqual(counted, {"quotes": 5, "challenges": 4, "releases": 4})
 
     def remarks(self, *arguments):
         report = json.loads(self.w.run("policy", *arguments, "--json", code=None).out)
