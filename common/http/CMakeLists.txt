@@ -1,5 +1,5 @@
 # enf_http: an HTTP/1.1 server on libuv and a blocking client. README.md explains the choice of llhttp.
-add_library(enf_http STATIC http_client.c http_reader.c http_server.c http_url.c)
+add_library(enf_http STATIC http_client.c http_reader.c http_server.c http_url.c wiped_heap.c)
 target_link_libraries(enf_http PUBLIC enf_base enf_net)
 
 pkg_check_modules(LLHTTP QUIET IMPORTED_TARGET libllhttp>=8.1)

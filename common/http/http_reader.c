@@ -1,6 +1,6 @@
 /* http_reader: the only file that calls llhttp. */
 #include "common/http/http_reader.h"
-#include "common/base/secret.h"
+#include "common/http/wiped_heap.h"
 #include <llhttp.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,13 +9,19 @@
 struct http_reader {
     llhttp_t parser;
     size_t allowed_len; /* how many more bytes the message may have */
-    struct buf target, body;
-    struct buf headers; /* a line with the name, then a line with the value */
+    struct wiped_buf target, body;
+    struct wiped_buf headers; /* a line with the name, then a line with the value */
     int error;
     bool is_in_body, is_complete;
     uint8_t last_byte;
     struct http_message message;
 };
+
+static int append(struct http_reader *r, struct wiped_buf *to, const char *piece, size_t len)
+{
+    r->error = wiped_buf_put(to, BYTES(piece, len));
+    return r->error == 0 ? HPE_OK : HPE_USER;
+}
 
 static int on_begin(llhttp_t *parser)
 {
@@ -27,16 +33,13 @@ static int on_begin(llhttp_t *parser)
 static int on_target(llhttp_t *parser, const char *piece, size_t len)
 {
     struct http_reader *r = parser->data;
-    buf_put(&r->target, BYTES(piece, len));
-    return HPE_OK;
+    return append(r, &r->target, piece, len);
 }
 
 static int on_header_piece(llhttp_t *parser, const char *piece, size_t len)
 {
     struct http_reader *r = parser->data;
-    if (!r->is_in_body) /* trailers are ignored */
-        buf_put(&r->headers, BYTES(piece, len));
-    return HPE_OK;
+    return r->is_in_body ? HPE_OK : append(r, &r->headers, piece, len); /* trailers are ignored */
 }
 
 static int on_header_part_end(llhttp_t *parser)
@@ -54,8 +57,7 @@ static int on_headers(llhttp_t *parser)
 static int on_body(llhttp_t *parser, const char *piece, size_t len)
 {
     struct http_reader *r = parser->data;
-    buf_put(&r->body, BYTES(piece, len));
-    return HPE_OK;
+    return append(r, &r->body, piece, len);
 }
 
 static enum http_method method_of(const llhttp_t *parser)
@@ -92,10 +94,10 @@ static int on_complete(llhttp_t *parser)
         r->message.status = parser->status_code;
     } else {
         r->message.method = method_of(parser);
-        split_target(buf_view(&r->target), &r->message);
+        split_target(BYTES(r->target.p, r->target.len), &r->message);
     }
-    r->message.headers = buf_view(&r->headers);
-    r->message.body = buf_view(&r->body);
+    r->message.headers = BYTES(r->headers.p, r->headers.len);
+    r->message.body = BYTES(r->body.p, r->body.len);
     r->is_complete = true;
     return HPE_PAUSED;
 }
@@ -117,9 +119,6 @@ int http_reader_new(enum http_message_kind kind, size_t max_len, struct http_rea
     llhttp_init(&r->parser, kind == HTTP_KIND_REQUEST ? HTTP_REQUEST : HTTP_RESPONSE, &settings);
     r->parser.data = r;
     r->allowed_len = max_len;
-    buf_init(&r->target, max_len);
-    buf_init(&r->headers, max_len);
-    buf_init(&r->body, max_len);
     *ret = r;
     return 0;
 }
@@ -128,11 +127,9 @@ void http_reader_free(struct http_reader *r)
 {
     if (r == NULL)
         return;
-    buf_done(&r->target);
-    wipe(r->headers.p, r->headers.len);
-    wipe(r->body.p, r->body.len);
-    buf_done(&r->headers);
-    buf_done(&r->body);
+    wiped_heap_free(r->target.p);
+    wiped_heap_free(r->headers.p);
+    wiped_heap_free(r->body.p);
     free(r);
 }
 
@@ -167,11 +164,11 @@ int http_reader_feed(struct http_reader *r, struct bytes piece)
     size_t len = piece.len < r->allowed_len ? piece.len : r->allowed_len;
     r->allowed_len -= len;
     bool is_parsed = parse_lines(r, BYTES(piece.p, len));
-    if (!buf_ok(&r->target) || !buf_ok(&r->headers) || !buf_ok(&r->body))
-        r->error = ERR_NOMEM;
-    else if (!r->is_complete && !is_parsed)
+    if (r->error != 0 || r->is_complete)
+        return r->error;
+    if (!is_parsed)
         r->error = ERR_FORMAT;
-    else if (!r->is_complete && r->allowed_len == 0)
+    else if (r->allowed_len == 0)
         r->error = ERR_TOO_LONG;
     return r->error;
 }

@@ -1,7 +1,7 @@
 /* http_reader: parses one HTTP/1.x request or response that arrives in pieces.
  *
  * It does no I/O, and it never reads more than the maximum that the caller sets. Its copies of the input are
- * wiped when it is freed. Chunked bodies are decoded. Bytes after the end of the message are ignored, and so are 1xx
+ * in the wiped_heap. Chunked bodies are decoded. Bytes after the end of the message are ignored, and so are 1xx
  * responses before it. */
 #ifndef ENFILADE_HTTP_READER_H
 #define ENFILADE_HTTP_READER_H

@@ -1,9 +1,9 @@
 /* http_server: accepts connections, passes their bytes to http_reader, and writes the responses. */
 #include "common/http/http_server.h"
 #include "common/base/secret.h"
+#include "common/http/wiped_heap.h"
 #include "common/net/address.h"
 #include "common/net/socket_path.h"
-#include <stdlib.h>
 #include <uv.h>
 
 #define RESPONSE_HEADERS_MAX 256u
@@ -22,7 +22,7 @@ struct client {
     union endpoint socket;
     struct http_reader *reader;
     bool is_head, is_postponed;
-    struct buf response;
+    struct wiped_buf response;
     uv_write_t write;
 };
 
@@ -52,15 +52,14 @@ static void add_handle(struct http_server *s, uv_loop_t *loop, union endpoint *e
 static void remove_handle(struct http_server *s)
 {
     if (--s->handle_count == 0)
-        free(s);
+        wiped_heap_free(s);
 }
 
 static void on_client_closed(uv_handle_t *handle)
 {
     struct client *c = handle->data;
     http_reader_free(c->reader);
-    wipe(c->response.p, c->response.len);
-    buf_done(&c->response);
+    wiped_heap_free(c->response.p);
     c->id = 0;
     c->is_postponed = false;
     if (c->server->is_accept_pending)
@@ -110,19 +109,20 @@ static void on_written(uv_write_t *write, int status)
 static void respond(struct client *c, enum http_code code, const char *content_type, struct bytes body)
 {
     const struct http_handlers *h = &c->server->handlers;
+    const char *other_methods = h->post != NULL ? ", POST" : "";
+    struct buf head;
     c->is_postponed = false;
-    buf_init(&c->response, RESPONSE_HEADERS_MAX + body.len);
-    buf_printf(&c->response,
+    buf_init(&head, RESPONSE_HEADERS_MAX);
+    buf_printf(&head,
                "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nAllow: GET, HEAD%s\r\n"
                "Connection: close\r\n\r\n",
                (int)code, reason_phrase(code), content_type != NULL ? content_type : h->content_type, body.len,
-               h->any != NULL    ? ", POST, PUT"
-               : h->post != NULL ? ", POST"
-                                 : "");
-    if (!c->is_head)
-        buf_put(&c->response, body);
+               h->any != NULL ? ", POST, PUT" : other_methods);
+    const bool is_ready = buf_ok(&head) && wiped_buf_put(&c->response, buf_view(&head)) == 0 &&
+                          wiped_buf_put(&c->response, c->is_head ? BYTES_NONE : body) == 0;
+    buf_done(&head);
     uv_buf_t out = uv_buf_init((char *)c->response.p, (unsigned)c->response.len);
-    if (!buf_ok(&c->response) || uv_write(&c->write, &c->socket.stream, &out, 1, on_written) != 0)
+    if (!is_ready || uv_write(&c->write, &c->socket.stream, &out, 1, on_written) != 0)
         close_client(c);
 }
 
@@ -211,7 +211,7 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
     else if (rc == ERR_FORMAT)
         respond(c, HTTP_BAD_REQUEST, NULL, bytes_str("the request is not valid HTTP\n"));
     else
-        close_client(c);
+        respond(c, HTTP_UNAVAILABLE, NULL, bytes_str("there is no memory for the request; try again later\n"));
 }
 
 /* ---- listening */
@@ -280,7 +280,7 @@ static int listen_on(struct http_server *s, const char *address, struct err *err
 int http_server_start(uv_loop_t *loop, const char *address, const struct http_handlers *handlers,
                       struct http_server **ret, struct err *err)
 {
-    struct http_server *s = calloc(1, sizeof(*s));
+    struct http_server *s = wiped_heap_alloc(sizeof(*s));
     if (s == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     s->is_unix = address[0] == '/';

@@ -10,7 +10,7 @@ add_custom_command(OUTPUT ${generated} DEPENDS kms.proto VERBATIM
                    COMMAND ${PROTOC_C} -I ${PROJECT_SOURCE_DIR} --c_out=${PROJECT_BINARY_DIR} orchestrator/bridge/kms.proto)
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/kms.pb-c.c PROPERTIES COMPILE_OPTIONS -w)
 
-add_library(enf_bridge STATIC grpc_session.c kms_api.c vault_api.c wiped_heap.c wrapping_key.c ${generated})
+add_library(enf_bridge STATIC grpc_session.c kms_api.c vault_api.c wrapping_key.c ${generated})
 target_link_libraries(enf_bridge PUBLIC enf_http enf_documents PkgConfig::JANSSON PRIVATE PkgConfig::NGHTTP2 PkgConfig::PROTOBUFC)
 if(FUZZ)
   target_compile_options(enf_bridge PRIVATE -fsanitize=fuzzer-no-link)

@@ -1,8 +1,8 @@
 /* grpc_server: moves bytes between connections and their grpc_sessions. */
 #include "orchestrator/bridge/grpc_server.h"
 #include "common/base/secret.h"
+#include "common/http/wiped_heap.h"
 #include "common/net/socket_path.h"
-#include "orchestrator/bridge/wiped_heap.h"
 #include <stdlib.h>
 #include <string.h>
 #include <uv.h>
@@ -57,7 +57,7 @@ static void on_written(uv_write_t *write, int status)
 
 static int send_piece(struct connection *c, struct bytes piece)
 {
-    struct output *output = c->unsent_count < UNSENT_MAX ? malloc(sizeof(*output) + piece.len) : NULL;
+    struct output *output = c->unsent_count < UNSENT_MAX ? wiped_heap_alloc(sizeof(*output) + piece.len) : NULL;
     if (output == NULL)
         return ERR_FULL;
     memcpy(output->data, piece.p, piece.len);
@@ -149,7 +149,7 @@ static int listen_on(struct grpc_server *s, const char *path, struct err *err)
 int grpc_server_start(uv_loop_t *loop, const char *path, struct callers *callers, const struct grpc_service *service,
                       struct grpc_server **ret, struct err *err)
 {
-    struct grpc_server *s = calloc(1, sizeof(*s));
+    struct grpc_server *s = wiped_heap_alloc(sizeof(*s));
     if (s == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     (void)uv_pipe_init(loop, &s->listener, 0);
@@ -178,7 +178,7 @@ void grpc_server_retry(struct grpc_server *s)
 
 static void on_listener_closed(uv_handle_t *handle)
 {
-    free(handle->data);
+    wiped_heap_free(handle->data);
 }
 
 void grpc_server_stop(struct grpc_server *s)

@@ -6,7 +6,7 @@
  *
  * A call is freed when its stream closes, which the peer may do at any time. */
 #include "orchestrator/bridge/grpc_session.h"
-#include "orchestrator/bridge/wiped_heap.h"
+#include "common/http/wiped_heap.h"
 #include <nghttp2/nghttp2.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,10 +20,8 @@ struct call {
     int32_t stream;
     enum call_state state;
     char method[METHOD_MAX + 1];
-    uint8_t *request; /* with its prefix */
-    size_t request_len;
+    struct wiped_buf request, response; /* with their prefixes */
     bool is_too_long;
-    uint8_t response[PREFIX_LEN + GRPC_RESPONSE_MAX];
     struct cursor unsent;
 };
 
@@ -93,15 +91,15 @@ static int send_response(struct grpc_session *s, struct call *c, const struct gr
     const nghttp2_nv headers[] = {header(":status", "200"), header("content-type", "application/grpc")};
     const nghttp2_data_provider body = {.source.ptr = c, .read_callback = on_room};
     const uint8_t prefix[PREFIX_LEN] = {0, 0, 0, (uint8_t)(response->len >> 8), (uint8_t)response->len};
-    memcpy(c->response, prefix, PREFIX_LEN);
-    memcpy(c->response + PREFIX_LEN, response->message, response->len);
-    c->unsent.left = BYTES(c->response, PREFIX_LEN + response->len);
+    TRY(wiped_buf_put(&c->response, BYTES_OF(prefix)));
+    TRY(wiped_buf_put(&c->response, BYTES(response->message, response->len)));
+    c->unsent.left = BYTES(c->response.p, c->response.len);
     return nghttp2_submit_response(s->http2, c->stream, headers, sizeof(headers) / sizeof(headers[0]), &body);
 }
 
 static int ask_service(struct grpc_session *s, const struct call *c, struct grpc_response *ret, struct err *err)
 {
-    struct cursor in = {BYTES(c->request, c->request_len)};
+    struct cursor in = {BYTES(c->request.p, c->request.len)};
     uint8_t is_compressed = 0;
     uint32_t len = 0;
     if (c->is_too_long)
@@ -114,8 +112,8 @@ static int ask_service(struct grpc_session *s, const struct call *c, struct grpc
 static void call_step(struct grpc_session *s, struct call *c)
 {
     struct err err = {0};
-    struct grpc_response *response = calloc(1, sizeof(*response));
-    int rc = response != NULL ? ask_service(s, c, response, &err) : err_set(&err, ERR_NOMEM, "out of memory");
+    struct grpc_response *response = wiped_heap_alloc(sizeof(*response));
+    int rc = response != NULL ? ask_service(s, c, response, &err) : err_set(&err, ERR_BUSY, "no locked memory is left");
     c->state = rc > 0 ? CALL_WAITING : CALL_ANSWERED;
     if (rc <= 0 && (rc == 0 ? send_response(s, c, response) : send_error(s, c, &err)) != 0)
         (void)nghttp2_submit_rst_stream(s->http2, NGHTTP2_FLAG_NONE, c->stream, NGHTTP2_INTERNAL_ERROR);
@@ -126,9 +124,11 @@ static void call_step(struct grpc_session *s, struct call *c)
 
 static void call_free(struct call *c)
 {
-    if (c != NULL)
-        wiped_heap_free(c->request);
-    wiped_heap_free(c);
+    if (c == NULL)
+        return;
+    wiped_heap_free(c->request.p);
+    wiped_heap_free(c->response.p);
+    free(c);
 }
 
 static int on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *arg)
@@ -168,16 +168,8 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t stream, const 
     (void)arg;
     if (c == NULL || len == 0)
         return 0;
-    c->is_too_long = c->is_too_long || len > PREFIX_LEN + GRPC_REQUEST_MAX - c->request_len;
-    if (c->is_too_long)
-        return 0;
-    uint8_t *grown = wiped_heap_realloc(c->request, c->request_len + len);
-    if (grown == NULL)
-        return NGHTTP2_ERR_CALLBACK_FAILURE;
-    memcpy(grown + c->request_len, data, len);
-    c->request = grown;
-    c->request_len += len;
-    return 0;
+    c->is_too_long = c->is_too_long || len > PREFIX_LEN + GRPC_REQUEST_MAX - c->request.len;
+    return c->is_too_long || wiped_buf_put(&c->request, BYTES(data, len)) == 0 ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
 static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *arg)
@@ -208,13 +200,13 @@ static int on_stream_closed(nghttp2_session *http2, int32_t stream, uint32_t err
 static void *on_malloc(size_t len, void *arg)
 {
     (void)arg;
-    return malloc(len);
+    return wiped_heap_alloc(len);
 }
 
 static void *on_calloc(size_t count, size_t len, void *arg)
 {
     (void)arg;
-    return calloc(count, len);
+    return len == 0 || count <= SIZE_MAX / len ? wiped_heap_alloc(count * len) : NULL;
 }
 
 static void *on_realloc(void *p, size_t len, void *arg)

@@ -1,9 +1,8 @@
 /* kms_api: converts between the messages of kms.proto and the calls of wrapping_key. */
 #include "orchestrator/bridge/kms_api.h"
+#include "common/http/wiped_heap.h"
 #include "orchestrator/bridge/kms.pb-c.h"
-#include "orchestrator/bridge/wiped_heap.h"
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define SERVICE "/v2.KeyManagementService/"
@@ -14,7 +13,7 @@
 static void *on_alloc(void *arg, size_t len)
 {
     (void)arg;
-    return malloc(len);
+    return wiped_heap_alloc(len);
 }
 
 static void on_free(void *arg, void *p)
@@ -120,9 +119,12 @@ int kms_api_call(void *arg, const char *method, struct bytes request, struct grp
         return status(arg, ret, err);
     if (!is_encrypt && strcmp(method, SERVICE "Decrypt") != 0)
         return err_set(err, ERR_VERSION, "enfilade-bridge serves only KMS v2: set `apiVersion: v2` for this provider");
+    const size_t failure_count = wiped_heap_failure_count();
     ProtobufCMessage *message =
         protobuf_c_message_unpack(is_encrypt ? &kms__plaintext__descriptor : &kms__decrypt_request__descriptor,
                                   &allocator, request.len, request.p);
+    if (wiped_heap_failure_count() != failure_count)
+        return err_set(err, ERR_BUSY, "enfilade-bridge has no locked memory left");
     if (message == NULL)
         return err_set(err, ERR_USAGE, "the request is not a valid message");
     int rc = is_encrypt ? wrap(arg, view(((Kms__Plaintext *)message)->plaintext), ret, err)

@@ -2,12 +2,11 @@
 #include "orchestrator/bridge/serve.h"
 #include "common/base/log.h"
 #include "common/base/notify.h"
+#include "common/http/wiped_heap.h"
 #include "orchestrator/bridge/grpc_server.h"
 #include "orchestrator/bridge/kms_api.h"
 #include "orchestrator/bridge/serve_options.h"
-#include "orchestrator/bridge/wiped_heap.h"
 #include <jansson.h>
-#include <stdlib.h>
 #include <uv.h>
 
 #define WATCHDOG_MS 1000
@@ -24,6 +23,7 @@ struct bridge {
     struct http_server *http;
     struct kms_api kms;
     struct grpc_server *grpc;
+    size_t reported_failure_count; /* of wiped_heap */
 };
 
 static void on_request(void *arg, uint64_t request_id, const struct http_message *request, uint32_t uid)
@@ -69,7 +69,10 @@ static void on_signal(uv_signal_t *handle, int number)
 
 static void on_watchdog(uv_timer_t *timer)
 {
-    (void)timer;
+    struct bridge *b = timer->data;
+    if (b->reported_failure_count != wiped_heap_failure_count())
+        log_warn("requests have failed because no locked memory was left: " WIPED_HEAP_ADVICE);
+    b->reported_failure_count = wiped_heap_failure_count();
     notify_alive();
 }
 
@@ -116,6 +119,7 @@ static int run_loop(struct bridge *b, struct err *err)
         (void)uv_signal_start(&b->signals[i], on_signal, numbers[i]);
     }
     (void)uv_timer_init(&b->loop, &b->watchdog);
+    b->watchdog.data = b;
     (void)uv_timer_start(&b->watchdog, on_watchdog, WATCHDOG_MS, WATCHDOG_MS);
     int rc = start_server(b, err);
     if (rc == 0) {
@@ -133,12 +137,14 @@ int serve(bool is_kms, int argc, char **argv, struct err *err)
     struct bridge b = {.options.is_kms = is_kms};
     TRY(serve_options_read(argc, argv, &b.options, err));
     log_setup("enfilade-bridge", b.options.json, LOG_LEVEL_INFO);
-    json_set_alloc_funcs(malloc, wiped_heap_free);
+    json_set_alloc_funcs(wiped_heap_alloc, wiped_heap_free); /* for libenfilade's threads too */
     int rc = b.options.allows_swap ? enf_setup(ENF_ALLOW_SWAP, 0) : 0;
     if (rc == 0)
         rc = enf_open(b.options.config, &b.e);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
+    if (!wiped_heap_lock(b.options.allows_swap) && !b.options.allows_swap) /* such a bridge ran in earlier releases */
+        log_warn("plaintexts may be swapped out: " WIPED_HEAP_ADVICE " to 8 MiB");
     enf_observe_notices(b.e, on_notice, NULL);
     rc = run_loop(&b, err);
     enf_close(b.e);

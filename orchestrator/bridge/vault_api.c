@@ -1,10 +1,9 @@
 /* vault_api: finds the handler for a path, and converts between Vault's JSON and the calls of wrapping_key. */
 #include "orchestrator/bridge/vault_api.h"
-#include "orchestrator/bridge/wiped_heap.h"
+#include "common/http/wiped_heap.h"
 #include <jansson.h>
 #include <openssl/evp.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define CIPHERTEXT_PREFIX "vault:v"
@@ -47,7 +46,7 @@ static struct bytes take_until(struct bytes *text, char separator)
 static json_t *base64_after(const char *prefix, struct bytes data)
 {
     size_t prefix_len = strlen(prefix);
-    char *text = malloc(prefix_len + (data.len + 2) / 3 * 4 + 1);
+    char *text = wiped_heap_alloc(prefix_len + (data.len + 2) / 3 * 4 + 1);
     if (text == NULL)
         return NULL;
     memcpy(text, prefix, prefix_len + 1);
@@ -93,9 +92,22 @@ static int begin_transit(struct call *c, const char *parameter, struct bytes *re
     if (c->key == NULL)
         return err_set(err, ERR_POLICY, "enfilade-bridge was not started with --key %.*s", SHOWN(c->path));
     TRY(read_parameter(c, parameter, ret_text, err));
-    c->plain = malloc(ret_text->len + WRAPPING_KEY_OVERHEAD);
-    c->cipher = malloc(ret_text->len + WRAPPING_KEY_OVERHEAD);
+    c->plain = wiped_heap_alloc(ret_text->len + WRAPPING_KEY_OVERHEAD);
+    c->cipher = wiped_heap_alloc(ret_text->len + WRAPPING_KEY_OVERHEAD);
     return c->plain != NULL && c->cipher != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+/* Like base64_decode, which would copy the text to memory that is not locked. Only the canonical spelling passes. */
+static int decode_plaintext(struct call *c, struct bytes text, size_t *ret_len)
+{
+    if (text.len % 4 != 0 || EVP_DecodeBlock(c->plain, text.p, (int)text.len) < 0)
+        return ERR_FORMAT;
+    size_t len = text.len / 4 * 3;
+    for (size_t i = 1; len > 0 && i <= 2 && text.p[text.len - i] == '='; i++)
+        len--;
+    const int again_len = EVP_EncodeBlock(c->cipher, c->plain, (int)len);
+    *ret_len = len;
+    return bytes_equal(BYTES(c->cipher, (size_t)again_len), text) ? 0 : ERR_FORMAT;
 }
 
 static int transit_encrypt(struct call *c, struct err *err)
@@ -105,7 +117,7 @@ static int transit_encrypt(struct call *c, struct err *err)
     char prefix[sizeof(CIPHERTEXT_PREFIX ":") + WRAPPING_KEY_ID_LEN];
     size_t len = 0;
     TRY(begin_transit(c, "plaintext", &text, err));
-    if (base64_decode(text, c->plain, text.len, &len) != 0)
+    if (decode_plaintext(c, text, &len) != 0)
         return err_set(err, ERR_USAGE, "the plaintext must be base64, with padding and on one line");
     if (len > VAULT_PLAINTEXT_MAX)
         return err_set(err, ERR_USAGE, "the plaintext may have up to %zu bytes", VAULT_PLAINTEXT_MAX);
@@ -238,10 +250,13 @@ static int dispatch(struct call *c, struct err *err)
 
 static struct vault_answer answer_with(enum http_code code, json_t *output)
 {
-    struct vault_answer answer = {code, json_dumps(output, JSON_COMPACT)};
+    const size_t len = json_dumpb(output, NULL, 0, JSON_COMPACT);
+    struct vault_answer answer = {code, len > 0 ? wiped_heap_alloc(len + 1) : NULL};
+    if (answer.json == NULL || json_dumpb(output, answer.json, len, JSON_COMPACT) != len) {
+        wiped_heap_free(answer.json);
+        answer = (struct vault_answer){HTTP_UNAVAILABLE, NULL};
+    }
     json_decref(output);
-    if (answer.json == NULL)
-        answer.code = HTTP_FAILED;
     return answer;
 }
 
@@ -271,10 +286,15 @@ int vault_api_answer(const struct vault_api *api, const struct http_message *req
 {
     struct call c = {.api = api, .request = request};
     struct err err = {0};
+    const size_t failure_count = wiped_heap_failure_count();
     int rc = dispatch(&c, &err);
+    if (wiped_heap_failure_count() != failure_count) { /* Jansson may have taken valid JSON for something else */
+        json_decref(c.output);
+        rc = err_set(&err, ERR_BUSY, "enfilade-bridge has no locked memory left: try again, or " WIPED_HEAP_ADVICE);
+    }
     json_decref(c.input);
     wiped_heap_free(c.plain);
-    free(c.cipher);
+    wiped_heap_free(c.cipher);
     if (rc == SECRET_PENDING)
         return rc;
     *ret = rc == 0 ? answer_with(HTTP_OK, c.output) : vault_api_error(&err);

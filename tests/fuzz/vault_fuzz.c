@@ -1,8 +1,8 @@
 /* vault_fuzz: passes any input to the bridge's Vault API as a request, and as the value of a secret and of a key.
  *
  * Every answer must be JSON, and none may contain the key. */
+#include "common/http/wiped_heap.h"
 #include "orchestrator/bridge/vault_api.h"
-#include "orchestrator/bridge/wiped_heap.h"
 #include "tests/fuzz/bridge_source.h"
 #include <jansson.h>
 

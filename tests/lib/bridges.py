@@ -93,9 +93,10 @@ class Site:
         for change in changes:
             self.net.person("policy").run("change", "sign", change, "--yes")
 
-    def start(self, *arguments, programs=None):
+    def start(self, *arguments, programs=None, wrapper=()):
         self.started += 1
-        bridge = Bridge([(programs or world.BIN) / PROGRAM.name, *map(str, arguments)], self.env, self.home / f"bridge-{self.started}.log")
+        argv = [*wrapper, (programs or world.BIN) / PROGRAM.name, *map(str, arguments)]
+        bridge = Bridge(argv, self.env, self.home / f"bridge-{self.started}.log")
         self.w.cleanups.callback(bridge.kill)
         return bridge
 

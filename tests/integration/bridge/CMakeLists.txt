@@ -6,6 +6,7 @@ enf_test(bridge.api PYTHON api_test.py TIMEOUT 600)
 if(NOT SANITIZE)
   enf_test(bridge.approvals PYTHON approvals_test.py TIMEOUT 600)
   enf_test(bridge.keys PYTHON keys_test.py TIMEOUT 600)
+  enf_test(bridge.memory PYTHON memory_test.py TIMEOUT 600)
   enf_test(bridge.retire PYTHON retire_test.py TIMEOUT 600)
   enf_test(bridge.expiry PYTHON expiry_test.py TIMEOUT 1500) # it may have to build release 0.3
   foreach(name vault mariadb kubernetes)
