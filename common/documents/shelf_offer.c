@@ -1,13 +1,26 @@
-/* shelf_offer: the rules by which a newer document takes an older one's place.
+/* shelf_offer: decides whether a shelf accepts a document.
  *
- * Root versions may have gaps: the next root needs the threshold of the one held, so skipping
- * gains nothing. The roots are handed on in order (shelf_roots.h), since a newcomer starts from the
- * pinned one. An expired root is accepted as a baseline on that way; shelf_fresh refuses it.
+ * The rules are those of "Documents" in proto/PROTOCOL.md and "What may follow what" in deploy/manual/documents.md.
+ * Roots form a chain. Policies, envelopes, records and chains stand in rows, many at a time. Of the roster, the
+ * inventory and the status, one version is in force, and the shelf has five places for each of these types:
  *
- * Under a new root every document in force is verified again. What the role's new holders did
- * not sign is dropped with its version floor, so that a stolen key cannot put versions out of
- * reach for ever. The next status must still list all revocations, halts and withdrawals, or
- * carry the root threshold. */
+ *   verified ──┬── follows from the one before it ─▶ IN FORCE, and LAST
+ *              ├── needs the root role ────────────▶ WAITING ───── a baseline arrives ──▶ judged again
+ *              ├── lacks parts ────────────────────▶ INCOMPLETE ── it is offered again ─▶ judged again
+ *              └── is older than the one in force, or has expired: refused
+ *
+ *   in force, older or expired, and signed by the root role too ──▶ BASELINE
+ *   a new root ──▶ what its role holders did not sign leaves every place but LAST
+ *
+ *   IN FORCE    The one that programs use. Its version is the floor for the next.
+ *   LAST        The one that was in force last. What it revokes, halts or withdraws binds the next one, even if its
+ *               signers have lost their role.
+ *   BASELINE    Only the root role may take something back. A program that missed the version in which it did so
+ *               compares later versions with that one, and not with its own.
+ *   WAITING     Refused for now, because a baseline may be on its way. Documents arrive in any order.
+ *   INCOMPLETE  Refused for now, and kept so that the program knows which parts to fetch.
+ *
+ * A roster is never a baseline and never waits, because its mirrors are compared only with the previous version. */
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
@@ -22,41 +35,46 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What one offer is about. */
 struct offer {
     struct shelf *s;
     struct bytes note;
     const char *source;
     uint64_t now_ms;
-    bool restore, is_recalled; /* is_recalled: from the archive; with restore */
-    bool is_replica;           /* see struct shelf_judges */
+    bool restore;     /* this program has accepted it before, so time does not count */
+    bool is_recalled; /* it is restored from the archive */
+    bool is_replica;  /* see struct shelf_judges */
     struct document_claim claim;
     struct document *taken;  /* set on acceptance, borrowed from the shelf */
     struct document *known;  /* set when it is there already */
-    struct document *opened; /* by `by`, elsewhere; or NULL */
+    struct document *opened; /* the note, if another thread has verified it with `by`; or NULL */
     struct document_trust by;
     struct err *err;
 };
 
 /* ---- time, room */
 
-/* Nodes keep these for owners and auditors. */
+/* An envelope or an outdated policy that another node stores. Nodes keep these for owners and auditors. */
 static bool is_history(const struct offer *o, const struct document *d)
 {
-    if (!o->is_replica || d->type != DOCUMENT_POLICY)
-        return o->is_replica && d->type == DOCUMENT_ENVELOPE;
+    if (!o->is_replica)
+        return false;
+    if (d->type != DOCUMENT_POLICY)
+        return d->type == DOCUMENT_ENVELOPE;
     const struct document *newest = shelf_find(o->s, DOCUMENT_POLICY, bytes_str(d->name));
     return newest != NULL && d->version < newest->version;
 }
 
+/* An expired root is accepted, because the next root is verified with it. shelf_fresh refuses to work under it. */
 static int check_time(const struct offer *o, const struct document *d)
 {
     if (o->restore)
         return 0;
-    if (d->issued_ms > o->now_ms && d->issued_ms - o->now_ms > CLOCK_SKEW_MS)
+    const bool is_from_future = d->issued_ms > o->now_ms && d->issued_ms - o->now_ms > CLOCK_SKEW_MS;
+    const bool may_be_expired = d->type == DOCUMENT_ROOT || is_history(o, d);
+    if (is_from_future)
         return err_set(o->err, ERR_EXPIRED, "%s: issued in the future; check the clock of this host and of the issuer",
                        o->source);
-    if (d->type != DOCUMENT_ROOT && d->expires_ms <= o->now_ms && !is_history(o, d))
+    if (d->expires_ms <= o->now_ms && !may_be_expired)
         return err_set(o->err, ERR_EXPIRED, "%s: has expired; issue a new one", o->source);
     return 0;
 }
@@ -78,6 +96,12 @@ static bool envelope_names(const struct shelf *s, const struct document *policy)
     return false;
 }
 
+/* An older version of a policy still counts if it is the active one, or if an envelope was sealed under it. */
+static bool is_policy_in_use(const struct shelf *s, const struct document *policy)
+{
+    return status_names(s, policy) || envelope_names(s, policy);
+}
+
 static bool is_withdrawn(const struct shelf *s, const struct document *d)
 {
     return revoked_is_withdrawn(s->in_force[IN_FORCE_STATUS], d->envelope.owner, d->envelope.id, d->version);
@@ -89,18 +113,17 @@ static bool is_renewed(const struct shelf *s, const struct document *d)
     return newest != d && newest->version == d->version;
 }
 
-/* Nothing that is alive is ever pushed out by what comes later. */
+/* A full row gives up only what nobody needs. Otherwise one signer could push out the documents of others. */
 static bool is_disposable(const struct offer *o, const struct document *d)
 {
     if (!o->restore && d->expires_ms <= o->now_ms)
         return true;
     if (d->type == DOCUMENT_POLICY)
-        return d != shelf_find(o->s, DOCUMENT_POLICY, bytes_str(d->name)) && !status_names(o->s, d) &&
-               !envelope_names(o->s, d);
+        return d != shelf_find(o->s, DOCUMENT_POLICY, bytes_str(d->name)) && !is_policy_in_use(o->s, d);
     return d->type == DOCUMENT_ENVELOPE && (is_withdrawn(o->s, d) || is_renewed(o->s, d));
 }
 
-/* Takes ownership of d on success. */
+/* Takes ownership of d on success. No root makes room, because the chain of roots must stay whole. */
 static int row_add(struct offer *o, struct row *r, struct document *d)
 {
     shelf_evict_for(o->s, d);
@@ -130,24 +153,32 @@ static int open_note(const struct offer *o, struct document_trust trust, struct 
 {
     if (is_from_store(o))
         return document_open_stored(o->note, trust, o->source, ret, o->err);
-    if (o->opened == NULL || o->by.root != trust.root || o->by.policy != trust.policy)
-        return (o->s->skips_certificates ? document_open_skipping_certificates : document_open)(o->note, trust,
-                                                                                                o->source, ret, o->err);
-    *ret = document_ref(o->opened);
-    return 0;
+    /* Another thread's result counts only if the root or policy that it used is still the right one. */
+    if (o->opened != NULL && o->by.root == trust.root && o->by.policy == trust.policy) {
+        *ret = document_ref(o->opened);
+        return 0;
+    }
+    if (o->s->skips_certificates)
+        return document_open_skipping_certificates(o->note, trust, o->source, ret, o->err);
+    return document_open(o->note, trust, o->source, ret, o->err);
 }
 
-/* ---- root */
+/* ---- root ("The chain of roots" in PROTOCOL.md) */
 
-static void leave_unless_signed(struct document **place, const struct root *root, enum role role)
+static void forget(struct document **place)
 {
-    if (*place == NULL || document_check_role((*place)->note, root, role, NULL) == 0)
-        return;
     document_unref(*place);
     *place = NULL;
 }
 
-/* Documents that the holders of a role under the new root did not sign leave, and their floors with them. */
+static void leave_unless_signed(struct document **place, const struct root *root, enum role role)
+{
+    if (*place != NULL && document_check_role((*place)->note, root, role, NULL) != 0)
+        forget(place);
+}
+
+/* What the role's holders under the new root did not sign is dropped, and its version is no floor any more. So a stolen
+ * key cannot use up the version numbers for ever. LAST stays, so that replacing a key lifts no revocation. */
 static void judge_again(struct shelf *s, const struct document *root)
 {
     static const enum role roles[IN_FORCE_COUNT] = {ROLE_ROSTER, ROLE_INVENTORY, ROLE_STATUS};
@@ -169,6 +200,7 @@ static int stale(const struct offer *o, uint64_t held)
                    (unsigned long long)o->claim.version, (unsigned long long)held);
 }
 
+/* Of two texts with one version the first stays, so that a signer cannot replace what others have already seen. */
 static int equivocation(const struct offer *o, const struct document *held)
 {
     char hash[2 * HASH_LEN + 1];
@@ -178,6 +210,7 @@ static int equivocation(const struct offer *o, const struct document *held)
                    document_type_name(held->type), (unsigned long long)held->version, hash);
 }
 
+/* No earlier root vouches for the first one, so the configuration must. */
 static int check_pin(const struct offer *o)
 {
     struct bytes text;
@@ -190,6 +223,7 @@ static int check_pin(const struct offer *o)
     return 0;
 }
 
+/* Versions may have gaps. Skipping gains nothing, because the next root needs the threshold of the one that is held. */
 static int offer_root(struct offer *o)
 {
     const struct document *held = shelf_root(o->s);
@@ -213,63 +247,77 @@ static int offer_root(struct offer *o)
     return 0;
 }
 
-/* ---- roster, inventory, status: one is in force */
+/* ---- roster, inventory, status: the diagram above */
 
 static bool is_signed_by_root(const struct shelf *s, const struct document *d)
 {
     return document_check_role(d->note, &shelf_root(s)->root, ROLE_ROOT, NULL) == 0;
 }
 
-/* What d follows: what we have, or a baseline after it that we missed. */
+/* Returns what d must follow from: `have`, unless a baseline lies between the version in force and d. */
 static const struct document *before(const struct shelf *s, const struct document *have, const struct document *d)
 {
     const struct document *baseline = shelf_baseline(s, d->type), *held = shelf_find(s, d->type, BYTES_NONE);
-    bool missed =
-        baseline != NULL && baseline->version < d->version && (held == NULL || held->version < baseline->version);
-    return missed ? baseline : have;
+    if (baseline == NULL || baseline->version >= d->version)
+        return have;
+    const bool was_missed = held == NULL || held->version < baseline->version;
+    return was_missed ? baseline : have;
 }
 
-/* Only nodes compare across a gap in the versions, because a workload's cache may be older than a change that an
+/* A node's name keeps its log key ("Log keys" in PROTOCOL.md), because repairs are verified with that key.
+ * Only nodes compare across a gap in the versions, because a workload's cache may be older than a change that an
  * earlier release has accepted. The root role can correct such a key. */
 static int check_log_keys(const struct offer *o, const struct document *d, struct err *err)
 {
     const struct document *last = o->s->last[IN_FORCE_ROSTER];
     const struct past_nodes past = shelf_past_nodes(o->s);
-    if (last == NULL || o->restore || (!shelf_has_store(o->s) && d->version != last->version + 1))
+    if (last == NULL || o->restore)
+        return 0;
+    const bool is_node = shelf_has_store(o->s), has_gap = d->version != last->version + 1;
+    if (has_gap && !is_node)
         return 0;
     int rc = past_nodes_check_log_keys(&last->roster, &d->roster, &past, err);
     return rc == ERR_EQUIVOCATION && is_signed_by_root(o->s, d) ? 0 : rc;
 }
 
-/* What the newer version may not take back. */
+/* The quorums of two consecutive rosters must overlap, or a log could have two confirmed histories. A program that has
+ * missed a roster cannot judge that. */
+static int check_roster(const struct offer *o, const struct document *held, const struct document *d, struct err *err)
+{
+    TRY(check_log_keys(o, d, err));
+    const bool is_consecutive = held != NULL && d->version == held->version + 1;
+    return is_consecutive ? succession_roster(held, d, err) : 0;
+}
+
+/* A device's id is not given to another device, since policies name ids. A revoked device stays listed with its key, so
+ * that it cannot return under another id. That binds the inventory's new holders too, so it is judged by LAST. */
+static int check_inventory(const struct shelf *s, const struct document *held, const struct document *last,
+                           const struct document *d, struct err *err)
+{
+    const struct document *status = s->last[IN_FORCE_STATUS];
+    if (held != NULL)
+        TRY(succession_inventory(held, d, err));
+    return last != NULL && status != NULL ? succession_revoked(last, d, status, err) : 0;
+}
+
+/* ERR_THRESHOLD means that d takes back what only the root role may take back. The status key is online, so it is the
+ * easiest one to steal, and must not be able to lift a revocation or a halt. */
 static int check_succession(const struct offer *o, const struct document *d)
 {
     const struct shelf *s = o->s;
     struct err why = {0};
     const struct document *held = before(s, s->in_force[shelf_slot(d->type)], d);
     const struct document *last = before(s, s->last[shelf_slot(d->type)], d);
-    const struct document *status = s->last[IN_FORCE_STATUS];
     int rc = 0;
     if (d->type == DOCUMENT_ROSTER)
-        rc = check_log_keys(o, d, &why);
-    if (d->type == DOCUMENT_ROSTER && held != NULL && rc == 0 &&
-        d->version == held->version + 1) /* else we missed some */
-        rc = succession_roster(held, d, &why);
-    if (d->type == DOCUMENT_INVENTORY && held != NULL)
-        rc = succession_inventory(held, d, &why);
-    if (d->type == DOCUMENT_INVENTORY && last != NULL && status != NULL && rc == 0)
-        rc = succession_revoked(last, d, status, &why);
-    if (d->type == DOCUMENT_STATUS && last != NULL)
+        rc = check_roster(o, held, d, &why);
+    else if (d->type == DOCUMENT_INVENTORY)
+        rc = check_inventory(s, held, last, d, &why);
+    else if (last != NULL)
         rc = succession_status(last, d, shelf_root_of(s, last), &shelf_root(s)->root, &why);
     if (rc == ERR_THRESHOLD && is_signed_by_root(s, d))
         return 0;
     return rc != 0 ? err_set(o->err, rc, "%s: %s", o->source, why.text) : 0;
-}
-
-static void forget(struct document **place)
-{
-    document_unref(*place);
-    *place = NULL;
 }
 
 /* Takes the place of an older one. */
@@ -282,14 +330,17 @@ static bool keep_newest(struct document **place, struct document *d)
     return true;
 }
 
-/* Rosters are only compared with their neighbours: who missed one takes the next. */
+/* Returns whether d has become the BASELINE. A node hands its baseline on, so it needs all parts of it. */
 static bool keep_baseline(struct shelf *s, struct document *d)
 {
-    return d->type != DOCUMENT_ROSTER && (!s->needs_whole || parts_is_complete(d->parts)) && is_signed_by_root(s, d) &&
-           keep_newest(&s->baseline[shelf_slot(d->type)], d);
+    if (d->type == DOCUMENT_ROSTER)
+        return false;
+    const bool lacks_parts = s->needs_whole && !parts_is_complete(d->parts);
+    return !lacks_parts && is_signed_by_root(s, d) && keep_newest(&s->baseline[shelf_slot(d->type)], d);
 }
 
-/* After the rules of succession as far as its parts tell: what is refused anyway shall not stop a node. */
+/* A node enforces every row, so it accepts no document with a missing part. This runs after check_succession, so that a
+ * document that is refused anyway does not become INCOMPLETE and keep the node waiting. */
 static int check_whole(const struct offer *o, struct document *d)
 {
     struct shelf *s = o->s;
@@ -313,7 +364,7 @@ static int check_whole(const struct offer *o, struct document *d)
 
 static int put_in_force(struct offer *o, struct document *d);
 
-/* A baseline is too old to be in force, but what was refused for want of it may be accepted now. */
+/* Judges the WAITING document again, now that there is a newer baseline. Returns whether it is in force. */
 static bool take_waiting(struct offer *o, enum document_type type)
 {
     struct document **place = &o->s->waiting[shelf_slot(type)], *waiting = *place;
@@ -327,39 +378,53 @@ static bool take_waiting(struct offer *o, enum document_type type)
     return taken;
 }
 
+/* An expired document is never in force, but it may be the baseline that the WAITING one needs. If that one is then
+ * accepted, the offer succeeds with it. */
 static int offer_expired(struct offer *o, struct document *d)
 {
     struct offer quiet = *o;
     quiet.err = NULL;
-    if (d->expires_ms > o->now_ms || check_succession(&quiet, d) != 0 || !keep_baseline(o->s, d) ||
-        !take_waiting(o, d->type))
+    const bool has_expired = d->expires_ms <= o->now_ms; /* and is not merely from the future */
+    const bool is_baseline = has_expired && check_succession(&quiet, d) == 0 && keep_baseline(o->s, d);
+    if (!is_baseline || !take_waiting(o, d->type))
         return ERR_EXPIRED;
     if (o->err != NULL)
         *o->err = (struct err){0};
     return 0;
 }
 
-/* d was opened. */
+/* No further parts are needed for the INCOMPLETE document once it is superseded, accepted, or refused for good. `rc` is
+ * the verdict on d. */
+static void settle_incomplete(struct document **incomplete, const struct document *d, int rc)
+{
+    if (*incomplete == NULL || rc == ERR_DOCUMENTS)
+        return;
+    const bool is_superseded = rc == 0 && (*incomplete)->version <= d->version;
+    const bool is_refused = rc != 0 && memcmp((*incomplete)->hash, d->hash, HASH_LEN) == 0;
+    if (is_superseded || is_refused)
+        forget(incomplete);
+}
+
+/* Gives a verified document its places. Versions only increase, so that nobody can bring back an older document. */
 static int put_in_force(struct offer *o, struct document *d)
 {
     int slot = shelf_slot(d->type);
     struct document **place = &o->s->in_force[slot], **last = &o->s->last[slot];
-    if (*place != NULL && d->version < (*place)->version && !mutant("ROLLBACK")) {
-        (void)keep_baseline(o->s, d); /* for others */
-        return stale(o, (*place)->version);
+    const struct document *held = *place;
+    if (held != NULL && d->version < held->version && !mutant("ROLLBACK")) {
+        (void)keep_baseline(o->s, d); /* other programs may still need it */
+        return stale(o, held->version);
     }
-    int rc = *place != NULL && d->version == (*place)->version ? equivocation(o, *place) : check_time(o, d);
+    int rc = held != NULL && d->version == held->version ? equivocation(o, held) : check_time(o, d);
     if (rc == ERR_EXPIRED)
         return offer_expired(o, d);
     if (rc == 0)
         rc = check_succession(o, d);
     if (rc == 0)
         rc = check_whole(o, d);
-    struct document **incomplete = &o->s->incomplete[slot];
-    if (*incomplete != NULL && rc != ERR_DOCUMENTS &&
-        (rc == 0 ? (*incomplete)->version <= d->version : memcmp((*incomplete)->hash, d->hash, HASH_LEN) == 0))
-        forget(incomplete); /* superseded, or finally verified */
-    if (rc == ERR_THRESHOLD && d->type != DOCUMENT_ROSTER)
+    settle_incomplete(&o->s->incomplete[slot], d, rc);
+    const bool may_lack_baseline = rc == ERR_THRESHOLD && d->type != DOCUMENT_ROSTER;
+    if (may_lack_baseline)
         (void)keep_newest(&o->s->waiting[slot], d);
     TRY(rc);
     document_unref(*place);
@@ -372,12 +437,17 @@ static int put_in_force(struct offer *o, struct document *d)
     return 0;
 }
 
-/* Could an older one than ours be a baseline that we can hand on? */
-static bool may_be_baseline(const struct shelf *s, const struct document_claim *claim)
+/* Is there a newer version, so that verifying the signatures would be wasted? An older status or inventory is verified
+ * all the same if it could be a newer baseline. */
+static bool is_outrun(const struct shelf *s, const struct document_claim *claim)
 {
+    const bool has_one_current = shelf_slot(claim->type) >= 0 || claim->type == DOCUMENT_ROOT;
+    const struct document *held = has_one_current ? shelf_find(s, claim->type, BYTES_NONE) : NULL;
+    if (held == NULL || claim->version >= held->version || mutant("ROLLBACK"))
+        return false;
     const struct document *baseline = shelf_baseline(s, claim->type);
-    return (claim->type == DOCUMENT_STATUS || claim->type == DOCUMENT_INVENTORY) &&
-           (baseline == NULL || claim->version > baseline->version);
+    const bool has_baselines = claim->type == DOCUMENT_STATUS || claim->type == DOCUMENT_INVENTORY;
+    return !has_baselines || (baseline != NULL && claim->version <= baseline->version);
 }
 
 static int offer_in_force(struct offer *o)
@@ -387,7 +457,7 @@ static int offer_in_force(struct offer *o)
     struct document_trust trust = {.root = shelf_root(o->s)};
     if (trust.root == NULL)
         return err_set(o->err, ERR_DOCUMENTS, "%s: the root document is missing; provide it first", o->source);
-    if (held != NULL && o->claim.version < held->version && !may_be_baseline(o->s, &o->claim) && !mutant("ROLLBACK"))
+    if (is_outrun(o->s, &o->claim))
         return stale(o, held->version);
     TRY(open_note(o, trust, &d));
     shelf_share_parts(o->s, d->parts);
@@ -408,6 +478,7 @@ static bool has_other_owners(const struct document *held, const struct document 
     return false;
 }
 
+/* Owners sign and object independently, so a copy adds to the one that is held and never takes a line away. */
 static int replace_by_both(struct offer *o, struct document *held, const struct document *d)
 {
     struct row *r = &o->s->policies;
@@ -445,8 +516,9 @@ static int place_policy(struct offer *o, struct document *d)
         return equivocation(o, same);
     TRY(check_time(o, d));
     if (same == NULL) {
-        if (newest != NULL && d->version < newest->version && !o->is_recalled && !o->is_replica &&
-            !status_names(o->s, d) && !envelope_names(o->s, d))
+        const bool is_outdated = newest != NULL && d->version < newest->version;
+        const bool is_stored = o->is_recalled || o->is_replica;
+        if (is_outdated && !is_stored && !is_policy_in_use(o->s, d))
             return stale(o, newest->version);
         return row_add(o, r, d);
     }
@@ -494,6 +566,7 @@ static int open_envelope(const struct offer *o, struct document **ret)
     return rc == 0 ? 0 : err_set(o->err, rc, "%s", why.text);
 }
 
+/* Another copy of a known envelope may bring repair records ("Merging" in PROTOCOL.md). */
 static int add_records(struct offer *o, const struct document *d)
 {
     bool is_changed = false;
@@ -519,6 +592,12 @@ static int add_envelope(struct offer *o, const struct document *d)
     return rc;
 }
 
+static bool is_same_generation(const struct document *a, const struct document *b)
+{
+    return memcmp(a->envelope.owner, b->envelope.owner, ED25519_PUBLIC_LEN) == 0 &&
+           memcmp(a->envelope.id, b->envelope.id, ENVELOPE_ID_LEN) == 0 && a->version == b->version;
+}
+
 static int place_envelope(struct offer *o, struct document *d)
 {
     const struct row *r = &o->s->envelopes;
@@ -529,13 +608,13 @@ static int place_envelope(struct offer *o, struct document *d)
     o->known = shelf_find_hash(o->s, DOCUMENT_ENVELOPE, d->hash); /* the archive had it */
     if (o->known != NULL)
         return add_records(o, d);
+    /* One generation has one content. Its copies may differ only in their dates. */
     for (size_t i = 0; i < r->count; i++)
-        if (memcmp(r->at[i]->envelope.owner, d->envelope.owner, ED25519_PUBLIC_LEN) == 0 &&
-            memcmp(r->at[i]->envelope.id, d->envelope.id, ENVELOPE_ID_LEN) == 0 && r->at[i]->version == d->version &&
-            !succession_renews(r->at[i], d))
+        if (is_same_generation(r->at[i], d) && !succession_renews(r->at[i], d))
             return equivocation(o, r->at[i]);
     TRY(check_time(o, d));
-    bool is_kept = o->is_replica || is_from_store(o); /* the root role can lift a withdrawal */
+    /* Nodes keep a withdrawn envelope, because the root role can lift the withdrawal. */
+    const bool is_kept = o->is_replica || is_from_store(o);
     if (!is_kept && is_withdrawn(o->s, d))
         return err_set(o->err, ERR_STALE, "%s: generation %llu is withdrawn by the status", o->source,
                        (unsigned long long)d->version);
@@ -565,7 +644,7 @@ static int offer_record(struct offer *o)
     return rc != 0 ? err_wrap(o->err, rc, "%s", o->source) : 0;
 }
 
-/* Nobody signed it: it is only kept for those who ask; whoever uses it runs chain_check. */
+/* A chain is not signed. It is only kept for those who ask for it, and whoever uses it runs chain_check. */
 static int offer_chain(struct offer *o)
 {
     struct document *d = NULL;
@@ -591,11 +670,10 @@ static struct document *find_known(const struct offer *o)
         return NULL;
     sha256(text, hash);
     struct document *d = shelf_find_hash(o->s, o->claim.type, hash);
-    if (d != NULL && d->type == DOCUMENT_POLICY && !bytes_equal(d->note, o->note))
+    if (d == NULL)
         return NULL;
-    if (d != NULL && d->type == DOCUMENT_ENVELOPE && o->claim.has_repairs && !bytes_equal(d->note, o->note))
-        return NULL;
-    return d;
+    const bool may_add_lines = d->type == DOCUMENT_POLICY || (d->type == DOCUMENT_ENVELOPE && o->claim.has_repairs);
+    return may_add_lines && !bytes_equal(d->note, o->note) ? NULL : d;
 }
 
 static int place(struct offer *o)
@@ -647,15 +725,16 @@ static size_t open_by_any_root(const struct shelf *s, struct bytes note, const c
     return 0;
 }
 
-/* A document whose signers have lost their role since it was accepted is not in force again, but what is sticky in it
- * has to outlive a restart too. Of several, such as a baseline and its successor, the newest counts. */
+/* Restores LAST after a restart, if its signers have lost their role and it cannot be in force again. Of several, such
+ * as a baseline and its successor, the one under the newest root counts, and then the highest version. */
 static void remember(struct shelf *s, struct bytes note, const char *source, struct document **last)
 {
     struct document *d = NULL, *held = NULL;
     size_t place = open_by_any_root(s, note, source, &d);
     size_t held_place = *last != NULL ? open_by_any_root(s, (*last)->note, source, &held) : 0;
-    bool is_newer = *last == NULL || (held != NULL && d != NULL &&
-                                      (place > held_place || (place == held_place && d->version > held->version)));
+    bool is_newer = *last == NULL;
+    if (held != NULL && d != NULL)
+        is_newer = place != held_place ? place > held_place : d->version > held->version;
     document_unref(held);
     if (d == NULL || !is_newer) {
         document_unref(d);
@@ -685,22 +764,16 @@ int shelf_restore_archived(struct shelf *s, struct bytes note, struct err *err)
     return take(&o);
 }
 
-/* ---- opening elsewhere */
-
-static bool is_outrun(const struct shelf *s, const struct document_claim *claim)
-{
-    bool single = shelf_slot(claim->type) >= 0 || claim->type == DOCUMENT_ROOT;
-    const struct document *held = single ? shelf_find(s, claim->type, BYTES_NONE) : NULL;
-    return held != NULL && claim->version < held->version && !may_be_baseline(s, claim) && !mutant("ROLLBACK");
-}
+/* ---- verifying on another thread */
 
 bool shelf_judges(const struct shelf *s, const struct document_claim *claim, const uint8_t hash[HASH_LEN],
                   struct shelf_judges *ret)
 {
     *ret = (struct shelf_judges){.policy_count = 0};
     const struct document *held = shelf_find_hash(s, claim->type, hash);
-    if ((held != NULL && claim->type != DOCUMENT_POLICY && !claim->has_repairs) || is_outrun(s, claim))
-        return false; /* a policy may come again with more signatures, and an envelope with more records */
+    const bool may_add_lines = claim->type == DOCUMENT_POLICY || claim->has_repairs; /* as in find_known */
+    if ((held != NULL && !may_add_lines) || is_outrun(s, claim))
+        return false;
     const struct document *root = claim->type == DOCUMENT_ROOT ? shelf_root_before(s, claim->version) : shelf_root(s);
     if (root != NULL && claim->type != DOCUMENT_ENVELOPE && claim->type != DOCUMENT_CHAIN)
         ret->root = document_ref((struct document *)(uintptr_t)root);

@@ -1,8 +1,21 @@
 /* remote_state: offers the candidates to a new shelf, in the order in which a node would have received them.
  *
- * The version that a majority holds is the starting point, so an older document from the cache or from a restored node
- * cannot block it. A newer one must follow from it by the usual rules. A status is never simply dropped: unless the
- * current one covers it, it is kept so that the next status merges it. */
+ * Any one node may lie, lag behind or have been restored from a backup, and so may the cache. Signatures show that a
+ * document is genuine, but not that it is current. The shelf applies the nodes' own rules (shelf_offer.c, and
+ * "Documents" in proto/PROTOCOL.md). This file only chooses what the shelf is offered, and in which order:
+ *
+ *   roots ──▶ roster ──▶ inventory ──▶ status ──▶ unmerged statuses ──▶ policies
+ *
+ * A candidate for the roster, the inventory or the status ends in one of these states:
+ *
+ *   a majority holds it, or else ──▶ START ──┬── a newer one follows from it ──▶ that one is CURRENT
+ *   it is the cache's newest                 └── none does ────────────────────▶ it is CURRENT
+ *   older than the start ────────────────────┬── the root role has signed it ──▶ BASELINE
+ *                                            └── otherwise ────────────────────▶ dropped
+ *   a status that is not current ────────────┬── covered, settled or replayed ─▶ dropped
+ *                                            └── otherwise ────────────────────▶ UNMERGED
+ *
+ * The next status merges the unmerged ones, so that a revocation is not lost if it has reached only a few nodes. */
 #include "orchestrator/admin/remote/remote_state.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/restore_floor.h"
@@ -87,6 +100,7 @@ struct building {
     struct remote_state *state;
 };
 
+/* Returns a reference to the document if it is valid under the newest root, or NULL. */
 static struct document *verify(const struct building *b, const struct remote_candidate *c)
 {
     const struct document_trust trust = {.root = shelf_find(b->state->shelf, DOCUMENT_ROOT, BYTES_NONE)};
@@ -120,11 +134,13 @@ static struct document *verify_last_status(const struct building *b, const struc
     return s.verified;
 }
 
+/* Fetches the parts of a new document. Only a verified one can cause requests, and one without its parts is ignored. */
 static bool has_parts(const struct building *b, const struct remote_candidate *c)
 {
     struct parts *named = NULL;
-    if (b->rules->complete == NULL || !c->is_new || parts_from_text(c->note, SOURCE, &named, NULL) != 0 ||
-        named == NULL)
+    const bool may_fetch = b->rules->complete != NULL && c->is_new;
+    const bool names_parts = may_fetch && parts_from_text(c->note, SOURCE, &named, NULL) == 0 && named != NULL;
+    if (!names_parts)
         return true;
     parts_unref(named);
     struct document *d = verify(b, c);
@@ -137,7 +153,8 @@ static bool has_parts(const struct building *b, const struct remote_candidate *c
 /* Is there more than one node's word that the network has ever held this document? */
 static bool is_confirmed(const struct building *b, const struct remote_candidate *c)
 {
-    return !c->is_new || c->holder_count > 1 || (b->rules->majority == 1 && c->holder_count == 1);
+    const bool is_held_by_only_node = b->rules->majority == 1 && c->holder_count == 1;
+    return !c->is_new || c->holder_count > 1 || is_held_by_only_node;
 }
 
 /* shelf_restore trusts its source, and makes even a refused status the last one. That is wanted only for the status of
@@ -167,14 +184,29 @@ static bool restore(const struct building *b, const struct remote_candidate *c)
     return shelf_restore(b->state->shelf, c->note, SOURCE, &outcome, &d, NULL) == 0;
 }
 
+/* Each root is verified by the one before it. The caller may hold back new ones that the majority has not adopted. */
 static void restore_roots(const struct building *b)
 {
     const uint64_t max = b->rules->root_version_max;
     for (size_t i = 0; i < b->candidates->count; i++) {
         const struct remote_candidate *c = &b->candidates->at[i];
-        if (c->claim.type == DOCUMENT_ROOT && (!c->is_new || max == 0 || c->claim.version <= max))
+        const bool is_held_back = c->is_new && max != 0 && c->claim.version > max;
+        if (c->claim.type == DOCUMENT_ROOT && !is_held_back)
             (void)restore(b, c);
     }
+}
+
+static bool has_valid_successor(const struct building *b, const struct remote_candidate *c)
+{
+    for (const struct remote_candidate *o = c + 1; o < b->candidates->at + b->candidates->count; o++) {
+        const bool is_newer = o->claim.type == c->claim.type && o->claim.version > c->claim.version;
+        struct document *d = is_newer ? verify(b, o) : NULL;
+        if (d != NULL) {
+            document_unref(d);
+            return true;
+        }
+    }
+    return false;
 }
 
 /* The expired status that lifts a halt lacks what was revoked after it was planned. Its successor has that. Without
@@ -182,38 +214,55 @@ static void restore_roots(const struct building *b)
 static bool is_lone_baseline(const struct building *b, const struct remote_candidate *c)
 {
     struct document *d = c->claim.type == DOCUMENT_STATUS ? verify(b, c) : NULL;
-    bool is_lone = d != NULL && d->expires_ms <= now_ms();
+    const bool has_expired = d != NULL && d->expires_ms <= now_ms();
     document_unref(d);
-    for (const struct remote_candidate *o = c + 1; is_lone && o < b->candidates->at + b->candidates->count; o++) {
-        d = o->claim.type == DOCUMENT_STATUS && o->claim.version > c->claim.version ? verify(b, o) : NULL;
-        is_lone = d == NULL;
-        document_unref(d);
-    }
-    return is_lone;
+    return has_expired && !has_valid_successor(b, c);
 }
 
-/* Restores a roster, an inventory or a status. Older candidates come last, and can only become the shelf's baseline. */
+/* Restores the START and returns its version, or 0 if there is none. The majority comes before the cache, because the
+ * cache may hold a version that the network never adopted, from which the network's own do not follow. */
+static uint64_t restore_start(const struct building *b, enum document_type type)
+{
+    const struct remote_candidates *all = b->candidates;
+    const size_t majority = b->rules->majority;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct remote_candidate *c = &all->at[i];
+        const bool is_held_by_majority = majority > 0 && c->holder_count >= majority;
+        if (c->claim.type == type && is_held_by_majority && restore(b, c))
+            return c->claim.version;
+    }
+    for (size_t i = all->count; i-- > 0;) {
+        const struct remote_candidate *c = &all->at[i];
+        const bool is_cached = !c->is_new;
+        if (c->claim.type == type && is_cached && restore(b, c))
+            return c->claim.version;
+    }
+    return 0;
+}
+
+/* Restores a roster, an inventory or a status. */
 static void restore_single(const struct building *b, enum document_type type)
 {
     const struct remote_candidates *all = b->candidates;
-    uint64_t floor = 0;
-    for (size_t i = 0; i < all->count && floor == 0 && b->rules->majority > 0; i++)
-        if (all->at[i].claim.type == type && all->at[i].holder_count >= b->rules->majority && restore(b, &all->at[i]))
-            floor = all->at[i].claim.version;
-    for (size_t i = all->count; floor == 0 && i-- > 0;) /* without a majority, the cache is the starting point */
-        if (all->at[i].claim.type == type && !all->at[i].is_new && restore(b, &all->at[i]))
-            floor = all->at[i].claim.version;
+    const uint64_t start = restore_start(b, type);
+    /* One node is enough for a newer version, because the shelf accepts only what follows from the start. */
+    for (size_t i = 0; i < all->count; i++) {
+        const struct remote_candidate *c = &all->at[i];
+        if (c->claim.type != type || c->claim.version < start)
+            continue;
+        const bool would_replace_start = start != 0 && c->claim.version > start;
+        if (!would_replace_start || !is_lone_baseline(b, c))
+            (void)restore(b, c);
+    }
+    /* Older ones come last, so that they cannot block the start. They can only become the BASELINE. */
     for (size_t i = 0; i < all->count; i++)
-        if (all->at[i].claim.type == type && all->at[i].claim.version >= floor &&
-            (floor == 0 || all->at[i].claim.version == floor || !is_lone_baseline(b, &all->at[i])))
-            (void)restore(b, &all->at[i]);
-    for (size_t i = 0; i < all->count; i++)
-        if (all->at[i].claim.type == type && all->at[i].claim.version < floor)
+        if (all->at[i].claim.type == type && all->at[i].claim.version < start)
             (void)restore(b, &all->at[i]);
 }
 
 /* ---- statuses */
 
+/* Could `current` have followed `other` without the root role? Then a merge would add nothing. */
 static bool covers(const struct shelf *s, const struct document *current, const struct document *other)
 {
     const struct root *root = &shelf_find(s, DOCUMENT_ROOT, BYTES_NONE)->root;
@@ -221,7 +270,8 @@ static bool covers(const struct shelf *s, const struct document *current, const 
            succession_status(other, current, root, root, NULL) == 0;
 }
 
-/* The root role may have lifted what an older status says, and a node must not be able to bring that back. */
+/* Is it collected already, or not newer than the baseline? The root role may have lifted what an older status says, and
+ * a node must not be able to bring that back. */
 static bool is_settled(const struct remote_state *s, const struct remote_candidate *c)
 {
     const struct document *baseline = shelf_baseline(s->shelf, DOCUMENT_STATUS);
@@ -242,10 +292,12 @@ static uint64_t root_version_in(const struct document *status)
 /* A new root drops the baseline that its holders did not sign, so is_settled cannot tell what was lifted before it. */
 static bool may_be_replayed(const struct building *b, const struct remote_candidate *c, const struct document *d)
 {
-    return !is_confirmed(b, c) && root_version_in(d) < root_version_in(b->state->statuses[0]) &&
-           d->version < b->state->statuses[0]->version;
+    const struct document *current = b->state->statuses[0];
+    const bool is_under_earlier_root = root_version_in(d) < root_version_in(current);
+    return !is_confirmed(b, c) && is_under_earlier_root && d->version < current->version;
 }
 
+/* Lists the CURRENT status, and then the UNMERGED ones. The newest come first, because the list is bounded. */
 static void collect_statuses(const struct building *b)
 {
     struct remote_state *s = b->state;
@@ -255,9 +307,11 @@ static void collect_statuses(const struct building *b)
     s->statuses[s->status_count++] = document_ref(current);
     for (size_t i = b->candidates->count; i-- > 0 && s->status_count < REMOTE_STATUSES_MAX;) {
         const struct remote_candidate *c = &b->candidates->at[i];
-        bool is_open = c->claim.type == DOCUMENT_STATUS && !is_settled(s, c) && has_parts(b, c);
-        struct document *d = is_open ? verify(b, c) : NULL;
-        if (d != NULL && !covers(s->shelf, current, d) && !may_be_replayed(b, c, d))
+        if (c->claim.type != DOCUMENT_STATUS || is_settled(s, c) || !has_parts(b, c))
+            continue;
+        struct document *d = verify(b, c);
+        const bool is_unmerged = d != NULL && !covers(s->shelf, current, d) && !may_be_replayed(b, c, d);
+        if (is_unmerged)
             s->statuses[s->status_count++] = d;
         else
             document_unref(d);
@@ -275,20 +329,30 @@ static bool is_named(const struct remote_state *s, const struct remote_candidate
     return false;
 }
 
-/* A cached policy stays as long as the network uses it, or may have lost it. One that a restore from backups
- * has left out is dropped, or every change would seem outdated on this machine. */
+static bool has_newer_in_cache(const struct building *b, const struct remote_candidate *c)
+{
+    for (const struct remote_candidate *o = c + 1; o < b->candidates->at + b->candidates->count; o++) {
+        const bool is_same_policy = o->claim.type == DOCUMENT_POLICY && strcmp(o->claim.name, c->claim.name) == 0;
+        if (is_same_policy && !o->is_new && o->claim.version > c->claim.version)
+            return true;
+    }
+    return false;
+}
+
+/* A cached policy stays as long as the network uses it, or may have lost it. */
 static bool is_needed(const struct building *b, const struct remote_candidate *c)
 {
-    if (c->is_new || c->holder_count > 0 || is_named(b->state, c))
+    const bool is_in_network = c->is_new || c->holder_count > 0 || is_named(b->state, c);
+    if (is_in_network)
         return true;
+    /* A restore from backups has left it out ("Restoring a network" in PROTOCOL.md). If it stayed, every change would
+     * seem outdated on this machine. */
     if (c->claim.version < restore_floor(b->state->shelf))
         return false;
-    if (b->rules->majority == 0)
+    if (b->rules->majority == 0) /* no node was asked, so nothing is known about its use */
         return true;
-    for (const struct remote_candidate *o = c + 1; o < b->candidates->at + b->candidates->count; o++)
-        if (o->claim.type == DOCUMENT_POLICY && strcmp(o->claim.name, c->claim.name) == 0 && !o->is_new &&
-            o->claim.version > c->claim.version)
-            return false;
+    if (has_newer_in_cache(b, c))
+        return false;
     struct document *d = verify(b, c);
     bool is_valid = d != NULL && d->expires_ms > now_ms();
     document_unref(d);
