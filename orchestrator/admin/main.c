@@ -3,7 +3,7 @@
 #include "orchestrator/cli/dispatch.h"
 
 #define GROUP(...)
-#define ADMIN(name, ...) extern const struct command name __attribute__((weak)); /* TRANSITION: weak */
+#define ADMIN(name, ...) extern const struct command name;
 #define WORKLOAD(...)
 #include "orchestrator/cli/command_table.h"
 #undef GROUP

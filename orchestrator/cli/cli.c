@@ -1,6 +1,5 @@
-/* cli: options, errors and output for all verbs. */
+/* cli: the default configuration, errors and output for all commands. */
 #include "orchestrator/cli/cli.h"
-#include "common/base/abort_unless.h"
 #include "common/base/clock.h"
 #include "orchestrator/cli/json.h"
 #include <limits.h>
@@ -58,52 +57,6 @@ int cli_print(struct buf *b)
     }
     buf_done(b);
     return rc;
-}
-
-int cli_dispatch(int argc, char **argv, const struct cli_sub *subs, size_t count, const char *help)
-{
-    if (argc == 0 || strcmp(argv[0], "--help") == 0 || strcmp(argv[0], "-h") == 0 || strcmp(argv[0], "help") == 0) {
-        fputs(help, argc == 0 ? stderr : stdout);
-        return argc == 0 ? EXIT_USAGE : EXIT_DONE;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(argv[0], subs[i].name) == 0)
-            return subs[i].run(argc - 1, argv + 1);
-    }
-    return cli_usage("unknown subverb '%s'", argv[0]);
-}
-
-int cli_parse_many(int argc, char **argv, const struct cli_option *options, size_t count, const char *help,
-                   const char **operands, size_t operand_max, size_t *operand_count)
-{
-    struct cli_option table[CLI_OPTIONS_MAX + 1];
-    struct err err = {0};
-    bool wants_help = false;
-    ABORT_UNLESS(count <= CLI_OPTIONS_MAX);
-    for (size_t i = 0; i < count; i++)
-        table[i] = options[i];
-    table[count] = (struct cli_option){"help", .flag = &wants_help, .letter = 'h'};
-
-    struct options parser = {.argc = argc, .argv = argv, .table = table, .count = count + 1};
-    int rc;
-    while ((rc = options_next(&parser, &err)) == OPTIONS_MORE) {
-        if (wants_help) {
-            fputs(help, stdout);
-            return EXIT_DONE;
-        }
-        if (parser.option != NULL)
-            continue;
-        if (*operand_count == operand_max)
-            return cli_usage("too many arguments: at most %zu are allowed", operand_max);
-        operands[(*operand_count)++] = parser.text;
-    }
-    return rc == 0 ? CLI_GO : cli_usage("%s", err.text);
-}
-
-int cli_parse(int argc, char **argv, const struct cli_option *options, size_t count, const char *help,
-              struct cli_list *words)
-{
-    return cli_parse_many(argc, argv, options, count, help, words->at, CLI_LIST_MAX, &words->count);
 }
 
 const char *cli_named_config(const char *given)

@@ -78,12 +78,12 @@ static int parse(const struct command *command, int argc, char **argv, struct pa
 static int check_and_run(const struct command_row *row, const struct command *command, const struct parsed *p,
                          struct err *err)
 {
-    if (p->operand_count > command->operands_max)
-        return err_set(err, ERR_USAGE, "%s: unexpected argument '%s' (see --help)", row->path,
-                       p->operands[command->operands_max]);
-    if (p->operand_count < command->operands_min)
-        return err_set(err, ERR_USAGE, "%s: an argument is missing; the usage is `enfilade %s %s` (see --help)",
-                       row->path, row->path, command->operands);
+    /* The message does not repeat an argument, because the user may have typed a secret there. */
+    const bool has_too_many = p->operand_count > command->operands_max;
+    if (has_too_many || p->operand_count < command->operands_min)
+        return err_set(err, ERR_USAGE, "%s: %s; the usage is `enfilade %s%s%s` (see --help)", row->path,
+                       has_too_many ? "too many arguments" : "an argument is missing", row->path,
+                       command->operands != NULL ? " " : "", command->operands != NULL ? command->operands : "");
     if (command->locks_memory)
         TRY(secret_setup(err));
     return command->run(p->arguments, (struct operands){p->operands, p->operand_count}, err);
@@ -150,8 +150,6 @@ static bool is_help(const char *word)
     return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "help") == 0;
 }
 
-int legacy_run(int argc, char **argv); /* TRANSITION */
-
 /* Runs the row that the first `used` arguments after the program's name have named, or one below it. */
 static int run_row(const struct dispatch_program *program, const struct command_row *row, int used, int all_count,
                    char **all)
@@ -174,9 +172,6 @@ static int run_row(const struct dispatch_program *program, const struct command_
     }
     if (command_of(program, row) != NULL)
         return run_command(row, command_of(program, row), argc, argv);
-    const int legacy = legacy_run(all_count, all); /* TRANSITION */
-    if (legacy >= 0)
-        return legacy;
     if (row->kind != COMMAND_GROUP || has_commands_elsewhere)
         return program->hand_over(all);
     if (begins_with_option)
