@@ -33,8 +33,11 @@ static const cyaml_schema_field_t owner_fields[] = {NEEDED(holder, file_owner), 
                                                     CYAML_FIELD_END};
 static const cyaml_schema_field_t ca_fields[] = {OPTIONAL(fingerprint, file_ca), OPTIONAL(file, file_ca),
                                                  CYAML_FIELD_END};
-static const cyaml_schema_field_t member_fields[] = {NEEDED(name, file_member), OPTIONAL(fingerprint, file_member),
-                                                     CYAML_FIELD_END};
+static const cyaml_schema_field_t member_fields[] = {
+    NEEDED(name, file_member), OPTIONAL(fingerprint, file_member),
+    CYAML_FIELD_SEQUENCE("for", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct file_member, owners, &name_item, 1,
+                         ROOT_OWNERS_MAX),
+    CYAML_FIELD_END};
 static const cyaml_schema_field_t node_fields[] = {NEEDED(name, file_member), OPTIONAL(fingerprint, file_member),
                                                    LIST(succeeds, file_member, name_item, 1000), CYAML_FIELD_END};
 static const cyaml_schema_value_t node_item = ITEM(file_member, node_fields);
@@ -63,6 +66,33 @@ const struct note_key *network_file_key(const struct network_file *f, const char
         if (strcmp(f->holders[i].name, holder) == 0)
             return &f->holders[i].parsed;
     return NULL;
+}
+
+bool network_file_has_several_owners(const struct network_file *f)
+{
+    for (size_t i = 1; i < f->owners_count; i++)
+        if (strcmp(f->owners[i].holder, f->owners[0].holder) != 0)
+            return true;
+    return false;
+}
+
+/* Returns the holder whom an item of `for` means, or NULL. */
+static const char *owner_called(const struct network_file *f, const char *word)
+{
+    for (size_t i = 0; i < f->owners_count; i++) {
+        const struct file_owner *o = &f->owners[i];
+        if (strcmp(o->holder, word) == 0 || (o->prefix != NULL && strcmp(o->prefix, word) == 0))
+            return o->holder;
+    }
+    return NULL;
+}
+
+bool network_file_is_for(const struct network_file *f, const struct file_member *workload, const char *holder)
+{
+    for (size_t i = 0; i < workload->owners_count; i++)
+        if (strcmp(owner_called(f, workload->owners[i]), holder) == 0)
+            return true;
+    return false;
 }
 
 struct path network_file_path(const char *path, const char *relative)
@@ -179,6 +209,17 @@ static int check_members(struct file_member *members, size_t count, const char *
     return 0;
 }
 
+static int check_workload_owners(const struct network_file *f, size_t i, struct err *err)
+{
+    const struct file_member *workload = &f->workloads[i];
+    char field[FIELD_MAX];
+    for (size_t k = 0; k < workload->owners_count; k++)
+        if (owner_called(f, workload->owners[k]) == NULL)
+            return err_set(err, ERR_CONFIG, "%s: each item must be a prefix or a holder from `owners`, such as shop/",
+                           field_of("workloads", i, ".for", field));
+    return 0;
+}
+
 static int check_ca(const struct file_ca *ca, size_t i, struct err *err)
 {
     char field[FIELD_MAX];
@@ -206,6 +247,8 @@ static int check(struct network_file *f, struct err *err)
         return err_set(err, ERR_CONFIG, "nodes: list at least one node");
     TRY(check_members(f->nodes, f->nodes_count, "nodes", err));
     TRY(check_members(f->workloads, f->workloads_count, "workloads", err));
+    for (size_t i = 0; i < f->workloads_count; i++)
+        TRY(check_workload_owners(f, i, err));
     if (f->policies != NULL && f->policies[0] == '\0')
         return err_set(err, ERR_CONFIG, "policies: name a directory, or remove the key");
     if (f->retention_days != NULL)

@@ -28,7 +28,8 @@ struct file_ca {
 struct file_member {          /* a node or a workload */
     char *name, *fingerprint; /* fingerprint is lower case, or NULL */
     char **succeeds;          /* the nodes whose shares a node may take over */
-    unsigned succeeds_count;
+    char **owners;            /* a workload's `for`: prefixes or holders from the list of owners */
+    unsigned succeeds_count, owners_count;
 };
 struct file_roles {
     struct file_role at[ROLE_COUNT];
@@ -52,6 +53,9 @@ struct network_file { /* all names are valid and distinct, and every holder that
 MUST_CHECK int network_file_parse(struct bytes text, const char *source, struct network_file **ret, struct err *err);
 void network_file_free(struct network_file *f);                                            /* NULL is fine */
 const struct note_key *network_file_key(const struct network_file *f, const char *holder); /* NULL if unknown */
+bool network_file_has_several_owners(const struct network_file *f); /* one holder's prefixes count as one owner */
+/* Does the workload's `for` name this holder or one of their prefixes? */
+bool network_file_is_for(const struct network_file *f, const struct file_member *workload, const char *holder);
 /* Resolves a path that is written in the file at `path`. */
 struct path network_file_path(const char *path, const char *relative);
 
