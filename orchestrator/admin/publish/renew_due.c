@@ -78,11 +78,15 @@ static void count_due(void *arg, struct document *d)
 static int renew_one(struct renewal *r, const struct document *d, uint64_t now, struct err *err)
 {
     struct buf text;
-    struct err warning = {0}; /* only a warning: letting the document expire would stop every secret */
+    struct err warning = {0};
     TRY(next_version_text(r->documents->shelf, d, now, 0, &text, err));
-    if (network_precheck_text(buf_view(&text), now, &warning) != 0)
+    int rc = network_precheck_text(buf_view(&text), now, r->documents->is_test_network ? err : &warning);
+    if (warning.code != 0) { /* letting a real network's document expire would stop every secret */
         fprintf(stderr, "enfilade: warning: %s\n", warning.text);
-    int rc = sign_and_publish(r, d, &text, err);
+        rc = 0;
+    }
+    if (rc == 0)
+        rc = sign_and_publish(r, d, &text, err);
     buf_done(&text);
     return rc;
 }

@@ -72,17 +72,16 @@ class Emergency(Case):
 
     def test_6_the_guard_is_not_asked(self):
         """It would warn that shop/db closes."""
-        done = self.w.on("c1", "halt", "node/n2", "n3")
-        self.assertEqual(done.err, "")
-        self.assertIn("The node n3 is halted", done.out)
+        self.assertIn("The node n2 is halted", self.w.on("c1", "halt", "node/n2").out)
+        self.assertEqual(self.w.on("c1", "revoke", "n3").err, "")
 
     def test_7_without_a_majority_the_suggested_commands_reach_the_rest(self):
         w = self.w
+        w.kill("n1")
         w.kill("n2")
-        w.kill("n3")
         sign, publish = re.findall(r"`enfilade (.*?)`", w.on("c1", "halt", "network", code=4).err.splitlines()[-1])
         w.on("c1", *sign.split())
-        self.assertIn("2 of 4 nodes have it", w.on("c1", *publish.split(), code=4).err)
+        self.assertIn("1 of 3 nodes have it", w.on("c1", *publish.split(), code=4).err)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 /* document_renew_command: `enfilade document renew` signs the next version of one document, or of all in a test
  * network. */
+#include "common/base/clock.h"
 #include "common/documents/repair_record.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/base/path.h"
@@ -23,6 +24,15 @@ struct arguments {
 };
 
 /* ---- one document */
+
+static void print_renewed(const struct document *d, const char *path)
+{
+    char time[CLOCK_TEXT_LEN + 1];
+    clock_text(d->expires_ms, time);
+    fprintf(stderr, "enfilade: %s%s%s: %s %llu, until %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
+            d->name, d->type == DOCUMENT_ENVELOPE ? "generation" : "version", (unsigned long long)d->version, time);
+    fprintf(stderr, "enfilade: written to %s\n", path);
+}
 
 /* Verifies the file. Its signers may hold the role today, or may have held it under an earlier root. */
 static int open_file(const struct loader *l, const struct folder_file *file, struct document **ret, struct err *err)
@@ -92,8 +102,7 @@ static int write_next(const struct arguments *g, struct loader *l, const struct 
     if (g->out == NULL)
         TRY(document_files_keep_baseline(l->shelf, d->type, l->directory, err));
     TRY(file_write(out, note, 0644, err));
-    renew_due_print("renewed", next);
-    fprintf(stderr, "enfilade: written to %s\n", out);
+    print_renewed(next, out);
     return 0;
 }
 
