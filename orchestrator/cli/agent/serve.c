@@ -234,7 +234,7 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct arguments, config, "config", "FILE",
                 "The agent.yaml that says who may have which secret (default: " ACCESS_CONFIG ")."),
     OPTION_ALLOW_SWAP(struct arguments, allows_swap),
-    OPTION_FLAG(struct arguments, json, "json", "Print log messages and errors as JSON."),
+    OPTION_JSON(struct arguments, json),
 };
 
 const struct command command_agent = {
@@ -243,6 +243,7 @@ const struct command command_agent = {
                    "walks the chain for each reader, and waits if the network, clock, TPM or nodes are not ready. A "
                    "unit reads a secret with this setting, and does not start without the whole secret:\n"
                    "  LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME",
+    .notes = "With --json, the log consists of JSON lines too.",
     .example = "enfilade agent --config " ACCESS_CONFIG,
     .exit_codes = "0 stopped by SIGTERM or SIGINT, 1 internal, 2 usage or configuration, 5 integrity.",
     .run = run,

@@ -4,7 +4,6 @@ import functools
 import os
 import pathlib
 import re
-import shlex
 import subprocess
 import unittest
 
@@ -82,7 +81,7 @@ class HelpTest(unittest.TestCase):
                 uses = re.findall(rf"\benfilade {path}(?: ([^|;\n]*)|$)", example, re.M)
                 self.assertTrue(uses, example)
                 for use in uses:
-                    words = shlex.split(use.partition(" -- ")[0], comments=True)
+                    words = use.partition(" -- ")[0].split()
                     if not words or f"{path} {words[0]}" not in self.commands:
                         self.assertLessEqual({word.partition("=")[0] for word in words if word.startswith("--")}, options_of(path))
 
@@ -108,7 +107,7 @@ class HelpTest(unittest.TestCase):
                 # Some texts of 0.3 covered a whole group, so an option may belong to another of its commands.
                 family = [other for other in self.commands if other.split()[0] == path.split()[0]]
                 has_own_text = re.match(rf"enfilade {path}[ :]", enfilade(*path.split(), "--help", program=old / "enfilade").stdout)
-                is_alone = has_own_text and sum(rows[other] == words for other in rows) == 1 and path in self.commands
+                is_alone = has_own_text and sum(rows[other] == words for other in rows) == 1 and not listed(help_of(path))
                 known = set().union(*map(options_of, [path] if is_alone else family), {"--help"})
                 missing = [option for option in words.split() if option.startswith("--") and option not in known]
                 self.assertEqual([option for option in missing if accepts(old / "enfilade", path, option) and not accepts(ENFILADE, path, option)], [])

@@ -293,7 +293,7 @@ static const struct command_option options[] = {
                 "The lifetime of a new status (default: 3d). It is renewed after a sixth of that."),
     OPTION_TEXT(struct arguments, source.key, "key", "KEY", "A status key (default: the key in client.yaml)."),
     OPTION_CONFIG(struct arguments, source.config),
-    OPTION_FLAG(struct arguments, json, "json", "Write the log as JSON lines."),
+    OPTION_JSON(struct arguments, json),
 };
 
 static const char description[] =
@@ -307,7 +307,7 @@ static const char description[] =
 const struct command command_signer = {
     COMMAND_OPTIONS(struct arguments, options),
     .description = description,
-    .notes = USER_KEY_HELP,
+    .notes = "With --json, the log consists of JSON lines too.\n\n" USER_KEY_HELP,
     .example = "enfilade signer --config signer.yaml --key status.pem",
     .locks_memory = true,
     .run = run,
