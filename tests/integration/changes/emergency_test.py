@@ -71,9 +71,13 @@ class Emergency(Case):
         self.assertIn("revoked", w.on("web-1", "secret", "get", "shop/db", code=3).err)
 
     def test_6_the_guard_is_not_asked(self):
-        """It would warn that shop/db closes."""
-        self.assertIn("The node n2 is halted", self.w.on("c1", "halt", "node/n2").out)
-        self.assertEqual(self.w.on("c1", "revoke", "n3").err, "")
+        """A policy that its owner has not signed is waiting. The guard would read the secrets, and object to it."""
+        w = self.w
+        w.on("grace", "document", "renew", "frank", "--out", "waiting.note")
+        w.on("grace", "network", "publish", "waiting.note")
+        self.assertEqual(w.on("c1", "revoke", "n3").err, "")
+        self.assertIn("The node n2 is halted", w.on("c1", "halt", "node/n2").out)
+        self.assertIn("policy frank, version 2; the status still names version 1", w.on("c1", "document", "status").err)
 
     def test_7_without_a_majority_the_suggested_commands_reach_the_rest(self):
         w = self.w
