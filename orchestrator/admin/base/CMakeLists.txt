@@ -1,6 +1,7 @@
 target_sources(enf_admin PRIVATE
   admin.c
   boot_log.c
+  config_edit.c
   consent_list.c
   control.c
   html_text.c

@@ -1,8 +1,13 @@
 /* control: a loop of its own per question. */
 #include "orchestrator/admin/base/control.h"
 #include "common/net/conn.h"
+#include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 #include <uv.h>
 
 struct asking {
@@ -56,15 +61,33 @@ static bool allowed(void *arg, enum message_type type)
 
 static const struct conn_events events = {on_ready, on_message, on_close, allowed};
 
+/* A socket's address has room for about 100 bytes, so a longer path goes through a descriptor of its directory. */
+static int dial(uv_loop_t *loop, const char *path, struct asking *a)
+{
+    struct conn *conn;
+    char directory[PATH_MAX], shorter[PATH_MAX];
+    const char *name = strrchr(path, '/');
+    int rc = conn_dial_unix(loop, path, &events, a, &conn);
+    if (rc != ERR_TOO_LONG || name == NULL)
+        return rc;
+    (void)snprintf(directory, sizeof(directory), "%.*s", (int)(name - path), path);
+    const int fd = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return rc;
+    (void)snprintf(shorter, sizeof(shorter), "/proc/self/fd/%d%s", fd, name);
+    rc = conn_dial_unix(loop, shorter, &events, a, &conn);
+    (void)close(fd);
+    return rc;
+}
+
 int control_ask(const char *socket_path, const struct message *question, enum message_type expected,
                 struct message **ret_answer, struct err *err)
 {
     struct asking a = {.question = question, .expected = expected};
-    struct conn *conn;
     uv_loop_t loop;
     if (uv_loop_init(&loop) != 0)
         return err_set(err, ERR_NOMEM, "no event loop");
-    int rc = conn_dial_unix(&loop, socket_path, &events, &a, &conn);
+    int rc = dial(&loop, socket_path, &a);
     if (rc != 0)
         err_set(&a.err, rc, "%s", err_advice_text(rc));
     sighandler_t before = signal(SIGPIPE, SIG_IGN); /* a node may close before it has read the question */

@@ -1,6 +1,9 @@
 target_sources(enf_admin PRIVATE
+  background.c
   host.c
+  host_background.c
   host_config.c
+  host_dev.c
   host_keys.c
   host_supervised.c
   user.c

@@ -4,6 +4,7 @@
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/guard/guard_root.h"
+#include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/publish/document_files.h"
 #include "orchestrator/base/words.h"
@@ -46,10 +47,10 @@ static int take_lock(struct host *h, bool waits, struct err *err)
     return path_lock(h->etc.text, waits ? LOCK_EX : LOCK_EX | LOCK_NB, &h->lock, err);
 }
 
-int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err)
+int host_locate(const struct node_command *o, const char *directory, bool is_new, struct host *ret, struct err *err)
 {
-    const char *etc = o->dir != NULL ? o->dir : "/etc/enfilade";
-    *ret = (struct host){.command = o, .is_installed = o->dir == NULL, .lock = -1, .store_lock = -1};
+    const char *etc = directory != NULL ? directory : "/etc/enfilade";
+    *ret = (struct host){.command = o, .is_installed = directory == NULL, .lock = -1, .store_lock = -1};
     if (ret->is_installed)
         TRY(find_installed(ret, err));
     if (is_new)
@@ -59,6 +60,7 @@ int host_open(const struct node_command *o, bool is_new, struct host *ret, struc
     if (!ret->is_installed) {
         ret->vault = ret->run = ret->etc;
         ret->state = path_in(ret->etc.text, "state");
+        host_dev_detect(ret);
     }
     ret->documents = path_in(ret->etc.text, "documents");
     ret->root = path_in(ret->documents.text, "root.note");
@@ -66,6 +68,12 @@ int host_open(const struct node_command *o, bool is_new, struct host *ret, struc
     ret->identity_key = path_in(ret->is_installed ? ret->state.text : ret->etc.text, "identity.key");
     if (o->documents != NULL)
         words_copy(ret->given.text, sizeof(ret->given.text), o->documents);
+    return 0;
+}
+
+int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err)
+{
+    TRY(host_locate(o, o->dir, is_new, ret, err));
     TRY(take_lock(ret, o->waits_for_lock, err));
     ret->is_connected = has_connected_config(ret);
     return 0;

@@ -24,6 +24,8 @@ struct host {
     bool is_installed; /* otherwise one plain directory, with one user and no systemd units */
     struct user node_user, token_user;
     struct path etc, vault, run; /* configuration; tokend's files; its socket */
+    struct path dev_network;     /* see host_dev.h; "" on other hosts */
+    const char *tokend;          /* the program; NULL: the one that was installed with this one */
     int lock, store_lock;
     bool is_connected;     /* it fetches documents from the other nodes, and posts its entry there */
     struct join_link link; /* to those nodes; closed unless they were asked */
@@ -37,8 +39,11 @@ struct host {
     struct roster_entry me;
 };
 
-/* Locks the host against other commands, or returns ERR_BUSY. With is_new, the directory may be created. Call
- * host_close also after a failure. */
+/* Fills in the default paths for a plain directory, or for the installed layout if `directory` is NULL. It takes no
+ * lock. With is_new, the directory may be created. Call host_close also after a failure. */
+MUST_CHECK int host_locate(const struct node_command *o, const char *directory, bool is_new, struct host *ret,
+                           struct err *err);
+/* The same for the host that the options name. It also locks the host against other commands, or returns ERR_BUSY. */
 MUST_CHECK int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err);
 void host_close(struct host *h);
 bool host_has(const struct host *h, const char *file);

@@ -1,12 +1,16 @@
 /* host_config: reads top-level keys without a schema, and replaces them line by line. */
 #include "orchestrator/admin/host/host_config.h"
+#include "common/base/file.h"
 #include "common/net/address.h"
-#include "orchestrator/admin/join/config_edit.h"
+#include "orchestrator/admin/base/config_edit.h"
+#include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/remote/remote_config.h"
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#define HEADING "# Configuration of %s %s; deploy/manual/configuration.md explains every line.\n"
 
 #define CLAIM(key, array)                                                                                              \
     {                                                                                                                  \
@@ -61,12 +65,12 @@ int host_config_identify(struct host *h, const char *path, struct err *err)
 }
 
 /* Each claim is the text of a struct path, and is resolved against the directory. */
-static int read_paths(const char *directory, const char *file, const struct yaml_claim *claims, size_t count,
-                      struct err *err)
+static int read_paths(const struct host *h, const char *directory, const char *file, const struct yaml_claim *claims,
+                      size_t count, struct err *err)
 {
     TRY(read_keys(path_in(directory, file).text, claims, count, err));
     for (size_t i = 0; i < count; i++) {
-        struct path whole = path_in(directory, claims[i].ret);
+        struct path whole = host_dev_from_config(h, path_in(directory, claims[i].ret));
         memcpy(claims[i].ret, whole.text, strlen(whole.text) + 1);
     }
     return 0;
@@ -82,7 +86,7 @@ int host_config_read(struct host *h, const char *file, struct err *err)
         return err_set(err, ERR_USAGE, "%s has no node.yaml: run `enfilade node join` or `restore` first", h->etc.text);
     }
     TRY(host_config_identify(h, path_in(h->etc.text, file).text, err));
-    TRY(read_paths(h->etc.text, file, paths, sizeof(paths) / sizeof(paths[0]), err));
+    TRY(read_paths(h, h->etc.text, file, paths, sizeof(paths) / sizeof(paths[0]), err));
     if (h->documents.text[0] == '\0')
         return err_set(err, ERR_CONFIG, "%s/%s: name a directory as `documents`", h->etc.text, file);
     return 0;
@@ -101,39 +105,74 @@ int host_config_read_token(const struct host *h, const char *directory, struct h
     if (strcmp(network, h->network) != 0 || strcmp(node, h->name) != 0)
         return err_set(err, ERR_CONFIG, "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`",
                        directory, network, node, h->network, h->name);
-    return read_paths(directory, "tokend.yaml", paths, sizeof(paths) / sizeof(paths[0]), err);
+    return read_paths(h, directory, "tokend.yaml", paths, sizeof(paths) / sizeof(paths[0]), err);
 }
 
 /* ---- writing */
 
-int host_config_write_token(const struct host *h, const char *from, struct err *err)
+static void set_token_files(const struct host *h, bool has_softhsm, bool has_log_pin, struct buf *text)
 {
-    struct host_token old = {.softhsm = {"softhsm2.conf"}};
-    struct buf text;
-    if (from != NULL) {
-        TRY(host_config_read_token(h, from, &old, err));
-        TRY(config_edit_read(path_in(from, "tokend.yaml").text, &text, err));
-    } else {
-        buf_init(&text, CONFIG_EDIT_MAX);
-        buf_printf(&text,
-                   "enfilade: tokend/v1\nnetwork: %s\nnode: %s\n"
-                   "module: /usr/lib/softhsm/libsofthsm2.so\n"
-                   "token: enfilade\nlog_token: enfilade-log\nprofile: 1\n",
-                   h->network, h->name);
-        unsigned tag_profile = (unsigned)shelf_find(h->loaded.shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
-        if (tag_profile != 1)
-            buf_printf(&text, "tag_profile: %u\n", tag_profile);
-    }
-    if (old.softhsm.text[0] != '\0')
-        set_path(h, &text, "softhsm_conf", path_in(h->vault.text, "softhsm2.conf"));
-    if (old.log_pin.text[0] != '\0')
-        set_path(h, &text, "log_pin_file", path_in(h->vault.text, "log-pin"));
-    set_path(h, &text, "pin_file", path_in(h->vault.text, "pin"));
-    set_path(h, &text, "identity", path_in(h->vault.text, "identity.pem"));
-    set_path(h, &text, "socket", path_in(h->run.text, "tokend.sock"));
-    config_edit_drop(&text, "uid");
+    if (has_softhsm)
+        set_path(h, text, "softhsm_conf", path_in(h->vault.text, "softhsm2.conf"));
+    if (has_log_pin)
+        set_path(h, text, "log_pin_file", path_in(h->vault.text, "log-pin"));
+    set_path(h, text, "pin_file", path_in(h->vault.text, "pin"));
+}
+
+static void set_token_access(const struct host *h, struct buf *text)
+{
+    set_path(h, text, "identity", path_in(h->vault.text, "identity.pem"));
+    set_path(h, text, "socket", host_dev_to_config(h, path_in(h->run.text, "tokend.sock")));
     if (h->is_installed)
-        config_edit_set(&text, "uid", "%u", (unsigned)h->node_user.uid);
+        config_edit_set(text, "uid", "%u", (unsigned)h->node_user.uid);
+}
+
+/* tokend would write the real path of the tokens, which SoftHSM cannot read if it contains # or =. */
+static int write_dev_softhsm_conf(const struct host *h, struct err *err)
+{
+    const struct path tokens = path_in(h->vault.text, "tokens");
+    char text[PATH_MAX + 64];
+    (void)snprintf(text, sizeof(text), "directories.tokendir = %s\nlog.level = ERROR\n",
+                   host_dev_to_config(h, tokens).text);
+    TRY(file_make_folder(tokens.text, 0700, err));
+    return file_write(path_in(h->vault.text, "softhsm2.conf").text, bytes_str(text), 0600, err);
+}
+
+int host_config_create_token(const struct host *h, const struct host_new_token *t, struct err *err)
+{
+    struct buf text;
+    if (host_dev_is_used(h))
+        TRY(write_dev_softhsm_conf(h, err));
+    buf_init(&text, CONFIG_EDIT_MAX);
+    buf_printf(&text, HEADING "enfilade: tokend/v1\nnetwork: %s\nnode: %s\n", "enfilade-tokend of", h->name, h->network,
+               h->name);
+    if (t->settings.len > 0) {
+        buf_put(&text, t->settings);
+        buf_str(&text, "\n");
+    } else {
+        buf_printf(&text, "module: %s\n", t->module);
+        set_token_files(h, true, false, &text);
+        buf_str(&text, "token: enfilade\nlog_token: enfilade-log\nprofile: 1\n");
+    }
+    if (t->tag_profile > 1)
+        config_edit_set(&text, "tag_profile", "%u", (unsigned)t->tag_profile);
+    set_token_access(h, &text);
+    if (t->socket.text[0] != '\0')
+        set_path(h, &text, "socket", t->socket);
+    if (t->workers > 0)
+        config_edit_set(&text, "workers", "%u", t->workers);
+    return write_text(h, "tokend.yaml", &text, err);
+}
+
+int host_config_restore_token(const struct host *h, const char *from, struct err *err)
+{
+    struct host_token old;
+    struct buf text;
+    TRY(host_config_read_token(h, from, &old, err));
+    TRY(config_edit_read(path_in(from, "tokend.yaml").text, &text, err));
+    config_edit_drop(&text, "uid");
+    set_token_files(h, old.softhsm.text[0] != '\0', old.log_pin.text[0] != '\0', &text);
+    set_token_access(h, &text);
     return write_text(h, "tokend.yaml", &text, err);
 }
 
@@ -198,7 +237,7 @@ static void set_listen(const struct host *h, bool is_from_backup, struct buf *te
         return;
     config_edit_set(text, "listen", "[\"%s\"]", address);
     config_edit_drop(text, "gossip_listen");
-    if (listen != NULL && port != NULL)
+    if (listen != NULL && strchr(listen, ':') != NULL && port != NULL)
         config_edit_set(text, "gossip_listen", "\"%.*s%s\"", (int)(strrchr(listen, ':') - listen), listen, port);
 }
 
@@ -278,32 +317,46 @@ int host_config_write_operator(const struct host *h, struct err *err)
     return rc;
 }
 
-int host_config_write(const struct host *h, const char *from, struct err *err)
+static void set_token_socket(const struct host *h, const struct host_token *token, struct buf *text)
+{
+    const struct path socket = host_dev_to_config(h, token->socket);
+    if (h->is_installed)
+        config_edit_set(text, "token", "{socket: %s, uid: %u}", socket.text, (unsigned)h->token_user.uid);
+    else
+        config_edit_set(text, "token", "\n  socket: %s", path_from(h->etc.text, &socket));
+}
+
+int host_config_write_node(const struct host *h, const char *from, struct err *err)
 {
     struct host_token token = {0};
     struct buf text;
-    if (h->is_connected)
-        TRY(host_config_write_operator(h, err));
-    else if (!host_has(h, "operator.yaml"))
-        TRY(write_operator(h, err));
     if (h->is_hsm)
         TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (from != NULL) {
         TRY(config_edit_read(path_in(from, "node.yaml").text, &text, err));
     } else {
         buf_init(&text, CONFIG_EDIT_MAX);
-        buf_printf(&text, "enfilade: node/v1\nnetwork: %s\nname: %s\nrole: %s\n", h->network, h->name,
-                   h->is_hsm ? "hsm" : "config");
+        buf_printf(&text, HEADING "enfilade: node/v1\nnetwork: %s\nname: %s\nrole: %s\n", "enfilade-node", h->name,
+                   h->network, h->name, h->is_hsm ? "hsm" : "config");
     }
-    set_path(h, &text, "state", h->state);
+    set_path(h, &text, "state", host_dev_to_config(h, h->state));
     set_listen(h, from != NULL && strcmp(from, h->etc.text) != 0, &text);
     set_trust(h, &text);
+    if (from == NULL && host_dev_is_used(h)) /* all requests come from one address */
+        config_edit_set(&text, "limits", "{begins_per_minute: 100000, connections_per_address: 512}");
     set_path(h, &text, "identity", h->identity);
-    if (!h->is_hsm)
-        set_path(h, &text, "identity_key", h->identity_key);
-    else if (h->is_installed)
-        config_edit_set(&text, "token", "{socket: %s, uid: %u}", token.socket.text, (unsigned)h->token_user.uid);
+    if (h->is_hsm)
+        set_token_socket(h, &token, &text);
     else
-        config_edit_set(&text, "token", "{socket: %s}", path_from(h->etc.text, &token.socket));
+        set_path(h, &text, "identity_key", h->identity_key);
     return write_text(h, "node.yaml", &text, err);
+}
+
+int host_config_write(const struct host *h, const char *from, struct err *err)
+{
+    if (h->is_connected)
+        TRY(host_config_write_operator(h, err));
+    else if (!host_has(h, "operator.yaml"))
+        TRY(write_operator(h, err));
+    return host_config_write_node(h, from, err);
 }

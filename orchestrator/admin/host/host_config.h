@@ -25,10 +25,23 @@ MUST_CHECK int host_config_read_token(const struct host *h, const char *director
 MUST_CHECK int host_config_check_listen(const struct node_command *o, struct err *err);
 /* ERR_USAGE if a node could not listen on that address now. */
 MUST_CHECK int host_config_try_listen(const struct node_command *o, struct err *err);
-/* These write tokend.yaml and node.yaml with this host's paths. They start from the file of the same name in the
- * directory `from`, or from defaults if it is NULL. Writing node.yaml also creates operator.yaml if it is missing,
- * or if the host has become connected. */
-MUST_CHECK int host_config_write_token(const struct host *h, const char *from, struct err *err);
+
+#define HOST_CONFIG_SOFTHSM "/usr/lib/softhsm/libsofthsm2.so"
+
+struct host_new_token {
+    struct bytes settings; /* the lines for a token that exists; if empty, the next two describe a new SoftHSM token */
+    const char *module;
+    uint64_t tag_profile; /* 0: not written */
+    struct path socket;   /* "": the default */
+    unsigned workers;     /* 0: not written */
+};
+/* These write tokend.yaml with this host's paths, for a new token or from the one in the directory `from`. */
+MUST_CHECK int host_config_create_token(const struct host *h, const struct host_new_token *t, struct err *err);
+MUST_CHECK int host_config_restore_token(const struct host *h, const char *from, struct err *err);
+/* Writes node.yaml with this host's paths. It starts from the one in the directory `from`, or from defaults if that is
+ * NULL. */
+MUST_CHECK int host_config_write_node(const struct host *h, const char *from, struct err *err);
+/* The same. It also creates operator.yaml if that is missing, or if the host has become connected. */
 MUST_CHECK int host_config_write(const struct host *h, const char *from, struct err *err);
 /* Writes a connected operator.yaml, or updates the root and the cache of an existing one if they are outdated. */
 MUST_CHECK int host_config_write_operator(const struct host *h, struct err *err);

@@ -20,13 +20,15 @@ int host_keys_prepare(const struct host *h, struct err *err)
     return user_make_directory(&h->node_user, h->state.text, 0700, err);
 }
 
-static int run_tokend(const struct host *h, const char *verb, const char *out, struct err *err)
+/* `out` and `option` may be NULL, and so may the option's value. */
+static int run_tokend(const struct host *h, const char *verb, const char *out, const char *option, const char *value,
+                      struct err *err)
 {
-    char program[CLI_PROGRAM_MAX];
+    char found[CLI_PROGRAM_MAX];
+    const char *program = h->tokend != NULL ? h->tokend : cli_program("enfilade-tokend", found);
     const struct path config = path_in(h->etc.text, "tokend.yaml");
-    const struct user_command c = {.words = {cli_program("enfilade-tokend", program), verb, "--config", config.text,
-                                             out != NULL ? "--out" : NULL, out,
-                                             h->command->existing ? "--existing" : NULL}};
+    const struct user_command c = {
+        .words = {program, verb, "--config", config.text, out != NULL ? "--out" : NULL, out, option, value}};
     TRY(host_keys_prepare(h, err));
     return user_run(&h->token_user, &c, err);
 }
@@ -161,7 +163,7 @@ int host_keys_make(struct host *h, struct err *err)
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (!host_has(h, token.identity.text)) {
         node_command_progress(h->command, "generating the keys of %s", h->name);
-        TRY(run_tokend(h, "init", h->vault.text, err));
+        TRY(run_tokend(h, "init", h->vault.text, h->command->existing ? "--existing" : NULL, NULL, err));
     }
     TRY(take_public(h, host_has(h, "public.yaml") ? h->etc.text : h->vault.text, err));
     return take_identity(h, token.identity.text, err);
@@ -176,7 +178,7 @@ int host_keys_replace(struct host *h, const char *key, struct err *err)
         return make_software_identity(h, err);
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     user_remove(&h->token_user, out.text);
-    TRY(run_tokend(h, key, out.text, err));
+    TRY(run_tokend(h, key, out.text, NULL, NULL, err));
     TRY(take_public(h, out.text, err));
     user_remove(&h->token_user, out.text);
     return take_identity(h, token.identity.text, err);
@@ -184,7 +186,19 @@ int host_keys_replace(struct host *h, const char *key, struct err *err)
 
 int host_keys_change_pin(const struct host *h, struct err *err)
 {
-    return run_tokend(h, "pin", NULL, err);
+    return run_tokend(h, "pin", NULL, NULL, NULL, err);
+}
+
+int host_keys_mlkem(const struct host *h, bool is_existing, uint8_t ret_public[MLKEM_PUBLIC_LEN], struct err *err)
+{
+    const struct path file = path_in(h->vault.text, "mlkem.pub");
+    struct buf text = {0};
+    TRY(run_tokend(h, "mlkem", h->vault.text, is_existing ? "--existing" : NULL, NULL, err));
+    int rc = user_read(&h->token_user, file.text, &text, err);
+    if (rc == 0)
+        rc = mlkem_public_from_line(buf_view(&text), file.text, ret_public, err);
+    buf_done(&text);
+    return rc;
 }
 
 /* ---- rotation */
@@ -208,14 +222,10 @@ void host_keys_add_next(struct host *h)
 
 static int change_sets(const struct host *h, const char *verb, const char *keep, struct err *err)
 {
-    char program[CLI_PROGRAM_MAX];
+    const struct path out = path_in(h->vault.text, "rotated");
     struct buf text = {0};
-    const struct path config = path_in(h->etc.text, "tokend.yaml"), out = path_in(h->vault.text, "rotated");
-    const struct user_command c = {.words = {cli_program("enfilade-tokend", program), verb, "--config", config.text,
-                                             "--out", out.text, keep != NULL ? "--keep" : NULL, keep}};
-    TRY(host_keys_prepare(h, err));
     user_remove(&h->token_user, out.text);
-    TRY(user_run(&h->token_user, &c, err));
+    TRY(run_tokend(h, verb, out.text, keep != NULL ? "--keep" : NULL, keep, err));
     int rc = user_read(&h->token_user, path_in(out.text, "public.yaml").text, &text, err);
     if (rc == 0)
         rc = file_write(path_in(h->etc.text, "public.yaml").text, buf_view(&text), 0644, err);

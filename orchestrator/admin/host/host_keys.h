@@ -10,6 +10,10 @@ MUST_CHECK int host_keys_prepare(const struct host *h, struct err *err);
 MUST_CHECK int host_keys_make(struct host *h, struct err *err);
 /* Replaces the "mirror" or "identity" key of a stopped node, and updates all keys in h->me. */
 MUST_CHECK int host_keys_replace(struct host *h, const char *key, struct err *err);
+/* Returns the public half of the node's ML-KEM key. Unless is_existing, a missing key is generated. */
+MUST_CHECK int host_keys_mlkem(const struct host *h, bool is_existing, uint8_t ret_public[MLKEM_PUBLIC_LEN],
+                               struct err *err);
+
 struct host_key_sets {             /* the token's keys kem, seal and peer */
     struct key_set oldest, newest; /* equal, except during a rotation */
     bool has_two;

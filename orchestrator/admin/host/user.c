@@ -25,7 +25,7 @@ int user_find(const char *name, struct user *ret, struct err *err)
                        "there is no user %s: install the package enfilade-node, or name a plain "
                        "directory with --dir",
                        name);
-    *ret = (struct user){name, p->pw_uid, p->pw_gid};
+    *ret = (struct user){.name = name, .uid = p->pw_uid, .gid = p->pw_gid};
     return 0;
 }
 
@@ -129,14 +129,19 @@ static bool drop_privileges(const struct user *u)
     return u->name == NULL || (initgroups(u->name, u->gid) == 0 && setgid(u->gid) == 0 && setuid(u->uid) == 0);
 }
 
+static bool enter_directory(const struct user *u, const struct user_command *c)
+{
+    const char *directory = c->directory != NULL ? c->directory : u->directory;
+    return chdir(directory != NULL ? directory : "/") == 0;
+}
+
 static _Noreturn void execute(const struct user *u, const struct user_command *c, pid_t parent)
 {
     char *words[USER_WORDS_MAX]; /* execvp changes none of them */
     memcpy(words, c->words, sizeof(words));
     if (redirect(c->in, O_RDONLY, STDIN_FILENO) &&
         (c->prints || redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO)) && drop_privileges(u) &&
-        chdir(c->directory != NULL ? c->directory : "/") == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
-        getppid() == parent)
+        enter_directory(u, c) && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
         execvp(words[0], words);
     dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", words[0], strerror(errno));
     _exit(127);
@@ -194,16 +199,28 @@ static bool hold_pid_file(const char *path)
     return fd >= 0 && fcntl(fd, F_SETLK, &lock) == 0 && ftruncate(fd, 0) == 0 && dprintf(fd, "%d\n", (int)getpid()) > 0;
 }
 
+/* The program keeps none of the caller's descriptors, because a shell's `$(...)` would wait for it. It must also be
+ * able to receive SIGTERM, and must not report to the caller's service manager. */
+static void forget_caller(void)
+{
+    sigset_t none;
+    (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+    (void)sigemptyset(&none);
+    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    (void)signal(SIGTERM, SIG_DFL);
+    (void)unsetenv("NOTIFY_SOCKET");
+}
+
 /* Sends errno to `report` if it fails. A successful exec closes that descriptor. */
 static _Noreturn void execute_detached(const struct user *u, const struct user_command *c, const char *pid_file,
                                        int report)
 {
     char *words[USER_WORDS_MAX];
     memcpy(words, c->words, sizeof(words));
-    (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+    forget_caller();
     if (hold_pid_file(pid_file) && redirect(NULL, O_RDONLY, STDIN_FILENO) &&
         redirect(c->out, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, STDOUT_FILENO) &&
-        dup2(STDOUT_FILENO, STDERR_FILENO) >= 0 && drop_privileges(u) && chdir("/") == 0)
+        dup2(STDOUT_FILENO, STDERR_FILENO) >= 0 && drop_privileges(u) && enter_directory(u, c))
         execvp(words[0], words);
     int error = errno;
     (void)!write(report, &error, sizeof(error));
@@ -227,15 +244,4 @@ int user_start(const struct user *u, const struct user_command *c, const char *p
         error = EAGAIN;
     (void)close(report[0]);
     return error == 0 ? 0 : err_set(err, ERR_IO, "cannot start %s: %s", c->words[0], strerror(error));
-}
-
-pid_t user_find_started(const char *pid_file)
-{
-    struct flock lock = {.l_type = F_WRLCK};
-    int fd = open(pid_file, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    if (fd < 0)
-        return 0;
-    bool is_locked = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-    (void)close(fd);
-    return is_locked && lock.l_pid > 0 ? lock.l_pid : 0;
 }

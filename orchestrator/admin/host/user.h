@@ -13,6 +13,7 @@ struct user {
     const char *name; /* NULL for the user who runs this command */
     uid_t uid;
     gid_t gid;
+    const char *directory; /* where its programs run; NULL: "/" */
 };
 #define USER_SELF (&(const struct user){.name = NULL})
 
@@ -33,7 +34,7 @@ MUST_CHECK int user_copy_secret(const struct user *reader, const char *from, con
 #define USER_WORDS_MAX 288 /* `node consent` passes on two lists of options */
 struct user_command {
     const char *words[USER_WORDS_MAX]; /* program and arguments; the last stays NULL */
-    const char *directory;             /* where it runs; NULL: "/" */
+    const char *directory;             /* where it runs; NULL: the user's directory */
     const char *in, *out;              /* files, opened with our rights; NULL: /dev/null */
     bool prints;                       /* its output is ours, in place of `out` */
 };
@@ -45,9 +46,7 @@ MUST_CHECK int user_run_reading(const struct user *u, const struct user_command 
                                 int (*reader)(void *arg, int fd, struct err *err), void *arg, struct err *err);
 
 /* Starts a program that outlives this process, with its output appended to c->out. It holds a lock on `pid_file`
- * while it runs. ERR_IO. */
+ * while it runs (background.h). ERR_IO. */
 MUST_CHECK int user_start(const struct user *u, const struct user_command *c, const char *pid_file, struct err *err);
-/* Returns the process that holds that lock, or 0. The file's content is only for people, because it may be outdated. */
-pid_t user_find_started(const char *pid_file);
 
 #endif

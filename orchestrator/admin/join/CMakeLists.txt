@@ -2,7 +2,6 @@ target_sources(enf_admin PRIVATE
   attestation_files.c
   attestation_source.c
   chip_option.c
-  config_edit.c
   enroll.c
   enroll_file.c
   fork_guard.c
@@ -13,6 +12,7 @@ target_sources(enf_admin PRIVATE
   join_link.c
   join_request.c
   join_workload.c
+  next_roster.c
   node_command.c
   roster_entry.c
   tpm_proof.c

@@ -59,6 +59,20 @@ int fork_guard_check_down(const struct node_command *o, const struct roster_node
                    n->name, address_of(n), n->name);
 }
 
+int fork_guard_check_replaced(const struct node_command *o, const struct remote *remote,
+                              const struct roster_node *listed, const struct roster_node *entry, struct err *err)
+{
+    if (listed == NULL || (entry->roles & NODE_HSM) == 0 ||
+        memcmp(listed->identity_key, entry->identity_key, HASH_LEN) == 0)
+        return 0;
+    const struct remote_node *old = remote != NULL ? remote_find(remote, listed->name) : NULL;
+    if (old != NULL && old->level > 0)
+        return err_set(err, ERR_BUSY,
+                       "%s still answers at %s with its old identity, and two copies would fork its log: stop it there",
+                       listed->name, listed->addresses[0]);
+    return o != NULL ? fork_guard_check_down(o, listed, err) : 0;
+}
+
 int fork_guard_check_mirrors(const struct node_command *o, const struct document *roster, const char *author,
                              struct err *err)
 {

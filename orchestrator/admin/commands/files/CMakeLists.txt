@@ -7,7 +7,7 @@ target_sources(enfilade-admin PRIVATE
   current_inventory.c
   dev.c
   dev_files.c
-  dev_process.c
+  dev_nodes.c
   device.c
   device_bulk.c
   document.c

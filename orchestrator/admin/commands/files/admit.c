@@ -5,6 +5,7 @@
 #include "orchestrator/admin/commands/files/admit_attestation.h"
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/join/fork_guard.h"
+#include "orchestrator/admin/join/next_roster.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "proto/level.h"
@@ -66,22 +67,6 @@ static int check_removed(const struct roster_change *a, const char *name, const 
     return 0;
 }
 
-static int check_address(const struct roster_change *a, const struct roster_node *n, struct err *err)
-{
-    const struct document *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
-        const struct roster_node *other = &roster->roster.nodes[i];
-        if (strcmp(other->name, n->name) == 0 || bytes_is(bytes_str(a->command->replace), other->name))
-            continue;
-        if (strcmp(other->addresses[0], n->addresses[0]) == 0 ||
-            (n->gossip[0] != '\0' && strcmp(other->gossip, n->gossip) == 0))
-            return err_set(err, ERR_USAGE,
-                           "%s has an address of %s: run its join again with another --address or --gossip", n->name,
-                           other->name);
-    }
-    return 0;
-}
-
 /* No status could name such a roster, and older nodes could not read it. */
 static int check_level(const struct roster_change *a, const struct roster_node *n, struct err *err)
 {
@@ -102,16 +87,17 @@ static int check_added(const struct roster_change *a, const struct roster_node *
                        struct err *err)
 {
     const struct roster_node *listed = roster_entry_current(a->shelf, n->name);
+    const struct document *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     char fields[ROSTER_ENTRY_CHANGES_MAX] = " node";
     *ret_added = NULL;
     TRY(roster_entry_check_name(a->shelf, n, err));
     if (listed != NULL && !roster_entry_differs(listed, n, fields))
         return 0;
-    TRY(check_address(a, n, err));
+    if (roster != NULL)
+        TRY(next_roster_check_addresses(&roster->roster, n, a->command->replace, err));
     TRY(check_level(a, n, err));
     TRY(admit_attestation_check(a, n, err));
-    if (listed != NULL && (n->roles & NODE_HSM) != 0 && memcmp(listed->identity_key, n->identity_key, HASH_LEN) != 0)
-        TRY(fork_guard_check_down(a->command, listed, err));
+    TRY(fork_guard_check_replaced(a->command, a->configured.remote, listed, n, err));
     node_command_progress(a->command, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name, n->addresses[0],
                           n->region, n->operator_, n->vendor, fields);
     *ret_added = n;

@@ -4,84 +4,106 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/files/dev_files.h"
-#include "orchestrator/admin/commands/files/dev_process.h"
+#include "orchestrator/admin/commands/files/dev_nodes.h"
+#include "orchestrator/admin/host/background.h"
+#include "orchestrator/admin/host/user.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/cli/json.h"
 #include <errno.h>
+#include <glob.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define START_MS 60000u
-#define SERVE_PAUSES 5 /* between two rounds of requests */
-#define NODE_COUNT 5u
-#define TOKEND_COUNT (NODE_COUNT - 1)
+#define STOP_MS 15000u
+#define ROUND_US 50000u
+#define SIGNER_PID "run/signer.pid"
+#define SIGNER_LOG "run/signer.log"
 
-static const char *const node_names[NODE_COUNT] = {"n1", "n2", "n3", "n4", "c1"}; /* as in spec_default */
+/* ---- stopping */
 
-struct programs {
-    struct dev_process tokends[TOKEND_COUNT], nodes[NODE_COUNT], signer;
-};
-
-static void programs_init(struct programs *p)
+static bool is_tokend(const char *pid_file)
 {
-    *p = (struct programs){.signer.name = "signer"};
-    for (size_t i = 0; i < NODE_COUNT; i++)
-        (void)snprintf(p->nodes[i].name, sizeof(p->nodes[i].name), "%s", node_names[i]);
-    for (size_t i = 0; i < TOKEND_COUNT; i++)
-        (void)snprintf(p->tokends[i].name, sizeof(p->tokends[i].name), "%s-tokend", node_names[i]);
+    return strstr(pid_file, "-tokend.pid") != NULL;
 }
 
-/* The signer goes first, so that it can give up its lease, and the nodes need their tokens until they have stopped. */
-static int stop_programs(struct programs *p, size_t *ret_count, struct err *err)
+/* Stops the programs whose pid files match, and adds those that were running to *count. */
+static int stop_matching(const char *pattern, bool spares_tokends, size_t *count, struct err *err)
 {
-    size_t signer = 0, nodes = 0, tokends = 0;
-    TRY(dev_process_stop(&p->signer, 1, &signer, err));
-    TRY(dev_process_stop(p->nodes, NODE_COUNT, &nodes, err));
-    TRY(dev_process_stop(p->tokends, TOKEND_COUNT, &tokends, err));
-    *ret_count = signer + nodes + tokends;
-    return 0;
+    glob_t found = {0};
+    size_t kept = 0;
+    if (glob(pattern, 0, NULL, &found) != 0)
+        return 0;
+    const char **files = calloc(found.gl_pathc, sizeof(*files));
+    for (size_t i = 0; files != NULL && i < found.gl_pathc; i++) {
+        if (spares_tokends && is_tokend(found.gl_pathv[i]))
+            continue;
+        files[kept++] = found.gl_pathv[i];
+        *count += background_is_running(found.gl_pathv[i]);
+    }
+    int rc = files != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (!background_stop(files, kept, SIGTERM, STOP_MS) && !background_stop(files, kept, SIGKILL, STOP_MS))
+        rc = err_set(err, ERR_UNAVAILABLE, "some programs do not exit; if they run in a container, stop them there");
+    for (size_t i = 0; rc == 0 && i < kept; i++)
+        (void)unlink(files[i]);
+    free((void *)files);
+    globfree(&found);
+    return rc;
+}
+
+/* `node wait` might start other programs. A signer needs the nodes to give up its lease, and the nodes need their
+ * tokens until they have stopped. */
+static int stop_programs(size_t *count, struct err *err)
+{
+    TRY(stop_matching("run/*-join.pid", false, count, err));
+    TRY(stop_matching("run/*signer.pid", false, count, err));
+    TRY(stop_matching("run/*.pid", true, count, err));
+    return stop_matching("run/*.pid", false, count, err);
 }
 
 /* ---- starting */
 
-/* Runs `program run --config nodes/NODE/file` for the first `count` nodes, and waits until they are ready. */
-static int start_each(struct dev_process *all, size_t count, const char *program, const char *file, uint64_t end_ms,
-                      struct err *err)
+struct starting {
+    struct dev_nodes nodes;
+    struct remote *remote;
+    bool has_started_signer;
+};
+
+/* Asks all nodes. Only those in this directory have to answer. */
+static int ask_nodes(struct starting *s, enum message_type type, enum message_type expected, struct err *err)
 {
-    char path[CLI_PROGRAM_MAX], config[64];
-    for (size_t i = 0; i < count; i++) {
-        (void)snprintf(config, sizeof(config), "nodes/%s/%s", node_names[i], file);
-        TRY(dev_process_start(&all[i],
-                              (const char *const[]){cli_program(program, path), "run", "--config", config, NULL}, err));
-    }
-    for (size_t i = 0; i < count; i++) {
-        for (size_t k = 0; k < count; k++) /* this one may be waiting for one that has failed */
-            TRY(dev_process_check(&all[k], err));
-        TRY(dev_process_await(&all[i], end_ms, err));
-    }
+    struct remote *r = s->remote;
+    (void)remote_ask_all(r, &(struct message){.type = type}, expected, REMOTE_WAIT_ALL);
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->answer == NULL && dev_nodes_have(&s->nodes, r, r->nodes[i]->name))
+            return remote_explain(r, "not all nodes answer", err);
     return 0;
 }
 
-static int check_tokens(struct remote *r, struct err *err)
+static int check_tokens(struct starting *s, struct err *err)
 {
-    (void)remote_ask_all(r, &(struct message){.type = MESSAGE_STATUS_GET}, MESSAGE_STATUS, REMOTE_WAIT_ALL);
-    for (size_t i = 0; i < r->count; i++) {
-        const struct remote_node *n = r->nodes[i];
-        if (n->answer != NULL && (n->roles & NODE_HSM) != 0 && !bytes_is(n->answer->status.token, "ok"))
+    TRY(ask_nodes(s, MESSAGE_STATUS_GET, MESSAGE_STATUS, err));
+    for (size_t i = 0; i < s->remote->count; i++) {
+        const struct remote_node *n = s->remote->nodes[i];
+        if (n->answer == NULL || (n->roles & NODE_HSM) == 0)
+            continue;
+        if (!bytes_is(n->answer->status.token, "ok"))
             return err_set(err, ERR_UNAVAILABLE, "the token of %s is not available", n->name);
+        if (!bytes_is(n->answer->status.ledger, "ready"))
+            return err_set(err, ERR_UNAVAILABLE, "%s is waiting for its mirrors", n->name);
     }
     return 0;
 }
 
-static int check_serving(struct remote *r, struct err *err)
+static int check_serving(struct starting *s, struct err *err)
 {
+    struct remote *r = s->remote;
     size_t leased = 0;
     TRY(remote_sync(r, err));
     TRY(shelf_fresh(r->shelf, clock_system_now_ms(), err));
-    if (remote_ask_all(r, &(struct message){.type = MESSAGE_VIEW_GET}, MESSAGE_VIEW, REMOTE_WAIT_ALL) < r->voter_count)
-        return remote_explain(r, "not all nodes answer", err);
+    TRY(ask_nodes(s, MESSAGE_VIEW_GET, MESSAGE_VIEW, err));
     for (size_t i = 0; i < r->count; i++) {
         const struct message *m = r->nodes[i]->answer;
         if (m != NULL && m->view.is_catching_up != 0)
@@ -90,37 +112,62 @@ static int check_serving(struct remote *r, struct err *err)
     }
     if (leased < r->majority)
         return err_set(err, ERR_UNAVAILABLE, "the status signer is not active");
-    return check_tokens(r, err);
+    return check_tokens(s, err);
 }
 
-static int start_missing(struct programs *p, uint64_t end_ms, struct err *err)
+static int start_missing(struct starting *s, struct err *err)
 {
     char path[CLI_PROGRAM_MAX];
     const char *const config = "../" DEV_FILES_SIGNER;
-    const char *const signer[] = {cli_program("enfilade", path), "signer", "--config", config, NULL};
-    TRY(start_each(p->tokends, TOKEND_COUNT, "enfilade-tokend", "tokend.yaml", end_ms, err));
-    TRY(start_each(p->nodes, NODE_COUNT, "enfilade-node", "node.yaml", end_ms, err));
-    return dev_process_start(&p->signer, signer, err);
+    const struct user_command signer = {
+        .words = {cli_program("enfilade", path), "signer", "--config", config}, .directory = "net", .out = SIGNER_LOG};
+    TRY(dev_nodes_start(&s->nodes, s->remote, err));
+    if (background_is_running(SIGNER_PID))
+        return 0;
+    if (s->has_started_signer)
+        return background_explain_exit("the signer", SIGNER_LOG, ERR_UNAVAILABLE, err);
+    s->has_started_signer = true;
+    return user_start(USER_SELF, &signer, SIGNER_PID, err);
 }
 
-/* Each round starts what is missing, because a program that seemed to run may have been stopping. After some days
- * without the signer, this also waits until it has renewed the status. */
-static int start_programs(struct programs *p, struct err *err)
+static void warn_of_absent(const struct starting *s)
+{
+    for (size_t i = 0; i < s->remote->count; i++)
+        if (s->remote->nodes[i]->is_voter && s->remote->nodes[i]->answer == NULL)
+            (void)fprintf(stderr,
+                          "enfilade: warning: %s does not answer, and net/nodes has no admitted copy of it; start it "
+                          "with `enfilade node start --dir`\n",
+                          s->remote->nodes[i]->name);
+}
+
+/* Each round starts what is missing, because the roster may have changed, and a program that seemed to run may have
+ * been stopping. After some days without the signer, this also waits until it has renewed the status. */
+static int await_serving(struct starting *s, struct err *err)
 {
     const uint64_t end_ms = clock_system_monotonic_ms() + START_MS;
-    struct remote *r = NULL;
     struct err why = {0};
-    TRY(remote_open(&(struct remote_source){.config = DEV_FILES_CLIENT, .is_quiet = true}, &r, err));
-    int rc = start_missing(p, end_ms, err);
-    while (rc == 0 && check_serving(r, &why) != 0) {
-        for (int i = 0; i < SERVE_PAUSES; i++)
-            dev_process_pause();
-        rc = clock_system_monotonic_ms() < end_ms
-                 ? start_missing(p, end_ms, err)
-                 : err_set(err, ERR_DEADLINE, "the network did not become ready: %s", why.text);
+    TRY(start_missing(s, err));
+    while (check_serving(s, &why) != 0) {
+        if (clock_system_monotonic_ms() >= end_ms)
+            return err_set(err, ERR_DEADLINE, "the network did not become ready: %s", why.text);
+        (void)usleep(ROUND_US);
+        TRY(start_missing(s, err));
     }
-    remote_close(r);
-    return rc != 0 ? rc : dev_process_check(&p->signer, err);
+    warn_of_absent(s);
+    return start_missing(s, err);
+}
+
+static int start_programs(struct err *err)
+{
+    struct starting s = {.remote = NULL};
+    int rc = dev_nodes_open(&s.nodes, err);
+    if (rc == 0)
+        rc = remote_open(&(struct remote_source){.config = DEV_FILES_CLIENT, .is_quiet = true}, &s.remote, err);
+    if (rc == 0)
+        rc = await_serving(&s, err);
+    remote_close(s.remote);
+    dev_nodes_close(&s.nodes);
+    return rc;
 }
 
 static int check_installed(struct err *err)
@@ -137,18 +184,16 @@ static int check_installed(struct err *err)
 /* A start that fails leaves nothing running. */
 static int start_network(const char *directory, int *ret_lock, struct path *ret_directory, struct err *err)
 {
-    struct programs p;
     size_t count = 0;
-    programs_init(&p);
     TRY(check_installed(err));
     TRY(dev_files_enter(directory, true, ret_lock, err));
     if (getcwd(ret_directory->text, sizeof(ret_directory->text) - sizeof("/" DEV_FILES_CLIENT)) == NULL)
         return file_fault(directory, errno, "opened", err);
     int rc = dev_files_create(err);
     if (rc == 0)
-        rc = start_programs(&p, err);
+        rc = start_programs(err);
     if (rc != 0)
-        (void)!stop_programs(&p, &count, NULL);
+        (void)!stop_programs(&count, NULL);
     return rc != 0 ? err_wrap(err, rc, "%s", directory) : 0;
 }
 
@@ -183,6 +228,8 @@ static int print_settings(const char *directory, bool json)
     return cli_print(&out);
 }
 
+/* ---- the commands */
+
 struct arguments {
     bool json;
 };
@@ -196,22 +243,16 @@ static int run_start(void *arguments, struct operands operands, struct err *err)
     int rc = start_network(operands.at[0], &lock, &directory, err);
     if (lock >= 0)
         (void)close(lock);
-    if (rc != 0 && !json && !isatty(STDOUT_FILENO)) /* otherwise `eval "$(enfilade dev start DIR)"` would succeed */
-        (void)puts("false");
     return rc == 0 ? print_settings(directory.text, json) : rc;
 }
 
-/* ---- stopping */
-
 static int run_stop(void *arguments, struct operands operands, struct err *err)
 {
-    struct programs p;
     size_t count = 0;
     int lock = -1;
-    programs_init(&p);
     int rc = dev_files_enter(operands.at[0], false, &lock, err);
     if (rc == 0)
-        rc = stop_programs(&p, &count, err);
+        rc = stop_programs(&count, err);
     if (lock >= 0)
         (void)close(lock);
     TRY(rc);
@@ -237,6 +278,7 @@ const struct command command_dev_start = {
         "in DIR/run. It needs the packages enfilade-node and softhsm2.\n\n"
         "DIR holds all keys unencrypted, so such a network does not protect its secrets.",
     .locks_memory = true,
+    .is_evaluated = true,
     .example = "eval \"$(enfilade dev start demo)\"\n"
                "printf 'open sesame' | enfilade secret put shop/db\n"
                "enfilade secret get shop/db",

@@ -4,6 +4,8 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/files/network_init.h"
+#include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/remote/remote_config.h"
 #include <errno.h>
@@ -15,7 +17,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define MARK ".enfilade-dev"
 #define DEVICE "net/devices/device-1/device"
 #define SUBNET_TRIES 64
 #define PORT 7600
@@ -27,7 +28,7 @@
 static int check_directory(const char *directory, bool creates, struct err *err)
 {
     struct stat st;
-    const bool is_marked = path_exists(".", MARK);
+    const bool is_marked = path_exists(".", HOST_DEV_MARK);
     if (!is_marked && !creates)
         return err_set(err, ERR_USAGE, "%s does not contain a network from `enfilade dev start`", directory);
     if (!is_marked && !path_is_empty_directory("."))
@@ -43,7 +44,7 @@ static int check_directory(const char *directory, bool creates, struct err *err)
         return 0;
     if (chmod(".", 0700) != 0)
         return file_fault(directory, errno, "changed", err);
-    int fd = open(MARK, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int fd = open(HOST_DEV_MARK, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     return fd >= 0 && close(fd) == 0 ? 0 : file_fault(directory, errno, "written", err);
 }
 
@@ -97,9 +98,7 @@ static int choose_addresses(struct spec *s, struct err *err)
 static int create_in_current(struct err *err)
 {
     static struct spec spec;
-    char tokend[CLI_PROGRAM_MAX];
-    const struct network_options options = {
-        .module = NETWORK_INIT_MODULE, .tokend = cli_program("enfilade-tokend", tokend), .is_for_development = true};
+    const struct network_options options = {.module = HOST_CONFIG_SOFTHSM, .is_for_development = true};
     spec_default(&spec);
     TRY(choose_addresses(&spec, err));
     return network_init_create(".", &spec, &options, err);
@@ -107,8 +106,8 @@ static int create_in_current(struct err *err)
 
 static int create_network(struct err *err)
 {
-    if (access(NETWORK_INIT_MODULE, R_OK) != 0)
-        return err_set(err, ERR_CONFIG, "%s is missing; install the package softhsm2", NETWORK_INIT_MODULE);
+    if (access(HOST_CONFIG_SOFTHSM, R_OK) != 0)
+        return err_set(err, ERR_CONFIG, "%s is missing; install the package softhsm2", HOST_CONFIG_SOFTHSM);
     (void)fprintf(stderr, "enfilade: creating a network of four HSM nodes with software tokens\n");
     cli_remove_folder("new"); /* from an interrupted start */
     TRY(file_make_folder("new", 0700, err));

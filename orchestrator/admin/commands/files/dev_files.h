@@ -1,7 +1,7 @@
 /* dev_files: the directory of a development network.
  *
  *   DIR/client.yaml        connected; its user is the owner, an auditor and the workload
- *   DIR/net/               the network, as `network init` creates it
+ *   DIR/net/               the network, as `network init` creates it; each DIR/net/nodes/NAME is a connected host
  *   DIR/signer/client.yaml the status signer's configuration
  *   DIR/run/               pid files and logs */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_DEV_FILES_H

@@ -1,288 +1,91 @@
-/* network_files: node.yaml, tokend.yaml, client.yaml, and running enfilade-tokend init. */
+/* network_files: sets up each node as `node join` does, and writes client.yaml. */
 #include "orchestrator/admin/commands/files/network_files.h"
 #include "common/base/file.h"
-#include "common/base/normalize.h"
-#include "common/net/identity.h"
-#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/config_edit.h"
+#include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/base/words.h"
-#include "orchestrator/documents/depot.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define FILE_MAX (256u * 1024u)
-#define CURRENT_NODES "/proc/self/cwd/nodes"
-#define IDENTITY_MS (10 * 365 * DAY_MS)
 
-static int write_text(const struct ceremony *c, struct buf *text, unsigned mode, struct err *err, const char *node,
-                      const char *name)
-{
-    char path[PATH_MAX];
-    int rc = ceremony_path(c, path, err, "%s%s/%s", node[0] != '\0' ? "nodes/" : "", node[0] != '\0' ? node : "client",
-                           name);
-    if (rc == 0)
-        rc = buf_ok(text) ? file_write(path, buf_view(text), mode, err)
-                          : err_set(err, ERR_TOO_LONG, "%s: too long", path);
-    buf_done(text);
-    return rc;
-}
+/* ---- the nodes */
 
-/* ---- HSM nodes */
-
-static void put_socket(struct buf *b, const struct spec_node *n, const struct network_options *o)
-{
-    if (o->run_dir != NULL)
-        buf_printf(b, "socket: %s/%s-tokend.sock\n", o->run_dir, n->name);
-    else if (o->is_for_development)
-        buf_printf(b, "socket: " CURRENT_NODES "/%s/tokend.sock\n", n->name);
-    else
-        buf_str(b, "socket: tokend.sock\n");
-}
-
-static int put_token(struct buf *b, const struct spec_node *n, const struct network_options *o, struct err *err)
-{
-    struct buf file, plain = {0};
-    if (n->token[0] == '\0') {
-        buf_printf(b,
-                   "module: %s\nsofthsm_conf: softhsm2.conf\npin_file: pin\n"
-                   "token: enfilade\nlog_token: enfilade-log\nprofile: 1\n",
-                   o->module);
-        return 0;
-    }
-    TRY(file_read(n->token, FILE_MAX, &file, err));
-    int rc = normalize_text(buf_view(&file), &plain, NULL, err);
-    buf_put(b, buf_view(&plain));
-    buf_str(b, "\n");
-    buf_done(&file);
-    buf_done(&plain);
-    return rc;
-}
-
-static int write_tokend(const struct ceremony *c, const struct spec_node *n, const struct network_options *o,
+static int write_tokend(const struct host *h, const struct spec_node *n, const struct network_options *o,
                         struct err *err)
 {
-    struct buf b;
-    buf_init(&b, FILE_MAX);
-    buf_printf(&b,
-               "# Configuration of enfilade-tokend of %s; deploy/manual/configuration.md explains every line.\n"
-               "enfilade: tokend/v1\nnetwork: %s\nnode: %s\n",
-               n->name, c->network, n->name);
-    int rc = put_token(&b, n, o, err);
-    if (rc != 0) {
-        buf_done(&b);
-        return rc;
-    }
-    buf_str(&b, "identity: identity.pem\n");
-    put_socket(&b, n, o);
-    buf_str(&b, "workers: 2\n");
-    return write_text(c, &b, 0644, err, n->name, "tokend.yaml");
-}
-
-/* tokend would write the real path, which SoftHSM cannot read if it contains # or =. */
-static int write_softhsm_conf(const struct ceremony *c, const struct spec_node *n, struct err *err)
-{
-    char tokens[PATH_MAX];
-    struct buf b;
-    TRY(ceremony_path(c, tokens, err, "nodes/%s/tokens", n->name));
-    TRY(file_make_folder(tokens, 0700, err));
-    buf_init(&b, FILE_MAX);
-    buf_printf(&b, "directories.tokendir = " CURRENT_NODES "/%s/tokens\nlog.level = ERROR\n", n->name);
-    return write_text(c, &b, 0600, err, n->name, "softhsm2.conf");
-}
-
-static int run_tokend_init(const char *program, char *config, char *out, bool exists, struct err *err)
-{
-    char path[PATH_MAX], init[] = "init", config_flag[] = "--config", out_flag[] = "--out", existing[] = "--existing";
-    char *argv[] = {path, init, config_flag, config, out_flag, out, exists ? existing : NULL, NULL};
-    words_copy(path, sizeof(path), program);
-    return cli_run_program(argv, err);
-}
-
-struct raw_public {
-    char *name, *profile, *kem, *seal, *peer, *log, *mirror;
-};
-#define PUBLIC(key) CYAML_FIELD_STRING_PTR(#key, CYAML_FLAG_POINTER, struct raw_public, key, 1, 256)
-static const cyaml_schema_field_t public_fields[] = {PUBLIC(name), PUBLIC(profile), PUBLIC(kem),    PUBLIC(seal),
-                                                     PUBLIC(peer), PUBLIC(log),     PUBLIC(mirror), CYAML_FIELD_END};
-static const cyaml_schema_value_t public_schema = {
-    CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_public, public_fields)};
-
-static int convert_public(const struct ceremony *c, const struct raw_public *raw, struct roster_node *ret,
-                          struct err *err)
-{
-    uint8_t log[ED25519_PUBLIC_LEN], mirror[ED25519_PUBLIC_LEN];
-    char name[NOTE_NAME_MAX + 1];
-    TRY(text_u64(raw->profile, "profile", DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &ret->profile, err));
-    TRY(text_base64_exact(raw->kem, "kem", ret->kem, sizeof(ret->kem), err));
-    TRY(text_base64_exact(raw->seal, "seal", ret->seal, sizeof(ret->seal), err));
-    TRY(text_base64_exact(raw->peer, "peer", ret->peer, sizeof(ret->peer), err));
-    TRY(text_base64_exact(raw->log, "log", log, sizeof(log), err));
-    TRY(text_base64_exact(raw->mirror, "mirror", mirror, sizeof(mirror), err));
-    snprintf(name, sizeof(name), "%s/%s/log", c->network, ret->name);
-    TRY(note_key_make(name, log, &ret->log));
-    snprintf(name, sizeof(name), "%s/%s/mirror", c->network, ret->name);
-    return note_key_make(name, mirror, &ret->mirror);
-}
-
-static int read_public(const struct ceremony *c, struct roster_node *ret, struct err *err)
-{
-    char path[PATH_MAX];
-    struct buf text;
-    void *raw = NULL;
-    TRY(ceremony_path(c, path, err, "nodes/%s/public.yaml", ret->name));
-    buf_init(&text, FILE_MAX);
-    int rc = file_read(path, FILE_MAX, &text, err);
-    if (rc == 0)
-        rc = yaml_load(buf_view(&text), path, &public_schema, &raw, err);
-    if (rc == 0) {
-        rc = convert_public(c, raw, ret, err);
-        yaml_release(&public_schema, raw);
-    }
-    buf_done(&text);
-    return rc != 0 ? err_wrap(err, rc, "%s", path) : 0;
-}
-
-static int make_hsm_keys(const struct ceremony *c, const struct spec_node *n, const struct network_options *o,
-                         struct roster_node *ret, struct err *err)
-{
-    char config[PATH_MAX], out[PATH_MAX];
-    TRY(write_tokend(c, n, o, err));
-    if (o->is_for_development)
-        TRY(write_softhsm_conf(c, n, err));
-    TRY(ceremony_path(c, config, err, "nodes/%s/tokend.yaml", n->name));
-    TRY(ceremony_path(c, out, err, "nodes/%s", n->name));
-    TRY(run_tokend_init(o->tokend, config, out, n->token[0] != '\0', err));
-    ret->roles = NODE_HSM | (n->mirror ? NODE_MIRROR : 0);
-    words_copy(ret->vendor, sizeof(ret->vendor), n->vendor[0] != '\0' ? n->vendor : "softhsm");
-    return read_public(c, ret, err);
-}
-
-int network_node_mlkem(const struct ceremony *c, const char *node, const struct network_options *o,
-                       uint8_t ret_public[MLKEM_PUBLIC_LEN], struct err *err)
-{
-    char program[PATH_MAX], verb[] = "mlkem", config_flag[] = "--config", path[PATH_MAX];
-    char *argv[] = {program, verb, config_flag, path, NULL};
-    struct buf text;
-    words_copy(program, sizeof(program), o->tokend);
-    TRY(ceremony_path(c, path, err, "nodes/%s/tokend.yaml", node));
-    TRY(cli_run_program(argv, err));
-    TRY(ceremony_path(c, path, err, "nodes/%s/mlkem.pub", node));
-    TRY(file_read(path, FILE_MAX, &text, err));
-    int rc = mlkem_public_from_line(buf_view(&text), path, ret_public, err);
-    buf_done(&text);
+    struct host_new_token token = {.module = o->module, .workers = 2};
+    struct buf settings = {0};
+    if (o->run_dir != NULL)
+        snprintf(token.socket.text, sizeof(token.socket.text), "%s/%s-tokend.sock", o->run_dir, n->name);
+    if (n->token[0] != '\0')
+        TRY(config_edit_read(n->token, &settings, err));
+    token.settings = buf_view(&settings);
+    int rc = host_config_create_token(h, &token, err);
+    buf_done(&settings);
     return rc;
 }
 
-/* ---- configuration servers */
-
-static int make_software_identity(const struct ceremony *c, const struct spec_node *n, struct roster_node *ret,
-                                  struct err *err)
+static int make_keys(struct host *h, const struct spec_node *n, const struct network_options *o, struct err *err)
 {
-    char path[PATH_MAX];
-    struct buf der, pem;
-    void *key = NULL;
-    uint64_t now = now_ms();
-    buf_init(&der, FILE_MAX);
-    buf_init(&pem, FILE_MAX);
-    int rc = identity_key_new(&key);
-    if (rc == 0)
-        rc = ceremony_path(c, path, err, "nodes/%s/identity.key", n->name);
-    if (rc == 0)
-        rc = identity_key_save(key, path, err);
-    if (rc == 0)
-        rc = identity_self_signed(key, n->name, now - 600000, now + IDENTITY_MS, &der, err);
-    if (rc == 0)
-        rc = identity_cert_to_pem(buf_view(&der), &pem);
-    if (rc == 0)
-        rc = ceremony_path(c, path, err, "nodes/%s/identity.pem", n->name);
-    if (rc == 0)
-        rc = file_write(path, buf_view(&pem), 0644, err);
-    identity_key_free(key);
-    buf_done(&der);
-    buf_done(&pem);
-    ret->roles = NODE_CONFIG;
-    words_copy(ret->vendor, sizeof(ret->vendor), "software");
-    return rc;
+    if (n->hsm)
+        TRY(write_tokend(h, n, o, err));
+    int rc = host_keys_make(h, err);
+    if (rc == 0 && n->hsm && o->post_quantum) {
+        rc = host_keys_mlkem(h, false, h->me.mlkem, err);
+        h->me.node.mlkem = BYTES_OF(h->me.mlkem);
+    }
+    return rc != 0 && n->hsm ? ERR_INTERNAL : rc; /* whichever exit code tokend had */
 }
 
-static int read_identity(const struct ceremony *c, struct roster_node *ret, struct err *err)
+static void fill_entry(const struct spec_node *n, struct roster_entry *ret)
 {
-    char path[PATH_MAX];
-    struct buf pem, der;
-    TRY(ceremony_path(c, path, err, "nodes/%s/identity.pem", ret->name));
-    buf_init(&pem, FILE_MAX);
-    buf_init(&der, IDENTITY_CERT_MAX);
-    int rc = file_read(path, FILE_MAX, &pem, err);
-    if (rc == 0)
-        rc = identity_cert_from_pem(buf_view(&pem), &der, err);
-    if (rc == 0) {
-        ret->identity.der = malloc(der.len);
-        ret->identity.len = der.len;
-        if (ret->identity.der == NULL)
-            rc = err_set(err, ERR_NOMEM, "out of memory");
-        else
-            memcpy(ret->identity.der, der.p, der.len);
+    struct roster_node *node = &ret->node;
+    const char *hsm_vendor = n->vendor[0] != '\0' ? n->vendor : "softhsm";
+    roster_entry_init(ret, NULL);
+    memcpy(node->name, n->name, sizeof(node->name));
+    memcpy(node->region, n->region, sizeof(node->region));
+    memcpy(node->operator_, n->operator_, sizeof(node->operator_));
+    words_copy(node->vendor, sizeof(node->vendor), n->hsm ? hsm_vendor : "software");
+    memcpy(ret->addresses[0], n->address, sizeof(n->address));
+    node->address_count = 1;
+    node->roles = n->hsm ? NODE_HSM : NODE_CONFIG;
+    if (n->hsm && n->mirror) {
+        node->roles |= NODE_MIRROR;
+        memcpy(node->gossip, n->gossip, sizeof(n->gossip));
     }
-    buf_done(&pem);
-    buf_done(&der);
-    return rc;
 }
 
 int network_node_keys(const struct ceremony *c, const struct spec_node *n, const struct network_options *o,
-                      struct roster_node *ret, struct err *err)
+                      struct network_node *ret, struct err *err)
 {
-    char folder[NAME_MAX_LEN + 32];
-    static const char *const parts[] = {"", "/documents"};
-    for (size_t i = 0; i < 2; i++) {
-        snprintf(folder, sizeof(folder), "nodes/%s%s", n->name, parts[i]);
-        TRY(ceremony_folder(c, folder, err));
-    }
-    memcpy(ret->name, n->name, sizeof(ret->name));
-    memcpy(ret->region, n->region, sizeof(ret->region));
-    memcpy(ret->operator_, n->operator_, sizeof(ret->operator_));
-    int rc = n->hsm ? make_hsm_keys(c, n, o, ret, err) : make_software_identity(c, n, ret, err);
-    if (rc == 0)
-        rc = read_identity(c, ret, err);
-    if (rc != 0 && err != NULL && err->code == 0)
-        err_set(err, rc, "%s", err_advice_text(rc));
+    struct host *h = &ret->host;
+    char folder[PATH_MAX];
+    ret->command = (struct node_command){.address = n->address,
+                                         .listen = strcmp(n->listen, n->address) != 0 ? n->listen : NULL,
+                                         .existing = n->token[0] != '\0',
+                                         .json = true}; /* it prints no progress */
+    TRY(ceremony_path(c, folder, err, "nodes/%s", n->name));
+    TRY(host_locate(&ret->command, folder, true, h, err));
+    TRY(file_make_folder(h->documents.text, 0700, err));
+    words_copy(h->network, sizeof(h->network), c->network);
+    words_copy(h->name, sizeof(h->name), n->name);
+    h->is_hsm = n->hsm;
+    h->tokend = o->tokend;
+    h->token_user.directory = "."; /* --tokend may be relative */
+    fill_entry(n, &h->me);
+    int rc = make_keys(h, n, o, err);
     return rc != 0 ? err_wrap(err, rc, "node %s", n->name) : 0;
 }
 
-/* The roster's gossip address is the one that others call; behind a translation the node listens on another host. */
-static void put_gossip(struct buf *b, const struct spec_node *n)
+int network_node_config(struct network_node *n, const uint8_t root_hash[HASH_LEN], struct err *err)
 {
-    const char *host = strrchr(n->listen, ':'), *port = strrchr(n->gossip, ':');
-    if (!n->mirror || host == NULL || port == NULL || strcmp(n->listen, n->address) == 0)
-        return;
-    buf_printf(b, "gossip_listen: \"%.*s%s\"\n", (int)(host - n->listen), n->listen, port);
-}
-
-int network_node_config(const struct ceremony *c, const struct spec_node *n, const struct network_options *o,
-                        const uint8_t root_hash[HASH_LEN], struct err *err)
-{
-    char state[PATH_MAX] = "state";
-    struct buf b;
-    if (o->is_for_development)
-        snprintf(state, sizeof(state), CURRENT_NODES "/%s/state", n->name);
-    buf_init(&b, FILE_MAX);
-    buf_printf(&b,
-               "# Configuration of enfilade-node %s; deploy/manual/configuration.md explains every line.\n"
-               "enfilade: node/v1\nnetwork: %s\nname: %s\nrole: %s\nstate: %s\nlisten: [\"%s\"]\n"
-               "root: documents/root.note\nroot_hash: ",
-               n->name, c->network, n->name, n->hsm ? "hsm" : "config", state, n->listen);
-    buf_hex(&b, BYTES(root_hash, HASH_LEN));
-    buf_str(&b, "\n");
-    put_gossip(&b, n);
-    if (o->is_for_development)
-        buf_str(&b, "limits: {begins_per_minute: 100000, connections_per_address: 512}\n");
-    buf_printf(&b, "documents: %s\nidentity: identity.pem\n", n->hsm ? "documents" : "../../config");
-    if (n->hsm) {
-        buf_str(&b, "token:\n  ");
-        put_socket(&b, n, o);
-    } else {
-        buf_str(&b, "identity_key: identity.key\n");
-    }
-    return write_text(c, &b, 0644, err, n->name, "node.yaml");
+    struct host *h = &n->host;
+    memcpy(h->root_hash, root_hash, HASH_LEN);
+    if (!h->is_hsm)
+        h->documents = (struct path){"../../config"};
+    return host_config_write_node(h, NULL, err);
 }
 
 /* ---- the client */
@@ -340,5 +143,8 @@ int network_client_config(const struct ceremony *c, const struct spec *s, const 
         buf_printf(&b, "attester:\n  kind: tpm2\n  device: \"%s\"\n", tpm->tcti);
     if (tpm->tcti != NULL && tpm->ak != NULL)
         buf_printf(&b, "  key: %s\n", tpm->ak);
-    return write_text(c, &b, 0644, err, "", "client.yaml");
+    int rc = buf_ok(&b) ? file_write(path_in(c->folder, "client/client.yaml").text, buf_view(&b), 0644, err)
+                        : err_set(err, ERR_TOO_LONG, "client.yaml: too long");
+    buf_done(&b);
+    return rc;
 }

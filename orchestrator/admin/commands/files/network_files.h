@@ -2,31 +2,29 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_NETWORK_FILES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_NETWORK_FILES_H
 
-#include "common/crypto/mlkem.h"
 #include "orchestrator/admin/base/spec.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
+#include "orchestrator/admin/host/host.h"
 #include "orchestrator/admin/join/tpm_proof.h"
 
 struct network_options {
     const char *module;  /* PKCS#11 */
     const char *run_dir; /* where tokend's sockets go; NULL: each node's folder */
-    const char *tokend;  /* the program */
-    /* For `enfilade dev`: the directory is the current one, also for the nodes later. The documents last ten years, the
-     * first owner is an auditor too, and the nodes allow many requests from one address. */
+    const char *tokend;  /* the program; NULL: the installed one */
+    /* For `enfilade dev`: the documents last ten years, and the first owner is an auditor too. */
     bool is_for_development;
     bool post_quantum; /* HSM nodes get an ML-KEM key */
 };
 
-/* DIR/nodes/NAME: for an HSM node tokend.yaml, then keys by `enfilade-tokend init`; for a configuration server a
- * software identity. Fills *ret (its certificate is malloc'ed: the caller's). */
+struct network_node {            /* it points into itself: never copy one */
+    struct node_command command; /* the options of the `node join` that would have made it */
+    struct host host;
+};
+/* Creates DIR/nodes/NAME with the node's keys, and fills in ret->host.me. */
 MUST_CHECK int network_node_keys(const struct ceremony *c, const struct spec_node *n, const struct network_options *o,
-                                 struct roster_node *ret, struct err *err);
-/* Generates an HSM node's ML-KEM key with `enfilade-tokend mlkem`. */
-MUST_CHECK int network_node_mlkem(const struct ceremony *c, const char *node, const struct network_options *o,
-                                  uint8_t ret_public[MLKEM_PUBLIC_LEN], struct err *err);
+                                 struct network_node *ret, struct err *err);
 /* node.yaml, once the root is there. */
-MUST_CHECK int network_node_config(const struct ceremony *c, const struct spec_node *n, const struct network_options *o,
-                                   const uint8_t root_hash[HASH_LEN], struct err *err);
+MUST_CHECK int network_node_config(struct network_node *n, const uint8_t root_hash[HASH_LEN], struct err *err);
 
 struct network_operation {
     const char *name;

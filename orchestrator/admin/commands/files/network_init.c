@@ -11,6 +11,7 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/template.h"
+#include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/publish/fault_tolerance.h"
 #include "orchestrator/base/words.h"
@@ -56,8 +57,7 @@ struct init {
     struct note_key role[ROLE_COUNT][CEREMONY_ROOT_KEYS];
     struct note_key owners[SPEC_NAMES_MAX];
     struct roster_node nodes[SPEC_NODES_MAX];
-    char addresses[SPEC_NODES_MAX][1][64];
-    uint8_t mlkem[SPEC_NODES_MAX][MLKEM_PUBLIC_LEN];
+    struct network_node hosts[SPEC_NODES_MAX]; /* `nodes` points into them */
     struct buf ca;
     uint8_t root_hash[HASH_LEN];
     struct device devices[SPEC_NAMES_MAX];
@@ -130,16 +130,8 @@ static int make_nodes(struct init *in, struct err *err)
         const struct spec_node *n = &in->spec.nodes[i];
         if (!in->options.is_for_development)
             fprintf(stderr, "enfilade: generating the keys of %s\n", n->name);
-        memcpy(in->addresses[i][0], n->address, sizeof(n->address));
-        in->nodes[i].addresses = in->addresses[i];
-        in->nodes[i].address_count = 1;
-        if (n->mirror)
-            memcpy(in->nodes[i].gossip, n->gossip, sizeof(n->gossip));
-        TRY(network_node_keys(&in->c, n, &in->options, &in->nodes[i], err));
-        if (n->hsm && in->options.post_quantum) {
-            TRY(network_node_mlkem(&in->c, n->name, &in->options, in->mlkem[i], err));
-            in->nodes[i].mlkem = BYTES_OF(in->mlkem[i]);
-        }
+        TRY(network_node_keys(&in->c, n, &in->options, &in->hosts[i], err));
+        in->nodes[i] = in->hosts[i].host.me.node;
     }
     return 0;
 }
@@ -363,7 +355,7 @@ static int fill_folder(struct init *in, struct err *err)
     TRY(make_nodes(in, err));
     int rc = issue_documents(in, &policy, err);
     for (size_t i = 0; rc == 0 && i < in->spec.node_count; i++)
-        rc = network_node_config(&in->c, &in->spec.nodes[i], &in->options, in->root_hash, err);
+        rc = network_node_config(&in->hosts[i], in->root_hash, err);
     if (rc == 0)
         rc = write_client(in, policy, err);
     if (rc == 0 && !in->options.is_for_development)
@@ -398,8 +390,6 @@ static int create(const char *directory, const struct spec *s, const struct netw
     int rc = make_all(in, err);
     if (rc != 0 && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
-    for (size_t i = 0; i < in->spec.node_count; i++)
-        free(in->nodes[i].identity.der);
     buf_done(&in->ca);
     ceremony_close(&in->c);
     free(in);
@@ -422,12 +412,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     static struct spec spec;
     struct arguments *a = arguments;
-    char tokend[CLI_PROGRAM_MAX];
     struct network_options how = a->how;
     if (how.module == NULL)
-        how.module = NETWORK_INIT_MODULE;
-    if (how.tokend == NULL)
-        how.tokend = cli_program("enfilade-tokend", tokend);
+        how.module = HOST_CONFIG_SOFTHSM;
     if (how.post_quantum)
         TRY(mlkem_require(err));
     if (a->from != NULL)
@@ -454,7 +441,7 @@ static const struct command_option options[] = {
                 "The TPM of the first device, which is proved, enrolled and used as the client's attester."),
     TPM_PROOF_ROWS(struct arguments, tpm),
     OPTION_TEXT(struct arguments, how.module, "module", "FILE",
-                "The PKCS#11 module. The default is " NETWORK_INIT_MODULE "."),
+                "The PKCS#11 module. The default is " HOST_CONFIG_SOFTHSM "."),
     OPTION_TEXT(struct arguments, how.run_dir, "run-dir", "DIR",
                 "Where tokend's sockets go. The default is each node's directory. Paths must be under 100 bytes."),
     OPTION_TEXT(struct arguments, how.tokend, "tokend", "PROGRAM",

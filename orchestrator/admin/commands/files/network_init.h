@@ -4,8 +4,6 @@
 
 #include "orchestrator/admin/commands/files/network_files.h"
 
-#define NETWORK_INIT_MODULE "/usr/lib/softhsm/libsofthsm2.so"
-
 /* The directory must be new or empty, and is empty again after a failure. No TPM is enrolled. */
 MUST_CHECK int network_init_create(const char *directory, const struct spec *s, const struct network_options *o,
                                    struct err *err);

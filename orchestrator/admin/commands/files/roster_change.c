@@ -8,6 +8,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/guard/guard.h"
+#include "orchestrator/admin/join/next_roster.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/publish/publication.h"
 #include "orchestrator/admin/publish/status_publish.h"
@@ -172,22 +173,6 @@ static int check_newest(const struct roster_change *a, const struct document *la
                            : rc;
 }
 
-static void list_nodes(const struct roster *last, const struct roster_node *added, const char *removed,
-                       struct roster *next)
-{
-    for (size_t i = 0; i < last->count; i++) {
-        const struct roster_node *n = &last->nodes[i];
-        if (added != NULL && strcmp(n->name, added->name) == 0) {
-            n = added;
-            added = NULL;
-        }
-        if (removed == NULL || strcmp(n->name, removed) != 0)
-            next->nodes[next->count++] = *n;
-    }
-    if (added != NULL)
-        next->nodes[next->count++] = *added;
-}
-
 /* Accepts the draft only if it equals `next` apart from its dates, so that no other text gets signed. */
 static int read_draft(const char *path, struct document next, struct buf *ret_note, struct err *err)
 {
@@ -268,12 +253,11 @@ static int draft_roster(const struct roster_change *a, const struct roster_node 
     ret->version = last->version + 1;
     ret->expires_ms = ret->issued_ms + (last->expires_ms - last->issued_ms);
     words_copy(ret->network, sizeof(ret->network), a->network);
-    ret->roster = last->roster;
-    ret->roster.count = 0;
-    ret->roster.nodes = arena_alloc(&ret->memory, last->roster.count + 1, sizeof(*ret->roster.nodes));
-    if (ret->roster.nodes == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    list_nodes(&last->roster, added, removed, &ret->roster);
+    TRY(next_roster_init(&last->roster, 1, &ret->memory, &ret->roster, err));
+    if (added != NULL)
+        next_roster_edit(&ret->roster, added->name, added, &ret->roster);
+    if (removed != NULL)
+        next_roster_edit(&ret->roster, removed, NULL, &ret->roster);
     TRY(former_nodes_inherit(&last->roster, &ret->roster, &ret->memory, err));
     TRY(name_successor(a, &last->roster, added, ret, err));
     TRY(remote_rosters_check_log_keys(a->configured.remote, last, ret, err));

@@ -9,12 +9,10 @@ target_sources(enfilade-admin PRIVATE
   device_evidence.c
   entry_hand_out.c
   found.c
-  host_background.c
   host_command.c
   host_network.c
   host_units.c
   join.c
-  legacy_rows.c
   key_dependents.c
   older_roots.c
   post_quantum.c

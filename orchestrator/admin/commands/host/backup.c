@@ -9,6 +9,7 @@
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/cli/json.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -105,6 +106,7 @@ static int save_token(const struct host *h, const char *to, struct err *err)
     if (token.softhsm.text[0] == '\0')
         return save_pins(h, &token, to, err);
     TRY(save_softhsm_conf(h, token.softhsm.text, to, &tokens, err));
+    tokens = host_dev_from_config(h, tokens);
     TRY(path_lock(tokens.text, LOCK_SH | LOCK_NB, &lock, err));
     int rc = save_pins(h, &token, to, err);
     if (rc == 0)

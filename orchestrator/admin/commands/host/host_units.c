@@ -1,6 +1,6 @@
 /* host_units: runs systemctl. */
 #include "orchestrator/admin/commands/host/host_units.h"
-#include "orchestrator/admin/commands/host/host_background.h"
+#include "orchestrator/admin/host/host_background.h"
 #include <sys/file.h>
 #include <unistd.h>
 

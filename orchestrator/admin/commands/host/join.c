@@ -75,6 +75,13 @@ static int check_token(const struct host *h, bool *ret_has_keys, struct err *err
     return check_tags(h, token.tag_profile, err);
 }
 
+static int create_token(const struct host *h, struct err *err)
+{
+    const struct document *root = shelf_find(h->loaded.shelf, DOCUMENT_ROOT, BYTES_NONE);
+    const struct host_new_token token = {.module = HOST_CONFIG_SOFTHSM, .tag_profile = root->root.tag_profile};
+    return host_config_create_token(h, &token, err);
+}
+
 /* A mistyped address should be found before people sign a change with it. */
 static int fetch_documents(struct host *h, struct err *err)
 {
@@ -99,7 +106,7 @@ static int join_run(struct host *h, struct err *err)
         TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     TRY(h->command->invitation != NULL ? host_network_take(h, err) : host_import_documents(h, err));
     if (h->is_hsm && !host_has(h, "tokend.yaml"))
-        TRY(host_config_write_token(h, NULL, err));
+        TRY(create_token(h, err));
     TRY(host_keys_make(h, err));
     if (h->command->status_key)
         TRY(host_keys_status_key(h, &(struct note_key){.name = ""}, err));

@@ -7,29 +7,12 @@
 #include "orchestrator/admin/host/host_keys.h"
 #include <stdio.h>
 
-/* With is_existing, tokend generates nothing. */
-static int ask_token(const struct host *h, bool is_existing, uint8_t ret_public[MLKEM_PUBLIC_LEN], struct err *err)
-{
-    char program[CLI_PROGRAM_MAX];
-    const struct path config = path_in(h->etc.text, "tokend.yaml"), file = path_in(h->vault.text, "mlkem.pub");
-    const struct user_command c = {.words = {cli_program("enfilade-tokend", program), "mlkem", "--config", config.text,
-                                             "--out", h->vault.text, is_existing ? "--existing" : NULL}};
-    struct buf text = {0};
-    TRY(host_keys_prepare(h, err));
-    TRY(user_run(&h->token_user, &c, err));
-    int rc = user_read(&h->token_user, file.text, &text, err);
-    if (rc == 0)
-        rc = mlkem_public_from_line(buf_view(&text), file.text, ret_public, err);
-    buf_done(&text);
-    return rc;
-}
-
 void post_quantum_check_token(const struct host *h)
 {
     uint8_t public[MLKEM_PUBLIC_LEN];
     struct err why = {.text = "its token has another ML-KEM key than the roster"};
     if (h->me.node.mlkem.len > 0 &&
-        (ask_token(h, true, public, &why) != 0 || !bytes_equal(BYTES_OF(public), h->me.node.mlkem)))
+        (host_keys_mlkem(h, true, public, &why) != 0 || !bytes_equal(BYTES_OF(public), h->me.node.mlkem)))
         (void)fprintf(stderr, "enfilade: warning: %s cannot release hybrid shares: %s\n", h->name, why.text);
 }
 
@@ -38,7 +21,7 @@ int post_quantum_add_key(struct host *h, struct err *err)
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, which holds no shares", h->name);
-    TRY(ask_token(h, listed != NULL && listed->mlkem.len > 0, h->me.mlkem, err));
+    TRY(host_keys_mlkem(h, listed != NULL && listed->mlkem.len > 0, h->me.mlkem, err));
     h->me.node.mlkem = BYTES_OF(h->me.mlkem);
     return roster_entry_check_name(h->loaded.shelf, &h->me.node, err);
 }

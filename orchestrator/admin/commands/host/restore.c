@@ -9,6 +9,7 @@
 #include "orchestrator/admin/commands/host/post_quantum.h"
 #include "orchestrator/admin/commands/host/start.h"
 #include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/join/fork_guard.h"
 #include <string.h>
@@ -159,7 +160,7 @@ static int put_softhsm(const struct host *h, const char *from, const char *conf,
     TRY(unpack(&h->token_user, path_in(from, "tokens.tar"), tokens.text, "go=", err));
     int rc = user_read(USER_SELF, path_in(from, "softhsm2.conf").text, &rest, err);
     buf_init(&text, CONF_MAX);
-    buf_printf(&text, "directories.tokendir = %s\n", tokens.text);
+    buf_printf(&text, "directories.tokendir = %s\n", host_dev_to_config(h, tokens).text);
     buf_put(&text, buf_view(&rest));
     if (rc == 0)
         rc = buf_ok(&text) ? user_write(&h->token_user, conf, buf_view(&text), err)
@@ -182,7 +183,7 @@ static int put_token(struct host *h, const char *from, struct err *err)
     const struct note_key mirror = h->me.node.mirror;
     struct host_token token;
     if (!host_has(h, "tokend.yaml")) /* the operator may have fixed an existing one since the last attempt */
-        TRY(host_config_write_token(h, from, err));
+        TRY(host_config_restore_token(h, from, err));
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (token.softhsm.text[0] != '\0')
         TRY(put_softhsm(h, from, token.softhsm.text, err));

@@ -12,7 +12,9 @@
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_successors.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
+#include "orchestrator/admin/join/fork_guard.h"
 #include "orchestrator/admin/join/join_items.h"
+#include "orchestrator/admin/join/next_roster.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,48 +76,15 @@ static bool is_wanted(const struct network_file *f, const char *name)
     return false;
 }
 
-/* Two copies of one node would write different entries into one log. */
-static int check_old_copy(const struct planning *p, const struct roster_node *n, struct err *err)
-{
-    const struct roster_node *listed = roster_entry_current(p->live->shelf, n->name);
-    if (listed == NULL || (n->roles & NODE_HSM) == 0 || memcmp(listed->identity_key, n->identity_key, HASH_LEN) == 0)
-        return 0;
-    const struct remote_node *old = remote_find(p->live->remote, n->name);
-    if (old != NULL && old->level > 0)
-        return err_set(err, ERR_BUSY, "%s still answers at %s with its old identity; stop that copy first", n->name,
-                       listed->addresses[0]);
-    return 0;
-}
-
 static int check_entry(const struct building *b, const struct roster_node *n, struct err *err)
 {
-    const struct roster *all = &b->next.roster;
-    for (const struct roster_node *other = all->nodes; other < all->nodes + all->count; other++)
-        if (strcmp(other->name, n->name) != 0 && (strcmp(other->addresses[0], n->addresses[0]) == 0 ||
-                                                  (n->gossip[0] != '\0' && strcmp(other->gossip, n->gossip) == 0)))
-            return err_set(err, ERR_CONFIG,
-                           "%s has an address of %s; run its join again with another --address or --gossip", n->name,
-                           other->name);
-    return check_old_copy(b->plan, n, err);
+    const struct loader *live = b->plan->live;
+    if (next_roster_check_addresses(&b->next.roster, n, NULL, err) != 0)
+        return err_wrap(err, ERR_CONFIG, "%s", b->plan->options->path);
+    return fork_guard_check_replaced(NULL, live->remote, roster_entry_current(live->shelf, n->name), n, err);
 }
 
 /* ---- phases */
-
-/* Replaces, adds or, if entry is NULL, removes the node with this name. */
-static void edit(const struct roster *from, const char *name, const struct roster_node *entry, struct roster *to)
-{
-    to->count = 0;
-    for (const struct roster_node *n = from->nodes; n < from->nodes + from->count; n++) {
-        if (strcmp(n->name, name) != 0) {
-            to->nodes[to->count++] = *n;
-        } else if (entry != NULL) {
-            to->nodes[to->count++] = *entry;
-            entry = NULL;
-        }
-    }
-    if (entry != NULL)
-        to->nodes[to->count++] = *entry;
-}
 
 static bool is_safe(const struct building *b, const struct document *before, const struct document *next)
 {
@@ -173,7 +142,7 @@ static bool has_same_successors(const struct roster *a, const struct roster *b)
 
 static int add_edit(struct building *b, const char *name, const struct roster_node *entry, struct err *err)
 {
-    edit(&b->next.roster, name, entry, &b->trial.roster);
+    next_roster_edit(&b->next.roster, name, entry, &b->trial.roster);
     if (b->edit_count > 0 && b->next.roster.count > 0 && !is_safe(b, plan_final_roster(b->plan), &b->trial))
         TRY(end_phase(b, err));
     const struct roster spare = b->next.roster;
@@ -243,17 +212,14 @@ int plan_roster(struct planning *p, struct err *err)
 {
     const struct network_file *f = p->file;
     const struct document *current = plan_current(p, DOCUMENT_ROSTER);
-    const size_t most = current->roster.count + f->nodes_count;
-    struct building b = {.plan = p, .next = *current};
+    struct building b = {.plan = p, .next = *current, .trial = *current};
+    TRY(next_roster_init(&current->roster, f->nodes_count, &p->memory, &b.next.roster, err));
     if (f->retention_days != NULL)
         b.next.roster.retention_days = f->parsed_retention_days;
-    b.trial = b.next;
-    b.next.roster.nodes = arena_alloc(&p->memory, most, sizeof(struct roster_node));
-    b.trial.roster.nodes = arena_alloc(&p->memory, most, sizeof(struct roster_node));
+    TRY(next_roster_init(&b.next.roster, f->nodes_count, &p->memory, &b.trial.roster, err));
     b.requests = arena_alloc(&p->memory, f->nodes_count, sizeof(*b.requests));
-    if (b.next.roster.nodes == NULL || b.trial.roster.nodes == NULL || b.requests == NULL)
+    if (b.requests == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    edit(&current->roster, "", NULL, &b.next.roster);
     int rc = build(&b, err);
     for (size_t i = 0; i < f->nodes_count; i++)
         join_request_done(&b.requests[i]);

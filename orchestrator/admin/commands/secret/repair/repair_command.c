@@ -1,4 +1,5 @@
 /* repair_command: `enfilade repair` finds out which nodes are being replaced, and runs passes until nothing changes. */
+#include "common/base/subprocess.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/change_pending.h"
@@ -130,13 +131,13 @@ static void send_documents(struct remote *r)
 
 static int give_consent(const char *network, const struct wanted_consent *consent, struct err *err)
 {
-    const struct path host = path_in(path_in(network, "nodes").text, consent->node);
+    const struct path host = path_in("nodes", consent->node); /* a development network's tokend must run in `network` */
     const struct path config = path_in(host.text, "tokend.yaml");
     char program[CLI_PROGRAM_MAX];
     const char *argv[4 + CONSENT_ARGUMENTS_MAX + 1] = {cli_program("enfilade-tokend", program), "consent", "--config",
                                                        config.text};
     (void)consent_list_arguments(consent, &argv[4]);
-    int rc = cli_run_program((char *const *)(uintptr_t)argv, err);
+    int rc = subprocess_run(argv, network, err);
     return rc != 0 ? err_wrap(err, rc, "cannot consent for %s", consent->node) : 0;
 }
 
@@ -165,7 +166,7 @@ static int name_successor(const char *network, const struct successor_pair *pair
                           network,
                           "--json",
                           NULL};
-    int rc = cli_run_program((char *const *)(uintptr_t)argv, err);
+    int rc = subprocess_run(argv, NULL, err);
     return rc != 0 ? err_wrap(err, rc, "cannot name %s as a successor of %s", pair->successor, pair->replaced) : 0;
 }
 

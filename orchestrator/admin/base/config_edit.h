@@ -1,7 +1,7 @@
 /* config_edit: replaces top-level keys in a configuration file, and leaves all other lines as their author wrote them.
  */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_JOIN_CONFIG_EDIT_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_JOIN_CONFIG_EDIT_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_BASE_CONFIG_EDIT_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_BASE_CONFIG_EDIT_H
 
 #include "common/base/bytes.h"
 
@@ -11,9 +11,9 @@
 MUST_CHECK int config_edit_read(const char *path, struct buf *ret, struct err *err);
 /* Removes the key's line, and the indented lines and list items below it. */
 void config_edit_drop(struct buf *text, const char *key);
-/* Removes the key, and appends it with this value. */
+/* Replaces the key's lines, or appends the key if it is missing. A value that begins with a newline is a block. */
 void config_edit_set(struct buf *text, const char *key, const char *format, ...) __attribute__((format(printf, 3, 4)));
-/* Replaces the file atomically, and frees the text. ERR_CONFIG, and the errors of file_write. */
+/* Replaces the file atomically, keeping its mode, and frees the text. ERR_CONFIG, and the errors of file_write. */
 MUST_CHECK int config_edit_write(const char *path, struct buf *text, struct err *err);
 
 #endif

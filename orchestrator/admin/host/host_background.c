@@ -1,10 +1,13 @@
 /* host_background: runs the same command lines as the units in deploy/systemd. */
-#include "orchestrator/admin/commands/host/host_background.h"
+#include "orchestrator/admin/host/host_background.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/host/background.h"
+#include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_supervised.h"
 #include <signal.h>
+#include <string.h>
 #include <unistd.h>
 
 #define POLL_US 100000u
@@ -15,26 +18,42 @@ static const char *const names[] = {[HOST_TOKEND] = "enfilade-tokend",
                                     [HOST_SIGNER] = "enfilade-signer",
                                     [HOST_WAITER] = "enfilade-join"};
 
-static struct path file_of(const struct host *h, enum host_program program, const char *installed, const char *suffix)
+/* The programs of a development network are named after the directories of their nodes. */
+static struct path name_of(const struct host *h, enum host_program program, const char *extension)
 {
-    char name[32];
-    (void)snprintf(name, sizeof(name), "%s.%s", names[program], suffix);
-    return path_in(h->is_installed ? installed : h->etc.text, name);
+    static const char *const dev_suffixes[] = {
+        [HOST_TOKEND] = "-tokend", [HOST_NODE] = "", [HOST_SIGNER] = "-signer", [HOST_WAITER] = "-join"};
+    struct path name;
+    if (host_dev_is_used(h))
+        (void)snprintf(name.text, sizeof(name.text), "%.255s%s%s", strrchr(h->etc.text, '/') + 1, dev_suffixes[program],
+                       extension);
+    else
+        (void)snprintf(name.text, sizeof(name.text), "%s%s", names[program], extension);
+    return name;
+}
+
+static struct path file_of(const struct host *h, enum host_program program, const char *installed,
+                           const char *extension)
+{
+    const struct path name = name_of(h, program, extension);
+    if (host_dev_is_used(h))
+        return path_in(host_dev_run_directory(h).text, name.text);
+    return path_in(h->is_installed ? installed : h->etc.text, name.text);
 }
 
 static struct path pid_file(const struct host *h, enum host_program program)
 {
-    return file_of(h, program, "/run", "pid");
+    return file_of(h, program, "/run", ".pid");
 }
 
 static struct path log_file(const struct host *h, enum host_program program)
 {
-    return file_of(h, program, "/var/log", "log");
+    return file_of(h, program, "/var/log", ".log");
 }
 
-static bool is_running(const struct host *h, enum host_program program)
+bool host_background_is_running(const struct host *h, enum host_program program)
 {
-    return user_find_started(pid_file(h, program).text) != 0;
+    return background_is_running(pid_file(h, program).text);
 }
 
 int host_background_start(const struct host *h, enum host_program program, struct err *err)
@@ -52,7 +71,7 @@ int host_background_start(const struct host *h, enum host_program program, struc
         [HOST_NODE] = {.words = {file, "run", "--config", config.text}},
         [HOST_SIGNER] = {.words = {file, "signer", "--config", config.text, "--key", key.text}},
         [HOST_WAITER] = {.words = {file, "node", "wait", h->is_installed ? NULL : "--dir", h->etc.text}}};
-    if (is_running(h, program))
+    if (host_background_is_running(h, program))
         return 0;
     node_command_progress(h->command, "starting %s, which logs to %s", names[program], log.text);
     commands[program].out = log.text;
@@ -64,26 +83,21 @@ int host_background_stop(const struct host *h, enum host_program program, struct
 {
     if (host_supervised_is_used(h))
         return host_supervised_stop(h, names[program], err);
-    const uint64_t until_ms = clock_system_monotonic_ms() + STOP_MS;
-    pid_t pid = user_find_started(pid_file(h, program).text);
-    if (pid == 0)
+    const struct path file = pid_file(h, program);
+    if (!background_is_running(file.text))
         return 0;
     node_command_progress(h->command, "stopping %s", names[program]);
-    (void)kill(pid, SIGTERM);
-    while (is_running(h, program)) {
-        if (clock_system_monotonic_ms() >= until_ms)
-            return err_set(err, ERR_DEADLINE, "%s (process %d) does not stop: see %s", names[program], (int)pid,
-                           log_file(h, program).text);
-        (void)usleep(POLL_US);
-    }
-    return 0;
+    if (background_stop((const char *const[]){file.text}, 1, SIGTERM, STOP_MS))
+        return 0;
+    return err_set(err, ERR_DEADLINE, "%s does not stop: see %s and %s", names[program], file.text,
+                   log_file(h, program).text);
 }
 
 int host_background_check(const struct host *h, enum host_program program, struct err *err)
 {
-    if (host_supervised_is_used(h) || is_running(h, program))
+    if (host_supervised_is_used(h) || host_background_is_running(h, program))
         return 0;
-    return err_set(err, ERR_CONFIG, "%s did not start: %s shows why", names[program], log_file(h, program).text);
+    return background_explain_exit(name_of(h, program, "").text, log_file(h, program).text, ERR_CONFIG, err);
 }
 
 /* The control socket answers while an HSM node still waits for its mirrors. */

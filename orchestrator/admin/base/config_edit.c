@@ -1,11 +1,12 @@
 /* config_edit: works line by line, because a YAML library would drop the comments. */
-#include "orchestrator/admin/join/config_edit.h"
+#include "orchestrator/admin/base/config_edit.h"
 #include "common/base/normalize.h"
 #include "common/base/yaml.h"
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 int config_edit_read(const char *path, struct buf *ret, struct err *err)
 {
@@ -20,7 +21,8 @@ int config_edit_read(const char *path, struct buf *ret, struct err *err)
     return rc;
 }
 
-void config_edit_drop(struct buf *text, const char *key)
+/* Puts `lines` in place of the key's lines, or at the end. */
+static void replace(struct buf *text, const char *key, const char *lines)
 {
     struct cursor c = {buf_view(text)};
     struct buf kept;
@@ -35,34 +37,46 @@ void config_edit_drop(struct buf *text, const char *key)
         bool is_comment = line.len == 0 || line.p[0] == '#';
         if (!is_comment && strchr(" -]}", line.p[0]) == NULL)
             is_inside = line.len > len && memcmp(line.p, key, len) == 0 && strchr(": ", line.p[len]) != NULL;
-        if (is_comment || !is_inside)
+        if (is_comment || !is_inside) {
             buf_printf(&kept, "%.*s\n", (int)line.len, (const char *)line.p);
+        } else {
+            buf_str(&kept, lines);
+            lines = "";
+        }
     }
+    buf_str(&kept, lines);
     buf_done(text);
     *text = kept;
 }
 
+void config_edit_drop(struct buf *text, const char *key)
+{
+    replace(text, key, "");
+}
+
 void config_edit_set(struct buf *text, const char *key, const char *format, ...)
 {
-    char value[2 * PATH_MAX];
+    char value[2 * PATH_MAX], lines[3 * PATH_MAX];
     va_list args;
     va_start(args, format);
     (void)vsnprintf(value, sizeof(value), format, args);
     va_end(args);
-    config_edit_drop(text, key);
-    buf_printf(text, "%s: %s\n", key, value);
+    (void)snprintf(lines, sizeof(lines), "%.64s:%s%s\n", key, value[0] == '\n' ? "" : " ", value);
+    replace(text, key, lines);
 }
 
-/* If config_edit_drop did not understand the layout, a key appears twice, and the scan detects that. */
+/* If `replace` did not understand the layout, a key appears twice, and the scan detects that. */
 int config_edit_write(const char *path, struct buf *text, struct err *err)
 {
+    struct stat st;
+    const unsigned mode = stat(path, &st) == 0 ? st.st_mode & 0777 : 0644;
     int rc = 0;
     if (!buf_ok(text))
         rc = err_set(err, ERR_CONFIG, "%s would be longer than %u bytes", path, CONFIG_EDIT_MAX);
     else if (yaml_scan(buf_view(text), true, NULL) != 0)
         rc = err_set(err, ERR_CONFIG, "%s cannot be edited: start each key on its own line", path);
     else
-        rc = file_write(path, buf_view(text), 0644, err);
+        rc = file_write(path, buf_view(text), mode, err);
     buf_done(text);
     return rc;
 }
