@@ -152,7 +152,7 @@ GROUP("evidence", TOPIC_EVIDENCE, "Inspect attestation evidence")
 ADMIN(command_evidence_show, "evidence show", TOPIC_EVIDENCE, HIDDEN,
     "Print the claims of evidence, without verifying it")
 ADMIN(command_evidence_verify, "evidence verify", TOPIC_EVIDENCE, HIDDEN, "Verify evidence as a node would")
-ADMIN(command_device_evidence, "device evidence", TOPIC_EVIDENCE, HIDDEN, "Write this machine's evidence to files")
+WORKLOAD(command_device_evidence, "device evidence", TOPIC_EVIDENCE, HIDDEN, "Write this machine's evidence to files")
 ADMIN(command_device_describe, "device describe", TOPIC_EVIDENCE, HIDDEN,
     "Print this machine's keys as a row of a table of devices")
 ADMIN(command_device_vouch, "device vouch", TOPIC_EVIDENCE, HIDDEN,

@@ -3,36 +3,9 @@
 #include "common/documents/user_text.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/base/words.h"
-#include <errno.h>
-#include <fcntl.h>
 #include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-int cli_run_program(char *const argv[], struct err *err)
-{
-    int status = 0;
-    pid_t child = fork();
-    if (child == 0) {
-        int null = open("/dev/null", O_WRONLY);
-        if (null >= 0 && dup2(null, STDOUT_FILENO) >= 0)
-            execvp(argv[0], argv);
-        dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", argv[0], strerror(errno));
-        _exit(127);
-    }
-    while (child > 0 && waitpid(child, &status, 0) < 0) {
-        if (errno != EINTR)
-            child = -1;
-    }
-    if (child < 0)
-        return err_set(err, ERR_INTERNAL, "cannot run %s: %s", argv[0], strerror(errno));
-    if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
-        return err_set(err, ERR_INTERNAL, "%s %s failed with exit code %d", argv[0], argv[1],
-                       WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
-    return 0;
-}
 
 static int remove_one(const char *path, const struct stat *st, int flag, struct FTW *ftw)
 {

@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -68,6 +69,37 @@ class Dev(unittest.TestCase):
         self.assertEqual({name for name, pid in self.pids("moved").items() if pids[name] != pid}, {"n1", "n2", "n3-tokend"})
         os.kill(pids["n4"], signal.SIGTERM)  # it may still be stopping when the command looks
         self.assertIn("5 of 5 nodes serve", self.within("moved", "enfilade network status").stdout)
+
+    def test_a_node_is_replaced_and_the_network_restarted(self):
+        directory = "it's #1 " + "x" * 120
+        self.within(directory, """cd "$HOME"; enfilade plan --export network.yaml; echo 'repair: allowed' >>policies/default.yaml
+            enfilade plan --sign --yes --wait 0; enfilade change sign --yes --key "$1/net/keys/policy.pem"
+            printf sesame | enfilade secret put db""")
+        subnet = re.search(r"127\.\d+\.\d+", (self.home / directory / "net/nodes/n1/node.yaml").read_text())[0]
+        joined = self.within(directory, f"""enfilade node join n5 "$(enfilade invite)" --dir "$HOME/$1/net/nodes/n5" --json --wait 1s \\
+            --address {subnet}.15:7600 --region r5 --operator op5""", code=4)
+        file = self.home / "network.yaml"
+        file.write_text(re.sub(r"n1, fingerprint: \w+", "n5, fingerprint: " + json.loads(joined.stdout)["fingerprint"], file.read_text()))
+        self.within(directory, """cd "$HOME"; enfilade node stop --dir "$1/net/nodes/n1"
+            enfilade plan --sign --yes --key "$1/net/keys/roster.pem" """)
+
+        # The join has ended, so `dev start` has to finish it.
+        self.within(directory, """cd "$HOME/$1/net/nodes"
+            enfilade repair >"$HOME/report" || true
+            sed -n 's/^ *Operator .* runs on the host of \\(.*\\):$/\\1/p; s/^ *\\(enfilade node consent --replace .*\\)/\\1/p' "$HOME/report" |
+                while read -r node && read -r command; do eval "$command --dir $node"; done
+            enfilade repair
+            enfilade node backup --dir n2 "$HOME/backup"; enfilade node rotate pin --dir n5""")
+        self.assertIn("enfilade node consent --replace n1", (self.home / "report").read_text())
+
+        self.sh('enfilade dev stop "$1"; mv "$1" moved', directory)
+        self.assertEqual(self.pids("moved"), {})
+        self.assertIn("5 of 5 nodes serve", self.within("moved", "enfilade network status").stdout)
+        self.assertEqual({name for name in self.pids("moved") if "-" not in name}, {"c1", "n2", "n3", "n4", "n5", "signer"})
+        for node in ("n2", "n3", "n4"):  # one of them shares a stage with n5, which must then give its share
+            script = f'enfilade node stop --dir "$HOME/moved/net/nodes/{node}" >&2; enfilade secret get db'
+            self.assertEqual(self.within("moved", script).stdout, "sesame")
+            self.assertFalse(world.is_alive(self.pids("moved")[node]))
 
     def test_several_start_at_once(self):
         self.sh("for d in one one two; do enfilade dev start $d >>lines & pids=\"$pids $!\"; done; for p in $pids; do wait $p; done")

@@ -1,5 +1,6 @@
 /* ledger_export: by program, or entry by entry over the control socket. */
 #include "orchestrator/admin/commands/audit/ledger_export.h"
+#include "common/base/subprocess.h"
 #include "common/ledger/checkpoint_set.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/tiles.h"
@@ -122,20 +123,9 @@ static int export_running(const struct client_node *node, const char *folder, en
 static int export_stored(const char *config, const char *folder, const char *until, struct err *err)
 {
     char program[CLI_PROGRAM_MAX];
-    const char *words[] = {
-        cli_program("enfilade-node", program), "export", "--config", config, "--out", folder, "--until", until};
-    size_t count = until != NULL ? 8 : 6;
-    char *argv[9] = {NULL};
-    int rc = 0;
-    for (size_t i = 0; i < count; i++) {
-        argv[i] = strdup(words[i]);
-        rc = argv[i] == NULL ? err_set(err, ERR_NOMEM, "out of memory") : rc;
-    }
-    if (rc == 0)
-        rc = cli_run_program(argv, err);
-    for (size_t i = 0; i < count; i++)
-        free(argv[i]);
-    return rc;
+    const char *const words[] = {cli_program("enfilade-node", program), "export", "--config", config, "--out", folder,
+                                 until != NULL ? "--until" : NULL,      until,    NULL};
+    return subprocess_run(words, NULL, err);
 }
 
 /* Then it alone may open its store, not even root. */

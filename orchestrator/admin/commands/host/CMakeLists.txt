@@ -6,7 +6,6 @@ target_sources(enfilade-admin PRIVATE
   data_import.c
   data_save.c
   describe.c
-  device_evidence.c
   entry_hand_out.c
   found.c
   host_command.c
@@ -24,3 +23,4 @@ target_sources(enfilade-admin PRIVATE
   start.c
   vouch.c
 )
+target_sources(enfilade PRIVATE device_evidence.c) # workloads run it

@@ -1,16 +1,13 @@
 /* expectation: reads policies and single factors, and runs enfilade-manifest. */
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
-#include "common/base/io.h"
 #include "common/base/normalize.h"
+#include "common/base/subprocess.h"
 #include "common/factors/tree.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/precheck.h"
-#include <fcntl.h>
 #include <inttypes.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 struct raw_one {
     struct raw_reference evidence;
@@ -93,25 +90,6 @@ void expectation_done(struct expectation *w)
     arena_done(&w->memory);
 }
 
-/* Runs a program and appends its output. Returns its exit code, or -1 if it did not run to completion. */
-static int output_of(const char **argv, struct buf *out)
-{
-    posix_spawn_file_actions_t actions;
-    int ends[2], status;
-    pid_t child = 0;
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return -1;
-    posix_spawn_file_actions_init(&actions);
-    bool runs = posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO) == 0 &&
-                posix_spawnp(&child, argv[0], &actions, NULL, (char **)(uintptr_t)argv, environ) == 0;
-    posix_spawn_file_actions_destroy(&actions);
-    close(ends[1]);
-    int rc = io_read_all(ends[0], out);
-    close(ends[0]);
-    bool ended = runs && waitpid(child, &status, 0) == child && WIFEXITED(status);
-    return ended && rc == 0 ? WEXITSTATUS(status) : -1;
-}
-
 int expectation_from_manifests(const char *const *paths, uint64_t now_ms, struct buf *out, struct err *err)
 {
     char program[CLI_PROGRAM_MAX], seconds[24];
@@ -119,12 +97,13 @@ int expectation_from_manifests(const char *const *paths, uint64_t now_ms, struct
     (void)snprintf(seconds, sizeof(seconds), "%" PRIu64, now_ms / 1000);
     for (size_t i = 0; i < CLI_LIST_MAX && paths[i] != NULL; i++)
         argv[2 + i] = paths[i];
-    int code = output_of(argv, out);
-    if (code == EXIT_DENIED)
+    int status = 0;
+    if (subprocess_capture((struct subprocess_options){.words = argv}, out, &status, NULL) != 0 || !WIFEXITED(status))
+        return err_set(err, ERR_CONFIG, "%s cannot be run: is it installed?", argv[0]);
+    if (WEXITSTATUS(status) == EXIT_DENIED)
         return err_set(err, ERR_EVIDENCE, "a manifest is refused");
-    if (code != 0)
-        return err_set(err, ERR_CONFIG, "%s %s", argv[0],
-                       code < 0 ? "cannot be run: is it installed?" : "could not read a manifest");
+    if (status != 0)
+        return err_set(err, ERR_CONFIG, "%s could not read a manifest", argv[0]);
     return 0;
 }
 
