@@ -5,9 +5,6 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/own_program.h"
 
-/* Runs a program, discards its stdout and waits for it. ERR_INTERNAL, with the exit code in the message, unless it
- * exits with 0. */
-MUST_CHECK int cli_run_program(char *const argv[], struct err *err);
 /* Recursively removes a directory that this command created. Errors are ignored. */
 void cli_remove_folder(const char *path);
 /* Reads a signed note that the user named. ERR_CONFIG: it is another kind of file. */

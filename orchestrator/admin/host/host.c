@@ -4,13 +4,13 @@
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/guard/guard_root.h"
-#include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/publish/document_files.h"
 #include "orchestrator/base/words.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOCK_TRIES 100u
@@ -25,6 +25,18 @@ static int find_installed(struct host *h, struct err *err)
     h->run = (struct path){"/run/enfilade"};
     TRY(user_find("enfilade-node", &h->node_user, err));
     return user_find("enfilade-tokend", &h->token_user, err);
+}
+
+/* Another user's mark is ignored, because that user would control the pid files. */
+static void find_dev_network(struct host *h)
+{
+    struct stat mark;
+    struct path network;
+    if (lstat(path_in(h->etc.text, "../../../" HOST_DEV_MARK).text, &mark) != 0 || mark.st_uid != geteuid() ||
+        realpath(path_in(h->etc.text, "../..").text, network.text) == NULL)
+        return;
+    h->dev_network = network;
+    h->node_user.directory = h->token_user.directory = h->dev_network.text;
 }
 
 static bool has_connected_config(const struct host *h)
@@ -60,7 +72,7 @@ int host_locate(const struct node_command *o, const char *directory, bool is_new
     if (!ret->is_installed) {
         ret->vault = ret->run = ret->etc;
         ret->state = path_in(ret->etc.text, "state");
-        host_dev_detect(ret);
+        find_dev_network(ret);
     }
     ret->documents = path_in(ret->etc.text, "documents");
     ret->root = path_in(ret->documents.text, "root.note");

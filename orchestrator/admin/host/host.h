@@ -19,6 +19,8 @@
 #define HOST_FOUNDING_KEY "founding.pem"
 #define HOST_OPERATOR_KEY "operator.key" /* a link to the founding key, and later to the status key */
 
+#define HOST_DEV_MARK ".enfilade-dev" /* a file in the directory of a development network */
+
 struct host {
     const struct node_command *command;
     bool is_installed; /* otherwise one plain directory, with one user and no systemd units */

@@ -1,22 +1,7 @@
-/* host_dev: recognises such a host by the mark three directories above it. */
+/* host_dev: converts between the real directory of the network and the name that its programs use. */
 #include "orchestrator/admin/host/host_dev.h"
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define CURRENT_DIRECTORY "/proc/self/cwd"
-
-/* Another user's mark is ignored, because that user would control the pid files. */
-void host_dev_detect(struct host *h)
-{
-    struct stat mark;
-    struct path network;
-    if (lstat(path_in(h->etc.text, "../../../" HOST_DEV_MARK).text, &mark) != 0 || mark.st_uid != geteuid() ||
-        realpath(path_in(h->etc.text, "../..").text, network.text) == NULL)
-        return;
-    h->dev_network = network;
-    h->node_user.directory = h->token_user.directory = h->dev_network.text;
-}
 
 bool host_dev_is_used(const struct host *h)
 {

@@ -7,10 +7,6 @@
 
 #include "orchestrator/admin/host/host.h"
 
-#define HOST_DEV_MARK ".enfilade-dev" /* a file in DIR */
-
-/* Sets h->dev_network and the directory of the host's users, if h->etc is such a directory. */
-void host_dev_detect(struct host *h);
 bool host_dev_is_used(const struct host *h);
 struct path host_dev_run_directory(const struct host *h); /* DIR/run, for pid files and logs */
 /* These convert a path from and to the form that the host's programs need. On other hosts they change nothing. */

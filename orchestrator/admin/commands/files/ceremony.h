@@ -56,7 +56,4 @@ MUST_CHECK int ceremony_status(struct ceremony *c, const struct renew_changes *c
  * device of `network init` may get its first TPM. */
 MUST_CHECK int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct err *err);
 
-#include "orchestrator/admin/publish/issuing.h"
-#define ceremony_publish(c, note, err) issuing_distribute(&(c)->documents, note, err) /* TRANSITION */
-
 #endif

@@ -5,7 +5,6 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/files/network_init.h"
 #include "orchestrator/admin/host/host_config.h"
-#include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/remote/remote_config.h"
 #include <errno.h>

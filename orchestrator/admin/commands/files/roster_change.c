@@ -10,6 +10,7 @@
 #include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/join/next_roster.h"
 #include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/admin/publish/publication.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
@@ -87,7 +88,7 @@ static int publish(struct roster_change *a, struct bytes note, struct err *err)
         return publication_send(&a->configured, &(struct publication_note){note, "the next version"}, 1,
                                 &(struct publication_options){.is_checked = true, .is_quiet = a->command->json}, err);
     TRY(shelf_offer(a->shelf, note, "the next version", now_ms(), &outcome, &d, err));
-    TRY(a->command->network != NULL ? ceremony_publish(&a->ceremony, d->note, err)
+    TRY(a->command->network != NULL ? issuing_distribute(a->documents, d->note, err)
                                     : document_files_add(a->documents, d, a->documents->directory, err));
     node_command_progress(a->command, "%s %" PRIu64 " is in %s", document_type_name(d->type), d->version,
                           a->documents->directory);
