@@ -38,16 +38,11 @@ static void print_counter(const struct node_snapshot *s, const char *name)
 static void print_state(const struct node_snapshot *s)
 {
     const struct msg_status *status = &s->status->status;
-    if (status->refuses.len > 0)
-        printf("refuses all: %.*s\n", TEXT(status->refuses));
-    else if (!bytes_is(status->role, "config") && !bytes_is(status->token, "ok"))
-        printf("token %.*s\n", TEXT(status->token));
-    else if (status->ledger.len > 0 && !bytes_is(status->ledger, "ready"))
-        printf("ledger %.*s\n", TEXT(status->ledger));
+    const struct health_obstacle o = health_report_obstacle(status, s->health != NULL ? &s->health->health : NULL);
+    if (o.refuses != OBSTACLE_NONE)
+        printf("refuses %s: %s%.*s\n", o.refuses == OBSTACLE_ALL ? "all" : "some", o.what, TEXT(o.detail));
     else if (health_report_closed_secrets(status) > 0)
         printf("secrets that cannot be opened: %" PRIu64 "\n", health_report_closed_secrets(status));
-    else if (s->health != NULL && s->health->health.unconfirmed.len > 0)
-        printf("refuses some: %.*s\n", TEXT(s->health->health.unconfirmed));
     else
         printf("ok\n");
 }

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "common/base/clock.h"
 #include "common/documents/audit_levels.h"
+#include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/remote/node_probe.h"
 #include "orchestrator/base/words.h"
 #include <inttypes.h>
@@ -228,18 +229,11 @@ static enum survey_node_state reported_state(struct survey_node *n)
         return set_why(n, SURVEY_REFUSING, "it is catching up with the other nodes", BYTES_NONE);
     if (n->status == NULL)
         return SURVEY_UNKNOWN; /* `why` has the error of the request */
-    const struct msg_status *status = &n->status->status;
-    if ((n->entry->roles & NODE_HSM) == 0)
-        return set_why(n, SURVEY_SERVING, "", BYTES_NONE);
-    if (status->refuses.len > 0)
-        return set_why(n, SURVEY_REFUSING, "", status->refuses);
-    if (!bytes_is(status->token, "ok"))
-        return set_why(n, SURVEY_REFUSING, "its token is not available: ", status->token);
-    if (status->ledger.len > 0 && !bytes_is(status->ledger, "ready"))
-        return set_why(n, SURVEY_REFUSING, "its ledger is ", status->ledger);
-    if (n->health != NULL && n->health->health.unconfirmed.len > 0)
-        return set_why(n, SURVEY_UNCONFIRMED, "", n->health->health.unconfirmed);
-    return set_why(n, SURVEY_SERVING, "", BYTES_NONE);
+    static const enum survey_node_state states[] = {
+        [OBSTACLE_NONE] = SURVEY_SERVING, [OBSTACLE_SOME] = SURVEY_UNCONFIRMED, [OBSTACLE_ALL] = SURVEY_REFUSING};
+    const struct health_obstacle o =
+        health_report_obstacle(&n->status->status, n->health != NULL ? &n->health->health : NULL);
+    return set_why(n, states[o.refuses], o.what, o.detail);
 }
 
 static enum survey_node_state state_of(const struct survey *s, struct survey_node *n, const struct cli_list *without)
