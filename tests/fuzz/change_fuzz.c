@@ -70,10 +70,10 @@ static void try_network_file(struct bytes data)
     if (network_file_parse(data, "fuzz", &f, &err) != 0)
         return;
     for (const struct file_role *r = f->roles.at; r < f->roles.at + ROLE_COUNT; r++) {
-        if (r->parsed_threshold == 0 || r->parsed_threshold > r->holders_count)
+        if (r->parsed_threshold == 0 || r->parsed_threshold > r->member_count)
             abort();
-        for (size_t i = 0; i < r->holders_count; i++)
-            if (network_file_key(f, r->holders[i]) == NULL)
+        for (size_t i = 0; i < r->member_count; i++)
+            if (network_file_key(f, r->members[i]) == NULL)
                 abort();
     }
     network_file_free(f);

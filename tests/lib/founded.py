@@ -6,7 +6,9 @@
         w.change("dave")                        # plans, has these holders sign, and waits until the change is in force
 
 Every person and host has its own HOME, and no file passes between them. Only lines of output do. Hosts run their programs in the
-background with `--dir`, and ENFILADE_CONFIG stands in for /etc/enfilade. With complete=False, only c1 exists at first."""
+background with `--dir`, and ENFILADE_CONFIG stands in for /etc/enfilade. With complete=False, only c1 exists at first.
+
+Founded has a holder for each role. Administered is the network of setup.md, in which any two of ADMINS sign."""
 import atexit
 import contextlib
 import hashlib
@@ -25,6 +27,8 @@ DOMAIN = "example.net"
 ROLES = {"root": ("alice", "bob", "carol"), "roster": ("dave",), "inventory": ("erin",), "policy": ("grace",)}
 OWNER, PREFIX = "frank", "shop/"
 FIRST_SIGNERS = ("alice", "bob", "dave", "erin", "grace", OWNER)
+ADMINS = ("alice", "bob", "carol")
+OPERATORS = {"c1": "alice", "n1": "alice", "n2": "bob", "n3": "carol", "n4": OWNER}
 PROGRAMS = ("join", "signer", "node", "tokend")
 BOOT = {4: "44" * 32, 7: "77" * 32}  # what a workload's software TPM has measured
 
@@ -36,6 +40,7 @@ def extended(digest):
 
 class Founded(world.World):
     """fake_clock: all programs run on a clock that `jump` moves. The test needs ${SHIFT} in its environment."""
+    first_signers = FIRST_SIGNERS
 
     def __init__(self, name, nodes=4, *, tpm=True, fake_clock=False, complete=True):
         self.prepare(name)
@@ -156,7 +161,10 @@ class Founded(world.World):
     # ---- the steps of setup.md
 
     def place(self, node):
-        return "--address", f"{self.address(node)}:{world.PORT}", "--region", f"r{node[1:]}", "--operator", f"op{node[1:]}"
+        return "--address", f"{self.address(node)}:{world.PORT}", "--region", f"r{node[1:]}", "--operator", self.operator(node)
+
+    def operator(self, node):
+        return f"op{node[1:]}"
 
     def describe(self, section, name, **fields):
         """Adds or replaces a row of the network file. Without fields, it removes the row."""
@@ -166,7 +174,7 @@ class Founded(world.World):
         self.describe("nodes", printed["node"], fingerprint=printed["fingerprint"])
         if "status_key" in printed:
             self.describe("holders", printed["node"], key=printed["status_key"])
-            holders = self.described["roles"]["status"]["holders"]
+            holders = self.described["roles"]["status"]["holders"] if "roles" in self.described else []
             holders += [printed["node"]] * (printed["node"] not in holders)
         return printed
 
@@ -241,6 +249,22 @@ class Founded(world.World):
 
     def first_change(self):
         self.plan("c1", "--sign", "--yes")
-        self.sign(*FIRST_SIGNERS)
+        self.sign(*self.first_signers)
         self.settle()
         until(lambda: not self.running("c1", "join"), 10, "c1 has deleted the founding key")
+
+
+class Administered(Founded):
+    """The network of setup.md: three administrators with a device CA each, one owner, and four operators. `change("alice", "bob")` signs."""
+    first_signers = ("alice", "bob", OWNER)
+
+    def operator(self, node):
+        return OPERATORS.get(node) or super().operator(node)
+
+    def connect_holders(self):
+        for who in ADMINS:
+            self.connect(who, "--device-ca")
+        self.connect(OWNER)
+        del self.described["roles"]
+        self.described["administrators"] = list(ADMINS)
+        self.described["owners"].append({"holder": OWNER, "prefix": PREFIX})

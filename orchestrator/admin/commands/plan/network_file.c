@@ -19,13 +19,13 @@
     {                                                                                                                  \
         CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct type, fields)                                                   \
     }
-#define ROLE(key, role) CYAML_FIELD_MAPPING(key, CYAML_FLAG_DEFAULT, struct file_roles, at[role], role_fields)
+#define ROLE(key, role) CYAML_FIELD_MAPPING(key, CYAML_FLAG_OPTIONAL, struct file_roles, at[role], role_fields)
 
 static const cyaml_schema_value_t name_item = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, 1024)};
 static const cyaml_schema_field_t holder_fields[] = {NEEDED(name, file_holder), NEEDED(key, file_holder),
                                                      CYAML_FIELD_END};
 static const cyaml_schema_field_t role_fields[] = {OPTIONAL(threshold, file_role),
-                                                   LIST(holders, file_role, name_item, 16), CYAML_FIELD_END};
+                                                   LIST(holders, file_role, name_item, NETWORK_FILE_ROLE_MAX), CYAML_FIELD_END};
 static const cyaml_schema_field_t roles_fields[] = {ROLE("root", ROLE_ROOT),           ROLE("roster", ROLE_ROSTER),
                                                     ROLE("inventory", ROLE_INVENTORY), ROLE("policy", ROLE_POLICY),
                                                     ROLE("status", ROLE_STATUS),       CYAML_FIELD_END};
@@ -49,7 +49,8 @@ static const cyaml_schema_field_t fields[] = {
     NEEDED(enfilade, network_file),
     NEEDED(network, network_file),
     LIST(holders, network_file, holder_item, HOLDERS_MAX),
-    CYAML_FIELD_MAPPING("roles", CYAML_FLAG_DEFAULT, struct network_file, roles, roles_fields),
+    LIST(administrators, network_file, name_item, NETWORK_FILE_ROLE_MAX),
+    CYAML_FIELD_MAPPING("roles", CYAML_FLAG_OPTIONAL, struct network_file, roles, roles_fields),
     LIST(auditors, network_file, name_item, ROOT_AUDITORS_MAX),
     LIST(owners, network_file, owner_item, ROOT_OWNERS_MAX),
     LIST(device_cas, network_file, ca_item, 16),
@@ -149,20 +150,54 @@ static int check_holder_list(const struct network_file *f, char *const *names, s
     return 0;
 }
 
+static bool is_administrator(const struct network_file *f, const char *holder)
+{
+    for (size_t i = 0; i < f->administrators_count; i++)
+        if (strcmp(f->administrators[i], holder) == 0)
+            return true;
+    return false;
+}
+
+static int check_administrators(const struct network_file *f, struct err *err)
+{
+    if (f->administrators_count > 0 && f->administrators_count < ADMINISTRATORS_MIN)
+        return err_set(err, ERR_CONFIG,
+                       "administrators: name at least three, so that any two can sign and replace a lost key");
+    return check_holder_list(f, f->administrators, f->administrators_count, "administrators", err);
+}
+
+/* The status keys are online. They belong to the hosts, which print their lines for `holders` under their own names. */
+static void set_default_holders(const struct network_file *f, enum role role, struct file_role *r)
+{
+    for (size_t i = 0; role != ROLE_STATUS && i < f->administrators_count; i++)
+        r->members[r->member_count++] = f->administrators[i];
+    for (size_t i = 0; role == ROLE_STATUS && i < f->nodes_count && r->member_count < NETWORK_FILE_ROLE_MAX; i++)
+        if (network_file_key(f, f->nodes[i].name) != NULL && !is_administrator(f, f->nodes[i].name))
+            r->members[r->member_count++] = f->nodes[i].name;
+}
+
 static int check_role(struct network_file *f, enum role role, struct err *err)
 {
     struct file_role *r = &f->roles.at[role];
     char field[FIELD_MAX / 2];
-    uint64_t threshold = 1;
+    const bool is_default = r->holders_count == 0 && f->administrators_count > 0;
+    uint64_t threshold = is_default && role != ROLE_STATUS ? ADMINISTRATORS_THRESHOLD : 1;
+    if (is_default)
+        set_default_holders(f, role, r);
+    for (size_t i = 0; i < r->holders_count; i++)
+        r->members[r->member_count++] = r->holders[i];
+    if (r->member_count == 0 && is_default)
+        return err_set(err, ERR_CONFIG,
+                       "holders: no node has a status key; add the line that `enfilade network found` printed");
     (void)snprintf(field, sizeof(field), "roles.%s.holders", role_name(role));
-    if (r->holders_count == 0)
-        return err_set(err, ERR_CONFIG, "%s: name at least one holder", field);
-    TRY(check_holder_list(f, r->holders, r->holders_count, field, err));
+    if (r->member_count == 0)
+        return err_set(err, ERR_CONFIG, "%s: name at least one holder, or list three `administrators`", field);
+    TRY(check_holder_list(f, r->members, r->member_count, field, err));
     (void)snprintf(field, sizeof(field), "roles.%s.threshold", role_name(role));
     if (r->threshold == NULL && r->holders_count > 1 && role != ROLE_STATUS)
         return err_set(err, ERR_CONFIG, "%s: say how many of the %u holders must sign", field, r->holders_count);
     if (r->threshold != NULL)
-        TRY(text_u64(r->threshold, field, 1, r->holders_count, &threshold, err));
+        TRY(text_u64(r->threshold, field, 1, r->member_count, &threshold, err));
     if (role == ROLE_STATUS && threshold != 1)
         return err_set(err, ERR_CONFIG, "%s: must be 1, because the signer service signs with one key", field);
     r->parsed_threshold = (unsigned)threshold;
@@ -236,8 +271,7 @@ static int check(struct network_file *f, struct err *err)
     TRY(text_name(f->network, "network", err));
     for (size_t i = 0; i < f->holders_count; i++)
         TRY(check_holder(f, i, err));
-    for (enum role role = 0; role < ROLE_COUNT; role++)
-        TRY(check_role(f, role, err));
+    TRY(check_administrators(f, err));
     TRY(check_holder_list(f, f->auditors, f->auditors_count, "auditors", err));
     for (size_t i = 0; i < f->owners_count; i++)
         TRY(check_owner(f, i, err));
@@ -246,6 +280,8 @@ static int check(struct network_file *f, struct err *err)
     if (f->nodes_count == 0)
         return err_set(err, ERR_CONFIG, "nodes: list at least one node");
     TRY(check_members(f->nodes, f->nodes_count, "nodes", err));
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        TRY(check_role(f, role, err));
     TRY(check_members(f->workloads, f->workloads_count, "workloads", err));
     for (size_t i = 0; i < f->workloads_count; i++)
         TRY(check_workload_owners(f, i, err));

@@ -8,6 +8,9 @@
 #define NETWORK_FILE_TYPE "network-file/v1"
 #define NETWORK_FILE_MAX (1024u * 1024u)
 #define NETWORK_FILE_WORKLOADS_MAX 4096u
+#define NETWORK_FILE_ROLE_MAX 16u /* the holders of one role */
+#define ADMINISTRATORS_MIN 3u     /* so that a lost key can be replaced */
+#define ADMINISTRATORS_THRESHOLD 2u
 
 /* The counts are unsigned and the names end in _count because libcyaml fills these structs. */
 struct file_holder {
@@ -17,7 +20,9 @@ struct file_holder {
 struct file_role {
     char *threshold, **holders;
     unsigned holders_count;
-    unsigned parsed_threshold;
+    /* The role as the file means it, which may follow from `administrators`. */
+    unsigned parsed_threshold, member_count;
+    char *members[NETWORK_FILE_ROLE_MAX];
 };
 struct file_owner {
     char *holder, *prefix; /* prefix may be NULL */
@@ -39,7 +44,8 @@ struct network_file { /* all names are valid and distinct, and every holder that
     char *enfilade, *network, *policies, *retention_days; /* the last two may be NULL */
     struct file_roles roles;
     struct file_holder *holders;
-    char **auditors;
+    char **administrators, **auditors;
+    unsigned administrators_count;
     struct file_owner *owners;
     struct file_ca *device_cas;
     struct file_member *nodes, *workloads;

@@ -63,9 +63,9 @@ static int build_people(struct building *b)
         const struct file_role *wanted = &f->roles.at[role];
         const struct role_keys *old = &b->before->role[role];
         struct role_keys *next = &b->next.role[role];
-        *next = (struct role_keys){.threshold = wanted->parsed_threshold, .count = wanted->holders_count};
+        *next = (struct role_keys){.threshold = wanted->parsed_threshold, .count = wanted->member_count};
         b->differs |= next->threshold != old->threshold;
-        TRY(build_keys(b, wanted->holders, wanted->holders_count, old->keys, old->count, &next->keys));
+        TRY(build_keys(b, wanted->members, wanted->member_count, old->keys, old->count, &next->keys));
     }
     b->next.auditor_count = f->auditors_count;
     TRY(build_keys(b, f->auditors, f->auditors_count, b->before->auditors, b->before->auditor_count,
