@@ -30,10 +30,17 @@ compose_found() {
     return 1
 }
 
+# Only release 0.3 and earlier created the volume `ceremony`.
+has_volumes_of_0_3() {
+    [ -n "$(docker volume ls -q --filter "label=com.docker.compose.project=$COMPOSE_PROJECT_NAME" --filter label=com.docker.compose.volume=ceremony)" ]
+}
+
 # compose ARGUMENTS…: after compose_found
 compose() {
+    local file=$top/docker/docker-compose.yml
+    ! has_volumes_of_0_3 || file=$top/docker/0.3/docker-compose.yml
     # shellcheck disable=SC2086
-    within "${ENFILADE_COMPOSE_S:-600}" $ENFILADE_COMPOSE -f "$top/docker/docker-compose.yml" "$@"
+    within "${ENFILADE_COMPOSE_S:-600}" $ENFILADE_COMPOSE -f "$file" "$@"
 }
 
 # container SERVICE: its id, running or not; nothing when there is none
@@ -48,6 +55,14 @@ state() {
     id=$(container "$1")
     [ -n "$id" ] || { printf missing; return 0; }
     docker inspect -f '{{if .State.Running}}{{if .State.Health}}{{.State.Health.Status}}{{else}}running{{end}}{{else}}{{.State.Status}} {{.State.ExitCode}}{{end}}' "$id"
+}
+
+# inside SERVICE COMMAND…: runs the command in that container
+inside() {
+    local id
+    id=$(container "$1")
+    shift
+    within 300 docker exec -i "$id" "$@"
 }
 
 hsm_nodes=(n1 n2 n3 n4 n5 n6 n7)
