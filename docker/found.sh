@@ -55,6 +55,7 @@ make_first_change() { # DIR
     step "c1: enfilade plan network.yaml --sign"
     quietly inside c1-admin enfilade plan "$description/network.yaml" --sign --yes
     change=$(sed -n 's/^Change \([0-9a-f]\{32\}\) .*/\1/p' "$log" | head -n 1)
+    [ -n "$change" ] || return 0 # an interrupted run had all signatures
     for name in alice bob "$owner"; do
         step "$name: enfilade change sign $change"
         quietly inside "$name" enfilade change sign "$change"
@@ -64,7 +65,7 @@ make_first_change() { # DIR
 # The key passes only through this shell's memory and through pipes.
 store_secret() {
     local key
-    inside alice sh -c 'test -e network.yaml || enfilade plan --export network.yaml' >/dev/null
+    quietly inside alice sh -c 'test -e network.yaml || enfilade plan --export network.yaml'
     if inside "$owner" test -e stored; then return 0; fi
     step "$owner: enfilade secret put unlock-db"
     key=$(od -An -N32 -v -tx1 /dev/urandom | tr -d ' \n')

@@ -1,0 +1,143 @@
+# production.sh: follows deploy/manual/containers.md with one host of production.yml, which joins the example network as n8.
+# shellcheck shell=bash disable=SC2154,SC2016 # docker/test sets the names; the containers' shells expand what is in single quotes
+
+host_project=$COMPOSE_PROJECT_NAME-host
+
+on_host() { COMPOSE_PROJECT_NAME=$host_project "$@"; } # FUNCTION ARGUMENT…
+remove_host() { on_host "$top/docker/down" >/dev/null 2>&1 || :; }
+
+# The variables come from .env, as they do for an operator.
+host_compose() {
+    # shellcheck disable=SC2086 # two words
+    (cd "$work/host" && on_host within 300 env -u ENFILADE_IMAGE $ENFILADE_COMPOSE "$@")
+}
+
+is_host_healthy() {
+    local s
+    for s in admin tokend node signer; do
+        [ "$(on_host state $s)" = healthy ] || { docker logs --tail 5 "$(on_host container $s)"; return 1; }
+    done
+}
+
+host_line() { docker logs "$(on_host container admin)" 2>&1 | grep -- '- {name: n8, fingerprint: '; }
+opens_with_host() { [ "$(inside workload enfilade secret get needs-n8)" = 'only through n8' ]; }
+
+# A copy of SoftHSM under another name stands in for a vendor's module.
+write_host_files() {
+    rm -rf "$work/host"
+    mkdir -p -m 0755 "$work/host" "$work/host/hsm"
+    cp "$top/docker/production.yml" "$work/host/docker-compose.yml"
+    inside alice cat /usr/lib/softhsm/libsofthsm2.so >"$work/host/hsm/libvendor.so"
+    cat >"$work/host/hsm/tokend.yaml" <<Y
+enfilade: tokend/v1
+network: docker.example
+node: n8
+module: /opt/hsm/libvendor.so
+softhsm_conf: /var/lib/enfilade-tokend/softhsm2.conf
+pin_file: /var/lib/enfilade-tokend/pin
+identity: /var/lib/enfilade-tokend/identity.pem
+token: enfilade
+log_token: enfilade-log
+profile: 1
+tag_profile: 2
+socket: /run/enfilade/tokend.sock
+uid: 992
+Y
+    chmod 0644 "$work"/host/hsm/*
+    cat >"$work/host/.env" <<Y
+ENFILADE_IMAGE=$ENFILADE_IMAGE
+ENFILADE_NODE=n8
+ENFILADE_ADDRESS=$ENFILADE_SUBNET.1:7600
+ENFILADE_REGION=south
+ENFILADE_OPERATOR=op8
+ENFILADE_INVITATION=$(inside alice enfilade invite)
+ENFILADE_OPTIONS=--vendor acme
+Y
+}
+
+plan_with_line() { # LINE: puts it into Alice's network file, in place of an earlier line of n8
+    inside alice sed -i -e '/name: n8,/d' -e "/^nodes:/a\\$1" network.yaml
+    inside alice enfilade plan network.yaml
+}
+
+host_joins() {
+    local owner
+    write_host_files
+    succeeds "the production host starts" host_compose up -d
+    eventually "it prints its line for the network file" host_line
+    same "it is not healthy before it is admitted" 1 "$(code_of on_host inside node /usr/libexec/enfilade/enter health)"
+    owner=$(inside alice sed -n 's/.*name: dba, key: \(.*\)}/\1/p' network.yaml)
+    inside alice tee policies/n8.yaml >/dev/null <<Y
+enfilade: policy/v1
+network: docker.example
+name: n8
+operations: [open]
+owners: ["$owner"]
+chain_lifetime_s: 172800
+stages:
+  - {name: first, need: 1, operators: [op1, op2], audit: confirmed, factors: {device: enrolled}}
+  - {name: second, need: 1, operators: [op8], audit: confirmed, factors: {device: enrolled}}
+Y
+    sign_change "$(plan_with_line "$(host_line)")" alice carol dba
+    eventually "its containers become healthy" is_host_healthy
+    succeeds "the owner stores a secret that needs it" inside dba enfilade secret put needs-n8 --policy n8 < <(printf 'only through n8')
+    eventually "that secret opens" opens_with_host
+    on_host confinement admin tokend node signer
+    same "its tokend has no network" none "$(docker inspect -f '{{.HostConfig.NetworkMode}}' "$(on_host container tokend)")"
+    same "its roster entry names the vendor" 0 "$(code_of inside dba grep acme cache/roster.note)"
+}
+
+host_stops_and_starts() {
+    succeeds "enfilade node stop" on_host inside admin enfilade node stop
+    same "the secret does not open without it (exit 4)" 4 "$(code_of inside workload enfilade secret get needs-n8)"
+    succeeds "enfilade node start" on_host inside admin enfilade node start
+    eventually "the secret opens again" opens_with_host
+    succeeds "the node's process is killed" on_host inside node bash -c \
+        'for p in /proc/[0-9]*; do [ "$(<"$p/comm")" != enfilade-node ] || { kill -KILL "${p#/proc/}"; exit; }; done; exit 1'
+    eventually "it is started again, and the secret opens" opens_with_host
+}
+
+host_needs_its_module() {
+    mv "$work/host/hsm/libvendor.so" "$work/libvendor.so"
+    docker restart "$(on_host container tokend)" >/dev/null
+    eventually "without the mounted module, tokend says what it lacks" \
+        sh -c 'docker logs "$1" 2>&1 | grep "ended with exit code" && docker logs "$1" 2>&1 | grep /opt/hsm/libvendor.so' sh "$(on_host container tokend)"
+    same "it is not healthy then" 1 "$(code_of on_host inside tokend /usr/libexec/enfilade/enter health)"
+    mv "$work/libvendor.so" "$work/host/hsm/libvendor.so"
+}
+
+host_is_upgraded() {
+    local newer=$ENFILADE_IMAGE-newer s images
+    printf 'FROM %s\nLABEL org.enfilade.test=newer\n' "$ENFILADE_IMAGE" | docker build -q -t "$newer" - >/dev/null 2>&1
+    sed -i "s|^ENFILADE_IMAGE=.*|ENFILADE_IMAGE=$newer|; /^ENFILADE_INVITATION=/d" "$work/host/.env"
+    succeeds "the host is recreated from a newer image, without an invitation" host_compose up -d
+    images=$(for s in admin tokend node signer; do docker inspect -f '{{.Config.Image}}' "$(on_host container $s)"; done)
+    same "all its containers have that image" "$newer" "$(sort -u <<<"$images")"
+    eventually "they become healthy" is_host_healthy
+    eventually "the secret opens" opens_with_host
+}
+
+host_is_restored() {
+    local line
+    succeeds "a backup with keys" host_compose exec -T admin enfilade node backup /backup/keys
+    succeeds "a backup of the data" on_host inside admin enfilade node backup --data-only /backup/data
+    succeeds "its containers and volumes are deleted" host_compose down -v
+    same "no volume is left" '' "$(docker volume ls -q --filter "label=com.docker.compose.project=$host_project")"
+    succeeds "enfilade node restore" host_compose run --rm -T admin enfilade node restore /backup/keys
+    line=$(grep -- '- {name: n8, fingerprint: ' "$work/said")
+    succeeds "the restored host starts" host_compose up -d
+    sign_change "$(plan_with_line "$line")" alice bob
+    eventually "its containers become healthy" is_host_healthy
+    eventually "the secret that needs it opens" opens_with_host
+    succeeds "all logs verify" inside alice enfilade audit verify
+    on_host inside admin rm -r /backup/keys /backup/data # they belong to root
+}
+
+check_production() {
+    host_joins
+    host_stops_and_starts
+    host_needs_its_module
+    host_is_upgraded
+    host_is_restored
+    remove_host
+}
