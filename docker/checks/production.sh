@@ -25,7 +25,7 @@ opens_with_host() { [ "$(inside workload enfilade secret get needs-n8)" = 'only 
 # A copy of SoftHSM under another name stands in for a vendor's module.
 write_host_files() {
     rm -rf "$work/host"
-    mkdir -p -m 0755 "$work/host" "$work/host/hsm"
+    install -d -m 0755 "$work/host" "$work/host/hsm"
     cp "$top/docker/production.yml" "$work/host/docker-compose.yml"
     inside alice cat /usr/lib/softhsm/libsofthsm2.so >"$work/host/hsm/libvendor.so"
     cat >"$work/host/hsm/tokend.yaml" <<Y
