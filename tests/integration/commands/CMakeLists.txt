@@ -17,13 +17,14 @@ endif()
 # Tests how docker/up and docker/down fail. It needs no container engine.
 enf_test(docker.scripts PYTHON docker_scripts_test.py LABELS docker quick TIMEOUT 120)
 
-# Runs the network as containers (docker/test) on a private engine, which stores its images in the build directory. Both tests are
+# Runs the network as containers (docker/test) on a private engine, which stores its images in the tests' cache. Both tests are
 # skipped where no engine can be started. Building the images is a test of its own, so that its downloads overlap with other tests.
+# docker.walk builds them again, from cached layers, because another clone may have used that engine in between.
 if(BUILDS)
-  add_test(NAME docker.images COMMAND ${CMAKE_SOURCE_DIR}/docker/engine ${BUILDS}/engine ${CMAKE_SOURCE_DIR}/docker/test --only-build)
-  add_test(NAME docker.walk COMMAND ${CMAKE_SOURCE_DIR}/docker/engine ${BUILDS}/engine ${CMAKE_SOURCE_DIR}/docker/test --no-build)
+  add_test(NAME docker.images COMMAND ${CMAKE_SOURCE_DIR}/docker/test --private --only-build)
+  add_test(NAME docker.walk COMMAND ${CMAKE_SOURCE_DIR}/docker/test --private)
   set_tests_properties(docker.images PROPERTIES FIXTURES_SETUP docker_images TIMEOUT 2400 COST 1000)
-  set_tests_properties(docker.walk PROPERTIES FIXTURES_REQUIRED docker_images TIMEOUT 1200 COST 500)
+  set_tests_properties(docker.walk PROPERTIES FIXTURES_REQUIRED docker_images TIMEOUT 2400 COST 500)
   set_tests_properties(docker.images docker.walk PROPERTIES LABELS docker SKIP_RETURN_CODE 77 RESOURCE_LOCK engine
                        ENVIRONMENT "TMPDIR=/tmp;ENFILADE_HEALTH_INTERVAL=10s")
 endif()
