@@ -8,6 +8,7 @@ install(FILES ../systemd/enfilade-agent.service DESTINATION lib/systemd/system)
 install(PROGRAMS clevis/clevis-encrypt-enfilade clevis/clevis-decrypt-enfilade clevis/clevis-enfilade
         DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(PROGRAMS clevis/clevis-luks-list DESTINATION lib/enfilade/clevis) # outside PATH, because clevis has a program of this name
+install(PROGRAMS host-partition DESTINATION lib/enfilade)
 install(PROGRAMS decrypt_enfilade DESTINATION lib/cryptsetup/scripts)
 install(FILES initramfs-tools/conf DESTINATION ${tools}/conf-hooks.d RENAME enfilade)
 install(PROGRAMS initramfs-tools/hook DESTINATION ${tools}/hooks RENAME enfilade)

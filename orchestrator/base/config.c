@@ -53,7 +53,7 @@ struct raw_attester {
 };
 struct raw {
     char *enfilade, *network, *root, *root_hash, *documents, *state, *payload, *source, *deadline_s, *hedge_ms,
-        *approval_wait_s, *spread, *connected, *key, *proxy, *pcr_signature;
+        *approval_wait_s, *spread, *connected, *key, *proxy, *pcr_signature, *host;
     struct raw_owner *owners;
     unsigned owners_count;
     struct raw_operation *operations;
@@ -127,6 +127,7 @@ static const cyaml_schema_field_t fields[] = {
     NEEDED(network, raw),
     NEEDED(root, raw),
     NEEDED(root_hash, raw),
+    OPTIONAL(host, raw),
     OPTIONAL(documents, raw),
     OPTIONAL(state, raw),
     OPTIONAL(payload, raw),
@@ -372,6 +373,24 @@ static int convert_attesters(const char *path, const struct raw *raw, struct cli
     return raw->attester != NULL ? convert_attester(path, raw->attester, c, err) : 0;
 }
 
+static int convert_host(const struct raw *raw, struct client_config *c, struct err *err)
+{
+    char inside[PATH_MAX];
+    if (raw->host == NULL)
+        return 0;
+    if (raw->device != NULL || raw->documents != NULL || raw->connected != NULL)
+        return err_set(err, ERR_CONFIG, "host: remove `device`, `documents` and `connected`, or remove `host`");
+    if (raw->host[0] != '/' || raw->host[strlen(raw->host) - 1] == '/')
+        return err_set(err, ERR_CONFIG, "host: write a full path without a final slash, such as /efi/enfilade");
+    if (snprintf(inside, sizeof(inside), "%s/", raw->host) >= (int)sizeof(inside))
+        return ERR_TOO_LONG;
+    TRY(path_beside("", raw->host, &c->host));
+    TRY(path_beside(inside, CONFIG_DOCUMENTS, &c->documents));
+    TRY(path_beside(inside, CONFIG_DEVICE_CERTIFICATE, &c->device_certificate));
+    TRY(path_beside(inside, CONFIG_DEVICE_KEY, &c->device_key));
+    return path_beside(inside, CONFIG_DEVICE_VOUCHERS, &c->device_vouchers);
+}
+
 static int convert(const char *path, const struct raw *raw, struct client_config *c, struct err *err)
 {
     if (strcmp(raw->enfilade, "client/v1") != 0)
@@ -401,6 +420,7 @@ static int convert(const char *path, const struct raw *raw, struct client_config
         TRY(path_beside(path, raw->device->key, &c->device_key));
         TRY(path_beside(path, raw->device->vouchers, &c->device_vouchers));
     }
+    TRY(convert_host(raw, c, err));
     TRY(path_beside(path, raw->pcr_signature, &c->pcr_signature));
     TRY(convert_attesters(path, raw, c, err));
     TRY(convert_operations(path, raw, c, err));
@@ -456,6 +476,7 @@ void config_free(struct client_config *c)
     free(c->servers);
     free(c->nodes);
     free(c->root);
+    free(c->host);
     free(c->documents);
     free(c->state);
     free(c->payload);

@@ -19,6 +19,12 @@
 #define CONFIG_HEDGE_MS_MAX 10000
 #define CONFIG_APPROVAL_WAIT_S_MAX 604800
 
+/* The names that `enfilade enroll` uses. Nothing else is read from the directory that `host` names. */
+#define CONFIG_DEVICE_KEY "device.key"
+#define CONFIG_DEVICE_CERTIFICATE "device.pem"
+#define CONFIG_DEVICE_VOUCHERS "device.vouchers"
+#define CONFIG_DOCUMENTS "client-documents"
+
 struct client_operation {            /* a secret: the envelope that we expect for an operation, and whose it must be */
     name_text name;                  /* of the operation; "" with is_derived, where the owner's envelope decides */
     char alias[SECRET_NAME_MAX + 1]; /* what the workload asks for, where that is not the operation's name; else "" */
@@ -51,6 +57,7 @@ struct client_config {
     char *key;          /* the user's own key, as user_key_open takes it; NULL when not given */
     struct client_server *servers;
     size_t server_count;
+    char *host; /* the untrusted directory outside the image with `documents` and the device's files, or NULL */
     char *documents, *state, *payload;      /* folders; NULL when not given */
     char *device_certificate, *device_key;  /* PEM files; NULL when not given: a guest */
     char *device_vouchers;                  /* a file; NULL when not given */

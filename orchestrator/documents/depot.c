@@ -380,7 +380,11 @@ static int load_documents(struct depot *d, struct err *err)
     d->documents_stamp = change_stamp_directory(d->config->documents);
     d->has_untimely = false;
     d->read_ms = now_ms();
-    return load_folder(d, d->config->documents, false, err);
+    if (d->config->host == NULL)
+        return load_folder(d, d->config->documents, false, err);
+    /* Outside the image they are only a cache, whose loss or damage must not stop a boot. */
+    (void)load_folder(d, d->config->documents, false, NULL);
+    return 0;
 }
 
 static int load_all(struct depot *d, bool device, struct err *err)
@@ -389,7 +393,7 @@ static int load_all(struct depot *d, bool device, struct err *err)
     struct buf root;
     if (c->state != NULL)
         TRY(check_folder("state", c->state, err));
-    if (c->documents != NULL)
+    if (c->documents != NULL && c->host == NULL)
         TRY(check_folder("documents", c->documents, err));
     buf_init(&root, NOTE_MAX);
     d->keeps = c->state != NULL && (mkdir(c->state, 0700) == 0 || errno == EEXIST);

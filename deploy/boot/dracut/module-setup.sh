@@ -17,6 +17,27 @@ enfilade_needs() {
     fi
 }
 
+# The mount ends before the switch to the root file system, which may then mount the partition for writing.
+enfilade_mount() { # the `host` directory of client.yaml
+    local device unit
+    device=$(/usr/lib/enfilade/host-partition "$1") || { dfatal "enfilade: fix /etc/fstab first"; exit 1; }
+    unit=$(systemd-escape --path --suffix=mount "${1%/*}")
+    cat >"$initdir$systemdsystemunitdir/$unit" <<END
+[Unit]
+Description=Enfilade: this host's key and certificate
+DefaultDependencies=no
+Before=enfilade-initrd.service initrd-switch-root.target
+Conflicts=initrd-switch-root.target
+
+[Mount]
+What=$device
+Where=${1%/*}
+Type=vfat
+Options=ro,nodev,nosuid,noexec,umask=0077
+END
+    $SYSTEMCTL -q --root "$initdir" add-wants cryptsetup.target "$unit"
+}
+
 check() {
     require_binaries enfilade || return 1
     enfilade_has_disks || return 255 # only with --add
@@ -42,6 +63,7 @@ install() {
         folder) inst_dir "$what" ;;
         file) inst_simple "$what" ;;
         program) inst "$what" ;;
+        host) enfilade_mount "$what" ;;
         esac
     done <<<"$needs"
     mkdir -p "$initdir/etc/cmdline.d"

@@ -3,6 +3,7 @@
 #include "orchestrator/attest/settings.h"
 #include "orchestrator/cli/agent/access.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/documents/depot.h"
 #include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
@@ -15,6 +16,7 @@
 #define TPM_MODULES "module tpm_tis\nmodule tpm_crb\n"
 #define TSM_MODULES "module configfs\nmodule sev-guest\nmodule tdx-guest\nmodule arm-cca-guest\n"
 #define NITRO_MODULES "module nsm\n"
+#define FAT_MODULES "module vfat\nmodule nls_cp437\nmodule nls_ascii\nmodule nls_utf8\n"
 
 static const struct {
     const char *kind, *modules;
@@ -105,17 +107,46 @@ static int put_attester(struct buf *out, const char *const *settings, struct err
     return put_path(out, settings_at(settings, "chain", 0), err);
 }
 
+/* Lists the files of this host, after checking them and updating the state directory. */
+static int put_host_files(struct buf *out, const char *path, const struct client_config *c, struct err *err)
+{
+    const char *const paths[] = {c->documents, c->state, c->device_certificate, c->device_key, c->device_vouchers};
+    struct enf *e = NULL;
+    int rc = enf_open(path, &e);
+    if (rc != 0)
+        return err_set(err, rc, "%s", enf_error(NULL));
+    enf_close(e);
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+        TRY(put_path(out, paths[i], err));
+    return 0;
+}
+
+/* An image for a fleet gets only an empty state directory, and the place where each host keeps its files. */
+static int put_host_directory(struct buf *out, const char *path, const struct client_config *c, struct err *err)
+{
+    struct client_config image = *c;
+    struct depot *d = NULL;
+    if (c->server_count == 0 || c->servers[0].address[0] == '\0')
+        return err_set(err, ERR_CONFIG, "%s has `host`, so its first configuration server needs an address", path);
+    image.state = image.documents = NULL;
+    TRY(depot_open(&image, NULL, false, &d, err)); /* this checks the root */
+    depot_close(d);
+    buf_str(out, FAT_MODULES);
+    TRY(put(out, "folder", c->state, err));
+    return put(out, "host", c->host, err);
+}
+
 /* A state directory is required. Only there does the client keep an expired roster, which it needs to ask a node for
  * the next one. */
 static int put_client(struct buf *out, const char *path, const struct client_config *c, struct err *err)
 {
-    const char *const paths[] = {
-        path, c->root, c->documents, c->state, c->payload, c->device_certificate, c->device_key, c->device_vouchers};
+    const char *const paths[] = {path, c->root, c->payload};
     if (c->state == NULL)
         return err_set(err, ERR_CONFIG,
                        "%s has no `state`: an initramfs could not open any secret after its roster expires. Add "
                        "`state: /var/lib/enfilade-agent`",
                        path);
+    TRY(c->host != NULL ? put_host_directory(out, path, c, err) : put_host_files(out, path, c, err));
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
         TRY(put_path(out, paths[i], err));
     for (size_t i = 0; i < c->attester_count; i++)
@@ -125,14 +156,9 @@ static int put_client(struct buf *out, const char *path, const struct client_con
 
 static int list(struct buf *out, const char *path, struct err *err)
 {
-    struct enf *e = NULL;
     struct client_config *c = NULL;
-    int rc = enf_open(path, &e); /* this also updates the state directory */
-    if (rc != 0)
-        return err_set(err, rc, "%s", enf_error(NULL));
-    enf_close(e);
     TRY(config_load(path, &c, err));
-    rc = put_client(out, path, c, err);
+    int rc = put_client(out, path, c, err);
     config_free(c);
     return rc;
 }
@@ -177,7 +203,8 @@ static const struct command_option options[] = {
 const struct command command_agent_files = {
     COMMAND_OPTIONS(struct arguments, options),
     .description = "The initramfs hooks read this list. Each line is `folder PATH`, `file PATH`, `program PATH` "
-                   "(including the libraries that ldd shows) or `module NAME` (a kernel module, if the kernel has it). "
+                   "(including the libraries that ldd shows), `module NAME` (a kernel module, if the kernel has it) or "
+                   "`host PATH` (a directory on a FAT partition that the initramfs must mount). "
                    "The documents and the device key are checked first. After an error, nothing is listed.",
     .example = "enfilade agent files --agent " ACCESS_CONFIG,
     .exit_codes = "0 done, 2 usage or configuration, 5 a document is damaged.",

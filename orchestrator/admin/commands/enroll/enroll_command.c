@@ -238,6 +238,37 @@ static int print_result(const struct enrolment *e, struct err *err)
     return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), "", err);
 }
 
+/* ---- the client.yaml of an image */
+
+static int check_image_options(const struct enrollee_options *o, struct err *err)
+{
+    const char *host = o->for_image;
+    if (o->dir == NULL || o->name != NULL || o->pcrs != NULL || o->tpm.ek != NULL || o->tpm.ek_cert != NULL)
+        return err_set(err, ERR_USAGE, "--for-image requires --dir, and takes no --name, --pcrs, --ek or --ek-cert");
+    if (host[0] != '/' || host[strlen(host) - 1] == '/' || host[strcspn(host, "\"\\\n")] != '\0')
+        return err_set(err, ERR_USAGE, "--for-image: give a full path without a final slash, such as /efi/enfilade");
+    return 0;
+}
+
+static int configure_image(struct enrolment *e, struct err *err)
+{
+    char hash[2 * HASH_LEN + 1];
+    struct invitation invitation;
+    TRY(check_image_options(&e->options, err));
+    TRY(enrollee_open(&e->options, &e->me, err));
+    TRY(choose_invitation(e, &invitation, err));
+    TRY(join_link_open(&invitation, &e->link, err));
+    TRY(join_link_refresh(&e->link, err)); /* a minority could hide a newer root */
+    if (newest_root(e)->root.owner_count == 0)
+        return err_set(err, ERR_CONFIG, "the network has no owners yet, so the image could open no secret: add one");
+    TRY(enrollee_write_config(&e->me, e->link.remote, err));
+    hex_encode(BYTES_OF(newest_root(e)->hash), hash);
+    const char *const rows[][2] = {{"config", e->me.config_path.text}, {"root_hash", hash}};
+    return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), "", err);
+}
+
+/* ---- the command */
+
 static int enrol(struct enrolment *e, struct err *err)
 {
     struct invitation invitation;
@@ -260,7 +291,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (e->wait != NULL)
         TRY(cli_span(e->wait, "wait", &e->wait_ms, err));
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
-    int rc = enrol(e, err);
+    int rc = e->options.for_image != NULL ? configure_image(e, err) : enrol(e, err);
     join_link_close(&e->link);
     enrollee_close(&e->me);
     return rc;
@@ -283,7 +314,10 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct enrolment, wait, "wait", "SPAN", "Give up after SPAN, such as 1h (default: wait indefinitely)."),
     OPTION_TEXT(struct enrolment, options.dir, "dir", "DIR",
                 "The directory for client.yaml, the key and the certificate (default: /etc/enfilade)."),
-    OPTION_FLAG(struct enrolment, json, "json", "Print the request and the result as one line of JSON each."),
+    OPTION_TEXT(struct enrolment, options.for_image, "for-image", "PATH",
+                "Enrol nothing, and write into --dir the client.yaml of an image for many hosts. Each host keeps its "
+                "key, certificate and cached documents in PATH, such as /efi/enfilade."),
+    OPTION_JSON(struct enrolment, json),
 };
 
 const struct command command_enroll = {
@@ -296,7 +330,9 @@ const struct command command_enroll = {
         "run it again with the same options.\n"
         "\n"
         "The first run needs the INVITATION that `enfilade invite` prints, and --name. On an enrolled machine the "
-        "command updates the root, the owners and the servers in client.yaml, and needs no arguments.",
+        "command updates the root, the owners and the servers in client.yaml, and needs no arguments. If client.yaml "
+        "has `host`, it belongs to an image and stays as it is.",
+    .notes = "With --json, the request and the result are one line each.",
     .example = "sudo enfilade enroll \"$INVITATION\" --name web1 --tcti device:/dev/tpmrm0",
     .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 the workload is revoked or its TPM is refused, 4 "
                   "unavailable or --wait has run out, 5 integrity.",

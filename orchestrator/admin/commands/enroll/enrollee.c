@@ -27,6 +27,13 @@ static int read_config(struct enrollee *e, struct err *err)
     if (c->is_connected)
         return err_set(err, ERR_USAGE, "%s belongs to a person, not to a workload: name another directory with --dir",
                        e->config_path.text);
+    if (e->options->for_image != NULL && c->host == NULL)
+        return err_set(err, ERR_USAGE, "%s belongs to one host, not to an image: name another directory with --dir",
+                       e->config_path.text);
+    if (e->options->for_image != NULL)
+        return 0;
+    if (c->host != NULL)
+        TRY(file_make_folder(c->host, 0700, err));
     if (c->device_key != NULL) {
         words_copy(e->key.text, PATH_MAX, c->device_key);
         words_copy(e->certificate.text, PATH_MAX, c->device_certificate);
@@ -43,14 +50,16 @@ int enrollee_open(const struct enrollee_options *o, struct enrollee *ret, struct
     join_workload_init(&ret->workload);
     if (o->dir == NULL && getuid() != 0)
         return err_set(err, ERR_USAGE, "run this as root, or name a directory with --dir");
-    TRY(file_make_folder(directory, o->dir != NULL ? 0700 : 0755, err));
+    if (o->tpm.tcti != NULL && o->tpm.tcti[strcspn(o->tpm.tcti, "\"\\\n")] != '\0')
+        return err_set(err, ERR_USAGE, "--tcti must not contain quotes, backslashes or line breaks");
+    TRY(file_make_folder(directory, o->dir != NULL && o->for_image == NULL ? 0700 : 0755, err));
     if (realpath(directory, ret->directory.text) == NULL)
         return file_fault(directory, errno, "opened", err);
     directory = ret->directory.text;
     ret->config_path = path_in(directory, "client.yaml");
-    ret->key = path_in(directory, "device.key");
-    ret->certificate = path_in(directory, "device.pem");
-    ret->documents = path_in(directory, "client-documents"); /* a node on this host has `documents` */
+    ret->key = path_in(directory, CONFIG_DEVICE_KEY);
+    ret->certificate = path_in(directory, CONFIG_DEVICE_CERTIFICATE);
+    ret->documents = path_in(directory, CONFIG_DOCUMENTS); /* a node on this host has `documents` */
     TRY(path_lock(directory, LOCK_EX | LOCK_NB, &ret->lock, err));
     return path_exists(directory, "client.yaml") ? read_config(ret, err) : 0;
 }
@@ -144,8 +153,6 @@ static int read_tpm(struct enrollee *e, struct err *err)
         return err_set(err, ERR_USAGE, "the TPM options require --tcti");
     if (o->tcti == NULL)
         return 0;
-    if (o->tcti[strcspn(o->tcti, "\"\\\n")] != '\0')
-        return err_set(err, ERR_USAGE, "--tcti must not contain quotes, backslashes or line breaks");
     TRY(read_pcrs(e, err));
     return tpm_proof_request(o, &e->workload.keys, err);
 }

@@ -9,7 +9,7 @@
 #include "orchestrator/admin/remote/remote.h"
 
 struct enrollee_options { /* each may be NULL */
-    const char *dir, *name, *pcrs;
+    const char *dir, *name, *pcrs, *for_image;
     struct tpm_proof_options tpm;
 };
 
@@ -35,7 +35,8 @@ bool enrollee_has_certificate(const struct enrollee *e, const struct document *r
 /* Asks a node for the current documents with the workload's certificate, and looks for the workload in them.
  * ERR_REVOKED is final. Every other error means that the workload is not enrolled yet. */
 MUST_CHECK int enrollee_check_enrolled(struct enrollee *e, const struct remote *r, struct err *err);
-/* Writes client.yaml, which pins the newest root and its owners. In an existing file, other keys are kept. */
+/* Writes client.yaml, which pins the newest root and its owners. In an existing file, other keys are kept. On a host
+ * whose client.yaml belongs to an image, it only updates the cached documents. */
 MUST_CHECK int enrollee_write_config(const struct enrollee *e, const struct remote *r, struct err *err);
 
 #endif

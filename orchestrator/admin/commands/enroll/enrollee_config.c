@@ -2,6 +2,7 @@
 #include "common/base/file.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/commands/enroll/enrollee.h"
 #include "orchestrator/base/loop.h"
@@ -22,7 +23,11 @@ static int save_root(const struct enrollee *e, const struct document *root, stru
     (void)snprintf(name, sizeof(name), "root-%" PRIu64 "-%s.note", root->version, mark);
     *ret = path_in(e->documents.text, name);
     TRY(file_make_folder(e->documents.text, 0755, err));
-    return path_is_file(ret->text) ? 0 : file_write(ret->text, root->note, 0644, err);
+    struct buf saved;
+    const bool is_saved =
+        file_read(ret->text, NOTE_MAX, &saved, NULL) == 0 && bytes_equal(buf_view(&saved), root->note);
+    buf_done(&saved);
+    return is_saved ? 0 : file_write(ret->text, root->note, 0644, err);
 }
 
 /* ---- is it enrolled? */
@@ -148,28 +153,54 @@ static void set_servers(const struct roster *roster, struct buf *text)
 static void set_device(const struct enrollee *e, struct buf *text)
 {
     const struct client_config *c = e->config;
-    const struct tpm_proof_options *tpm = &e->options->tpm;
     if (c == NULL || c->documents == NULL)
         config_edit_set(text, "documents", "%s", path_from(e->directory.text, &e->documents));
     if (c == NULL)
         config_edit_set(text, "state", "%s", e->options->dir != NULL ? "client-state" : INSTALLED_STATE);
     if (c == NULL || c->device_key == NULL)
         config_edit_set(text, "device", "{certificate: device.pem, key: device.key}");
-    if (tpm->tcti == NULL || (c != NULL && c->attester_count > 0))
+}
+
+static void set_host(const struct enrollee *e, struct buf *text)
+{
+    config_edit_set(text, "host", "\"%s\"", e->options->for_image);
+    if (e->config == NULL)
+        config_edit_set(text, "state", INSTALLED_STATE);
+}
+
+static void set_attester(const struct enrollee *e, struct buf *text)
+{
+    const struct tpm_proof_options *tpm = &e->options->tpm;
+    if (tpm->tcti == NULL || (e->config != NULL && e->config->attester_count > 0))
         return;
     config_edit_set(text, "attester", "{kind: tpm2, device: \"%s\"%s%s}", tpm->tcti, tpm->ak != NULL ? ", key: " : "",
                     tpm->ak != NULL ? tpm->ak : "");
 }
 
+/* The roots lead from the one that an image pins to the one that verifies the roster. */
+static int save_documents(const struct enrollee *e, const struct shelf *s, struct err *err)
+{
+    const bool has_image = e->config != NULL && e->config->host != NULL;
+    struct path file;
+    for (size_t i = 0; has_image && i < shelf_roots_count(s); i++)
+        TRY(save_root(e, shelf_roots_at(s, i), &file, err));
+    file = path_in(e->documents.text, "roster.note");
+    return file_write(file.text, shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE)->note, 0644, err);
+}
+
 int enrollee_write_config(const struct enrollee *e, const struct remote *r, struct err *err)
 {
+    const bool is_for_image = e->options->for_image != NULL;
     const struct document *root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE);
     const struct document *roster = shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     char hash[2 * HASH_LEN + 1];
     struct path root_file;
     struct buf text;
     TRY(save_root(e, root, &root_file, err));
-    TRY(file_write(path_in(e->documents.text, "roster.note").text, roster->note, 0644, err));
+    if (!is_for_image)
+        TRY(save_documents(e, r->shelf, err));
+    if (!is_for_image && e->config != NULL && e->config->host != NULL)
+        return 0;
     if (e->config != NULL) {
         TRY(config_edit_read(e->config_path.text, &text, err));
     } else {
@@ -179,7 +210,11 @@ int enrollee_write_config(const struct enrollee *e, const struct remote *r, stru
                    "enfilade: client/v1\nnetwork: %s\n",
                    r->network);
     }
-    set_device(e, &text);
+    if (is_for_image)
+        set_host(e, &text);
+    else
+        set_device(e, &text);
+    set_attester(e, &text);
     hex_encode(BYTES_OF(root->hash), hash);
     config_edit_set(&text, "root", "\"%s\"", path_from(e->directory.text, &root_file));
     config_edit_set(&text, "root_hash", "%s", hash);
