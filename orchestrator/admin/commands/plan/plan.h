@@ -8,8 +8,9 @@
 struct plan_options {
     const char *path; /* of the network file; NULL only with `renews` */
     bool renews; /* the root, roster and inventory get next versions in any case, and so do policies that are due */
-    bool skips_policies; /* policies are not renewed */
-    bool is_dry_run;     /* no first policy is written */
+    bool skips_policies;     /* policies are not renewed */
+    bool is_dry_run;         /* no first policy is written */
+    struct buf *not_applied; /* gets a line for each difference from the file that the change does not remove */
 };
 
 /* `live` must have been opened with LOADER_WITH_EXPIRED. *ret is NULL if there is nothing to change. Notes for the user

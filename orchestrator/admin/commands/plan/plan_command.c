@@ -11,6 +11,7 @@
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/cli/diagnostics.h"
 #include "proto/level.h"
 #include <string.h>
 #include <unistd.h>
@@ -21,6 +22,7 @@ struct invocation {
     struct plan_options plan;
     struct restore_plan_options restore;
     struct cli_list lifts, returning, reopened;
+    struct buf not_applied;
     const char *out;
     bool signs, exports, allows_outage, may_lose_log, is_offline;
 };
@@ -210,7 +212,9 @@ static int plan(struct invocation *o, struct err *err)
         (void)sleep(1);
     TRY(make_change(o, &c, err));
     if (c == NULL) {
-        (void)puts(s->json ? "{\"id\":null,\"state\":\"unchanged\"}" : "no changes: the network matches the file");
+        const char *text = o->not_applied.len > 0 ? "nothing to propose, but the network does not match the file"
+                                                  : "no changes: the network matches the file";
+        (void)puts(s->json ? "{\"id\":null,\"state\":\"unchanged\"}" : text);
         return 0;
     }
     if (o->allows_outage)
@@ -282,7 +286,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return change_session_finish(&o->session, plan_restore(o, err));
     if (o->plan.path == NULL && !o->exports && !o->plan.renews)
         o->plan.path = "network.yaml";
-    return change_session_finish(&o->session, plan(o, err));
+    o->plan.not_applied = &o->not_applied;
+    buf_init(&o->not_applied, DIAGNOSTICS_OUTPUT_MAX);
+    const int rc = change_session_finish(&o->session, plan(o, err));
+    buf_done(&o->not_applied);
+    return rc;
 }
 
 static const struct command_option options[] = {

@@ -4,6 +4,8 @@
 #include "common/documents/write.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 const struct document *plan_current(const struct planning *p, enum document_type type)
@@ -74,4 +76,19 @@ int plan_fetch(const struct planning *p, enum join_kind kind, const char *name, 
     if (name != NULL && strcmp(name, own) != 0)
         return err_set(err, ERR_CONFIG, "%s: the fingerprint of %s %s belongs to %s", path, kinds[kind], name, own);
     return 0;
+}
+
+void plan_not_applied(const struct planning *p, const char *format, ...)
+{
+    struct buf *lines = p->options->not_applied;
+    const size_t start = lines->len;
+    char text[2 * ERR_TEXT_MAX];
+    va_list ap;
+    va_start(ap, format);
+    (void)vsnprintf(text, sizeof(text), format, ap);
+    va_end(ap);
+    buf_printable(lines, bytes_str(text));
+    buf_str(lines, "\n");
+    if (buf_ok(lines))
+        (void)fprintf(stderr, "enfilade: not applied: %.*s", (int)(lines->len - start), (const char *)lines->p + start);
 }

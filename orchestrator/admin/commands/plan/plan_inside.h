@@ -49,6 +49,9 @@ MUST_CHECK int plan_next_version(const struct planning *p, const struct document
 /* Fetches a request, and checks that it carries this name, unless name is NULL. Call join_request_done in any case. */
 MUST_CHECK int plan_fetch(const struct planning *p, enum join_kind kind, const char *name, const char *fingerprint,
                           struct join_request *ret, struct err *err);
+/* Reports, on stderr and in the JSON, something in the user's files that the network will not have after this plan.
+ * The plan goes on, but it never says "no changes", and `plan --check` fails. Say what to do about it. */
+void plan_not_applied(const struct planning *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* ---- call these in this order */
 
