@@ -52,11 +52,20 @@ static unsigned chosen(const char *changes)
     return count;
 }
 
-static void test_successors_are_spread(void **state)
+static void test_all_envelopes_get_the_same_successor(void **state)
 {
     (void)state;
-    assert_in_range(chosen("n0 by n3"), 10, 30);
-    assert_int_equal(chosen("n0 by n3") + chosen("n0 by n4"), ENVELOPES);
+    assert_true(chosen("n0 by n3") == ENVELOPES || chosen("n0 by n4") == ENVELOPES);
+}
+
+static void test_the_successor_lets_the_stage_survive_an_operator(void **state)
+{
+    for (size_t better = 3; better <= 4; better++) {
+        set_up(state);
+        for (size_t i = 0; i < 5; i++)
+            nodes[i].operator_[0] = (char)('0' + (i == 1 || i == better ? i : 2));
+        assert_int_equal(chosen(better == 3 ? "n0 by n3" : "n0 by n4"), ENVELOPES);
+    }
 }
 
 static void test_regions_stay_distinct(void **state)
@@ -98,7 +107,8 @@ static void test_a_rotated_node_stays(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_successors_are_spread, set_up),
+        cmocka_unit_test_setup(test_all_envelopes_get_the_same_successor, set_up),
+        cmocka_unit_test_setup(test_the_successor_lets_the_stage_survive_an_operator, set_up),
         cmocka_unit_test_setup(test_regions_stay_distinct, set_up),
         cmocka_unit_test_setup(test_a_halted_node_stays_but_does_not_join, set_up),
         cmocka_unit_test_setup(test_a_share_leaves_the_tokens_only_by_name, set_up),

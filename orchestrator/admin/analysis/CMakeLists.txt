@@ -12,7 +12,11 @@ target_sources(enf_admin PRIVATE
   lint_repair.c
   lint_roles.c
   lint_tokens.c
+  members.c
   policy_body.c
   policy_context.c
+  policy_devices.c
+  policy_shape.c
   recovery_findings.c
+  secret_tolerance.c
 )

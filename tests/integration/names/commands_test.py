@@ -71,7 +71,7 @@ class Commands(unittest.TestCase):
         self.assertEqual(self.get(name, code=2), "not-found")
         self.shop.run("secret", "history", name, code=2)
         said = self.shop.run("secret", "put", name, stdin=b"one").out
-        self.assertEqual(said, "Stored shop/life, version 1, under policy plain. It tolerates 1 node failure.\n")
+        self.assertEqual(said.splitlines()[0], "Stored shop/life, version 1, under policy plain. It tolerates 1 node failure.")
         self.assertEqual([self.put(name, value)["version"] for value in (b"two", b"three")], [2, 3])
         self.assertEqual([self.get(name), self.get(name, "--version", 1)], [b"three", b"one"])
         self.assertEqual(self.listed(name), [(name, 3)])

@@ -3,7 +3,6 @@ target_sources(enfilade-admin PRIVATE
   edit_publish.c
   fence.c
   listing.c
-  members.c
   named.c
   put.c
   put_plan.c

@@ -1,6 +1,6 @@
 /* put: `enfilade secret put`, which reserves a version, seals the value and publishes the envelope. */
-#include "common/admission/tolerance.h"
 #include "common/base/clock.h"
+#include "orchestrator/admin/analysis/secret_tolerance.h"
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/commands/secret/fence.h"
 #include "orchestrator/admin/commands/secret/put_plan.h"
@@ -37,7 +37,7 @@ struct put {
     struct bridge_keys_put bridge_key;
     struct buf note;
     struct document *envelope;
-    struct tolerance tolerance;
+    struct secret_tolerance tolerance;
     size_t copy_count; /* of a payload outside the envelope; otherwise 0 */
 };
 
@@ -130,30 +130,15 @@ static bool has_slow_member(const struct put *p)
     return false;
 }
 
-static void add_mirrors_of(struct put *p, const char *member)
+static int count_tolerance(struct put *p, struct err *err)
 {
-    struct note_key mirrors[ROSTER_MIRRORS_MAX];
-    const struct roster *roster = &p->plan.roster->roster;
-    size_t count = roster_mirrors(p->plan.roster, bytes_str(member), mirrors), reachable = 0;
-    for (size_t i = 0; i < count; i++)
-        for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
-            reachable += strcmp(n->mirror.name, mirrors[i].name) == 0 && can_serve(p, n->name);
-    tolerance_add_mirrors(&p->tolerance, tolerance_audit_level(p->plan.policy), count, reachable);
-}
-
-static void count_tolerance(struct put *p)
-{
-    tolerance_add_envelope(&p->tolerance, p->envelope, can_serve, p);
-    if (p->copy_count > 0 && p->tolerance.bears >= (int)p->copy_count) {
-        p->tolerance.bears = (int)p->copy_count - 1;
-        (void)snprintf(p->tolerance.why, sizeof(p->tolerance.why), "%zu nodes have the large value", p->copy_count);
-    }
-    if (tolerance_audit_level(p->plan.policy) == AUDIT_LOCAL)
-        return;
-    for (const struct seal_stage *s = p->plan.stages; s < p->plan.stages + p->plan.stage_count; s++)
-        for (size_t i = 0; i < s->count; i++)
-            if (can_serve(p, s->nodes[i]))
-                add_mirrors_of(p, s->nodes[i]);
+    const struct secret_tolerance_question question = {.policy = p->plan.policy,
+                                                       .roster = p->plan.roster,
+                                                       .envelope = p->envelope,
+                                                       .can_serve = can_serve,
+                                                       .arg = p,
+                                                       .copy_count = p->copy_count};
+    return secret_tolerance_count(&question, &p->tolerance, err);
 }
 
 static bool is_refused_by_all(const struct remote *r)
@@ -181,11 +166,11 @@ static int publish(struct put *p, struct err *err)
     batch.wait = REMOTE_WAIT_ALL;
     if (has_slow_member(p))
         (void)!remote_publish(p->remote, &batch, NULL, &(struct err){0}); /* the nodes' errors count below */
-    count_tolerance(p);
-    if (p->tolerance.bears < 0)
+    TRY(count_tolerance(p, err));
+    if (p->tolerance.nodes.bears < 0)
         return err_set(err, ERR_UNAVAILABLE,
                        "version %" PRIu64 " is stored, but cannot be opened until more nodes are up: %s", p->version,
-                       p->tolerance.why);
+                       p->tolerance.nodes.why);
     return change_leaving_check(p->remote, p->plan.roster, p->envelope, err);
 }
 
@@ -239,7 +224,7 @@ static void write_json(const struct put *p, struct buf *out)
     json_number(&j, "version", p->version);
     json_hex(&j, "envelope", BYTES_OF(p->plan.secret.id));
     json_text(&j, "policy", p->plan.policy->name);
-    json_number(&j, "tolerated_failures", (uint64_t)p->tolerance.bears);
+    secret_tolerance_write_json(&p->tolerance, &j);
     json_open(&j, "stages", '[');
     for (const struct seal_stage *s = p->plan.stages; s < p->plan.stages + p->plan.stage_count; s++) {
         json_open(&j, NULL, '{');
@@ -259,11 +244,9 @@ static void write_json(const struct put *p, struct buf *out)
 
 static void write_text(const struct put *p, struct buf *out)
 {
-    int failures = p->tolerance.bears;
     named_report_missing(p->remote, "the new version", NULL);
-    buf_printf(out, "Stored %s, version %" PRIu64 ", under policy %s. It tolerates %d node failure%s%s%s.\n", p->name,
-               p->version, p->plan.policy->name, failures, failures == 1 ? "" : "s", failures == 0 ? ": " : "",
-               failures == 0 ? p->tolerance.why : "");
+    buf_printf(out, "Stored %s, version %" PRIu64 ", under policy %s. ", p->name, p->version, p->plan.policy->name);
+    secret_tolerance_write(&p->tolerance, out);
 }
 
 static int fail(const struct put *p, struct err *err)
@@ -303,6 +286,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     int rc = put(p, err);
     if (rc == 0)
         (p->options.json ? write_json : write_text)(p, &out);
+    if (rc == 0 && p->tolerance.nodes.bears == 0)
+        (void)fprintf(stderr,
+                      "enfilade: warning: the failure of one node can close %s: %s. `enfilade network status` shows "
+                      "whether nodes are down; otherwise add nodes or change the policy, and store it again\n",
+                      p->name, p->tolerance.nodes.why);
     if (p->stored != STORED_NO && p->plan.warning != NULL)
         (void)fprintf(stderr, "enfilade: warning: %s\n", p->plan.warning);
     int exit_code = rc == 0 ? cli_print(&out) : fail(p, err);

@@ -164,7 +164,6 @@ static int choose_members(struct remote *r, const char *weakest, struct put_plan
                                       .roster = plan->roster,
                                       .status = plan->status,
                                       .weakest = (size_t)(first - p->templates),
-                                      .id = plan->secret.id,
                                       .is_up = plan->is_up,
                                       .is_leaving = plan->is_leaving,
                                       .is_attested = is_attested};

@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PUT_PLAN_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PUT_PLAN_H
 
-#include "orchestrator/admin/commands/secret/members.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/commands/secret/named.h"
 
 struct put_choices { /* from the options; NULL: as in the previous version, or else the default */

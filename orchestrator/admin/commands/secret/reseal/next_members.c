@@ -5,6 +5,7 @@
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
 #include "common/walk/derive.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/base/words.h"
 #include <stdio.h>
 
@@ -12,7 +13,8 @@ struct choosing {
     const struct chain_world *w;
     const struct member_overrides *overrides;
     struct next_members *m;
-    const struct policy_stage *rules[STAGES_ALL_MAX]; /* for each of the envelope's stages */
+    const struct policy_stage *rules[STAGES_ALL_MAX];        /* for each of the envelope's stages */
+    const struct policy_template *templates[STAGES_ALL_MAX]; /* likewise */
 };
 
 static const struct member_override *override_for(const struct choosing *c, const char *node)
@@ -78,22 +80,52 @@ static int may_join(const struct choosing *c, size_t stage, const char *node, st
     return rules_diverse(c->rules[stage], nodes, s->count + 1, s->need, err);
 }
 
+/* Does the node keep the template's `apart` and `distinct` with the members of the other stages? */
+static bool keeps_stages_apart(const struct choosing *c, size_t stage, const struct roster_node *n)
+{
+    const struct policy_template *t = c->templates[stage];
+    for (size_t i = 0; i < c->m->stage_count; i++)
+        for (size_t k = 0; i != stage && c->templates[i] == t && k < c->m->stages[i].count; k++) {
+            const struct roster_node *other = roster_find(c->w->roster, bytes_str(c->m->stages[i].nodes[k]));
+            if (rules_check_pair(t, (size_t)(c->rules[stage] - t->stages), n, (size_t)(c->rules[i] - t->stages), other,
+                                 NULL) != 0)
+                return false;
+        }
+    return true;
+}
+
+struct preference {                             /* compared as bytes; the lowest wins */
+    uint8_t operator_is_fatal, region_is_fatal; /* to the stage, if it is lost */
+    uint8_t largest_operator, largest_region;
+    uint8_t rank[HASH_LEN];
+};
+
+static struct preference preference_for(const struct choosing *c, size_t stage, const struct roster_node *n)
+{
+    struct seal_stage with = c->m->stages[stage];
+    add(&with, n->name);
+    struct preference p = {.largest_operator = (uint8_t)members_largest_group(c->w->roster, &with, TRAIT_OPERATOR),
+                           .largest_region = (uint8_t)members_largest_group(c->w->roster, &with, TRAIT_REGION)};
+    p.operator_is_fatal = with.count - p.largest_operator < with.need;
+    p.region_is_fatal = with.count - p.largest_region < with.need;
+    members_rank(&c->w->policy->policy, n, p.rank);
+    return p;
+}
+
 static const char *find_successor(const struct choosing *c, size_t stage, const struct envelope_member *old)
 {
     const struct roster *r = &c->w->roster->roster;
     const char *chosen = NULL;
-    uint8_t best[HASH_LEN] = {0};
-    for (size_t i = 0; i < r->count;
-         i++) { /* the highest hash wins, so unrelated roster changes do not affect the choice */
-        char seed[2 * sizeof(name_text)];
-        uint8_t rank[HASH_LEN];
-        if (old->profile != DERIVE_PROFILE_HOST && !roster_shares_in_token(&r->nodes[i]))
+    struct preference best = {0};
+    for (const struct roster_node *n = r->nodes; n < r->nodes + r->count; n++) {
+        if (old->profile != DERIVE_PROFILE_HOST && !roster_shares_in_token(n))
             continue;
-        (void)snprintf(seed, sizeof(seed), "%s %s", c->w->envelope->name, r->nodes[i].name);
-        sha256(bytes_str(seed), rank);
-        if (memcmp(rank, best, HASH_LEN) > 0 && may_join(c, stage, r->nodes[i].name, NULL) == 0) {
-            memcpy(best, rank, HASH_LEN);
-            chosen = r->nodes[i].name;
+        if (may_join(c, stage, n->name, NULL) != 0 || !keeps_stages_apart(c, stage, n))
+            continue;
+        const struct preference p = preference_for(c, stage, n);
+        if (chosen == NULL || memcmp(&p, &best, sizeof(p)) < 0) {
+            best = p;
+            chosen = n->name;
         }
     }
     return chosen;
@@ -179,8 +211,10 @@ static bool find_rules(struct choosing *c)
         const struct policy_template *t = policy_template(&c->w->policy->policy, e->sharings[i].template);
         if (t == NULL || t->stage_count != e->sharings[i].stage_count)
             return false;
-        for (size_t k = 0; k < t->stage_count; k++)
-            c->rules[count++] = &t->stages[k];
+        for (size_t k = 0; k < t->stage_count; k++, count++) {
+            c->rules[count] = &t->stages[k];
+            c->templates[count] = t;
+        }
     }
     return count == e->stage_count;
 }

@@ -1,0 +1,35 @@
+/* members: chooses the nodes that hold the shares of a new version. It does no I/O.
+ *
+ * Within a template, a node serves one stage only, and any `need` members of each stage satisfy the policy together.
+ * Of the nodes that share an attested device, only one is considered. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_MEMBERS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_MEMBERS_H
+
+#include "orchestrator/seal/seal.h"
+
+/* Members of a stage beyond its need. Each spare is also one more node that an attacker could use, so a stage gets more
+ * only if it cannot otherwise survive the loss of a region or operator. */
+#define MEMBERS_SPARES_MAX 2u
+
+struct members_request {
+    const struct document *policy, *roster, *status;
+    size_t weakest;          /* the index of the first template to seal for */
+    const bool *is_up;       /* for each node of the roster. NULL if all are */
+    const bool *is_leaving;  /* likewise: a signed change removes it, so it is not chosen. NULL if none is */
+    const bool *is_attested; /* likewise: its key attestation was verified. NULL if none was */
+};
+
+/* The members survive the loss of any one operator and of any one region if the roster allows it. If it allows only
+ * one of the two, the operators come first. Each stage then gets as many spares as the other stages allow.
+ *
+ * All secrets of a policy get the same members. `is_up` matters only if too few of those are up to open the secret.
+ * Errors: ERR_POLICY if the roster cannot satisfy a template, ERR_UNAVAILABLE if it could with more nodes up,
+ * ERR_NOMEM. */
+MUST_CHECK int members_choose(const struct members_request *r, struct seal_stage ret[STAGES_ALL_MAX], size_t *ret_count,
+                              struct err *err);
+/* Returns how many of a stage's members the loss of one region, operator or vendor can take away. */
+size_t members_largest_group(const struct document *roster, const struct seal_stage *stage, enum trait trait);
+/* Orders equally suitable nodes, lowest first. Each policy has its own order, which other nodes do not affect. */
+void members_rank(const struct policy *policy, const struct roster_node *node, uint8_t ret[HASH_LEN]);
+
+#endif

@@ -1,0 +1,124 @@
+/* policy_shape: tries a few shapes with the members that `secret put` would choose for them, and keeps the best. */
+#include "orchestrator/admin/analysis/policy_shape.h"
+#include "common/admission/tolerance.h"
+#include "common/walk/committee.h"
+#include "orchestrator/admin/analysis/members.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Of two that meet the same aims, the earlier one wins. With three operators and fewer than five nodes, two stages
+ * would let one operator either open or destroy a secret, and a single stage that needs two operators does not. */
+static const struct policy_shape shapes[] = {
+    {.stage_count = 2, .needs = {1, 2}, .separates_operators = true},
+    {.stage_count = 2, .needs = {1, 1}, .separates_operators = true},
+    {.stage_count = 1, .needs = {2}, .separates_operators = true},
+    {.stage_count = 2, .needs = {1, 2}},
+    {.stage_count = 2, .needs = {1, 1}},
+    {.stage_count = 1, .needs = {2}},
+};
+static const struct policy_shape one_node = {.stage_count = 1, .needs = {1}};
+
+static unsigned min_operators(const struct policy_shape *shape, size_t stage)
+{
+    return shape->separates_operators && shape->needs[stage] > 1 ? 2 : 0;
+}
+
+static bool has_apart(const struct policy_shape *shape)
+{
+    return shape->separates_operators && shape->needs[shape->stage_count - 1] == 1;
+}
+
+/* Sets the shape's survives_ members. Errors: ERR_POLICY if the roster has too few nodes for it, ERR_NOMEM. */
+static int try_shape(struct members_request request, struct seal_stage *members, struct policy_shape *shape)
+{
+    struct policy_stage stages[POLICY_SHAPE_STAGES_MAX];
+    struct policy_apart apart = {.stage = {0, 1}, .by = TRAIT_OPERATOR};
+    struct policy_template template = {
+        .stages = stages, .stage_count = shape->stage_count, .apart = &apart, .apart_count = has_apart(shape)};
+    const struct document policy = {.policy = {.templates = &template, .template_count = 1}};
+    size_t count = 0;
+    for (size_t i = 0; i < shape->stage_count; i++)
+        stages[i] = (struct policy_stage){.need = shape->needs[i], .min_operators = min_operators(shape, i)};
+    request.policy = &policy;
+    TRY(members_choose(&request, members, &count, &(struct err){0}));
+    shape->survives_node = shape->survives_operator = true;
+    for (const struct seal_stage *s = members; s < members + count; s++) {
+        shape->survives_node &= s->count > s->need;
+        shape->survives_operator &= members_largest_group(request.roster, s, TRAIT_OPERATOR) <= s->count - s->need;
+    }
+    return 0;
+}
+
+static unsigned score(const struct policy_shape *shape)
+{
+    return 1u + 4u * shape->separates_operators + 2u * shape->survives_node + shape->survives_operator;
+}
+
+static void add_audit(const struct roster *roster, struct policy_shape *shape)
+{
+    struct tolerance t = {.bears = 0};
+    size_t mirrors = 0;
+    for (size_t i = 0; i < roster->count; i++)
+        mirrors += (roster->nodes[i].roles & NODE_MIRROR) != 0;
+    shape->is_confirmed = mirrors > 1;
+    if (!shape->is_confirmed || mirrors > COMMITTEE_MAX)
+        return;
+    tolerance_add_mirrors(&t, AUDIT_CONFIRMED, mirrors - 1, mirrors - 1); /* a node does not mirror itself */
+    shape->survives_node &= t.bears > 0;
+}
+
+int policy_shape_choose(const struct document *roster, const struct document *status, struct policy_shape *ret,
+                        struct err *err)
+{
+    static const struct document no_status;
+    const struct members_request request = {.roster = roster, .status = status != NULL ? status : &no_status};
+    struct seal_stage *members = calloc(STAGES_ALL_MAX, sizeof(*members));
+    struct policy_shape best = one_node;
+    unsigned best_score = 0;
+    int rc = members != NULL ? 0 : ERR_NOMEM;
+    for (size_t i = 0; rc != ERR_NOMEM && i < sizeof(shapes) / sizeof(shapes[0]); i++) {
+        struct policy_shape shape = shapes[i];
+        rc = try_shape(request, members, &shape);
+        if (rc == 0 && score(&shape) > best_score) {
+            best = shape;
+            best_score = score(&shape);
+        }
+    }
+    free(members);
+    if (rc == ERR_NOMEM)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    add_audit(&roster->roster, &best);
+    *ret = best;
+    return 0;
+}
+
+void policy_shape_warn(const struct policy_shape *shape, const char *policy)
+{
+    const char *flaws[] = {
+        !shape->separates_operators ? "one operator's nodes are enough to open its secrets" : NULL,
+        !shape->survives_node ? "the failure of one node closes its secrets" : NULL,
+        shape->survives_node && !shape->survives_operator ? "the loss of one operator closes its secrets" : NULL};
+    for (size_t i = 0; i < sizeof(flaws) / sizeof(flaws[0]); i++)
+        if (flaws[i] != NULL)
+            (void)fprintf(
+                stderr,
+                "enfilade: warning: the roster is too small for policy %s: %s. A safe default needs HSM nodes "
+                "of three operators, and four mirrors\n",
+                policy, flaws[i]);
+}
+
+void policy_shape_write_head(const struct policy_shape *shape, struct buf *out)
+{
+    if (has_apart(shape))
+        buf_str(out, "apart: [{stages: [gate, vault], by: operator}]\n");
+    buf_str(out, "stages:\n");
+}
+
+void policy_shape_write_stage(const struct policy_shape *shape, size_t stage, struct buf *out)
+{
+    buf_printf(out, "  - name: %s\n    need: %u\n", stage + 1 < shape->stage_count ? "gate" : "vault",
+               shape->needs[stage]);
+    if (min_operators(shape, stage) > 0)
+        buf_printf(out, "    min_operators: %u\n", min_operators(shape, stage));
+    buf_printf(out, "    audit: %s\n", shape->is_confirmed ? "confirmed" : "local");
+}

@@ -1,0 +1,29 @@
+/* policy_shape: chooses the stages of a default policy, so that they fit the roster. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_SHAPE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_SHAPE_H
+
+#include "common/documents/document.h"
+
+#define POLICY_SHAPE_STAGES_MAX 2u
+
+struct policy_shape {
+    size_t stage_count;
+    unsigned needs[POLICY_SHAPE_STAGES_MAX];
+    bool separates_operators;              /* the policy keeps one operator's nodes from opening a secret */
+    bool is_confirmed;                     /* the roster has mirrors for `audit: confirmed` */
+    bool survives_node, survives_operator; /* the second counts only shares, not mirrors */
+};
+
+/* The aims, most important first: no operator can open a secret alone, any one node may fail, no operator can destroy
+ * a secret, and an attacker needs many nodes. `status` may be NULL. Errors: ERR_NOMEM. */
+MUST_CHECK int policy_shape_choose(const struct document *roster, const struct document *status,
+                                   struct policy_shape *ret, struct err *err);
+/* Says on stderr which aims the roster is too small for. */
+void policy_shape_warn(const struct policy_shape *shape, const char *policy);
+
+/* Writes the policy's keys up to and including "stages:". */
+void policy_shape_write_head(const struct policy_shape *shape, struct buf *out);
+/* Writes the keys of one stage that precede its factors. */
+void policy_shape_write_stage(const struct policy_shape *shape, size_t stage, struct buf *out);
+
+#endif
