@@ -9,6 +9,7 @@ target_sources(enfilade-admin PRIVATE
   plan_policies.c
   plan_root.c
   plan_roster.c plan_successors.c
+  plan_workload_owners.c
   returning_node.c
 )
 add_subdirectory(change)

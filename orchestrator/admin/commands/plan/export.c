@@ -1,10 +1,12 @@
 /* export: names each holder after the name of its key, and lists whatever is neither revoked nor halted. */
 #include "orchestrator/admin/commands/plan/export.h"
+#include "common/admission/impact.h"
 #include "common/base/file.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/documents/roster_successors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
@@ -129,12 +131,46 @@ static int write_nodes(struct exporting *e, const struct document *roster, struc
     return 0;
 }
 
+static const struct document *exported_policy(const struct exporting *e, size_t entry)
+{
+    const struct document *policy = change_draft_policy(e->shelf, &e->status->status.documents[entry]);
+    char halt[NAME_MAX_LEN + 8];
+    (void)snprintf(halt, sizeof(halt), "policy/%s", policy != NULL ? policy->name : "");
+    return change_has_halt(e->status, halt) ? NULL : policy;
+}
+
+/* The network does not store the key `for`, so this names the owners whose policies admit the workload. */
+static void write_for(struct exporting *e, const char *workload)
+{
+    const struct root *root = &e->root->root;
+    bool is_for[ROOT_OWNERS_MAX] = {false};
+    size_t count = 0;
+    for (size_t i = 0; i < e->status->status.document_count; i++) {
+        const struct document *policy = exported_policy(e, i);
+        if (policy == NULL || policy_devices_admission(policy, workload) != DEVICE_ADMITTED)
+            continue;
+        for (size_t k = 0; k < root->owner_count; k++)
+            is_for[k] |= impact_owner(policy, root->owners[k].key.public) != NULL;
+    }
+    for (size_t k = 0; k < root->owner_count; k++) {
+        const struct root_owner *o = &root->owners[k];
+        if (is_for[k])
+            buf_printf(&e->workloads, "%s%s", count++ == 0 ? ", for: [" : ", ",
+                       o->prefix[0] != '\0' ? o->prefix : holder_of(e, &o->key));
+    }
+    if (count > 0)
+        buf_str(&e->workloads, "]");
+}
+
 static int add_workload(void *arg, const struct device *d)
 {
     struct exporting *e = arg;
-    if (revoked_check_device(e->status, bytes_str(d->id), NULL) != ERR_REVOKED &&
-        ++e->workload_count <= NETWORK_FILE_WORKLOADS_MAX)
-        buf_printf(&e->workloads, "  - {name: %s}\n", d->id);
+    if (revoked_check_device(e->status, bytes_str(d->id), NULL) == ERR_REVOKED ||
+        ++e->workload_count > NETWORK_FILE_WORKLOADS_MAX)
+        return 0;
+    buf_printf(&e->workloads, "  - {name: %s", d->id);
+    write_for(e, d->id);
+    buf_str(&e->workloads, "}\n");
     return 0;
 }
 
@@ -146,20 +182,14 @@ static int write_workloads(struct exporting *e, const struct document *inventory
                    e->workload_count);
         return 0;
     }
+    if (e->workload_count > 0)
+        buf_str(&e->body, "# `for` names the owners whose policies admit a workload now.\n");
     buf_str(&e->body, e->workload_count > 0 ? "workloads:\n" : "workloads: []\n");
     buf_put(&e->body, buf_view(&e->workloads));
     return 0;
 }
 
 /* ---- policies */
-
-static const struct document *exported_policy(const struct exporting *e, size_t entry)
-{
-    const struct document *policy = change_draft_policy(e->shelf, &e->status->status.documents[entry]);
-    char halt[NAME_MAX_LEN + 8];
-    (void)snprintf(halt, sizeof(halt), "policy/%s", policy != NULL ? policy->name : "");
-    return change_has_halt(e->status, halt) ? NULL : policy;
-}
 
 static int check_absent(const char *path, struct err *err)
 {

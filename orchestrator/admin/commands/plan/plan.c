@@ -6,6 +6,7 @@
 #include "common/base/file.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/commands/plan/plan_workload_owners.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/cli/cli.h"
@@ -34,10 +35,12 @@ static int compare(struct planning *p, struct err *err)
     TRY(plan_root(p, err));
     TRY(plan_roster(p, err));
     TRY(plan_inventory(p, err));
-    if (p->file->policies == NULL)
-        return 0;
-    TRY(plan_read_policies(p, err));
-    return plan_first_policies(p, err);
+    if (p->file->policies != NULL) {
+        TRY(plan_read_policies(p, err));
+        TRY(plan_first_policies(p, err));
+    }
+    plan_workload_owners(p);
+    return 0;
 }
 
 /* ---- phases */

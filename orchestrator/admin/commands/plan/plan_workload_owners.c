@@ -1,0 +1,137 @@
+/* plan_workload_owners: warns of workloads that their owner's policies refuse, or that another owner's policy admits.
+ */
+#include "orchestrator/admin/commands/plan/plan_workload_owners.h"
+#include "common/admission/impact.h"
+#include "common/base/file.h"
+#include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/cli/description.h"
+#include <stdio.h>
+#include <string.h>
+
+#define KEY "device_name"
+
+struct owned { /* a policy of one owner, as it is after the change */
+    const struct document *policy;
+    const char *path; /* NULL if the file does not manage the policies */
+};
+
+static size_t list_policies(const struct planning *p, const char *holder, struct owned ret[SHELF_POLICIES_MAX])
+{
+    const uint8_t *key = network_file_key(p->file, holder)->public;
+    const struct status *status = &p->status->status;
+    size_t count = 0;
+    for (size_t i = 0; i < p->policy_count; i++)
+        if (impact_owner(p->policies[i].document, key) != NULL)
+            ret[count++] = (struct owned){p->policies[i].document, p->policies[i].path.text};
+    for (size_t i = 0; p->policies == NULL && i < status->document_count && count < SHELF_POLICIES_MAX; i++) {
+        const struct document *policy = change_draft_policy(p->live->shelf, &status->documents[i]);
+        if (impact_owner(policy, key) != NULL)
+            ret[count++] = (struct owned){policy, NULL};
+    }
+    return count;
+}
+
+/* Such as "policies/pay.yaml, lines 14, 25". */
+static struct description place_of(const struct owned *o)
+{
+    struct description place = {""}, lines = {""};
+    struct buf text = {0};
+    struct bytes line;
+    if (o->path == NULL) {
+        description_add(&place, "", "policy %s", o->policy->name);
+        return place;
+    }
+    if (file_read(o->path, DOCUMENT_MAX, &text, NULL) == 0) {
+        struct cursor c = {buf_view(&text)};
+        for (unsigned number = 1; cursor_line(&c, &line) == 0; number++)
+            if (memmem(line.p, line.len, KEY, strlen(KEY)) != NULL)
+                description_add(&lines, ", ", "%u", number);
+    }
+    buf_done(&text);
+    description_add(&place, "", "%s", o->path);
+    if (lines.text[0] != '\0')
+        description_add(&place, ", ", "line%s %s", strchr(lines.text, ',') != NULL ? "s" : "", lines.text);
+    return place;
+}
+
+struct checking { /* one owner */
+    const struct planning *plan;
+    const char *holder;
+    struct owned policies[SHELF_POLICIES_MAX];
+    size_t count;
+};
+
+static void report(const struct checking *c, const struct file_member *w, const struct description *difference)
+{
+    if (w->owners_count > 0)
+        plan_not_applied(c->plan, "%s", difference->text);
+    else
+        (void)fprintf(stderr, "enfilade: warning: %s\n", difference->text);
+}
+
+static void check_admitted(const struct checking *c, const struct file_member *w)
+{
+    struct description text = {""};
+    for (size_t i = 0; i < c->count; i++)
+        if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_REFUSED)
+            return;
+    description_add(&text, "", "%s will not be admitted to the secrets of %s, because", w->name, c->holder);
+    if (c->count == 0)
+        description_add(&text, " ", "that owner has no policy");
+    else
+        description_add(&text, " ",
+                        "no policy of that owner lists it. Add its name to " KEY " in %s. If it runs other "
+                        "software, add its measurements too",
+                        place_of(&c->policies[0]).text);
+    report(c, w, &text);
+}
+
+static void check_refused(const struct checking *c, const struct file_member *w)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        struct description text = {""};
+        if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_ADMITTED)
+            continue;
+        description_add(&text, "",
+                        "%s stays admitted to the secrets of %s, although its `for` does not name that owner. "
+                        "Add the owner there, or exclude the workload with " KEY " in %s",
+                        w->name, c->holder, place_of(&c->policies[i]).text);
+        report(c, w, &text);
+    }
+}
+
+static bool uses_key(const struct network_file *f)
+{
+    for (size_t i = 0; i < f->workloads_count; i++)
+        if (f->workloads[i].owners_count > 0)
+            return true;
+    return false;
+}
+
+static void check_owner(const struct planning *p, const char *holder)
+{
+    const struct network_file *f = p->file;
+    const bool is_only_owner = !network_file_has_several_owners(f), has_key = uses_key(f);
+    struct checking c = {.plan = p, .holder = holder};
+    c.count = list_policies(p, holder, c.policies);
+    for (size_t i = 0; i < f->workloads_count; i++) {
+        const struct file_member *w = &f->workloads[i];
+        const bool has_just_enrolled = p->requests != NULL && p->requests[i].body.len > 0;
+        if (network_file_is_for(f, w, holder) || (is_only_owner && has_just_enrolled && c.count > 0))
+            check_admitted(&c, w);
+        else if (!is_only_owner && has_key)
+            check_refused(&c, w);
+    }
+}
+
+void plan_workload_owners(const struct planning *p)
+{
+    const struct file_owner *owners = p->file->owners;
+    for (size_t i = 0; i < p->file->owners_count; i++) {
+        size_t first = 0;
+        while (strcmp(owners[first].holder, owners[i].holder) != 0)
+            first++;
+        if (first == i)
+            check_owner(p, owners[i].holder);
+    }
+}
