@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/commands/policy/new_defaults.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include <stdlib.h>
@@ -42,7 +43,7 @@ enum {
 };
 
 struct arguments {
-    const char *given[QUESTION_COUNT], *out;
+    const char *given[QUESTION_COUNT], *out, *config;
     bool admits_guests, takes_defaults;
 };
 
@@ -52,8 +53,11 @@ static const struct command_option options[] = {
     ANSWER(NETWORK, "network", "NAME", "The network's name, as in client.yaml."),
     ANSWER(NAME, "name", "NAME", "The policy's name."),
     ANSWER(OPERATIONS, "operations", "LIST", "The operations that workloads may request."),
-    ANSWER(OWNERS, "owners", "LIST", "The keys of the people who seal secrets, as `document vkey` prints them."),
-    ANSWER(NEEDS, "needs", "LIST", "How many nodes must agree in each stage. Default: 1,2"),
+    ANSWER(OWNERS, "owners", "LIST",
+           "The keys of the people who seal secrets, as `document vkey` prints them. On a connected machine, also one "
+           "owner's prefix."),
+    ANSWER(NEEDS, "needs", "LIST",
+           "How many nodes must agree in each stage. Default: what fits the roster, or else 1,2"),
     ANSWER(DEVICES, "devices", "LIST",
            "Device ids, or patterns like web-*. With none, every enrolled device is allowed."),
     ANSWER(EVIDENCE, "evidence", "FILE", "The output of `policy reference`."),
@@ -70,7 +74,7 @@ static const struct command_option options[] = {
     ANSWER(VOUCHES, "vouches", "N", "How many of them must vouch. Default: 1"),
     ANSWER(REPAIR, "repair", "allowed",
            "Let the nodes' operators move shares to a new node without the owners, who consent by signing the policy. "
-           "Requires level 3, and workloads of release 0.3 or later."),
+           "Requires level 3, and workloads of release 0.3 or later. With none, they may not."),
     ANSWER(REPAIR_OPERATORS, "repair-operators", "LIST",
            "With --repair, the operators whose nodes may receive shares. Default: any"),
     ANSWER(REPAIR_WAIT, "repair-wait-s", "N",
@@ -80,6 +84,7 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct arguments, takes_defaults, "defaults", "Ask only the questions that have no default."),
     OPTION_TEXT(struct arguments, out, "out", "FILE",
                 "Write the policy to FILE, which must not exist. Default: stdout."),
+    OPTION_CONFIG(struct arguments, config),
 };
 
 static const struct question {
@@ -111,6 +116,8 @@ static const struct question {
 
 struct answers {
     char at[QUESTION_COUNT][ANSWER_MAX];
+    const char *defaults[QUESTION_COUNT]; /* NULL: it must be answered */
+    struct new_defaults network;
     struct buf evidence; /* the file's text */
     bool admits_guests;
 };
@@ -118,6 +125,12 @@ struct answers {
 static bool has(const struct answers *a, int question)
 {
     return strcmp(a->at[question], "none") != 0;
+}
+
+/* Other needs than the proposed ones are written as given, without rules on operators. */
+static bool has_fitted_stages(const struct answers *a)
+{
+    return a->network.is_connected && strcmp(a->at[NEEDS], a->network.needs) == 0;
 }
 
 /* ---- the text */
@@ -159,7 +172,7 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
 {
     const char *hours = a->at[HOURS];
     size_t from_len = strcspn(hours, "-");
-    buf_str(out, "    audit: confirmed\n    factors:\n      all:\n");
+    buf_str(out, "    factors:\n      all:\n");
     if (has(a, DEVICES))
         write_list("        - device_name: {patterns: ", a->at[DEVICES], "}", out);
     else if (!a->admits_guests || a->evidence.len == 0)
@@ -185,7 +198,17 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
                    a->at[APPROVALS], a->at[NAME]);
 }
 
-static void write_stages(const struct answers *a, struct buf *out)
+static void write_fitted_stages(const struct answers *a, struct buf *out)
+{
+    const struct policy_shape *shape = &a->network.shape;
+    policy_shape_write_head(shape, out);
+    for (size_t i = 0; i < shape->stage_count; i++) {
+        policy_shape_write_stage(shape, i, out);
+        write_factors(a, i == 0, i + 1 == shape->stage_count, out);
+    }
+}
+
+static void write_given_stages(const struct answers *a, struct buf *out)
 {
     static const char *const names[] = {"gate", "vault", "final"};
     const char *needs = a->at[NEEDS];
@@ -200,6 +223,7 @@ static void write_stages(const struct answers *a, struct buf *out)
         buf_printf(out, "    need: %.*s\n", (int)need.len, (const char *)need.p);
         if (!bytes_is(need, "1"))
             buf_str(out, "    # min_operators: 2   # if the nodes have several operators\n");
+        buf_str(out, "    audit: confirmed\n");
         write_factors(a, i == 0, next.len == 0, out);
         need = next;
     }
@@ -231,7 +255,10 @@ static void write_policy(const struct answers *a, struct buf *out)
                        "      - {key: \"%.*s\"} # with devices: [ID], approvers cannot approve their own requests\n",
                        (int)key.len, (const char *)key.p);
     }
-    write_stages(a, out);
+    if (has_fitted_stages(a))
+        write_fitted_stages(a, out);
+    else
+        write_given_stages(a, out);
 }
 
 /* ---- the answers */
@@ -293,20 +320,20 @@ static int take(struct answers *a, int question, const char *answer, struct err 
 /* On a terminal, asks again after an invalid answer. In a script, the next line belongs to the next question. */
 static int ask(struct answers *a, int question, struct err *err)
 {
-    const struct question *q = &questions[question];
+    const char *words = questions[question].words, *default_answer = a->defaults[question];
     char line[ANSWER_MAX + 2];
     for (;;) {
-        if (q->default_answer != NULL)
-            fprintf(stderr, "%s [%s]: ", q->words, q->default_answer);
+        if (default_answer != NULL)
+            fprintf(stderr, "%s [%s]: ", words, default_answer);
         else
-            fprintf(stderr, "%s: ", q->words);
+            fprintf(stderr, "%s: ", words);
         if (fgets(line, sizeof(line), stdin) == NULL)
             return err_set(err, ERR_USAGE, "no answer; give this option%s",
-                           q->default_answer != NULL ? ", or --defaults" : "");
+                           default_answer != NULL ? ", or --defaults" : "");
         size_t len = strlen(line);
         while (len > 0 && strchr(" \t\r\n", line[len - 1]) != NULL)
             line[--len] = '\0';
-        const char *answer = len > 0 ? line + strspn(line, " \t") : q->default_answer;
+        const char *answer = len > 0 ? line + strspn(line, " \t") : default_answer;
         int rc = answer != NULL ? take(a, question, answer, err) : err_set(err, ERR_USAGE, "this needs an answer");
         if (rc == 0 || !isatty(STDIN_FILENO))
             return rc;
@@ -314,19 +341,32 @@ static int ask(struct answers *a, int question, struct err *err)
     }
 }
 
-static int interview(struct answers *a, const char *const *given, bool takes_defaults, struct err *err)
+static void set_defaults(struct answers *a)
 {
     for (int i = 0; i < QUESTION_COUNT; i++)
-        words_copy(a->at[i], ANSWER_MAX,
-                   questions[i].default_answer != NULL ? questions[i].default_answer
-                   : i == OWNERS                       ? SAMPLE_KEY
-                                                       : "example");
+        a->defaults[i] = questions[i].default_answer;
+    if (a->network.is_connected) {
+        a->defaults[NETWORK] = a->network.name;
+        a->defaults[OPERATIONS] = "open";
+        a->defaults[OWNERS] = a->network.owner[0] != '\0' ? a->network.owner : NULL;
+        a->defaults[NEEDS] = a->network.needs;
+        a->defaults[REPAIR] = "allowed";
+    }
+    for (int i = 0; i < QUESTION_COUNT; i++) {
+        const char *sample = i == OWNERS ? SAMPLE_KEY : "example";
+        words_copy(a->at[i], ANSWER_MAX, a->defaults[i] != NULL ? a->defaults[i] : sample);
+    }
+}
+
+static int interview(struct answers *a, const char *const *given, bool takes_defaults, struct err *err)
+{
+    set_defaults(a);
     bool has_person = false;
     for (int i = 0; i < QUESTION_COUNT; i++) {
         const struct question *q = &questions[i];
         bool applies = q->with == NETWORK || has(a, q->with);
-        bool is_asked = given[i] == NULL && applies && (q->default_answer == NULL || !takes_defaults) &&
-                        (i < VOUCHERS || has_person);
+        bool is_asked =
+            given[i] == NULL && applies && (a->defaults[i] == NULL || !takes_defaults) && (i < VOUCHERS || has_person);
         int rc = 0;
         if (given[i] != NULL)
             rc = applies ? take(a, i, given[i], err)
@@ -343,6 +383,8 @@ static int interview(struct answers *a, const char *const *given, bool takes_def
 static int deliver(const struct answers *a, const char *path, struct err *err)
 {
     struct buf text;
+    if (has_fitted_stages(a))
+        policy_shape_warn(&a->network.shape, a->at[NAME]);
     write_policy(a, &text);
     if (path == NULL)
         return cli_print(&text);
@@ -367,6 +409,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     }
     if (a->out != NULL && stat(a->out, &st) == 0 && S_ISREG(st.st_mode))
         return err_set(err, ERR_USAGE, "--out: %s exists; name another file", a->out);
+    TRY(new_defaults_load(a->config, given[NETWORK], given[OWNERS], &answers.network, err));
+    if (answers.network.is_owner_named)
+        given[OWNERS] = answers.network.owner;
     int result = interview(&answers, given, a->takes_defaults, err);
     if (result == 0)
         result = deliver(&answers, a->out, err);
@@ -377,7 +422,12 @@ static int run(void *arguments, struct operands operands, struct err *err)
 const struct command command_policy_new = {
     COMMAND_OPTIONS(struct arguments, options),
     .description = "The command asks questions, and each option answers one of them in advance. Separate list items "
-                   "with commas or spaces. Answer \"none\" to omit a condition.",
-    .example = "enfilade policy new --name shop --devices 'web-*' --out shop.yaml",
+                   "with commas or spaces. Answer \"none\" to omit a condition.\n\n"
+                   "On a connected machine, the defaults come from the network: its name, your key if you are an owner "
+                   "or else that of the only owner, "
+                   "the operation open, and `repair: allowed`. The stages are chosen so that no operator can open a "
+                   "secret alone and any one node may fail. "
+                   "The command warns if the roster is too small for that.",
+    .example = "enfilade policy new --defaults --name shop --devices 'web-*' --out shop.yaml",
     .run = run,
 };

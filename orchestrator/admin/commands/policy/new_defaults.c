@@ -1,0 +1,83 @@
+/* new_defaults: fetches the root and the roster, and takes the owner and the stages from them. */
+#include "orchestrator/admin/commands/policy/new_defaults.h"
+#include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/cli/cli.h"
+#include <stdio.h>
+#include <string.h>
+
+static const struct note_key *owner_of_prefix(const struct root *root, const char *prefix)
+{
+    for (size_t i = 0; prefix != NULL && prefix[0] != '\0' && i < root->owner_count; i++)
+        if (strcmp(root->owners[i].prefix, prefix) == 0)
+            return &root->owners[i].key;
+    return NULL;
+}
+
+/* The user if the root lists them as an owner, or else the only owner. */
+static const struct note_key *default_owner(const struct root *root, const struct remote *remote)
+{
+    bool is_only = root->owner_count > 0;
+    for (size_t i = 0; i < root->owner_count; i++) {
+        const struct note_key *key = &root->owners[i].key;
+        if (remote != NULL && remote->key != NULL &&
+            memcmp(key->public, remote->key->signer.public, ED25519_PUBLIC_LEN) == 0)
+            return key;
+        is_only &= memcmp(key->public, root->owners[0].key.public, ED25519_PUBLIC_LEN) == 0;
+    }
+    return is_only ? &root->owners[0].key : NULL;
+}
+
+static void set_owner(const struct note_key *key, struct new_defaults *d)
+{
+    struct buf text;
+    buf_init(&text, sizeof(d->owner) - 1);
+    note_key_text(key, &text);
+    if (buf_ok(&text))
+        memcpy(d->owner, text.p, text.len);
+    buf_done(&text);
+}
+
+static int read_network(const struct loader *l, const char *owners, struct new_defaults *ret, struct err *err)
+{
+    const struct document *root = shelf_find(l->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    const struct document *roster = shelf_find(l->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    struct new_defaults d = {.is_connected = true};
+    if (root == NULL || roster == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the network's root or roster is missing");
+    TRY(policy_shape_choose(roster, shelf_last_status(l->shelf), &d.shape, err));
+    (void)snprintf(d.needs, sizeof(d.needs), d.shape.stage_count > 1 ? "%u,%u" : "%u", d.shape.needs[0],
+                   d.shape.needs[1]);
+    words_copy(d.name, sizeof(d.name), root->network);
+    const struct note_key *owner = owner_of_prefix(&root->root, owners);
+    d.is_owner_named = owner != NULL;
+    if (owner == NULL)
+        owner = default_owner(&root->root, l->remote);
+    if (owner != NULL)
+        set_owner(owner, &d);
+    *ret = d;
+    return 0;
+}
+
+int new_defaults_load(const char *config, const char *network, const char *owners, struct new_defaults *ret,
+                      struct err *err)
+{
+    const struct loader_source source = {.config = cli_config(config), .accepts_minority = true};
+    struct loader l;
+    *ret = (struct new_defaults){.is_connected = false};
+    if (!loader_is_connected(source.config, network)) {
+        if (config != NULL)
+            return err_set(err, ERR_USAGE, "--config: %s is not connected to %s; run `enfilade connect INVITATION`",
+                           config, network != NULL ? network : "a network");
+        return 0;
+    }
+    int rc = loader_open(&source, &l, err);
+    if (rc == 0)
+        rc = read_network(&l, owners, ret, err);
+    loader_close(&l);
+    if (rc == 0 || network == NULL || owners == NULL)
+        return rc;
+    (void)fprintf(stderr, "enfilade: warning: the policy is not fitted to the roster: %s\n", err->text);
+    *err = (struct err){0};
+    return 0;
+}

@@ -1,0 +1,21 @@
+/* new_defaults: finds the answers to `policy new` that a connected machine knows. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_NEW_DEFAULTS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_NEW_DEFAULTS_H
+
+#include "orchestrator/admin/analysis/policy_shape.h"
+
+struct new_defaults {
+    bool is_connected; /* otherwise the rest is zero */
+    name_text name;
+    char owner[1024];    /* a key; empty if it is unclear whose policy this is */
+    bool is_owner_named; /* `owners` was that owner's prefix */
+    struct policy_shape shape;
+    char needs[32]; /* of the shape, such as "1,2" */
+};
+
+/* config, network and owners are the options, or NULL. A machine counts as not connected if it belongs to another
+ * network, or if its documents cannot be loaded and the options make up for that. Errors: those of loader_open. */
+MUST_CHECK int new_defaults_load(const char *config, const char *network, const char *owners, struct new_defaults *ret,
+                                 struct err *err);
+
+#endif
