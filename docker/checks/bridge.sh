@@ -26,7 +26,7 @@ check_bridge() {
     local image=$ENFILADE_IMAGE-bridge workload bridge
     succeeds "the bridge's image is built" build_bridge "$image"
     workload=$(container workload)
-    bridge=$(docker run -d --label "com.docker.compose.project=$COMPOSE_PROJECT_NAME" --user 995:990 --read-only --cap-drop ALL \
+    bridge=$(docker run -d --pull never --label "com.docker.compose.project=$COMPOSE_PROJECT_NAME" --user 995:990 --read-only --cap-drop ALL \
         --ulimit memlock=8388608 --network "container:$workload" --volumes-from "$workload" "$image" \
         vault --socket $bridge_socket --secret unlock-db --config /srv/enfilade/device/client.yaml)
     eventually "the bridge listens" inside workload test -S $bridge_socket
