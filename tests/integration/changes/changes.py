@@ -11,9 +11,10 @@ VALUE = "open sesame"
 
 
 def add_narrow_policy(w):
-    """Gives the first stage to n1 and n2 and the second to n3 and n4, and adds the policy `narrow`, whose first stage has only n1."""
+    """Gives the first stage to n1 and n2 and the second to n3 and n4, and adds the policy `narrow`, whose first stage has only n1. Neither allows repair."""
     directory = w.home("c1") / "policies"
     policy = yaml.safe_load((directory / "frank.yaml").read_text())
+    policy.pop("repair", None)
     first, second = policy["stages"]
     for name, regions in (("frank", ["r1", "r2"]), ("narrow", ["r1"])):
         stages = [first | {"regions": regions}, second | {"regions": ["r3", "r4"]}]

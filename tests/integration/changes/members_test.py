@@ -44,6 +44,7 @@ class Members(Case):
         w = self.w
         printed = w.enroll("web-2")
         self.edit_policy(lambda draft: [stage["factors"]["all"][0]["device_name"]["patterns"].append("web-2") for stage in draft["stages"]])
+        self.edit_policy(lambda draft: draft.pop("repair"))  # the later cases replace nodes without it
         change = self.planned()
         self.says(change, "changes", f"Add workload web-2, with a TPM (key {printed['key']})")
         self.says(change, "changes", "The endorsement key of web-2 is ")

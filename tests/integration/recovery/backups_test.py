@@ -203,7 +203,7 @@ class Backups(Case):
             planned = json.loads(w.on("c1", "plan", "exported.yaml", "--json").out)["id"]
             w.sign("grace", "frank", change=planned)
 
-        change_policy("repair: allowed\n")
+        change_policy("repair_wait_s: 60\n")
         w.on("c1", "document", "status", "--revoke-standing", "ab" * 32)
         self.put("shop/large", LARGE.upper())
         running = libenfilade.Handle(w.etc("web-1") / "client.yaml")

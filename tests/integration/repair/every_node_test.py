@@ -25,7 +25,7 @@ class EveryNode(unittest.TestCase):
     def setUp(self):
         self.w = w = self.enterContext(founded.Founded("every-node", len(REPLACEMENTS), tpm=False))
         (draft,) = (w.home("c1") / "policies").glob("*.yaml")
-        draft.write_text(re.sub(r"(?ms)^stages:.*", STAGES, re.sub(r"(?m)^repair:.*\n", "", draft.read_text())))
+        draft.write_text(re.sub(r"(?ms)^stages:.*", STAGES, re.sub(r"(?m)^(repair|apart):.*\n", "", draft.read_text())))
         w.change("grace", founded.OWNER)
         for name, value in SECRETS.items():
             w.on(founded.OWNER, "secret", "put", name, stdin=value.encode())

@@ -1,5 +1,7 @@
 /* plan_first_policy: writes a first policy for each owner whom no policy lists. */
 #include "common/admission/impact.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/analysis/policy_shape.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include <stdio.h>
@@ -95,40 +97,65 @@ static int copy_policies(struct planning *p, const struct root_owner *owner, str
     return 0;
 }
 
-/* ---- any other owner gets a policy for the file's workloads, as they were measured when they enrolled */
+/* ---- any other owner gets a policy for their workloads, as they were measured when they enrolled */
 
-struct groups { /* of workloads with the same measurements */
+struct groups {                                  /* of one owner's workloads, by their measurements */
+    size_t workloads[NAMES_MAX], workload_count; /* indices in the file */
     struct bytes evidence[GROUPS_MAX];
     size_t count;
 };
 
-/* Returns false if the policy cannot name each workload with its measurements. */
-static bool find_groups(const struct planning *p, struct groups *ret)
+static bool is_workload_of(const struct planning *p, const struct file_member *w, const char *holder)
 {
-    size_t known = 0;
-    for (size_t i = 0; p->requests != NULL && i < p->file->workloads_count; i++) {
+    if (revoked_check_device(p->status, bytes_str(w->name), NULL) == ERR_REVOKED)
+        return false;
+    return !network_file_has_several_owners(p->file) || network_file_is_for(p->file, w, holder);
+}
+
+/* Fails unless the policy can name each of the owner's workloads with its measurements. Leaving one out would make the
+ * policy depend on the day, because requests expire. */
+static int find_groups(const struct planning *p, const struct file_owner *owner, struct groups *ret, struct err *why)
+{
+    for (size_t i = 0; i < p->file->workloads_count; i++) {
         const struct bytes evidence = buf_view(&p->requests[i].evidence);
         size_t k = 0;
-        if (p->requests[i].body.len == 0)
+        if (!is_workload_of(p, &p->file->workloads[i], owner->holder))
             continue;
+        if (p->requests[i].body.len == 0)
+            return err_set(why, ERR_NOT_FOUND,
+                           "the measurements of %s are unknown, because its request has expired or its line has no "
+                           "fingerprint. Run `enfilade enroll` there again, and copy the line that it prints",
+                           p->file->workloads[i].name);
         while (k < ret->count && !bytes_equal(ret->evidence[k], evidence))
             k++;
-        if (k == GROUPS_MAX || ++known > NAMES_MAX)
-            return false;
+        if (k == GROUPS_MAX || ret->workload_count == NAMES_MAX)
+            return err_set(why, ERR_CONFIG,
+                           "a first policy lists at most %u workloads with %u sets of measurements. "
+                           "Give `for` to fewer of them",
+                           NAMES_MAX, GROUPS_MAX);
+        ret->workloads[ret->workload_count++] = i;
         ret->evidence[k] = evidence;
         ret->count += k == ret->count;
     }
-    return known > 0;
+    if (ret->count > 0)
+        return 0;
+    if (!network_file_has_several_owners(p->file))
+        return err_set(why, ERR_NOT_FOUND, "the file lists no workload. Enrol one");
+    return err_set(why, ERR_NOT_FOUND,
+                   "the file has several owners, and does not say which workloads are this one's. Add `for: [%s]` to "
+                   "their lines",
+                   owner->prefix != NULL && owner->prefix[0] != '\0' ? owner->prefix : owner->holder);
 }
 
-static void write_group(const struct planning *p, struct bytes evidence, int indent, struct buf *out)
+static void write_group(const struct planning *p, const struct groups *g, struct bytes evidence, int indent,
+                        struct buf *out)
 {
     const char *between = "";
     struct bytes line;
     buf_printf(out, "all:\n%*s- device_name: {patterns: [", indent, "");
-    for (size_t i = 0; i < p->file->workloads_count; i++)
-        if (p->requests[i].body.len > 0 && bytes_equal(buf_view(&p->requests[i].evidence), evidence)) {
-            buf_printf(out, "%s%s", between, p->file->workloads[i].name);
+    for (const size_t *w = g->workloads; w < g->workloads + g->workload_count; w++)
+        if (bytes_equal(buf_view(&p->requests[*w].evidence), evidence)) {
+            buf_printf(out, "%s%s", between, p->file->workloads[*w].name);
             between = ", ";
         }
     buf_str(out, "]}\n");
@@ -141,49 +168,48 @@ static void write_group(const struct planning *p, struct bytes evidence, int ind
     }
 }
 
-static void write_stage(const struct planning *p, const struct groups *g, const char *name, unsigned need,
-                        bool is_confirmed, struct buf *out)
+static void write_factors(const struct planning *p, const struct groups *g, struct buf *out)
 {
-    buf_printf(out, "  - name: %s\n    need: %u\n    audit: %s\n    factors:\n      %s", name, need,
-               is_confirmed ? "confirmed" : "local", g->count > 1 ? "any:\n" : "");
+    buf_printf(out, "    factors:\n      %s", g->count > 1 ? "any:\n" : "");
     for (size_t i = 0; i < g->count; i++) {
         buf_str(out, g->count > 1 ? "        - " : "");
-        write_group(p, g->evidence[i], g->count > 1 ? 12 : 8, out);
+        write_group(p, g, g->evidence[i], g->count > 1 ? 12 : 8, out);
     }
 }
 
-/* The stages leave one spare node in each of them, if the network has at least four HSM nodes. */
-static void write_policy(const struct planning *p, const struct groups *g, const char *name,
-                         const struct note_key *owner, struct buf *out)
+static void write_policy(const struct planning *p, const struct groups *g, const struct policy_shape *shape,
+                         const char *name, const struct note_key *owner, struct buf *out)
 {
-    const struct roster *roster = &plan_final_roster(p)->roster;
-    size_t hsms = 0, mirrors = 0;
-    for (size_t i = 0; i < roster->count; i++) {
-        hsms += (roster->nodes[i].roles & NODE_HSM) != 0;
-        mirrors += (roster->nodes[i].roles & NODE_MIRROR) != 0;
-    }
     buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\noperations: [open]\nowners: [", p->file->network,
                name);
     note_key_text(owner, out);
-    buf_str(out, "]\nchain_lifetime_s: 86400\nstages:\n");
-    write_stage(p, g, "gate", 1, mirrors > 1, out);
-    if (hsms > 1)
-        write_stage(p, g, "vault", hsms > 4 ? 2 : 1, mirrors > 1, out);
+    buf_str(out, "]\nchain_lifetime_s: 86400\nrepair: allowed\n");
+    policy_shape_write_head(shape, out);
+    for (size_t i = 0; i < shape->stage_count; i++) {
+        policy_shape_write_stage(shape, i, out);
+        write_factors(p, g, out);
+    }
 }
 
-static int add_first(struct planning *p, const char *holder, const struct root_owner *owner, struct err *err)
+static int add_first(struct planning *p, const struct file_owner *wanted, const struct note_key *key, struct err *err)
 {
     struct groups groups = {.count = 0};
+    struct policy_shape shape;
+    struct err why = {0};
     struct buf text;
     name_text name;
-    if (!find_groups(p, &groups)) {
-        (void)fprintf(stderr, "enfilade: owner %s has no policy yet; write one into %s with `enfilade policy new`\n",
-                      holder, network_file_path(p->options->path, p->file->policies).text);
+    if (find_groups(p, wanted, &groups, &why) != 0) {
+        (void)fprintf(stderr,
+                      "enfilade: owner %s has no policy yet, and gets none: %s, or write a policy into %s with "
+                      "`enfilade policy new`\n",
+                      wanted->holder, why.text, network_file_path(p->options->path, p->file->policies).text);
         return 0;
     }
-    const struct path path = choose_name(p, holder, name);
+    const struct path path = choose_name(p, wanted->holder, name);
+    TRY(policy_shape_choose(plan_final_roster(p), NULL, &shape, err));
+    policy_shape_warn(&shape, name);
     buf_init(&text, DOCUMENT_MAX);
-    write_policy(p, &groups, name, &owner->key, &text);
+    write_policy(p, &groups, &shape, name, key, &text);
     return add(p, &path, &text, err);
 }
 
@@ -199,7 +225,7 @@ int plan_first_policies(struct planning *p, struct err *err)
             if (!has_policy(p, o->key.public))
                 TRY(copy_policies(p, o, err));
             if (!has_policy(p, o->key.public))
-                TRY(add_first(p, wanted->holder, o, err));
+                TRY(add_first(p, wanted, &o->key, err));
         }
     return 0;
 }

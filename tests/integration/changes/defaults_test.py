@@ -1,0 +1,125 @@
+#!/usr/bin/python3
+# defaults_test: default policies fit the roster and admit only their owner's workloads, and their secrets share well spread members.
+import copy
+import json
+import re
+import unittest
+
+import yaml
+
+from changes import VALUE, Case
+from founded import Founded
+
+
+class ThreeOperators(Founded):
+    """One operator runs n1 and n4."""
+
+    def operator(self, node):
+        return "op1" if node == "n4" else super().operator(node)
+
+
+def names_in(draft):
+    return set(re.findall(r"[\w-]+", " ".join(re.findall(r"patterns: \[(.*?)\]", draft.read_text()))))
+
+
+class Defaults(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.w = ThreeOperators("defaults", tpm=False)
+        cls.addClassCleanup(cls.w.close)
+        cls.drafts = cls.w.home("c1") / "policies"
+
+    def put(self, who, name, *options):
+        return self.w.on(who, "secret", "put", name, *options, stdin=VALUE.encode())
+
+    def set_for(self, workload, *owners):
+        next(row for row in self.w.described["workloads"] if row["name"] == workload)["for"] = list(owners)
+
+    def new_policy(self, who, *options):
+        return yaml.safe_load(self.w.on(who, "policy", "new", "--defaults", "--name", "p", *options).out)
+
+    def test_1_secrets_share_members_of_different_operators(self):
+        self.assertEqual(yaml.safe_load((self.drafts / "frank.yaml").read_text())["repair"], "allowed")
+        stored = [json.loads(self.put("frank", name, "--json").out) for name in ("shop/db", "shop/a", "shop/b", "shop/c")]
+        self.assertEqual([row["stages"] for row in stored], [stored[0]["stages"]] * 4)
+        stage, = stored[0]["stages"]
+        self.assertEqual((stage["need"], sorted(map(self.w.operator, stage["members"]))), (2, ["op1", "op2", "op3"]))
+        self.assertEqual((stored[0]["tolerated_failures"], stored[0]["critical_operators"]), (1, ["op1"]))  # it has two of four mirrors
+        done = self.put("frank", "shop/db")
+        self.assertRegex(done.out, r"tolerates 1 node failure\.\nIts shares survive .* too few mirrors .* without operator op1\.\n")
+        self.assertEqual(done.err, "")
+        self.assert_opens()
+
+    def test_2_a_second_owner_gets_only_her_workloads(self):
+        w = self.w
+        w.connect("paula")
+        w.enroll("pay-1", tpm=False)
+        w.described["owners"].append({"holder": "paula", "prefix": "pay/"})
+        self.assertRegex(w.plan("c1", "--out", "unused").err, r"owner paula has no policy yet.*several owners.*`for: \[pay/\]`")
+        self.assertFalse((self.drafts / "paula.yaml").exists())
+
+        self.set_for("pay-1", "paid/")
+        self.assertRegex(w.plan("c1", code=2).err, r"line \d+.*workloads\[1\]\.for")
+        self.set_for("pay-1", "pay/")
+        self.set_for("web-1", "shop/", "pay/")
+        del w.described["workloads"][0]["fingerprint"]  # like a request that has expired
+        self.assertIn("the measurements of web-1 are unknown", w.plan("c1", "--out", "unused").err)
+        self.assertFalse((self.drafts / "paula.yaml").exists())
+
+        self.set_for("web-1", "frank")
+        w.change("alice", "bob", "erin", "grace", "paula")
+        self.assertEqual((names_in(self.drafts / "paula.yaml"), names_in(self.drafts / "frank.yaml")), ({"pay-1"}, {"web-1"}))
+        self.put("paula", "pay/card")
+        self.assertTrue(self.opens("pay-1", "pay/card"))
+        self.assertFalse(self.opens("pay-1", "shop/db"))
+        self.assert_unchanged()
+
+    def test_3_a_later_edit_of_for_names_the_line_of_the_policy(self):
+        self.addCleanup(self.set_for, "web-1", "shop/")
+        self.set_for("web-1", "pay/")
+        self.w.plan("c1", "--dry-run")  # writes the file
+        done = self.w.on("c1", "plan", "--dry-run")
+        line = next(number for number, text in enumerate((self.drafts / "paula.yaml").read_text().splitlines(), 1) if "pay-1" in text)
+        self.assertRegex(done.err, rf"not applied: web-1 will not be admitted to the secrets of paula.*paula\.yaml, line {line}\.")
+        self.assertRegex(done.err, rf"not applied: web-1 stays admitted to the secrets of frank.*frank\.yaml, line {line}\n")
+        self.assertNotIn("no changes", done.out)
+
+    def test_4_an_export_keeps_the_key(self):
+        self.w.on("alice", "plan", "--export", "exported.yaml")
+        workloads = yaml.safe_load((self.w.home("alice") / "exported.yaml").read_text())["workloads"]
+        self.assertEqual({row["name"]: row["for"] for row in workloads}, {"web-1": ["shop/"], "pay-1": ["pay/"]})
+        self.assertIn("no changes", self.w.on("alice", "plan", "exported.yaml", "--dry-run").out)
+
+    def test_5_policy_new_takes_its_answers_from_the_network(self):
+        first = yaml.safe_load((self.drafts / "paula.yaml").read_text())
+        for policy in (self.new_policy("paula"), self.new_policy("alice", "--owners", "pay/")):
+            for key in ("network", "owners", "operations", "repair"):
+                self.assertEqual(policy[key], first[key])
+            self.assertEqual([stage | {"factors": None} for stage in policy["stages"]], [stage | {"factors": None} for stage in first["stages"]])
+        self.assertIn("--owners: no answer", self.w.on("alice", "policy", "new", "--defaults", "--name", "p", code=2).err)
+        chosen = self.new_policy("paula", "--needs", "1,1", "--repair", "none")
+        self.assertEqual(([stage["need"] for stage in chosen["stages"]], "repair" in chosen), ([1, 1], False))
+        elsewhere = self.new_policy("paula", "--network", "other.net", "--owners", first["owners"][0], "--operations", "open")
+        self.assertEqual(([stage["need"] for stage in elsewhere["stages"]], "repair" in elsewhere), ([1, 2], False))
+
+    def test_6_a_roster_that_is_too_small_is_named(self):
+        file = self.w.described
+        self.addCleanup(setattr, self.w, "described", copy.deepcopy(file))
+        for node in ("n2", "n3"):
+            self.w.describe("nodes", node)
+        file["owners"].append({"holder": "carol", "prefix": "lab/"})
+        self.set_for("pay-1", "pay/", "lab/")
+        said = self.w.plan("c1", "--dry-run", code=None).err
+        self.assertIn("too small for policy carol: one operator's nodes are enough", said)
+        self.assertIn("too small for policy carol: the failure of one node closes", said)
+
+    def test_7_one_node_may_fail_and_put_then_warns(self):
+        self.w.kill("n2")
+        self.assert_opens()
+        done = self.put("frank", "shop/late", "--json")
+        self.assertEqual(json.loads(done.out)["tolerated_failures"], 0)
+        self.assertIn("warning: the failure of one node can close shop/late", done.err)
+
+
+if __name__ == "__main__":
+    unittest.main()
