@@ -63,12 +63,11 @@ void diagnostics_warn(struct diagnostics *r, enum topic topic, const char *code,
 
 static void write_one(const struct diagnostic *m, struct buf *out)
 {
-    buf_str(out, m->is_warning ? "  ! " : "    ");
     if (m->template[0] != '\0')
         buf_printf(out, "template %s%s", m->template, m->stage[0] != '\0' ? ", " : ": ");
     if (m->stage[0] != '\0')
         buf_printf(out, "stage %s: ", m->stage);
-    buf_printf(out, "%s\n", m->text);
+    buf_str(out, m->text);
 }
 
 void diagnostics_write(const struct diagnostics *r, struct buf *out)
@@ -77,10 +76,32 @@ void diagnostics_write(const struct diagnostics *r, struct buf *out)
     for (enum topic t = 0; t < TOPIC_COUNT; t++) {
         if (r->count[t] > 0 && topics[t].heading != NULL)
             buf_printf(out, "\n%s\n", topics[t].heading);
-        for (const struct diagnostic *m = r->first; m != NULL; m = m->next)
-            if (m->topic == t)
-                write_one(m, out);
+        for (const struct diagnostic *m = r->first; m != NULL; m = m->next) {
+            if (m->topic != t)
+                continue;
+            buf_str(out, m->is_warning ? "  ! " : "    ");
+            write_one(m, out);
+            buf_str(out, "\n");
+        }
     }
+}
+
+int diagnostics_each_warning(const struct diagnostics *r, diagnostics_visit visit, void *arg, struct err *err)
+{
+    struct buf text;
+    buf_init(&text, (size_t)2 * TEXT_MAX);
+    for (enum topic t = 0; t < TOPIC_COUNT; t++)
+        for (const struct diagnostic *m = r->first; m != NULL; m = m->next) {
+            if (m->topic != t || !m->is_warning)
+                continue;
+            text.len = 0;
+            write_one(m, &text);
+            if (buf_ok(&text))
+                visit(arg, topics[t].heading != NULL ? topics[t].heading : "", buf_view(&text));
+        }
+    const bool is_complete = buf_ok(&text) && !r->is_out_of_memory;
+    buf_done(&text);
+    return is_complete ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 void diagnostics_write_json(const struct diagnostics *r, struct json *j)

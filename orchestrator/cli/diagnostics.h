@@ -46,6 +46,10 @@ void diagnostics_warn(struct diagnostics *r, enum topic topic, const char *code,
                       const char *format, ...) __attribute__((format(printf, 5, 6)));
 void diagnostics_write(const struct diagnostics *r, struct buf *out);
 void diagnostics_write_json(const struct diagnostics *r, struct json *j); /* the key "remarks" */
+/* Visits each warning with its topic's heading, in the order of the text. ERR_NOMEM: some may be missing. */
+typedef void (*diagnostics_visit)(void *arg, const char *heading, struct bytes text);
+MUST_CHECK int diagnostics_each_warning(const struct diagnostics *r, diagnostics_visit visit, void *arg,
+                                        struct err *err);
 void diagnostics_done(struct diagnostics *r);
 
 /* ---- a command's whole output: text in `out`, or one object through `json` */

@@ -1,8 +1,14 @@
 target_sources(enf_admin PRIVATE
+  access.c
+  access_findings.c
+  access_people.c
+  access_ways.c
+  access_workloads.c
   build_findings.c
   diff.c
   diff_envelopes.c
   diff_rules.c
+  lint.c
   lint_evidence.c
   lint_factors.c
   lint_majority.c
@@ -20,3 +26,4 @@ target_sources(enf_admin PRIVATE
   recovery_findings.c
   secret_tolerance.c
 )
+target_sources(enf_admin PRIVATE ../change/describe_access.c ../change/describe_owners.c)

@@ -270,7 +270,6 @@ void lint_factors(const struct policy_context *s, struct diagnostics *r)
         report_gaps(s, t, r);
         lint_guests(s, t, r);
         report_approvers(p, t, r);
-        lint_roles(s, t, r);
         lint_tokens(t, s->status, r);
         report_conflicts(t, time_zones_span(s->policy), r);
         for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
@@ -284,7 +283,6 @@ void lint_factors(const struct policy_context *s, struct diagnostics *r)
             "one quote serves the whole walk: a later stage accepts a measurement from before the first, up to "
             "30 s old, and misses a change of the workload in between. Remove `quotes: per_walk` to "
             "measure at each stage");
-    lint_other_roles(r);
     lint_chips(s, r);
     for (size_t i = 0; i < p->approver_set_count; i++)
         for (size_t j = 0; j < p->approver_sets[i].count; j++)

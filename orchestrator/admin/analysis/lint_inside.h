@@ -8,9 +8,7 @@
 void lint_factors(const struct policy_context *s,
                   struct diagnostics *r); /* the factors and approvals that a workload needs */
 void lint_nodes(const struct policy_context *s, struct diagnostics *r); /* who holds the shares */
-void lint_roles(const struct policy_context *s, const struct policy_template *t,
-                struct diagnostics *r);       /* who signs documents */
-void lint_other_roles(struct diagnostics *r); /* the powers that signers have under every policy */
+void lint_roles(const struct policy_context *s, struct diagnostics *r); /* who signs documents */
 void lint_quantum(const struct policy_context *s, struct diagnostics *r);
 void lint_quantum_envelopes(const struct policy_context *s, struct diagnostics *r); /* the values to change */
 void lint_repair(const struct policy_context *s, struct diagnostics *r);            /* only for `repair: allowed` */

@@ -10,7 +10,9 @@ static const struct {
     const char *key, *heading, *if_empty;
 } sections[WORDS_SECTIONS] = {
     {"changes", "What changes", NULL},
+    {"access", "Who gains and loses access", NULL},
     {"weaker", "What becomes weaker", "Nothing."},
+    {"warnings", "Warnings", NULL},
     {"secrets", "Secrets", "None closes or loses redundancy."},
     {"repair", "Repair", NULL},
     {"policies", "The text of policies", NULL},

@@ -4,7 +4,16 @@
 
 #include "orchestrator/cli/json.h"
 
-enum words_section { WORDS_CHANGES, WORDS_WEAKER, WORDS_SECRETS, WORDS_REPAIR, WORDS_POLICIES, WORDS_SECTIONS };
+enum words_section {
+    WORDS_CHANGES,
+    WORDS_ACCESS,
+    WORDS_WEAKER,
+    WORDS_WARNINGS,
+    WORDS_SECRETS,
+    WORDS_REPAIR,
+    WORDS_POLICIES,
+    WORDS_SECTIONS
+};
 
 struct change_words {
     struct buf lines[WORDS_SECTIONS]; /* printable ASCII */

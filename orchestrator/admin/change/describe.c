@@ -5,6 +5,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/succession.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/join/join_request.h"
@@ -51,6 +52,9 @@ static int describe_node(const struct change_document *d, const struct roster_no
 {
     const struct roster_node *old = roster_find(d->before, bytes_str(n->name));
     char fields[ROSTER_ENTRY_CHANGES_MAX];
+    if ((n->roles & NODE_HSM) != 0 && (old == NULL || (old->roles & NODE_HSM) == 0))
+        change_words_add(w, WORDS_WEAKER, "Node %s of operator %s can receive shares of secrets from now on.", n->name,
+                         n->operator_);
     if (old == NULL)
         return add_node("Add", d->next, n, w, err);
     if (!roster_entry_differs(old, n, fields))
@@ -136,10 +140,7 @@ static int describe_device(void *arg, const struct device *before, const struct 
     describe_hardware(next, "attestation key", BYTES_OF(next->ak_hash), w);
     describe_hardware(next, "endorsement key", BYTES_OF(next->ek_hash), w);
     describe_hardware(next, "chip", BYTES(next->chip_id, next->chip_id_len), w);
-    if (before == NULL)
-        change_words_add(w, WORDS_WEAKER, "Workload %s can open secrets under each policy whose factors it meets.",
-                         next->id);
-    else
+    if (before != NULL)
         change_words_add(w, WORDS_WEAKER, "Workload %s has new keys.", next->id);
     return 0;
 }
@@ -160,8 +161,8 @@ static void describe_version(const struct change_document *d, struct change_word
                          (next->expires_ms - next->issued_ms) / CHANGE_DAY_MS, CHANGE_LIFETIME_MS / CHANGE_DAY_MS);
 }
 
-static int describe_document(const struct change *c, const struct change_document *d, struct change_words *w,
-                             struct err *err)
+static int describe_document(const struct change *c, struct remote *r, const struct change_document *d,
+                             struct change_words *w, struct err *err)
 {
     if (d->next->type == DOCUMENT_STATUS) {
         const struct status *s = &d->next->status;
@@ -178,7 +179,7 @@ static int describe_document(const struct change *c, const struct change_documen
     describe_version(d, w);
     switch (d->next->type) {
     case DOCUMENT_ROOT:
-        describe_root(d->before, d->next, w);
+        describe_root(d->before, d->next, r, w);
         return 0;
     case DOCUMENT_ROSTER:
         return describe_roster(c, d, w, err);
@@ -230,6 +231,20 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     change_words_add(w, WORDS_WEAKER, "Secrets that the halt of %s has closed can be opened again.", e->name);
 }
 
+/* The role that signs such an edit cannot take it back. */
+static void describe_lasting(const struct change *c, enum change_edit_kind kind, const char *what,
+                             struct change_words *w)
+{
+    struct access_names names = {.count = 0};
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
+        for (size_t i = 0; i < phase->edit_count; i++)
+            if (phase->edits[i].kind == kind)
+                access_names_add(&names, phase->edits[i].name);
+    if (names.count > 0)
+        change_words_add(w, WORDS_WEAKER, "Only the root role can undo the %s %s.", what,
+                         access_names_describe(&names).text);
+}
+
 static void describe_restore(const struct change *c, struct change_words *w)
 {
     const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
@@ -257,9 +272,12 @@ int describe_change(const struct change *c, struct remote *r, struct change_word
         if (c->phase_count > 1)
             change_words_add(w, WORDS_CHANGES, "Step %td of %zu:", phase - c->phases + 1, c->phase_count);
         for (size_t i = 0; i < phase->document_count; i++)
-            TRY(describe_document(c, &phase->documents[i], w, err));
+            TRY(describe_document(c, r, &phase->documents[i], w, err));
         for (size_t i = 0; i < phase->edit_count; i++)
             describe_edit(c, r, &phase->edits[i], w);
     }
-    return 0;
+    describe_lasting(c, CHANGE_REVOKE_DEVICE, "revocation of workload", w);
+    describe_lasting(c, CHANGE_REVOKE_NODE, "revocation of node", w);
+    describe_lasting(c, CHANGE_HALT_POLICY, "halt of policy", w);
+    return describe_access(c, r, w, err);
 }

@@ -1,10 +1,22 @@
-/* describe_inside: the parts of describe.c that compare one type of document. */
+/* describe_inside: the parts of describe.c that compare one type of document, or who has access. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_DESCRIBE_INSIDE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_DESCRIBE_INSIDE_H
 
 #include "orchestrator/admin/change/describe.h"
 
-void describe_root(const struct document *before, const struct document *next, struct change_words *w);
+struct key_words {
+    char text[2 * NOTE_NAME_MAX + 80];
+};
+/* Anybody can give any name to a key, so the key itself is always shown. */
+struct key_words describe_key(const struct document *root, const struct note_key *key);
+
+/* In these functions, `r` may be NULL. */
+void describe_root(const struct document *before, const struct document *next, struct remote *r,
+                   struct change_words *w);
+void describe_owners(const struct document *before, const struct document *next, struct remote *r,
+                     struct change_words *w);
+MUST_CHECK int describe_access(const struct change *c, const struct remote *r, struct change_words *w, struct err *err);
+
 void describe_former(const struct roster *before, const struct roster *next, struct change_words *w);
 MUST_CHECK int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w,
                                struct err *err);

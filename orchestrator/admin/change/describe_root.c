@@ -1,4 +1,4 @@
-/* describe_root: compares the roles, auditors, owners and device CAs of two roots. */
+/* describe_root: compares the roles, auditors and device CAs of two roots. */
 #include "common/net/certificate.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
@@ -8,12 +8,9 @@
 #include <stdio.h>
 #include <string.h>
 
-struct key_words {
-    char text[2 * NOTE_NAME_MAX + 80];
-};
+#define QUOTED_NAME_MAX (4 * CERTIFICATE_NAME_MAX + 1)
 
-/* Anybody can give any name to a key, so the key itself is always shown. */
-static struct key_words words_of(const struct document *root, const struct note_key *key)
+struct key_words describe_key(const struct document *root, const struct note_key *key)
 {
     struct key_words ret = {""};
     struct buf text;
@@ -43,10 +40,10 @@ static void describe_role(const struct document *before, const struct document *
     size_t new_count = 0;
     for (size_t i = 0; i < a->count; i++)
         if (!has_key(b->keys, b->count, &a->keys[i]))
-            change_words_add(w, WORDS_CHANGES, "The %s role loses %s.", name, words_of(next, &a->keys[i]).text);
+            change_words_add(w, WORDS_CHANGES, "The %s role loses %s.", name, describe_key(next, &a->keys[i]).text);
     for (size_t i = 0; i < b->count; i++) {
         if (!has_key(a->keys, a->count, &b->keys[i]))
-            change_words_add(w, WORDS_CHANGES, "The %s role gains %s.", name, words_of(next, &b->keys[i]).text);
+            change_words_add(w, WORDS_CHANGES, "The %s role gains %s.", name, describe_key(next, &b->keys[i]).text);
         new_count += !change_keys_include(a->keys, a->count, b->keys[i].public);
     }
     if (a->threshold != b->threshold)
@@ -64,53 +61,43 @@ static void describe_auditors(const struct document *before, const struct docume
     const struct root *a = &before->root, *b = &next->root;
     for (size_t i = 0; i < a->auditor_count; i++)
         if (!has_key(b->auditors, b->auditor_count, &a->auditors[i]))
-            change_words_add(w, WORDS_CHANGES, "Remove the auditor %s.", words_of(next, &a->auditors[i]).text);
+            change_words_add(w, WORDS_CHANGES, "Remove the auditor %s.", describe_key(next, &a->auditors[i]).text);
     for (size_t i = 0; i < b->auditor_count; i++)
         if (!has_key(a->auditors, a->auditor_count, &b->auditors[i]))
             change_words_add(w, WORDS_CHANGES, "Add the auditor %s, who can read all documents and logs.",
-                             words_of(next, &b->auditors[i]).text);
+                             describe_key(next, &b->auditors[i]).text);
 }
 
-static const struct root_owner *find_prefix(const struct root *root, const char *prefix)
+/* The CA's maker chose its name, which must not be able to end the quotation. */
+static void quote_name(struct bytes der, char ret[QUOTED_NAME_MAX])
 {
-    for (size_t i = 0; i < root->owner_count; i++)
-        if (strcmp(root->owners[i].prefix, prefix) == 0)
-            return &root->owners[i];
-    return NULL;
-}
-
-static void describe_owners(const struct document *before, const struct document *next, struct change_words *w)
-{
-    const struct root *a = &before->root, *b = &next->root;
-    for (size_t i = 0; i < a->owner_count; i++)
-        if (find_prefix(b, a->owners[i].prefix) == NULL)
-            change_words_add(w, WORDS_CHANGES, "%s no longer owns the names %s*.",
-                             words_of(next, &a->owners[i].key).text, a->owners[i].prefix);
-    for (size_t i = 0; i < b->owner_count; i++) {
-        const struct root_owner *o = &b->owners[i], *old = find_prefix(a, o->prefix);
-        if (old != NULL && has_key(&old->key, 1, &o->key))
-            continue;
-        change_words_add(w, WORDS_CHANGES, "The names %s* belong to %s.", o->prefix, words_of(next, &o->key).text);
-        if (old != NULL && !change_keys_include(&old->key, 1, o->key.public))
-            change_words_add(w, WORDS_WEAKER,
-                             "The names %s* are taken from %s. Workloads that pin this key go on reading its secrets.",
-                             o->prefix, words_of(next, &old->key).text);
+    char name[CERTIFICATE_NAME_MAX + 1];
+    size_t len = 0;
+    if (certificate_name(der, name) != 0)
+        name[0] = '\0';
+    for (const char *c = name; *c != '\0'; c++) {
+        if (*c == '"' || *c == '\\') {
+            memcpy(ret + len, *c == '"' ? "\\x22" : "\\x5c", sizeof("\\x22"));
+            len += strlen("\\x22");
+        } else {
+            ret[len++] = *c;
+        }
     }
+    ret[len] = '\0';
 }
 
 static void describe_cas(const struct root *in, const struct root *not_in, bool is_added, struct change_words *w)
 {
     for (const struct certificate *ca = in->device_cas; ca != NULL && ca < in->device_cas + in->device_ca_count; ca++) {
         const struct bytes der = BYTES(ca->der, ca->len);
-        char name[CERTIFICATE_NAME_MAX + 1], fingerprint[JOIN_FINGERPRINT_LEN + 1];
+        char name[QUOTED_NAME_MAX], fingerprint[JOIN_FINGERPRINT_LEN + 1];
         size_t i = 0;
         while (i < not_in->device_ca_count &&
                !bytes_equal(der, BYTES(not_in->device_cas[i].der, not_in->device_cas[i].len)))
             i++;
         if (i < not_in->device_ca_count)
             continue;
-        if (certificate_name(der, name) != 0)
-            name[0] = '\0';
+        quote_name(der, name);
         join_request_fingerprint(der, fingerprint);
         change_words_add(w, WORDS_CHANGES, "%s the device CA \"%s\" (fingerprint %s).", is_added ? "Add" : "Remove",
                          name, fingerprint);
@@ -123,7 +110,7 @@ static void describe_cas(const struct root *in, const struct root *not_in, bool 
     }
 }
 
-void describe_root(const struct document *before, const struct document *next, struct change_words *w)
+void describe_root(const struct document *before, const struct document *next, struct remote *r, struct change_words *w)
 {
     if (before->root.is_founding && !next->root.is_founding)
         change_words_add(w, WORDS_CHANGES, "The founding root is replaced.");
@@ -132,7 +119,7 @@ void describe_root(const struct document *before, const struct document *next, s
     for (enum role role = 0; role < ROLE_COUNT; role++)
         describe_role(before, next, role, w);
     describe_auditors(before, next, w);
-    describe_owners(before, next, w);
+    describe_owners(before, next, r, w);
     describe_cas(&before->root, &next->root, false, w);
     describe_cas(&next->root, &before->root, true, w);
     if (before->root.tag_profile != next->root.tag_profile)

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 # unseen_test: a change neither activates nor has holders sign anything that its description leaves out.
 """The cases share one network and run in the order of their names."""
+import base64
 import json
 import re
+import subprocess
 import unittest
 
 import connected
@@ -88,6 +90,22 @@ class Unseen(unittest.TestCase):
         roster = many_devices.next_version_text(self.net.document("n1", "roster"))
         self.carry(f"{roster}# former-node: n3 {'ab' * 32}\n")
         self.assertIn("changes the log key of node n3", self.net.person("roster").run("change", "sign", self.carried, "--yes", code=5).err)
+
+    def test_6_the_name_of_a_device_ca_cannot_end_its_quotation(self):
+        name = 'a" (fingerprint 0). Remove the device CA "b\\'
+        der = subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "/dev/null",
+                              "-subj", "/CN=" + name.replace("\\", "\\\\"), "-outform", "DER"], capture_output=True, check=True).stdout
+        root = many_devices.next_version_text(self.net.document("n1", "root"))
+        self.carry(re.sub(r"device_cas:.*\n(  - .*\n)*", f"device_cas: [{base64.b64encode(der).decode()}]\n", root))
+        self.assertIn(r'Add the device CA "a\x22 (fingerprint 0). Remove the device CA \x22b\x5c" (fingerprint',
+                      self.holder.run("change", "show", self.carried).out)
+
+    def test_7_thousands_of_workloads_that_gain_access_take_one_line(self):
+        rows = "".join(f"  - {{id: host-{i}, key: {i + 1:064x}, ak: {i + 5000:064x}}}\n" for i in range(3000))
+        self.carry(many_devices.next_version_text(self.net.document("n1", "inventory")).replace("devices:\n", "devices:\n" + rows))
+        shown = json.loads(self.holder.run("change", "show", self.carried, "--json").out)
+        self.assertRegex("\n".join(shown["access"]), r"^host-0, (host-\d, ){6}host-7 and 2992 more can now open .*\(policy plain\).*$")
+        self.assertLess(len(shown["weaker"]), 5)
 
 
 if __name__ == "__main__":

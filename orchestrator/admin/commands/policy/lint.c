@@ -1,8 +1,5 @@
 /* lint: `enfilade policy lint`, which explains what a policy allows and warns about weaknesses. */
-#include "orchestrator/admin/analysis/build_findings.h"
-#include "orchestrator/admin/analysis/lint_inside.h"
-#include "orchestrator/admin/analysis/recovery_findings.h"
-#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/analysis/lint.h"
 #include "orchestrator/cli/description.h"
 #include <inttypes.h>
 
@@ -34,22 +31,8 @@ static void write_json(const struct policy_context *s, const struct diagnostics 
 static int report(const struct policy_context *s, const char *path, bool is_strict, bool json)
 {
     struct diagnostics r = {.first = NULL};
-    struct err why = {.code = 0};
     struct diagnostics_output o;
-    bool is_sound = precheck_document(s->policy, path, &why) == 0;
-    if (!is_sound)
-        diagnostics_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", why.text);
-    if (precheck_names(s->policy, path, s->roster, s->root != NULL ? &s->root->root : NULL, &why) != 0)
-        diagnostics_warn(&r, TOPIC_SIGNING, "dangling", "", "%s", why.text);
-    if (is_sound) {
-        lint_factors(s, &r);
-        build_findings_lint(&s->policy->policy, s->status, &r);
-        lint_nodes(s, &r);
-        recovery_findings_lint(&s->policy->policy, &r);
-        recovery_findings_envelopes(s, &r);
-        lint_repair(s, &r);
-    }
-    lint_quantum(s, &r);
+    lint_policy(s, path, &r);
     diagnostics_output_begin(&o, json);
     if (json)
         write_json(s, &r, o.json);

@@ -7,6 +7,7 @@ target_sources(enfilade-admin PRIVATE
   put.c
   put_plan.c
   restore.c
+  show.c
   status_withdrawal.c
   value.c
   withdraw.c

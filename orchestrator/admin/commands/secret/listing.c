@@ -1,10 +1,11 @@
-/* listing: `enfilade secret list` and `history`, which show the verified envelopes that the nodes hold. */
+/* listing: `enfilade secret list`, `history` and `show`, which show the verified envelopes that the nodes hold. */
 #include "common/admission/holders.h"
 #include "common/admission/post_quantum.h"
 #include "common/base/clock.h"
 #include "common/documents/recovery.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/commands/secret/named.h"
+#include "orchestrator/admin/commands/secret/show.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/seal/payload_file.h"
@@ -33,6 +34,7 @@ struct listing {
     const char *name;   /* for `history`; else NULL */
     const char *prefix; /* for `list` */
     bool is_of_all_owners, is_of_removed;
+    bool shows_access; /* for `show`, which is `history` with more */
     struct remote *remote;
     struct remote_secret secret;         /* for `history` */
     const struct remote_envelopes *list; /* while the rows are collected */
@@ -229,7 +231,12 @@ static void write_row(const struct listing *l, const struct row *row, struct jso
     json_close(j, '}');
 }
 
-static void write_json(const struct listing *l, struct buf *out)
+static int write_access(const struct listing *l, struct json *j, struct buf *out, struct err *err)
+{
+    return l->shows_access && l->secret.current != NULL ? show_write(l->remote, l->secret.current, j, out, err) : 0;
+}
+
+static int write_json(const struct listing *l, struct buf *out, struct err *err)
 {
     struct json j;
     json_start(&j, out);
@@ -248,7 +255,9 @@ static void write_json(const struct listing *l, struct buf *out)
             write_row(l, &l->rows[i], &j);
         json_close(&j, ']');
     }
+    const int rc = write_access(l, &j, out, err);
     json_close(&j, '}');
+    return rc;
 }
 
 /* The bound of a removal is not printed, because it is the number of a record and not of a version. */
@@ -307,7 +316,7 @@ static void write_recovery(const struct listing *l, struct buf *out)
                    count);
 }
 
-static void write_table(const struct listing *l, struct buf *out)
+static int write_table(const struct listing *l, struct buf *out, struct err *err)
 {
     char issued[CLOCK_TEXT_LEN + 1];
     int width = (int)strlen("NAME"), version_width = (int)strlen("VERSION");
@@ -340,6 +349,7 @@ static void write_table(const struct listing *l, struct buf *out)
     write_closed(l, out);
     if (l->name == NULL && l->count + l->closed_count == 0)
         (void)fprintf(stderr, "enfilade: no %s were found\n", l->is_of_removed ? "removed versions" : "secrets");
+    return write_access(l, NULL, out, err);
 }
 
 static int print_listing(struct listing *l, struct err *err)
@@ -348,8 +358,11 @@ static int print_listing(struct listing *l, struct err *err)
     if (result == 0) {
         struct buf out;
         buf_init(&out, OUTPUT_MAX);
-        (l->options.json ? write_json : write_table)(l, &out);
-        result = cli_print(&out);
+        result = (l->options.json ? write_json : write_table)(l, &out, err);
+        if (result == 0)
+            result = cli_print(&out);
+        else
+            buf_done(&out);
     }
     free(l->rows);
     remote_secret_done(&l->secret);
@@ -417,4 +430,29 @@ const struct command command_secret_history = {
     .exit_codes = history_exit_codes,
     .locks_memory = true,
     .run = run_history,
+};
+
+static int run_show(void *arguments, struct operands operands, struct err *err)
+{
+    struct listing *l = arguments;
+    l->shows_access = true;
+    return run_history(l, operands, err);
+}
+
+static const char show_description[] =
+    "Lists the secret's versions. For the current one it prints the nodes that hold its shares, the failures that it "
+    "tolerates, the workloads and builds that its policy admits, and the smallest groups of people who could read or "
+    "destroy it without any workload. The answer comes from the signed documents. `enfilade network status` shows "
+    "which nodes serve now.";
+
+const struct command command_secret_show = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct listing, history_options),
+    .description = show_description,
+    .example = "enfilade secret show shop/db",
+    .exit_codes = history_exit_codes,
+    .locks_memory = true,
+    .run = run_show,
 };

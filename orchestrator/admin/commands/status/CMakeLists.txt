@@ -4,6 +4,7 @@ target_sources(enfilade-admin PRIVATE
   margin_report.c
   network_status.c
   network_watch.c
+  survey_access.c
   survey_command.c
   survey_findings.c
   survey_json.c

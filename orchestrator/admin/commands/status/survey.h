@@ -8,6 +8,7 @@
 
 #include "common/admission/impact.h"
 #include "common/documents/expiry.h"
+#include "orchestrator/admin/analysis/access_findings.h"
 #include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/remote/remote_consents.h"
 #include "orchestrator/cli/cli.h"
@@ -97,6 +98,9 @@ struct survey {
     struct survey_secret *secrets; /* the worst first */
     size_t secret_count, secret_total;
     struct err secrets_error; /* the list may be incomplete */
+
+    struct access_network network;
+    struct access_findings access; /* what single people can do; it does not affect `state` */
 
     struct remote_consents consents;
     struct change_pending changes;

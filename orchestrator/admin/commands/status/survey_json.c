@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_json.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
+#include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_secrets.h"
@@ -149,6 +150,7 @@ void survey_json_write(const struct survey *s, struct buf *out)
     json_close(&j, ']');
     json_number(&j, "secret_count", s->secret_total);
     put_secrets(s, "secrets", &j);
+    survey_access_write_json(s, &j);
     json_open(&j, "changes", '[');
     for (size_t i = 0; i < s->changes.count; i++)
         if (change_pending_is_open(&s->changes.at[i]))

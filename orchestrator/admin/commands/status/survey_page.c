@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_page.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/assets.h"
+#include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/commands/status/survey_picture.h"
@@ -169,8 +170,9 @@ void survey_page_write(const struct survey *s, struct buf *out)
 {
     html_head(out, "status", "Status", s->remote->network, asset_status_css());
     put_verdict(s, out);
+    survey_access_write_html(s, out);
     put_totals(s, out);
-    buf_str(out, s->secret_count > 0 ? "<h2>Stages</h2>\n" : "");
+    buf_str(out, s->secret_count > 0 ? "<h2>Policies</h2>\n" : "");
     if (s->secret_total > s->secret_count)
         buf_printf(out, "<p class=\"dim\">Only the %zu secrets with the smallest margins were examined.</p>\n",
                    s->secret_count);

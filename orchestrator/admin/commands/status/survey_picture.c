@@ -1,13 +1,14 @@
 /* survey_picture: builds the pictures from boxes, so that they wrap on a narrow screen. Colour is never the only sign.
  */
 #include "orchestrator/admin/commands/status/survey_picture.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_secrets.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include <string.h>
 
-#define GROUPS_SHOWN 6u
+#define POLICIES_SHOWN 64u
 #define NAMES_SHOWN 4u
 #define LINKS_NODES_MAX 24u
 
@@ -30,8 +31,7 @@ static bool has_member(const struct envelope_stage *stage, const char *node)
 
 static bool is_same_group(const struct survey_secret *a, const struct survey_secret *b)
 {
-    if (a->bears != b->bears || strcmp(a->why, b->why) != 0 || a->sharing->stage_count != b->sharing->stage_count ||
-        strcmp(a->envelope->envelope.policy_name, b->envelope->envelope.policy_name) != 0)
+    if (a->bears != b->bears || a->sharing->stage_count != b->sharing->stage_count)
         return false;
     for (size_t i = 0; i < a->sharing->stage_count; i++) {
         const struct envelope_stage *x = &a->sharing->stages[i], *y = &b->sharing->stages[i];
@@ -72,27 +72,49 @@ static void put_stage(const struct survey *s, const struct survey_secret *secret
         buf_printf(out, "</ul><em>%d spare %s%s</em></div>\n", state.bears, what, state.bears == 1 ? "" : "s");
 }
 
-/* Also marks the group's secrets as drawn. */
-static void put_group(const struct survey *s, size_t first, bool *is_drawn, struct buf *out)
+static void put_workloads(const struct survey *s, const struct survey_secret *secret, struct buf *out)
+{
+    const struct envelope *e = &secret->envelope->envelope;
+    struct access_names names = {.count = 0};
+    bool has_others = false;
+    if (secret->policy != NULL) {
+        const struct policy *p = &secret->policy->policy;
+        has_others = !access_workloads_each(&s->network, p, e, access_names_add, &names) ||
+                     access_workloads_admission(p, e, NULL) != ACCESS_REFUSED;
+    }
+    buf_str(out, "<div class=\"start\">");
+    html_text(out, access_names_describe(&names).text);
+    if (has_others)
+        buf_str(out, names.count > 0 ? ", and other workloads" : "workloads");
+    else if (names.count == 0)
+        buf_str(out, "no workload");
+    buf_str(out, "</div>\n");
+}
+
+/* Draws the policy's worst secret, which is the first, and marks all its secrets as drawn. */
+static void put_policy(const struct survey *s, size_t first, bool *is_drawn, struct buf *out)
 {
     const struct survey_secret *secret = &s->secrets[first];
     const char *class = survey_picture_margin_class(secret->bears);
-    size_t count = 0;
+    size_t count = 0, other_count = 0;
     buf_str(out, "<figure><figcaption><span>Policy <b>");
     html_text(out, secret->envelope->envelope.policy_name);
     buf_str(out, secret->sharing->template[0] != '\0' ? "</b>, template <b>" : "");
     html_text(out, secret->sharing->template);
     buf_printf(out, "</b></span><span class=\"badge %s\">", class);
     survey_text_margin(secret->bears, out);
-    buf_str(out, "</span></figcaption>\n<div class=\"walk\"><div class=\"start\">workload</div>\n");
+    buf_str(out, "</span></figcaption>\n<div class=\"walk\">");
+    put_workloads(s, secret, out);
     for (size_t i = 0; i < secret->sharing->stage_count; i++)
         put_stage(s, secret, i, out);
     buf_printf(out, "<div class=\"end %s\">", class);
     for (size_t i = first; i < s->secret_count; i++) {
-        if (is_drawn[i] || !is_same_group(secret, &s->secrets[i]))
+        if (strcmp(secret->envelope->envelope.policy_name, s->secrets[i].envelope->envelope.policy_name) != 0)
             continue;
         is_drawn[i] = true;
-        if (count++ >= NAMES_SHOWN)
+        const bool is_same = is_same_group(secret, &s->secrets[i]);
+        other_count += !is_same;
+        if (!is_same || count++ >= NAMES_SHOWN)
             continue;
         buf_str(out, "<code>");
         html_text(out, s->secrets[i].name);
@@ -100,20 +122,24 @@ static void put_group(const struct survey *s, size_t first, bool *is_drawn, stru
     }
     if (count > NAMES_SHOWN)
         buf_printf(out, "<small>and %zu more</small>", count - NAMES_SHOWN);
-    buf_str(out, "</div></div></figure>\n");
+    buf_str(out, "</div></div>");
+    if (other_count > 0)
+        buf_printf(out, "<p class=\"dim\">Secrets of this policy with other members or a larger margin: %zu.</p>",
+                   other_count);
+    buf_str(out, "</figure>\n");
 }
 
 void survey_picture_stages(const struct survey *s, struct buf *out)
 {
     bool is_drawn[SURVEY_SECRETS_MAX] = {false};
-    size_t group_count = 0, omitted = 0;
+    size_t policy_count = 0, omitted = 0;
     for (size_t i = 0; i < s->secret_count; i++) {
-        if (!is_drawn[i] && group_count++ < GROUPS_SHOWN)
-            put_group(s, i, is_drawn, out);
+        if (!is_drawn[i] && policy_count++ < POLICIES_SHOWN)
+            put_policy(s, i, is_drawn, out);
         omitted += !is_drawn[i];
     }
     if (omitted > 0)
-        buf_printf(out, "<p class=\"dim\">%zu more secrets have other members, and no smaller margin.</p>\n", omitted);
+        buf_printf(out, "<p class=\"dim\">%zu more secrets have other policies, and no smaller margin.</p>\n", omitted);
 }
 
 /* ---- nodes */

@@ -4,7 +4,7 @@
 
 #include "orchestrator/admin/commands/status/survey.h"
 
-/* One picture for each group of secrets that have the same stages, members and margin, the worst first. */
+/* One picture for each policy that has secrets, the worst first. */
 void survey_picture_stages(const struct survey *s, struct buf *out);
 /* A card for each node, and a table of the connections between them. */
 void survey_picture_nodes(const struct survey *s, struct buf *out);

@@ -1,5 +1,6 @@
 /* survey_take: takes the parts of a survey in order, and collects the expiry dates. */
 #include "orchestrator/admin/commands/status/survey_take.h"
+#include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_secrets.h"
@@ -87,6 +88,7 @@ int survey_take(struct remote *r, const struct cli_list *without, struct survey 
         (void)err_set(&ret->secrets_error, ERR_UNAVAILABLE, "no node answers");
         ret->changes_error = ret->secrets_error;
     }
+    TRY(survey_access_take(ret, err));
     TRY(take_expiries(ret, err));
     return survey_findings_take(ret, err);
 }
@@ -95,6 +97,7 @@ void survey_take_done(struct survey *s)
 {
     change_pending_done(&s->changes);
     remote_consents_done(&s->consents);
+    access_network_close(&s->network);
     survey_secrets_done(s);
     survey_nodes_done(s);
     arena_done(&s->memory);

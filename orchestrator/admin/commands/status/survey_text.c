@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/commands/status/health_report.h"
+#include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
@@ -216,6 +217,7 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     put_payloads(s, out);
     put_changes(s, out);
     put_expiries(s, out);
+    survey_access_write(s, out);
     put_secrets_at_risk(s, secret_max, out);
     buf_str(out, s->finding_count > 0 ? "\nFindings:\n" : "");
     for (size_t i = 0; i < s->finding_count; i++)

@@ -1,0 +1,181 @@
+/* access: decides which factors somebody can meet with a machine of their own. */
+#include "orchestrator/admin/analysis/access.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "common/evidence/issuer_signers.h"
+#include "common/factors/approvals.h"
+#include "common/factors/device.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
+#include "common/factors/network.h"
+#include "common/factors/quota.h"
+#include "common/factors/time.h"
+#include "common/factors/vouched.h"
+#include <string.h>
+
+void access_network_open(struct access_network *n)
+{
+    n->ids = (struct row_set){.column = DEVICE_ID};
+    n->has_all_devices = n->inventory != NULL && devices_index(n->inventory, NULL, &n->ids, NULL) == 0;
+}
+
+void access_network_close(struct access_network *n)
+{
+    row_set_done(&n->ids);
+}
+
+/* ---- the names that the inventory role can use */
+
+enum name_use { NAME_FIXED, NAME_TAKES_KEY, NAME_TAKES_TPM };
+
+/* This follows succession_inventory. A listed device keeps its hardware, but may get another key and further hardware.
+ * A device without any hardware keeps its key. */
+static enum name_use use_of(const struct access_network *n, const struct device_pattern *p)
+{
+    struct device d;
+    if (p->has_star)
+        return NAME_TAKES_TPM;
+    if (revoked_check_device(n->status, bytes_str(p->head), NULL) == ERR_REVOKED)
+        return NAME_FIXED;
+    if (n->inventory == NULL || !devices_in_index(n->inventory, &n->ids, p->head, &d))
+        return NAME_TAKES_TPM;
+    if (!bytes_is_zero(BYTES_OF(d.ak_hash)))
+        return NAME_TAKES_KEY;
+    return bytes_is_zero(BYTES_OF(d.ek_hash)) && d.chip_id_len == 0 ? NAME_FIXED : NAME_TAKES_TPM;
+}
+
+static void find_usable_names(struct access *a, size_t stage)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    const size_t count = factors_leaves(&a->policy->stages[stage].factors, leaves);
+    for (size_t i = 0; i < count; i++) {
+        const struct device_name_terms *t = leaves[i]->terms;
+        for (size_t k = 0; leaves[i]->type == &device_name_factor && k < t->count; k++) {
+            const enum name_use use = use_of(a->network, &t->patterns[k]);
+            a->names_for_key[stage] |= (uint64_t)(use != NAME_FIXED) << i;
+            a->names_for_tpm[stage] |= (uint64_t)(use == NAME_TAKES_TPM) << i;
+        }
+    }
+}
+
+int access_open(const struct access_network *n, const struct document *policy, struct access *ret, struct err *err)
+{
+    *ret = (struct access){.network = n, .policy = &policy->policy};
+    for (size_t i = 0; i < ret->policy->stage_count; i++)
+        find_usable_names(ret, i);
+    return access_people_open(n->root, n->roster, policy, &ret->people, err);
+}
+
+void access_close(struct access *a)
+{
+    access_people_close(&a->people);
+}
+
+/* ---- one factor */
+
+unsigned access_count_signers(const struct access *a, const struct access_group *g, const struct note_key *keys,
+                              size_t count)
+{
+    const struct document *status = a->network->status;
+    unsigned held = 0;
+    for (size_t i = 0; i < count; i++)
+        held += access_group_has_key(g, keys[i].public) &&
+                (status == NULL || !status_revokes(status, REVOKED_APPROVER, BYTES_OF(keys[i].public)));
+    return held;
+}
+
+static bool gives_rule(const struct reference *want, enum rule_kind kind, const char *key)
+{
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
+        const struct claim_rule *rule = &want->known->rules[i];
+        if (want->terms[i].is_given && rule->kind == kind && (key == NULL || strcmp(rule->key, key) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* The owner of a TPM extends its PCRs to any value, and anybody can buy a certified one. In a cloud project only its
+ * members can start one. The host of a TEE that may be debugged reads the secret from its memory. */
+static bool can_show(const struct access *a, const struct access_powers *h, const struct reference *want,
+                     bool has_enrolled_tpm)
+{
+    const struct issuer_signers *issuer = want->issuer;
+    if (reference_needs_enrolment(want))
+        return has_enrolled_tpm;
+    if (want->known->is_enrolled)
+        return !gives_rule(want, RULE_TEXT, "gce_project");
+    if (h->has_issuer && want->known->subject == OF_CALLER)
+        return true;
+    if (issuer != NULL && access_count_signers(a, h->group, issuer->signers, issuer->count) >= issuer->threshold)
+        return true;
+    return want->known->subject == OF_ACCESSORY || reference_allows(want, &caveat_debug) ||
+           (h->has_verifier && gives_rule(want, RULE_KEYS, NULL));
+}
+
+static bool can_vouch(const struct access *a, const struct access_powers *h, const struct vouched_terms *t)
+{
+    struct vouchers own = {.count = 0};
+    if (h->voucher != NULL)
+        vouchers_add(&own, h->voucher);
+    return h->has_all_vouchers || vouched_holds(t, &own) ||
+           access_count_signers(a, h->group, t->signers, t->signer_count) >= t->count;
+}
+
+static bool can_approve(const struct access *a, const struct access_group *g, const struct approvals_terms *t)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < t->set->count; i++)
+        count += access_count_signers(a, g, &t->set->people[i].key, 1);
+    return count >= t->count;
+}
+
+/* Whether a name of the inventory is met depends on the stage, and is decided by the caller. */
+static bool can_meet(const struct access *a, const struct access_powers *h, const struct factor *leaf,
+                     bool has_enrolled_tpm)
+{
+    if (evidence_of(leaf) != NULL)
+        return can_show(a, h, leaf->terms, has_enrolled_tpm);
+    if (leaf->type == &vouched_factor)
+        return h->has_inventory && can_vouch(a, h, leaf->terms);
+    if (leaf->type == &approvals_factor)
+        return can_approve(a, h->group, leaf->terms);
+    if (device_name_is_spiffe(leaf) || leaf->type == &device_ca_factor)
+        return h->has_ca;
+    if (leaf->type == &device_factor)
+        return h->has_inventory;
+    if (leaf->type == &device_name_factor)
+        return h->has_root;
+    return leaf->type == &time_factor || leaf->type == &network_factor || leaf->type == &quota_factor;
+}
+
+/* ---- stages */
+
+static bool passes_as(const struct access *a, const struct policy_stage *stage, const struct access_powers *h,
+                      uint64_t names, bool has_enrolled_tpm)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    const size_t count = factors_leaves(&stage->factors, leaves);
+    uint64_t met = names;
+    for (size_t i = 0; i < count; i++)
+        met |= (uint64_t)can_meet(a, h, leaves[i], has_enrolled_tpm) << i;
+    return factors_hold(&stage->factors, met);
+}
+
+/* The inventory may change between two stages of one walk, so each stage is decided by itself. */
+bool access_passes_stage(const struct access *a, const struct policy_stage *stage, struct access_powers powers)
+{
+    const ptrdiff_t index = stage - a->policy->stages;
+    powers.has_inventory |= powers.has_root;
+    if (!powers.has_inventory)
+        return passes_as(a, stage, &powers, 0, false);
+    return passes_as(a, stage, &powers, a->names_for_tpm[index], true) ||
+           passes_as(a, stage, &powers, a->names_for_key[index], false);
+}
+
+bool access_passes(const struct access *a, const struct policy_template *t, struct access_powers powers)
+{
+    for (size_t i = 0; i < t->stage_count; i++)
+        if (!access_passes_stage(a, &t->stages[i], powers))
+            return false;
+    return true;
+}

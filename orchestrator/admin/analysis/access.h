@@ -1,0 +1,52 @@
+/* access: decides whether a group of people could read or destroy a secret without its workload.
+ *
+ * `policy lint`, `plan`, `secret show` and `network status` all get their answers from here. The analysis assumes that
+ * the group calls from an allowed address at an allowed time, and that it cannot forge a vendor's evidence. No document
+ * says who holds a device CA's key, so every group is assumed to have it. Nothing here does I/O. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_H
+
+#include "common/documents/row_set.h"
+#include "orchestrator/admin/analysis/access_people.h"
+
+struct access_network { /* the caller sets the first four members; they are borrowed, and NULL if unknown */
+    const struct document *root, *inventory, *status;
+    const struct roster *roster;
+    struct row_set ids;   /* of the inventory's parts */
+    bool has_all_devices; /* otherwise a name that is not found counts as free */
+};
+void access_network_open(struct access_network *n);
+void access_network_close(struct access_network *n);
+
+struct access { /* one policy in a network */
+    const struct access_network *network;
+    const struct policy *policy;
+    struct access_people people;
+    /* For each stage, a bit for each `device_name` leaf under which the inventory role can list a key of its own, and
+     * for each under which it can list a TPM of its own too. */
+    uint64_t names_for_key[STAGES_ALL_MAX], names_for_tpm[STAGES_ALL_MAX];
+};
+/* Call access_close also after an error. Errors: those of access_people_open. */
+MUST_CHECK int access_open(const struct access_network *n, const struct document *policy, struct access *ret,
+                           struct err *err);
+void access_close(struct access *a);
+
+/* ---- passing the factors */
+
+struct access_powers {
+    bool has_ca, has_inventory;
+    bool has_root;                    /* can free the name of any workload, and appoint the inventory role */
+    bool has_verifier;                /* a key that the policy trusts to sign evidence */
+    bool has_issuer;                  /* can issue any signed token */
+    const struct note_key *voucher;   /* NULL, or a key that signs vouchers */
+    bool has_all_vouchers;            /* all keys that sign vouchers */
+    const struct access_group *group; /* NULL, or people with their keys for approvals, vouchers and tokens */
+};
+bool access_passes_stage(const struct access *a, const struct policy_stage *stage, struct access_powers powers);
+bool access_passes(const struct access *a, const struct policy_template *t, struct access_powers powers);
+
+/* Counts the keys that the group has, and that the status does not revoke. */
+unsigned access_count_signers(const struct access *a, const struct access_group *g, const struct note_key *keys,
+                              size_t count);
+
+#endif

@@ -1,0 +1,156 @@
+/* access_findings: tries each person, and then each combination of people in the order of their size. */
+#include "orchestrator/admin/analysis/access_findings.h"
+#include "orchestrator/base/words.h"
+#include <string.h>
+
+#define COMBINATIONS_MAX 100000u /* of one size */
+
+/* ---- one person */
+
+const struct access_finding *access_findings_match(const struct access_findings *f, const struct access_finding *like)
+{
+    for (size_t i = 0; i < f->count; i++)
+        if (f->at[i].way == like->way && strcmp(f->at[i].who, like->who) == 0)
+            return &f->at[i];
+    return NULL;
+}
+
+static void add(struct access_findings *f, const char *who, const struct access_way *way, const char *policy)
+{
+    struct access_finding added = {.way = way};
+    struct buf printable;
+    buf_init(&printable, 4 * sizeof(added.who));
+    buf_printable(&printable, bytes_str(who));
+    const char *text = buf_cstr(&printable);
+    words_copy(added.who, sizeof(added.who), text != NULL ? text : "?");
+    buf_done(&printable);
+    words_copy(added.first_policy, sizeof(added.first_policy), policy);
+
+    const struct access_finding *known = access_findings_match(f, &added);
+    const size_t index = known != NULL ? (size_t)(known - f->at) : f->count;
+    if (index == ACCESS_FINDINGS_MAX) {
+        f->has_more = true;
+        return;
+    }
+    if (known == NULL)
+        f->at[f->count++] = added;
+    f->at[index].policy_count += strcmp(f->at[index].last_policy, policy) != 0;
+    words_copy(f->at[index].last_policy, sizeof(added.last_policy), policy);
+}
+
+static bool owns_everything(const struct access_question *q)
+{
+    const struct policy *p = q->access->policy;
+    if (q->envelope != NULL)
+        return access_group_has_key(q->group, q->envelope->owner);
+    for (size_t i = 0; i < p->owner_count; i++)
+        if (!access_group_has_key(q->group, p->owners[i].public))
+            return false;
+    return true;
+}
+
+void access_findings_add(struct access_findings *f, const struct access *a, const struct envelope *envelope)
+{
+    struct access_group group = {.people = &a->people};
+    const struct access_question q = {a, envelope, &group};
+    const struct access_way *unnamed = access_ways_find(&q, ACCESS_READS);
+    if (unnamed != NULL)
+        add(f, unnamed->holder, unnamed, a->policy->name);
+    group.count = 1;
+    for (size_t i = 0; i < a->people.count; i++) {
+        group.persons[0] = i;
+        if (a->people.at[i].person != i || owns_everything(&q))
+            continue;
+        for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
+            const struct access_way *way = access_ways_find(&q, effect);
+            if (way != NULL)
+                add(f, a->people.at[i].name, way, a->policy->name);
+        }
+    }
+}
+
+struct description access_findings_describe(const struct access_finding *f)
+{
+    static const char *const effects[ACCESS_EFFECTS] = {"read a secret", "read a secret that is stored later",
+                                                        "destroy a secret"};
+    struct description text = {""};
+    description_add(&text, "", "%s%s can %s under policy %s", f->who, f->way->holder == NULL ? " alone" : "",
+                    effects[f->way->effect], f->first_policy);
+    if (f->policy_count > 1)
+        description_add(&text, " ", "and %zu more", f->policy_count - 1);
+    description_add(&text, ", ", "%s", f->way->how);
+    return text;
+}
+
+/* ---- groups */
+
+/* Somebody who has only a name is an operator or holds a recovery key, and matters only with a share. */
+static bool matters(const struct access *a, const struct envelope *envelope, size_t person)
+{
+    const struct access_group alone = {&a->people, {person}, 1};
+    for (size_t i = person; i < a->people.count; i++)
+        if (a->people.at[i].person == person && a->people.at[i].key != NULL)
+            return true;
+    for (size_t i = 0; i < envelope->recovery.count; i++)
+        if (access_group_has_name(&alone, envelope->recovery.shares[i].name))
+            return true;
+    return access_ways_has_member(&(struct access_question){a, envelope, &alone});
+}
+
+/* Advances to the next combination of `size` ascending numbers below `count`. Returns false after the last. */
+static bool advance(size_t *chosen, size_t size, size_t count)
+{
+    size_t i = size;
+    while (i > 0 && chosen[i - 1] == count - size + i - 1)
+        i--;
+    if (i == 0)
+        return false;
+    chosen[i - 1]++;
+    for (; i < size; i++)
+        chosen[i] = chosen[i - 1] + 1;
+    return true;
+}
+
+struct search {
+    const struct access *access;
+    const struct envelope *envelope;
+    enum access_effect effect;
+    uint16_t persons[ACCESS_ENTRIES_MAX];
+    size_t count;
+};
+
+static void try_size(const struct search *s, size_t size, struct access_groups *found)
+{
+    struct access_group group = {.people = &s->access->people, .count = size};
+    size_t chosen[ACCESS_GROUP_MAX] = {0};
+    for (size_t i = 0; i < size; i++)
+        chosen[i] = i;
+    do {
+        for (size_t i = 0; i < size; i++)
+            group.persons[i] = s->persons[chosen[i]];
+        const struct access_way *way =
+            access_ways_find(&(struct access_question){s->access, s->envelope, &group}, s->effect);
+        if (way == NULL || found->total++ >= ACCESS_GROUPS_MAX)
+            continue;
+        found->at[found->count].group = group;
+        found->at[found->count++].way = way;
+    } while (advance(chosen, size, s->count));
+}
+
+void access_findings_smallest(const struct access *a, const struct envelope *envelope, enum access_effect effect,
+                              struct access_groups *ret)
+{
+    struct search s = {.access = a, .envelope = envelope, .effect = effect};
+    uint64_t combinations = 1;
+    for (size_t i = 0; i < a->people.count; i++)
+        if (a->people.at[i].person == i && matters(a, envelope, i))
+            s.persons[s.count++] = (uint16_t)i;
+    *ret = (struct access_groups){.count = 0};
+    for (size_t size = 1; ret->total == 0 && size <= s.count && size <= ACCESS_GROUP_MAX; size++) {
+        combinations = combinations * (s.count - size + 1) / size;
+        if (combinations > COMBINATIONS_MAX)
+            return;
+        try_size(&s, size, ret);
+        ret->searched = size;
+    }
+}

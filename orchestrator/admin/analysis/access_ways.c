@@ -1,0 +1,274 @@
+/* access_ways: lists the ways in a table. Within one effect, a way that needs fewer powers comes first. */
+#include "orchestrator/admin/analysis/access_ways.h"
+#include "common/factors/evidence.h"
+#include <string.h>
+
+/* ---- what a group has */
+
+static bool has_role(const struct access_question *q, enum role role)
+{
+    const struct document *root = q->access->network->root;
+    unsigned count = 0;
+    for (size_t i = 0; root != NULL && i < root->root.role[role].count; i++)
+        count += access_group_has_key(q->group, root->root.role[role].keys[i].public);
+    return root != NULL && count >= root->root.role[role].threshold;
+}
+
+static bool has_or_appoints(const struct access_question *q, enum role role)
+{
+    return has_role(q, role) || has_role(q, ROLE_ROOT);
+}
+
+struct shares {
+    unsigned own, others; /* a member that has left the roster is in neither */
+};
+
+/* A revoked node serves no walk, but keeps its shares. */
+static struct shares count_shares(const struct access_question *q, const struct envelope_stage *stage)
+{
+    const struct roster *roster = q->access->network->roster;
+    struct shares count = {0, 0};
+    for (size_t i = 0; roster != NULL && i < roster->count; i++)
+        for (size_t k = 0; k < stage->count; k++) {
+            if (strcmp(stage->members[k].node, roster->nodes[i].name) != 0)
+                continue;
+            const bool is_own = access_group_has_name(q->group, roster->nodes[i].operator_);
+            count.own += is_own;
+            count.others += !is_own;
+        }
+    return count;
+}
+
+bool access_ways_has_member(const struct access_question *q)
+{
+    for (size_t i = 0; i < q->envelope->stage_count; i++)
+        if (count_shares(q, &q->envelope->stages[i]).own > 0)
+            return true;
+    return false;
+}
+
+static unsigned count_recovery_shares(const struct access_question *q)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < q->envelope->recovery.count; i++)
+        count += access_group_has_name(q->group, q->envelope->recovery.shares[i].name);
+    return count;
+}
+
+/* ---- reading */
+
+/* An envelope opens under the templates that it is sealed for. */
+static bool passes(const struct access_question *q, struct access_powers powers)
+{
+    const struct policy *p = q->access->policy;
+    for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++)
+        if ((q->envelope == NULL || envelope_sharing(q->envelope, t->name) != NULL) &&
+            access_passes(q->access, t, powers))
+            return true;
+    return false;
+}
+
+static bool by_anybody(const struct access_question *q)
+{
+    return passes(q, (struct access_powers){.has_ca = false});
+}
+
+static bool by_device_ca(const struct access_question *q)
+{
+    return passes(q, (struct access_powers){.has_ca = true});
+}
+
+static bool by_issuer(const struct access_question *q)
+{
+    return passes(q, (struct access_powers){.has_ca = true, .has_issuer = true});
+}
+
+static bool by_verifier(const struct access_question *q)
+{
+    return passes(q, (struct access_powers){.has_ca = true, .has_verifier = true});
+}
+
+static bool by_own_keys(const struct access_question *q)
+{
+    return !by_device_ca(q) && passes(q, (struct access_powers){.has_ca = true, .group = q->group});
+}
+
+static bool by_inventory(const struct access_question *q)
+{
+    return has_role(q, ROLE_INVENTORY) &&
+           passes(q, (struct access_powers){.has_ca = true, .has_inventory = true, .group = q->group});
+}
+
+static bool by_root(const struct access_question *q)
+{
+    return has_role(q, ROLE_ROOT) &&
+           passes(q, (struct access_powers){.has_ca = true, .has_root = true, .group = q->group});
+}
+
+struct build_search {
+    const struct access_question *question;
+    bool has_signers, has_pcr11_key;
+};
+
+static void check_builds(void *arg, const struct reference *want)
+{
+    struct build_search *s = arg;
+    const struct build_terms *t = want->builds;
+    const unsigned count = access_count_signers(s->question->access, s->question->group, t->signers, t->signer_count);
+    s->has_signers |= t->signer_count > 0 && count >= t->threshold;
+    s->has_pcr11_key |= t->pcr11_key_count > 0;
+}
+
+static struct build_search search_builds(const struct access_question *q)
+{
+    struct build_search s = {.question = q};
+    for (size_t i = 0; i < q->access->policy->stage_count; i++)
+        evidence_each_with_builds(&q->access->policy->stages[i].factors, check_builds, &s);
+    return s;
+}
+
+static bool by_build(const struct access_question *q)
+{
+    return search_builds(q).has_signers;
+}
+
+static bool by_pcr11_key(const struct access_question *q)
+{
+    return search_builds(q).has_pcr11_key;
+}
+
+/* For each stage, the group needs either enough shares or its factors. */
+static bool opens_sharing(const struct access_question *q, const struct envelope_sharing *sharing)
+{
+    const struct policy_template *t = policy_template(q->access->policy, sharing->template);
+    const struct access_powers powers = {.has_ca = true,
+                                         .has_inventory = has_role(q, ROLE_INVENTORY),
+                                         .has_root = has_role(q, ROLE_ROOT),
+                                         .group = q->group};
+    bool uses_shares = false;
+    for (size_t i = 0; i < sharing->stage_count; i++) {
+        if (count_shares(q, &sharing->stages[i]).own >= sharing->stages[i].need)
+            uses_shares = true;
+        else if (t == NULL || i >= t->stage_count || !access_passes_stage(q->access, &t->stages[i], powers))
+            return false;
+    }
+    return uses_shares;
+}
+
+static bool by_shares(const struct access_question *q)
+{
+    for (size_t i = 0; q->envelope != NULL && i < q->envelope->sharing_count; i++)
+        if (opens_sharing(q, &q->envelope->sharings[i]))
+            return true;
+    return false;
+}
+
+static bool by_recovery(const struct access_question *q)
+{
+    const struct policy_recovery *all = &q->access->policy->recovery;
+    unsigned count = 0;
+    if (q->envelope != NULL)
+        return q->envelope->recovery.count > 0 && count_recovery_shares(q) >= q->envelope->recovery.need;
+    for (size_t i = 0; i < all->count; i++)
+        count += access_group_has_name(q->group, all->keys[i].name);
+    return all->count > 0 && count >= all->need;
+}
+
+static bool by_owner(const struct access_question *q)
+{
+    return q->envelope != NULL && access_group_has_key(q->group, q->envelope->owner) && has_or_appoints(q, ROLE_POLICY);
+}
+
+static bool by_roster(const struct access_question *q)
+{
+    return has_role(q, ROLE_ROSTER);
+}
+
+static bool by_appointed_roster(const struct access_question *q)
+{
+    return has_role(q, ROLE_ROOT);
+}
+
+/* ---- destroying */
+
+static bool by_erasing(const struct access_question *q)
+{
+    const struct envelope *e = q->envelope;
+    bool opens = false;
+    if (e == NULL || (e->recovery.count > 0 && e->recovery.count - count_recovery_shares(q) >= e->recovery.need))
+        return false;
+    for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++) {
+        bool opens_now = true, opens_afterwards = true;
+        for (const struct envelope_stage *stage = s->stages; stage < s->stages + s->stage_count; stage++) {
+            const struct shares count = count_shares(q, stage);
+            opens_now &= count.own + count.others >= stage->need;
+            opens_afterwards &= count.others >= stage->need;
+        }
+        if (opens_afterwards)
+            return false;
+        opens |= opens_now;
+    }
+    return opens;
+}
+
+/* Below level 4, nodes may run release 0.3, which deletes what the status withdraws. */
+static bool by_withdrawal(const struct access_question *q)
+{
+    const struct document *status = q->access->network->status;
+    return status != NULL && status->status.level >= LEVEL_ONLINE && status->status.level < LEVEL_OWNER_RECORDS &&
+           has_or_appoints(q, ROLE_STATUS);
+}
+
+#define THRESHOLD_FIX(role) "Give the " role " role three holders and a threshold of 2"
+#define OWNER_FIX "Give the policy role to people who own no secrets"
+
+static const struct access_way ways[] = {
+    {"anybody", ACCESS_READS, "anybody who can connect to the nodes", "because no stage asks for more",
+     "Name the workloads in the policy, and require their evidence", by_anybody},
+    {"device-ca", ACCESS_READS, "the holder of a device CA's key", "by issuing a certificate to their own machine",
+     "Name the workloads in the policy, and require their evidence", by_device_ca},
+    {"issuer", ACCESS_READS, "the issuer of the signed tokens", "by issuing a token to themselves",
+     "Also require an enrolled workload or evidence from hardware", by_issuer},
+    {"verifier", ACCESS_READS, "the holder of a key in `keys`", "by signing false evidence",
+     "Also require an enrolled workload", by_verifier},
+    {"pcr11-keys", ACCESS_READS, "the holder of a key in `pcr11_keys`",
+     "by signing code of their own that a workload then runs", "Use `builds` with a threshold of 2 instead",
+     by_pcr11_key},
+    {"signers", ACCESS_READS, NULL, "by signing the approvals or token keys for their own machine",
+     "Require two signers in the policy", by_own_keys},
+    {"inventory", ACCESS_READS, NULL, "by enrolling a machine of their own",
+     THRESHOLD_FIX("inventory") ", or add `vouched` to the policy", by_inventory},
+    {"root", ACCESS_READS, NULL, "by using the root role to enrol a machine of their own", THRESHOLD_FIX("root"),
+     by_root},
+    {"builds", ACCESS_READS, NULL, "by signing code of their own that a workload then runs",
+     "Raise the `threshold` of `builds`", by_build},
+    {"shares", ACCESS_READS, NULL, "by using the shares in their nodes",
+     "Add nodes of other operators, and store the secrets again", by_shares},
+    {"recovery", ACCESS_READS, NULL, "by using their recovery keys",
+     "Raise the `need` of `recovery`, and store the secrets again", by_recovery},
+    {"rules", ACCESS_READS, NULL, "by signing a weaker policy as its owner and as the policy role", OWNER_FIX,
+     by_owner},
+    {"roster", ACCESS_READS_LATER, NULL, "by adding nodes of their own", THRESHOLD_FIX("roster"), by_roster},
+    {"root-roster", ACCESS_READS_LATER, NULL, "by using the root role to add nodes of their own", THRESHOLD_FIX("root"),
+     by_appointed_roster},
+    {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
+     "Add nodes of other operators or recovery keys, and store the secrets again", by_erasing},
+    {"withdraw", ACCESS_DESTROYS, NULL, "by withdrawing it with a status key", "Raise the network's level to 4",
+     by_withdrawal},
+    {"destroy", ACCESS_DESTROYS, NULL, "by signing `secret destroy` as its owner and as the policy role", OWNER_FIX,
+     by_owner},
+};
+
+const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect)
+{
+    for (const struct access_way *w = ways; w < ways + sizeof(ways) / sizeof(ways[0]); w++)
+        if (w->effect == effect && (w->holder != NULL) == (q->group->count == 0) && w->is_open(q))
+            return w;
+    return NULL;
+}
+
+const char *access_ways_effect_name(enum access_effect effect)
+{
+    static const char *const names[ACCESS_EFFECTS] = {"read", "read_later", "destroy"};
+    return names[effect];
+}

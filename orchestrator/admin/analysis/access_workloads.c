@@ -1,0 +1,85 @@
+/* access_workloads: evaluates the factor trees with and without the workload's name. */
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "common/factors/device.h"
+#include "common/factors/evidence.h"
+#include "common/factors/vouched.h"
+#include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/base/words.h"
+
+struct caller {
+    const struct device *device; /* or NULL */
+    bool uses_name;
+};
+
+static bool may_meet(const struct factor *leaf, const void *arg)
+{
+    const struct caller *c = arg;
+    if (leaf->type == &device_name_factor && !device_name_is_spiffe(leaf))
+        return c->device != NULL && c->uses_name && device_name_holds(leaf->terms, c->device->id);
+    if (leaf->type == &device_factor || leaf->type == &vouched_factor)
+        return c->device != NULL;
+    if (leaf->type == &evidence_factor && reference_needs_enrolment(leaf->terms))
+        return evidence_of(leaf) != NULL && c->device != NULL && !bytes_is_zero(BYTES_OF(c->device->ak_hash));
+    return true;
+}
+
+static bool admits(const struct policy *p, const struct envelope *envelope, struct caller caller)
+{
+    for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++)
+        if ((envelope == NULL || envelope_sharing(envelope, t->name) != NULL) &&
+            lint_template_is_passable(t, may_meet, &caller))
+            return true;
+    return false;
+}
+
+enum access_admission access_workloads_admission(const struct policy *p, const struct envelope *envelope,
+                                                 const struct device *d)
+{
+    if (!admits(p, envelope, (struct caller){d, true}))
+        return ACCESS_REFUSED;
+    return admits(p, envelope, (struct caller){d, false}) ? ACCESS_BY_FACTORS : ACCESS_BY_NAME;
+}
+
+struct listing {
+    const struct document *status;
+    const struct policy *policy;
+    const struct envelope *envelope;
+    access_workloads_visit visit;
+    void *arg;
+};
+
+static int visit_if_admitted(void *arg, const struct device *d)
+{
+    const struct listing *l = arg;
+    if (admits(l->policy, l->envelope, (struct caller){d, true}) &&
+        revoked_check_device(l->status, bytes_str(d->id), NULL) != ERR_REVOKED)
+        l->visit(l->arg, d->id);
+    return 0;
+}
+
+bool access_workloads_each(const struct access_network *n, const struct policy *p, const struct envelope *envelope,
+                           access_workloads_visit visit, void *arg)
+{
+    struct listing l = {n->status, p, envelope, visit, arg};
+    return n->inventory != NULL && devices_each(n->inventory, visit_if_admitted, &l, NULL) == 0;
+}
+
+void access_names_add(void *names, const char *name)
+{
+    struct access_names *list = names;
+    if (list->count < ACCESS_NAMES_SHOWN)
+        words_copy(list->at[list->count], sizeof(name_text), name);
+    list->count++;
+}
+
+struct description access_names_describe(const struct access_names *names)
+{
+    struct description text = {""};
+    for (size_t i = 0; i < names->count && i < ACCESS_NAMES_SHOWN; i++)
+        description_add(&text, i + 1 == names->count ? " and " : ", ", "%s", names->at[i]);
+    if (names->count > ACCESS_NAMES_SHOWN)
+        description_add(&text, " and ", "%zu more", names->count - ACCESS_NAMES_SHOWN);
+    return text;
+}

@@ -1,0 +1,347 @@
+/* describe_access: compares who can open what before and after a change, and adds lint's warnings. */
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "common/documents/shelf_parts.h"
+#include "orchestrator/admin/analysis/access_findings.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/lint.h"
+#include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/change/describe_inside.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define WARNINGS_SHOWN 16u /* of one policy */
+
+enum side { BEFORE, AFTER, SIDES };
+
+struct compared_policy {
+    const struct document *version[SIDES]; /* NULL where it is not in force */
+    bool has_new_rules;
+    struct access_names named, unnamed, lost; /* workloads that it newly admits, by name or not, and no longer admits */
+};
+
+struct comparison {
+    const struct change *change;
+    struct access_network network[SIDES];
+    struct compared_policy *policies;
+    size_t policy_count;
+    struct access_names unused; /* new workloads that no policy admits */
+    struct access_findings findings[SIDES];
+};
+
+/* ---- the two states */
+
+static bool has_edit(const struct change *c, enum change_edit_kind kind, const char *name)
+{
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
+        for (size_t i = 0; i < phase->edit_count; i++)
+            if (phase->edits[i].kind == kind && (name == NULL || strcmp(phase->edits[i].name, name) == 0))
+                return true;
+    return false;
+}
+
+/* A change has only the parts that it replaces or adds. Parts are found by their hash, so `r` cannot alter them. */
+static void open_network(const struct change *c, size_t phases, const struct remote *r, struct access_network *ret)
+{
+    ret->root = change_find(c, phases, DOCUMENT_ROOT, "");
+    ret->roster = &change_find(c, phases, DOCUMENT_ROSTER, "")->roster;
+    ret->inventory = change_find(c, phases, DOCUMENT_INVENTORY, "");
+    ret->status = change_find(c, phases, DOCUMENT_STATUS, "");
+    if (r != NULL) {
+        shelf_share_parts(r->shelf, ret->inventory->parts);
+        shelf_share_parts(r->shelf, ret->status->parts);
+    }
+    access_network_open(ret);
+}
+
+static bool is_halted(const struct document *status, const char *policy)
+{
+    for (size_t i = 0; i < status->status.halt_count; i++)
+        if (strcmp(status->status.halts[i].policy, policy) == 0)
+            return true;
+    return false;
+}
+
+static bool have_same_rules(const struct document *a, const struct document *b)
+{
+    struct buf first, second;
+    buf_init(&first, DOCUMENT_MAX);
+    buf_init(&second, DOCUMENT_MAX);
+    policy_body_write(a->text, &first);
+    policy_body_write(b->text, &second);
+    const bool is_same = buf_ok(&first) && buf_ok(&second) && bytes_equal(buf_view(&first), buf_view(&second));
+    buf_done(&first);
+    buf_done(&second);
+    return is_same;
+}
+
+static void add_policy(struct comparison *k, const char *name, const struct document *before)
+{
+    const struct change *c = k->change;
+    const struct document *after = change_find(c, c->phase_count, DOCUMENT_POLICY, name);
+    if (is_halted(k->network[BEFORE].status, name))
+        before = NULL;
+    if (is_halted(k->network[AFTER].status, name) || has_edit(c, CHANGE_HALT_POLICY, name))
+        after = NULL;
+    struct compared_policy *p = &k->policies[k->policy_count];
+    *p = (struct compared_policy){.version = {before, after}, .has_new_rules = before != after};
+    if (before != NULL && after != NULL && before != after)
+        p->has_new_rules = !have_same_rules(before, after);
+    k->policy_count += before != NULL || after != NULL;
+}
+
+static bool has_policy(const struct comparison *k, const char *name)
+{
+    for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++)
+        if (strcmp(p->version[p->version[AFTER] != NULL ? AFTER : BEFORE]->name, name) == 0)
+            return true;
+    return false;
+}
+
+static int find_policies(struct comparison *k, struct err *err)
+{
+    const struct change *c = k->change;
+    const struct status *status = &c->base_status->status;
+    k->policies = calloc(status->document_count + c->document_count + 1, sizeof(*k->policies));
+    if (k->policies == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < status->document_count; i++)
+        if (status->documents[i].type == DOCUMENT_POLICY)
+            add_policy(k, status->documents[i].name, change_draft_policy(c->base, &status->documents[i]));
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next->type == DOCUMENT_POLICY && !has_policy(k, c->documents[i].next->name))
+            add_policy(k, c->documents[i].next->name, NULL);
+    return 0;
+}
+
+/* ---- workloads */
+
+static enum access_admission admission_of(const struct document *policy, const struct device *d)
+{
+    return policy != NULL && d != NULL ? access_workloads_admission(&policy->policy, NULL, d) : ACCESS_REFUSED;
+}
+
+/* `before` and `after` are NULL where the workload is not enrolled. */
+static void compare_workload(struct comparison *k, const char *name, const struct device *before,
+                             const struct device *after)
+{
+    const bool is_new = before == NULL;
+    const bool was_revoked = revoked_check_device(k->network[BEFORE].status, bytes_str(name), NULL) == ERR_REVOKED;
+    bool is_used = false;
+    if (was_revoked)
+        before = NULL;
+    if (was_revoked && revoked_check_device(k->network[AFTER].status, bytes_str(name), NULL) != 0)
+        after = NULL;
+    if (has_edit(k->change, CHANGE_REVOKE_DEVICE, name))
+        after = NULL;
+    const bool is_same = before != NULL && after != NULL && memcmp(before->ak_hash, after->ak_hash, HASH_LEN) == 0;
+    for (struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
+        if (is_same && !p->has_new_rules)
+            continue;
+        const enum access_admission was = admission_of(p->version[BEFORE], before);
+        const enum access_admission is = admission_of(p->version[AFTER], after);
+        is_used |= is != ACCESS_REFUSED;
+        if (was == ACCESS_REFUSED && is != ACCESS_REFUSED)
+            access_names_add(is == ACCESS_BY_NAME ? &p->named : &p->unnamed, name);
+        if (was != ACCESS_REFUSED && is == ACCESS_REFUSED)
+            access_names_add(&p->lost, name);
+    }
+    if (is_new && after != NULL && !is_used)
+        access_names_add(&k->unused, name);
+}
+
+static int on_workload_after(void *arg, const struct device *d)
+{
+    struct comparison *k = arg;
+    const struct access_network *was = &k->network[BEFORE];
+    struct device before = *d;
+    const bool was_listed =
+        was->inventory == k->network[AFTER].inventory || devices_in_index(was->inventory, &was->ids, d->id, &before);
+    compare_workload(k, d->id, was_listed ? &before : NULL, d);
+    return 0;
+}
+
+static int on_workload_before(void *arg, const struct device *d)
+{
+    struct comparison *k = arg;
+    const struct access_network *is = &k->network[AFTER];
+    if (!devices_in_index(is->inventory, &is->ids, d->id, &(struct device){.id = ""}))
+        compare_workload(k, d->id, d, NULL);
+    return 0;
+}
+
+/* "pay/ (policy pay)", from the prefixes of the policy's owners. */
+static struct description secrets_of(const struct document *root, const struct document *policy)
+{
+    struct description text = {""};
+    for (size_t i = 0; i < policy->policy.owner_count; i++) {
+        const struct note_key *owner = &policy->policy.owners[i];
+        bool has_prefix = false;
+        for (size_t k = 0; k < root->root.owner_count; k++) {
+            const struct root_owner *o = &root->root.owners[k];
+            if (o->prefix[0] == '\0' || !change_keys_include(&o->key, 1, owner->public))
+                continue;
+            description_add(&text, ", ", "%s", o->prefix);
+            has_prefix = true;
+        }
+        if (!has_prefix)
+            description_add(&text, ", ", "the secrets of %s", change_key_name(root->network, owner));
+    }
+    description_add(&text, " ", "(policy %s)", policy->name);
+    return text;
+}
+
+static bool admits_unenrolled(const struct document *policy)
+{
+    return policy != NULL && access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED;
+}
+
+static void describe_gains(const struct comparison *k, const struct compared_policy *p, struct change_words *w)
+{
+    const struct description secrets = secrets_of(k->network[AFTER].root, p->version[AFTER]);
+    const bool is_opened = admits_unenrolled(p->version[AFTER]) && !admits_unenrolled(p->version[BEFORE]);
+    if (p->named.count > 0)
+        change_words_add(w, WORDS_ACCESS, "%s can now open %s.", access_names_describe(&p->named).text, secrets.text);
+    if (p->unnamed.count > 0)
+        change_words_add(w, WORDS_ACCESS, "%s can now open %s, by meeting its factors.",
+                         access_names_describe(&p->unnamed).text, secrets.text);
+    if (is_opened)
+        change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can now open %s, by meeting its factors.",
+                         secrets.text);
+    if (p->named.count + p->unnamed.count > 0 || is_opened)
+        change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
+}
+
+static void describe_losses(const struct comparison *k, const struct compared_policy *p, struct change_words *w)
+{
+    const struct description secrets = secrets_of(k->network[BEFORE].root, p->version[BEFORE]);
+    if (p->lost.count > 0)
+        change_words_add(w, WORDS_ACCESS, "%s can no longer open %s.", access_names_describe(&p->lost).text,
+                         secrets.text);
+    if (admits_unenrolled(p->version[BEFORE]) && !admits_unenrolled(p->version[AFTER]))
+        change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can no longer open %s.", secrets.text);
+}
+
+static bool concerns_workloads(const struct comparison *k)
+{
+    for (size_t i = 0; i < k->policy_count; i++)
+        if (k->policies[i].has_new_rules)
+            return true;
+    return k->network[BEFORE].inventory != k->network[AFTER].inventory ||
+           k->network[BEFORE].status != k->network[AFTER].status || has_edit(k->change, CHANGE_REVOKE_DEVICE, NULL);
+}
+
+static void describe_workloads(struct comparison *k, struct change_words *w)
+{
+    const struct document *before = k->network[BEFORE].inventory, *after = k->network[AFTER].inventory;
+    if (!concerns_workloads(k))
+        return;
+    bool is_complete = devices_each(after, on_workload_after, k, NULL) == 0;
+    if (before != after)
+        is_complete &= devices_each_changed(before, after, on_workload_before, k, NULL) == 0;
+    for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
+        if (p->version[AFTER] != NULL)
+            describe_gains(k, p, w);
+        if (p->version[BEFORE] != NULL)
+            describe_losses(k, p, w);
+    }
+    if (k->unused.count > 0)
+        change_words_add(w, WORDS_ACCESS, "No policy admits %s yet.", access_names_describe(&k->unused).text);
+    if (!is_complete)
+        change_words_add(w, WORDS_ACCESS, "This machine lacks a part of the inventory, so workloads may be missing.");
+}
+
+/* ---- people */
+
+static int find_people(struct comparison *k, enum side side, struct err *err)
+{
+    for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
+        struct access a;
+        if (p->version[side] == NULL)
+            continue;
+        const int rc = access_open(&k->network[side], p->version[side], &a, err);
+        if (rc == 0)
+            access_findings_add(&k->findings[side], &a, NULL);
+        access_close(&a);
+        TRY(rc);
+    }
+    return 0;
+}
+
+static void describe_people(const struct comparison *k, struct change_words *w)
+{
+    const struct access_findings *before = &k->findings[BEFORE], *after = &k->findings[AFTER];
+    for (const struct access_finding *f = after->at; f < after->at + after->count; f++) {
+        const struct access_finding *old = access_findings_match(before, f);
+        const bool is_new = old == NULL || old->policy_count < f->policy_count;
+        change_words_add(w, is_new ? WORDS_WEAKER : WORDS_WARNINGS, "%s, %s. %s.", is_new ? "From now on" : "As before",
+                         access_findings_describe(f).text, f->way->fix);
+    }
+    if (after->has_more)
+        change_words_add(w, WORDS_WEAKER, "More people than these can read or destroy a secret alone.");
+    for (const struct access_finding *f = before->at; !after->has_more && f < before->at + before->count; f++)
+        if (access_findings_match(after, f) == NULL)
+            change_words_add(w, WORDS_ACCESS, "It is no longer true that %s.", access_findings_describe(f).text);
+}
+
+/* ---- lint */
+
+struct warnings {
+    const char *policy;
+    struct change_words *words;
+    size_t count;
+};
+
+static void add_warning(void *arg, const char *heading, struct bytes text)
+{
+    struct warnings *k = arg;
+    if (k->count++ < WARNINGS_SHOWN)
+        change_words_add(k->words, WORDS_WARNINGS, "Policy %s: %s: %.*s.", k->policy, heading, (int)text.len,
+                         (const char *)text.p);
+}
+
+static int describe_warnings(const struct access_network *n, const struct document *policy, struct change_words *w,
+                             struct err *err)
+{
+    const struct policy_context context = {.policy = policy,
+                                           .roster = n->roster,
+                                           .root = (struct document *)n->root,
+                                           .inventory = (struct document *)n->inventory,
+                                           .status = (struct document *)n->status};
+    struct diagnostics found = {.first = NULL};
+    struct warnings k = {policy->name, w, 0};
+    lint_policy(&context, policy->name, &found);
+    const int rc = diagnostics_each_warning(&found, add_warning, &k, err);
+    if (k.count > WARNINGS_SHOWN)
+        change_words_add(w, WORDS_WARNINGS, "Policy %s has %zu more warnings, which `enfilade policy lint` shows.",
+                         policy->name, k.count - WARNINGS_SHOWN);
+    diagnostics_done(&found);
+    return rc;
+}
+
+static int compare(struct comparison *k, struct change_words *w, struct err *err)
+{
+    TRY(find_policies(k, err));
+    describe_workloads(k, w);
+    TRY(find_people(k, BEFORE, err));
+    TRY(find_people(k, AFTER, err));
+    describe_people(k, w);
+    for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++)
+        if (p->has_new_rules && p->version[AFTER] != NULL)
+            TRY(describe_warnings(&k->network[AFTER], p->version[AFTER], w, err));
+    return 0;
+}
+
+int describe_access(const struct change *c, const struct remote *r, struct change_words *w, struct err *err)
+{
+    struct comparison k = {.change = c};
+    open_network(c, 0, r, &k.network[BEFORE]);
+    open_network(c, c->phase_count, r, &k.network[AFTER]);
+    const int rc = compare(&k, w, err);
+    free(k.policies);
+    access_network_close(&k.network[BEFORE]);
+    access_network_close(&k.network[AFTER]);
+    return rc;
+}

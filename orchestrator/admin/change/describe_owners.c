@@ -1,0 +1,107 @@
+/* describe_owners: compares the prefixes of two roots, and finds the secrets whose names get another owner.
+ *
+ * A workload asks for a name under the key of the owner with the longest prefix. A secret that its owner has stored
+ * therefore closes when that prefix goes away, or when a longer one goes to another key. */
+#include "common/documents/secret_name.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/change/describe_inside.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
+#include <string.h>
+
+#define SECRETS_SHOWN 10u
+
+struct comparison {
+    const struct document *before, *next;
+    struct change_words *words;
+    size_t moved_count, closed_count;
+};
+
+static const struct root_owner *owner_of(const struct document *root, const char *name)
+{
+    return secret_name_owner(root->root.owners, root->root.owner_count, name);
+}
+
+static const struct root_owner *find_prefix(const struct document *root, const char *prefix)
+{
+    const struct root_owner *o = owner_of(root, prefix);
+    return o != NULL && strcmp(o->prefix, prefix) == 0 ? o : NULL;
+}
+
+static bool has_key(const struct root_owner *o, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    return o != NULL && change_keys_include(&o->key, 1, key);
+}
+
+static void describe_move(struct comparison *k, const char *prefix)
+{
+    const struct root_owner *was = owner_of(k->before, prefix), *is = owner_of(k->next, prefix);
+    if (was == NULL || has_key(is, was->key.public))
+        return;
+    k->moved_count++;
+    if (is == NULL)
+        change_words_add(k->words, WORDS_WEAKER, "The names %s* are taken from %s, and have no owner afterwards.",
+                         prefix, describe_key(k->next, &was->key).text);
+    else
+        change_words_add(k->words, WORDS_WEAKER,
+                         "The names %s* are taken from %s, and %s decides what workloads get under them. Workloads "
+                         "that pin the old key go on reading its secrets.",
+                         prefix, describe_key(k->next, &was->key).text, change_key_name(k->next->network, &is->key));
+}
+
+static void describe_prefixes(struct comparison *k)
+{
+    const struct root *a = &k->before->root, *b = &k->next->root;
+    for (size_t i = 0; i < a->owner_count; i++) {
+        if (find_prefix(k->next, a->owners[i].prefix) != NULL)
+            continue;
+        change_words_add(k->words, WORDS_CHANGES, "%s no longer owns the names %s*.",
+                         describe_key(k->next, &a->owners[i].key).text, a->owners[i].prefix);
+        describe_move(k, a->owners[i].prefix);
+    }
+    for (size_t i = 0; i < b->owner_count; i++) {
+        const struct root_owner *o = &b->owners[i], *old = find_prefix(k->before, o->prefix);
+        if (has_key(old, o->key.public) && strcmp(old->key.name, o->key.name) == 0)
+            continue;
+        change_words_add(k->words, WORDS_CHANGES, "The names %s* belong to %s.", o->prefix,
+                         describe_key(k->next, &o->key).text);
+        describe_move(k, o->prefix);
+    }
+}
+
+static int check_secret(void *arg, struct document *d, struct err *err)
+{
+    struct comparison *k = arg;
+    const struct envelope *e = &d->envelope;
+    const struct root_owner *was = owner_of(k->before, e->secret_name);
+    (void)err;
+    if (e->secret_name[0] == '\0' || !has_key(was, e->owner) || has_key(owner_of(k->next, e->secret_name), e->owner))
+        return 0;
+    if (k->closed_count++ < SECRETS_SHOWN)
+        change_words_add(k->words, WORDS_SECRETS,
+                         "Secret %s of %s closes for workloads that do not pin that key, because its name is taken "
+                         "from its owner.",
+                         e->secret_name, change_key_name(d->network, &was->key));
+    return 0;
+}
+
+static int check_secrets(struct comparison *k, struct remote *r, struct err *err)
+{
+    struct remote_envelopes list = {0};
+    int rc = remote_envelopes_list(r, NULL, NULL, &list, err);
+    if (rc == 0 && list.count > 0)
+        rc = remote_batches_fetch(r, list.at, list.count, check_secret, k, err);
+    remote_envelopes_done(&list);
+    return rc;
+}
+
+void describe_owners(const struct document *before, const struct document *next, struct remote *r,
+                     struct change_words *w)
+{
+    struct comparison k = {.before = before, .next = next, .words = w};
+    describe_prefixes(&k);
+    if (k.moved_count > 0 && (r == NULL || check_secrets(&k, r, &(struct err){0}) != 0))
+        change_words_add(w, WORDS_SECRETS,
+                         "The secrets whose names are taken from their owner close. They could not be listed.");
+    if (k.closed_count > SECRETS_SHOWN)
+        change_words_add(w, WORDS_SECRETS, "%zu more secrets close for that reason.", k.closed_count - SECRETS_SHOWN);
+}

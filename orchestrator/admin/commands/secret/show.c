@@ -1,0 +1,259 @@
+/* show: writes the members of a secret, the workloads that can open it, and the groups of people who could. */
+#include "orchestrator/admin/commands/secret/show.h"
+#include "common/factors/evidence.h"
+#include "orchestrator/admin/analysis/access_findings.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/secret_tolerance.h"
+#include <inttypes.h>
+
+#define WORKLOADS_LISTED 4096u /* in JSON */
+#define BUILDS_MAX 16u
+
+struct showing {
+    const struct document *envelope, *roster;
+    struct access access;
+    struct secret_tolerance tolerance;
+    const struct build_terms *builds[BUILDS_MAX];
+    size_t build_count;
+    const struct access_way *unnamed; /* NULL, or how somebody whom no document names could read it */
+    struct access_groups groups[ACCESS_EFFECTS];
+};
+
+static void add_build(void *arg, const struct reference *want)
+{
+    struct showing *s = arg;
+    for (size_t i = 0; i < s->build_count; i++)
+        if (build_terms_exceed(want->builds, s->builds[i]) == NULL)
+            return;
+    if (want->builds->signer_count > 0 && s->build_count < BUILDS_MAX)
+        s->builds[s->build_count++] = want->builds;
+}
+
+static bool admits_unenrolled(const struct showing *s)
+{
+    return access_workloads_admission(s->access.policy, &s->envelope->envelope, NULL) != ACCESS_REFUSED;
+}
+
+static const char *name_of(const struct access_group *g, size_t index)
+{
+    return g->people->at[g->persons[index]].name;
+}
+
+/* ---- text */
+
+static void write_members(const struct showing *s, struct buf *out)
+{
+    const struct envelope *e = &s->envelope->envelope;
+    buf_printf(out, "\nMembers of version %" PRIu64 "\n", s->envelope->version);
+    for (size_t i = 0; i < e->stage_count; i++) {
+        const struct envelope_stage *stage = &e->stages[i];
+        const char *template = envelope_template_of(e, i);
+        buf_printf(out, "  %s%s%s needs %u of", template, template[0] != '\0' ? "/" : "", stage->name, stage->need);
+        for (size_t k = 0; k < stage->count; k++) {
+            const struct roster_node *n = roster_find(s->roster, bytes_str(stage->members[k].node));
+            buf_printf(out, "%s %s ", k > 0 ? "," : "", stage->members[k].node);
+            if (n != NULL)
+                buf_printf(out, "(%s, %s)", n->operator_, n->region);
+            else
+                buf_str(out, "(removed)");
+        }
+        buf_str(out, "\n");
+    }
+    buf_str(out, "\n");
+    secret_tolerance_write(&s->tolerance, out);
+}
+
+static void write_builds(const struct showing *s, struct buf *out)
+{
+    for (size_t i = 0; i < s->build_count; i++) {
+        const struct build_terms *t = s->builds[i];
+        buf_printf(out, "  Build %s from version %" PRIu64 ", signed by %u of", t->name, t->least_version,
+                   t->threshold);
+        for (size_t k = 0; k < t->signer_count; k++) {
+            buf_str(out, k > 0 ? ", " : " ");
+            buf_printable(out, bytes_str(t->signers[k].name));
+        }
+        buf_str(out, "\n");
+    }
+}
+
+static void write_workloads(const struct showing *s, struct buf *out)
+{
+    struct access_names names = {.count = 0};
+    const bool is_complete =
+        access_workloads_each(s->access.network, s->access.policy, &s->envelope->envelope, access_names_add, &names);
+    buf_printf(out, "\nWorkloads that can open it, if they meet the factors of policy %s\n", s->access.policy->name);
+    buf_printf(out, "  %s\n", names.count > 0 ? access_names_describe(&names).text : "No enrolled workload");
+    buf_str(out, is_complete ? "" : "  This machine lacks a part of the inventory, so workloads may be missing.\n");
+    buf_str(out, admits_unenrolled(s) ? "  Callers that are not enrolled\n" : "");
+    write_builds(s, out);
+}
+
+static void write_groups(const struct access_groups *all, struct buf *out)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const struct access_group *g = &all->at[i].group;
+        for (size_t k = 0; k < g->count; k++) {
+            const char *between = k + 1 == g->count ? " and " : ", ";
+            buf_str(out, k == 0 ? "  " : between);
+            buf_printable(out, bytes_str(name_of(g, k)));
+        }
+        buf_printf(out, "%s, %s\n", g->count == 1 ? " alone" : "", all->at[i].way->how);
+    }
+    if (all->total > all->count)
+        buf_printf(out, "  and %zu more groups of that size\n", all->total - all->count);
+    if (all->total == 0)
+        buf_printf(out, "  No group of up to %zu people\n", all->searched);
+}
+
+static void write_text(const struct showing *s, struct buf *out)
+{
+    static const char *const headings[ACCESS_EFFECTS] = {"read it", "read the versions that are stored later",
+                                                         "destroy it"};
+    write_members(s, out);
+    write_workloads(s, out);
+    for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
+        buf_printf(out, "\nThe smallest groups of people who could %s\n", headings[effect]);
+        if (effect == ACCESS_READS && s->unnamed != NULL)
+            buf_printf(out, "  %s, %s\n", s->unnamed->holder, s->unnamed->how);
+        write_groups(&s->groups[effect], out);
+    }
+}
+
+/* ---- JSON */
+
+static void write_members_json(const struct showing *s, struct json *j)
+{
+    const struct envelope *e = &s->envelope->envelope;
+    json_open(j, "stages", '[');
+    for (size_t i = 0; i < e->stage_count; i++) {
+        json_open(j, NULL, '{');
+        json_text(j, "template", envelope_template_of(e, i));
+        json_text(j, "name", e->stages[i].name);
+        json_number(j, "need", e->stages[i].need);
+        json_open(j, "members", '[');
+        for (size_t k = 0; k < e->stages[i].count; k++)
+            json_text(j, NULL, e->stages[i].members[k].node);
+        json_close(j, ']');
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+struct workload_list {
+    struct json *json;
+    size_t count;
+};
+
+static void write_workload_json(void *arg, const char *name)
+{
+    struct workload_list *list = arg;
+    if (list->count++ < WORKLOADS_LISTED)
+        json_text(list->json, NULL, name);
+}
+
+static void write_workloads_json(const struct showing *s, struct json *j)
+{
+    struct workload_list list = {j, 0};
+    json_open(j, "workloads", '[');
+    const bool is_complete =
+        access_workloads_each(s->access.network, s->access.policy, &s->envelope->envelope, write_workload_json, &list);
+    json_close(j, ']');
+    json_number(j, "workload_count", list.count);
+    json_flag(j, "workloads_complete", is_complete && list.count <= WORKLOADS_LISTED);
+    json_flag(j, "admits_unenrolled", admits_unenrolled(s));
+    json_open(j, "builds", '[');
+    for (size_t i = 0; i < s->build_count; i++) {
+        json_open(j, NULL, '{');
+        json_text(j, "name", s->builds[i]->name);
+        json_number(j, "least_version", s->builds[i]->least_version);
+        json_number(j, "threshold", s->builds[i]->threshold);
+        json_open(j, "signers", '[');
+        for (size_t k = 0; k < s->builds[i]->signer_count; k++)
+            json_text(j, NULL, s->builds[i]->signers[k].name);
+        json_close(j, ']');
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+static void write_group_json(const struct access_group *g, const struct access_way *way, struct json *j)
+{
+    json_open(j, NULL, '{');
+    json_open(j, "people", '[');
+    if (g == NULL)
+        json_text(j, NULL, way->holder);
+    for (size_t i = 0; g != NULL && i < g->count; i++)
+        json_text(j, NULL, name_of(g, i));
+    json_close(j, ']');
+    json_text(j, "way", way->code);
+    json_close(j, '}');
+}
+
+static void write_json(const struct showing *s, struct json *j)
+{
+    json_number(j, "version", s->envelope->version);
+    json_text(j, "policy", s->access.policy->name);
+    write_members_json(s, j);
+    secret_tolerance_write_json(&s->tolerance, j);
+    write_workloads_json(s, j);
+    json_open(j, "groups", '{');
+    for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
+        json_open(j, access_ways_effect_name(effect), '[');
+        if (effect == ACCESS_READS && s->unnamed != NULL)
+            write_group_json(NULL, s->unnamed, j);
+        for (size_t i = 0; i < s->groups[effect].count; i++)
+            write_group_json(&s->groups[effect].at[i].group, s->groups[effect].at[i].way, j);
+        json_close(j, ']');
+    }
+    json_close(j, '}');
+}
+
+/* ---- the analysis */
+
+static bool is_not_revoked(const void *status, const char *node)
+{
+    return status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(node));
+}
+
+static int analyse(struct showing *s, const struct access_network *n, const struct document *policy, struct err *err)
+{
+    const struct envelope *e = &s->envelope->envelope;
+    const struct secret_tolerance_question question = {
+        .policy = policy, .roster = s->roster, .envelope = s->envelope, .can_serve = is_not_revoked, .arg = n->status};
+    TRY(access_open(n, policy, &s->access, err));
+    TRY(secret_tolerance_count(&question, &s->tolerance, err));
+    for (size_t i = 0; i < policy->policy.stage_count; i++)
+        evidence_each_with_builds(&policy->policy.stages[i].factors, add_build, s);
+    const struct access_group nobody = {.people = &s->access.people};
+    s->unnamed = access_ways_find(&(struct access_question){&s->access, e, &nobody}, ACCESS_READS);
+    for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++)
+        access_findings_smallest(&s->access, e, effect, &s->groups[effect]);
+    return 0;
+}
+
+int show_write(const struct remote *r, const struct document *envelope, struct json *j, struct buf *out,
+               struct err *err)
+{
+    const char *name = envelope->envelope.policy_name;
+    const struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(name));
+    struct showing s = {.envelope = envelope, .roster = shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE)};
+    if (policy == NULL || s.roster == NULL)
+        return err_set(err, ERR_DOCUMENTS,
+                       "no workload can open it, because its policy %s is not in force; `enfilade secret history` "
+                       "lists its versions",
+                       name);
+    struct access_network n = {.root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE),
+                               .inventory = shelf_find(r->shelf, DOCUMENT_INVENTORY, BYTES_NONE),
+                               .status = shelf_last_status(r->shelf),
+                               .roster = &s.roster->roster};
+    access_network_open(&n);
+    const int rc = analyse(&s, &n, policy, err);
+    if (rc == 0 && j != NULL)
+        write_json(&s, j);
+    else if (rc == 0)
+        write_text(&s, out);
+    access_close(&s.access);
+    access_network_close(&n);
+    return rc;
+}

@@ -1,0 +1,108 @@
+/* survey_access: asks the analysis about each policy in force, and about each secret that the survey has examined. */
+#include "orchestrator/admin/commands/status/survey_access.h"
+#include "orchestrator/admin/base/html_text.h"
+#include <string.h>
+
+static int take_policy(struct survey *s, const struct document *policy, struct err *err)
+{
+    struct access a;
+    const int rc = access_open(&s->network, policy, &a, err);
+    if (rc == 0)
+        access_findings_add(&s->access, &a, NULL);
+    for (size_t i = 0; rc == 0 && i < s->secret_count; i++)
+        if (s->secrets[i].policy == policy)
+            access_findings_add(&s->access, &a, &s->secrets[i].envelope->envelope);
+    access_close(&a);
+    return rc;
+}
+
+int survey_access_take(struct survey *s, struct err *err)
+{
+    const struct shelf *shelf = s->remote->shelf;
+    s->network = (struct access_network){.root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE),
+                                         .inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE),
+                                         .status = s->status,
+                                         .roster = &s->roster->roster};
+    access_network_open(&s->network);
+    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
+        const struct status_entry *e = &s->status->status.documents[i];
+        const struct document *policy = shelf_policy_in_force(shelf, bytes_str(e->name));
+        if (e->type == DOCUMENT_POLICY && policy != NULL)
+            TRY(take_policy(s, policy, err));
+    }
+    return 0;
+}
+
+static bool is_complete(const struct survey *s)
+{
+    return s->secrets_error.code == 0 && s->secret_count >= s->secret_total;
+}
+
+static bool is_first_of_person(const struct access_findings *all, size_t index)
+{
+    for (size_t i = 0; i < index; i++)
+        if (strcmp(all->at[i].who, all->at[index].who) == 0)
+            return false;
+    return true;
+}
+
+static struct description summary_of(const struct survey *s)
+{
+    struct description names = {""}, text = {""};
+    for (size_t i = 0; i < s->access.count; i++)
+        if (is_first_of_person(&s->access, i))
+            description_add(&names, ", ", "%s", s->access.at[i].who);
+    if (s->access.count > 0)
+        description_add(&text, "", "A single person can read or destroy another's secret: %s%s.", names.text,
+                        s->access.has_more ? " and others" : "");
+    else if (s->status == NULL)
+        description_add(&text, "", "Without a valid status, it is not known who can read or destroy secrets.");
+    else
+        description_add(&text, "", ACCESS_NOBODY "%s.", is_complete(s) ? "" : ", among those that were examined");
+    return text;
+}
+
+void survey_access_write(const struct survey *s, struct buf *out)
+{
+    buf_printf(out, "\n%s\n", summary_of(s).text);
+    for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++)
+        buf_printf(out, "  %s. %s.\n", access_findings_describe(f).text, f->way->fix);
+}
+
+void survey_access_write_html(const struct survey *s, struct buf *out)
+{
+    const bool is_safe = s->access.count == 0 && s->status != NULL;
+    buf_printf(out, "<div class=\"verdict %s\"><p><b>%s</b> ", is_safe ? "good" : "warn",
+               is_safe ? "&check; Access" : "Access");
+    html_text(out, summary_of(s).text);
+    buf_str(out, s->access.count > 0 ? "</p><ul>\n" : "</p>");
+    for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++) {
+        buf_str(out, "<li><span>");
+        html_text(out, access_findings_describe(f).text);
+        buf_str(out, ". <span class=\"dim\">");
+        html_text(out, f->way->fix);
+        buf_str(out, ".</span></span></li>\n");
+    }
+    buf_str(out, s->access.count > 0 ? "</ul></div>\n" : "</div>\n");
+}
+
+void survey_access_write_json(const struct survey *s, struct json *j)
+{
+    json_open(j, "access", '{');
+    json_text(j, "summary", summary_of(s).text);
+    json_flag(j, "complete", is_complete(s) && !s->access.has_more);
+    json_open(j, "alone", '[');
+    for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++) {
+        json_open(j, NULL, '{');
+        json_text(j, "who", f->who);
+        json_text(j, "can", access_ways_effect_name(f->way->effect));
+        json_text(j, "way", f->way->code);
+        json_text(j, "policy", f->first_policy);
+        json_number(j, "policy_count", f->policy_count);
+        json_text(j, "text", access_findings_describe(f).text);
+        json_text(j, "fix", f->way->fix);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    json_close(j, '}');
+}
