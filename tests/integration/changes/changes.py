@@ -11,7 +11,8 @@ VALUE = "open sesame"
 
 
 def add_narrow_policy(w):
-    """Gives the first stage to n1 and n2 and the second to n3 and n4, and adds the policy `narrow`, whose first stage has only n1. Neither allows repair."""
+    """Gives the first stage to n1 and n2 and the second to n3 and n4, and adds the policy `narrow`, whose first stage has only n1.
+    Neither allows repair."""
     directory = w.home("c1") / "policies"
     policy = yaml.safe_load((directory / "frank.yaml").read_text())
     policy.pop("repair", None)
