@@ -3,7 +3,7 @@ add_library(enf_evidence STATIC build_statement.c build_terms.c pcr_signature.c
     boot_pcrs.c chip.c claims.c reference_compare.c evidence.c explanation.c verification.c match.c piece.c reference.c
     reference_read.c suggest.c
     issuer_keys.c issuer_signers.c token_rules.c
-    event_log.c event_log_names.c
+    event_log.c event_log_names.c boot_phases.c pe_image.c uki.c uki_measure.c
     kit/cose.c kit/field.c kit/item.c kit/jose.c kit/key.c kit/signature_cache.c kit/test_roots.c
     kit/x509.c kit/x509_read.c
     azure/azure.c

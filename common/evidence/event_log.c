@@ -1,20 +1,20 @@
 /* event_log: parses the events of one bank, and extends registers with them. */
 #include "common/evidence/event_log.h"
+#include "common/evidence/boot_phases.h"
 #include "common/evidence/kit/field.h"
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define EV_NO_ACTION 3u
+#define EV_EFI_HCRTM_EVENT 0x80000010u
+#define HCRTM_LOCALITY 4u
 #define ALGORITHMS_MAX 8u
 #define RTMR_COUNT 4u
-#define PHASE_PCR 11u
 
 static const struct bank {
     uint16_t id; /* TPM_ALG_ID */
     size_t len;
-    const char *name;
-} banks[] = {{0x0b, 32, "SHA256"}, {0x0c, 48, "SHA384"}, {0x0d, 64, "SHA512"}};
+} banks[] = {{0x0b, 32}, {0x0c, 48}, {0x0d, 64}};
 
 struct header {
     uint64_t ids[ALGORITHMS_MAX], lens[ALGORITHMS_MAX];
@@ -98,6 +98,8 @@ static int add_event(struct event_log *log, struct log_event e, struct err *err)
             log->locality = e.data.p[sizeof(locality)];
         return 0;
     }
+    if (!log->is_tdx && e.index == 0 && e.type == EV_EFI_HCRTM_EVENT) /* hardware measured the firmware */
+        log->locality = HCRTM_LOCALITY;
     if (log->is_tdx && e.index == 0) /* MRTD, which is not extended; the RTMRs are numbered from 1 */
         return 0;
     e.index -= log->is_tdx;
@@ -144,41 +146,27 @@ void event_log_done(struct event_log *log)
     *log = (struct event_log){.count = 0};
 }
 
-static bool hash(size_t len, struct bytes data, uint8_t *ret)
-{
-    const struct bank *bank = bank_of(len);
-    return bank != NULL && EVP_Q_digest(NULL, bank->name, NULL, data.p, data.len, ret, NULL) == 1;
-}
-
-static bool extend(uint8_t *value, struct bytes digest)
-{
-    uint8_t both[2 * HASH512_LEN];
-    memcpy(both, value, digest.len);
-    memcpy(both + digest.len, digest.p, digest.len);
-    return hash(digest.len, BYTES(both, 2 * digest.len), value);
-}
-
 int event_log_replay(const struct event_log *log, unsigned index, uint8_t ret[HASH512_LEN])
 {
     memset(ret, 0, HASH512_LEN);
     if (index == 0 && log->digest_len > 0)
         ret[log->digest_len - 1] = log->locality;
     for (size_t i = 0; i < log->count; i++)
-        if (log->events[i].index == index && !extend(ret, log->events[i].digest))
-            return ERR_NOMEM;
+        if (log->events[i].index == index)
+            TRY(boot_phases_extend(ret, log->events[i].digest));
     return 0;
+}
+
+const char *event_log_phase(const struct event_log *log, unsigned index, struct bytes value)
+{
+    uint8_t replayed[HASH512_LEN];
+    if (event_log_replay(log, index, replayed) != 0)
+        return NULL;
+    const char *path = boot_phases_find(BYTES(replayed, log->digest_len), value);
+    return path != NULL && (index == BOOT_PHASES_PCR || path[0] == '\0') ? path : NULL;
 }
 
 bool event_log_yields(const struct event_log *log, unsigned index, struct bytes value)
 {
-    /* systemd-pcrphase measures these after the firmware's log has ended. */
-    static const char *const phases[] = {"enter-initrd", "leave-initrd", "sysinit", "ready"};
-    uint8_t replayed[HASH512_LEN], digest[HASH512_LEN];
-    if (event_log_replay(log, index, replayed) != 0)
-        return false;
-    for (size_t i = 0; !bytes_equal(BYTES(replayed, log->digest_len), value); i++)
-        if (index != PHASE_PCR || i == sizeof(phases) / sizeof(phases[0]) ||
-            !hash(log->digest_len, bytes_str(phases[i]), digest) || !extend(replayed, BYTES(digest, log->digest_len)))
-            return false;
-    return true;
+    return value.len == log->digest_len && event_log_phase(log, index, value) != NULL;
 }

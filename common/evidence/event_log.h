@@ -39,6 +39,8 @@ void event_log_done(struct event_log *log); /* accepts a zeroed struct */
 MUST_CHECK int event_log_replay(const struct event_log *log, unsigned index, uint8_t ret[HASH512_LEN]);
 /* Returns whether the events lead to this value. For PCR 11, systemd's boot phases may follow them. */
 bool event_log_yields(const struct event_log *log, unsigned index, struct bytes value);
+/* The same for the first bytes of a value. Returns the phases that follow the events, which may be "", or NULL. */
+const char *event_log_phase(const struct event_log *log, unsigned index, struct bytes value);
 
 /* event_log_names.c: says what the event measured, in one line of printable ASCII. */
 void event_log_name(const struct log_event *e, char ret[EVENT_LOG_TEXT_MAX]);

@@ -1,6 +1,6 @@
 # The verifiers, through the commands that users run.
 set(skip PROPERTIES SKIP_RETURN_CODE 77)
-foreach(name samples hardware nitrotpm pitfalls commands suggest event_log)
+foreach(name samples hardware nitrotpm pitfalls commands suggest event_log image)
   enf_test(evidence.${name} PYTHON ${name}_test.py LABELS evidence quick ${skip})
 endforeach()
 enf_test(evidence.malformed PYTHON malformed_test.py LABELS evidence ${skip})

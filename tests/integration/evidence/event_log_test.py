@@ -47,6 +47,10 @@ class EventLog(unittest.TestCase):
         found = registers(QUOTE, "--event-log", file(boot.log([(0, 3, b"", b"StartupLocality\0\3"), (0, 4, b"", b"")])))
         self.assertEqual(found["PCR 0"]["replayed"], tpm.digest(32, bytes(31) + b"\3" + tpm.digest(32, b"")).hex())
 
+    def test_an_hcrtm_starts_pcr_0_at_4(self):
+        found = registers(QUOTE, "--event-log", file(boot.log([(0, 0x80000010, b"code", b"HCRTM")])))
+        self.assertEqual(found["PCR 0"]["replayed"], tpm.digest(32, bytes(31) + b"\4" + tpm.digest(32, b"code")).hex())
+
     def test_compare(self):
         def changes(listed):
             found = registers(QUOTE, "--event-log", file(boot.log(listed)), "--compare", file(LOG))

@@ -1,4 +1,5 @@
 # suggest_test: `policy reference` for the clouds and for several machines, and lint's warning about firmware measurements.
+import json
 import re
 import unittest
 
@@ -114,6 +115,27 @@ class Suggest(unittest.TestCase):
         factor = self.factor(machine("a"), machine("b", "shop 2"))
         self.assertRegex(factor, r"# PCR 11 differs between .*: each value is listed\n  #   changed: boot loader event .initrd\n")
         self.assertEqual([self.reason("tpm2", machine("c", image), factor) for image in ("shop 1", "shop 2", "other")], ["ok", "ok", "measurement"])
+
+    def test_one_sample_does_not_pin_what_changes_with_the_memory(self):
+        factor = self.factor(machine("a"))
+        self.assertEqual(indexes(factor), [2, 3, 4, 7, 8, 9, 11, 12, 13, 14])
+        self.assertEqual(self.reason("tpm2", machine("a", firmware="more memory"), factor), "ok")
+        self.assertIn(0, indexes(self.factor(machine("a"), machine("b"))))
+        self.assertIn(0, indexes(self.factor(sample("google-snp"))))
+
+    def test_a_sample_gives_the_choice_of_phases(self):
+        def listed(*options):
+            return set(json.loads(re.search(r"index: 11, values: (.*)}", self.factor(machine("a"), options=options))[1]))
+
+        def values(*paths):
+            events = boot.events("a", "shop 1")
+            return {boot.replay(events + [(11, 0, phase, b"") for phase in path], 32, 12)[11].hex() for path in paths}
+        self.assertEqual(listed(), values((), boot.PHASES[:1], boot.PHASES))
+        self.assertEqual(listed("--needed-in", "initramfs"), values((), boot.PHASES[:1]))
+        self.assertEqual(listed("--needed-in", "system"),
+                         values((), boot.PHASES[:2], boot.PHASES[:3], boot.PHASES, boot.PHASES[2:3], boot.PHASES[2:]))
+        self.refused("has no event log", folder(boot.Vm(CA, "a", "shop 1").tpm2(BIND)), options=["--needed-in", "initramfs"])
+        self.refused("only to the PCRs of a TPM", sample("own-tdx"), options=["--needed-in", "system"])
 
     def test_the_lowest_firmware_level_counts(self):
         newer = {at: bytes([10, 0, 0, 0, 0, 0, 25, 84]) for at in (0x180, 0x1e0, 0x1f0)}

@@ -17,6 +17,7 @@
 #define PCR(index) (UINT32_C(1) << (index))
 #define BOOT_PCRS (PCR(4) | PCR(7))             /* the boot loader, and Secure Boot's state */
 #define KERNEL_PCRS (PCR(8) | PCR(9) | PCR(11)) /* GRUB measures into the first two, and systemd-stub into the last */
+#define ADDITION_PCRS (PCR(12) | PCR(13))       /* what systemd-stub adds to the command line and the initramfs */
 
 /* ---- files */
 
@@ -106,7 +107,7 @@ static int parse_pcrs(const char *text, uint32_t *ret_mask, struct err *err)
             return 0;
         at = end;
     }
-    return err_set(err, ERR_USAGE, "--pcrs: list numbers below %u, such as 4,7,11", JOIN_WORKLOAD_PCR_COUNT);
+    return err_set(err, ERR_USAGE, "--pcrs: list numbers below %u, such as 4,7,11,12,13", JOIN_WORKLOAD_PCR_COUNT);
 }
 
 static int copy_pcrs(const struct tpm_quote *q, uint32_t required, struct buf *out, struct err *err)
@@ -120,6 +121,8 @@ static int copy_pcrs(const struct tpm_quote *q, uint32_t required, struct buf *o
             return err_set(err, ERR_EVIDENCE, "the TPM returned too few PCRs");
         if ((required & PCR(i)) == 0 && bytes_is_zero(value))
             continue;
+        if (i == 11 && !bytes_is_zero(value)) /* a unified kernel image, for which zeros mean that nothing was added */
+            required |= ADDITION_PCRS;
         buf_u8(out, (uint8_t)i);
         buf_put(out, value);
     }
@@ -135,7 +138,7 @@ static int read_pcrs(struct enrollee *e, struct err *err)
     uint32_t required = o->pcrs != NULL ? 0 : BOOT_PCRS;
     if (o->pcrs != NULL)
         TRY(parse_pcrs(o->pcrs, &required, err));
-    const struct registers wanted = {.bank = {o->pcrs != NULL ? required : required | KERNEL_PCRS}};
+    const struct registers wanted = {.bank = {o->pcrs != NULL ? required : required | KERNEL_PCRS | ADDITION_PCRS}};
     TRY(tpm_open(o->tpm.tcti, o->tpm.ak, &tpm, err));
     int rc = tpm_quote(tpm, bind, wanted, &quote, err);
     if (rc == 0)

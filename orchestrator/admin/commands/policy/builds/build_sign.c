@@ -14,6 +14,7 @@
 struct signing {
     const char *format, *key, *expires, *invitation, *config, *network, *out;
     struct cli_list values, files;
+    struct boot_image_options boot;
     bool json;
 
     struct build_statement statement;
@@ -32,7 +33,7 @@ static int describe(struct signing *s, struct operands operands, struct err *err
     if (s->expires != NULL)
         TRY(cli_span(s->expires, "expires", &span_ms, err));
     TRY(expectation_format(s->format, &b->format, err));
-    TRY(build_values_collect(&s->values, &s->files, &b->format, &s->lines, err));
+    TRY(build_values_collect(&s->values, &s->files, &s->boot, &b->format, &s->lines, err));
     (void)snprintf(b->name, sizeof(b->name), "%s", operands.at[0]);
     b->values = buf_view(&s->lines);
     b->issued_ms = cli_now_s_ms();
@@ -58,6 +59,15 @@ static int open_network(struct signing *s, struct err *err)
     return remote_open(&(struct remote_source){.invitation = &invitation, .opened_key = &s->own_key}, &s->remote, err);
 }
 
+static bool reads_pcr(const struct reference *want, const struct claim_rule *rule, unsigned index)
+{
+    const struct rule_value *pinned = &want->terms[rule - want->known->rules];
+    for (size_t i = 0; i < pinned->count; i++)
+        if (pinned->lists[i].index == index)
+            return true;
+    return (build_terms_registers(want->builds, rule) & UINT32_C(1) << index) != 0;
+}
+
 static void warn_if_useless(void *statement, const struct reference *want)
 {
     const struct build_statement *b = statement;
@@ -69,6 +79,10 @@ static void warn_if_useless(void *statement, const struct reference *want)
     for (size_t i = 0; i < t->measure_count; i++)
         if (!build_statement_lists(b, t->measures[i].key, NULL))
             (void)fprintf(stderr, "enfilade: warning: a policy also requires a value for %s\n", t->measures[i].key);
+    const struct claim_rule *rule = boot_image_rule(b->format);
+    if (rule != NULL && reads_pcr(want, rule, 11) && !(reads_pcr(want, rule, 12) && reads_pcr(want, rule, 13)))
+        (void)fprintf(stderr, "enfilade: warning: a policy admits this build with any addition to its command line or "
+                              "initramfs. Make it read PCRs 12 and 13 too\n");
 }
 
 static int write_note(struct signing *s, const struct user_key *key, struct err *err)
@@ -170,9 +184,10 @@ static const struct command_option options[] = {
                 "The format of the evidence, such as snp, tdx, nitro or tpm2."),
     OPTION_LIST(struct signing, values, "value", "KEY=HEX",
                 "A measurement, such as measurement=HEX or pcrs.4=HEX. Can be repeated, also for one KEY."),
-    OPTION_LIST(
-        struct signing, files, "from", "FILE",
-        "Take the format and the measurements from the output of `enfilade policy reference`. Can be repeated."),
+    OPTION_LIST(struct signing, files, "from", "FILE",
+                "Take the measurements from a unified kernel image, or from the output of `systemd-measure calculate` "
+                "or of `enfilade policy reference`. Only the last needs no --format. Can be repeated."),
+    BOOT_IMAGE_OPTIONS(struct signing, boot),
     OPTION_TEXT(struct signing, key, "key", "KEY", "Your key. Default: the configuration's."),
     OPTION_TEXT(struct signing, expires, "expires", "SPAN",
                 "The statement's lifetime, such as 90d. Default: it never expires."),
@@ -198,7 +213,7 @@ const struct command command_build_sign = {
         "The measurements of a published version cannot be changed. To revoke a version, run `enfilade revoke "
         "NAME@VERSION`.",
     .notes = USER_KEY_HELP,
-    .example = "enfilade build sign web 42 --from reference.yaml",
+    .example = "enfilade build sign web 42 --format tpm2 --from image.efi",
     .exit_codes = "0 every node has it, 2 usage, 3 no policy lists the key, 4 a node does not answer, 5 this version "
                   "was published with other measurements.",
     .run = run,

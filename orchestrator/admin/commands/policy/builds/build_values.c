@@ -1,5 +1,6 @@
 /* build_values: checks each value as a line of a statement, and then sorts the lines. */
 #include "orchestrator/admin/commands/policy/builds/build_values.h"
+#include "common/base/normalize.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
 #include "orchestrator/cli/cli.h"
@@ -75,8 +76,6 @@ static const struct reference *choose_factor(const struct expectation *w, const 
 /* Keys such as `allow` and `ak_roots` are left out, because only the policy decides on them. */
 static int add_factor(struct lines *l, const struct expectation *w, struct err *err)
 {
-    if (w->policy != NULL)
-        return err_set(err, ERR_USAGE, "this is a whole policy; give the output of `enfilade policy reference`");
     const struct reference *want = choose_factor(w, l->format);
     if (want == NULL && l->format == NULL)
         return err_set(err, ERR_USAGE, "it has several factors: choose one with --format");
@@ -89,13 +88,49 @@ static int add_factor(struct lines *l, const struct expectation *w, struct err *
     return 0;
 }
 
-static int add_file(struct lines *l, const char *path, struct err *err)
+static int add_reference(struct lines *l, const char *path, struct bytes file, struct err *err)
 {
     struct expectation w = {.policy = NULL};
-    int rc = expectation_read(&w, path, err);
+    struct buf text = {0};
+    if (file.len > NOTE_MAX || boot_image_is_binary(file))
+        return err_set(err, ERR_USAGE,
+                       "%s: neither a unified kernel image nor the output of `enfilade policy reference`", path);
+    int rc = normalize_text(file, &text, NULL, err);
+    if (rc == 0 && text.len > 0 && memmem(text.p, text.len, "enfilade: ", 10) != NULL)
+        rc =
+            err_set(err, ERR_USAGE, "%s: this is a whole policy; give the output of `enfilade policy reference`", path);
+    if (rc == 0)
+        rc = expectation_parse(&w, buf_view(&text), path, err);
     if (rc == 0 && add_factor(l, &w, err) != 0)
         rc = err_wrap(err, cli_value(err->code, err), "%s", path);
     expectation_done(&w);
+    buf_done(&text);
+    return rc;
+}
+
+static int add_boot(struct lines *l, const struct boot_values *values, struct err *err)
+{
+    for (size_t i = 0; i < values->count; i++) {
+        char key[64], hex[2 * HASH512_LEN + 1];
+        (void)snprintf(key, sizeof(key), "%s.%u", boot_image_rule(l->format)->key, values->at[i].index);
+        hex_encode(BYTES(values->at[i].value, values->digest_len), hex);
+        TRY(add_line(l, bytes_str(key), hex, err));
+    }
+    return 0;
+}
+
+/* The file is read only once, because it may be a pipe. */
+static int add_file(struct lines *l, const char *path, const struct boot_image_options *boot, struct err *err)
+{
+    struct boot_values values;
+    struct buf file;
+    TRY(file_read(path, BOOT_IMAGE_MAX, &file, err));
+    int rc = boot_image_values(path, buf_view(&file), l->format, boot, &values, err);
+    if (rc == 0 && values.count > 0)
+        rc = add_boot(l, &values, err);
+    else if (rc == 0)
+        rc = add_reference(l, path, buf_view(&file), err);
+    buf_done(&file);
     return rc;
 }
 
@@ -105,11 +140,14 @@ static int compare_lines(const void *a, const void *b)
 }
 
 int build_values_collect(const struct cli_list *values, const struct cli_list *files,
-                         const struct evidence_format **format, struct buf *out, struct err *err)
+                         const struct boot_image_options *boot, const struct evidence_format **format, struct buf *out,
+                         struct err *err)
 {
     struct lines l = {.format = *format};
+    if (files->count == 0 && boot->needed_in.count + boot->loaders.count > 0)
+        return err_set(err, ERR_USAGE, "--needed-in and --loader require an image in --from");
     for (size_t i = 0; i < files->count; i++)
-        TRY(add_file(&l, files->at[i], err));
+        TRY(add_file(&l, files->at[i], boot, err));
     if (l.format == NULL)
         return err_set(err, ERR_USAGE, "give the measurements with --from FILE, or with --format and --value");
     for (size_t i = 0; i < values->count; i++)

@@ -4,11 +4,13 @@
 
 #include "common/base/options.h"
 #include "common/evidence/build_statement.h"
+#include "orchestrator/admin/commands/policy/evidence/boot_image.h"
 
 /* `values` are the arguments of --value, and `files` those of --from. *format is NULL, or the format that --format
  * names; it is set from the files. Appends the statement's lines to `out`. Errors: ERR_USAGE, and those of
- * expectation_read. */
+ * file_read and expectation_parse. */
 MUST_CHECK int build_values_collect(const struct cli_list *values, const struct cli_list *files,
-                                    const struct evidence_format **format, struct buf *out, struct err *err);
+                                    const struct boot_image_options *boot, const struct evidence_format **format,
+                                    struct buf *out, struct err *err);
 
 #endif

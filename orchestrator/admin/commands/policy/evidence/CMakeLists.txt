@@ -1,4 +1,5 @@
 target_sources(enfilade-admin PRIVATE
+  boot_image.c
   evidence.c
   expectation.c
   fleet.c

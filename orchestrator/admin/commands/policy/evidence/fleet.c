@@ -4,6 +4,7 @@
  * Source for the PCRs: the Linux TPM PCR Registry, and Google's "Confidential VM measurement register contents". */
 #include "orchestrator/admin/commands/policy/evidence/fleet.h"
 #include "common/evidence/boot_pcrs.h"
+#include "common/evidence/boot_phases.h"
 #include "common/evidence/suggest.h"
 #include <jansson.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 struct fleet {
     const struct sample *samples;
     size_t count, piece;
+    unsigned needed_in;
     json_t *values[FLEET_MAX]; /* of each sample */
     struct buf *notes;
     struct err *err;
@@ -136,6 +138,60 @@ static int refuse_missing(const struct fleet *f, const char *name)
                    name);
 }
 
+static int refuse_too_many(const struct fleet *f)
+{
+    return err_set(f->err, ERR_USAGE,
+                   "a register would have more than %d values: give fewer images, or admit them as signed builds",
+                   FLEET_MAX);
+}
+
+/* Returns false unless the sample's event log shows what systemd-stub left in PCR 11. */
+static bool add_phases(const struct fleet *f, size_t sample, const char *own, json_t *to)
+{
+    const struct boot_log *log = &f->samples[sample].pieces[f->piece].log;
+    struct boot_values values = {.digest_len = log->log.digest_len};
+    uint8_t start[HASH512_LEN];
+    if (!boot_log_yields(log, BOOT_PHASES_PCR, own) || event_log_replay(&log->log, BOOT_PHASES_PCR, start) != 0 ||
+        bytes_is_zero(BYTES_OF(start)) ||
+        boot_phases_add(&values, start, f->needed_in != 0 ? f->needed_in : NEEDED_IN_INITRAMFS, false) != 0)
+        return false;
+    for (size_t i = 0; i < values.count; i++) {
+        char hex[2 * HASH512_LEN + 1];
+        hex_encode(BYTES(values.at[i].value, values.digest_len), hex);
+        json_t *value = json_string(hex);
+        if (!has(to, value))
+            (void)json_array_append(to, value);
+        json_decref(value);
+    }
+    return true;
+}
+
+/* Without --needed-in, the samples' own values stay. Adding the initramfs admits nothing new, because whatever runs
+ * there can extend PCR 11 to those values. */
+static int merge_phases(const struct fleet *f, const char *key, json_t *to)
+{
+    json_t *values = f->needed_in == 0 ? all_values(f, key, "11") : json_array();
+    const char *unknown = NULL;
+    for (size_t i = 0; i < f->count; i++)
+        if (!add_phases(f, i, json_string_value(value_at(f, i, key, "11")), values))
+            unknown = f->samples[i].path;
+    bool fits = json_array_size(values) <= FLEET_MAX;
+    if (f->needed_in == 0 && fits && unknown == NULL)
+        buf_str(f->notes, "  # PCR 11 lists the sample's own phase and the initramfs: choose with --needed-in\n");
+    if (fits)
+        (void)json_object_set(to, "11", values);
+    json_decref(values);
+    if (f->needed_in != 0 && unknown != NULL)
+        return err_set(f->err, ERR_USAGE,
+                       "--needed-in: %s has no event log that leads to its PCR 11. Boot a unified kernel image and run "
+                       "`enfilade device evidence` as root, or give the image itself",
+                       unknown);
+    if ((f->needed_in & NEEDED_IN_SYSTEM) != 0)
+        buf_str(f->notes,
+                "  # unless the command line has roothash=, any disk that this image boots gets the secret\n");
+    return fits || f->needed_in == 0 ? 0 : refuse_too_many(f);
+}
+
 static int merge_register(const struct fleet *f, const struct claim_rule *rule, unsigned number, json_t *to)
 {
     const enum platform platform = f->samples[0].platform;
@@ -146,15 +202,20 @@ static int merge_register(const struct fleet *f, const struct claim_rule *rule, 
     bool is_pcr = boot_pcrs_is_rule(rule);
     const char *value = json_string_value(value_at(f, 0, rule->key, index));
     const char *why = is_pcr ? why_unsuitable(number, value, platform) : NULL;
+    /* Physical machines differ in firmware. A cloud's VMs do not, and Google's PCR 0 shows that a VM is confidential.
+     */
+    bool is_cloud = platform != PLATFORM_UNKNOWN && platform != PLATFORM_OWN;
+    if (is_pcr && number == 0 && f->count == 1 && !is_cloud &&
+        !is_zero(json_string_value(value_at(f, 0, rule->key, "4"))))
+        why = "it can change with the size of the memory. To keep it, give samples of two machines";
+    if (is_pcr && number == BOOT_PHASES_PCR && having == 0 && f->needed_in != 0)
+        return err_set(f->err, ERR_USAGE, "--needed-in: the samples have no PCR 11");
     if (having > 0 && why != NULL && why[0] != '\0')
         buf_printf(f->notes, "  # %s is left out: %s\n", name, why);
     if (having == 0 || (why != NULL && (why[0] != '\0' || other == 0)))
         return 0;
     if (having < f->count)
         return refuse_missing(f, name);
-    /* Physical machines differ in firmware. A cloud's VMs do not, and Google's PCR 0 shows that a VM is confidential.
-     */
-    bool is_cloud = platform != PLATFORM_UNKNOWN && platform != PLATFORM_OWN;
     bool drops = other != 0 && is_pcr && (FIRMWARE_CODE_PCRS & PCR(number)) != 0 && !is_cloud;
     if (other != 0) {
         note_difference(f, name, other, drops ? "it measures firmware, and is left out" : "each value is listed");
@@ -162,7 +223,7 @@ static int merge_register(const struct fleet *f, const struct claim_rule *rule, 
     }
     if (!drops)
         (void)json_object_set_new(to, index, all_values(f, rule->key, index));
-    return 0;
+    return is_pcr && number == BOOT_PHASES_PCR ? merge_phases(f, rule->key, to) : 0;
 }
 
 static int merge_registers(const struct fleet *f, const struct claim_rule *rule, json_t *to)
@@ -218,10 +279,11 @@ static void note_platform(const struct fleet *f, const json_t *values)
         buf_str(f->notes, "  # software extends rtmr3 at run time: keep it only if it identifies your application\n");
 }
 
-int fleet_values(const struct sample *samples, size_t count, size_t piece, struct buf *notes, json_t **ret,
-                 struct err *err)
+int fleet_values(const struct sample *samples, size_t count, size_t piece, unsigned needed_in, struct buf *notes,
+                 json_t **ret, struct err *err)
 {
-    struct fleet f = {.samples = samples, .count = count, .piece = piece, .notes = notes, .err = err};
+    struct fleet f = {
+        .samples = samples, .count = count, .piece = piece, .needed_in = needed_in, .notes = notes, .err = err};
     json_t *merged = json_object();
     int rc = 0;
     for (size_t i = 0; i < count; i++)
@@ -259,14 +321,23 @@ int fleet_of_images(json_t *const *images, size_t count, json_t **ret, struct er
         if (!has_keys_of(images[0], images[i]))
             return refuse_missing(&f, "each measurement");
     }
-    *ret = json_object();
+    json_t *merged = json_object();
+    bool fits = true;
     for (void *at = json_object_iter(images[0]); at != NULL; at = json_object_iter_next(images[0], at)) {
         const char *key = json_object_iter_key(at);
         json_t *first = json_object_iter_value(at);
         json_t *value = json_is_object(first) ? json_object() : all_values(&f, key, NULL);
-        for (void *one = json_object_iter(first); one != NULL; one = json_object_iter_next(first, one))
-            (void)json_object_set_new(value, json_object_iter_key(one), all_values(&f, key, json_object_iter_key(one)));
-        (void)json_object_set_new(*ret, key, value);
+        for (void *one = json_object_iter(first); one != NULL; one = json_object_iter_next(first, one)) {
+            json_t *list = all_values(&f, key, json_object_iter_key(one));
+            fits &= json_array_size(list) <= FLEET_MAX;
+            (void)json_object_set_new(value, json_object_iter_key(one), list);
+        }
+        (void)json_object_set_new(merged, key, value);
     }
+    if (!fits) {
+        json_decref(merged);
+        return refuse_too_many(&f);
+    }
+    *ret = merged;
     return 0;
 }

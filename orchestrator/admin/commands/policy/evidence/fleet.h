@@ -7,12 +7,13 @@
 #define FLEET_MAX 16 /* samples; a policy lists at most as many values for one register */
 
 /* Returns the values, as suggest.h defines them, for piece number `piece` of the samples, which must have the same
- * format and platform. Appends YAML comments to `notes` that say what was left out and what differs. Errors: ERR_USAGE
- * if a sample lacks a value that another has. */
-MUST_CHECK int fleet_values(const struct sample *samples, size_t count, size_t piece, struct buf *notes,
-                            struct json_t **ret, struct err *err);
+ * format and platform. Appends YAML comments to `notes` that say what was left out and what differs. `needed_in` has
+ * the phases for PCR 11, or is 0 for the initramfs and each sample's own phase. Errors: ERR_USAGE if a sample lacks a
+ * value that another has, or the event log that the phases need. */
+MUST_CHECK int fleet_values(const struct sample *samples, size_t count, size_t piece, unsigned needed_in,
+                            struct buf *notes, struct json_t **ret, struct err *err);
 /* Returns the values that list those of all images, each as suggest_of_text returned it. Errors: ERR_USAGE if an image
- * lacks a value that another has. */
+ * lacks a value that another has, or if a register gets too many. */
 MUST_CHECK int fleet_of_images(struct json_t *const *images, size_t count, struct json_t **ret, struct err *err);
 
 #endif

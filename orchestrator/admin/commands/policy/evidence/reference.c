@@ -1,6 +1,7 @@
 /* reference: `enfilade policy reference`, which prints a policy factor that matches some evidence or an image. */
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/suggest.h"
+#include "orchestrator/admin/commands/policy/evidence/boot_image.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
 #include "orchestrator/admin/commands/policy/evidence/fleet.h"
 #include "orchestrator/cli/cli.h"
@@ -13,6 +14,8 @@ struct request {
     struct cli_list from, allow;
     const char *format, *at, *platform;
     struct sample_options options;
+    struct boot_image_options boot;
+    unsigned needed_in;     /* 0 unless --needed-in is given */
     struct sample *samples; /* one for each --from */
     size_t sample_count;    /* 0 for a computed measurement */
     bool is_allowed[CLI_LIST_MAX];
@@ -144,7 +147,7 @@ static int of_piece(struct request *r, struct factor_text *t, struct err *err)
         if (s->pieces[t->piece].unverified.code != 0)
             (void)fprintf(stderr, "enfilade: %s: these values are not verified: %s\n", s->pieces[t->piece].path.text,
                           s->pieces[t->piece].unverified.text);
-    int rc = fleet_values(r->samples, r->sample_count, t->piece, &notes, &values, err);
+    int rc = fleet_values(r->samples, r->sample_count, t->piece, r->needed_in, &notes, &values, err);
     if (rc == 0)
         rc = write_factor(r, t, values, err);
     buf_put(&t->text, buf_view(&notes));
@@ -179,6 +182,10 @@ static int of_samples(struct request *r, struct err *err)
 {
     const struct sample *first = r->samples;
     int rc = 0;
+    if (r->boot.loaders.count > 0)
+        return err_set(err, ERR_USAGE, "--loader applies only to an image; a sample shows its loaders by itself");
+    if (r->needed_in != 0 && boot_image_rule(first->pieces[first->count - 1].file.format) == NULL)
+        return err_set(err, ERR_USAGE, "--needed-in applies only to the PCRs of a TPM, and %s has none", first->path);
     for (r->sample_count = 1; r->sample_count < r->from.count; r->sample_count++) {
         struct sample *s = &r->samples[r->sample_count];
         rc = sample_open(s, r->from.at[r->sample_count], &r->options, err);
@@ -217,9 +224,36 @@ static int check_text(const char *path, struct bytes text, struct err *err)
     return 0;
 }
 
+static json_t *values_of_boot(const struct evidence_format *f, const struct boot_values *boot)
+{
+    json_t *registers = json_object();
+    for (size_t i = 0; i < boot->count; i++) {
+        char index[16], hex[2 * HASH512_LEN + 1];
+        (void)snprintf(index, sizeof(index), "%u", boot->at[i].index);
+        hex_encode(BYTES(boot->at[i].value, boot->digest_len), hex);
+        if (json_object_get(registers, index) == NULL)
+            (void)json_object_set_new(registers, index, json_array());
+        (void)json_array_append_new(json_object_get(registers, index), json_string(hex));
+    }
+    return json_pack("{so}", boot_image_rule(f)->key, registers);
+}
+
 static int read_image(struct request *r, size_t index, json_t **ret, struct err *err)
 {
+    struct boot_values boot;
     struct bytes text;
+    struct buf file;
+    TRY(file_read(r->from.at[index], BOOT_IMAGE_MAX, &file, err));
+    int rc = boot_image_values(r->from.at[index], buf_view(&file), r->options.format, &r->boot, &boot, err);
+    if (rc == 0 && boot.count == 0 && boot_image_is_binary(buf_view(&file)))
+        rc = err_set(err, ERR_USAGE, "%s: neither a unified kernel image nor evidence or a measurement",
+                     r->from.at[index]);
+    buf_done(&file);
+    TRY(rc);
+    if (boot.count > 0) {
+        *ret = values_of_boot(r->options.format, &boot);
+        return 0;
+    }
     TRY(evidence_file_read(&r->samples[index].pieces[0].file, r->from.at[index], &text, err));
     TRY(check_text(r->from.at[index], text, err));
     *ret = suggest_of_text(r->options.format, text);
@@ -232,8 +266,10 @@ static int of_measurement(struct request *r, struct err *err)
     const char *path = r->from.at[0];
     json_t *images[FLEET_MAX] = {NULL}, *values = NULL;
     if (t.format == NULL)
-        return err_set(err, ERR_USAGE, "%s: not evidence of a known format; a computed measurement needs --format",
-                       path);
+        return err_set(
+            err, ERR_USAGE,
+            "%s: not evidence of a known format; a computed measurement needs --format, and an image --format tpm2",
+            path);
     int rc = sample_check_alone(t.format, r->options.platform, err);
     for (size_t i = 0; rc == 0 && i < r->from.count; i++)
         rc = read_image(r, i, &images[i], err);
@@ -251,6 +287,8 @@ static int of_measurement(struct request *r, struct err *err)
 static int read_options(struct request *r, struct err *err)
 {
     TRY(expectation_format(r->format, &r->options.format, err));
+    if (r->boot.needed_in.count > 0)
+        TRY(boot_image_needed_in(&r->boot, &r->needed_in, err));
     TRY(expectation_time(r->at, &r->options.now_ms, err));
     for (enum platform p = PLATFORM_AWS; r->platform != NULL && p < PLATFORM_COUNT; p++)
         if (strcmp(r->platform, platform_names[p]) == 0)
@@ -310,15 +348,17 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_LIST(struct request, from, "from", "FILE",
-                "The input. It can be the directory that `device evidence` wrote, one piece of evidence, a measurement "
+                "The input. It can be the directory that `device evidence` wrote, one piece of evidence, a unified "
+                "kernel image, the output of `systemd-measure calculate`, a measurement "
                 "that was computed for an image (hex, base64 or JSON), or a signed manifest (*.xml). Repeat the option "
                 "for several manifests, or for up to 16 machines or images."),
+    BOOT_IMAGE_OPTIONS(struct request, boot),
     OPTION_TEXT(struct request, platform, "platform", "P",
                 "Where the machines run, if the evidence does not show it: aws, azure, google, or own for a host whose "
                 "launch measurement covers your kernel."),
     OPTION_LIST(struct request, allow, "allow", "CAVEAT", "Allow this weakness. Can be repeated."),
     OPTION_TEXT(struct request, format, "format", "F",
-                "The format of a computed measurement, or the one to take from a directory."),
+                "The format for an image or a computed measurement, or the one to take from a directory."),
     OPTION_TEXT(struct request, at, "at", "UNIX",
                 "The time at which certificates must be valid, in seconds since 1970. Default: now."),
     OPTION_FLAG(struct request, options.trust_given, "trust-given",
@@ -328,10 +368,15 @@ static const struct command_option options[] = {
 const struct command command_policy_reference = {
     .operands = "--from FILE",
     COMMAND_OPTIONS(struct request, options),
-    .description = "Prints a factor for a policy that admits the machines which run the same image. It leaves out "
-                   "registers that vary between machines or at run time. Where a cloud's TEE measures only firmware, "
-                   "it adds the VM's virtual TPM, and refuses if there is none. If the evidence has a weakness, a "
-                   "comment says what you would have to allow.",
-    .example = "enfilade policy reference --from web-1 --from web-2 > reference.yaml",
+    .description =
+        "Prints a factor for a policy that admits the machines which run the same image. It leaves out "
+        "registers that vary between machines or at run time. Where a cloud's TEE measures only firmware, "
+        "it adds the VM's virtual TPM, and refuses if there is none. If the evidence has a weakness, a "
+        "comment says what you would have to allow.\n"
+        "\n"
+        "For a unified kernel image, it computes PCRs 4, 11, 12 and 13, with and without Secure Boot. For a sample, "
+        "PCR 11 without --needed-in lists the initramfs and the phase in which the sample was taken.",
+    .example = "enfilade policy reference --format tpm2 --from image.efi > reference.yaml\n"
+               "enfilade policy reference --from web-1 --from web-2 > reference.yaml",
     .run = run,
 };

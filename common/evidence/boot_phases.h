@@ -1,0 +1,45 @@
+/* boot_phases: computes the values that PCR 11 has while a unified kernel image boots.
+ *
+ * systemd-stub measures the image into PCR 11, and systemd then extends it with the name of each phase that it enters.
+ * A path such as "enter-initrd:leave-initrd" lists the phases so far. An initramfs without systemd measures none.
+ *
+ * Values have 32, 48 or 64 bytes, which selects the bank. Source: systemd-pcrphase.service(8). */
+#ifndef ENFILADE_EVIDENCE_BOOT_PHASES_H
+#define ENFILADE_EVIDENCE_BOOT_PHASES_H
+
+#include "common/crypto/hash.h"
+
+#define BOOT_PHASES_PCR 11u
+#define BOOT_VALUES_MAX 24
+
+enum { NEEDED_IN_INITRAMFS = 1, NEEDED_IN_SYSTEM = 2 };
+
+struct boot_values { /* the alternatives for some PCRs of one bank */
+    size_t digest_len, count;
+    struct boot_value {
+        unsigned index;
+        uint8_t value[HASH512_LEN];
+    } at[BOOT_VALUES_MAX];
+};
+
+const char *boot_phases_hash_name(size_t len); /* as OpenSSL knows it, or NULL */
+/* These extend `value` with a digest of its own length, or with the hash of `data`. Errors: ERR_NOMEM. */
+MUST_CHECK int boot_phases_extend(uint8_t *value, struct bytes digest);
+MUST_CHECK int boot_phases_measure(uint8_t *value, size_t len, struct bytes data);
+
+MUST_CHECK int boot_phases_add_value(struct boot_values *to, unsigned index, const uint8_t *value); /* ERR_TOO_LONG */
+/* Adds the values of the phases in `needed_in`. `start` is the value that systemd-stub left.
+ *
+ * Policies and statements hold only values. To record that the system has a verity root, this adds one more value,
+ * which no boot has. It admits nothing new, because it can be reached only from `start`, which is listed too. */
+MUST_CHECK int boot_phases_add(struct boot_values *to, const uint8_t *start, unsigned needed_in, bool has_verity_root);
+
+/* Returns the path that leads from `start` to a value that begins with `value`, or NULL. It is "" before any phase. */
+const char *boot_phases_find(struct bytes start, struct bytes value);
+/* Returns whether `value` follows from `earlier`, in a phase after the initramfs. */
+bool boot_phases_is_later(struct bytes earlier, struct bytes value);
+/* Returns whether these alternatives for PCR 11 include a phase after the initramfs, for an image that is not recorded
+ * to have a verity root. A single value does not show its phase. */
+bool boot_phases_lack_verity(const struct bytes *values, size_t count);
+
+#endif

@@ -1,0 +1,32 @@
+/* uki: predicts PCRs 4, 11, 12 and 13 for the boot of a unified kernel image.
+ *
+ * Only the commands use it. systemd's tools cannot do this on Debian 12: systemd-measure reads no image and knows only
+ * the sections of its own release, and systemd-pcrlock, which computes PCR 4, came with release 255.
+ *
+ * Sources: systemd-stub(7); TCG PC Client Platform Firmware Profile. */
+#ifndef ENFILADE_EVIDENCE_UKI_H
+#define ENFILADE_EVIDENCE_UKI_H
+
+#include "common/evidence/boot_phases.h"
+#include "common/evidence/pe_image.h"
+
+#define UKI_LOADERS_MAX 4u
+
+struct uki_boot {
+    struct pe_image image;
+    struct pe_image loaders[UKI_LOADERS_MAX]; /* the programs that run before the image, in their order */
+    size_t loader_count;
+    unsigned needed_in;
+};
+
+/* Returns whether the command line gives the hash of the root file system. */
+bool uki_has_verity_root(const struct pe_image *image);
+/* Adds the values, with and without Secure Boot, to `to`, whose digest_len selects the bank. Errors: ERR_FORMAT if the
+ * image is not a unified kernel image or its values depend on the machine, ERR_NOMEM. */
+MUST_CHECK int uki_predict(const struct uki_boot *boot, struct boot_values *to, struct err *err);
+
+/* Adds the values that `systemd-measure calculate` printed as text or JSON, as far as they are in `needed_in`, and
+ * zeros for PCRs 12 and 13. Errors: ERR_NOT_FOUND if the text is something else, ERR_FORMAT. It is in uki_measure.c. */
+MUST_CHECK int uki_read_measure(struct bytes text, unsigned needed_in, struct boot_values *to, struct err *err);
+
+#endif
