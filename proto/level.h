@@ -32,7 +32,7 @@
  *       SecretsGet.all_versions, SecretVersion.origin and .delete_ms, Secrets.records;
  *       FeedGet.reservations_after, Feed.records and .reservations; PayloadsGet, Payloads;
  *       a roster's lines `# successor`, the repair action CONSENTS, RepairAnswer.consents, TokenRepaired.consents;
- *       a change's `may-close`, `restore-since` and `lift-withdrawal`;
+ *       a change's `may-close`, `restore-since`, `lift-withdrawal` and `lift-device`;
  *       versions and log indexes that a restore has raised; a status's device ids that begin with `revoked.`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
@@ -76,5 +76,6 @@
 #define LEVEL_PAYLOAD_LISTS 4u /* a node lists the large values that it holds */
 #define LEVEL_SUCCESSORS 4u    /* the roster names the successor of a replaced node */
 #define LEVEL_CLOSES 4u        /* a change lists the secrets that it may close */
+#define LEVEL_LIFT_DEVICE 4u   /* a change may lift the revocation of one workload */
 
 #endif

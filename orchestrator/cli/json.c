@@ -52,6 +52,10 @@ void json_close(struct json *j, char bracket)
 void json_text(struct json *j, const char *key, const char *text)
 {
     struct buf printable;
+    if (text == NULL) {
+        add(j, key, json_null());
+        return;
+    }
     json_t *value = json_string(text);
     buf_init(&printable, 4 * strlen(text));
     if (value == NULL) {

@@ -15,7 +15,7 @@ void json_start(struct json *j, struct buf *out);
 /* key is NULL inside arrays and at the top. Every json_open has its json_close. */
 void json_open(struct json *j, const char *key, char bracket);       /* '{' or '[' */
 void json_close(struct json *j, char bracket);                       /* '}' or ']' */
-void json_text(struct json *j, const char *key, const char *text);   /* not UTF-8: its bytes as \xNN */
+void json_text(struct json *j, const char *key, const char *text);   /* NULL: null; not UTF-8: its bytes as \xNN */
 void json_bytes(struct json *j, const char *key, struct bytes text); /* not UTF-8: the output fails */
 void json_hex(struct json *j, const char *key, struct bytes data);
 void json_number(struct json *j, const char *key, uint64_t v); /* <= INT64_MAX, else it fails */

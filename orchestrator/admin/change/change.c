@@ -6,7 +6,6 @@
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/succession.h"
-#include "common/documents/write.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
@@ -19,8 +18,8 @@
 #define PHASE_PARTS_MAX (PARTS_MAX + 1u) /* with the index */
 #define ATTESTATIONS_MAX 1000u           /* the nodes of a roster */
 
-static const char *const edit_keys[CHANGE_EDIT_KINDS] = {"revoke-node", "revoke-device",   "halt-policy",
-                                                         "lift-halt",   "lift-revocation", "lift-withdrawal"};
+static const char *const edit_keys[CHANGE_EDIT_KINDS] = {
+    "revoke-node", "revoke-device", "halt-policy", "lift-halt", "lift-revocation", "lift-withdrawal", "lift-device"};
 
 const char *change_edit_key(enum change_edit_kind kind)
 {
@@ -71,73 +70,6 @@ const struct withdrawal *change_find_withdrawal(const struct document *status, c
         if (revoked_names_withdrawal(status->network, what, &status->status.withdrawals[i]))
             return &status->status.withdrawals[i];
     return NULL;
-}
-
-static bool is_lifted(const struct change_edit *lifts, size_t count, enum change_edit_kind kind, const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (lifts[i].kind == kind && strcmp(lifts[i].name, name) == 0)
-            return true;
-    return false;
-}
-
-static void keep_unlifted(const struct status *from, const struct change_edit *lifts, size_t count, struct status *to)
-{
-    char name[NAME_MAX_LEN + 8];
-    to->halt_count = to->revocation_count = to->withdrawal_count = 0;
-    for (size_t i = 0; i < from->withdrawal_count; i++) {
-        hex_encode(BYTES_OF(from->withdrawals[i].envelope), name);
-        if (!is_lifted(lifts, count, CHANGE_LIFT_WITHDRAWAL, name))
-            to->withdrawals[to->withdrawal_count++] = from->withdrawals[i];
-    }
-    for (size_t i = 0; i < from->halt_count; i++) {
-        change_halt_name(&from->halts[i], name);
-        if (!is_lifted(lifts, count, CHANGE_LIFT_HALT, name))
-            to->halts[to->halt_count++] = from->halts[i];
-    }
-    for (size_t i = 0; i < from->revocation_count; i++)
-        if (from->revocations[i].kind != REVOKED_NODE ||
-            !is_lifted(lifts, count, CHANGE_LIFT_REVOCATION, from->revocations[i].id))
-            to->revocations[to->revocation_count++] = from->revocations[i];
-}
-
-static int check_liftable(const struct document *status, const struct change_edit *lift, struct err *err)
-{
-    const char *what = "halt";
-    bool is_there = lift->kind == CHANGE_LIFT_HALT && change_has_halt(status, lift->name);
-    if (lift->kind == CHANGE_LIFT_REVOCATION) {
-        what = "revoked node";
-        is_there = status_revokes(status, REVOKED_NODE, bytes_str(lift->name));
-    } else if (lift->kind == CHANGE_LIFT_WITHDRAWAL) {
-        what = "withdrawal";
-        is_there = change_find_withdrawal(status, lift->name) != NULL;
-    }
-    if (!is_there)
-        return err_set(err, ERR_NOT_FOUND, "status %" PRIu64 " has no %s '%s'", status->version, what, lift->name);
-    return 0;
-}
-
-int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
-                          struct buf *ret_text, struct err *err)
-{
-    struct document next = *status;
-    for (size_t i = 0; i < count; i++)
-        TRY(check_liftable(status, &lifts[i], err));
-    next.version += CHANGE_LIFT_GAP;
-    next.expires_ms = status->issued_ms - CLOCK_SKEW_MS;
-    next.issued_ms = next.expires_ms - 1000;
-    next.status.halts = calloc(status->status.halt_count + 1, sizeof(*next.status.halts));
-    next.status.revocations = calloc(status->status.revocation_count + 1, sizeof(*next.status.revocations));
-    next.status.withdrawals = calloc(status->status.withdrawal_count + 1, sizeof(*next.status.withdrawals));
-    const bool has_memory =
-        next.status.halts != NULL && next.status.revocations != NULL && next.status.withdrawals != NULL;
-    if (has_memory)
-        keep_unlifted(&status->status, lifts, count, &next.status);
-    int rc = has_memory ? document_write(&next, ret_text, err) : err_set(err, ERR_NOMEM, "out of memory");
-    free(next.status.halts);
-    free(next.status.revocations);
-    free(next.status.withdrawals);
-    return rc;
 }
 
 /* ---- finding */
@@ -228,6 +160,11 @@ static int verify_base(struct change *c, struct err *err)
     return newest > 0 && shelf_last_status(c->base) == NULL ? fill_base(c, 0, err) : 0;
 }
 
+static bool add_part(struct parts *parts, struct bytes text)
+{
+    return parts != NULL && parts_add(parts, text, "a part", NULL) == 0;
+}
+
 static int read_base(struct change *c, struct cursor *in, struct err *err)
 {
     struct bytes block;
@@ -243,8 +180,8 @@ static int read_base(struct change *c, struct cursor *in, struct err *err)
     if (c->base_status == NULL || inventory == NULL || shelf_find(c->base, DOCUMENT_ROSTER, BYTES_NONE) == NULL)
         return err_set(err, ERR_FORMAT, "the base needs a root, a roster, an inventory and a status");
     while (change_lines_block(in, "base-part", &block))
-        if (inventory->parts == NULL || parts_add(inventory->parts, block, "a part", NULL) != 0)
-            return err_set(err, ERR_FORMAT, "a part does not belong to the inventory of the base");
+        if (!add_part(inventory->parts, block) && !add_part(c->base_status->parts, block))
+            return err_set(err, ERR_FORMAT, "a part does not belong to the inventory or the status of the base");
     return 0;
 }
 
@@ -302,7 +239,7 @@ static int read_parts(struct change *c, struct change_phase *phase, struct curso
     struct bytes block;
     size_t count = 0;
     for (size_t i = 0; i < phase->document_count; i++)
-        if (phase->documents[i].next->type == DOCUMENT_INVENTORY)
+        if (phase->documents[i].next->type == DOCUMENT_INVENTORY || change_lifts_halts(c))
             parts = phase->documents[i].next->parts;
     for (struct cursor ahead = *in; count < PHASE_PARTS_MAX && change_lines_block(&ahead, "part", &block);)
         count++;
@@ -310,8 +247,8 @@ static int read_parts(struct change *c, struct change_phase *phase, struct curso
     if (phase->parts == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     while (phase->part_count < count && change_lines_block(in, "part", &block)) {
-        if (parts == NULL || parts_add(parts, block, "a part", NULL) != 0)
-            return err_set(err, ERR_FORMAT, "a part does not belong to its inventory");
+        if (!add_part(parts, block))
+            return err_set(err, ERR_FORMAT, "a part does not belong to its inventory or status");
         phase->parts[phase->part_count++] = block;
     }
     return 0;

@@ -5,11 +5,11 @@
  *   created: 2026-11-24T19:00:00Z
  *   restore-since: TIME      only in a restore; see below
  *   base: LENGTH             a signed note: the roots, then the newest roster, inventory, policies and status
- *   base-part: LENGTH        an index or part of that inventory which the change replaces
+ *   base-part: LENGTH        an index or part of that inventory or status which the change needs
  *   step: 1
  *   document: LENGTH         the unsigned text of a next root, roster, inventory or policy, in this order
- *   part: LENGTH             an index or part that this phase's inventory adds
- *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt and lift-revocation
+ *   part: LENGTH             an index or part that this phase's inventory or status adds
+ *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt, lift-revocation, lift-withdrawal, lift-device
  *   step: 2
  *   …
  *   key-attestation: LENGTH  one for each node that gets a new one
@@ -47,6 +47,7 @@ enum change_edit_kind {
     CHANGE_LIFT_HALT,       /* the name is "network", "node/NAME" or "policy/NAME"; all later kinds lift too */
     CHANGE_LIFT_REVOCATION, /* of a node; it is signed and published like a lifted halt */
     CHANGE_LIFT_WITHDRAWAL, /* likewise; the name is an envelope's id */
+    CHANGE_LIFT_DEVICE,     /* likewise, the revocation of a workload */
     CHANGE_EDIT_KINDS
 };
 struct change_edit {
@@ -132,8 +133,16 @@ void change_halt_name(const struct halt *h, char ret[NAME_MAX_LEN + 8]);
 bool change_has_halt(const struct document *status, const char *name);
 /* Finds a withdrawal in the status's text by the secret's name or id, or returns NULL. */
 const struct withdrawal *change_find_withdrawal(const struct document *status, const char *what);
+
+/* ---- change_lift.c */
+
+bool change_lifts_device(const struct change_edit *lifts, size_t count);
+/* Returns a reference to the parts of the status below, or NULL. ERR_DOCUMENTS: a device is lifted, which needs all
+ * parts of `status`, and one is missing. */
+MUST_CHECK int change_lifting_parts(const struct document *status, const struct change_edit *lifts, size_t count,
+                                    struct parts **ret, struct err *err);
 /* Initialises ret_text with the status that lifts these halts and revocations of `status`. ERR_NOT_FOUND: it lacks one.
- */
+ * ERR_USAGE: the network's level is too low. */
 MUST_CHECK int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
                                      struct buf *ret_text, struct err *err);
 

@@ -88,6 +88,8 @@ static int collect_edits(const struct change_phase *phase, struct renew_changes 
             c->halt_policies[c->halt_policy_count++] = e->name;
         else if (e->kind == CHANGE_LIFT_REVOCATION)
             c->lifted_nodes[c->lifted_node_count++] = e->name;
+        else if (e->kind == CHANGE_LIFT_DEVICE)
+            c->lifted_devices[c->lifted_device_count++] = e->name;
         else if (e->kind == CHANGE_LIFT_WITHDRAWAL)
             c->lifted_withdrawals[c->lifted_withdrawal_count++] = e->name;
         else if (!change_halt_parse(e->name, &lifted[c->lifted_count++]))
@@ -145,14 +147,16 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
         TRY(change_signatures_note(a->signatures, &phase->documents[count], &signed_notes[count], err));
         notes[count] = buf_view(&signed_notes[count]);
     }
-    if (lifts)
+    if (lifts) {
         TRY(sign_lifting_status(a, &signed_notes[0], err));
+        count = 0; /* it is published as the baseline */
+    }
     for (size_t i = 0; i < phase->part_count; i++)
         notes[count++] = phase->parts[i];
     const struct status_request request = {.changes = &changes,
                                            .span_ms = span_ms,
                                            .notes = notes,
-                                           .note_count = lifts ? 0 : count,
+                                           .note_count = count,
                                            .baseline = lifts ? buf_view(&signed_notes[0]) : BYTES_NONE,
                                            .before_signing = before_signing,
                                            .arg = a};

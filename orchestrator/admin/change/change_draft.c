@@ -100,6 +100,27 @@ int change_draft_parts(struct change_draft *d, struct parts *next, struct err *e
     return write_own_parts("part", next, base, &d->phases, err);
 }
 
+int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, size_t count, struct err *err)
+{
+    const struct document *status = shelf_last_status(d->base);
+    struct parts *next = NULL;
+    struct buf text = {0};
+    int rc = change_lifting_status(status, lifts, count, &text, err);
+    change_draft_document(d, buf_view(&text));
+    buf_done(&text);
+    TRY(rc);
+    /* Every reader builds the next parts from those of the base, to see that nothing else is lifted. */
+    if (change_lifts_device(lifts, count)) {
+        TRY(write_own_parts("base-part", status->parts, NULL, &d->base_parts, err));
+        TRY(change_lifting_parts(status, lifts, count, &next, err));
+        rc = write_own_parts("part", next, status->parts, &d->phases, err);
+        parts_unref(next);
+    }
+    for (size_t i = 0; i < count; i++)
+        change_draft_edit(d, lifts[i].kind, lifts[i].name);
+    return rc;
+}
+
 /* ---- the whole text */
 
 struct writing {

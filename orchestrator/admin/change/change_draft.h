@@ -27,6 +27,11 @@ void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const
 void change_draft_end_phase(struct change_draft *d);
 void change_draft_attestation(struct change_draft *d, struct bytes text); /* after the last phase */
 
+/* Adds the only phase of a change that lifts something. The base must have a status. Errors: those of
+ * change_lifting_status. */
+MUST_CHECK int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, size_t count,
+                                  struct err *err);
+
 /* Adds the next version of a document of the base, with new dates only. Errors: those of next_version_text. */
 MUST_CHECK int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms, struct err *err);
 

@@ -39,6 +39,8 @@ static bool has_edit(const struct document *status, const struct change_edit *e)
         return !status_revokes(status, REVOKED_NODE, bytes_str(e->name));
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
         return change_find_withdrawal(status, e->name) == NULL;
+    if (e->kind == CHANGE_LIFT_DEVICE)
+        return revoked_check_device(status, bytes_str(e->name), NULL) == 0;
     if (e->kind == CHANGE_REVOKE_DEVICE)
         return revoked_check_device(status, bytes_str(e->name), NULL) == ERR_REVOKED;
     (void)snprintf(halt, sizeof(halt), "policy/%s", e->name);

@@ -221,6 +221,10 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
         change_words_add(w, WORDS_WEAKER,
                          "Whoever has the keys of %s can use its shares again while a roster lists it.", e->name);
     }
+    if (e->kind == CHANGE_LIFT_DEVICE) {
+        change_words_add(w, WORDS_CHANGES, "Lift the revocation of workload %s. All other revocations stay.", e->name);
+        change_words_add(w, WORDS_WEAKER, "Whoever has the keys of workload %s can open its secrets again.", e->name);
+    }
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
         describe_lifted_withdrawal(c, r, e->name, w);
     if (e->kind != CHANGE_LIFT_HALT)

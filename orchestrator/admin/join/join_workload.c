@@ -2,6 +2,7 @@
 #include "orchestrator/admin/join/join_workload.h"
 #include "common/crypto/ec.h"
 #include "common/crypto/kdf.h"
+#include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/attest/enrol.h"
 #include <stddef.h>
 #include <string.h>
@@ -58,6 +59,33 @@ int join_workload_write(const struct join_workload *w, const char *network, stru
     write_field("ak", &w->keys.ak, ret_body);
     write_field("pcrs", &w->pcrs, ret_body);
     return buf_ok(ret_body) ? 0 : err_set(err, ERR_TOO_LONG, "the request is longer than %u bytes", JOIN_WORKLOAD_MAX);
+}
+
+bool join_workload_has_check(const struct device *d, const char *fingerprint)
+{
+    uint8_t input[2 * HASH_LEN + JOIN_FINGERPRINT_LEN], hash[HASH_LEN];
+    if (strlen(fingerprint) != JOIN_FINGERPRINT_LEN)
+        return false;
+    memcpy(input, d->key_hash, HASH_LEN);
+    memcpy(input + HASH_LEN, d->ak_hash, HASH_LEN);
+    memcpy(input + (size_t)2 * HASH_LEN, fingerprint, JOIN_FINGERPRINT_LEN);
+    sha256(BYTES_OF(input), hash);
+    return hash[0] == 0 && hash[1] < 0x10;
+}
+
+int join_workload_add_check(const struct device *d, struct buf *body, struct err *err)
+{
+    const size_t len = body->len;
+    char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    for (unsigned number = 0;; number++) { /* it takes 4,096 attempts on average */
+        body->len = len;
+        buf_printf(body, "# check: %u\n", number);
+        if (!buf_ok(body))
+            return err_set(err, ERR_TOO_LONG, "the request is longer than %u bytes", JOIN_WORKLOAD_MAX);
+        join_request_fingerprint(buf_view(body), fingerprint);
+        if (join_workload_has_check(d, fingerprint))
+            return 0;
+    }
 }
 
 static int read_field(const char *text, const char *key, size_t max, struct buf *ret, struct err *err)

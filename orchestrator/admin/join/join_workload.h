@@ -9,6 +9,7 @@
  *   ak: base64                with a TPM
  *   pcrs: base64              with a TPM: for each PCR of the SHA-256 bank, in order, its index in one byte and its
  *                             value
+ *   # check: NUMBER           see join_workload_add_check
  *
  * Nothing here does I/O. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_JOIN_JOIN_WORKLOAD_H
@@ -33,6 +34,12 @@ MUST_CHECK int join_workload_write(const struct join_workload *w, const char *ne
                                    struct err *err);
 /* Call join_workload_init before. ERR_FORMAT, ERR_TOO_LONG, ERR_CONFIG (it is for another network). */
 MUST_CHECK int join_workload_parse(struct bytes body, const char *network, struct join_workload *ret, struct err *err);
+
+/* A network file outlives the request that its fingerprint names, and the inventory does not have the request. So the
+ * body ends with a number that is chosen to give its fingerprint 12 check bits for this device. They detect a mistyped
+ * or misplaced fingerprint, and are no protection against forgery. ERR_TOO_LONG. */
+MUST_CHECK int join_workload_add_check(const struct device *d, struct buf *body, struct err *err);
+bool join_workload_has_check(const struct device *d, const char *fingerprint);
 
 void join_workload_row(const struct join_workload *w, struct device *ret); /* for the inventory */
 void join_workload_factor(const struct join_workload *w, struct buf *out); /* `evidence:`; nothing without a TPM */

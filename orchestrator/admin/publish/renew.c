@@ -313,11 +313,19 @@ static bool is_enrolled(const struct revoking *r, const char *id)
     return devices_in_index(r->inventory, &r->ids, id, &d);
 }
 
+static bool lifts_device(const struct renew_changes *c, const char *id)
+{
+    for (size_t i = 0; i < c->lifted_device_count; i++)
+        if (strcmp(c->lifted_devices[i], id) == 0)
+            return true;
+    return c->lift_revocations;
+}
+
 /* A node knows a device's id by the inventory alone, and uses none that is older than the status says. */
 static bool drops_device(void *arg, const char *id)
 {
     const struct revoking *r = arg;
-    return r->changes->lift_revocations || (!is_enrolled(r, id) && !revoked_is_hash_id(id));
+    return lifts_device(r->changes, id) || (r->changes->compacts && !is_enrolled(r, id) && !revoked_is_hash_id(id));
 }
 
 static bool lifts_withdrawal(struct revoking *r, const struct withdrawal *w)
@@ -382,7 +390,7 @@ static int withdraw(void *arg, const struct withdrawal *w)
 static int merge_device(void *arg, const char *id)
 {
     struct revoking *r = arg;
-    return r->changes->lift_revocations ? 0 : next_revocations_device(&r->next, id);
+    return lifts_device(r->changes, id) ? 0 : next_revocations_device(&r->next, id);
 }
 
 static int merge_lists(struct revoking *r, const struct document *other, struct err *err)
@@ -436,7 +444,7 @@ static void take_out_hashes(struct revoking *r, const struct document *last, str
 static int revoke_all(struct revoking *r, const struct document *last, struct document *d, struct err *err)
 {
     const struct renew_changes *c = r->changes;
-    const bool drops_devices = c->compacts || c->lift_revocations;
+    const bool drops_devices = c->compacts || c->lift_revocations || c->lifted_device_count > 0;
     const struct revoked_drops drops = {drops_devices ? drops_device : NULL, drops_withdrawal, r, .moves = c->compacts};
     struct bytes rows = c->revoke_rows;
     struct device one;

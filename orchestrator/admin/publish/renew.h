@@ -28,6 +28,8 @@ struct renew_changes {
     size_t lifted_count;
     const char *lifted_nodes[RENEW_CHANGES_MAX]; /* likewise, the revocations of these nodes */
     size_t lifted_node_count;
+    const char *lifted_devices[RENEW_CHANGES_MAX]; /* likewise */
+    size_t lifted_device_count;
     const char *lifted_withdrawals[RENEW_CHANGES_MAX]; /* likewise; see revoked_names_withdrawal */
     size_t lifted_withdrawal_count;
     /* Drops the revocations of devices that the inventory does not list, and the withdrawals of what `expired` (or

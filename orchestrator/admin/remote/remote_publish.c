@@ -24,9 +24,10 @@ struct publishing {
     const struct remote_batch *batch;
     struct buf documents, parts, envelopes; /* arrays of struct msg_note; `documents` has the indexes too */
     struct arena texts;
-    struct document *status; /* the batch's, unverified; NULL if it has none or revokes every node */
-    struct parts *lists[2];  /* by enum part_list: the complete parts of the batch's inventory and status */
-    struct err *failures;    /* for each node */
+    struct document *status;      /* the batch's, unverified; NULL if it has none or revokes every node */
+    struct parts *lists[2];       /* by enum part_list: the complete parts of the batch's inventory and status */
+    struct parts *baseline_parts; /* of the status before the last one in the batch */
+    struct err *failures;         /* for each node */
     const struct message **questions;
 };
 
@@ -84,7 +85,10 @@ static int collect_parts(struct publishing *p, struct bytes note, enum document_
     TRY(parts_from_text(note, document_type_name(type), &parts, err));
     if (parts == NULL)
         return 0;
-    parts_unref(*place);
+    if (type == DOCUMENT_STATUS && p->baseline_parts == NULL)
+        p->baseline_parts = *place;
+    else
+        parts_unref(*place);
     *place = parts;
     TRY(load_parts(p, parts, err));
     struct parts *known = current != NULL && parts->count > ALL_PARTS_MAX ? current->parts : NULL;
@@ -254,8 +258,11 @@ static int explain(const struct remote *r, const struct remote_outcome *o, struc
 static int save_parts(void *publishing, const struct document *d)
 {
     const struct publishing *p = publishing;
-    for (unsigned pass = 0; pass < 2; pass++)
+    for (unsigned pass = 0; pass < 2; pass++) {
         parts_share(d->parts, p->lists[d->type == DOCUMENT_STATUS]);
+        if (d->type == DOCUMENT_STATUS) /* without the baseline, the next status would bring back what it lifts */
+            parts_share(d->parts, p->baseline_parts);
+    }
     return parts_save(d->parts, p->remote->config->documents, now_ms(), NULL);
 }
 
@@ -301,6 +308,7 @@ int remote_publish(struct remote *r, const struct remote_batch *batch, struct re
     document_unref(p.status);
     parts_unref(p.lists[0]);
     parts_unref(p.lists[1]);
+    parts_unref(p.baseline_parts);
     return rc;
 }
 

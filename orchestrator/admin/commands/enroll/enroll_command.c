@@ -102,6 +102,8 @@ static int post_request(struct enrolment *e, struct err *err)
     struct buf body;
     int rc = join_workload_write(&e->me.workload, r->network, &body, err);
     if (rc == 0)
+        rc = join_workload_add_check(&e->me.row, &body, err);
+    if (rc == 0)
         rc = join_items_put(r, join_items_topic(e->me.row.key_hash, "keys"), buf_view(&body), JOIN_ITEMS_LONG_MS, err);
     if (rc == 0)
         rc = join_items_put_request(r, buf_view(&body), err);

@@ -6,10 +6,13 @@ target_sources(enfilade-admin PRIVATE
   plan_context.c
   plan_first_policy.c
   plan_inventory.c
+  plan_lookup.c
   plan_policies.c
+  plan_removals.c
   plan_root.c
   plan_roster.c plan_successors.c
   plan_workload_owners.c
+  plan_unapplied.c
   returning_node.c
 )
 add_subdirectory(change)

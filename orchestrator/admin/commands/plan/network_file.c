@@ -24,8 +24,8 @@
 static const cyaml_schema_value_t name_item = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, 1024)};
 static const cyaml_schema_field_t holder_fields[] = {NEEDED(name, file_holder), NEEDED(key, file_holder),
                                                      CYAML_FIELD_END};
-static const cyaml_schema_field_t role_fields[] = {OPTIONAL(threshold, file_role),
-                                                   LIST(holders, file_role, name_item, NETWORK_FILE_ROLE_MAX), CYAML_FIELD_END};
+static const cyaml_schema_field_t role_fields[] = {
+    OPTIONAL(threshold, file_role), LIST(holders, file_role, name_item, NETWORK_FILE_ROLE_MAX), CYAML_FIELD_END};
 static const cyaml_schema_field_t roles_fields[] = {ROLE("root", ROLE_ROOT),           ROLE("roster", ROLE_ROSTER),
                                                     ROLE("inventory", ROLE_INVENTORY), ROLE("policy", ROLE_POLICY),
                                                     ROLE("status", ROLE_STATUS),       CYAML_FIELD_END};
@@ -56,6 +56,7 @@ static const cyaml_schema_field_t fields[] = {
     LIST(device_cas, network_file, ca_item, 16),
     LIST(nodes, network_file, node_item, 1000),
     LIST(workloads, network_file, member_item, NETWORK_FILE_WORKLOADS_MAX),
+    LIST(removed, network_file, name_item, NETWORK_FILE_REMOVED_MAX),
     OPTIONAL(policies, network_file),
     OPTIONAL(retention_days, network_file),
     CYAML_FIELD_END};
@@ -93,6 +94,26 @@ bool network_file_is_for(const struct network_file *f, const struct file_member 
     for (size_t i = 0; i < workload->owners_count; i++)
         if (strcmp(owner_called(f, workload->owners[i]), holder) == 0)
             return true;
+    return false;
+}
+
+const char *network_file_removal_word(enum removal_kind kind)
+{
+    static const char *const words[REMOVAL_KINDS] = {"workload/", "node/", "policy/", "owner/", "key/"};
+    return words[kind];
+}
+
+bool network_file_removal(const char *item, struct file_removal *ret)
+{
+    for (enum removal_kind kind = 0; kind < REMOVAL_KINDS; kind++) {
+        const char *word = network_file_removal_word(kind);
+        if (strncmp(item, word, strlen(word)) != 0)
+            continue;
+        *ret = (struct file_removal){.kind = kind, .name = item + strlen(word)};
+        if (kind == REMOVAL_KEY)
+            return note_key_parse(ret->name, &ret->key, NULL) == 0;
+        return kind == REMOVAL_OWNER ? secret_name_is_prefix(ret->name) : name_ok(bytes_str(ret->name));
+    }
     return false;
 }
 
@@ -255,6 +276,18 @@ static int check_workload_owners(const struct network_file *f, size_t i, struct 
     return 0;
 }
 
+static int check_removed(const struct network_file *f, struct err *err)
+{
+    char field[FIELD_MAX];
+    struct file_removal removal;
+    for (size_t i = 0; i < f->removed_count; i++)
+        if (!network_file_removal(f->removed[i], &removal))
+            return err_set(err, ERR_CONFIG,
+                           "%s: must be workload/NAME, node/NAME, policy/NAME, owner/PREFIX or key/KEY",
+                           field_of("removed", i, "", field));
+    return 0;
+}
+
 static int check_ca(const struct file_ca *ca, size_t i, struct err *err)
 {
     char field[FIELD_MAX];
@@ -285,6 +318,7 @@ static int check(struct network_file *f, struct err *err)
     TRY(check_members(f->workloads, f->workloads_count, "workloads", err));
     for (size_t i = 0; i < f->workloads_count; i++)
         TRY(check_workload_owners(f, i, err));
+    TRY(check_removed(f, err));
     if (f->policies != NULL && f->policies[0] == '\0')
         return err_set(err, ERR_CONFIG, "policies: name a directory, or remove the key");
     if (f->retention_days != NULL)

@@ -8,6 +8,7 @@
 #define NETWORK_FILE_TYPE "network-file/v1"
 #define NETWORK_FILE_MAX (1024u * 1024u)
 #define NETWORK_FILE_WORKLOADS_MAX 4096u
+#define NETWORK_FILE_REMOVED_MAX 4096u
 #define NETWORK_FILE_ROLE_MAX 16u /* the holders of one role */
 #define ADMINISTRATORS_MIN 3u     /* so that a lost key can be replaced */
 #define ADMINISTRATORS_THRESHOLD 2u
@@ -36,6 +37,12 @@ struct file_member {          /* a node or a workload */
     char **owners;            /* a workload's `for`: prefixes or holders from the list of owners */
     unsigned succeeds_count, owners_count;
 };
+enum removal_kind { REMOVAL_WORKLOAD, REMOVAL_NODE, REMOVAL_POLICY, REMOVAL_OWNER, REMOVAL_KEY, REMOVAL_KINDS };
+struct file_removal { /* an item of `removed`, such as workload/web-1 */
+    enum removal_kind kind;
+    const char *name;    /* a name, an owner's prefix, or the text of a key */
+    struct note_key key; /* of REMOVAL_KEY */
+};
 struct file_roles {
     struct file_role at[ROLE_COUNT];
 };
@@ -51,6 +58,9 @@ struct network_file { /* all names are valid and distinct, and every holder that
     struct file_member *nodes, *workloads;
     unsigned holders_count, auditors_count, owners_count, device_cas_count, nodes_count, workloads_count;
 
+    char **removed; /* network_file_removal accepts each of them */
+    unsigned removed_count;
+
     uint64_t parsed_retention_days;
     bool has_workloads; /* without the key, the file does not manage the inventory */
 };
@@ -62,6 +72,9 @@ const struct note_key *network_file_key(const struct network_file *f, const char
 bool network_file_has_several_owners(const struct network_file *f); /* one holder's prefixes count as one owner */
 /* Does the workload's `for` name this holder or one of their prefixes? */
 bool network_file_is_for(const struct network_file *f, const struct file_member *workload, const char *holder);
+const char *network_file_removal_word(enum removal_kind kind); /* "workload/" */
+bool network_file_removal(const char *item,
+                          struct file_removal *ret); /* false if it is malformed; *ret borrows `item` */
 /* Resolves a path that is written in the file at `path`. */
 struct path network_file_path(const char *path, const char *relative);
 

@@ -6,6 +6,9 @@
 #include "common/base/file.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/commands/plan/plan_lookup.h"
+#include "orchestrator/admin/commands/plan/plan_removals.h"
+#include "orchestrator/admin/commands/plan/plan_unapplied.h"
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/publish/capacity.h"
@@ -40,22 +43,11 @@ static int compare(struct planning *p, struct err *err)
         TRY(plan_first_policies(p, err));
     }
     plan_workload_owners(p);
+    plan_name_differences(p);
     return 0;
 }
 
 /* ---- phases */
-
-static bool is_halted(const struct planning *p, const char *policy)
-{
-    char name[NAME_MAX_LEN + 8];
-    (void)snprintf(name, sizeof(name), "policy/%s", policy);
-    return change_has_halt(p->status, name);
-}
-
-static bool is_dropped(const struct planning *p, const struct status_entry *e)
-{
-    return e->type == DOCUMENT_POLICY && p->policies != NULL && plan_find_policy(p, e->name) == NULL;
-}
 
 /* `next` is NULL unless the file changes the document. */
 static int add_document(const struct planning *p, enum document_type type, enum role role, struct bytes next,
@@ -79,7 +71,7 @@ static bool is_urgent(const struct planning *p)
     const struct status *status = &p->status->status;
     bool halts = false;
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
-        halts = halts || (is_dropped(p, e) && !is_halted(p, e->name));
+        halts = halts || (plan_drops_policy(p, e) && !plan_is_halted(p, "policy", e->name));
     bool drops_key = change_guard_root_drops_key(&plan_current(p, DOCUMENT_ROOT)->root, &plan_final_root(p)->root);
     return (halts || drops_key || p->revocation_count > 0) && change_guard_has_policies(p->status);
 }
@@ -90,18 +82,14 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
     const struct status *status = &p->status->status;
     for (const struct policy_file *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
          draft++) {
-        const char *name = draft->document->name;
         if (plan_policy_differs(p, draft) && !(defers_edits && is_edited(p, draft)))
             change_draft_document(d, draft->document->text);
-        if (is_halted(p, name))
-            (void)fprintf(stderr, "enfilade: policy %s is halted; `enfilade plan --lift-halt policy/%s` lifts that\n",
-                          name, name);
     }
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         const struct document *policy = change_draft_policy(p->live->shelf, e);
         const struct policy_file *draft = policy != NULL ? plan_find_policy(p, e->name) : NULL;
         const bool differs = draft != NULL && plan_policy_differs(p, draft);
-        if (policy == NULL || is_dropped(p, e) || (differs && !defers_edits))
+        if (policy == NULL || plan_drops_policy(p, e) || (differs && !defers_edits))
             continue;
         if (!differs && p->options->renews && !p->options->skips_policies &&
             change_draft_policy_is_due(p->live->shelf, policy, p->now_ms))
@@ -155,7 +143,7 @@ static int add_phases(const struct planning *p, struct change_draft *d, struct e
     if (begins_with_roster)
         revoke_removed_nodes(p, 0, d);
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
-        if (is_dropped(p, e) && !is_halted(p, e->name))
+        if (plan_drops_policy(p, e) && !plan_is_halted(p, "policy", e->name))
             change_draft_edit(d, CHANGE_HALT_POLICY, e->name);
     for (size_t i = 0; i < p->revocation_count; i++)
         change_draft_edit(d, CHANGE_REVOKE_DEVICE, p->revocations[i].name);

@@ -2,10 +2,10 @@
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/join/join_workload.h"
 #include "orchestrator/admin/publish/next_inventory.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/base/words.h"
-#include <stdio.h>
 #include <string.h>
 
 #define REVOCATIONS_MAX 1024u
@@ -38,20 +38,54 @@ static bool has_same_keys(const struct device *a, const struct device *b)
            memcmp(a->ek_hash, b->ek_hash, HASH_LEN) == 0;
 }
 
-/* Requests expire, so an enrolled workload is compared with its request only while the nodes have that. */
+static bool is_same_hash(const uint8_t a[HASH_LEN], const uint8_t b[HASH_LEN])
+{
+    return !bytes_is_zero(BYTES(a, HASH_LEN)) && memcmp(a, b, HASH_LEN) == 0;
+}
+
+static int check_same_machine(const struct building *b, const struct device *listed, const struct device *asking)
+{
+    if (is_same_hash(listed->key_hash, asking->key_hash) || is_same_hash(listed->ak_hash, asking->ak_hash) ||
+        is_same_hash(listed->ek_hash, asking->ek_hash))
+        return 0;
+    return err_set(b->err, ERR_CONFIG,
+                   "%s: workload %s is enrolled with other keys. A name is never reused, so that the inventory role "
+                   "cannot take over a workload. If the machine was rebuilt, run `enfilade enroll` there with a new "
+                   "name, put that name into `workloads` and the policies in place of %s, and add workload/%s to "
+                   "`removed`",
+                   b->plan->options->path, listed->id, listed->id, listed->id);
+}
+
+/* Requests expire. After that, only the check bits show whether a fingerprint belongs to the enrolled keys. */
+static void check_expired_fingerprint(const struct planning *p, const struct device *listed, const char *fingerprint)
+{
+    if (fingerprint != NULL && !join_workload_has_check(listed, fingerprint))
+        plan_not_applied(p,
+                         "workload %s is enrolled, but not known by the fingerprint %s, which is mistyped or has "
+                         "expired. To keep the enrolled keys, delete the fingerprint from %s. For new keys, copy it "
+                         "again from `enfilade enroll`",
+                         listed->id, fingerprint, p->options->path);
+}
+
 static int add_workload(struct building *b, const struct file_member *wanted, struct join_request *request)
 {
     const struct planning *p = b->plan;
     struct device listed;
     const bool is_listed = devices_in_index(b->current, &b->ids, wanted->name, &listed);
     if (is_revoked(p, wanted->name)) {
-        (void)fprintf(stderr, "enfilade: workload %s is revoked; remove it from %s, or enrol it under a new name\n",
-                      wanted->name, p->options->path);
+        plan_not_applied(p,
+                         "workload %s is revoked, and its name is never reused; remove it from %s. If the revocation "
+                         "was a mistake, `enfilade plan --lift-revocation workload/%s` lifts it",
+                         wanted->name, p->options->path, wanted->name);
         return 0;
     }
-    if (is_listed && !is_posted(b, wanted->fingerprint))
+    if (is_listed && !is_posted(b, wanted->fingerprint)) {
+        check_expired_fingerprint(p, &listed, wanted->fingerprint);
         return 0;
+    }
     TRY(plan_fetch(p, JOIN_WORKLOAD, wanted->name, wanted->fingerprint, request, b->err));
+    if (is_listed)
+        TRY(check_same_machine(b, &listed, &request->device));
     if (!is_listed || !has_same_keys(&listed, &request->device))
         device_pack(&request->device, &b->rows);
     return 0;

@@ -16,7 +16,6 @@
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/next_roster.h"
 #include "orchestrator/admin/join/roster_entry.h"
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,8 +49,6 @@ static int fetch_entry(struct planning *p, const struct file_member *wanted, str
     bool stays = listed != NULL;
     if (listed != NULL && wanted->fingerprint != NULL)
         TRY(has_fingerprint(listed, p->file->network, wanted->fingerprint, &stays, err));
-    if (stays && is_revoked)
-        (void)fprintf(stderr, "enfilade: node %s is revoked; remove it from %s\n", wanted->name, p->options->path);
     if (stays)
         return 0;
     if (is_revoked)

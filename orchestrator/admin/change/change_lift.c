@@ -1,0 +1,146 @@
+/* change_lift: writes the status with which the root role lifts halts, revocations or withdrawals. */
+#include "common/base/clock.h"
+#include "common/documents/parts_build.h"
+#include "common/documents/revoked.h"
+#include "common/documents/write.h"
+#include "orchestrator/admin/change/change.h"
+#include "proto/level.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+static bool is_lifted(const struct change_edit *lifts, size_t count, enum change_edit_kind kind, const char *name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (lifts[i].kind == kind && strcmp(lifts[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+static bool is_revocation_lifted(const struct change_edit *lifts, size_t count, const struct revocation *r)
+{
+    if (r->kind == REVOKED_NODE)
+        return is_lifted(lifts, count, CHANGE_LIFT_REVOCATION, r->id);
+    return r->kind == REVOKED_DEVICE && is_lifted(lifts, count, CHANGE_LIFT_DEVICE, r->id);
+}
+
+/* ---- the parts */
+
+struct keeping {
+    const struct change_edit *lifts;
+    size_t count;
+    struct buf rows;
+};
+
+static int keep_device(void *arg, const char *id)
+{
+    struct keeping *k = arg;
+    if (!is_lifted(k->lifts, k->count, CHANGE_LIFT_DEVICE, id))
+        revoked_pack_device(id, &k->rows);
+    return 0;
+}
+
+static int keep_withdrawal(void *arg, const struct withdrawal *w)
+{
+    struct keeping *k = arg;
+    revoked_pack_withdrawal(w, &k->rows);
+    return 0;
+}
+
+bool change_lifts_device(const struct change_edit *lifts, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (lifts[i].kind == CHANGE_LIFT_DEVICE)
+            return true;
+    return false;
+}
+
+int change_lifting_parts(const struct document *status, const struct change_edit *lifts, size_t count,
+                         struct parts **ret, struct err *err)
+{
+    struct keeping k = {.lifts = lifts, .count = count};
+    if (!change_lifts_device(lifts, count)) {
+        *ret = status->parts != NULL ? parts_ref(status->parts) : NULL;
+        return 0;
+    }
+    buf_init(&k.rows, PARTS_PACKED_MAX);
+    int rc = revoked_each_in_parts(status, NULL, &(struct revoked_visits){keep_device, keep_withdrawal, &k}, err);
+    if (rc == 0 && !buf_ok(&k.rows))
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = parts_build(PART_REVOKED, buf_view(&k.rows), ret, err);
+    buf_done(&k.rows);
+    return rc;
+}
+
+/* ---- the text */
+
+static void keep_unlifted(const struct status *from, const struct change_edit *lifts, size_t count, struct status *to)
+{
+    char name[NAME_MAX_LEN + 8];
+    to->halt_count = to->revocation_count = to->withdrawal_count = 0;
+    for (size_t i = 0; i < from->withdrawal_count; i++) {
+        hex_encode(BYTES_OF(from->withdrawals[i].envelope), name);
+        if (!is_lifted(lifts, count, CHANGE_LIFT_WITHDRAWAL, name))
+            to->withdrawals[to->withdrawal_count++] = from->withdrawals[i];
+    }
+    for (size_t i = 0; i < from->halt_count; i++) {
+        change_halt_name(&from->halts[i], name);
+        if (!is_lifted(lifts, count, CHANGE_LIFT_HALT, name))
+            to->halts[to->halt_count++] = from->halts[i];
+    }
+    for (size_t i = 0; i < from->revocation_count; i++)
+        if (!is_revocation_lifted(lifts, count, &from->revocations[i]))
+            to->revocations[to->revocation_count++] = from->revocations[i];
+}
+
+static int check_liftable(const struct document *status, const struct change_edit *lift, struct err *err)
+{
+    const char *what = "halt";
+    bool is_there = lift->kind == CHANGE_LIFT_HALT && change_has_halt(status, lift->name);
+    if (lift->kind == CHANGE_LIFT_REVOCATION) {
+        what = "revoked node";
+        is_there = status_revokes(status, REVOKED_NODE, bytes_str(lift->name));
+    } else if (lift->kind == CHANGE_LIFT_DEVICE) {
+        what = "revoked workload";
+        /* A revoked key or build may be stored like a workload, and the signers would not know what they lift. */
+        is_there =
+            !revoked_is_hash_id(lift->name) && revoked_check_device(status, bytes_str(lift->name), NULL) == ERR_REVOKED;
+    } else if (lift->kind == CHANGE_LIFT_WITHDRAWAL) {
+        what = "withdrawal";
+        is_there = change_find_withdrawal(status, lift->name) != NULL;
+    }
+    if (!is_there)
+        return err_set(err, ERR_NOT_FOUND, "status %" PRIu64 " has no %s '%s'", status->version, what, lift->name);
+    if (lift->kind == CHANGE_LIFT_DEVICE && status->status.level < LEVEL_LIFT_DEVICE)
+        return err_set(err, ERR_USAGE,
+                       "lifting the revocation of workload %s needs a network of level %u: upgrade every node and "
+                       "signer service, and run `enfilade document status --level %u`",
+                       lift->name, LEVEL_LIFT_DEVICE, LEVEL_LIFT_DEVICE);
+    return 0;
+}
+
+int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
+                          struct buf *ret_text, struct err *err)
+{
+    struct document next = *status;
+    for (size_t i = 0; i < count; i++)
+        TRY(check_liftable(status, &lifts[i], err));
+    TRY(change_lifting_parts(status, lifts, count, &next.parts, err));
+    next.version += CHANGE_LIFT_GAP;
+    next.expires_ms = status->issued_ms - CLOCK_SKEW_MS;
+    next.issued_ms = next.expires_ms - 1000;
+    next.status.halts = calloc(status->status.halt_count + 1, sizeof(*next.status.halts));
+    next.status.revocations = calloc(status->status.revocation_count + 1, sizeof(*next.status.revocations));
+    next.status.withdrawals = calloc(status->status.withdrawal_count + 1, sizeof(*next.status.withdrawals));
+    const bool has_memory =
+        next.status.halts != NULL && next.status.revocations != NULL && next.status.withdrawals != NULL;
+    if (has_memory)
+        keep_unlifted(&status->status, lifts, count, &next.status);
+    int rc = has_memory ? document_write(&next, ret_text, err) : err_set(err, ERR_NOMEM, "out of memory");
+    parts_unref(next.parts);
+    free(next.status.halts);
+    free(next.status.revocations);
+    free(next.status.withdrawals);
+    return rc;
+}

@@ -1,0 +1,167 @@
+/* plan_removals: compares what a plan removes with the file's list `removed`.
+ *
+ * A file from before a colleague's change lacks their workload, just like a file from which it was deleted on purpose.
+ * Only the second one can know its name. */
+#include "orchestrator/admin/commands/plan/plan_removals.h"
+#include "orchestrator/admin/commands/plan/plan_lookup.h"
+#include <stdio.h>
+#include <string.h>
+
+#define INLINE_MAX 400u /* a longer list does not fit into an error */
+
+/* ---- what stays */
+
+static bool has_member(const struct file_member *members, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(members[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+static bool has_prefix(const struct root *root, const char *prefix)
+{
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (strcmp(root->owners[i].prefix, prefix) == 0)
+            return true;
+    return false;
+}
+
+/* `r` is one of the network's things, or an item of `removed`. */
+static bool is_kept(const struct planning *p, const struct file_removal *r)
+{
+    const struct network_file *f = p->file;
+    const struct root *root = &plan_final_root(p)->root;
+    switch (r->kind) {
+    case REMOVAL_WORKLOAD:
+        if (!f->has_workloads)
+            return !status_revokes(p->status, REVOKED_DEVICE, bytes_str(r->name));
+        return has_member(f->workloads, f->workloads_count, r->name);
+    case REMOVAL_NODE:
+        return has_member(f->nodes, f->nodes_count, r->name);
+    case REMOVAL_POLICY:
+        return p->policies != NULL ? plan_find_policy(p, r->name) != NULL : !plan_is_halted(p, "policy", r->name);
+    case REMOVAL_OWNER:
+        return has_prefix(root, r->name);
+    default:
+        return plan_root_find(root, r->key.public) != NULL;
+    }
+}
+
+static int check_listed_items(const struct planning *p, struct err *err)
+{
+    struct file_removal r;
+    for (size_t i = 0; i < p->file->removed_count; i++) {
+        if (!network_file_removal(p->file->removed[i], &r) || !is_kept(p, &r))
+            continue;
+        const char *reason = "still describes it";
+        if (r.kind == REMOVAL_WORKLOAD && !p->file->has_workloads)
+            reason = "has no key `workloads`";
+        if (r.kind == REMOVAL_POLICY && p->policies == NULL)
+            reason = "has no key `policies`";
+        return err_set(err, ERR_CONFIG, "%s lists %s under `removed`, but %s; to keep it, delete it from `removed`",
+                       p->options->path, p->file->removed[i], reason);
+    }
+    return 0;
+}
+
+/* ---- what goes */
+
+struct missing {
+    const struct planning *plan;
+    struct buf items; /* those that `removed` lacks, separated by commas */
+};
+
+static bool is_listed(const struct network_file *f, const struct file_removal *wanted)
+{
+    struct file_removal r;
+    for (size_t i = 0; i < f->removed_count; i++) {
+        if (!network_file_removal(f->removed[i], &r) || r.kind != wanted->kind)
+            continue;
+        if (r.kind == REMOVAL_KEY ? memcmp(r.key.public, wanted->key.public, ED25519_PUBLIC_LEN) == 0
+                                  : strcmp(r.name, wanted->name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void add(struct missing *m, const struct file_removal *r)
+{
+    if (is_kept(m->plan, r) || is_listed(m->plan->file, r))
+        return;
+    buf_printf(&m->items, "%s%s", m->items.len > 0 ? ", " : "", network_file_removal_word(r->kind));
+    if (r->kind == REMOVAL_KEY)
+        note_key_text(&r->key, &m->items);
+    else
+        buf_str(&m->items, r->name);
+}
+
+static void add_name(struct missing *m, enum removal_kind kind, const char *name)
+{
+    add(m, &(struct file_removal){.kind = kind, .name = name});
+}
+
+static void add_root(struct missing *m, const struct root *root)
+{
+    const struct note_key *key = NULL;
+    for (size_t i = 0; i < root->owner_count; i++)
+        add_name(m, REMOVAL_OWNER, root->owners[i].prefix);
+    for (size_t i = 0; (key = plan_root_key(root, i)) != NULL; i++) {
+        size_t first = 0; /* a key may have several roles */
+        while (memcmp(plan_root_key(root, first)->public, key->public, ED25519_PUBLIC_LEN) != 0)
+            first++;
+        if (first == i)
+            add(m, &(struct file_removal){.kind = REMOVAL_KEY, .name = key->name, .key = *key});
+    }
+}
+
+/* What is revoked or halted already loses nothing more. */
+static void add_all(struct missing *m)
+{
+    const struct planning *p = m->plan;
+    const struct root *root = &plan_current(p, DOCUMENT_ROOT)->root;
+    const struct roster *roster = &plan_current(p, DOCUMENT_ROSTER)->roster;
+    const struct status *status = &p->status->status;
+    for (size_t i = 0; i < p->revocation_count; i++)
+        add_name(m, REMOVAL_WORKLOAD, p->revocations[i].name);
+    for (size_t i = 0; i < roster->count; i++)
+        if (!status_revokes(p->status, REVOKED_NODE, bytes_str(roster->nodes[i].name)))
+            add_name(m, REMOVAL_NODE, roster->nodes[i].name);
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++)
+        if (plan_drops_policy(p, e) && !plan_is_halted(p, "policy", e->name))
+            add_name(m, REMOVAL_POLICY, e->name);
+    if (!root->is_founding)
+        add_root(m, root);
+}
+
+static int refuse(const struct planning *p, struct bytes items, struct err *err)
+{
+    char text[ERR_TEXT_MAX];
+    if (items.len > INLINE_MAX) {
+        (void)fprintf(stderr, "removed: [%.*s]\n", (int)items.len, (const char *)items.p);
+        items = bytes_str("the items that are printed above");
+    }
+    (void)snprintf(text, sizeof(text),
+                   "%.120s lacks something that the network has. If a colleague has added it, get the newest file. To "
+                   "remove it, give --allow-removals, or add to the file's list `removed: [%.*s]`",
+                   p->options->path, (int)items.len, (const char *)items.p);
+    if (!p->options->is_dry_run)
+        return err_set(err, ERR_CONFIG, "nothing was proposed, because %s", text);
+    plan_not_applied(p, "%s", text);
+    return 0;
+}
+
+int plan_check_removals(const struct planning *p, struct err *err)
+{
+    struct missing m = {.plan = p};
+    TRY(check_listed_items(p, err));
+    if (p->options->allows_removals)
+        return 0;
+    buf_init(&m.items, NETWORK_FILE_MAX);
+    add_all(&m);
+    int rc = buf_ok(&m.items) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0 && m.items.len > 0)
+        rc = refuse(p, buf_view(&m.items), err);
+    buf_done(&m.items);
+    return rc;
+}
