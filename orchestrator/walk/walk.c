@@ -318,6 +318,8 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
         err_set(&copy, ERR_QUORUM, "refused: %s, and its retries are used up", err_advice_text(ERR_QUORUM));
         denied = false;
     }
+    if (denied && copy.code == ERR_DEVICE)
+        walk_errors_explain_device(w, &copy);
     if (denied && copy.code == ERR_LINK)
         dispute(a, ROUTE_LINKS, &copy);
     if (denied && (copy.code == ERR_APPROVALS || copy.code == ERR_TIME))

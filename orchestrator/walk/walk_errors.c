@@ -1,4 +1,5 @@
 /* walk_errors: writes the error messages of a failed walk. */
+#include "common/factors/device.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <stdio.h>
 #include <string.h>
@@ -38,6 +39,37 @@ int walk_errors_stage(struct walk *w, int code)
 int walk_errors_deadline(struct walk *w)
 {
     return describe_stage(w, plan_code(&w->plan, ERR_DEADLINE), true);
+}
+
+/* Could a device of this name meet the factors, if it met all those that do not list names? */
+static bool admits_name(const struct factor *f, const char *name)
+{
+    size_t met = 0;
+    if (f->kind == FACTOR_LEAF)
+        return f->type != &device_name_factor || device_name_is_spiffe(f) || device_name_holds(f->terms, name);
+    for (size_t i = 0; i < f->child_count; i++)
+        met += admits_name(&f->children[i], name);
+    if (f->kind == FACTOR_ALL)
+        return met == f->child_count;
+    return met >= (f->kind == FACTOR_ANY ? 1 : f->at_least);
+}
+
+/* A node sends only the code. This uses the policy and the certificate, which the workload has anyway. */
+void walk_errors_explain_device(const struct walk *w, struct err *why)
+{
+    const struct certificate_summary *device = depot_device(w->in.depot);
+    const char *policy = w->in.policy->name;
+    if (depot_is_guest(w->in.depot))
+        (void)err_set(why, ERR_DEVICE,
+                      "refused: policy %s admits only enrolled workloads, and client.yaml names no device; run "
+                      "`enfilade enroll`",
+                      policy);
+    else if (device != NULL && device->name[0] != '\0' && !admits_name(&rules_of(w)->factors, device->name))
+        (void)err_set(why, ERR_DEVICE, "refused: policy %s does not name the workload %s; ask its owner to add it",
+                      policy, device->name);
+    else
+        (void)err_set(why, ERR_DEVICE, "refused: %s, or policy %s does not admit its certificate",
+                      err_advice_text(ERR_DEVICE), policy);
 }
 
 void walk_errors_add_suspects(const struct walk *w, const struct route_set *suspects, enum route_matter matter,
