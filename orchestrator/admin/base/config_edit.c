@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 int config_edit_read(const char *path, struct buf *ret, struct err *err)
 {
@@ -79,4 +80,20 @@ int config_edit_write(const char *path, struct buf *text, struct err *err)
         rc = file_write(path, buf_view(text), mode, err);
     buf_done(text);
     return rc;
+}
+
+static void hash_file(const char *path, uint8_t ret[HASH_LEN])
+{
+    struct buf text = {0};
+    if (file_read(path, CONFIG_EDIT_MAX, &text, NULL) == 0)
+        sha256(buf_view(&text), ret);
+    buf_done(&text);
+}
+
+void config_edit_state(const char *config, const char *other, const char *key, uint8_t ret[HASH_LEN])
+{
+    uint8_t state[2 * HASH_LEN + 1] = {access(key, F_OK) == 0};
+    hash_file(config, state + 1);
+    hash_file(other, state + 1 + HASH_LEN);
+    sha256(BYTES_OF(state), ret);
 }

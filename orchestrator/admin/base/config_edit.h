@@ -4,6 +4,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_BASE_CONFIG_EDIT_H
 
 #include "common/base/bytes.h"
+#include "common/crypto/hash.h"
 
 #define CONFIG_EDIT_MAX 65536u
 
@@ -15,5 +16,8 @@ void config_edit_drop(struct buf *text, const char *key);
 void config_edit_set(struct buf *text, const char *key, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Replaces the file atomically, keeping its mode, and frees the text. ERR_CONFIG, and the errors of file_write. */
 MUST_CHECK int config_edit_write(const char *path, struct buf *text, struct err *err);
+/* Hashes two files without secrets, and whether a key exists. A command compares the results from before and after its
+ * work, to report whether it has changed anything. */
+void config_edit_state(const char *config, const char *other, const char *key, uint8_t ret[HASH_LEN]);
 
 #endif

@@ -29,9 +29,11 @@ struct host {
     struct path dev_network;     /* see host_dev.h; "" on other hosts */
     const char *tokend;          /* the program; NULL: the one that was installed with this one */
     int lock, store_lock;
-    bool is_connected;     /* it fetches documents from the other nodes, and posts its entry there */
-    struct join_link link; /* to those nodes; closed unless they were asked */
-    struct path given;     /* the directory of --documents, or HOST_FETCHED; "" if there is none */
+    bool is_connected;              /* it fetches documents from the other nodes, and posts its entry there */
+    struct join_link link;          /* to those nodes; closed unless they were asked */
+    struct path given;              /* the directory of --documents, or HOST_FETCHED; "" if there is none */
+    uint8_t files_before[HASH_LEN]; /* see host_command_change */
+    bool has_started_node;
     /* The defaults, or what node.yaml says. */
     name_text network, name;
     bool is_hsm;

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/join/join_items.h"
+#include "orchestrator/admin/remote/remote.h"
 #include <stdio.h>
 
 #define LIFETIME_MS (UINT64_C(20) * 365 * 24 * 3600 * 1000) /* twice that of the certificates that it issues */
@@ -34,12 +35,20 @@ static int load_or_make(const char *network, const char *directory, struct buf *
     return rc;
 }
 
+bool join_ca_is_listed(const struct document *root, struct bytes der)
+{
+    for (size_t i = 0; i < root->root.device_ca_count; i++)
+        if (bytes_equal(der, BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len)))
+            return true;
+    return false;
+}
+
 int join_ca_post(struct remote *r, const char *network, const char *directory,
                  char ret_fingerprint[JOIN_FINGERPRINT_LEN + 1], struct err *err)
 {
     struct buf der = {0};
     int rc = load_or_make(network, directory, &der, err);
-    if (rc == 0)
+    if (rc == 0 && !join_ca_is_listed(shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE), buf_view(&der)))
         rc = join_items_put_request(r, buf_view(&der), err);
     if (rc == 0)
         join_request_fingerprint(buf_view(&der), ret_fingerprint);

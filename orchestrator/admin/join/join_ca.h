@@ -8,9 +8,10 @@
 #define JOIN_CA_CERTIFICATE "device-ca.pem"
 #define JOIN_CA_KEY "device-ca.key"
 
-/* Creates the two files in `directory` unless they exist, posts the certificate, and returns its fingerprint. `r` needs
- * no login. Errors: ERR_CONFIG, ERR_IO, and those of the remote library. */
+/* Creates the two files in `directory` unless they exist, posts the certificate unless the root lists it, and returns
+ * its fingerprint. `r` needs no login. Errors: ERR_CONFIG, ERR_IO, and those of the remote library. */
 MUST_CHECK int join_ca_post(struct remote *r, const char *network, const char *directory,
                             char ret_fingerprint[JOIN_FINGERPRINT_LEN + 1], struct err *err);
+bool join_ca_is_listed(const struct document *root, struct bytes der);
 
 #endif

@@ -1,4 +1,4 @@
-/* join_device: posts a challenge and polls for its answer; issues and posts a certificate. */
+/* join_device: posts challenges and polls for their answers; issues and posts a certificate. */
 #include "orchestrator/admin/join/join_device.h"
 #include "common/base/clock.h"
 #include "common/documents/parts_files.h"
@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define ANSWER_WAIT_MS 30000u
+#define BATCH_MAX 64u
 #define POLL_US 300000u
 #define CERTIFICATE_MS (10 * ENROLL_CERTIFICATE_MS)
 
@@ -70,61 +71,78 @@ static bool is_expected(void *expected, struct bytes body)
     return bytes_equal(body, BYTES(expected, HASH_LEN));
 }
 
-static int await_answer(struct remote *r, const struct device *d, uint8_t expected[HASH_LEN], struct err *err)
-{
-    struct err ignored = {0};
-    for (uint64_t end_ms = clock_system_monotonic_ms() + ANSWER_WAIT_MS; clock_system_monotonic_ms() < end_ms;) {
-        (void)usleep(POLL_US);
-        if (join_items_find(r, join_items_topic(d->key_hash, "answer"), is_expected, expected, &ignored) == 0)
-            return 0;
-    }
-    return err_set(err, ERR_DEADLINE,
-                   "the TPM of %s gave no correct answer within %u s: check that `enfilade enroll` is running there, "
-                   "and try again",
-                   d->id, ANSWER_WAIT_MS / 1000);
-}
-
-static int challenge(struct remote *r, struct search *s, struct err *err)
+static int post_challenge(struct remote *r, struct search *s, uint8_t ret_expected[HASH_LEN], struct err *err)
 {
     const struct device *d = s->wanted;
-    uint8_t expected[HASH_LEN];
     TRY(find_keys(r, s, err));
-    TRY(join_workload_answer(s->secret, s->network, d, expected, err));
-    TRY(join_items_put(r, join_items_topic(d->key_hash, "challenge"), buf_view(&s->challenge.blob), JOIN_ITEMS_SHORT_MS,
-                       err));
-    return await_answer(r, d, expected, err);
+    TRY(join_workload_answer(s->secret, s->network, d, ret_expected, err));
+    return join_items_put(r, join_items_topic(d->key_hash, "challenge"), buf_view(&s->challenge.blob),
+                          JOIN_ITEMS_SHORT_MS, err);
 }
 
-int join_device_prove(struct remote *r, const char *network, const struct device *d,
-                      const struct join_device_options *o, struct err *err)
+static int challenge(struct remote *r, struct join_proof *p, const struct join_device_options *o, struct err *err)
 {
     struct join_workload w;
     const struct tpm_proof_options tpm = {.roots = o->ek_roots};
-    struct search s = {.network = network, .wanted = d, .tpm = &tpm, .found = &w};
-    if (bytes_is_zero(BYTES_OF(d->ak_hash)) && bytes_is_zero(BYTES_OF(d->ek_hash)))
-        return 0;
+    struct search s = {.network = r->network, .wanted = &p->device, .tpm = &tpm, .found = &w};
     TRY(secret_setup(err));
-    (void)fprintf(stderr, "enfilade: challenging the TPM of %s\n", d->id);
+    (void)fprintf(stderr, "enfilade: challenging the TPM of %s\n", p->device.id);
     join_workload_init(&w);
     enroll_file_init(&s.challenge);
-    int rc = challenge(r, &s, err);
-    if (rc == 0)
-        (void)fprintf(stderr, "enfilade: the TPM of %s holds its attestation key\n", d->id);
+    int rc = post_challenge(r, &s, p->expected, &p->why);
     secret_free(s.secret);
     enroll_file_done(&s.challenge);
     join_workload_done(&w);
-    return rc;
+    if (rc == 0)
+        (void)err_set(&p->why, ERR_DEADLINE,
+                      "the TPM of %s gave no correct answer within %u s: check that `enfilade enroll` is running there",
+                      p->device.id, ANSWER_WAIT_MS / 1000);
+    const bool is_absent = rc == ERR_NOT_FOUND && s.refusal.code == 0;
+    return rc == 0 || is_absent ? 0 : err_set(err, rc, "%s", p->why.text);
+}
+
+static bool is_awaited(const struct join_proof *p)
+{
+    return !p->is_proven && p->why.code == ERR_DEADLINE;
+}
+
+static void await_answers(struct remote *r, struct join_proof *proofs, size_t count)
+{
+    uint64_t end_ms = clock_system_monotonic_ms() + ANSWER_WAIT_MS;
+    for (bool is_waiting = true; is_waiting && clock_system_monotonic_ms() < end_ms;) {
+        is_waiting = false;
+        for (struct join_proof *p = proofs; p < proofs + count; p++) {
+            const struct join_topic topic = join_items_topic(p->device.key_hash, "answer");
+            if (is_awaited(p) && join_items_find(r, topic, is_expected, p->expected, &(struct err){0}) == 0) {
+                (void)fprintf(stderr, "enfilade: the TPM of %s holds its attestation key\n", p->device.id);
+                p->is_proven = true;
+                end_ms = clock_system_monotonic_ms() + ANSWER_WAIT_MS;
+            }
+            is_waiting |= is_awaited(p);
+        }
+        if (is_waiting)
+            (void)usleep(POLL_US);
+    }
+}
+
+/* A challenge expires after some minutes, so a large fleet is challenged in batches. */
+int join_device_prove(struct remote *r, struct join_proof *proofs, size_t count, const struct join_device_options *o,
+                      struct err *err)
+{
+    for (size_t i = 0, first = 0; i < count; i++) {
+        struct join_proof *p = &proofs[i];
+        p->is_proven = bytes_is_zero(BYTES_OF(p->device.ak_hash)) && bytes_is_zero(BYTES_OF(p->device.ek_hash));
+        if (!p->is_proven)
+            TRY(challenge(r, p, o, err));
+        if (i + 1 == count || i + 1 == first + BATCH_MAX) {
+            await_answers(r, proofs + first, i + 1 - first);
+            first = i + 1;
+        }
+    }
+    return 0;
 }
 
 /* ---- the certificate */
-
-static bool lists_ca(const struct document *root, struct bytes ca)
-{
-    for (size_t i = 0; i < root->root.device_ca_count; i++)
-        if (bytes_equal(ca, BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len)))
-            return true;
-    return false;
-}
 
 /* The change may still be cancelled, so the certificate counts only while the inventory lists the key. */
 static int issue(struct remote *r, const char *network, struct bytes ca, const char *ca_key, const struct device *d,
@@ -167,7 +185,7 @@ int join_device_issue(struct remote *r, const struct document *root, const char 
     if (o->ca_certificate == NULL && !path_is_file(certificate.text))
         return err_set(err, ERR_KEYS, "you have no device CA");
     int rc = identity_cert_load(certificate.text, &ca, err);
-    if (rc == 0 && !lists_ca(root, buf_view(&ca)))
+    if (rc == 0 && !join_ca_is_listed(root, buf_view(&ca)))
         rc = err_set(err, o->ca_certificate != NULL ? ERR_CONFIG : ERR_KEYS,
                      "the root does not list the device CA in %s", certificate.text);
     else if (rc == 0)
@@ -181,7 +199,8 @@ int join_device_certify(struct remote *r, const struct document *root, const cha
 {
     struct err why = {0};
     int rc = join_device_issue(r, root, config, d, o, &why);
-    if (rc != ERR_KEYS || o->ca_certificate != NULL)
+    const bool is_left_for_later = (rc == ERR_KEYS || rc == ERR_NOT_FOUND) && o->ca_certificate == NULL;
+    if (!is_left_for_later)
         return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
     (void)fprintf(stderr,
                   "enfilade: no certificate was issued for %s, because %s. Once the change is in force, the holder of "

@@ -15,23 +15,39 @@ struct join_device_options {
     const char *ca_certificate, *ca_key; /* NULL: the files that join_ca.h made next to the configuration */
 };
 
-/* Call this before signing, for each device that the next inventory adds or whose TPM it changes. It challenges the
- * device's TPM and waits up to 30 s for the answer. It does nothing for a device without a TPM.
+/* clang-format off */
+#define JOIN_DEVICE_ROWS(type, o) \
+    OPTION_LIST(type, o.ek_roots, "ek-roots", "PATH", "A file or directory with the certificates of the TPM vendors " \
+                "that you trust. Can be repeated. Without it, nothing proves that a new workload's TPM is genuine."), \
+    OPTION_TEXT(type, o.ca_certificate, "ca-cert", "FILE", "The device CA that certifies new workloads (default: " \
+                "the one from `connect --device-ca`)."), \
+    OPTION_TEXT(type, o.ca_key, "ca-key", "FILE", "The key of that CA.")
+/* clang-format on */
+
+struct join_proof {
+    struct device device;
+    bool is_proven;
+    struct err why; /* if it is not */
+    uint8_t expected[HASH_LEN];
+};
+
+/* Call this before signing, with the devices that the next inventory adds or whose TPM it changes. It challenges all
+ * their TPMs, and waits until all have answered or none has for 30 s. A device without a TPM counts as proven.
  *
- * ERR_NOT_FOUND: the device has posted no keys. ERR_DEADLINE: it gave no correct answer, for example because `enfilade
- * enroll` is not running there. ERR_EVIDENCE: its keys are refused. */
-MUST_CHECK int join_device_prove(struct remote *r, const char *network, const struct device *d,
+ * A device that is absent is no error. Its `why` is ERR_NOT_FOUND if it has posted no keys, and ERR_DEADLINE if it gave
+ * no correct answer. ERR_EVIDENCE: the keys of a device are refused. */
+MUST_CHECK int join_device_prove(struct remote *r, struct join_proof *proofs, size_t count,
                                  const struct join_device_options *o, struct err *err);
 
 /* Call this after the holder has agreed to the change, for each device that it adds. It issues the device's
  * certificate and posts it. `root` is the root that will be in force after the change, and `config` is the path of the
  * holder's client.yaml. If the holder has no CA that this root lists, it prints how the CA's holder issues the
- * certificate, and returns 0.
+ * certificate, and returns 0. It does the same if the device's keys are no longer posted.
  *
- * ERR_NOT_FOUND: the device has posted no keys. ERR_CONFIG: the CA in the options cannot be used. */
+ * ERR_CONFIG: the CA in the options cannot be used. */
 MUST_CHECK int join_device_certify(struct remote *r, const struct document *root, const char *config,
                                    const struct device *d, const struct join_device_options *o, struct err *err);
-/* The same, but it is ERR_KEYS if the holder has no such CA. */
+/* The same, but it is ERR_KEYS if the holder has no such CA, and ERR_NOT_FOUND without the keys. */
 MUST_CHECK int join_device_issue(struct remote *r, const struct document *root, const char *config,
                                  const struct device *d, const struct join_device_options *o, struct err *err);
 

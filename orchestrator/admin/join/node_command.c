@@ -54,6 +54,8 @@ int node_command_finish(const struct node_command *o, struct node_command_result
             buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
     }
     if (o->json) {
+        if (result.change != NODE_CHANGE_UNKNOWN)
+            json_flag(&j, "changed", result.change == NODE_CHANGED);
         if (result.add_json != NULL)
             result.add_json(result.arg, &j);
         json_close(&j, '}');

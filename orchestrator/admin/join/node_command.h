@@ -19,12 +19,15 @@ struct node_command {
     const char *wait;
     uint64_t wait_ms; /* its value, or 0 */
     bool undo, yes, dry_run, is_data_only;
+    bool never_waits;    /* --wait 0 */
     bool waits_for_lock; /* for the host's lock, in place of ERR_BUSY */
     bool existing, post_quantum, status_key, lose_secrets, lose_log, was_removed, allow_outage, is_offline, json;
 };
 
 /* Prints one line of progress on stderr, except with --json. */
 void node_command_progress(const struct node_command *o, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+enum node_change { NODE_CHANGE_UNKNOWN, NODE_CHANGED, NODE_UNCHANGED };
 
 struct json;
 struct node_command_result {
@@ -33,7 +36,8 @@ struct node_command_result {
     const char *invitation, *status_key;
     void (*add_json)(const void *arg, struct json *j); /* adds further keys to the JSON object */
     const void *arg;
-    bool has_lines; /* the text ends with the lines for the network file */
+    enum node_change change; /* for the key `changed` of the JSON */
+    bool has_lines;          /* the text ends with the lines for the network file */
 };
 /* Prints the result on stdout. `format` describes the next step. ERR_IO. */
 MUST_CHECK int node_command_finish(const struct node_command *o, struct node_command_result result, struct err *err,

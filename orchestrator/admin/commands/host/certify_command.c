@@ -8,21 +8,25 @@
 struct arguments {
     const char *config;
     struct join_device_options ca;
+    bool skips_tpm_proof;
 };
 
-static int certify(struct remote *r, const char *config, const char *name, const struct join_device_options *o,
-                   struct err *err)
+static int certify(struct remote *r, const char *config, const char *name, const struct arguments *a, struct err *err)
 {
-    struct device d;
+    struct join_proof proof = {.is_proven = a->skips_tpm_proof};
     TRY(remote_sync(r, err));
-    int rc = devices_by_id(shelf_find(r->shelf, DOCUMENT_INVENTORY, BYTES_NONE), bytes_str(name), &d, err);
+    int rc = devices_by_id(shelf_find(r->shelf, DOCUMENT_INVENTORY, BYTES_NONE), bytes_str(name), &proof.device, err);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, rc, "the inventory has no device %s: add it to the network file, and plan that change",
                        name);
     TRY(rc);
     for (size_t i = 0; i < r->status_count; i++)
         TRY(revoked_check_device(r->statuses[i], bytes_str(name), err));
-    rc = join_device_issue(r, shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE), config, &d, o, err);
+    if (!proof.is_proven)
+        TRY(join_device_prove(r, &proof, 1, &a->ca, err));
+    if (!proof.is_proven)
+        return err_set(err, proof.why.code, "%s", proof.why.text);
+    rc = join_device_issue(r, shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE), config, &proof.device, &a->ca, err);
     if (rc == ERR_KEYS)
         err->code = rc = ERR_CONFIG;
     return rc;
@@ -35,15 +39,15 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct remote *r = NULL;
     TRY(cli_value(text_name(name, "NAME", err), err));
     TRY(remote_open(&(struct remote_source){.config = config}, &r, err));
-    int rc = certify(r, config, name, &a->ca, err);
+    int rc = certify(r, config, name, a, err);
     remote_close(r);
     return rc;
 }
 
 static const struct command_option options[] = {
-    OPTION_TEXT(struct arguments, ca.ca_certificate, "ca-cert", "FILE",
-                "The device CA. The default is the one from `connect --device-ca`."),
-    OPTION_TEXT(struct arguments, ca.ca_key, "ca-key", "FILE", "The key of that CA."),
+    OPTION_FLAG(struct arguments, skips_tpm_proof, "skip-tpm-proof",
+                "Do not challenge the TPM, because a signer has done that already."),
+    JOIN_DEVICE_ROWS(struct arguments, ca),
     OPTION_CONFIG(struct arguments, config),
 };
 
@@ -53,8 +57,9 @@ const struct command command_device_certify = {
     .operands_max = 1,
     COMMAND_OPTIONS(struct arguments, options),
     .description =
-        "The inventory must already list the workload, and the client.yaml must be connected. You need this command "
-        "only if the device CA is not with the holder of the inventory key, or after the CA was replaced.",
+        "The inventory must already list the workload, and `enfilade enroll` must be running on it, because its TPM is "
+        "challenged. You need this command if the workload was absent when its change was signed, if no signer of that "
+        "change had a device CA, or after the CA was replaced.",
     .locks_memory = true,
     .example = "enfilade device certify web-1",
     .run = run,

@@ -168,13 +168,18 @@ static int start_and_invite(struct host *h, struct err *err)
     if (h->loaded.pinned_root->root.is_founding)
         TRY(host_units_start_waiting(h, err));
     TRY(invitation_from_shelf(h->loaded.shelf, &invitation, err));
-    const struct node_command_result result = {
-        .node = h->name, .state = "serving", .invitation = invitation_print(&invitation, text)};
-    return host_network_print_lines(h, result,
-                                    "give the invitation to the nodes, key holders and workloads. Collect the lines "
-                                    "that they print, and these, in network.yaml (`enfilade plan --export` prints a "
-                                    "start), and run `enfilade plan network.yaml --sign` here",
-                                    err);
+    const struct node_command_result result = {.node = h->name,
+                                               .state = "serving",
+                                               .invitation = invitation_print(&invitation, text),
+                                               .change = host_command_change(h)};
+    return host_network_print_lines(
+        h, result,
+        "give the invitation to four nodes with different operators, three administrators "
+        "(`enfilade connect INVITATION --device-ca`), the owners and the workloads. Collect the "
+        "lines that they print, and these, in network.yaml (`enfilade plan --export` prints a "
+        "start), name the three under `administrators`, and run `enfilade plan network.yaml --sign` "
+        "here",
+        err);
 }
 
 static int found_run(struct host *h, struct err *err)

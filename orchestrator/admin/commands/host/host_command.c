@@ -1,20 +1,39 @@
 /* host_command: opens the host for a command. */
 #include "orchestrator/admin/commands/host/host_command.h"
+#include "orchestrator/admin/base/config_edit.h"
+#include <string.h>
+
+static void hash_files(const struct host *h, uint8_t ret[HASH_LEN])
+{
+    const char *etc = h->etc.text;
+    config_edit_state(path_in(etc, "node.yaml").text, path_in(etc, HOST_PENDING).text,
+                      path_in(etc, HOST_STATUS_KEY).text, ret);
+}
+
+enum node_change host_command_change(const struct host *h)
+{
+    uint8_t files[HASH_LEN];
+    hash_files(h, files);
+    return h->has_started_node || memcmp(files, h->files_before, HASH_LEN) != 0 ? NODE_CHANGED : NODE_UNCHANGED;
+}
 
 int host_command_run(struct node_command *o, const char *word, enum host_access access,
                      int (*on_host)(struct host *h, struct err *err), struct err *err)
 {
     if (o->invitation != NULL && o->documents != NULL)
         return err_set(err, ERR_USAGE, "give either an INVITATION or --documents");
-    if (o->wait != NULL)
+    o->never_waits = o->wait != NULL && strcmp(o->wait, "0") == 0 && o->invitation != NULL;
+    if (o->wait != NULL && !o->never_waits)
         TRY(cli_span(o->wait, "wait", &o->wait_ms, err));
     o->word = word;
     o->waits_for_lock = access == HOST_WAIT;
 
     struct host h;
     int rc = host_open(o, access == HOST_CREATE, &h, err);
-    if (rc == 0)
+    if (rc == 0) {
+        hash_files(&h, h.files_before);
         rc = on_host(&h, err);
+    }
     host_close(&h);
     return rc;
 }

@@ -33,7 +33,8 @@
 #define HOST_LABEL_ROWS                                                                                                \
     OPTION_TEXT(struct node_command, region, "region", "NAME", "The node's region, which policies can require."),      \
         OPTION_TEXT(struct node_command, operator_, "operator", "NAME",                                                \
-                    "The node's operator, which policies can require. It also affects the choice of mirrors.")
+                    "Who has root on this host. Policies and the choice of mirrors keep operators apart, so use one "  \
+                    "name for all hosts of one person or team.")
 
 /* Members of their `struct command`. */
 #define HOST_NOTES                                                                                                     \
@@ -49,5 +50,7 @@ enum host_access {
 /* Opens the host that the options name, calls `on_host`, and closes it. `word` is the command's operand, or NULL. */
 MUST_CHECK int host_command_run(struct node_command *o, const char *word, enum host_access access,
                                 int (*on_host)(struct host *h, struct err *err), struct err *err);
+/* Has the command so far changed the host's configuration, keys or pending entry, or started its node? */
+enum node_change host_command_change(const struct host *h);
 
 #endif

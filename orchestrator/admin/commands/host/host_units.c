@@ -59,12 +59,13 @@ static bool has_signer(const struct host *h)
     return h->is_connected && host_has(h, HOST_STATUS_KEY);
 }
 
-static int start_in_background(const struct host *h, bool is_changed, struct err *err)
+static int start_in_background(struct host *h, bool is_changed, struct err *err)
 {
     if (is_changed)
         TRY(host_background_stop(h, HOST_NODE, err));
     if (h->is_hsm)
         TRY(host_background_start(h, HOST_TOKEND, err));
+    h->has_started_node = !host_background_is_running(h, HOST_NODE);
     TRY(host_background_start(h, HOST_NODE, err));
     if (has_signer(h))
         TRY(host_background_start(h, HOST_SIGNER, err));
@@ -99,6 +100,7 @@ int host_units_start(struct host *h, bool is_changed, struct err *err)
         TRY(SYSTEMCTL(err, "reset-failed", NODE));
     node_command_progress(h->command, "starting %s%s", h->name, h->is_hsm ? "; it serves once its mirrors answer" : "");
     TRY(SYSTEMCTL(err, "start", "--no-block", NODE));
+    h->has_started_node = true;
     return wait_until_active(h, err);
 }
 

@@ -153,7 +153,8 @@ const struct command command_node_join = {
         "The command generates the node's keys, its configuration and its entry for the roster. It needs --address, "
         "--region and --operator. It uses an existing tokend.yaml. Without one, the keys are stored in SoftHSM.\n\n"
         "With an INVITATION, the command posts the entry and prints a line for the network file. The node starts when "
-        "that change is in force. A service waits for this; with --dir or --wait, the command itself waits.\n\n"
+        "that change is in force. A service waits for this; with --dir or --wait, the command itself waits. With "
+        "--wait 0 it never does.\n\n"
         "Without one, give --root-hash and --documents, and pass the entry file to `enfilade node admit`.",
     .example = "enfilade node join n1 \"$invitation\" --address 10.0.0.11:7600 --region east --operator alice",
     .run = run,

@@ -95,6 +95,7 @@ static int start(struct host *h, struct err *err)
     if (starts)
         TRY(host_units_start(h, was_pending, err));
     (void)remove(path_in(etc, HOST_PENDING).text);
+    result.change = host_command_change(h);
     if (!starts)
         return node_command_finish(h->command, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
                                    h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
@@ -154,8 +155,8 @@ static int wait_for(struct host *h, bool also_first_change, struct err *err)
 
 static int start_or_post_entry(struct host *h, struct err *err)
 {
-    const struct node_command_result result = {.node = h->name, .state = "pending"};
-    bool waits_here = !h->is_installed || h->command->wait_ms > 0;
+    const struct node_command_result result = {.node = h->name, .state = "pending", .change = host_command_change(h)};
+    bool waits_here = (!h->is_installed && !h->command->never_waits) || h->command->wait_ms > 0;
     if (check_listed(h, NULL) == 0) {
         TRY(start(h, err));
     } else {

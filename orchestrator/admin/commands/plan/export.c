@@ -77,6 +77,9 @@ static void write_root(struct exporting *e)
 {
     const struct root *root = &e->root->root;
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    if (root->is_founding)
+        buf_str(&e->body,
+                "administrators: [] # Name three holders. Any two sign for each role that has no holders below.\n");
     buf_str(&e->body, "roles:\n");
     for (enum role role = 0; role < ROLE_COUNT; role++) {
         buf_printf(&e->body, "  %s: {", role_name(role));

@@ -183,6 +183,7 @@ static int deliver(struct invocation *o, struct err *err)
         TRY(change_pending_post(s->loader.remote, &s->chosen->signatures, err));
     else if (record.len > 0)
         TRY(change_pending_post_signature(s->loader.remote, c, record, err));
+    s->has_changed |= s->chosen == &s->own;
     change_session_say(s, "%s Holders run `enfilade change sign %s`.",
                        s->chosen == &s->own ? "The change is posted." : "This change was pending already.", c->id);
     return change_signing_await(s, &o->signing, err);
@@ -214,7 +215,7 @@ static int plan(struct invocation *o, struct err *err)
     if (c == NULL) {
         const char *text = o->not_applied.len > 0 ? "nothing to propose, but the network does not match the file"
                                                   : "no changes: the network matches the file";
-        (void)puts(s->json ? "{\"id\":null,\"state\":\"unchanged\"}" : text);
+        (void)puts(s->json ? "{\"id\":null,\"state\":\"unchanged\",\"changed\":false}" : text);
         return 0;
     }
     if (o->allows_outage)
@@ -252,8 +253,9 @@ static int plan_restore(struct invocation *o, struct err *err)
 static const char *misuse(const struct invocation *o)
 {
     const struct change_signing *g = &o->signing;
-    const bool has_signing_options = g->yes || g->skips_tpm_proof || g->devices.ek_roots.count > 0 ||
-                                     g->devices.ca_certificate != NULL || g->devices.ca_key != NULL;
+    const bool has_signing_options = g->yes || g->allows_absent || g->skips_tpm_proof ||
+                                     g->devices.ek_roots.count > 0 || g->devices.ca_certificate != NULL ||
+                                     g->devices.ca_key != NULL;
     if (o->exports && (o->plan.renews || o->lifts.count > 0 || o->signs || o->out != NULL || o->plan.is_dry_run ||
                        o->allows_outage || o->session.json))
         return "--export makes no change, so it takes only FILE, --config, --key and --" LOADER_OFFLINE_OPTION;
@@ -321,7 +323,7 @@ static const struct command_option options[] = {
                 "Write FILE and a directory of policies for the network as it is. Without FILE, print it."),
     LOADER_OFFLINE_ROW(struct invocation, is_offline),
     OPTION_FLAG(struct invocation, signs, "sign",
-                "Also sign the change with your key. The next six options need this one."),
+                "Also sign the change with your key. The next seven options need this one."),
     CHANGE_SIGNING_ROWS(struct invocation, signing),
     CHANGE_SESSION_ROWS(struct invocation, session),
 };

@@ -28,6 +28,8 @@ struct put {
     const char *name, *from, *expires, *if_version;
     uint64_t lifetime_ms, version;
     uint64_t expected; /* the version that must be current, or 0 */
+    bool if_absent;
+    uint64_t found; /* the current version, if the condition has failed because of it */
     struct fence fence;
     enum stored stored;
     uint64_t unconfirmed; /* the last version of an earlier attempt that some nodes may have stored */
@@ -48,17 +50,20 @@ static int plan_again(struct put *p, struct err *err)
 }
 
 /* An earlier attempt of this command may have become current, and then takes the place of the expected version. */
-static int check_condition(const struct put *p, const struct remote_secret *held, struct err *err)
+static int check_condition(struct put *p, const struct remote_secret *held, struct err *err)
 {
     const uint64_t current = held->current != NULL ? held->current->version : 0;
     if (p->if_version == NULL || (current > 0 && (current == p->expected || current == p->unconfirmed)))
         return 0;
     if (p->expected == 0 && held->count == 0)
         return 0;
+    p->found = current;
     if (current > 0)
         return err_set(err, ERR_STALE, "--if-version %" PRIu64 ": the current version of '%s' is %" PRIu64, p->expected,
                        p->name, current);
     (void)named_absent(p->name, held, err);
+    if (p->if_absent)
+        return err_wrap(err, ERR_STALE, "--if-absent needs a name that is new");
     return err_wrap(err, ERR_STALE, "--if-version %" PRIu64, p->expected);
 }
 
@@ -193,7 +198,7 @@ static int put(struct put *p, struct err *err)
 {
     TRY(named_connect(&p->options, &p->remote, err));
     if (p->if_version != NULL)
-        TRY(named_require_records(p->remote, "--if-version", err));
+        TRY(named_require_records(p->remote, p->if_absent ? "--if-absent" : "--if-version", err));
     TRY(put_plan_make(p->remote, p->name, &p->choices, &p->plan, err)); /* before anybody types a value */
     TRY(check_condition(p, &p->plan.held, err));
     uint64_t planned_ms = clock_system_monotonic_ms();
@@ -222,6 +227,7 @@ static void write_json(const struct put *p, struct buf *out)
     json_open(&j, NULL, '{');
     json_text(&j, "name", p->name);
     json_number(&j, "version", p->version);
+    json_flag(&j, "changed", true);
     json_hex(&j, "envelope", BYTES_OF(p->plan.secret.id));
     json_text(&j, "policy", p->plan.policy->name);
     secret_tolerance_write_json(&p->tolerance, &j);
@@ -249,6 +255,22 @@ static void write_text(const struct put *p, struct buf *out)
     secret_tolerance_write(&p->tolerance, out);
 }
 
+static void write_kept(const struct put *p, struct buf *out)
+{
+    struct json j;
+    if (!p->options.json) {
+        buf_printf(out, "%s has version %" PRIu64 " already. Nothing was stored.\n", p->name, p->found);
+        return;
+    }
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_text(&j, "name", p->name);
+    json_number(&j, "version", p->found);
+    json_flag(&j, "changed", false);
+    json_close(&j, '}');
+    buf_str(out, "\n");
+}
+
 static int fail(const struct put *p, struct err *err)
 {
     if (p->stored == STORED_NO)
@@ -271,6 +293,10 @@ static int read_arguments(struct put *p, struct operands operands, struct err *e
     p->name = operands.at[0];
     TRY(named_check_name(p->name, err));
     TRY(cli_span(p->expires != NULL ? p->expires : "3650d", "expires", &p->lifetime_ms, err));
+    if (p->if_absent && p->if_version != NULL)
+        return err_set(err, ERR_USAGE, "secret put: give either --if-absent or --if-version");
+    if (p->if_absent)
+        p->if_version = "0";
     if (p->if_version == NULL)
         return 0;
     return cli_value(text_u64(p->if_version, "--if-version", 0, INT64_MAX, &p->expected, err), err);
@@ -293,7 +319,10 @@ static int run(void *arguments, struct operands operands, struct err *err)
                       p->name, p->tolerance.nodes.why);
     if (p->stored != STORED_NO && p->plan.warning != NULL)
         (void)fprintf(stderr, "enfilade: warning: %s\n", p->plan.warning);
-    int exit_code = rc == 0 ? cli_print(&out) : fail(p, err);
+    const bool is_kept = rc == ERR_STALE && p->if_absent && p->found > 0 && p->stored == STORED_NO;
+    if (is_kept)
+        write_kept(p, &out);
+    int exit_code = rc == 0 || is_kept ? cli_print(&out) : fail(p, err);
     if (rc == 0 && exit_code != EXIT_DONE) /* only the output has failed */
         exit_code = EXIT_STORED;
     buf_done(&out);
@@ -317,6 +346,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct put, expires, "expires", "SPAN", "How long the version can be opened (default: 3650d)."),
     OPTION_TEXT(struct put, if_version, "if-version", "N",
                 "Store the value only if N is the current version. With 0, only if the name is new."),
+    OPTION_FLAG(struct put, if_absent, "if-absent",
+                "Like --if-version 0, but succeed without storing anything if the secret exists."),
     NAMED_ROWS(struct put, options),
 };
 
@@ -329,7 +360,8 @@ static const char description[] =
     "A NAME such as shop/db has up to 128 of the characters a-z 0-9 . _ - and /. Names are not secret. The command "
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =
-    "0 stored. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, or --if-version does not match, 4 "
+    "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, or "
+    "--if-version does not match, 4 "
     "too few nodes answer, 5 integrity. 6 stored, but too few nodes are up to open it, or a change removes nodes that "
     "it needs. 7 unknown: too few nodes confirmed it, but it may take effect.";
 

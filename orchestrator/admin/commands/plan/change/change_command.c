@@ -235,11 +235,15 @@ static int send_file(struct change_session *s, const struct change_signing *o, c
     const struct change_signatures *carried = &s->own.signatures;
     const bool is_pending = change_session_choose(s, s->own.change->id, NULL) == 0;
     TRY(change_signing_check_state(s, err));
-    for (size_t i = 0; i < carried->signer_count; i++)
-        if (carried->signers[i].record.len > 0)
-            TRY(change_signing_check_conflicts(s, carried->signers[i].key, err));
-    if (!is_pending && s->chosen->progress.state != CHANGE_APPLIED)
+    for (const struct change_signer *g = carried->signers; g < carried->signers + carried->signer_count; g++)
+        if (g->record.len > 0) {
+            TRY(change_signing_check_conflicts(s, g->key, err));
+            s->has_changed |= !change_signatures_has(&s->chosen->signatures, g->key->public);
+        }
+    if (!is_pending && s->chosen->progress.state != CHANGE_APPLIED) {
         TRY(change_pending_post(s->loader.remote, carried, err));
+        s->has_changed = true;
+    }
     for (size_t i = 0; is_pending && i < carried->signer_count; i++)
         if (carried->signers[i].record.len > 0)
             TRY(change_pending_post_signature(s->loader.remote, s->own.change, buf_view(&carried->signers[i].record),
@@ -304,6 +308,7 @@ static int cancel(struct change_session *s, const char *id, struct err *err)
     if (s->chosen->progress.state == CHANGE_APPLYING || s->chosen->progress.state == CHANGE_APPLIED)
         return too_late(id, err);
     TRY(change_session_key(s, &key, err));
+    s->has_changed = s->chosen->progress.state != CHANGE_CANCELLED;
     TRY(change_pending_cancel(s->loader.remote, &s->chosen->signatures, key, err));
     TRY(check_cancelled(s, id, err));
     change_session_say(s, "Change %s is %s.", id, change_state_name(s->chosen->progress.state));

@@ -179,9 +179,11 @@ static void write_signers(const struct change_signatures *s, struct buf *out)
         buf_printf(out, "  %s: ", n->what);
         if (n->count > 1)
             buf_printf(out, "%u of ", n->threshold);
-        for (size_t i = 0; i < n->count; i++)
-            buf_printf(out, "%s%s%s", i > 0 ? ", " : "", change_key_name(s->change->network, &n->keys[i]),
-                       change_signatures_has(s, n->keys[i].public) ? " (signed)" : "");
+        for (size_t i = 0; i < n->count; i++) {
+            buf_str(out, i > 0 ? ", " : "");
+            buf_printable(out, bytes_str(change_key_name(s->change->network, &n->keys[i])));
+            buf_str(out, change_signatures_has(s, n->keys[i].public) ? " (signed)" : "");
+        }
         buf_str(out, "\n");
     }
 }
@@ -275,6 +277,7 @@ static int print_json(const struct change_session *s)
     struct diagnostics_output o;
     diagnostics_output_begin(&o, true);
     change_session_write_json(s, s->chosen, o.json);
+    json_flag(o.json, "changed", s->has_changed);
     if (s->has_words)
         change_words_write_json(&s->words, o.json);
     return diagnostics_output_print(&o);

@@ -25,6 +25,7 @@ struct change_session { /* zero it, and then set the options */
     struct pending_change *chosen; /* `own`, or one of `pending` */
     struct change_words words;     /* of `chosen`, after change_session_show */
     bool has_words;
+    bool has_changed;         /* the command has added a signature, or has posted or cancelled the change */
     struct user_key bare_key; /* with root_hash, where there is no configuration */
 };
 

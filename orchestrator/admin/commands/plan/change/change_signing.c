@@ -8,6 +8,7 @@
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/base/words.h"
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -92,23 +93,64 @@ static int confirm(const struct change_session *s, const struct change_signing *
 struct enrolling {
     const struct change_session *session;
     const struct change_signing *options;
+    struct join_proof *proofs; /* of the devices with a new TPM */
+    size_t proof_count;
+    size_t new_count;   /* of all devices with a new key or TPM */
+    bool has_known_key; /* a device with a new TPM keeps its key, so it may have a certificate already */
     struct err *err;
 };
 
-static int prove_device(void *arg, const struct device *before, const struct device *next)
+static bool has_new_key(const struct device *before, const struct device *next)
 {
-    const struct enrolling *e = arg;
-    struct remote *r = e->session->loader.remote;
-    if (next == NULL || e->options->skips_tpm_proof || bytes_is_zero(BYTES_OF(next->ak_hash)) ||
-        (before != NULL && memcmp(before->ak_hash, next->ak_hash, HASH_LEN) == 0 &&
-         memcmp(before->ek_hash, next->ek_hash, HASH_LEN) == 0))
+    return next != NULL && (before == NULL || memcmp(before->key_hash, next->key_hash, HASH_LEN) != 0);
+}
+
+static bool has_new_tpm(const struct device *before, const struct device *next)
+{
+    return next != NULL && !bytes_is_zero(BYTES_OF(next->ak_hash)) &&
+           (before == NULL || memcmp(before->ak_hash, next->ak_hash, HASH_LEN) != 0 ||
+            memcmp(before->ek_hash, next->ek_hash, HASH_LEN) != 0);
+}
+
+static int count_device(void *arg, const struct device *before, const struct device *next)
+{
+    struct enrolling *e = arg;
+    e->new_count += has_new_key(before, next) || has_new_tpm(before, next);
+    return 0;
+}
+
+static int collect_device(void *arg, const struct device *before, const struct device *next)
+{
+    struct enrolling *e = arg;
+    if (!has_new_tpm(before, next) || e->options->skips_tpm_proof)
         return 0;
-    if (r == NULL)
+    if (e->session->loader.remote == NULL)
         return err_set(e->err, ERR_USAGE,
                        "the TPM of workload %s cannot be challenged without a connection; sign the change by its id, "
                        "or give --skip-tpm-proof",
                        next->id);
-    return join_device_prove(r, r->network, next, &e->options->devices, e->err);
+    e->has_known_key |= !has_new_key(before, next);
+    e->proofs[e->proof_count++].device = *next;
+    return 0;
+}
+
+/* An absent workload enters the inventory, but is of no use without the certificate that `device certify` issues after
+ * a challenge. That leaves the proof to one holder, which a signer who checks the TPMs' vendors must ask for. */
+static int check_absent(const struct enrolling *e)
+{
+    const struct join_proof *absent = NULL;
+    size_t absent_count = 0;
+    for (size_t i = 0; i < e->proof_count; i++)
+        if (!e->proofs[i].is_proven && absent_count++ == 0)
+            absent = &e->proofs[i];
+    const bool is_allowed_by_default =
+        absent_count < e->new_count && e->options->devices.ek_roots.count == 0 && !e->has_known_key;
+    if (absent == NULL || e->options->allows_absent || is_allowed_by_default)
+        return 0;
+    return err_set(e->err, absent->why.code,
+                   "nothing was signed (absent workloads: %zu): %s. Try again, or sign with --allow-absent and certify "
+                   "it later",
+                   absent_count, absent->why.text);
 }
 
 static int certify_device(void *arg, const struct device *before, const struct device *next)
@@ -116,7 +158,15 @@ static int certify_device(void *arg, const struct device *before, const struct d
     const struct enrolling *e = arg;
     const struct change *c = e->session->chosen->change;
     struct remote *r = e->session->loader.remote;
-    if (next == NULL || (before != NULL && memcmp(before->key_hash, next->key_hash, HASH_LEN) == 0))
+    for (size_t i = 0; next != NULL && i < e->proof_count; i++)
+        if (!e->proofs[i].is_proven && strcmp(e->proofs[i].device.id, next->id) == 0) {
+            (void)fprintf(stderr,
+                          "enfilade: warning: %s. It gets no certificate from you now. When it is back and the change "
+                          "is in force, run `enfilade device certify %s`\n",
+                          e->proofs[i].why.text, next->id);
+            return 0;
+        }
+    if (!has_new_key(before, next))
         return 0;
     if (r != NULL)
         return join_device_certify(r, c->phases[c->phase_count - 1].root, e->session->config, next,
@@ -138,13 +188,33 @@ static int each_device(struct enrolling *e, const uint8_t *key, change_devices_v
     return 0;
 }
 
+static int prove_and_certify(struct enrolling *e, const uint8_t *key)
+{
+    TRY(each_device(e, key, collect_device));
+    TRY(join_device_prove(e->session->loader.remote, e->proofs, e->proof_count, &e->options->devices, e->err));
+    TRY(check_absent(e));
+    return each_device(e, key, certify_device);
+}
+
+static int enrol_devices(const struct change_session *s, const struct change_signing *o, const uint8_t *key,
+                         struct err *err)
+{
+    struct enrolling e = {.session = s, .options = o, .err = err};
+    TRY(each_device(&e, key, count_device));
+    e.proofs = calloc(e.new_count + 1, sizeof(*e.proofs));
+    if (e.proofs == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = prove_and_certify(&e, key);
+    free(e.proofs);
+    return rc;
+}
+
 /* ---- signing */
 
 int change_signing_sign(struct change_session *s, const struct change_signing *o, bool is_named,
                         struct bytes *ret_record, struct err *err)
 {
     struct pending_change *p = s->chosen;
-    struct enrolling enrolling = {s, o, err};
     const struct ed25519_signer *key = NULL;
     TRY(change_signing_check_state(s, err));
     TRY(change_session_key(s, &key, err));
@@ -160,9 +230,9 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
     TRY(change_signing_check_conflicts(s, signer->key, err));
     TRY(check_documents(p->change, s->loader.remote, err));
     TRY(confirm(s, o, is_named, signer->key, err));
-    TRY(each_device(&enrolling, key->public, prove_device));
-    TRY(each_device(&enrolling, key->public, certify_device));
+    TRY(enrol_devices(s, o, key->public, err));
     TRY(change_signatures_sign(&p->signatures, key, err));
+    s->has_changed = true;
     p->progress = change_progress_of(&p->signatures, s->loader.shelf);
     *ret_record = buf_view(&signer->record);
     change_session_say(s, "Signed as %s.", name);

@@ -6,7 +6,7 @@
 #include "orchestrator/admin/join/join_device.h"
 
 struct change_signing { /* options */
-    bool yes, skips_tpm_proof;
+    bool yes, skips_tpm_proof, allows_absent;
     const char *wait;
     struct join_device_options devices;
 };
@@ -20,12 +20,9 @@ struct change_signing { /* options */
     CHANGE_WAIT_ROW(type, o), \
     OPTION_FLAG(type, o.skips_tpm_proof, "skip-tpm-proof", "As the inventory holder, sign without challenging the " \
                 "TPMs of new workloads."), \
-    OPTION_LIST(type, o.devices.ek_roots, "ek-roots", "PATH", "A file or directory with the certificates of the TPM " \
-                "vendors that you trust. Can be repeated. Without it, nothing proves that a new workload's TPM is " \
-                "genuine."), \
-    OPTION_TEXT(type, o.devices.ca_certificate, "ca-cert", "FILE", "The device CA that certifies new workloads " \
-                "(default: the one from `connect --device-ca`)."), \
-    OPTION_TEXT(type, o.devices.ca_key, "ca-key", "FILE", "The key of that CA.")
+    OPTION_FLAG(type, o.allows_absent, "allow-absent", "Sign even if a new workload's TPM does not answer. That " \
+                "workload gets no certificate. This is the default if others answer and there is no --ek-roots."), \
+    JOIN_DEVICE_ROWS(type, o.devices)
 /* clang-format on */
 
 /* Checks the options before anything is signed. ERR_USAGE. */

@@ -26,6 +26,8 @@ struct connecting {
     struct client_config *existing; /* the configuration that is kept, or NULL */
     struct path directory, key_path;
     struct ed25519_key *new_key;
+    bool is_encrypted; /* the new key */
+    bool is_changed;   /* a key was created, or the configuration is new or names another key */
     struct user_key key;
     name_text name;
     struct buf vkey;
@@ -121,18 +123,36 @@ static int choose_name(struct connecting *c, struct err *err)
     return 0;
 }
 
+static void tell_of_new_key(const struct connecting *c)
+{
+    if (c->is_encrypted || c->no_passphrase)
+        (void)fprintf(stderr, "enfilade: your new key is in %s, %s; keep a backup of it\n", c->key_path.text,
+                      c->is_encrypted ? "protected by your passphrase" : "not encrypted");
+    else
+        (void)fprintf(stderr,
+                      "enfilade: warning: your new key in %s is not encrypted, because there is no terminal to ask for "
+                      "a passphrase. Whoever reads that file can sign as you. For a protected key, delete it and "
+                      "connect on a terminal, or give --key with a key in ssh-agent or a token\n",
+                      c->key_path.text);
+}
+
 static int make_key(struct connecting *c, struct err *err)
 {
-    const bool encrypts = !c->no_passphrase && terminal_is_there();
+    c->is_encrypted = !c->no_passphrase && terminal_is_there();
     if (ed25519_key_new(&c->new_key) != 0)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
     TRY(path_make_directories(c->directory.text, 0700, err));
-    TRY(encrypts ? user_key_save_encrypted(c->new_key, c->key_path.text, err)
-                 : ed25519_key_save(c->new_key, c->key_path.text, err));
-    (void)fprintf(stderr, "enfilade: your new key is in %s, %s; keep a backup of it\n", c->key_path.text,
-                  encrypts ? "protected by your passphrase" : "without a passphrase");
+    TRY(c->is_encrypted ? user_key_save_encrypted(c->new_key, c->key_path.text, err)
+                        : ed25519_key_save(c->new_key, c->key_path.text, err));
+    tell_of_new_key(c);
     c->key.signer = ed25519_key_signer(c->new_key);
     return 0;
+}
+
+static bool has_deleted_own_key(const struct connecting *c)
+{
+    return strcmp(c->existing->key, path_in(c->directory.text, KEY_FILE).text) == 0 &&
+           !path_exists(c->directory.text, KEY_FILE);
 }
 
 /* *ret_setting is the value of `key` in the configuration, or NULL if that stays as it is. */
@@ -146,7 +166,7 @@ static int choose_key(struct connecting *c, const char **ret_setting, struct err
         *ret_setting = is_uri ? c->key_option : c->key_path.text;
         return user_key_open(c->key_option, &c->key, err);
     }
-    if (c->existing != NULL && c->existing->key != NULL)
+    if (c->existing != NULL && c->existing->key != NULL && !has_deleted_own_key(c))
         return user_key_open(c->existing->key, &c->key, err);
     *ret_setting = KEY_FILE;
     c->key_path = path_in(c->directory.text, KEY_FILE);
@@ -187,6 +207,22 @@ static int try_login(struct connecting *c, struct err *err)
     return 0;
 }
 
+static int post_ca(struct connecting *c, struct err *err)
+{
+    const bool had_key = path_exists(c->directory.text, JOIN_CA_KEY);
+    c->is_changed |= !path_exists(c->directory.text, JOIN_CA_CERTIFICATE);
+    int rc = join_ca_post(c->remote, c->invitation.network, c->directory.text, c->ca_fingerprint, err);
+    if (!had_key && path_exists(c->directory.text, JOIN_CA_KEY))
+        (void)fprintf(stderr, "enfilade: the key of your device CA is in %s, not encrypted\n",
+                      path_in(c->directory.text, JOIN_CA_KEY).text);
+    return rc;
+}
+
+static bool names_another_key(const struct client_config *existing, const char *setting)
+{
+    return setting != NULL && (existing->key == NULL || strcmp(existing->key, setting) != 0);
+}
+
 static int set_up(struct connecting *c, const char *invitation, struct err *err)
 {
     const struct bytes parent = parts_dir_of(c->config);
@@ -202,8 +238,9 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
     const struct remote_config config = {
         .path = c->config, .shelf = c->remote->shelf, .key = key_setting, .existing = c->existing};
     TRY(remote_config_write(&config, err));
+    c->is_changed = c->new_key != NULL || c->existing == NULL || names_another_key(c->existing, key_setting);
     if (c->makes_ca)
-        TRY(join_ca_post(c->remote, c->invitation.network, c->directory.text, c->ca_fingerprint, err));
+        TRY(post_ca(c, err));
     return try_login(c, err);
 }
 
@@ -225,6 +262,9 @@ static void put_json(const struct connecting *c, struct buf *out)
     json_bytes(&j, "key", buf_view(&c->vkey));
     if (c->makes_ca)
         json_text(&j, "device_ca", c->ca_fingerprint);
+    if (c->new_key != NULL)
+        json_flag(&j, "key_encrypted", c->is_encrypted);
+    json_flag(&j, "changed", c->is_changed);
     json_open(&j, "rights", '[');
     for (size_t i = 0; i < sizeof(right_names) / sizeof(right_names[0]); i++)
         if ((c->rights & right_names[i].right) != 0)
@@ -245,7 +285,8 @@ static int report(const struct connecting *c)
     (void)fprintf(stderr, "enfilade: connected to %s; your configuration is %s\n", c->invitation.network, c->config);
     (void)fputs((c->rights & LOGIN_READ) != 0
                     ? "enfilade: the network already knows your key:\n"
-                    : "enfilade: your key has no role yet. Send this to whoever edits network.yaml:\n",
+                    : "enfilade: your key has no role yet. Send this to whoever edits network.yaml, and who then adds "
+                      "your name to `administrators` or `owners`:\n",
                 stderr);
     buf_printf(&out, "holders:\n  - {name: %s, key: %.*s}\n", c->name, (int)c->vkey.len, (const char *)c->vkey.p);
     if (c->makes_ca)
@@ -278,11 +319,11 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct connecting, key_option, "key", "KEY",
                 "Your key (default: the one that you already have, or else a new one)."),
     OPTION_FLAG(struct connecting, no_passphrase, "no-passphrase",
-                "Do not ask for a passphrase for a new key. None is asked for without a terminal."),
+                "Write a new key without encryption. Without a terminal that happens anyway, with a warning."),
     OPTION_TEXT(struct connecting, name_option, "name", "NAME",
                 "Your name in the printed line (default: your login name)."),
     OPTION_FLAG(struct connecting, makes_ca, "device-ca",
-                "Also make a CA for the certificates of workloads, and print its line."),
+                "Also make a CA for the certificates of workloads, and print its line. Every administrator needs one."),
     OPTION_TEXT(struct connecting, config, "config", "FILE",
                 "Where to write (default: $ENFILADE_CONFIG, or else ~/.config/enfilade/client.yaml)."),
     OPTION_FLAG(struct connecting, replaces, "replace",
