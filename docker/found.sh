@@ -19,16 +19,14 @@ connect() {
 }
 
 write_network_file() { # DIR
-    local name role
-    connect alice --device-ca >"$1/alice"
-    for name in bob carol "$owner"; do connect "$name" >"$1/$name"; done
+    local name
+    for name in "${administrators[@]}"; do connect "$name" --device-ca >"$1/$name"; done
+    connect "$owner" >"$1/$owner"
     docker logs "$(container c1-admin)" >"$1/c1" 2>/dev/null
     printf 'enfilade: network-file/v1\nnetwork: docker.example\nholders:\n'
     for name in c1 "${administrators[@]}" "$owner"; do grep -m 1 -- '- {name: .*, key: ' "$1/$name"; done
-    printf 'roles:\n'
-    for role in root roster inventory policy; do printf '  %s: {threshold: 2, holders: [alice, bob, carol]}\n' $role; done
-    printf '  status: {holders: [c1]}\nowners:\n  - {holder: %s}\ndevice_cas:\n' "$owner"
-    grep -- '- {fingerprint: ' "$1/alice"
+    printf 'administrators: [alice, bob, carol]\nowners:\n  - {holder: %s}\ndevice_cas:\n' "$owner"
+    for name in "${administrators[@]}"; do grep -- '- {fingerprint: ' "$1/$name"; done
     printf 'nodes:\n'
     for name in c1 "${hsm_nodes[@]}"; do await_line "$name-admin"; done
     printf 'workloads:\n'

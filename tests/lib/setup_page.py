@@ -17,8 +17,7 @@ def steps():
     for language, block in re.findall(r"(?ms)^```(.*?)\n(.*?)^```$", (TOP / "deploy/manual/setup.md").read_text()):
         if language == "yaml":
             yield None, block
-            continue
-        for line in block.splitlines():
+        for line in block.splitlines() if language == "sh host" else ():
             if line.startswith("# on "):
                 names = line.removeprefix("# on ").split(", ")
             else:
@@ -26,13 +25,17 @@ def steps():
 
 
 class Network(machines.Site):
+    """It follows the page up to the first secret. `later` has the remaining steps."""
+
     def __init__(self):
         super().__init__()
-        self.rows, self.enrolling, self.commands, self.files = {}, [], [], 0
+        self.rows, self.cas, self.enrolling, self.commands, self.later, self.files = {}, [], [], [], [], 0
         self.invitation = self.change = self.opened = ""
         for name, line in steps():
-            if name is None:
-                self.write(re.sub(ROW, lambda row: self.rows[row[1], row[2]], line))
+            if self.opened:
+                self.later.append((name, line))
+            elif name is None:
+                self.write(re.sub(ROW, lambda row: self.rows[row[1], row[2]] if row[1] else self.cas.pop(0), line))
                 self.files += 1
             else:
                 self.follow(self.machines.get(name) or self.add(name, ADDRESSES.get(name, 100 + len(self.machines))), line)
@@ -52,6 +55,7 @@ class Network(machines.Site):
         """Remembers the lines that a person would pass on."""
         said = result.out + result.err
         self.rows |= {(row[1], row[2]): "  " + row[0].strip() for row in re.finditer(ROW, said)}
+        self.cas += [row[0] for row in re.finditer(ROW, said) if not row[1]]
         self.invitation = (re.findall(r"\benfilade:\S{64,}", said) or [self.invitation])[0]
         self.change = (re.findall(r"enfilade change sign ([0-9a-f]{8,})", said) or [self.change])[0]
         return result

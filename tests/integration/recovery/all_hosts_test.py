@@ -59,6 +59,7 @@ class AllHosts(unittest.TestCase):
         net = self.net
         with_keys, timer = blocks_of("Back up")
         caches, restore, plan, sign, reconnect = blocks_of("All hosts or a majority are lost")
+        net["bob"].run("cp -r ~/.config/enfilade copy")  # it still pins the founding root
         self.follow(with_keys)
         large, old_large = self.put_large("shop/large"), self.put_large("shop/newer")
         net.do("frank", "secret put shop/removed", stdin=b"removed")
@@ -69,7 +70,7 @@ class AllHosts(unittest.TestCase):
         # The workload and the auditor see versions and log entries that no backup has.
         self.assertEqual(self.put_large("shop/newer"), self.get_large("shop/newer"))
         net.do("c1", "plan --renew")
-        net.sign("alice", "bob", "dave", "erin")
+        net.sign("alice", "bob")
         self.assertEqual(net.opens().out, VALUE)
         net.do("carol", "audit verify", seconds=90)
         self.replace_hosts()
@@ -89,8 +90,9 @@ class AllHosts(unittest.TestCase):
         for job in self.waiting.values():
             net.notice(job.wait(seconds=90))
         newest = net.do("c1", "invite").out.strip()  # it names the restored root, and the printed one names an older root
-        for name in ("alice", "grace"):  # grace still pins the founding root
-            net[name].run(f"cp -r ~/.config/enfilade copy && enfilade connect {newest} --config copy/client.yaml")
+        net["alice"].run("cp -r ~/.config/enfilade copy")
+        for name in ("alice", "bob"):
+            net.do(name, f"connect {newest} --config copy/client.yaml")
         self.follow(reconnect)
 
         self.assertEqual(net["web-1"].run("enfilade secret get shop/db").out, VALUE)

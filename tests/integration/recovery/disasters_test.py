@@ -59,9 +59,9 @@ class Disasters(unittest.TestCase):
 
     def fix_members(self):
         """`secret put` chooses the members freely, but the page's examples have n1 and n2 in one stage, and n3 and n4 in the other."""
-        self.net["c1"].run(r"sed -i -e '/name: gate/a\    operators: [op1, op2]' -e '/name: vault/a\    operators: [op3, op4]' policies/frank.yaml")
+        self.net["c1"].run(r"sed -i -e '/name: gate/a\    operators: [alice, bob]' -e '/name: vault/a\    operators: [carol, frank]' policies/frank.yaml")
         self.net.do("c1", "plan network.yaml --allow-outage")
-        self.net.sign("grace", "frank")
+        self.net.sign("alice", "bob", "frank")
         self.net.do("frank", "secret put shop/db", stdin=VALUE.encode())
 
     def assert_opens(self):
@@ -112,7 +112,7 @@ class Disasters(unittest.TestCase):
             self.net[name].power_off()
         self.edit(remove=("n3", "n4"))
         self.net.do("c1", "plan network.yaml --allow-outage")
-        self.net.sign("dave")
+        self.net.sign("alice", "bob")
         self.assertEqual(self.net.opens().out, "")
         self.assertIn("--lift-revocation n4", self.net.do("n4-new", "node restore backup-n4", code=2).err)
 

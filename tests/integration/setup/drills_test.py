@@ -41,7 +41,7 @@ class Drills(unittest.TestCase):
         self.net.write(self.add_row("workloads", "web-2"))
         self.net["c1"].run(r"sed -i 's/\[web-1\]/[web-1, web-2]/' policies/*")
         self.net.do("c1", "plan network.yaml")
-        self.net.sign("erin", "grace", "frank")
+        self.net.sign("bob", "carol", "frank")
         self.net.finish_enrolling()
         self.assertEqual(self.net.opens("web-2").out, VALUE)
 
@@ -63,8 +63,8 @@ class Drills(unittest.TestCase):
     def test_dead_node(self):
         with Opening(self.net):
             plan = self.plan_replacement().out
-            self.assertIn("shop/db", plan, "the plan names the secret that loses a member")
-            self.net.sign("dave")
+            self.assertIn("enfilade repair", plan, "the plan says how the secret gets its member back")
+            self.net.sign("bob", "carol")
             self.check_replacement()
             until(lambda: "tolerates 1" in self.net.do("frank", "secret put shop/db", stdin=VALUE.encode()).out, 10, "the secret has spares again")
 
@@ -108,7 +108,7 @@ class Drills(unittest.TestCase):
 
     def test_two_operators(self):
         plans = {}
-        for name, auditor in (("alice", "dave"), ("bob", "erin")):
+        for name, auditor in (("alice", "carol"), ("bob", "frank")):
             self.net.do(name, "plan network.yaml --export")
             self.net[name].run(f"sed -i 's/^auditors:.*/auditors: [{auditor}]/' network.yaml")
         with Opening(self.net):
@@ -121,7 +121,7 @@ class Drills(unittest.TestCase):
             self.net.do("carol", f"change sign {plans['alice']}")
             self.assertNotEqual(self.net.do("carol", f"change sign {plans['bob']}", code=None).code, 0)
             self.assertRegex(self.net.do("alice", "plan network.yaml").out, "(?i)no changes")
-            self.assertRegex(self.net.do("bob", "plan network.yaml --dry-run").out, "erin")
+            self.assertRegex(self.net.do("bob", "plan network.yaml --dry-run").out, "(?i)frank.*audit|audit.*frank")
 
     def test_kill_during_apply(self):
         """The service is stopped, and `change apply` is killed a little later each time, until it gets through."""
@@ -129,7 +129,8 @@ class Drills(unittest.TestCase):
         self.net["c1"].run("cat >interrupt.so", stdin=(SHIMS / "libinterrupt.so").read_bytes())
         with Opening(self.net):
             self.plan_replacement()
-            self.net.do("dave", f"change sign {self.net.change} --wait 0")
+            self.net.sign("alice")
+            self.net.do("bob", f"change sign {self.net.change} --wait 0")
             rosters = set()
             for at in range(10, 1000, 7):
                 killed = self.net["c1"].run(f"LD_PRELOAD=/root/interrupt.so ENFILADE_INTERRUPT_SIGNAL=9 ENFILADE_INTERRUPT_AT={at} "
@@ -144,10 +145,10 @@ class Drills(unittest.TestCase):
     def test_lost_signer(self):
         self.join("c2", 20, "--role config --status-key")
         described = self.add_row("nodes", "c2").replace("holders:\n", f"holders:\n{self.net.rows['c2', 'key']}\n")
-        self.net.write(described.replace("holders: [c1]", "holders: [c1, c2]"))
+        self.net.write(described)
         with Opening(self.net):
             self.net.do("c1", "plan network.yaml")
-            self.net.sign("alice", "bob", "dave")
+            self.net.sign("alice", "bob")
             until(lambda: "c2" in self.statuses(), 20, "c2 serves")
             self.net["c1"].power_off()
             self.net.do("frank", "secret put shop/old", stdin=b"old")
@@ -169,7 +170,7 @@ class Drills(unittest.TestCase):
         self.pass_days(2)
         self.net.change = until(self.pending, 20, "the signer proposes the renewal")[0]["id"]
         with Opening(self.net):
-            self.net.sign("alice", "carol", "dave", "erin")
+            self.net.sign("alice", "carol")
             self.assertEqual(self.pending(), [])
         self.pass_days(122)  # the first documents have expired by now
         self.assertEqual(self.pending(), [])

@@ -1,17 +1,20 @@
 #!/usr/bin/python3
-# setup_test: deploy/manual/setup.md opens a secret as it stands, with at most 35 commands, one written file and no copied file.
+# setup_test: deploy/manual/setup.md opens a secret as it stands, with at most 27 commands, one written file and no copied file.
 """To see it fail, leave a signer out of the page, or add a command to it."""
+import json
 import re
 import unittest
 
 import machines
 import setup_page
+from world import TOP
 
 
 class Setup(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.net = setup_page.Network()
+        cls.first_invitation, cls.first_change = cls.net.invitation, cls.net.change
 
     def test_the_workload_gets_the_secret(self):
         self.assertEqual(self.net.opened, setup_page.VALUE)
@@ -20,9 +23,29 @@ class Setup(unittest.TestCase):
         commands = self.net.commands
         copies = [line for line in commands if not re.fullmatch(r"(apt-get install|enfilade) [^;&|<>$`]*", line)]
         print(f"{len(commands)} commands on {len(self.net.machines)} machines, {len(copies)} copies, {self.net.files} written file")
-        self.assertLessEqual(len(commands), 35)
+        self.assertLessEqual(len(commands), 27)
         self.assertEqual(copies, [], "each line is one command, which is an installation or enfilade")
         self.assertEqual(self.net.files, 1)
+        self.assertRegex((TOP / "deploy/manual/setup.md").read_text(), rf"\b{len(commands)}\scommands")
+
+    def test_a_further_step_schedules_the_backups(self):
+        """The machines have no systemd. packages/cases/setup.sh starts the timer, and recovery/all_hosts_test.py runs its command."""
+        self.assertEqual(self.net.later, [("c1", "systemctl enable --now enfilade-backup.timer")])
+        self.net["c1"].run("test -e /usr/local/lib/systemd/system/enfilade-backup.timer")
+
+    def test_every_role_that_could_give_a_secret_away_needs_two_administrators(self):
+        exported = self.net.do("carol", "plan --export").out
+        for role in ("root", "roster", "inventory", "policy"):
+            self.assertIn(f"{role}: {{threshold: 2, holders: [alice, bob, carol]}}", exported)
+        self.assertIn("status: {threshold: 1, holders: [c1]}", exported)
+
+    def test_each_step_can_be_repeated_without_effect(self):
+        for name, line in setup_page.steps():
+            if name is not None and re.match("enfilade (?!secret get|enroll)", line):
+                with self.subTest(line):
+                    line = line.replace("INVITATION", self.first_invitation).replace("CHANGE", self.first_change)
+                    line = line.replace("device:/dev/tpmrm0", "swtpm:path=/var/lib/tpm/tpm")
+                    self.assertIs(json.loads(self.net[name].run(f"{line} --json").out)["changed"], False)
 
     def test_no_file_is_shared(self):
         places = "/etc /root /home /tmp /var/tmp /var/lib /var/log /var/cache /run /dev/shm /usr/local /srv /opt /"
@@ -34,7 +57,7 @@ class Setup(unittest.TestCase):
     def test_no_private_key_is_on_two_machines(self):
         search = "(grep -rlsE -e '^-----BEGIN .*PRIVATE KEY' /etc/enfilade /root /var/cache || :) | xargs -r sha256sum"
         keys = [(name, *line.split()) for name, machine in self.net.machines.items() for line in machine.run(search).out.splitlines()]
-        self.assertGreaterEqual(len(keys), 10)
+        self.assertGreaterEqual(len(keys), 9)
         self.assertEqual(len({digest for _, digest, _ in keys}), len(keys), keys)
         self.assertEqual([path for _, _, path in keys if "founding" in path], [])
 

@@ -3,7 +3,7 @@
 # The holders are users of one host. $work/said has all output, from which lines are pasted as the page describes.
 
 page=$top/deploy/manual/setup.md
-holders=(alice bob carol dave erin grace frank)
+holders=(alice bob carol frank)
 host c1 10.0.0.10
 for i in 1 2 3 4; do
     host n$i 10.0.0.1$i
@@ -17,6 +17,7 @@ mkdir /run/tpm
 systemd-run --unit tpm swtpm socket --tpm2 --tpmstate dir=/run/tpm --flags not-need-init,startup-clear \
     --server type=unixio,path=/run/tpm/socket --ctrl type=unixio,path=/run/tpm/socket.ctrl
 S
+on c1 <<<'mkdir -p /mnt/enfilade'
 : >"$work/said"
 
 last_said() { # PATTERN
@@ -36,10 +37,14 @@ run() { # MACHINE COMMAND
 }
 
 write_network_file() {
-    local line
+    local line cas=0
     sed -n '/^```yaml/,/^```$/{/^```/!p}' "$page" | while IFS= read -r line; do
-        [[ ! $line =~ ^(.*\ |.*\{)(key|fingerprint):\ [A-Z]+\}$ ]] ||
+        if [[ $line == *'{fingerprint: '* ]]; then
+            cas=$((cas + 1))
+            line=$(grep -F -- '- {fingerprint: ' "$work/said" | sed -n ${cas}p)
+        elif [[ $line =~ ^(.*\ )(key|fingerprint):\ [A-Z]+\}$ ]]; then
             line=$(grep -F -- "${BASH_REMATCH[1]}${BASH_REMATCH[2]}: " "$work/said" | tail -n 1)
+        fi
         echo "$line"
     done >"$work/c1/root/root/network.yaml"
 }
@@ -92,11 +97,13 @@ admit_again() { # NODE
     line=$(last_said "  - \{name: $1, fingerprint.*")
     sed -i "s/^  - {name: $1, fingerprint.*/$line/" "$work/c1/root/root/network.yaml"
     run c1 'enfilade plan network.yaml'
-    run dave 'enfilade change sign CHANGE'
+    run bob 'enfilade change sign CHANGE'
+    run carol 'enfilade change sign CHANGE'
     is_settled "$1"
 }
 
 opens
+on c1 <<<'systemctl is-active enfilade-backup.timer'
 for name in c1 n1 n2 n3 n4; do
     is_settled $name
 done
