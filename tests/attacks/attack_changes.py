@@ -54,7 +54,7 @@ class Changes(unittest.TestCase):
         self.assertEqual(other.domain, self.w.domain)
         file, carried = other.dir / "network.yaml", other.dir / "carried"
         file.write_text(other.run("plan", "--export", config="client").out.partition("workloads:")[0] + "workloads: []\n")
-        other.run("plan", file, "--out", carried, "--sign", "--key", other.key_file("inventory"), config="client")
+        other.run("plan", file, "--allow-removals", "--out", carried, "--sign", "--key", other.key_file("inventory"), config="client")
         text, records = split(carried)
         self.assertIn(b"revoke-device: ", text)
         id_ = self.post(text, records)

@@ -73,8 +73,10 @@ class Network(machines.Site):
 
     # ---- for the drills
 
-    def write(self, text, name="c1"):
+    def write(self, text, name="c1", removed=()):
         self.described = text
+        if removed:
+            text += f"removed: [{', '.join(removed)}]\n"
         self[name].run("cat >network.yaml", stdin=text.encode())
 
     def do(self, name, command, **how):

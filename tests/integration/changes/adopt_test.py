@@ -62,6 +62,8 @@ class Adopt(unittest.TestCase):
         described["workloads"] = [row for row in described["workloads"] if row["name"] not in self.ids[:70]]
         described["workloads"].append({"name": "app-1", "fingerprint": json.loads(printed.splitlines()[0])["fingerprint"]})
         self.file.write_text(yaml.safe_dump(described))
+        refusal = self.planner.run("plan", code=2).err
+        self.file.write_text(yaml.safe_dump(described) + re.search(r"(?m)^removed: .*\n", refusal)[0])
         change = self.plan()
         self.assertEqual([line.split(",")[0] for line in change["changes"] if " workload " in line and "Revoke" not in line], ["Add workload app-1"])
         self.assertEqual(sorted(line.split()[2][:-1] for line in change["changes"] if "Revoke" in line), self.ids[:70])
@@ -82,6 +84,30 @@ class Adopt(unittest.TestCase):
         self.assertEqual(self.plan()["state"], "unchanged")
         self.file.write_text(yaml.safe_dump(described | {"device_cas": []}))
         self.assertIn("--allow-outage", self.planner.run("plan", code=2).err)
+
+    def test_6_a_revocation_in_a_part_is_lifted(self):
+        def revoked():
+            exported = yaml.safe_load(self.planner.run("plan", "--export").out)["workloads"]
+            return sorted(set(self.ids) - {row["name"] for row in exported})
+        lifted, status = [self.ids[0], self.ids[69]], self.net.person("status")
+        options = [f"--lift-revocation={name}" for name in lifted]
+        self.assertIn("needs a network of level 4", self.planner.run("plan", *options, code=2).err)
+        status.run("document", "status", "--level", "4")
+        change = self.plan(*options)
+
+        self.planner.run("change", "show", change["id"], "--out", "carried")
+        carried = (self.planner.home / "carried").read_text()
+        self.assertIn("base-part: ", carried)
+        for name in lifted:  # the signers would not be told of this one
+            (self.planner.home / "carried").write_text(carried.replace(f"lift-device: {name}\n", ""))
+            self.assertIn("may change nothing else", self.planner.run("change", "show", "carried", code=5).err)
+
+        status.run("revoke", self.ids[70])  # while the holders sign
+        self.complete(change, "root-a", "root-b")
+        self.assertIn("lift the revocation of workload", status.run("change", "list", "--all").out)
+        for signer in (status, self.planner):  # both have the earlier status in their caches
+            signer.run("document", "status", "--key", self.w.key_file("status"))
+        self.assertEqual(revoked(), self.ids[1:69] + [self.ids[70]])
 
 
 class Founding(unittest.TestCase):

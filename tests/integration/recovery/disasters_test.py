@@ -55,7 +55,8 @@ class Disasters(unittest.TestCase):
 
     def edit(self, remove=(), nodes=()):
         described = re.sub(rf".*name: ({'|'.join(remove)}),.*\n", "", self.net.described)
-        self.net.write(described.replace("nodes:\n", "nodes:\n" + "".join(self.net.rows[name, "fingerprint"] + "\n" for name in nodes)))
+        self.net.write(described.replace("nodes:\n", "nodes:\n" + "".join(self.net.rows[name, "fingerprint"] + "\n" for name in nodes)),
+                       removed=[f"node/{name}" for name in remove])
 
     def fix_members(self):
         """`secret put` chooses the members freely, but the page's examples have n1 and n2 in one stage, and n3 and n4 in the other."""
@@ -144,14 +145,16 @@ class Disasters(unittest.TestCase):
         self.add("heidi", 160)
         with Opening(self.net):
             self.follow(connect)
+            old_key = re.search(r'name: frank, key: "?([^\s"}]+)', self.net.described)[1]
             described = re.sub(r".*name: frank,.*", lambda _: self.net.rows["heidi", "key"], self.net.described)
-            self.net.write(described.replace("holder: frank", "holder: heidi"))
+            self.net.write(described.replace("holder: frank", "holder: heidi"), removed=[f"key/{old_key}"])
             self.follow(change)
             self.net.invitation = self.net.do("carol", "invite").out.strip()
             self.net.do("heidi", "recover export copies")
             self.recover("heidi")
             self.follow(store)
             self.net["c1"].run("rm policies/frank.yaml")
+            self.net.write(self.net.described, removed=["policy/frank"])
             self.follow(halt)
         self.net.do("frank", "secret put shop/db", stdin=b"from the departed owner", code=None)
         self.assertEqual(self.net.opens().out, VALUE)

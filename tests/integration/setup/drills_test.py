@@ -52,7 +52,7 @@ class Drills(unittest.TestCase):
     def plan_replacement(self):
         self.net["n4"].power_off()
         self.join("n5", 15)
-        self.net.write(re.sub(r".*name: n4,.*\n", "", self.add_row("nodes", "n5")))
+        self.net.write(re.sub(r".*name: n4,.*\n", "", self.add_row("nodes", "n5")), removed=["node/n4"])
         return self.net.do("c1", "plan network.yaml")
 
     def check_replacement(self):

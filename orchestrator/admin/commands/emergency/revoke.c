@@ -13,7 +13,7 @@ static const struct {
     const char *option; /* of `document status` */
     const char *remedy; /* in place of undoing the revocation */
 } kinds[REVOKE_KIND_COUNT] = {
-    [REVOKE_WORKLOAD] = {"workload", "workload", "revoke-device", "enrol the machine again under a new name"},
+    [REVOKE_WORKLOAD] = {"workload", "workload", "revoke-device", NULL},
     [REVOKE_NODE] = {"node", "node", "revoke-node", NULL},
     [REVOKE_APPROVER] = {"approver", "approver", "revoke-approver", "put a new key into the policy"},
     [REVOKE_SIGNER] = {"signer", "signer", "revoke-build-signer", "put a new key into the policy"},
@@ -22,7 +22,7 @@ static const struct {
     [REVOKE_PCR11] = {"value of PCR 11", "pcr11", "revoke-pcr11", "build and sign a new image"},
 };
 
-/* A revocation is permanent, so a name with two meanings is never guessed. */
+/* Only the root role can undo a revocation, so a name with two meanings is never guessed. */
 static int find_kind(const struct arguments *a, const struct shelf *s, const char *name, enum revoke_kind *ret,
                      struct err *err)
 {
@@ -52,9 +52,10 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
     enum revoke_kind kind;
     TRY(find_kind(arguments, s, name, &kind, err));
     *ret = (struct emergency_target){.kind = kinds[kind].word, .name = name, .option = kinds[kind].option};
-    if (kind == REVOKE_NODE)
+    if (kinds[kind].remedy == NULL)
         (void)snprintf(ret->undo, sizeof(ret->undo),
-                       "The root holders can undo this with `enfilade plan --lift-revocation %.70s --sign`.", name);
+                       "The root holders can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.",
+                       kind == REVOKE_WORKLOAD ? "workload/" : "", name);
     else
         (void)snprintf(ret->undo, sizeof(ret->undo), "This is permanent. If it was a mistake, %s.", kinds[kind].remedy);
     return revoke_names_add(s, kind, name, changes, err);
@@ -94,8 +95,9 @@ const struct command command_revoke = {
     .description = "The nodes refuse what is revoked at once, even if secrets then no longer open. The command needs "
                    "the status key, and can be repeated. It finds out what NAME is, unless that is a hash or has two "
                    "meanings.\n\n"
-                   "A revocation is permanent, except that of a node. It does not take back a secret that was already "
-                   "opened, so replace those.",
+                   "The root holders can undo the revocation of a workload or a node with `enfilade plan "
+                   "--lift-revocation`. Other revocations cannot be lifted one by one. A revocation does not take back "
+                   "a secret that was already opened, so replace those.",
     .example = "enfilade revoke web-1",
     .exit_codes = EMERGENCY_EXIT_CODES,
     .locks_memory = true,

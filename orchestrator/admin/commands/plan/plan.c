@@ -42,6 +42,7 @@ static int compare(struct planning *p, struct err *err)
         TRY(plan_read_policies(p, err));
         TRY(plan_first_policies(p, err));
     }
+    TRY(plan_check_removals(p, err));
     plan_workload_owners(p);
     plan_name_differences(p);
     return 0;

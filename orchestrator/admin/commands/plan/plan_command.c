@@ -24,7 +24,7 @@ struct invocation {
     struct cli_list lifts, returning, reopened;
     struct buf not_applied;
     const char *out;
-    bool signs, exports, allows_outage, may_lose_log, is_offline;
+    bool checks, signs, exports, allows_outage, may_lose_log, is_offline;
 };
 
 /* ---- making the change */
@@ -41,12 +41,27 @@ static int name_withdrawal(const struct document *status, const char *name, stru
     return 0;
 }
 
+/* A plain name that has both meanings is the node's, as it was before workloads could be lifted. */
+static int name_revocation(const struct document *status, const char *what, struct change_edit *edit, struct err *err)
+{
+    const char *slash = strchr(what, '/');
+    const struct bytes kind = BYTES(what, slash != NULL ? (size_t)(slash - what) : 0);
+    if (slash != NULL && !bytes_is(kind, "node") && !bytes_is(kind, "workload"))
+        return err_set(err, ERR_USAGE, "--lift-revocation: give NAME, node/NAME or workload/NAME");
+    if (slash != NULL)
+        words_copy(edit->name, sizeof(edit->name), slash + 1);
+    const bool is_only_workload = !status_revokes(status, REVOKED_NODE, bytes_str(what)) &&
+                                  status_revokes(status, REVOKED_DEVICE, bytes_str(what));
+    if (slash != NULL ? bytes_is(kind, "workload") : is_only_workload)
+        edit->kind = CHANGE_LIFT_DEVICE;
+    return 0;
+}
+
 static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, struct change_draft *d, struct err *err)
 {
     const struct document *status = shelf_last_status(d->base);
     struct change_edit edits[CLI_LIST_MAX];
     struct halt halt;
-    struct buf text = {0};
     if (status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
     for (size_t i = 0; i < lifts->count; i++) {
@@ -54,15 +69,12 @@ static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, s
             return err_set(err, ERR_USAGE, "--lift-halt: give network, node/NAME or policy/NAME");
         edits[i].kind = kind;
         words_copy(edits[i].name, sizeof(edits[i].name), lifts->at[i]);
+        if (kind == CHANGE_LIFT_REVOCATION)
+            TRY(name_revocation(status, lifts->at[i], &edits[i], err));
         if (kind == CHANGE_LIFT_WITHDRAWAL)
             TRY(name_withdrawal(status, lifts->at[i], &edits[i], err));
     }
-    int rc = change_lifting_status(status, edits, lifts->count, &text, err);
-    change_draft_document(d, buf_view(&text));
-    for (size_t i = 0; i < lifts->count; i++)
-        change_draft_edit(d, kind, edits[i].name);
-    buf_done(&text);
-    return rc;
+    return change_draft_lifts(d, edits, lifts->count, err);
 }
 
 static int make_change(const struct invocation *o, struct change **ret, struct err *err)
@@ -212,12 +224,10 @@ static int plan(struct invocation *o, struct err *err)
     if (o->allows_outage && shelf_level(s->loader.shelf) < LEVEL_CLOSES)
         (void)sleep(1);
     TRY(make_change(o, &c, err));
-    if (c == NULL) {
-        const char *text = o->not_applied.len > 0 ? "nothing to propose, but the network does not match the file"
-                                                  : "no changes: the network matches the file";
-        (void)puts(s->json ? "{\"id\":null,\"state\":\"unchanged\",\"changed\":false}" : text);
+    if (!buf_ok(&o->not_applied))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (c == NULL)
         return 0;
-    }
     if (o->allows_outage)
         TRY(list_closing(&s->loader, &c, err));
     TRY(change_session_adopt(s, c, err));
@@ -229,6 +239,45 @@ static int plan(struct invocation *o, struct err *err)
         return err_set(err, ERR_BUSY, "this very change was cancelled a moment ago; run the command again");
     TRY(change_session_show(s, err));
     return o->plan.is_dry_run ? 0 : deliver(o, err);
+}
+
+static int print_json(const struct invocation *o, bool matches)
+{
+    const struct change_session *s = &o->session;
+    struct diagnostics_output output;
+    struct bytes line;
+    diagnostics_output_begin(&output, true);
+    if (s->chosen != NULL) {
+        change_session_write_json(s, s->chosen, output.json);
+        change_words_write_json(&s->words, output.json);
+    } else {
+        json_text(output.json, "id", NULL);
+        json_text(output.json, "state", "unchanged");
+    }
+    json_flag(output.json, "changed", s->has_changed);
+    json_flag(output.json, "matches", matches);
+    json_open(output.json, "not_applied", '[');
+    for (struct cursor c = {buf_view(&o->not_applied)}; cursor_line(&c, &line) == 0;)
+        json_bytes(output.json, NULL, line);
+    json_close(output.json, ']');
+    return diagnostics_output_print(&output);
+}
+
+/* Returns the exit code. */
+static int print_result(struct invocation *o)
+{
+    struct change_session *s = &o->session;
+    const bool matches = s->chosen == NULL && o->not_applied.len == 0;
+    const int code = s->json ? print_json(o, matches) : EXIT_DONE;
+    if (matches)
+        change_session_say(s, "no changes: the network matches the file%s",
+                           s->loader.remote == NULL ? ", as far as the documents on this machine show" : "");
+    else if (s->chosen == NULL)
+        change_session_say(s, "nothing to propose, but the network does not match the file");
+    else if (o->checks)
+        change_session_say(s, "The network does not match the file.");
+    s->chosen = NULL; /* it has been printed */
+    return code == EXIT_DONE && o->checks && !matches ? EXIT_DENIED : code;
 }
 
 /* No node runs, so the change is in a file from the start. */
@@ -256,6 +305,9 @@ static const char *misuse(const struct invocation *o)
     const bool has_signing_options = g->yes || g->allows_absent || g->skips_tpm_proof ||
                                      g->devices.ek_roots.count > 0 || g->devices.ca_certificate != NULL ||
                                      g->devices.ca_key != NULL;
+    if (o->checks && (o->plan.renews || o->exports || o->signs || o->out != NULL || o->restore.backups != NULL ||
+                      o->lifts.count + o->returning.count + o->reopened.count > 0))
+        return "--check only compares FILE with the network, so it cannot renew, export, restore, lift, sign or write";
     if (o->exports && (o->plan.renews || o->lifts.count > 0 || o->signs || o->out != NULL || o->plan.is_dry_run ||
                        o->allows_outage || o->session.json))
         return "--export makes no change, so it takes only FILE, --config, --key and --" LOADER_OFFLINE_OPTION;
@@ -288,15 +340,22 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return change_session_finish(&o->session, plan_restore(o, err));
     if (o->plan.path == NULL && !o->exports && !o->plan.renews)
         o->plan.path = "network.yaml";
+    o->plan.is_dry_run |= o->checks;
     o->plan.not_applied = &o->not_applied;
     buf_init(&o->not_applied, DIAGNOSTICS_OUTPUT_MAX);
-    const int rc = change_session_finish(&o->session, plan(o, err));
+    int rc = plan(o, err);
+    if (rc == 0 && !o->exports)
+        rc = print_result(o);
     buf_done(&o->not_applied);
-    return rc;
+    return change_session_finish(&o->session, rc);
 }
 
 static const struct command_option options[] = {
     OPTION_FLAG(struct invocation, plan.is_dry_run, "dry-run", "Only show the change."),
+    OPTION_FLAG(struct invocation, checks, "check",
+                "Like --dry-run, but exit with code 3 unless the network matches FILE."),
+    OPTION_FLAG(struct invocation, plan.allows_removals, "allow-removals",
+                "Remove whatever FILE lacks, even if its key `removed` does not list it."),
     OPTION_TEXT(struct invocation, out, "out", "FILE",
                 "Write the change to FILE instead of posting it, for holders without a network."),
     OPTION_FLAG(struct invocation, allows_outage, GUARD_OPTION,
@@ -307,10 +366,11 @@ static const struct command_option options[] = {
                 "With --renew, leave the policies as they are, because an owner cannot sign."),
     OPTION_LIST(struct invocation, lifts, "lift-halt", "WHAT",
                 "Lift the halt of network, node/NAME or policy/NAME, without a FILE. Can be repeated."),
-    OPTION_LIST(struct invocation, returning, "lift-revocation", "NODE",
-                "Let a removed or revoked node come back, without a FILE. Can be repeated."),
+    OPTION_LIST(struct invocation, returning, "lift-revocation", "NAME",
+                "Let a removed or revoked node or workload come back, without a FILE. NAME may be written as node/NAME "
+                "or workload/NAME. Can be repeated."),
     OPTION_FLAG(struct invocation, may_lose_log, "lose-log",
-                "Let it come back even though its log may start over or fork."),
+                "Let a node come back even though its log may start over or fork."),
     OPTION_LIST(struct invocation, reopened, "lift-withdrawal", "NAME",
                 "Let the versions of a secret that the status withdraws open again. Can be repeated."),
     OPTION_TEXT(struct invocation, restore.backups, "restore", "DIR",
@@ -330,7 +390,9 @@ static const struct command_option options[] = {
 
 static const char description[] =
     "The command says what changes, what becomes weaker, which secrets close or lose redundancy, and who must sign. It "
-    "then posts the change, and the holders run `enfilade change sign`. The default FILE is network.yaml.";
+    "then posts the change, and the holders run `enfilade change sign`. The default FILE is network.yaml.\n\n"
+    "What the network has and FILE lacks is removed only if FILE lists it under `removed`. Differences that no change "
+    "can remove are named as \"not applied\".";
 
 const struct command command_plan = {
     .operands = "[FILE]",
@@ -339,7 +401,10 @@ const struct command command_plan = {
     .description = description,
     .notes = USER_KEY_HELP,
     .example = "enfilade plan network.yaml --dry-run\n"
+               "enfilade plan network.yaml --check --json\n"
                "enfilade plan --renew --sign",
+    .exit_codes = "0 done, 1 internal, 2 usage or a file that is refused, 3 --check found a difference or the nodes do "
+                  "not know your key, 4 too few nodes answer, 5 integrity.",
     .locks_memory = true,
     .run = run,
 };
