@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/secret_kind.h"
+#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,7 +12,7 @@
 
 bool next_version_is_due(const struct document *d, uint64_t now_ms)
 {
-    return now_ms >= d->issued_ms + (d->expires_ms - d->issued_ms) / 2;
+    return policy_end_ms(d) == 0 && now_ms >= d->issued_ms + (d->expires_ms - d->issued_ms) / 2;
 }
 
 struct search {
@@ -138,6 +139,11 @@ int next_version_text(const struct shelf *s, const struct document *d, uint64_t 
                        "a status cannot be renewed this way: `enfilade document status` signs the next one");
     if (d->type == DOCUMENT_CHAIN)
         return err_set(err, ERR_USAGE, "chains are not signed: `enfilade chain generate` creates a new one");
+    if (policy_end_ms(d) != 0)
+        return err_set(err, ERR_USAGE,
+                       "policy %s has an end date, which a renewal does not postpone: change `expires` in its file, "
+                       "and run `enfilade plan`",
+                       d->name);
     TRY(check_newest(s, d, err));
     struct document next = {.version = d->version + (d->type != DOCUMENT_ENVELOPE), .issued_ms = now_ms / 1000 * 1000};
     if (d->type == DOCUMENT_POLICY)
