@@ -75,14 +75,14 @@ class Emergency(Case):
         w = self.w
         w.on("grace", "document", "renew", "frank", "--out", "waiting.note")
         w.on("grace", "network", "publish", "waiting.note")
-        self.assertEqual(w.on("c1", "revoke", "n3").err, "")
-        self.assertIn("The node n2 is halted", w.on("c1", "halt", "node/n2").out)
+        self.assertEqual(w.on("c1", "revoke", "n2").err, "")  # n3 is the last member of the other stage
+        self.assertIn("The node n3 is halted", w.on("c1", "halt", "node/n3").out)
         self.assertIn("policy frank, version 2; the status still names version 1", w.on("c1", "document", "status").err)
 
     def test_7_without_a_majority_the_suggested_commands_reach_the_rest(self):
         w = self.w
         w.kill("n1")
-        w.kill("n2")
+        w.kill("n3")
         sign, publish = re.findall(r"`enfilade (.*?)`", w.on("c1", "halt", "network", code=4).err.splitlines()[-1])
         w.on("c1", *sign.split())
         self.assertIn("1 of 3 nodes have it", w.on("c1", *publish.split(), code=4).err)
