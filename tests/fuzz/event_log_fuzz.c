@@ -1,5 +1,6 @@
-/* event_log: checks that no event log makes the parser read outside it, or yields a name that is not printable. */
+/* event_log: checks that the readers of event logs, EFI images and systemd-measure's output stay inside their input. */
 #include "common/evidence/event_log.h"
+#include "common/evidence/uki.h"
 #include <assert.h>
 #include <string.h>
 
@@ -27,8 +28,40 @@ static void check(struct bytes file, size_t digest_len, bool is_tdx)
     event_log_done(&log);
 }
 
+static void check_inside(struct bytes part, struct bytes file)
+{
+    assert(part.len == 0 || (part.p >= file.p && part.p + part.len <= file.p + file.len));
+}
+
+/* The program also serves as its own boot loader. */
+static void check_image(struct bytes file)
+{
+    struct uki_boot boot = {.loader_count = 1, .needed_in = NEEDED_IN_INITRAMFS | NEEDED_IN_SYSTEM};
+    struct boot_values values = {.digest_len = HASH_LEN};
+    struct err err = {.code = 0};
+    if (pe_image_read(file, &boot.image, &err) != 0)
+        return;
+    check_inside(boot.image.trailer, file);
+    for (size_t i = 0; i < boot.image.section_count; i++)
+        check_inside(boot.image.sections[i].data, file);
+    boot.loaders[0] = boot.image;
+    int rc = uki_predict(&boot, &values, &err);
+    assert(rc == 0 || (rc == ERR_FORMAT && err.text[0] != '\0'));
+    assert(rc != 0 || (values.at[0].index == 4 && values.at[values.count - 1].index == 13));
+}
+
+static void check_measure(struct bytes text)
+{
+    struct boot_values values = {.digest_len = HASH_LEN};
+    int rc = uki_read_measure(text, text.len % 2 == 0 ? NEEDED_IN_INITRAMFS : NEEDED_IN_SYSTEM, &values, NULL);
+    assert(rc == 0 || rc == ERR_FORMAT || rc == ERR_NOT_FOUND);
+    assert(rc != 0 || (values.count >= 3 && values.at[0].index == BOOT_PHASES_PCR));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    check_image(BYTES(data, size));
+    check_measure(BYTES(data, size));
     check(BYTES(data, size), 32, false);
     check(BYTES(data, size), 48, true);
     return 0;

@@ -2,13 +2,15 @@
 #include "orchestrator/admin/base/boot_log.h"
 #include "common/base/yaml.h"
 #include "common/evidence/boot_pcrs.h"
+#include "common/evidence/boot_phases.h"
 #include "orchestrator/admin/base/path.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LINES_MAX 16 /* for one register */
-#define RTMR_LEN 48
+#define SHA384_LEN 48
+#define RTMR_LEN SHA384_LEN
 
 int boot_log_open(struct boot_log *b, const char *path, size_t digest_len, bool is_tdx, struct err *err)
 {
@@ -135,24 +137,52 @@ void boot_log_compare(const struct boot_log *before, const struct boot_log *afte
 
 /* ---- explaining a denial */
 
-struct mismatch {
+struct readings { /* the registers that a node's text names */
     bool is_tdx;
-    unsigned index;
-    char hex[2 * HASH512_LEN + 1];
+    size_t count;
+    struct reading {
+        unsigned index;
+        uint8_t value[HASH512_LEN];
+        size_t len; /* a text with several registers has only the first bytes of each */
+    } at[EVENT_LOG_REGISTERS];
 };
 
-/* Reads the beginning of a text from match.c. */
-static bool read_mismatch(struct bytes text, struct mismatch *ret)
+/* Reads "PCR 4 = HEX" and "rtmr1 = HEX" from match.c, and "pcrs.4 = HEX" from evidence_builds.c. */
+static void read_register(const char *text, struct readings *to)
 {
-    char line[EXPLANATION_TEXT_MAX], name[5], digits[3];
-    if (text.len == 0 || text.len >= sizeof(line))
-        return false;
-    (void)snprintf(line, sizeof(line), "%.*s", (int)text.len, (const char *)text.p);
-    if (sscanf(line, "%4[PCRrtm] %2[0-9] = %128[0-9a-f]", name, digits, ret->hex) != 3)
-        return false;
-    ret->is_tdx = strcmp(name, "rtmr") == 0;
-    ret->index = (unsigned)strtoul(digits, NULL, 10);
-    return ret->is_tdx || strcmp(name, "PCR") == 0;
+    char digits[3], hex[2 * HASH512_LEN + 1];
+    bool is_tdx = sscanf(text, "rtmr%1[0-3] = %128[0-9a-f]", digits, hex) == 2;
+    if (!is_tdx && sscanf(text, "PCR %2[0-9] = %128[0-9a-f]", digits, hex) != 2 &&
+        sscanf(text, "pcrs.%2[0-9] = %128[0-9a-f]", digits, hex) != 2)
+        return;
+    struct reading r = {.index = (unsigned)strtoul(digits, NULL, 10), .len = strlen(hex) / 2};
+    if (to->count < EVENT_LOG_REGISTERS && hex_decode(bytes_str(hex), r.value, r.len) == 0) {
+        to->at[to->count++] = r;
+        to->is_tdx = is_tdx;
+    }
+}
+
+static void read_registers(struct bytes text, struct readings *ret)
+{
+    char line[EXPLANATION_TEXT_MAX] = "";
+    *ret = (struct readings){.count = 0};
+    if (text.len > 0 && text.len < sizeof(line))
+        memcpy(line, text.p, text.len);
+    for (const char *at = line; *at != '\0'; at++)
+        read_register(at, ret);
+}
+
+static const char *phase_of(const struct boot_log *b, const struct reading *r)
+{
+    return event_log_phase(&b->log, r->index, BYTES(r->value, r->len));
+}
+
+static bool yields_all(const struct boot_log *b, const struct readings *r)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (phase_of(b, &r->at[i]) == NULL)
+            return false;
+    return r->count > 0;
 }
 
 static void list_events(const struct event_log *log, unsigned index, const char *prefix, struct buf *out)
@@ -166,57 +196,119 @@ static void list_events(const struct event_log *log, unsigned index, const char 
     }
 }
 
-/* Returns whether one of the logs leads to the value that the node saw. */
-static bool explain(const struct boot_log *logs, size_t count, const struct mismatch *wanted,
-                    const struct mismatch *got, const char *prefix, struct buf *out)
+struct denial {
+    struct readings wanted, got;
+    const char *prefix;
+    struct buf *out;
+};
+
+/* Lists the differences from `other`, or all components if that is NULL. A line names its register, unless that is the
+ * only one in the node's text. */
+static void explain_register(const struct denial *d, const struct boot_log *refused, const struct boot_log *other,
+                             unsigned index)
+{
+    char name[BOOT_LOG_NAME_MAX], named[64];
+    boot_log_register_name(refused, index, name);
+    (void)snprintf(named, sizeof(named), "%.40s%s: ", d->prefix, name);
+    const char *prefix = d->got.count == 1 && d->got.at[0].index == index ? d->prefix : named;
+    if (other != NULL)
+        boot_log_compare(other, refused, index, prefix, d->out);
+    else
+        list_events(&refused->log, index, prefix, d->out);
+}
+
+/* The phase is at fault if an admitted machine has the same events, or if they also lead to the expected value. */
+static void explain_phase(const struct denial *d, const struct boot_log *refused, bool is_same_boot)
+{
+    for (const struct reading *r = d->got.at; r < d->got.at + d->got.count; r++) {
+        if (r->index != BOOT_PHASES_PCR)
+            continue;
+        const char *path = phase_of(refused, r), *last = strrchr(path, ':');
+        bool is_wrong = is_same_boot || yields_all(refused, &d->wanted);
+        buf_printf(d->out, "%s%sPCR 11 was read ", d->prefix, is_wrong ? "wrong phase of the boot: " : "");
+        if (path[0] == '\0')
+            buf_str(d->out, "before systemd measured any phase");
+        else
+            buf_printf(d->out, "in the phase %s", last != NULL ? last + 1 : path);
+        buf_str(d->out,
+                is_wrong ? ", for which this image is not admitted. Choose the phases with --needed-in\n" : "\n");
+    }
+}
+
+/* Returns whether one of the logs leads to the values that the node saw. */
+static bool explain(const struct denial *d, const struct boot_log *logs, size_t count)
 {
     const struct boot_log *refused = NULL, *other = NULL;
-    for (size_t i = 0; i < count; i++) {
-        if (boot_log_yields(&logs[i], got->index, got->hex))
-            refused = &logs[i];
-        else if ((other == NULL && logs[i].log.digest_len > 0) || boot_log_yields(&logs[i], got->index, wanted->hex))
-            other = &logs[i];
-    }
-    size_t start = out->len;
-    if (refused != NULL && other != NULL)
-        boot_log_compare(other, refused, got->index, prefix, out);
-    else if (refused != NULL)
-        list_events(&refused->log, got->index, prefix, out);
+    for (const struct boot_log *b = logs; b < logs + count; b++)
+        refused = yields_all(b, &d->got) ? b : refused;
     if (refused == NULL)
-        buf_printf(out, "%sno event log leads to that value: it is from another boot, or was extended later\n", prefix);
-    else if (out->len == start)
-        buf_printf(out, "%sthe event logs show no difference: the register was read in another phase of the boot\n",
-                   prefix);
-    return refused != NULL;
+        return false;
+    for (const struct boot_log *b = logs; b < logs + count; b++)
+        if (b != refused && b->log.digest_len > 0 && (other == NULL || yields_all(b, &d->wanted)))
+            other = b;
+    size_t start = d->out->len;
+    uint32_t done = 0;
+    for (const struct reading *r = d->got.at; r < d->got.at + d->got.count; r++) {
+        if (other != NULL || !yields_all(refused, &d->wanted))
+            explain_register(d, refused, other, r->index);
+        done |= r->index < EVENT_LOG_REGISTERS ? UINT32_C(1) << r->index : 0;
+    }
+    explain_phase(d, refused, other != NULL && d->out->len == start);
+    for (unsigned i = 0; other != NULL && i < EVENT_LOG_REGISTERS; i++)
+        if ((done & UINT32_C(1) << i) == 0)
+            explain_register(d, refused, other, i);
+    if (d->out->len == start)
+        buf_printf(d->out, "%sthe event logs show no %s\n", d->prefix, other != NULL ? "difference" : "component");
+    return true;
+}
+
+/* A log may be meant for another factor, as a VM with TDX and a TPM has two. `unsuitable` then gets the reason. */
+static int explain_bank(const struct denial *d, const char *const *paths, size_t count, size_t digest_len,
+                        bool *ret_is_explained, struct err *unsuitable, struct err *err)
+{
+    struct boot_log *logs = calloc(count, sizeof(*logs));
+    if (logs == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        struct err why = {.code = 0};
+        if (boot_log_open(&logs[i], paths[i], digest_len, d->got.is_tdx, &why) == 0)
+            continue;
+        if (why.code == ERR_USAGE)
+            *unsuitable = why;
+        else
+            rc = err_set(err, why.code, "%s", why.text);
+    }
+    if (rc == 0)
+        *ret_is_explained = explain(d, logs, count);
+    for (size_t i = 0; i < count; i++)
+        boot_log_close(&logs[i]);
+    free(logs);
+    return rc;
 }
 
 int boot_log_explain(const char *const *paths, size_t count, struct bytes expected, struct bytes actual,
                      const char *prefix, struct buf *out, struct err *err)
 {
-    struct mismatch wanted, got;
-    if (count == 0 || !read_mismatch(expected, &wanted) || !read_mismatch(actual, &got))
+    struct denial d = {.prefix = prefix, .out = out};
+    struct err unsuitable = {.code = 0}, ignored = {.code = 0};
+    bool is_explained = false;
+    read_registers(expected, &d.wanted);
+    read_registers(actual, &d.got);
+    if (count == 0 || d.got.count == 0)
         return 0;
-    struct boot_log *logs = calloc(count, sizeof(*logs));
-    if (logs == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = 0;
-    struct err unsuitable = {.code = 0}; /* a log may be meant for another factor, as a VM with TDX and a TPM has two */
-    for (size_t i = 0; rc == 0 && i < count; i++) {
-        struct err why = {.code = 0};
-        if (boot_log_open(&logs[i], paths[i], strlen(got.hex) / 2, got.is_tdx, &why) == 0)
-            continue;
-        if (why.code == ERR_USAGE)
-            unsuitable = why;
-        else
-            rc = err_set(err, why.code, "%s", why.text);
-    }
-    if (rc == 0 && !explain(logs, count, &wanted, &got, prefix, out) && unsuitable.code != 0) {
+    bool is_shortened = d.got.at[0].len < HASH_LEN; /* then it does not show its bank */
+    size_t usual_len = d.got.is_tdx ? RTMR_LEN : HASH_LEN;
+    TRY(explain_bank(&d, paths, count, is_shortened ? usual_len : d.got.at[0].len, &is_explained, &unsuitable, err));
+    if (!is_explained && is_shortened && !d.got.is_tdx)
+        TRY(explain_bank(&d, paths, count, SHA384_LEN, &is_explained, &ignored, err));
+    if (is_explained)
+        return 0;
+    buf_printf(out, "%sno event log leads to that value: it is from another boot, or was extended later\n", prefix);
+    if (unsuitable.code != 0) {
         buf_printf(out, "%snot used: ", prefix);
         buf_printable(out, bytes_str(unsuitable.text));
         buf_str(out, "\n");
     }
-    for (size_t i = 0; i < count; i++)
-        boot_log_close(&logs[i]);
-    free(logs);
-    return rc;
+    return 0;
 }

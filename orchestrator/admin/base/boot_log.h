@@ -32,8 +32,8 @@ void boot_log_compare(const struct boot_log *before, const struct boot_log *afte
                       struct buf *out);
 
 /* Explains a node's texts for a register that did not match, such as "PCR 4 = 3d…", with the logs at `paths`. It
- * appends lines that begin with `prefix`, and nothing if the texts are about something else. Errors: those of
- * file_read. */
+ * appends lines that begin with `prefix`, for all registers in which the logs differ and for the phase, and nothing if
+ * the texts are about something else. Errors: those of file_read. */
 MUST_CHECK int boot_log_explain(const char *const *paths, size_t count, struct bytes expected, struct bytes actual,
                                 const char *prefix, struct buf *out, struct err *err);
 

@@ -17,6 +17,7 @@ from world import until
 class Enroll(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        founded.BOOT[11] = "11" * 32  # the workloads boot a unified kernel image
         cls.w = Founded("enroll")
         cls.addClassCleanup(cls.w.close)
 
@@ -41,6 +42,8 @@ class Enroll(unittest.TestCase):
         drafts = "".join(path.read_text() for path in (self.w.home("c1") / "policies").iterdir())
         for index, digest in founded.BOOT.items():
             self.assertIn(founded.extended(digest), drafts, index)
+        for index in (12, 13):
+            self.assertRegex(drafts, rf"index: {index}\W+values\W+0{{64}}")
 
     def test_2_an_interrupted_enrolment_continues(self):
         """Without a TPM nothing has to answer, so the change is applied while the command is not running."""

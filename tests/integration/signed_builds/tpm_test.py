@@ -8,7 +8,7 @@ import time
 import unittest
 
 from enfilade_ref import builds, note
-from fake_evidence import pki
+from fake_evidence import boot, pki
 import testnet
 from world import TOP, denial_ids, until
 
@@ -18,6 +18,9 @@ KEYS = {name: note.seed_key(hashlib.sha256(name.encode()).digest(), name) for na
 SECURE_BOOT = hashlib.sha256(b"our own keys").digest()
 START = int(time.time())
 PHASES = ("enter-initrd", "leave-initrd", "sysinit", "ready")
+EVENTS = [(7, 0x80000001, b"our own keys", boot.variable("db", b"")), (4, 0x80000003, b"image", boot.application(boot.LOADER)),
+          (11, 0xd, b"initramfs", boot.wide(".initrd"))]
+IN_INITRD, IN_SYSTEM = ([(11, 0, phase.encode(), b"") for phase in PHASES[:count]] for count in (1, 4))
 
 
 def extended(digest):
@@ -51,8 +54,11 @@ class Tpm(unittest.TestCase):
         signers = ", ".join(note.vkey_text(KEYS[name][1]) for name in ("alice", "bob", "carol"))
         head = f'format: tpm2, pcrs: [{{index: 7, values: ["{extended(SECURE_BOOT)}"]}}]'
         factors = {"web": f"builds: {{name: web, signers: [{signers}], threshold: 2, least_version: 5, measures: [pcrs.14]}}",
-                   "uki": f'pcr11_keys: ["{pcr_key}"]'}
-        notes = {name: w.sign_policy(testnet.stages(testnet.stage("gate", f"{{evidence: {{{head}, {keys}}}}}")), name, [name])
+                   "uki": f'pcr11_keys: ["{pcr_key}"]',
+                   "boot": f"builds: {{name: boot, signers: [{signers}], threshold: 1, least_version: 1, measures: [pcrs.4, pcrs.11, pcrs.12]}}"}
+        factors = {name: f"{head}, {keys}" for name, keys in factors.items()}
+        factors["pinned"] = head[:-1] + f', {{index: 11, values: ["{boot.replay(EVENTS + IN_INITRD, 32, 24)[11].hex()}"]}}]'
+        notes = {name: w.sign_policy(testnet.stages(testnet.stage("gate", f"{{evidence: {{{keys}}}}}")), name, [name])
                  for name, keys in factors.items()}
         w.publish(*notes.values())
         w.localnet("start")
@@ -84,8 +90,8 @@ class Tpm(unittest.TestCase):
         script = re.search(r"(?ms)^```sh image\n(.*?)^```$", (TOP / "deploy/manual/builds.md").read_text())[1]
         if key_of:
             script = f"cp ../{key_of}/pcr.key .\n" + script.partition("\n")[2]
-        # Release 252 computes the digests in a TPM.
-        script = script.replace(MEASURE, f"{MEASURE} --tpm2-device={cls.w.tcti}" if os.path.exists(MEASURE) else "true")
+        if not os.path.exists(MEASURE):
+            script = script.replace(MEASURE, "true")
         return subprocess.run(["bash", "-euo", "pipefail", "-c", script], cwd=folder, capture_output=True, text=True, check=True).stdout
 
     def extend(self, index, *digests):
@@ -261,6 +267,35 @@ class Tpm(unittest.TestCase):
         self.refused("which is revoked", "uki")
         self.boot_uki("new", phases=4)
         self.opens("uki")
+
+    def start(self, events):
+        self.w.reset_tpm()
+        for index, _, hashed, _ in events:
+            self.extend(index, hashlib.sha256(hashed).digest())
+
+    def explained(self, name, *logs):
+        """-> the lines that `audit explain` derives from these event logs"""
+        options = []
+        for number, events in enumerate(logs):
+            (self.w.dir / f"log-{number}").write_bytes(boot.log(events))
+            options += ["--event-log", self.w.dir / f"log-{number}"]
+        denial = denial_ids(self.w.enfilade("open", name).err)[0]
+        [said] = json.loads(self.w.enfilade("audit", "explain", denial, "--json", *options).out)
+        return [line for factor in said["factors"] for line in factor.get("components", [])]
+
+    def test_8_a_denial_names_every_component_and_a_wrong_phase(self):
+        self.start(EVENTS + IN_INITRD)
+        self.opens("pinned")
+        self.start(EVENTS + IN_SYSTEM)
+        for name, logs in (("pinned", [EVENTS]), ("pinned", [EVENTS, EVENTS]), ("boot", [EVENTS, EVENTS])):
+            [line] = self.explained(name, *logs)
+            self.assertIn("wrong phase of the boot: PCR 11 was read in the phase ready", line)
+        changed = [EVENTS[0], *((index, kind, b"other", data) for index, kind, _, data in EVENTS[1:]), (12, 0xd, b"x", boot.wide("init=/bin/sh"))]
+        self.start(changed + IN_INITRD)
+        program, added = f"PCR 4: changed: EFI application {boot.LOADER}", "PCR 12: added: boot loader event init=/bin/sh"
+        initramfs, phase = "changed: boot loader event .initrd", "PCR 11 was read in the phase enter-initrd"
+        self.assertEqual(self.explained("pinned", changed, EVENTS), [initramfs, phase, program, added])
+        self.assertEqual(self.explained("boot", EVENTS, changed), [program, "PCR 11: " + initramfs, added, phase])
 
 
 unittest.main()
