@@ -160,6 +160,7 @@ ADMIN(command_device_vouch, "device vouch", TOPIC_EVIDENCE, HIDDEN,
     "Sign devices' keys, for policies that do not trust enrolment alone")
 GROUP("build", TOPIC_EVIDENCE, "Admit new builds without a new policy")
 ADMIN(command_build_sign, "build sign", TOPIC_EVIDENCE, HIDDEN, "Sign the measurements of a build, and publish them")
+ADMIN(command_build_check, "build check", TOPIC_EVIDENCE, HIDDEN, "Check that an image is admitted, before it boots")
 ADMIN(command_build_list, "build list", TOPIC_EVIDENCE, HIDDEN, "List the signed builds that a node holds")
 GROUP("collateral", TOPIC_EVIDENCE, "Manage the vendors' data that nodes need to verify evidence")
 ADMIN(command_collateral_import, "collateral import", TOPIC_EVIDENCE, HIDDEN,

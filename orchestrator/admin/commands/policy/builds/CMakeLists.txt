@@ -1,4 +1,5 @@
 target_sources(enfilade-admin PRIVATE
+  build_check.c
   build_file.c
   build_list.c
   build_nodes.c

@@ -18,26 +18,16 @@ struct listing {
     struct err *err;
 };
 
-static const char *state_of(const struct listing *l, const struct build_statement *b)
+static void put_statement(void *arg, const struct build_statement *b, const struct note_key *signer)
 {
-    const struct document *status = shelf_last_status(l->remote->shelf);
-    uint8_t id[HASH_LEN];
-    build_statement_id(b->name, b->version, id);
-    if (status_revokes(status, REVOKED_BUILD, BYTES_OF(id)) ||
-        status_revokes(status, REVOKED_APPROVER, BYTES_OF(b->signer.public)))
-        return "revoked";
-    return b->expires_ms <= cli_now_s_ms() ? "expired" : "valid";
-}
-
-static void put_statement(struct listing *l, const struct build_statement *b, const struct note_key *signer)
-{
+    struct listing *l = arg;
     char issued[CLOCK_TEXT_LEN + 1];
     uint8_t hash[HASH_LEN];
     sha256(b->text, hash);
     if (l->json == NULL) {
         clock_text(b->issued_ms, issued);
-        buf_printf(&l->out, "%s@%-6" PRIu64 " %-8s %-7s %s  ", b->name, b->version, b->format->name, state_of(l, b),
-                   issued);
+        buf_printf(&l->out, "%s@%-6" PRIu64 " %-8s %-7s %s  ", b->name, b->version, b->format->name,
+                   build_nodes_state(l->remote, b), issued);
         buf_hex(&l->out, BYTES(hash, 8));
         buf_printf(&l->out, "  %s\n", signer->name);
         return;
@@ -47,48 +37,13 @@ static void put_statement(struct listing *l, const struct build_statement *b, co
     json_number(l->json, "version", b->version);
     json_text(l->json, "format", b->format->name);
     json_text(l->json, "signer", signer->name);
-    json_text(l->json, "state", state_of(l, b));
+    json_text(l->json, "state", build_nodes_state(l->remote, b));
     json_number(l->json, "issued_ms", b->issued_ms);
     if (b->expires_ms != BUILD_NEVER_MS)
         json_number(l->json, "expires_ms", b->expires_ms);
     json_hex(l->json, "hash", BYTES_OF(hash));
     json_bytes(l->json, "note", b->note);
     json_close(l->json, '}');
-}
-
-static int put_batch(struct listing *l, struct msg_collateral_name *names, size_t count, const struct note_key *signer)
-{
-    const struct message question = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names, count}}};
-    struct message *answer = NULL;
-    struct build_statement b;
-    TRY(remote_ask(l->remote, l->node, &question, MESSAGE_COLLATERAL, &answer, l->err));
-    for (size_t i = 0; i < answer->collateral.items.count; i++)
-        if (build_nodes_read(l->remote, &answer->collateral.items.at[i], &b) &&
-            memcmp(b.signer.public, signer->public, ED25519_PUBLIC_LEN) == 0)
-            put_statement(l, &b, signer);
-    message_free(answer);
-    return 0;
-}
-
-/* One page of labels is longer than a series. */
-static int put_series(struct listing *l, const char *series, const struct note_key *signer)
-{
-    const struct message question = {.type = MESSAGE_COLLATERAL_LIST_GET,
-                                     .collateral_list_get = {.after = bytes_str(series)}};
-    struct msg_collateral_name names[BUILD_SERIES_MAX];
-    struct message *page = NULL;
-    size_t count = 0;
-    int rc = 0;
-    TRY(remote_ask(l->remote, l->node, &question, MESSAGE_COLLATERAL_LIST, &page, l->err));
-    for (size_t i = 0; i < page->collateral_list.labels.count && count < BUILD_SERIES_MAX; i++) {
-        struct bytes name = page->collateral_list.labels.at[i].name;
-        if (name.len > BUILD_SERIES_LEN && memcmp(name.p, series, BUILD_SERIES_LEN) == 0)
-            names[count++].name = name;
-    }
-    for (size_t i = 0; i < count && rc == 0; i += COLLATERAL_BATCH_MAX)
-        rc = put_batch(l, names + i, count - i < COLLATERAL_BATCH_MAX ? count - i : COLLATERAL_BATCH_MAX, signer);
-    message_free(page);
-    return rc;
 }
 
 static void put_factor(void *arg, const struct reference *want)
@@ -102,19 +57,14 @@ static void put_factor(void *arg, const struct reference *want)
             (l->listed.len > 0 && memmem(l->listed.p, l->listed.len, series, BUILD_SERIES_LEN) != NULL))
             continue;
         buf_str(&l->listed, series);
-        l->err->code = put_series(l, series, &t->signers[i]);
+        l->err->code = build_nodes_each(&(struct build_series){l->remote, l->node, series, &t->signers[i]},
+                                        put_statement, l, l->err);
     }
 }
 
 static int list(struct listing *l, const char *config, const char *node)
 {
-    TRY(remote_open(&(struct remote_source){.config = config}, &l->remote, l->err));
-    TRY(remote_sync(l->remote, l->err));
-    for (size_t i = 0; i < l->remote->count && l->node == NULL; i++)
-        if (node != NULL ? strcmp(node, l->remote->nodes[i]->name) == 0 : l->remote->nodes[i]->view != NULL)
-            l->node = l->remote->nodes[i];
-    if (l->node == NULL)
-        return err_set(l->err, ERR_USAGE, "--node: the roster has no such node");
+    TRY(build_nodes_open(config, node, &l->remote, &l->node, l->err));
     collateral_builds_each(l->remote->shelf, put_factor, l);
     if (l->err->code == 0 && l->name != NULL && l->listed.len == 0)
         return err_set(l->err, ERR_NOT_FOUND, "no current policy has a build named '%.64s'", l->name);

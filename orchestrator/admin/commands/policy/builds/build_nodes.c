@@ -1,6 +1,7 @@
 /* build_nodes: uses the messages for collateral, and verifies every statement that a node returns. */
 #include "orchestrator/admin/commands/policy/builds/build_nodes.h"
 #include "common/collateral/collateral_file.h"
+#include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
 #include <inttypes.h>
 #include <string.h>
@@ -60,4 +61,70 @@ int build_nodes_publish(struct remote *r, struct bytes note, size_t *ret_stored,
     struct msg_part part = {bytes_str(BUILD_ITEM_PART), note};
     struct msg_piece item = {bytes_str(BUILD_ITEM_FORMAT), {&part, 1}};
     return remote_collateral_publish(r, &item, "the statement", ret_stored, err);
+}
+
+/* ---- reading the statements of one node */
+
+int build_nodes_open(const char *config, const char *node, struct remote **ret, struct remote_node **ret_node,
+                     struct err *err)
+{
+    TRY(remote_open(&(struct remote_source){.config = config}, ret, err));
+    struct remote *r = *ret;
+    TRY(remote_sync(r, err));
+    for (size_t i = 0; i < r->count; i++) {
+        if (node != NULL ? strcmp(node, r->nodes[i]->name) == 0 : r->nodes[i]->view != NULL) {
+            *ret_node = r->nodes[i];
+            return 0;
+        }
+    }
+    return err_set(err, ERR_USAGE, "--node: the roster has no such node");
+}
+
+static int visit_batch(const struct build_series *s, const struct message *question, build_visit visit, void *arg,
+                       struct err *err)
+{
+    struct message *answer = NULL;
+    struct build_statement b;
+    TRY(remote_ask(s->remote, s->node, question, MESSAGE_COLLATERAL, &answer, err));
+    for (size_t i = 0; i < answer->collateral.items.count; i++)
+        if (build_nodes_read(s->remote, &answer->collateral.items.at[i], &b) &&
+            memcmp(b.signer.public, s->signer->public, ED25519_PUBLIC_LEN) == 0)
+            visit(arg, &b, s->signer);
+    message_free(answer);
+    return 0;
+}
+
+/* One page of labels is longer than a series. */
+int build_nodes_each(const struct build_series *s, build_visit visit, void *arg, struct err *err)
+{
+    const struct message question = {.type = MESSAGE_COLLATERAL_LIST_GET,
+                                     .collateral_list_get = {.after = bytes_str(s->name)}};
+    struct msg_collateral_name names[BUILD_SERIES_MAX];
+    struct message *page = NULL;
+    size_t count = 0;
+    int rc = 0;
+    TRY(remote_ask(s->remote, s->node, &question, MESSAGE_COLLATERAL_LIST, &page, err));
+    for (size_t i = 0; i < page->collateral_list.labels.count && count < BUILD_SERIES_MAX; i++) {
+        struct bytes name = page->collateral_list.labels.at[i].name;
+        if (name.len > BUILD_SERIES_LEN && memcmp(name.p, s->name, BUILD_SERIES_LEN) == 0)
+            names[count++].name = name;
+    }
+    for (size_t i = 0; i < count && rc == 0; i += COLLATERAL_BATCH_MAX) {
+        const size_t batch_count = count - i < COLLATERAL_BATCH_MAX ? count - i : COLLATERAL_BATCH_MAX;
+        const struct message batch = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names + i, batch_count}}};
+        rc = visit_batch(s, &batch, visit, arg, err);
+    }
+    message_free(page);
+    return rc;
+}
+
+const char *build_nodes_state(const struct remote *r, const struct build_statement *b)
+{
+    const struct document *status = shelf_last_status(r->shelf);
+    uint8_t id[HASH_LEN];
+    build_statement_id(b->name, b->version, id);
+    if (status_revokes(status, REVOKED_BUILD, BYTES_OF(id)) ||
+        status_revokes(status, REVOKED_APPROVER, BYTES_OF(b->signer.public)))
+        return "revoked";
+    return b->expires_ms <= cli_now_s_ms() ? "expired" : "valid";
 }

@@ -17,4 +17,22 @@ MUST_CHECK int build_nodes_check_file(struct remote *r, struct bytes file, struc
 /* Returns 0 only if every node has stored it, and otherwise the reason of the nodes that have not. */
 MUST_CHECK int build_nodes_publish(struct remote *r, struct bytes note, size_t *ret_stored, struct err *err);
 
+/* ---- reading the statements of one node */
+
+struct build_series {
+    struct remote *remote;
+    struct remote_node *node;
+    const char *name; /* from build_statement_series */
+    const struct note_key *signer;
+};
+typedef void (*build_visit)(void *arg, const struct build_statement *b, const struct note_key *signer);
+
+/* Connects, and chooses the named node or else the first one that answers. Close *ret also after a failure. */
+MUST_CHECK int build_nodes_open(const char *config, const char *node, struct remote **ret,
+                                struct remote_node **ret_node, struct err *err);
+/* Visits the verified statements of a series. */
+MUST_CHECK int build_nodes_each(const struct build_series *s, build_visit visit, void *arg, struct err *err);
+/* Returns "valid", "revoked" or "expired". */
+const char *build_nodes_state(const struct remote *r, const struct build_statement *b);
+
 #endif

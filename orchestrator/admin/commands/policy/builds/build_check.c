@@ -1,0 +1,190 @@
+/* build_check: `enfilade build check`, which says before a reboot whether the policies admit an image. */
+#include "common/collateral/collateral_builds.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/policy/builds/build_nodes.h"
+#include "orchestrator/admin/commands/policy/evidence/boot_image.h"
+#include "orchestrator/admin/commands/policy/evidence/expectation.h"
+#include "orchestrator/cli/diagnostics.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define MATCHES_MAX ((size_t)BUILD_SIGNERS_MAX * BUILD_SERIES_MAX)
+
+struct checking {
+    const char *file, *format_name, *config, *node_name;
+    struct boot_image_options boot;
+    bool json;
+
+    const char *name;
+    const struct evidence_format *format;
+    struct boot_values image;
+    struct remote *remote;
+    struct remote_node *node;
+    uint64_t version; /* the one that admits the image; 0 until a factor has been checked */
+    struct err *err;
+};
+
+struct matches { /* the statements that list the image's values, for one factor */
+    const struct checking *checking;
+    const struct build_terms *terms;
+    uint64_t versions[MATCHES_MAX]; /* of those that count, once for each signer */
+    size_t count;
+    struct err why; /* the reason why the last of the others does not count */
+};
+
+/* The statement must list every alternative, because the host may boot with or without Secure Boot. */
+static bool lists_image(const struct matches *m, const struct build_statement *b)
+{
+    const struct checking *c = m->checking;
+    for (const struct build_measure *wanted = m->terms->measures; wanted < m->terms->measures + m->terms->measure_count;
+         wanted++) {
+        if (!build_statement_lists(b, wanted->key, NULL))
+            return false;
+        for (size_t i = 0; wanted->rule == boot_image_rule(c->format) && i < c->image.count; i++) {
+            char hex[2 * HASH512_LEN + 1];
+            hex_encode(BYTES(c->image.at[i].value, c->image.digest_len), hex);
+            if (c->image.at[i].index == wanted->index && !build_statement_lists(b, wanted->key, hex))
+                return false;
+        }
+    }
+    return true;
+}
+
+static void add_match(void *arg, const struct build_statement *b, const struct note_key *signer)
+{
+    struct matches *m = arg;
+    const char *state = build_nodes_state(m->checking->remote, b);
+    if (b->format != m->checking->format || strcmp(b->name, m->terms->name) != 0 || !lists_image(m, b))
+        return;
+    if (strcmp(state, "valid") != 0)
+        (void)err_set(&m->why, ERR_EVIDENCE, "the statement of %s for version %" PRIu64 " is %s", signer->name,
+                      b->version, state);
+    else if (b->version < m->terms->least_version)
+        (void)err_set(&m->why, ERR_EVIDENCE, "version %" PRIu64 " is below a policy's least_version", b->version);
+    else if (m->count < MATCHES_MAX)
+        m->versions[m->count++] = b->version;
+}
+
+static int check_statements(struct checking *c, const struct reference *want, struct err *err)
+{
+    const struct build_terms *t = want->builds;
+    struct matches m = {.checking = c, .terms = t};
+    (void)err_set(&m.why, ERR_EVIDENCE,
+                  "no statement lists its values. Run `enfilade build sign` with the same --from, --loader and "
+                  "--needed-in");
+    for (size_t i = 0; i < t->signer_count; i++) {
+        name_text series;
+        build_statement_series(t->name, want->format, t->signers[i].public, series);
+        TRY(build_nodes_each(&(struct build_series){c->remote, c->node, series, &t->signers[i]}, add_match, &m, err));
+    }
+    for (size_t i = 0; i < m.count; i++) {
+        unsigned signers = 0;
+        for (size_t k = 0; k < m.count; k++)
+            signers += m.versions[k] == m.versions[i];
+        if (signers >= t->threshold) {
+            c->version = m.versions[i];
+            return 0;
+        }
+        (void)err_set(&m.why, ERR_EVIDENCE, "version %" PRIu64 " has %u of the %u signers that a policy requires",
+                      m.versions[i], signers, t->threshold);
+    }
+    return err_set(err, ERR_EVIDENCE, "%s would be refused: %s", c->file, m.why.text);
+}
+
+/* A register that the image does not determine passes. */
+static bool meets_pin(const struct boot_values *image, const struct value_list *pin)
+{
+    bool is_computed = false;
+    for (size_t i = 0; i < image->count; i++) {
+        if (image->at[i].index != pin->index)
+            continue;
+        is_computed = true;
+        for (size_t k = 0; k < pin->count; k++)
+            if (bytes_equal(pin->decoded[k], BYTES(image->at[i].value, image->digest_len)))
+                return true;
+    }
+    return !is_computed;
+}
+
+static int check_pins(const struct checking *c, const struct reference *want, struct err *err)
+{
+    const struct rule_value *pins = &want->terms[boot_image_rule(c->format) - c->format->rules];
+    for (size_t i = 0; i < pins->count; i++)
+        if (!meets_pin(&c->image, &pins->lists[i]))
+            return err_set(err, ERR_EVIDENCE, "%s would be refused: a policy lists other values for PCR %u", c->file,
+                           pins->lists[i].index);
+    return 0;
+}
+
+static void check_factor(void *arg, const struct reference *want)
+{
+    struct checking *c = arg;
+    if (c->err->code != 0 || want->known != c->format || strcmp(want->builds->name, c->name) != 0)
+        return;
+    int rc = check_pins(c, want, c->err);
+    c->err->code = rc != 0 ? rc : check_statements(c, want, c->err);
+}
+
+static int check(struct checking *c, struct err *err)
+{
+    TRY(cli_value(text_name(c->name, "NAME", err), err));
+    if (c->file == NULL)
+        return err_set(err, ERR_USAGE, "build check: give the image with --from");
+    TRY(expectation_format(c->format_name != NULL ? c->format_name : "tpm2", &c->format, err));
+    TRY(boot_image_read(c->file, c->format, &c->boot, &c->image, err));
+    TRY(build_nodes_open(cli_config(c->config), c->node_name, &c->remote, &c->node, err));
+    *err = (struct err){.code = 0};
+    c->err = err;
+    collateral_builds_each(c->remote->shelf, check_factor, c);
+    if (err->code == 0 && c->version == 0)
+        return err_set(err, ERR_NOT_FOUND, "no current policy has a build named '%s' in the format %s", c->name,
+                       c->format->name);
+    return err->code;
+}
+
+static int report(const struct checking *c)
+{
+    struct diagnostics_output o;
+    diagnostics_output_begin(&o, c->json);
+    if (c->json) {
+        json_text(o.json, "name", c->name);
+        json_number(o.json, "version", c->version);
+    } else {
+        buf_printf(&o.out, "%s is admitted as %s@%" PRIu64 "\n", c->file, c->name, c->version);
+    }
+    return diagnostics_output_print(&o);
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    struct checking *c = arguments;
+    c->name = operands.at[0];
+    int rc = check(c, err);
+    remote_close(c->remote);
+    return rc != 0 ? rc : report(c);
+}
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct checking, file, "from", "FILE", "The unified kernel image."),
+    BOOT_IMAGE_OPTIONS(struct checking, boot),
+    OPTION_TEXT(struct checking, format_name, "format", "FORMAT", "The format of the evidence. Default: tpm2."),
+    OPTION_TEXT(struct checking, node_name, "node", "NAME", "The node to ask. Default: the first one that answers."),
+    OPTION_CONFIG(struct checking, config),
+    OPTION_JSON(struct checking, json),
+};
+
+const struct command command_build_check = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct checking, options),
+    .description = "The command computes the image's PCRs, and compares them with every factor of the current policies "
+                   "that has the build NAME. Enough signers must have published them under one version, which must not "
+                   "be revoked, expired or too low. The configuration must be connected.\n"
+                   "\n"
+                   "What depends on the host, such as its certificate and PCR 7, is not checked. Run `enfilade list "
+                   "SECRET` there.",
+    .example = "enfilade build check web --from web_2.efi --loader loader.efi",
+    .exit_codes = "0 the image is admitted, 2 usage, 3 it would be refused, 4 no node answers.",
+    .run = run,
+};
