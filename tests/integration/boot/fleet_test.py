@@ -1,0 +1,142 @@
+#!/usr/bin/python3
+# fleet_test: Debian 13 is built, installed and updated with the commands of the manual, and boots under OVMF with Secure Boot.
+"""The root of `make-root imager` stands in for `ci`, for the live system and for the result of mmdebstrap. The cases depend on each other."""
+import json
+import os
+import re
+import shlex
+import shutil
+import unittest
+
+from system import System, sh
+from uefi import FASTER, SHELL, Fleet, Server, commands
+
+TEST_KEY = "/usr/share/ovmf/PkKek-1-snakeoil"  # in `db` of the firmware's variables
+# The stand-in for the user's software and login. The other files only make the emulated boots shorter.
+ADDED = {
+    "/usr/local/bin/shell": SHELL,
+    "/etc/systemd/system/shell.service": "[Unit]\nAfter=systemd-bless-boot.service\n[Service]\nExecStart=bash /usr/local/bin/shell\n"
+                                         "StandardInput=tty\nTTYPath=/dev/ttyS1\n[Install]\nWantedBy=multi-user.target\n",
+    "/etc/dracut.conf.d/small.conf": 'compress="gzip -1"\ndo_strip=no\nearly_microcode=no\nnofscks=yes\nomit_dracutmodules+=" i18n terminfo nfs '
+                                     'kernel-modules-extra qemu qemu-net nvdimm virtiofs btrfs hwdb overlay-root shutdown "\n'
+                                     'drivers+=" virtio_blk virtio_net dm_crypt dm_verity erofs xts "\n',
+    "/etc/machine-id": "",
+}
+UNUSED = "/usr/share/{doc,man,locale,perl*} /usr/lib/python3* /usr/bin/python3* /usr/lib/*/perl /usr/lib/udev/hwdb.*"
+MASKED = ("{getty,timers}.target ldconfig modprobe@.service {dev-{hugepages,mqueue},sys-kernel-{debug,tracing}}.mount systemd-{tpm2-setup,"
+          "tpm2-setup-early,logind,journal-catalog-update,journal-flush,hwdb-update,random-seed,binfmt,sysusers,update-done,modules-load}")
+SLOW = "systemd.default_timeout_start_sec=900 systemd.default_device_timeout_sec=900"
+
+
+class Debian(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.w = w = Fleet("fleet")
+        cls.addClassCleanup(w.close)
+        cls.tools, cls.tree = System("tools"), System("tree")
+        for machine in ("ci", "web-1"):
+            (cls.tools.root / machine).mkdir()
+            sh("mount", "--bind", w.home(machine), cls.tools.root / machine)
+        for path in (w.home("ci"), cls.tools.root / "ci"):
+            (path / "tree").mkdir(exist_ok=True)
+            sh("mount", "--bind", cls.tree.root, path / "tree")
+        cls.addClassCleanup(sh, "umount", "--lazy", w.home("ci") / "tree", cls.tools.root / "ci/tree")
+        for _, command in commands("image.md", "Create"):
+            cls.on_ci(command)
+        cls.customize()
+        for _, command in commands("image.md", "Build"):
+            cls.on_ci(command)
+        w.follow("2. Admit")
+
+        cls.one = Server(w, "web-1", secure_boot=True, memory_mb=768)
+        cls.release = w.dir / "release"
+        for path, size in ((cls.one.disk, 10 << 30), (cls.release, 1 << 30)):
+            path.touch()
+            os.truncate(path, size)
+        w.words["DISK"] = "disk"
+        shutil.copytree(w.etc("web-1"), cls.tools.root / "etc/enfilade")
+        w.follow("3. Install", web_1=cls.on_live_system)
+
+    @classmethod
+    def customize(cls):
+        for path, text in ADDED.items():
+            cls.tree.write(path, text)
+        cls.tree.run("bash -ec " + shlex.quote(f"rm -rf {UNUSED}; systemctl enable shell; systemctl mask {MASKED}; "
+                                               f"echo {FASTER} {SLOW} >>/etc/kernel/cmdline"))
+
+    @classmethod
+    def on_ci(cls, command):
+        if command.startswith("mmdebstrap"):
+            names = ",".join(re.findall(r"--include=([\w,-]+)", command)).replace("-amd64", "-cloud-amd64").split(",")
+            cls.tree.run(f"dpkg-query --status {' '.join(names)}")
+        elif command.startswith("enfilade"):
+            cls.w.shell("ci", command)
+        elif "apt-get" not in command:
+            cls.tools.run(f"cd /ci; bash -euo pipefail -c {shlex.quote(command)}")
+        if command.startswith("openssl req"):  # instead of adding the new key to the firmware
+            shutil.copy(f"{TEST_KEY}.pem", cls.w.home("ci") / "boot.crt")
+            sh("openssl", "pkey", "-in", f"{TEST_KEY}.key", "-passin", "pass:snakeoil", "-out", cls.w.home("ci") / "boot.key")
+
+    @classmethod
+    def on_live_system(cls, command):
+        if command.startswith("scp"):
+            cls.w.shell("web-1", command)
+        elif command != "reboot":
+            cls.tools.run(f"cd /web-1; bash -euo pipefail -c {shlex.quote(command)}")
+
+    def on_server(self, command):
+        if not command.startswith("scp"):
+            return self.one.run(command)
+        _, _, source, target = command.split()  # copying it into the emulated LUKS volume would take minutes
+        sh("mkfs.ext4", "-qF", "-O", "^has_journal", "-d", self.w.dir / source.replace(":", "/"), self.release)
+        return self.one.run(f"mkdir {target} && blockdev --flushbufs /dev/vdb && mount -o ro /dev/vdb {target}")
+
+    def assert_runs(self, server, version):
+        self.assertIn(f"IMAGE_VERSION={version}\n", server.run("cat /etc/os-release"))
+        self.assertEqual(server.run("findmnt -no SOURCE /srv; cat /srv/data"), "/dev/mapper/data\nkept\n")
+
+    def test_1_the_first_boot_unlocks_the_volume_in_the_initramfs(self):
+        one = self.one
+        self.assertTrue(one.boot("-drive", f"if=none,id=release,format=raw,readonly=on,file={self.release}",
+                                 "-device", "virtio-blk-pci,drive=release"), one.said()[-6000:])
+        self.assertIn(" verity ", one.run("dmsetup table root"))
+        self.assertEqual(one.run("od -An -j4 -tu1 /sys/firmware/efi/efivars/SecureBoot-*").strip(), "1")
+        one.run("echo kept >/srv/data")
+        self.assert_runs(one, 1)
+        one.run("enfilade secret get shop/disk", code=3)  # the running system is in a later phase
+        self.assertIn("enrolled", one.run("enfilade enroll"))  # it writes only to the EFI partition
+        self.w.follow("4. Pin", web_1=one.run)
+        self.w.follow("5. Update", ci=self.on_ci, web_1=self.on_server)
+        sh("cp", "--sparse=always", one.disk, self.w.home("web-2") / "disk")
+
+    def test_2_the_update_opens_and_can_be_rolled_back(self):
+        self.assertTrue(self.one.boot(), self.one.said()[-6000:])
+        self.assert_runs(self.one, 2)
+        self.assertEqual(self.one.run("ls /efi/EFI/Linux").split(), ["web_1.efi", "web_2.efi"], "version 2 is no longer on trial")
+        self.w.follow("6. Roll back", web_1=self.one.run)
+
+    def test_3_an_addition_from_smbios_is_refused_under_secure_boot(self):
+        self.assertFalse(self.one.boot("-smbios", "type=11,value=io.systemd.stub.kernel-cmdline-extra=loglevel=6"))
+        denial = re.search(r"denial ([0-9a-f]{32})", self.one.said())
+        self.assertTrue(denial, self.one.said()[-6000:])
+        self.assertRegex(self.w.on("alice", "audit", "explain", denial[1]).out, r"pcrs\.12|PCR 12")
+        first = next(self.w.home("ci").glob("web_1/*.root")).stem.removeprefix("web_1_")
+        self.assertIn(f"roothash={first}", self.one.said(), "the rollback has selected version 1")
+
+    def test_4_another_host_falls_back_from_a_changed_root(self):
+        """Its disk is a copy of web-1's with the update installed, and with its own files."""
+        two = Server(self.w, "web-2", secure_boot=True, memory_mb=768)
+        esp, *others = json.loads(sh("sfdisk", "--json", two.disk))["partitiontable"]["partitions"]
+        sh("mcopy", "-o", "-i", f"{two.disk}@@{esp['start'] * 512}", *self.w.etc("web-2").glob("device.*"), "::enfilade")
+        with open(two.disk, "r+b") as disk:
+            disk.seek(next(part for part in others if part["name"] == "web_2")["start"] * 512)
+            disk.write(b"changed")  # erofs does not use the bytes before its superblock
+        self.assertFalse(two.boot())
+        self.assertIn("dm-verity device corrupted", two.said())
+        self.assertTrue(two.boot(), two.said()[-6000:])
+        self.assert_runs(two, 1)
+        self.assertIn("web-2", two.run("openssl x509 -noout -subject -in /efi/enfilade/device.pem"))
+
+
+if __name__ == "__main__":
+    unittest.main(failfast=True)
