@@ -698,11 +698,17 @@ struct msg_heads {
     struct bytes newest, confirmed, witnessed, witnesses;
 };
 struct msg_salts_get {
-    uint64_t from, with_inputs;
+    uint64_t from, with_inputs, with_details;
+    struct bytes secret_id;
 };
 struct msg_salt {
     uint64_t index;
-    struct bytes salt, approvals, input;
+    struct bytes salt, approvals, input, details;
+};
+struct msg_entry_details {
+    struct bytes owner, id, name;
+    uint64_t version;
+    struct bytes operation, device, device_key, subject, action;
 };
 struct msg_salts {
     struct {
@@ -1081,7 +1087,8 @@ struct msg_payloads {
     X(FORK, 0x85, fork, 24 * 1024)                                                                                     \
     X(PIECES, 0x86, pieces, 8 * 1024 * 1024)                                                                           \
     X(REQUEST, 0x87, request, 20 * 1024)                                                                               \
-    X(KEY_INPUT, 0x88, key_input, 68 * 1024)
+    X(KEY_INPUT, 0x88, key_input, 68 * 1024)                                                                           \
+    X(ENTRY_DETAILS, 0x89, entry_details, 2048)
 
 enum message_type {
 #define MESSAGE_ENUM(name, type, field, max) MESSAGE_##name = (type),

@@ -251,9 +251,15 @@ DEFINE(posted, U(posted, code), T(posted, text))
 static const struct shape shape_heads_get = {&enfilade__heads_get__descriptor, sizeof(struct msg_heads_get), NULL, 0};
 DEFINE(heads, B(heads, newest, CHECKPOINT_MAX), B(heads, confirmed, CHECKPOINT_MAX), B(heads, witnessed, 2 * CHECKPOINT_MAX),
        B(heads, witnesses, CHECKPOINT_MAX))
-DEFINE(salts_get, U(salts_get, from), SINCE(3, salts_get, with_inputs, U64, 0, NULL))
+DEFINE(salts_get, U(salts_get, from), SINCE(3, salts_get, with_inputs, U64, 0, NULL),
+       SINCE(LEVEL_OWNER_RECORDS, salts_get, with_details, U64, 0, NULL),
+       SINCE(LEVEL_OWNER_RECORDS, salts_get, secret_id, BYTES, ID_MAX, NULL))
 DEFINE(salt, U(salt, index), B(salt, salt, HASH_MAX), B(salt, approvals, 16 * APPROVAL_MAX),
-       SINCE(3, salt, input, BYTES, CHAIN_MAX + 2 * BODY_MAX, NULL))
+       SINCE(3, salt, input, BYTES, CHAIN_MAX + 2 * BODY_MAX, NULL),
+       SINCE(LEVEL_OWNER_RECORDS, salt, details, BYTES, BODY_MAX, NULL))
+DEFINE(entry_details, B(entry_details, owner, HASH_MAX), B(entry_details, id, ID_MAX), S(entry_details, name, DETAIL_MAX),
+       U(entry_details, version), S(entry_details, operation, WORD_MAX), S(entry_details, device, WORD_MAX),
+       B(entry_details, device_key, HASH_MAX), T(entry_details, subject), S(entry_details, action, WORD_MAX))
 DEFINE(salts, L(salts, salts, salt, 4096))
 DEFINE(denials_get, B(denials_get, after, ID_MAX))
 DEFINE(denials, L(denials, records, note, 1024))

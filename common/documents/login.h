@@ -15,7 +15,7 @@ enum login_right {                     /* bits */
                    LOGIN_READ = 1,     /* documents, pending items, and a node's state and logs */
                    LOGIN_AUDIT = 2,    /* salts and explanations of denials, which identify devices and secrets */
                    LOGIN_PUBLISH = 4,  /* sending documents and pending items */
-                   LOGIN_OWNER = 8,    /* reservations and payloads for the key's own secrets */
+                   LOGIN_OWNER = 8,    /* reservations, payloads, salts and denials of its own secrets */
                    LOGIN_STATUS = 16,  /* reservations for the status, and the lease */
                    LOGIN_ROLE = 32,    /* the key has one of the root's roles */
                    LOGIN_INVITED = 64, /* a pending item names the key as a reader */

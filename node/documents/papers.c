@@ -3,6 +3,7 @@
 #include "common/base/log.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "node/documents/entry_details.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
 #include "node/documents/fence.h"
@@ -24,6 +25,7 @@ struct paper { /* one accepted document on its way to the disk */
     struct document *document;
     bool is_held, is_baseline; /* it is on the shelf; as a baseline (shelf_baseline), too */
     bool mends_parts;
+    bool stores_details;
     uint64_t now_ms;    /* when a recovery window would begin */
     struct paper *next; /* role config: in the same transaction */
     struct err err;
@@ -161,8 +163,9 @@ static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_
                       struct err *err)
 {
     struct paper *p = a->arg;
-    (void)entry_index;
     (void)time_ms;
+    if (p->stores_details)
+        TRY(entry_details_put_document(t, entry_index, p->document, err));
     return put_document(t, p, err);
 }
 
@@ -237,6 +240,7 @@ static void write_one(struct papers *owner, struct document *d, struct paper **g
     p->is_held = is_on_shelf(n, d);
     p->is_baseline = shelf_baseline(n->shelf, d->type) == d;
     p->now_ms = not_before_status(n);
+    p->stores_details = shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS;
     p->mends_parts = (owner->damaged_parts & 1u << d->type) != 0;
     p->append = (struct log_append){.entry = {.type = ENTRY_DOCUMENT, .document_hash = BYTES_OF(p->document->hash)},
                                     .with = with_entry,

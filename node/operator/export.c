@@ -214,11 +214,15 @@ static bool take_salt(void *arg, struct bytes key, struct bytes value)
     struct salts *s = arg;
     struct cursor c = {key};
     uint64_t index = 0;
-    s->is_damaged = cursor_u64be(&c, &index) != 0 || c.left.len != 0 || value.len != SALT_LEN;
+    struct bytes salt, details;
+    s->is_damaged = cursor_u64be(&c, &index) != 0 || c.left.len != 0 || value.len < SALT_LEN;
     if (s->is_damaged)
         return false;
+    salts_split(value, &salt, &details);
+    if (salt.len == 0)
+        return true;
     s->at[s->count].index = index;
-    memcpy(s->at[s->count].salt, value.p, SALT_LEN);
+    memcpy(s->at[s->count].salt, salt.p, SALT_LEN);
     s->next = index + 1;
     return ++s->count < SALTS_AT_ONCE;
 }

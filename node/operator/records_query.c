@@ -3,6 +3,7 @@
 #include "common/ledger/policy_file.h"
 #include "node/ledger/own_checkpoints.h"
 #include "node/ledger/tree_rows.h"
+#include "node/operator/owner_filter.h"
 #include "node/release/denial.h"
 #include "node/store/salts.h"
 #include <stdlib.h>
@@ -20,7 +21,10 @@ struct query {
     struct checkpoint_set newest;
     struct message *explanation;
     struct buf values;
-    bool with_inputs;
+    bool with_inputs, with_details, is_filtered;
+    struct owner_filter filter;
+    struct store_txn *txn; /* during read_run */
+    size_t skipped_count;  /* denials that the filter has left out */
     size_t count;
     /* Only the lengths are set until answer_of runs, because `values` may move while it grows. */
     struct msg_salt salts[ROWS_MAX];
@@ -38,23 +42,38 @@ static void query_free(struct query *r)
     free(r);
 }
 
-static bool add_row(struct query *r, struct bytes value, struct bytes approvals, struct bytes input)
+static bool add_row(struct query *r, struct msg_salt row)
 {
-    if (value.len + approvals.len + input.len > BYTES_MAX - r->values.len)
+    if (row.salt.len + row.approvals.len + row.input.len + row.details.len > BYTES_MAX - r->values.len)
         return false;
-    buf_put(&r->values, value);
-    buf_put(&r->values, approvals);
-    buf_put(&r->values, input);
-    r->salts[r->count].salt.len = value.len;
-    r->salts[r->count].approvals.len = approvals.len;
-    r->salts[r->count].input.len = input.len;
+    buf_put(&r->values, row.salt);
+    buf_put(&r->values, row.approvals);
+    buf_put(&r->values, row.input);
+    buf_put(&r->values, row.details);
+    r->salts[r->count] = row;
     return ++r->count < ROWS_MAX;
+}
+
+/* Ends a page with a record that only says where the next page begins. */
+static void add_position(struct query *r, struct bytes denial_id)
+{
+    const struct message m = {.type = MESSAGE_EXPLAIN, .explain.denial_id = denial_id};
+    struct buf record;
+    buf_init(&record, message_max(m.type));
+    if (message_pack(&m, &record, NULL) == 0)
+        (void)add_row(r, (struct msg_salt){.salt = buf_view(&record)});
+    buf_done(&record);
 }
 
 static bool take_denial(void *arg, struct bytes key, struct bytes value)
 {
-    (void)key;
-    return add_row(arg, value, BYTES_NONE, BYTES_NONE);
+    struct query *r = arg;
+    if (!r->is_filtered || owner_filter_admits_denial(&r->filter, r->txn, value))
+        return add_row(r, (struct msg_salt){.salt = value});
+    if (++r->skipped_count < ROWS_MAX)
+        return true;
+    add_position(r, key);
+    return false;
 }
 
 struct row {
@@ -76,13 +95,17 @@ static int read_salts(struct query *r, struct store_txn *t)
         TRY(store_scan(t, STORE_SALTS, BYTES(r->from, r->from_len), take_first, &salt));
         TRY(store_scan(t, STORE_APPROVED, BYTES(r->from, r->from_len), take_first, &approvals));
         uint64_t index = salt.index < approvals.index ? salt.index : approvals.index;
-        struct bytes input = BYTES_NONE;
-        int rc = r->with_inputs ? salts_get_input(t, index, &input) : 0;
+        struct msg_salt row = {.index = index, .approvals = approvals.index == index ? approvals.value : BYTES_NONE};
+        int rc = r->with_inputs ? salts_get_input(t, index, &row.input) : 0;
         if (rc != 0 && rc != ERR_NOT_FOUND)
             return rc;
-        r->salts[r->count].index = index;
-        if (index == UINT64_MAX || !add_row(r, salt.index == index ? salt.value : BYTES_NONE,
-                                            approvals.index == index ? approvals.value : BYTES_NONE, input))
+        if (salt.index == index)
+            salts_split(salt.value, &row.salt, &row.details);
+        if (!r->with_details)
+            row.details = BYTES_NONE;
+        if (r->is_filtered && !owner_filter_admits_entry(&r->filter, t, index))
+            row = (struct msg_salt){.index = index};
+        if (index == UINT64_MAX || !add_row(r, row))
             return 0;
         tree_key(index + 1, r->from);
     }
@@ -92,6 +115,7 @@ static int read_explanation(struct query *r, struct store_txn *t)
 {
     struct bytes record;
     if (denial_find(t, BYTES(r->from, DENIAL_ID_LEN), &record) != 0 ||
+        (r->is_filtered && !owner_filter_admits_denial(&r->filter, t, record)) ||
         message_unpack(MESSAGE_EXPLAIN, record, &r->explanation, NULL) != 0)
         return ERR_NOT_FOUND;
     return 0;
@@ -106,6 +130,7 @@ static void read_run(struct worker_job *job)
     }
     struct store_txn *t = NULL;
     int rc = store_begin(r->node->store, false, &t, &r->err);
+    r->txn = t;
     if (rc == 0 && r->type == MESSAGE_EXPLAIN)
         rc = read_explanation(r, t);
     else if (rc == 0)
@@ -118,13 +143,14 @@ static void read_run(struct worker_job *job)
 static struct message answer_of(struct query *r)
 {
     const struct buf *note = r->newest.note;
-    const uint8_t *next = r->values.p;
+    const uint8_t *next = r->values.len > 0 ? r->values.p : r->from; /* all rows may be empty */
     for (size_t i = 0; i < r->count; i++) {
         struct msg_salt *row = &r->salts[i];
         row->salt.p = next;
         row->approvals.p = row->salt.p + row->salt.len;
         row->input.p = row->approvals.p + row->approvals.len;
-        next = row->input.p + row->input.len;
+        row->details.p = row->input.p + row->input.len;
+        next = row->details.p + row->details.len;
         r->notes[i].text = row->salt;
     }
     if (r->type == MESSAGE_EXPLAIN)
@@ -166,13 +192,17 @@ static void take_question(struct query *r, const struct message *question)
         tree_key(question->salts_get.from, r->from);
         r->from_len = sizeof(uint64_t);
         r->with_inputs = question->salts_get.with_inputs != 0;
+        r->with_details = question->salts_get.with_details != 0;
+        r->filter.has_secret_id = question->salts_get.secret_id.len == ENVELOPE_ID_LEN;
+        if (r->filter.has_secret_id)
+            memcpy(r->filter.secret_id, question->salts_get.secret_id.p, ENVELOPE_ID_LEN);
     } else if (r->type == MESSAGE_DENIALS && question->denials_get.after.len == DENIAL_ID_LEN) {
         memcpy(r->from, question->denials_get.after.p, DENIAL_ID_LEN);
         r->from_len = DENIAL_ID_LEN + 1; /* with a zero appended, it is the next possible key */
     }
 }
 
-int records_query_start(const struct node *n, const struct message *question,
+int records_query_start(const struct node *n, const struct message *question, const uint8_t *owner,
                         void (*done)(void *arg, const struct message *answer, const struct err *err), void *arg)
 {
     if (question->type == MESSAGE_EXPLAIN_GET && question->explain_get.denial_id.len != DENIAL_ID_LEN)
@@ -189,6 +219,9 @@ int records_query_start(const struct node *n, const struct message *question,
     checkpoint_set_init(&r->newest);
     buf_init(&r->values, BYTES_MAX);
     take_question(r, question);
+    r->is_filtered = owner != NULL;
+    if (owner != NULL)
+        memcpy(r->filter.owner, owner, ED25519_PUBLIC_LEN);
     if (worker_submit(n->store_thread, &r->job) == 0)
         return 0;
     query_free(r);

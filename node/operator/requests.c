@@ -230,9 +230,17 @@ static int on_log_get(const struct call *c)
     return read_log(c, c->m->log_get.author, c->m->log_get.from, c->m->log_get.count);
 }
 
+static int on_heads(const struct call *c)
+{
+    return records_query_start(c->node, c->m, NULL, c->reply, c->arg);
+}
+
 static int on_records(const struct call *c)
 {
-    return records_query_start(c->node, c->m, c->reply, c->arg);
+    const bool sees_all = (c->who->rights & LOGIN_AUDIT) != 0;
+    if (!sees_all && (!c->who->has_key || shelf_level(c->node->shelf) < LEVEL_OWNER_RECORDS))
+        return ERR_REFUSED;
+    return records_query_start(c->node, c->m, sees_all ? NULL : c->who->key, c->reply, c->arg);
 }
 
 static int on_audit(const struct call *c)
@@ -339,13 +347,13 @@ static const struct row {
     {MESSAGE_ENDINGS_GET, LOGIN_READ, on_endings, NULL},
     {MESSAGE_ENTRIES_GET, LOGIN_READ, on_entries, NULL},
     {MESSAGE_LOG_GET, LOGIN_READ, on_log_get, NULL},
-    {MESSAGE_HEADS_GET, LOGIN_READ, on_records, NULL},
+    {MESSAGE_HEADS_GET, LOGIN_READ, on_heads, NULL},
     {MESSAGE_AUDIT_GET, LOGIN_READ, on_audit, NULL},
     {MESSAGE_FORKS_GET, LOGIN_READ, on_forks, NULL},
     {MESSAGE_HISTORY_GET, LOGIN_READ, on_history, NULL},
-    {MESSAGE_EXPLAIN_GET, LOGIN_AUDIT, on_records, NULL},
-    {MESSAGE_SALTS_GET, LOGIN_AUDIT, on_records, NULL},
-    {MESSAGE_DENIALS_GET, LOGIN_AUDIT, on_records, NULL},
+    {MESSAGE_EXPLAIN_GET, LOGIN_AUDIT | LOGIN_OWNER, on_records, NULL},
+    {MESSAGE_SALTS_GET, LOGIN_AUDIT | LOGIN_OWNER, on_records, NULL},
+    {MESSAGE_DENIALS_GET, LOGIN_AUDIT | LOGIN_OWNER, on_records, NULL},
     {MESSAGE_COLLATERAL_LIST_GET, LOGIN_READ | CALLER_MEMBER, on_collateral_get, NULL},
     {MESSAGE_COLLATERAL_GET, LOGIN_READ | CALLER_MEMBER, on_collateral_get, NULL},
     {MESSAGE_COLLATERAL, LOGIN_PUBLISH | LOGIN_BUILDS | CALLER_LOCAL, on_import, NULL},

@@ -33,6 +33,7 @@ struct denial { /* one refusal on its way to the disk */
     struct appraise_verdict *verdict; /* 38 KB: NULL where nothing was appraised */
     struct approval *refusal;         /* or NULL */
     struct msg_approver refuser;
+    struct buf details; /* a row for the table of salts, or empty */
     struct err why;
     char address[64], device[NAME_MAX_LEN + 1];
     uint64_t stage, slot, time_ms;
@@ -62,6 +63,7 @@ static void free_one(struct denial *d)
     if (d != NULL) {
         free(d->verdict);
         free(d->refusal);
+        buf_done(&d->details);
     }
     free(d);
 }
@@ -142,6 +144,8 @@ static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_
     (void)time_ms;
     if (d->refusal != NULL)
         TRY(salts_put_approvals(t, entry_index, d->refusal, 1, err));
+    if (d->details.len > 0)
+        TRY(salts_put_row(t, entry_index, buf_view(&d->details), err));
     d->found_no_room = d->is_guest && store_count(t, STORE_DENIALS, &count) == 0 && count >= DENIALS_MAX / 2;
     return d->has_record && !d->found_no_room ? put_record(d, t, entry_index, err) : 0;
 }
@@ -255,7 +259,8 @@ static struct denial *new_one(const struct denial_facts *f)
 {
     struct denial *d = calloc(1, sizeof(*d));
     if (d != NULL && ((f->verdict != NULL && (d->verdict = malloc(sizeof(*d->verdict))) == NULL) ||
-                      (f->refusal != NULL && (d->refusal = malloc(sizeof(*d->refusal))) == NULL))) {
+                      (f->refusal != NULL && (d->refusal = malloc(sizeof(*d->refusal))) == NULL) ||
+                      (f->details != NULL && salts_make_row(NULL, f->details, &d->details, NULL) != 0))) {
         free_one(d);
         return NULL;
     }

@@ -21,14 +21,15 @@
 #define DENIALS_MAX 100000u /* records */
 
 struct denial_facts {
-    const struct err *why;                  /* code and words */
-    const uint8_t *address;                 /* [16] */
-    const char *address_text, *device;      /* device: its id, or "" */
-    uint64_t stage, slot;                   /* 0: not known yet */
-    const uint8_t *walk_id;                 /* [WALK_ID_LEN] or NULL */
-    const uint8_t *policy_hash;             /* [HASH_LEN] or NULL */
-    const struct appraise_verdict *verdict; /* or NULL */
-    const struct approval *refusal;         /* or NULL */
+    const struct err *why;                   /* code and words */
+    const uint8_t *address;                  /* [16] */
+    const char *address_text, *device;       /* device: its id, or "" */
+    uint64_t stage, slot;                    /* 0: not known yet */
+    const uint8_t *walk_id;                  /* [WALK_ID_LEN] or NULL */
+    const uint8_t *policy_hash;              /* [HASH_LEN] or NULL */
+    const struct appraise_verdict *verdict;  /* or NULL */
+    const struct approval *refusal;          /* or NULL */
+    const struct msg_entry_details *details; /* or NULL */
     bool is_guest;
 };
 

@@ -265,6 +265,14 @@ static void fill_entry(struct visit *v, uint64_t type)
     visit_evidence_add_to_entry(v, &v->append.entry);
 }
 
+static int put_salt(const struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err)
+{
+    struct msg_entry_details details;
+    if (visit_secret_details(v, &details))
+        return salts_put_details(t, entry_index, v->salt, &details, err);
+    return salts_put(t, entry_index, v->salt, err);
+}
+
 static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
                       struct err *err)
 {
@@ -280,7 +288,7 @@ static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_
         TRY(grant_keep_input(t, &v->grant, &v->begin->begin, v->peer.key_hash, err));
     TRY(quota_take(t, &quota, time_ms, &v->quota_used, err));
     TRY(visit_approvals_store(v, t, entry_index, err));
-    return salts_put(t, entry_index, v->salt, err);
+    return put_salt(v, t, entry_index, err);
 }
 
 int issue_grant(struct visit *v)
@@ -299,7 +307,7 @@ static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entr
     (void)time_ms;
     TRY(grant_reissue(t, v->grant_key, v->seen->prevhash, err));
     TRY(visit_approvals_store(v, t, entry_index, err));
-    return salts_put(t, entry_index, v->salt, err);
+    return put_salt(v, t, entry_index, err);
 }
 
 int issue_reissue(struct visit *v)

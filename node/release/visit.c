@@ -56,6 +56,7 @@ static void visit_free(struct visit *v)
     message_free(v->attest_frame);
     message_free(v->grant_owner);
     buf_done(&v->link_body);
+    buf_done(&v->subjects);
     buf_done(&v->answer);
     visit_approvals_free(v->approved);
     free(v->seen);
@@ -115,6 +116,7 @@ static void refuse(struct visit *v, int code)
     fair_queue_remove(&v->visits->queue, &v->ticket);
     if (v->err.code == 0) /* some checks give a code alone */
         (void)err_set(&v->err, code, "%s", err_advice_text(code));
+    struct msg_entry_details details;
     struct denial_facts f = {.why = &v->err,
                              .is_guest = v->peer.is_guest,
                              .address = v->peer.address,
@@ -125,6 +127,7 @@ static void refuse(struct visit *v, int code)
                              .walk_id = v->has_sid ? v->walk_id : NULL,
                              .policy_hash = v->policy != NULL ? v->policy->hash : NULL,
                              .verdict = v->verdict,
+                             .details = visit_secret_details(v, &details) ? &details : NULL,
                              .refusal = visit_approvals_refusal(v)};
     denial_write(v->visits->denials, &f, on_denial, v);
 }

@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/documents/voucher.h"
+#include "common/evidence/token_rules.h"
 #include "common/factors/evidence.h"
 #include "common/factors/evidence_set.h"
 #include "node/release/visit_inside.h"
@@ -91,6 +92,18 @@ void visit_evidence_add_to_entry(const struct visit *v, struct msg_entry *entry)
     entry->builds.count = v->builds != NULL ? v->builds->used.count : 0;
 }
 
+/* Keeps all of them, so that a workload cannot hide the token that admitted it behind another one. */
+static void keep_subjects(struct visit *v, const struct evidence_set *p)
+{
+    buf_done(&v->subjects);
+    buf_init(&v->subjects, 4 * (size_t)VISIT_SUBJECT_MAX);
+    for (const struct appraise_evidence *e = p->at; e < p->at + p->count; e++) {
+        const char *subject = e->code == 0 ? claims_text(&e->claims, TOKEN_CLAIMS ".sub") : NULL;
+        if (subject != NULL)
+            buf_printf(&v->subjects, "%s%.*s", v->subjects.len > 0 ? ", " : "", VISIT_SUBJECT_MAX, subject);
+    }
+}
+
 static int evaluate_factors(struct visit *v, const struct appraise_evidence *evidence, size_t evidence_count)
 {
     const struct voucher_check check = {v->node->config->network, v->device, &v->stage->factors, v->status, v->now_ms};
@@ -137,6 +150,7 @@ int visit_evidence_verify(struct visit *v)
     if (a->evidence.count > APPRAISE_EVIDENCE_MAX)
         return err_set(&v->err, ERR_EVIDENCE, "more than %d pieces of evidence", APPRAISE_EVIDENCE_MAX);
     evidence_set_verify(&p, a->evidence.at, a->evidence.count);
+    keep_subjects(v, &p);
     measurement_pin_filter(&envelope_stage_of(&v->envelope->envelope, &v->chain->chain, v->begin->begin.stage)->pin,
                            p.at, p.count);
     int rc = evaluate_factors(v, p.at, p.count);

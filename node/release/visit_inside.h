@@ -15,6 +15,7 @@
 #include "node/replication/mesh.h"
 
 #define VISIT_ANSWER_MAX 4096u
+#define VISIT_SUBJECT_MAX 255 /* bytes of one token's subject; a visit has at most two tokens */
 
 enum visit_state { /* what is awaited; the way is drawn in visit.h */
                    ARRIVED,
@@ -70,6 +71,8 @@ struct visit {
         struct builds_used used;
         struct msg_document_version named[BUILDS_USED_MAX]; /* views of `used`, for the entry */
     } * builds;                                             /* owned; NULL unless signers admitted the workload */
+
+    struct buf subjects; /* of its verified tokens */
 
     struct queue_ticket ticket;
     struct worker_job job;
@@ -170,6 +173,9 @@ MUST_CHECK int issue_reissue(struct visit *v); /* the grant that was found, once
 
 /* ERR_REVOKED: the owner has removed this version, or the workload could mistake it for the current one. */
 MUST_CHECK int visit_secret_check(struct visit *v);
+/* Describes the visit for its entry's row of salts, with views of v. Returns false below LEVEL_OWNER_RECORDS, or if the
+ * envelope is not known yet. */
+bool visit_secret_details(const struct visit *v, struct msg_entry_details *ret);
 
 /* ---- visit_keys.c */
 

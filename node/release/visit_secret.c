@@ -1,5 +1,7 @@
 /* visit_secret: compares the envelope that a workload opens with the state of its secret. */
 #include "common/documents/shelf_records.h"
+#include "common/factors/spiffe.h"
+#include "node/documents/entry_details.h"
 #include "node/release/visit_inside.h"
 #include <inttypes.h>
 #include <string.h>
@@ -29,4 +31,18 @@ int visit_secret_check(struct visit *v)
                        "version %" PRIu64 " is not current, and the workload could take it for the current one",
                        opened.generation);
     return 0;
+}
+
+bool visit_secret_details(const struct visit *v, struct msg_entry_details *ret)
+{
+    if (v->envelope == NULL || v->status == NULL || v->status->status.level < LEVEL_OWNER_RECORDS)
+        return false;
+    const char *spiffe_id = v->peer.is_guest ? NULL : spiffe_id_of(v->peer.uri);
+    *ret = entry_details_of_envelope(v->envelope);
+    ret->device = bytes_str(v->device != NULL ? v->device->id : "");
+    ret->device_key = BYTES(v->peer.key_hash, HASH_LEN);
+    ret->subject = buf_view(&v->subjects);
+    if (ret->subject.len == 0 && spiffe_id != NULL)
+        ret->subject = bytes_str(spiffe_id);
+    return true;
 }

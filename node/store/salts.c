@@ -6,11 +6,46 @@
 
 #define KEY_LEN 8u
 
-int salts_put(struct store_txn *t, uint64_t index, const uint8_t salt[SALT_LEN], struct err *err)
+int salts_put_row(struct store_txn *t, uint64_t index, struct bytes row, struct err *err)
 {
     uint8_t key[KEY_LEN];
     u64be_put(index, key);
-    return store_put(t, STORE_SALTS, BYTES_OF(key), BYTES(salt, SALT_LEN), true, err);
+    return store_put(t, STORE_SALTS, BYTES_OF(key), row, true, err);
+}
+
+int salts_put(struct store_txn *t, uint64_t index, const uint8_t salt[SALT_LEN], struct err *err)
+{
+    return salts_put_row(t, index, BYTES(salt, SALT_LEN), err);
+}
+
+int salts_make_row(const uint8_t *salt, const struct msg_entry_details *details, struct buf *ret_row, struct err *err)
+{
+    static const uint8_t no_salt[SALT_LEN];
+    const struct message m = {.type = MESSAGE_ENTRY_DETAILS, .entry_details = *details};
+    buf_init(ret_row, SALT_LEN + message_max(m.type));
+    buf_put(ret_row, BYTES(salt != NULL ? salt : no_salt, SALT_LEN));
+    return message_pack(&m, ret_row, err);
+}
+
+int salts_put_details(struct store_txn *t, uint64_t index, const uint8_t *salt, const struct msg_entry_details *details,
+                      struct err *err)
+{
+    struct buf row;
+    int rc = salts_make_row(salt, details, &row, err);
+    if (rc == 0)
+        rc = salts_put_row(t, index, buf_view(&row), err);
+    buf_done(&row);
+    return rc;
+}
+
+void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_details)
+{
+    *ret_salt = row;
+    *ret_details = BYTES_NONE;
+    if (row.len <= SALT_LEN)
+        return;
+    *ret_salt = bytes_is_zero(BYTES(row.p, SALT_LEN)) ? BYTES_NONE : BYTES(row.p, SALT_LEN);
+    *ret_details = BYTES(row.p + SALT_LEN, row.len - SALT_LEN);
 }
 
 int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,

@@ -1,6 +1,7 @@
 /* salts: what opens the commitments of this node's ledger entries; here alone, never sent to other nodes.
  *
- *   table STORE_SALTS   u64be index of the entry   SALT_LEN random bytes
+ *   table STORE_SALTS   u64be index of the entry   SALT_LEN random bytes, and at level 4 an EntryDetails after them.
+ *                                                  An entry without commitments has zeros in place of the salt.
  *   table STORE_APPROVED   the same            the notes that the entry's approvers signed, one after the other
  *   table STORE_INPUTS     the same            a KeyInput, if the envelope names a token key (node/release/grant.h)
  *
@@ -18,9 +19,19 @@
 
 #include "common/documents/approval.h"
 #include "node/store/store.h"
+#include "proto/message.h"
 
 /* In the transaction that writes the entry. ERR_INTEGRITY: there is one. */
 MUST_CHECK int salts_put(struct store_txn *t, uint64_t index, const uint8_t salt[SALT_LEN], struct err *err);
+/* The same with the entry's details. salt is NULL for an entry without commitments. */
+MUST_CHECK int salts_put_details(struct store_txn *t, uint64_t index, const uint8_t *salt,
+                                 const struct msg_entry_details *details, struct err *err);
+/* The two halves of salts_put_details. salts_make_row initialises ret_row. */
+MUST_CHECK int salts_make_row(const uint8_t *salt, const struct msg_entry_details *details, struct buf *ret_row,
+                              struct err *err);
+MUST_CHECK int salts_put_row(struct store_txn *t, uint64_t index, struct bytes row, struct err *err);
+/* Splits a row of STORE_SALTS. Either part may be empty. */
+void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_details);
 /* The same for the notes: they name device and reason, so they go with the salt. */
 MUST_CHECK int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,
                                    struct err *err);

@@ -1,0 +1,51 @@
+/* entry_details: names what an envelope or a record does to its secret. */
+#include "node/documents/entry_details.h"
+#include "node/documents/record_store.h"
+
+struct msg_entry_details entry_details_of_envelope(const struct document *envelope)
+{
+    const struct envelope *e = &envelope->envelope;
+    return (struct msg_entry_details){.owner = BYTES_OF(e->owner),
+                                      .id = BYTES_OF(e->id),
+                                      .name = bytes_str(e->secret_name),
+                                      .version = e->generation,
+                                      .operation = bytes_str(e->operation)};
+}
+
+static const char *action_of_record(const struct document *d, struct secret_bounds before)
+{
+    const struct owner_record *r = &d->record;
+    if (r->destroys)
+        return "destroy";
+    if (r->as_of == d->version)
+        return "rollback";
+    if (r->bounds.removed_below > before.removed_below)
+        return "remove";
+    return r->bounds.withdrawn_below > before.withdrawn_below ? "withdraw" : "restore";
+}
+
+static int put_record(struct store_txn *t, uint64_t entry_index, const struct document *d, struct err *err)
+{
+    const struct owner_record *r = &d->record;
+    struct stored_state before;
+    TRY(record_store_state(t, r->owner, r->id, &before));
+    if (before.state.number >= d->version)
+        return 0; /* what it changed is no longer known */
+    const struct msg_entry_details details = {.owner = BYTES_OF(r->owner),
+                                              .id = BYTES_OF(r->id),
+                                              .name = bytes_str(r->secret_name),
+                                              .version = d->version,
+                                              .action = bytes_str(action_of_record(d, before.state.bounds))};
+    return salts_put_details(t, entry_index, NULL, &details, err);
+}
+
+int entry_details_put_document(struct store_txn *t, uint64_t entry_index, const struct document *d, struct err *err)
+{
+    if (d->type == DOCUMENT_RECORD)
+        return put_record(t, entry_index, d, err);
+    if (d->type != DOCUMENT_ENVELOPE)
+        return 0;
+    struct msg_entry_details details = entry_details_of_envelope(d);
+    details.action = bytes_str(d->envelope.origin == d->envelope.generation ? "put" : "reseal");
+    return salts_put_details(t, entry_index, NULL, &details, err);
+}

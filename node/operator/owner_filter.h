@@ -1,0 +1,18 @@
+/* owner_filter: decides whether one of this node's log entries is about a secret of a given owner. */
+#ifndef ENFILADE_NODE_OPERATOR_OWNER_FILTER_H
+#define ENFILADE_NODE_OPERATOR_OWNER_FILTER_H
+
+#include "node/store/salts.h"
+
+struct owner_filter {
+    uint8_t owner[ED25519_PUBLIC_LEN];
+    /* Optional. A grant from before level 4 has no details, and is admitted only if it commits to this secret. */
+    uint8_t secret_id[ENVELOPE_ID_LEN];
+    bool has_secret_id;
+};
+
+/* These return false if the entry's salt was erased, and after any error. */
+bool owner_filter_admits_entry(const struct owner_filter *f, struct store_txn *t, uint64_t index);
+bool owner_filter_admits_denial(const struct owner_filter *f, struct store_txn *t, struct bytes explain);
+
+#endif
