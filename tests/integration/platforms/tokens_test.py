@@ -20,6 +20,9 @@ class Tokens(TokenPageTest):
         self.assertEqual(self.opened, ["job"])
         self.assertIn("sub = repo:example/shop:ref:refs/heads/mine", self.refusal("branch", "shop/deploy"))
         self.assertIn("repository_id = 666", self.refusal("same-name", "shop/deploy"))
+        history = self.on("frank", "enfilade audit report --secret shop/deploy").out
+        self.assertRegex(history, r"granted +1 +subject repo:example\S*/shop\S*\n")
+        self.assertRegex(history, r"refused +1 +subject \S+:ref:refs/heads/mine ")
 
     def test_confidential_space(self):
         first, second = "sha256:" + "1" * 64, "sha256:" + "2" * 64

@@ -59,6 +59,8 @@ class Builds(PageTest):
         report = (self.machines / "frank/report.json").read_text()
         for statement in listed:
             self.assertIn(statement["hash"], report)
+        [name] = {row["secret"] for row in json.loads(report) if "builds" in row}
+        self.assertRegex(self.on("frank", f"enfilade audit report --secret {name}", code=None).out, r"granted +1 .*build web@42")
         self.check_signing(listed[1]["hash"])
         self.person("signer", self.machines / "ci/ci.pem")
         self.on("signer", "enfilade build list")

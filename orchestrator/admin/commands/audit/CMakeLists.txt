@@ -7,6 +7,7 @@ target_sources(enfilade-admin PRIVATE
   audit_policy.c
   audit_receipt.c
   audit_report.c
+  audit_report_text.c
   audit_status.c
   audit_trust.c
   audit_verbs.c
@@ -14,6 +15,7 @@ target_sources(enfilade-admin PRIVATE
   candidates.c
   coverage.c
   history.c
+  html_changes.c
   html_nodes.c
   html_stats.c
   html_walks.c
@@ -27,6 +29,8 @@ target_sources(enfilade-admin PRIVATE
   verify_state.c
   walk_history.c
   walk_history_batches.c
+  walk_history_changes.c
+  walk_history_details.c
   walk_history_names.c
   walk_history_outcomes.c
   walk_history_stats.c

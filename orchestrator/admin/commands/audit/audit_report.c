@@ -1,6 +1,7 @@
 /* audit_report: enfilade audit report: the walks that the nodes' ledgers tell of, as a page or as JSON. */
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "common/base/clock.h"
+#include "common/documents/secret_name.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/html.h"
@@ -39,11 +40,19 @@ static int read_moment(const char *text, const char *option, bool is_end, uint64
 
 static int read_filter(const struct audit_given *g, struct walk_history_filter *ret, struct err *err)
 {
-    *ret = (struct walk_history_filter){0,          UINT64_MAX,
-                                        g->device,  g->operation,
-                                        g->node,    OUTCOME_COUNT,
-                                        g->use,     ret->digest,
-                                        ret->point, {ret->longer[0], ret->longer[1]}};
+    ret->until_ms = UINT64_MAX;
+    ret->device = g->device;
+    ret->operation = g->operation;
+    ret->node = g->node;
+    ret->secret = g->secret;
+    ret->outcome = OUTCOME_COUNT;
+    ret->use = g->use;
+    if (g->secret != NULL && !secret_name_is_valid(g->secret))
+        return err_set(err, ERR_USAGE, "--secret: '%s' is not a secret's name: " SECRET_NAME_RULE, g->secret);
+    if (g->operation != NULL && strchr(g->operation, '/') != NULL)
+        return err_set(err, ERR_USAGE,
+                       "--operation: '%s' is not an operation; for a secret, use `audit report --secret %s`",
+                       g->operation, g->operation);
     if (g->use != NULL && strcmp(g->use, "open") != 0 && strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0)
         return err_set(err, ERR_USAGE, "--use: '%s' is not open, sign or decrypt", g->use);
     TRY(read_moment(g->since, "--since", false, &ret->since_ms, err));
@@ -74,8 +83,12 @@ static void put_passage(struct json *j, const struct walk_history *c, const stru
     json_text(j, "outcome", walk_history_outcome_name(p->outcome));
     put_known(j, "device", p->device);
     put_known(j, "operation", p->operation);
-    if (p->envelope != NULL && p->envelope->envelope.secret_name[0] != '\0')
-        json_text(j, "secret", p->envelope->envelope.secret_name);
+    put_known(j, "secret", p->secret);
+    if (p->version != 0)
+        json_number(j, "version", p->version);
+    put_known(j, "subject", p->subject);
+    if (p->has_false_details)
+        json_flag(j, "false_details", true);
     put_known(j, "use", walk_history_use_name(p));
     if (p->input.use != KEY_USE_NONE)
         json_hex(j, "input", key_input_bytes(&p->input));
@@ -120,6 +133,31 @@ static void put_passage(struct json *j, const struct walk_history *c, const stru
     json_close(j, '}');
 }
 
+/* Ends a row that is not a walk with the keys that every walk has. */
+static void close_other_row(struct json *j)
+{
+    json_open(j, "approvers", '[');
+    json_close(j, ']');
+    json_open(j, "entries", '[');
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+static void put_change(struct json *j, const struct secret_change *change)
+{
+    json_open(j, NULL, '{');
+    json_text(j, "walk", "");
+    json_number(j, "time_ms", change->time_ms);
+    json_text(j, "outcome", "changed");
+    json_text(j, "action", change->action);
+    json_text(j, "secret", change->secret);
+    json_number(j, walk_history_change_has_version(change) ? "version" : "record", change->version);
+    json_text(j, "signer", change->signer);
+    json_hex(j, "signer_key", BYTES_OF(change->owner));
+    json_hex(j, "document_hash", BYTES_OF(change->document_hash));
+    close_other_row(j);
+}
+
 void report_put_gap(struct json *j, const struct gap *gap)
 {
     json_open(j, NULL, '{');
@@ -128,14 +166,22 @@ void report_put_gap(struct json *j, const struct gap *gap)
     json_text(j, "outcome", "missing");
     put_known(j, "node", gap->node);
     json_text(j, "text", gap->text);
-    json_open(j, "approvers", '[');
-    json_close(j, ']');
-    json_open(j, "entries", '[');
-    json_close(j, ']');
-    json_close(j, '}');
+    close_other_row(j);
 }
 
 /* ---- gaps: those of the logs, and then the report's own */
+
+/* Returns why the report has fewer names than it could have, or NULL. */
+static const char *names_note(const struct walk_history *c)
+{
+    if (node_access_was_refused())
+        return "Some names are not known, because " NODE_ACCESS_REFUSED ".";
+    if (node_access_owner() != NULL && c->filter.secret == NULL)
+        return "Some names are not known, because " NODE_ACCESS_OWN_ONLY ".";
+    if (c->filter.secret != NULL && !c->has_details)
+        return "Nodes record versions, subjects, refusals and removals only after the network is raised to level 4.";
+    return NULL;
+}
 
 static bool next_gap(const struct walk_history *c, size_t *place, struct gap *ret)
 {
@@ -157,23 +203,28 @@ static bool next_gap(const struct walk_history *c, size_t *place, struct gap *re
                        c->stats.unknown_use_count);
         return true;
     }
-    if (*place <= first_own + 2 && node_access_was_refused()) {
+    if (*place <= first_own + 2 && c->stats.unknown_secret_count > 0) {
         *place = first_own + 3;
-        *ret = (struct gap){.text = "Some names are not known, because " NODE_ACCESS_REFUSED "."};
+        (void)snprintf(ret->text, sizeof(ret->text),
+                       "The secret of %" PRIu64 " granted walks is not known, because their salts were erased or their "
+                       "nodes did not show them. To skip older walks, use --since.",
+                       c->stats.unknown_secret_count);
         return true;
     }
-    return false;
+    if (*place > first_own + 3 || names_note(c) == NULL)
+        return false;
+    *place = first_own + 4;
+    ret->is_missing = false;
+    (void)snprintf(ret->text, sizeof(ret->text), "%s", names_note(c));
+    return true;
 }
 
 /* ---- the page */
 
 static void put_filter(const struct audit_given *g, const struct walk_history_filter *f, struct buf *out)
 {
-    const char *const given[][2] = {{"device", g->device},
-                                    {"operation", g->operation},
-                                    {"node", g->node},
-                                    {"outcome", g->outcome},
-                                    {"use", g->use}};
+    const char *const given[][2] = {{"device", g->device}, {"secret", g->secret},   {"operation", g->operation},
+                                    {"node", g->node},     {"outcome", g->outcome}, {"use", g->use}};
     const char *lead = "<p class=\"filter\">Only walks";
     size_t before = out->len;
     for (int is_end = 0; is_end <= 1; is_end++)
@@ -237,6 +288,8 @@ static void put_verdict(const struct walk_history *c, size_t fork_count, struct 
     if (c->stats.false_input_count > 0)
         buf_str(out, "<p class=\"alarm\">A node has stored an input for a key that does not match its log. Search this "
                      "page for FALSE INPUT.</p>\n");
+    if (c->stats.false_details_count > 0)
+        buf_str(out, "<p class=\"alarm\">A node has stored details of an entry that do not match the logs.</p>\n");
     if (c->stats.invalid_approval_count > 0)
         buf_str(out, "<p class=\"alarm\">An entry names an approver whose signature does not verify. Search this page "
                      "for INVALID SIGNATURE.</p>\n");
@@ -272,6 +325,7 @@ static int write_page(const struct audit_given *g, const struct walk_history *c,
     put_filter(g, &c->filter, &out);
     html_stats(c, &out);
     int rc = html_walks(c, &out, err);
+    html_changes(&c->changes, &out);
     buf_put(&out, buf_view(&nodes));
     buf_str(&out, "</body></html>\n");
     if (rc == 0)
@@ -313,10 +367,16 @@ static int judge_logs(const struct walk_history *c, int exit_code)
         (void)fprintf(stderr, "enfilade: a node has stored an input for a key that its log entry does not commit to\n");
         exit_code = EXIT_INTEGRITY;
     }
+    if (c->stats.false_details_count > 0) {
+        (void)fprintf(stderr, "enfilade: a node has stored details of an entry that do not match the logs\n");
+        exit_code = EXIT_INTEGRITY;
+    }
     if (c->stats.invalid_approval_count > 0) {
         (void)fprintf(stderr, "enfilade: an entry names an approver whose signature does not verify\n");
         exit_code = EXIT_INTEGRITY;
     }
+    if (c->changes.is_cut)
+        (void)fprintf(stderr, "enfilade: only the newest puts and removals are listed; see --until\n");
     if (c->stats.total.all > c->most)
         (void)fprintf(stderr, "enfilade: the newest %zu of %" PRIu64 " walks are listed; see --count\n", c->most,
                       c->stats.total.all);
@@ -335,11 +395,40 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     TRY(history_load(shelf, &c->history, err));
     history_load_names(&c->history);
     TRY(coverage_init(&c->coverage, &c->history, &g->without, err));
+    c->has_details = c->history.status != NULL && c->history.status->status.level >= LEVEL_OWNER_RECORDS;
+    TRY(walk_history_changes_begin(c, err));
     TRY(walk_history_read(c, err));
     TRY(walk_history_build(c, err));
+    walk_history_changes_finish(&c->changes);
     *ret_exit = judge_logs(c, tell_gaps(c, j));
     for (size_t i = 0; j != NULL && i < c->walk_record_count; i++)
         put_passage(j, c, &c->walk_records[i]);
+    for (size_t i = 0; j != NULL && g->secret != NULL && i < c->changes.count; i++)
+        put_change(j, &c->changes.at[i]);
+    return 0;
+}
+
+static bool is_of_other_owner(const struct walk_history *c)
+{
+    const struct document *root = shelf_find(c->shelf->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    const uint8_t *user = node_access_owner();
+    if (user == NULL || root == NULL || c->filter.secret == NULL)
+        return false;
+    const struct root_owner *owner = secret_name_owner(root->root.owners, root->root.owner_count, c->filter.secret);
+    return owner != NULL && memcmp(owner->key.public, user, ED25519_PUBLIC_LEN) != 0;
+}
+
+/* An empty list must not pass for "nobody has read it" if the question was the wrong one. */
+static int explain_empty_list(const struct walk_history *c, struct err *err)
+{
+    const struct walk_history_filter *f = &c->filter;
+    if (is_of_other_owner(c))
+        return err_set(err, ERR_REFUSED, "'%s' belongs to another owner; ask that owner or an auditor", f->secret);
+    if (f->operation != NULL)
+        (void)fprintf(stderr, "enfilade: no walk matches --operation %s. If that is a secret's name, use --secret\n",
+                      f->operation);
+    else if (f->secret != NULL && c->changes.count == 0)
+        (void)fprintf(stderr, "enfilade: no entry was found for a secret named '%s'\n", f->secret);
     return 0;
 }
 
@@ -347,9 +436,16 @@ static int report_work(const struct audit_given *g, struct loader *shelf, struct
                        struct err *err)
 {
     struct walk_history c = {.shelf = NULL};
-    if (g->out == NULL && j == NULL)
-        return err_set(err, ERR_USAGE, "audit report: give --out FILE to write the page, or --json to print the walks");
+    const bool prints_text = g->out == NULL && j == NULL;
+    if (prints_text && g->secret == NULL)
+        return err_set(err, ERR_USAGE,
+                       "audit report: give --out FILE to write the page, or --json to print the walks, "
+                       "or --secret NAME to print the history of one secret");
     int rc = report_gather(g, shelf, &c, j, ret_exit, err);
+    if (rc == 0 && c.walk_record_count == 0)
+        rc = explain_empty_list(&c, err);
+    if (rc == 0 && prints_text)
+        report_print(&c);
     if (rc == 0 && g->out != NULL)
         rc = write_page(g, &c, err);
     walk_history_done(&c);
@@ -362,7 +458,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
-    OPTION_TEXT(struct audit_given, out, "out", "FILE", "Write the page to this file. With --json, it is optional."),
+    OPTION_TEXT(struct audit_given, out, "out", "FILE", "Write the page to this file."),
+    OPTION_TEXT(struct audit_given, secret, "secret", "NAME", "Only the walks, puts and removals of this secret."),
     OPTION_TEXT(struct audit_given, outcome, "outcome", "OUTCOME",
                 "Only walks that are granted, refused or unfinished."),
     OPTION_TEXT(struct audit_given, use, "use", "USE", "Only walks with this use: open, sign or decrypt."),
@@ -371,13 +468,16 @@ static const struct command_option options[] = {
 };
 
 const struct command command_audit_report = {
-    .operands = "--out FILE",
+    .operands = "--out FILE | --secret NAME",
     COMMAND_OPTIONS(struct audit_given, options),
     .description =
-        "Writes one HTML page with statistics, the walks and their outcomes, and the state of mirrors and forks.",
+        "Writes one HTML page with statistics, the walks and their outcomes, and the state of mirrors and forks. "
+        "With --secret and no --out, it prints who has read that secret, when and in which version, and who has put or "
+        "removed it. That also works after the secret was deleted, and an owner may ask about their own secrets.",
     .notes = audit_notes,
     .example = "enfilade audit report --since 7d --out week.html",
     .exit_codes =
-        "0 done, 2 usage, 4 a log is missing, 5 a log was altered, or an approval or a key's input does not verify.",
+        "0 done, 2 usage, 3 the secret is another owner's, 4 a log or a salt is missing, 5 a log was altered, or an "
+        "approval, a key's input or an entry's details do not verify.",
     .run = run,
 };

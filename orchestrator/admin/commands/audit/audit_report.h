@@ -23,5 +23,7 @@ MUST_CHECK int report_gather(const struct audit_given *g, struct loader *shelf, 
                              int *ret_exit, struct err *err);
 /* Writes a gap with all the keys that a walk has, so that scripts need no special case for it. */
 void report_put_gap(struct json *j, const struct gap *gap);
+/* audit_report_text.c: prints the listed walks and the changes. */
+void report_print(const struct walk_history *c);
 
 #endif

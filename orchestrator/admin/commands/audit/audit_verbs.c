@@ -298,6 +298,10 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
         return 0;
     if (node_access_was_refused())
         return err_set(err, ERR_REFUSED, NODE_ACCESS_REFUSED);
+    if (asked && node_access_owner() != NULL)
+        return err_set(err, ERR_NOT_FOUND,
+                       "no node that answers has a record of that denial for one of your secrets; an auditor can see "
+                       "the others");
     if (node_access_is_connected())
         return err_set(err, asked ? ERR_NOT_FOUND : ERR_UNAVAILABLE, "%s",
                        asked ? "no node that answers has a record of that denial" : "no node answers");
@@ -322,8 +326,8 @@ const struct command command_audit_explain = {
     .operands_min = 1,
     .operands_max = 1,
     COMMAND_OPTIONS(struct audit_given, explain_options),
-    .description = "ID is the denial id that the workload printed. Only auditors and the operator of the node that "
-                   "denied the request can see the reason.",
+    .description = "ID is the denial id that the workload printed. Only auditors, the secret's owner and the "
+                   "operator of the node that denied the request can see the reason.",
     .notes = audit_notes,
     .example = "enfilade audit explain 5f0c9a7be1d24c36a8b07e4d19f3c2a1",
     .run = run_explain,

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/audit/candidates.h"
 #include "common/base/arena.h"
 #include "common/documents/devices.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/loader/envelope_index.h"
@@ -22,6 +23,7 @@ struct candidates {
     size_t device_max;
     struct arena memory;
     const struct loader *shelf;
+    const char *name;      /* of the one secret that is wanted, or NULL */
     size_t envelope_count; /* on the shelf */
     struct envelope_index bulk;
     bool has_bulk; /* the index is built when a secret is first not found */
@@ -53,6 +55,27 @@ static void add_document(void *arg, struct document *d)
     c->envelope_count += d->type == DOCUMENT_ENVELOPE;
     if (d->type == DOCUMENT_ENVELOPE)
         add_secret(c, BYTES_OF(d->envelope.owner), BYTES_OF(d->envelope.id), bytes_str(d->envelope.operation));
+}
+
+static void add_named(struct candidates *c, const uint8_t owner[ED25519_PUBLIC_LEN])
+{
+    uint8_t id[ENVELOPE_ID_LEN];
+    secret_name_id(c->shelf->config->network, owner, c->name, id);
+    add_secret(c, BYTES(owner, ED25519_PUBLIC_LEN), BYTES_OF(id), BYTES_NONE);
+}
+
+static void add_owners(void *arg, struct document *d)
+{
+    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
+        add_named(arg, d->root.owners[i].key.public);
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
+        add_named(arg, d->policy.owners[i].public);
+}
+
+const struct candidate *candidates_named(const struct candidates *c, size_t *ret_count)
+{
+    *ret_count = c->secrets.count;
+    return c->secrets.at;
 }
 
 /* The first pass only counts. */
@@ -102,7 +125,8 @@ void candidates_ask(struct candidates *c, const struct client_node *node)
     message_free(m);
 }
 
-static bool matches(const char *label, struct bytes salt, struct bytes a, struct bytes b, const uint8_t hash[HASH_LEN])
+bool candidates_match(const char *label, struct bytes salt, struct bytes a, struct bytes b,
+                      const uint8_t hash[HASH_LEN])
 {
     uint8_t tried[HASH_LEN];
     struct th *t = th_begin(label);
@@ -118,7 +142,7 @@ static const struct candidate *find_match(struct candidate_list *all, struct byt
 {
     for (size_t i = 0; i < all->count; i++) {
         const struct candidate one = all->at[i];
-        if (!matches(all->label, salt, one.a, one.b, hash))
+        if (!candidates_match(all->label, salt, one.a, one.b, hash))
             continue;
         memmove(&all->at[1], &all->at[0], i * sizeof(one));
         all->at[0] = one;
@@ -141,7 +165,8 @@ struct trial {
 static bool header_matches(void *arg, const struct envelope_header *header)
 {
     const struct trial *t = arg;
-    return matches(t->candidates->secrets.label, t->salt, BYTES_OF(header->owner), BYTES_OF(header->id), t->hash);
+    return candidates_match(t->candidates->secrets.label, t->salt, BYTES_OF(header->owner), BYTES_OF(header->id),
+                            t->hash);
 }
 
 /* Walks point to envelopes on the shelf, so the shelf must never get full enough to evict one. */
@@ -164,7 +189,7 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
     const struct candidate *known = find_match(&c->secrets, salt, hash);
     struct trial trial = {c, salt, hash};
     struct err why = {.code = 0};
-    if (known != NULL)
+    if (known != NULL || c->name != NULL)
         return known;
     if (!c->has_bulk && envelope_index_add(&c->bulk, c->shelf, 0, &why) != 0)
         (void)fprintf(stderr, "enfilade: some secrets cannot be identified: %s\n", why.text);
@@ -173,7 +198,7 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
     return is_found ? find_match(&c->secrets, salt, hash) : NULL;
 }
 
-struct candidates *candidates_new(const struct history *h)
+struct candidates *candidates_new(const struct history *h, const char *name)
 {
     const struct loader *shelf = h->shelf;
     const struct client_config *config = shelf->config;
@@ -181,6 +206,7 @@ struct candidates *candidates_new(const struct history *h)
     if (c == NULL)
         return NULL;
     c->shelf = shelf;
+    c->name = name;
     c->devices.label = "commit-subject";
     c->secrets.label = "commit-secret";
     c->secrets.at = arena_alloc(&c->memory, CANDIDATES_MAX, sizeof(*c->secrets.at));
@@ -188,8 +214,8 @@ struct candidates *candidates_new(const struct history *h)
         candidates_free(c);
         return NULL;
     }
-    shelf_each(shelf->shelf, add_document, c);
-    for (size_t i = 0; i < config->operation_count; i++) {
+    shelf_each(shelf->shelf, name != NULL ? add_owners : add_document, c);
+    for (size_t i = 0; name == NULL && i < config->operation_count; i++) {
         const struct client_operation *o = &config->operations[i];
         add_secret(c, BYTES_OF(o->owner.public), BYTES_OF(o->envelope), bytes_str(o->name));
     }

@@ -13,8 +13,13 @@ struct candidate {
 
 struct candidates;
 /* Collects candidates from the history's inventories, the shelf, the directory `envelopes` and client.yaml. Returns
- * NULL if memory runs out. */
-struct candidates *candidates_new(const struct history *h);
+ * NULL if memory runs out. With a `name`, the only secrets are those that any known owner may have had by that name. */
+struct candidates *candidates_new(const struct history *h, const char *name);
+/* Returns those secrets, until the next call of candidates_secret. */
+const struct candidate *candidates_named(const struct candidates *c, size_t *ret_count);
+/* Is this the commitment TH(label, salt, a, b)? */
+bool candidates_match(const char *label, struct bytes salt, struct bytes a, struct bytes b,
+                      const uint8_t hash[HASH_LEN]);
 /* Adds the secrets that the node at this control socket holds. */
 void candidates_ask(struct candidates *c, const struct client_node *node);
 void candidates_free(struct candidates *c);

@@ -14,5 +14,6 @@ void html_stats(const struct walk_history *c, struct buf *out);
 MUST_CHECK int html_walks(const struct walk_history *c, struct buf *out, struct err *err);
 /* html_nodes.c: logs, mirrors and forks. It queries the nodes, and returns how many proofs of forks they have. */
 size_t html_nodes(const struct walk_history *c, const struct audit_trust *trust, struct buf *out);
+void html_changes(const struct secret_changes *s, struct buf *out);
 
 #endif

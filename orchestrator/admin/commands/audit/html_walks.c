@@ -14,11 +14,11 @@
 #define OPEN_ROWS 20u    /* sections start open until this many rows are shown */
 #define UNKNOWN "not known"
 
-enum kind { KIND_OUTCOME, KIND_DEVICE, KIND_OPERATION, KIND_USE, KIND_COUNT };
+enum kind { KIND_OUTCOME, KIND_DEVICE, KIND_SECRET, KIND_OPERATION, KIND_USE, KIND_COUNT };
 static const struct {
     const char *name;
     char letter;
-} kinds[KIND_COUNT] = {{"outcome", 'r'}, {"device", 'd'}, {"operation", 'o'}, {"use", 'u'}};
+} kinds[KIND_COUNT] = {{"outcome", 'r'}, {"device", 'd'}, {"secret", 's'}, {"operation", 'o'}, {"use", 'u'}};
 
 struct choice {
     const char *name;
@@ -35,9 +35,19 @@ struct listing {
 
 /* ---- choices */
 
+/* A workload that is not enrolled is known by its token or its build. */
+static const char *reader_of(const struct walk_record *p)
+{
+    if (p->device != NULL)
+        return p->device;
+    if (p->subject != NULL)
+        return p->subject;
+    return p->builds != NULL && p->builds->version > 0 ? p->builds->name : NULL;
+}
+
 static const char *name_of(const struct walk_record *p, enum kind kind)
 {
-    const char *const names[KIND_COUNT] = {walk_history_outcome_name(p->outcome), p->device, p->operation,
+    const char *const names[KIND_COUNT] = {walk_history_outcome_name(p->outcome), reader_of(p), p->secret, p->operation,
                                            walk_history_use_name(p)};
     return names[kind] != NULL ? names[kind] : UNKNOWN;
 }
@@ -116,6 +126,15 @@ static void put_name(struct buf *out, const char *name)
 {
     buf_str(out, name != NULL ? "<td>" : "<td class=\"dim\">" UNKNOWN);
     html_text(out, name);
+    buf_str(out, "</td>");
+}
+
+static void put_secret(const struct walk_record *p, struct buf *out)
+{
+    buf_str(out, p->secret != NULL ? "<td>" : "<td class=\"dim\">" UNKNOWN);
+    html_text(out, p->secret);
+    if (p->version != 0)
+        buf_printf(out, "<br><small>version %" PRIu64 "</small>", p->version);
     buf_str(out, "</td>");
 }
 
@@ -220,12 +239,15 @@ static void put_row(const struct listing *l, const struct walk_record *p)
     buf_str(out, " </time>");
     html_time(out, HTML_CLOCK, p->events[0]->time_ms);
     buf_str(out, "</td>");
-    put_name(out, p->device);
+    put_name(out, reader_of(p));
+    put_secret(p, out);
     put_name(out, p->operation);
     buf_printf(out, "<td class=\"%s\">%s</td><td>", outcome, outcome);
-    if (p->envelope != NULL && p->envelope->envelope.secret_name[0] != '\0') {
-        buf_str(out, "<p>Secret <code>");
-        html_text(out, p->envelope->envelope.secret_name);
+    if (p->has_false_details)
+        buf_str(out, "<p class=\"bad\"><b>FALSE DETAILS</b>: what a node has stored does not match the logs.</p>");
+    if (p->device != NULL && p->subject != NULL) {
+        buf_str(out, "<p>Subject <code>");
+        html_text(out, p->subject);
         buf_str(out, "</code></p>");
     }
     put_input(p, out);
@@ -306,12 +328,13 @@ int html_walks(const struct walk_history *c, struct buf *out, struct err *err)
         buf_str(out, " are listed. For others, use --count, --until or another filter.</p>\n");
     }
     put_choices(&l);
-    buf_str(out, "<div class=\"list\"><table><tr><th>time</th><th>device</th><th>operation</th><th>outcome</th>"
+    buf_str(out, "<div class=\"list\"><table><tr><th>time</th><th>device or "
+                 "subject</th><th>secret</th><th>operation</th><th>outcome</th>"
                  "<th>details, walk id, and each node's log entry</th></tr></table>\n");
     for (size_t i = 0; i < l.count;)
         i += put_section(&l, i);
-    buf_str(out, "</div></section>\n<p class=\"dim\">Names, uses and inputs come from the salts stored by the nodes "
-                 "that were asked. A device is not known if it is a guest, or if no inventory known here lists it. "
-                 "For a walk without a grant, the operation is known only if its policy allows just one.</p>\n");
+    buf_str(out,
+            "</div></section>\n<p class=\"dim\">Names, uses and inputs come from the salts stored by the nodes "
+            "that were asked. A workload that is not enrolled is shown by its token's subject or its build.</p>\n");
     return 0;
 }

@@ -1,5 +1,6 @@
 /* node_access: remembers which nodes are down, because each further attempt could take seconds. */
 #include "orchestrator/admin/commands/audit/node_access.h"
+#include "common/documents/login.h"
 #include "orchestrator/admin/base/control.h"
 #include <stdlib.h>
 #include <string.h>
@@ -69,6 +70,15 @@ bool node_access_exists(const struct client_node *n)
 bool node_access_was_refused(void)
 {
     return session.was_refused;
+}
+
+const uint8_t *node_access_owner(void)
+{
+    const struct remote *r = session.remote;
+    uint64_t rights = 0;
+    for (size_t i = 0; r != NULL && i < r->count; i++)
+        rights |= r->nodes[i]->rights;
+    return (rights & (LOGIN_OWNER | LOGIN_AUDIT)) == LOGIN_OWNER ? r->key->signer.public : NULL;
 }
 
 int node_access_ask(const struct client_node *n, const struct message *question, enum message_type expected,

@@ -18,6 +18,8 @@ bool node_access_is_connected(void);
 bool node_access_exists(const struct client_node *n); /* is there a way to ask it? */
 /* Returns true once a node has refused a request because the key is not an auditor's. */
 bool node_access_was_refused(void);
+/* Returns the user's key if the nodes answer it as an owner who is not an auditor, or else NULL. */
+const uint8_t *node_access_owner(void);
 
 /* As control_ask and control_get. A node that could not be reached over the network is not tried again. */
 MUST_CHECK int node_access_ask(const struct client_node *n, const struct message *question, enum message_type expected,
@@ -25,7 +27,10 @@ MUST_CHECK int node_access_ask(const struct client_node *n, const struct message
 struct message *node_access_get(const struct client_node *n, enum message_type type, enum message_type expected,
                                 struct err *err);
 
+#define NODE_ACCESS_OWN_ONLY "an owner sees devices, secrets and the reasons for denials only for their own secrets"
 #define NODE_ACCESS_REFUSED                                                                                            \
-    "the nodes show devices, secrets and the reasons for denials only to an auditor or a holder of a root key"
+    "the nodes show devices, secrets and the reasons for denials only to an auditor or a holder of a root key, and "   \
+    "to "                                                                                                              \
+    "a secret's owner once the network is raised to level 4"
 
 #endif

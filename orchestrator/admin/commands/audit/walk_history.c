@@ -57,6 +57,11 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
     }
     if (e->link_hash.len == HASH_LEN)
         memcpy(v.link_hash, e->link_hash.p, HASH_LEN);
+    if (e->type == ENTRY_DOCUMENT && e->document_hash.len == HASH_LEN && c->changes.are_wanted) {
+        v.has_walk = true;
+        memcpy(v.walk_id, e->document_hash.p, WALK_ID_LEN);
+        memcpy(v.link_hash, e->document_hash.p, HASH_LEN);
+    }
     if (v.time_ms >= c->filter.since_ms && v.time_ms < c->filter.until_ms)
         widen(&r->span, v.time_ms, v.time_ms);
     if (e->approvers.count > 0 || e->builds.count > 0) {
@@ -103,6 +108,17 @@ static int verify_log(const struct reading *r, struct bytes note, struct err *er
     return memcmp(root, c.root, HASH_LEN) == 0
                ? 0
                : err_set(err, ERR_INTEGRITY, "its entries do not match the root that %s signed", author->name);
+}
+
+const char *walk_history_batch_text(struct walk_history *c, struct bytes text)
+{
+    char *copy = text.len > 0 ? arena_alloc(&c->batch_memory, text.len + 1, 1) : NULL;
+    return copy != NULL ? memcpy(copy, text.p, text.len) : NULL;
+}
+
+bool walk_history_is_document(const struct walk_record *p)
+{
+    return p->events[0]->type == ENTRY_DOCUMENT;
 }
 
 bool walk_history_is_altered(const struct log_source *s)
@@ -162,6 +178,7 @@ int walk_history_read(struct walk_history *c, struct err *err)
 void walk_history_done(struct walk_history *c)
 {
     free(c->walk_records);
+    walk_history_changes_done(&c->changes);
     temp_file_done(&c->event_file);
     temp_file_done(&c->entries);
     candidates_free(c->candidates);

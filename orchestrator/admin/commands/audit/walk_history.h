@@ -15,6 +15,7 @@
 #include "orchestrator/admin/commands/audit/coverage.h"
 #include "orchestrator/admin/commands/audit/temp_file.h"
 #include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/admin/remote/remote_secret.h"
 
 #define WALK_HISTORY_BATCH ((size_t)131072) /* events */
 #define DAY_MS UINT64_C(86400000)
@@ -32,7 +33,7 @@ struct log_event { /* one log entry, of any type except FRONTIER */
     size_t node;   /* the index of its log in the coverage */
     uint64_t index, time_ms, type, code, count;
     uint8_t walk_id[WALK_ID_LEN], subject[HASH_LEN], secret[HASH_LEN], link_hash[HASH_LEN];
-    bool has_walk;
+    bool has_walk; /* A DOCUMENT entry has its hash as link_hash, and is grouped by the start of that as walk_id. */
     const struct document *policy;   /* the policy that the node applied, if it is on the shelf */
     uint64_t entry_at, entry_len;    /* its position in the file `entries`; only if it names approvers or builds */
     struct walk_record *walk_record; /* while it is in a batch */
@@ -53,18 +54,24 @@ struct walk_build { /* a statement, or a signed PCR 11, by which a node admitted
     struct walk_build *next;
 };
 
-struct walk_record {           /* a walk, or a denial that belongs to no walk */
+struct walk_record {           /* a walk, a denial that belongs to no walk, or the entries of one document */
     struct log_event **events; /* by time */
     size_t event_count;
     enum outcome outcome;
     const struct log_event *denial;                     /* the last one, or NULL */
     const char *device, *operation, *address, *message; /* NULL if unknown. address and message describe the denial. */
     const char *reason;                                 /* the reason that the workload gave to the approvers */
-    const struct document *envelope;                    /* of its secret, if that is on the shelf */
+    const char *secret, *subject;                       /* the secret's name, and a token's subject; NULL if unknown */
+    uint64_t version;                                   /* of the secret, or a record's number; 0 if unknown */
+    const char *action;                                 /* of a document, as in EntryDetails; NULL for a walk */
+    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN]; /* of a document's secret */
+    const struct document *envelope;                        /* of its secret, if that is on the shelf */
     struct walk_approver *approvers;
     struct walk_build *builds;
     struct chain_input input; /* the input to the envelope's token key, checked against an entry */
     bool has_input, has_false_input;
+    bool has_details, has_false_details; /* has_details: those of a grant, which match its commitments */
+    bool has_salt;    /* a node still has the salt of one of its grants, whether or not it showed it */
     bool is_deferred; /* to the next batch */
     bool is_wanted;   /* it is processed in this batch, and may match the filter */
     bool wants_names;
@@ -113,16 +120,41 @@ struct walk_stats {
     uint64_t from_ms, to_ms; /* when the first and the last walk began */
     struct outcome_counts column[TIME_STEP_COUNT][COLUMNS_MAX], week[WEEKS_MAX]; /* ring buffers of the newest slots */
     struct denial_stats reason[CODES_MAX];                                       /* of denials, by code */
-    uint64_t invalid_approval_count, false_input_count;
-    uint64_t unknown_use_count; /* granted walks that a filter by use or input could not decide */
+    uint64_t invalid_approval_count, false_input_count, false_details_count;
+    uint64_t unknown_secret_count; /* granted walks that a filter by secret could not decide */
+    uint64_t unknown_use_count;    /* granted walks that a filter by use or input could not decide */
 };
 struct outcome_counts walk_history_counts_at(const struct outcome_counts *ring, size_t len, uint64_t slot);
+
+/* ---- puts and removals of secrets, from DOCUMENT entries */
+
+#define SECRET_CHANGES_MAX 100000u
+
+struct secret_change {
+    uint64_t time_ms;   /* when a node first logged it */
+    uint64_t version;   /* of the secret, or the record's number */
+    const char *action; /* as in EntryDetails */
+    const char *secret; /* its name, or its id in hex */
+    const char *signer; /* the name of the owner's key, or the key in hex */
+    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN], document_hash[HASH_LEN];
+};
+
+struct secret_changes {
+    bool are_wanted;
+    bool is_cut;              /* there were more than SECRET_CHANGES_MAX */
+    struct secret_change *at; /* newest first after walk_history_changes_finish */
+    size_t count;
+    /* With a filter by secret: its envelopes that the nodes still hold. They identify the entries without details. */
+    struct remote_secret *held;
+    size_t held_count;
+};
 
 /* ---- the history */
 
 struct walk_history_filter {
     uint64_t since_ms, until_ms;           /* limits on a walk's start; until_ms is exclusive */
     const char *device, *operation, *node; /* shell patterns, or NULL */
+    const char *secret;                    /* a name, or NULL */
     enum outcome outcome;                  /* OUTCOME_COUNT: any */
     const char *use;                       /* as walk_history_use_name gives it, or NULL */
     struct bytes digest, point;            /* the key's input must be one of these, unless digest is empty */
@@ -140,6 +172,8 @@ struct walk_history {
     struct temp_file event_file, entries;
     struct walk_record *walk_records; /* the newest walks that match the filter, newest first */
     size_t walk_record_count;
+    struct secret_changes changes;
+    bool has_details; /* the network's level has EntryDetails */
     struct walk_stats stats;
     struct arena memory;
     struct candidates *candidates;
@@ -157,6 +191,9 @@ MUST_CHECK int walk_history_read(struct walk_history *c, struct err *err);  /* w
 MUST_CHECK int walk_history_build(struct walk_history *c, struct err *err); /* walk_history_batches.c */
 void walk_history_done(struct walk_history *c);
 
+/* Returns a copy in the batch's memory, or NULL if the text is empty or memory runs out. */
+const char *walk_history_batch_text(struct walk_history *c, struct bytes text);
+bool walk_history_is_document(const struct walk_record *p);
 bool walk_history_is_altered(const struct log_source *s);
 const char *walk_history_node(const struct walk_history *c, const struct log_event *e);
 
@@ -174,6 +211,20 @@ bool walk_history_may_pass(const struct walk_history *c,
 bool walk_history_classify(struct walk_history *c, struct walk_record *p);
 /* walk_history_names.c: resolves the names of walks with wants_names, and the approvers of walks with is_wanted. */
 MUST_CHECK int walk_history_resolve_names(struct walk_history *c, struct err *err);
+/* walk_history_details.c: checks the EntryDetails in a node's row against the entry, and adds them to its walk. */
+MUST_CHECK int walk_history_take_details(struct walk_history *c, const struct log_event *e, const struct msg_salt *row,
+                                         struct err *err);
+/* walk_history_changes.c */
+/* Decides whether the filter wants changes. With a filter by secret, it creates c->candidates and fetches `held`. Call
+ * it before the logs are read. ERR_NOMEM. */
+MUST_CHECK int walk_history_changes_begin(struct walk_history *c, struct err *err);
+/* Adds a document's entries, unless it belongs to no secret or to one that the filter excludes. ERR_NOMEM. */
+MUST_CHECK int walk_history_changes_add(struct walk_history *c, const struct walk_record *p, struct err *err);
+/* Sorts them, and drops renewals and what later nodes have logged again. */
+void walk_history_changes_finish(struct secret_changes *s);
+void walk_history_changes_done(struct secret_changes *s);
+/* Returns true for a put or a reseal, and false for a record. */
+bool walk_history_change_has_version(const struct secret_change *change);
 /* walk_history_stats.c */
 void walk_history_count(struct walk_stats *f, const struct walk_record *p);
 void walk_history_mark(struct walk_history *c, const struct log_event *e);

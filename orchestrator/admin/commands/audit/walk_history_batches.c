@@ -100,7 +100,8 @@ static const char *copy_text(struct walk_history *c, const char *text)
 
 static int copy_record(struct walk_history *c, const struct walk_record *p, struct walk_record *ret)
 {
-    const char **texts[] = {&ret->device, &ret->operation, &ret->address, &ret->message, &ret->reason};
+    const char **texts[] = {&ret->device, &ret->operation, &ret->address, &ret->message,
+                            &ret->reason, &ret->secret,    &ret->subject};
     struct log_event *events = arena_alloc(&c->memory, p->event_count, sizeof(*events));
     *ret = *p;
     ret->events = (struct log_event **)arena_alloc(&c->memory, p->event_count, sizeof(struct log_event *));
@@ -146,7 +147,7 @@ static void choose_named(struct walk_history *c)
     for (struct walk_record *p = c->found; p < c->found + c->found_count; p++) {
         p->is_wanted = !p->is_deferred && walk_history_may_pass(c, p);
         p->wants_names = p->is_wanted && (walk_history_needs_names(f) || may_be_listed(c, p, newer));
-        newer += p->is_wanted && f->outcome == OUTCOME_COUNT;
+        newer += p->is_wanted && f->outcome == OUTCOME_COUNT && !walk_history_is_document(p);
     }
 }
 
@@ -156,7 +157,9 @@ static int finish_batch(struct walk_history *c, struct err *err)
     choose_named(c);
     TRY(walk_history_resolve_names(c, err));
     for (struct walk_record *p = c->found; p < c->found + c->found_count; p++) {
-        if (!p->is_wanted || !walk_history_classify(c, p))
+        if (p->wants_names && walk_history_is_document(p))
+            TRY(walk_history_changes_add(c, p, err));
+        if (!p->is_wanted || walk_history_is_document(p) || !walk_history_classify(c, p))
             continue;
         walk_history_count(&c->stats, p);
         if (may_be_listed(c, p, added) && copy_record(c, p, &c->walk_records[c->walk_record_count + added++]) != 0)

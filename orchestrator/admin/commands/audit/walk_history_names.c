@@ -2,6 +2,7 @@
  * records. */
 #include "common/base/unicode_line.h"
 #include "common/documents/approval.h"
+#include "common/documents/secret_name.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/commands/audit/candidates.h"
 #include "orchestrator/admin/commands/audit/key_input.h"
@@ -20,13 +21,6 @@ struct naming { /* at one node */
     size_t count;
 };
 
-/* Returns NULL if the text is empty or memory runs out. */
-static const char *copy_text(struct walk_history *c, struct bytes text)
-{
-    char *copy = text.len > 0 ? arena_alloc(&c->batch_memory, text.len + 1, 1) : NULL;
-    return copy != NULL ? memcpy(copy, text.p, text.len) : NULL;
-}
-
 /* ---- approvers */
 
 static struct walk_approver *approver_of(struct walk_history *c, const struct log_event *e, struct bytes name)
@@ -37,7 +31,7 @@ static struct walk_approver *approver_of(struct walk_history *c, const struct lo
         at = &(*at)->next;
     if (*at != NULL)
         return *at;
-    const char *kept = copy_text(c, name);
+    const char *kept = walk_history_batch_text(c, name);
     *at = kept != NULL ? arena_alloc(&c->batch_memory, 1, sizeof(**at)) : NULL;
     if (*at != NULL)
         **at = (struct walk_approver){.name = kept, .has_refused = has_refused};
@@ -91,10 +85,11 @@ static int name_approvers(struct walk_history *c, const struct log_event *e, str
         if (who->is_invalid || notes.len == 0)
             continue;
         who->is_checked = who->is_checked || e->policy != NULL;
-        who->comment =
-            who->comment != NULL ? who->comment : copy_text(c, bytes_str(unicode_line_decode(a.comment, text)));
+        who->comment = who->comment != NULL
+                           ? who->comment
+                           : walk_history_batch_text(c, bytes_str(unicode_line_decode(a.comment, text)));
         if (e->walk_record->reason == NULL)
-            e->walk_record->reason = copy_text(c, bytes_str(unicode_line_decode(a.reason, text)));
+            e->walk_record->reason = walk_history_batch_text(c, bytes_str(unicode_line_decode(a.reason, text)));
     }
     message_free(m);
     return 0;
@@ -137,16 +132,27 @@ static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *
     struct walk_record *p = e->walk_record;
     TRY(name_approvers(n->walks, e, salt->approvals, err));
     TRY(take_input(e, salt->input, err));
+    p->has_salt = p->has_salt || e->type == ENTRY_GRANT;
+    if (p->wants_names && salt->details.len > 0)
+        TRY(walk_history_take_details(n->walks, e, salt, err));
     if (!p->wants_names || p->is_opened || salt->salt.len == 0)
         return 0;
-    const struct candidate *device = candidates_device(n->walks->candidates, salt->salt, e->subject);
     const struct candidate *secret = candidates_secret(n->walks->candidates, salt->salt, e->secret);
+    if (secret == NULL && n->walks->filter.secret != NULL)
+        return 0;
+    const struct candidate *device = candidates_device(n->walks->candidates, salt->salt, e->subject);
     p->is_opened = device != NULL || secret != NULL; /* otherwise this salt may be wrong, so another node's is tried */
     if (device != NULL)
         p->device = device->name;
     if (secret != NULL) {
         p->operation = secret->name;
         p->envelope = shelf_find_envelope(n->walks->shelf->shelf, secret->a.p, secret->b.p);
+        p->secret = n->walks->filter.secret;
+        if (p->envelope != NULL) {
+            p->operation = p->envelope->envelope.operation;
+            if (p->envelope->envelope.secret_name[0] != '\0')
+                p->secret = p->envelope->envelope.secret_name;
+        }
     }
     progress_report_slow("finding names at", walk_history_node(n->walks, e), e->index, n->walks->source[e->node].size);
     return 0;
@@ -154,10 +160,18 @@ static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *
 
 static int read_salts(struct naming *n, const struct client_node *node, bool with_inputs, struct err *err)
 {
+    const struct walk_history *c = n->walks;
+    struct message question = {.type = MESSAGE_SALTS_GET,
+                               .salts_get = {.with_inputs = with_inputs, .with_details = c->has_details}};
+    uint8_t own_id[ENVELOPE_ID_LEN];
+    if (c->has_details && c->filter.secret != NULL && node_access_owner() != NULL) {
+        secret_name_id(c->shelf->config->network, node_access_owner(), c->filter.secret, own_id);
+        question.salts_get.secret_id = BYTES_OF(own_id);
+    }
     int rc = 0;
     for (size_t next = 0, before = SIZE_MAX; rc == 0 && next != before && next < n->count;) {
-        struct message question = {.type = MESSAGE_SALTS_GET, .salts_get = {n->events[next]->index, with_inputs}};
         struct message *answer = NULL;
+        question.salts_get.from = n->events[next]->index;
         if (node_access_ask(node, &question, MESSAGE_SALTS, &answer, NULL) != 0)
             return 0;
         before = next;
@@ -182,7 +196,7 @@ static const char *message_of(struct walk_history *c, const struct msg_explain *
         if (f->met == 0)
             buf_printf(&message, "%s%.*s: expected %.*s, got %.*s", message.len > 0 ? "; " : "", AUDIT_STR(f->name),
                        AUDIT_STR(f->expected), AUDIT_STR(f->actual));
-    const char *kept = copy_text(c, buf_view(&message));
+    const char *kept = walk_history_batch_text(c, buf_view(&message));
     buf_done(&message);
     return kept;
 }
@@ -194,9 +208,9 @@ static void take_record(struct naming *n, const struct msg_explain *x)
         return;
     struct walk_record *p = e->walk_record;
     p->message = message_of(n->walks, x);
-    p->address = copy_text(n->walks, x->address);
+    p->address = walk_history_batch_text(n->walks, x->address);
     if (p->device == NULL)
-        p->device = copy_text(n->walks, x->device);
+        p->device = walk_history_batch_text(n->walks, x->device);
 }
 
 /* Returns false after the last page. */
@@ -231,7 +245,7 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
     bool has_denial = false;
     if (own == NULL || !node_access_exists(own))
         return 0;
-    if (!c->source[node].is_asked)
+    if (!c->source[node].is_asked && c->filter.secret == NULL)
         candidates_ask(c->candidates, own);
     c->source[node].is_asked = true;
     /* A node that does not support History runs an older release, which would refuse a request for inputs. */
@@ -255,7 +269,7 @@ int walk_history_resolve_names(struct walk_history *c, struct err *err)
         (struct log_event **)arena_alloc(&c->batch_memory, c->event_count + 1, sizeof(struct log_event *));
     size_t count = 0;
     if (c->candidates == NULL)
-        c->candidates = candidates_new(&c->history);
+        c->candidates = candidates_new(&c->history, NULL);
     if (all == NULL || c->candidates == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (struct log_event *e = c->events; e < c->events + c->event_count; e++)

@@ -34,12 +34,15 @@ static int by_walk(const void *a, const void *b)
 {
     const struct log_event *x = *(struct log_event *const *)a, *y = *(struct log_event *const *)b;
     int order = x->has_walk != y->has_walk ? x->has_walk - y->has_walk : memcmp(x->walk_id, y->walk_id, WALK_ID_LEN);
+    if (order == 0)
+        order = (x->type == ENTRY_DOCUMENT) - (y->type == ENTRY_DOCUMENT);
     return order != 0 ? order : by_time(x, y);
 }
 
 static bool is_same_walk(const struct log_event *x, const struct log_event *y)
 {
-    return x->has_walk && y->has_walk && memcmp(x->walk_id, y->walk_id, WALK_ID_LEN) == 0;
+    return x->has_walk && y->has_walk && (x->type == ENTRY_DOCUMENT) == (y->type == ENTRY_DOCUMENT) &&
+           memcmp(x->walk_id, y->walk_id, WALK_ID_LEN) == 0;
 }
 
 int walk_history_newest_first(const void *a, const void *b)
@@ -159,7 +162,7 @@ static bool is_member(const struct envelope *e, const char *node)
     return false;
 }
 
-/* Entries do not say which generation was opened, and earlier ones may have had other members. */
+/* Earlier generations may have had other members. */
 static bool may_be_newest(const struct walk_history *c, const struct walk_record *p)
 {
     const struct envelope *e = &p->envelope->envelope;
@@ -188,7 +191,7 @@ static bool matches(const char *pattern, const char *name)
 
 bool walk_history_needs_names(const struct walk_history_filter *f)
 {
-    return f->device != NULL || f->operation != NULL || f->use != NULL || f->digest.len > 0;
+    return f->device != NULL || f->operation != NULL || f->secret != NULL || f->use != NULL || f->digest.len > 0;
 }
 
 static bool matches_use(const struct walk_history_filter *f, const struct walk_record *p)
@@ -222,6 +225,11 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
     c->stats.false_input_count +=
         /* counted regardless of the filter, because it may be the walk that the user is looking for */
         p->has_false_input;
+    c->stats.false_details_count += p->has_false_details;
+    if (f->secret != NULL && (p->secret == NULL || strcmp(p->secret, f->secret) != 0)) {
+        c->stats.unknown_secret_count += p->secret == NULL && !p->has_salt && p->outcome == OUTCOME_GRANTED;
+        return false;
+    }
     if ((f->use != NULL || f->digest.len > 0) && p->outcome == OUTCOME_GRANTED && walk_history_use_name(p) == NULL)
         c->stats.unknown_use_count += (p->device == NULL || matches(f->device, p->device)) &&
                                       (p->operation == NULL || matches(f->operation, p->operation));

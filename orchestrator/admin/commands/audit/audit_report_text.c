@@ -1,0 +1,60 @@
+/* audit_report_text: prints the history of one secret as lines of text, newest first. */
+#include "common/base/clock.h"
+#include "orchestrator/admin/commands/audit/audit_report.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+static void print_start(uint64_t time_ms, const char *what, const char *version)
+{
+    char time[CLOCK_TEXT_LEN + 1];
+    clock_text(time_ms, time);
+    printf("%s  %-10s  %-7s", time, what, version);
+}
+
+static void print_change(const struct secret_change *change)
+{
+    char version[24] = "-";
+    if (walk_history_change_has_version(change))
+        (void)snprintf(version, sizeof(version), "%" PRIu64, change->version);
+    print_start(change->time_ms, change->action, version);
+    printf("  signed by %s\n", change->signer);
+}
+
+static void print_walk(const struct walk_record *p)
+{
+    char version[24] = "?";
+    if (p->version != 0)
+        (void)snprintf(version, sizeof(version), "%" PRIu64, p->version);
+    print_start(p->events[0]->time_ms, walk_history_outcome_name(p->outcome), version);
+    if (p->device != NULL)
+        printf("  device %s", p->device);
+    if (p->subject != NULL)
+        printf("  subject %s", p->subject);
+    for (const struct walk_build *b = p->builds; b != NULL; b = b->next) {
+        if (b->version > 0)
+            printf("  build %s@%" PRIu64, b->name, b->version);
+        else
+            printf("  a signed PCR 11");
+    }
+    if (p->device == NULL && p->subject == NULL && p->builds == NULL)
+        printf("  not known");
+    if (p->outcome == OUTCOME_REFUSED && p->denial != NULL)
+        printf("  (%s)", err_name(err_from_wire((unsigned)p->denial->code)));
+    printf("\n");
+}
+
+void report_print(const struct walk_history *c)
+{
+    const struct secret_changes *changes = &c->changes;
+    size_t printed = 0;
+    if (c->walk_record_count + changes->count > 0)
+        printf("%-*s  %-10s  %-7s  WHO\n", (int)CLOCK_TEXT_LEN, "TIME", "EVENT", "VERSION");
+    for (size_t i = 0; i < c->walk_record_count; i++) {
+        const struct walk_record *p = &c->walk_records[i];
+        while (printed < changes->count && changes->at[printed].time_ms > p->events[0]->time_ms)
+            print_change(&changes->at[printed++]);
+        print_walk(p);
+    }
+    while (printed < changes->count)
+        print_change(&changes->at[printed++]);
+}

@@ -1,0 +1,35 @@
+/* html_changes: renders the puts and removals of secrets, newest first. */
+#include "orchestrator/admin/commands/audit/html.h"
+#include <inttypes.h>
+
+#define ROWS_MAX 1000u
+
+static void put_row(const struct secret_change *change, struct buf *out)
+{
+    buf_str(out, "<tr><td>");
+    html_time(out, HTML_DATE_TIME, change->time_ms);
+    buf_str(out, "</td><td>");
+    html_text(out, change->secret);
+    buf_str(out, "</td><td>");
+    html_text(out, change->action);
+    if (walk_history_change_has_version(change))
+        buf_printf(out, " version %" PRIu64, change->version);
+    buf_str(out, "</td><td>");
+    html_text(out, change->signer);
+    buf_str(out, "</td></tr>\n");
+}
+
+void html_changes(const struct secret_changes *s, struct buf *out)
+{
+    if (s->count == 0)
+        return;
+    buf_str(out, "<h2 id=\"changes\">Puts and removals</h2>\n");
+    if (s->count > ROWS_MAX)
+        buf_printf(out,
+                   "<p class=\"unfinished\">Only the newest %u are listed. For others, use --secret or --until.</p>\n",
+                   ROWS_MAX);
+    buf_str(out, "<table class=\"changes\"><tr><th>time</th><th>secret</th><th>action</th><th>signed by</th></tr>\n");
+    for (size_t i = 0; i < s->count && i < ROWS_MAX; i++)
+        put_row(&s->at[i], out);
+    buf_str(out, "</table>\n");
+}

@@ -1,0 +1,165 @@
+/* walk_history_changes: lists the puts and removals of secrets that the logs' DOCUMENT entries record.
+ *
+ * A document is identified by the envelopes that still exist, or else by a node's details. */
+#include "orchestrator/admin/commands/audit/candidates.h"
+#include "orchestrator/admin/commands/audit/walk_history.h"
+#include <stdlib.h>
+#include <string.h>
+
+bool walk_history_change_has_version(const struct secret_change *change)
+{
+    return strcmp(change->action, "put") == 0 || strcmp(change->action, "reseal") == 0;
+}
+
+int walk_history_changes_begin(struct walk_history *c, struct err *err)
+{
+    const struct walk_history_filter *f = &c->filter;
+    struct secret_changes *s = &c->changes;
+    const bool selects_walks =
+        f->device != NULL || f->operation != NULL || f->use != NULL || f->digest.len > 0 || f->outcome != OUTCOME_COUNT;
+    s->are_wanted = !selects_walks && (c->has_details || f->secret != NULL);
+    if (f->secret == NULL)
+        return 0;
+    c->candidates = candidates_new(&c->history, f->secret);
+    if (c->candidates == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (!s->are_wanted || c->shelf->remote == NULL)
+        return 0;
+    size_t count = 0;
+    const struct candidate *named = candidates_named(c->candidates, &count);
+    s->held = calloc(count + 1, sizeof(*s->held));
+    if (s->held == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (; s->held_count < count; s->held_count++) {
+        const struct candidate *secret = &named[s->held_count];
+        struct err why = {.code = 0};
+        if (remote_secret_get(c->shelf->remote, secret->a.p, secret->b.p, &s->held[s->held_count], NULL, &why) != 0)
+            (void)fprintf(stderr, "enfilade: note: puts from before level 4 may be missing: %s\n", why.text);
+    }
+    return 0;
+}
+
+static const struct document *find_envelope(const struct walk_history *c, const uint8_t hash[HASH_LEN])
+{
+    const struct secret_changes *s = &c->changes;
+    for (const struct remote_secret *held = s->held; held != NULL && held < s->held + s->held_count; held++)
+        for (size_t i = 0; i < held->count; i++)
+            if (memcmp(held->envelopes[i]->hash, hash, HASH_LEN) == 0)
+                return held->envelopes[i];
+    return c->filter.secret != NULL ? shelf_find_hash(c->shelf->shelf, DOCUMENT_ENVELOPE, hash) : NULL;
+}
+
+struct signer_search {
+    const uint8_t *key;
+    const char *name;
+};
+
+static void find_signer(void *arg, struct document *d)
+{
+    struct signer_search *s = arg;
+    for (size_t i = 0; d->type == DOCUMENT_ROOT && i < d->root.owner_count; i++)
+        if (memcmp(d->root.owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0)
+            s->name = d->root.owners[i].key.name;
+    for (size_t i = 0; s->name == NULL && d->type == DOCUMENT_POLICY && i < d->policy.owner_count; i++)
+        if (memcmp(d->policy.owners[i].public, s->key, ED25519_PUBLIC_LEN) == 0)
+            s->name = d->policy.owners[i].name;
+}
+
+/* Returns a copy of the name, or without one the bytes in hex. NULL: out of memory. */
+static const char *keep_name(struct walk_history *c, const char *name, struct bytes otherwise)
+{
+    const size_t len = name != NULL ? strlen(name) : 2 * otherwise.len;
+    char *copy = arena_alloc(&c->memory, len + 1, 1);
+    if (copy != NULL && name != NULL)
+        memcpy(copy, name, len + 1);
+    else if (copy != NULL)
+        hex_encode(otherwise, copy);
+    return copy;
+}
+
+static int append(struct walk_history *c, struct secret_change change, struct err *err)
+{
+    struct secret_changes *s = &c->changes;
+    struct signer_search signer = {change.owner, NULL};
+    s->is_cut = s->count == SECRET_CHANGES_MAX;
+    if (s->is_cut)
+        return 0;
+    if (s->at == NULL)
+        s->at = calloc(SECRET_CHANGES_MAX, sizeof(*s->at));
+    shelf_each(c->shelf->shelf, find_signer, &signer);
+    change.action = keep_name(c, change.action, BYTES_NONE);
+    change.secret = keep_name(c, change.secret, BYTES_OF(change.id));
+    change.signer = keep_name(c, signer.name, BYTES_OF(change.owner));
+    if (s->at == NULL || change.action == NULL || change.secret == NULL || change.signer == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    s->at[s->count++] = change;
+    return 0;
+}
+
+int walk_history_changes_add(struct walk_history *c, const struct walk_record *p, struct err *err)
+{
+    const struct log_event *first = p->events[0];
+    const struct document *d = find_envelope(c, first->link_hash);
+    const struct envelope *e = d != NULL ? &d->envelope : NULL;
+    struct secret_change change = {
+        .time_ms = first->time_ms, .version = p->version, .action = p->action, .secret = p->secret};
+    if (e != NULL) {
+        change.version = e->generation;
+        change.action = e->origin == e->generation ? "put" : "reseal";
+        change.secret = e->secret_name;
+    }
+    memcpy(change.owner, e != NULL ? e->owner : p->owner, sizeof(change.owner));
+    memcpy(change.id, e != NULL ? e->id : p->id, sizeof(change.id));
+    memcpy(change.document_hash, first->link_hash, HASH_LEN);
+    c->stats.false_details_count += p->has_false_details;
+    const char *wanted = c->filter.secret;
+    if (change.action == NULL || (wanted != NULL && (change.secret == NULL || strcmp(change.secret, wanted) != 0)))
+        return 0;
+    return append(c, change, err);
+}
+
+static int compare_identities(const struct secret_change *a, const struct secret_change *b)
+{
+    int order = memcmp(a->owner, b->owner, sizeof(a->owner));
+    if (order == 0)
+        order = memcmp(a->id, b->id, sizeof(a->id));
+    if (order == 0)
+        order = (a->version > b->version) - (a->version < b->version);
+    return order != 0 ? order : strcmp(a->action, b->action);
+}
+
+static int newest_first(const void *x, const void *y)
+{
+    const struct secret_change *a = x, *b = y;
+    if (a->time_ms != b->time_ms)
+        return a->time_ms > b->time_ms ? -1 : 1;
+    return compare_identities(b, a);
+}
+
+static int by_identity_and_age(const void *x, const void *y)
+{
+    int order = compare_identities(x, y);
+    return order != 0 ? order : newest_first(y, x);
+}
+
+void walk_history_changes_finish(struct secret_changes *s)
+{
+    size_t kept = 1;
+    if (s->count == 0)
+        return;
+    qsort(s->at, s->count, sizeof(*s->at), by_identity_and_age);
+    for (size_t i = 1; i < s->count; i++)
+        if (compare_identities(&s->at[kept - 1], &s->at[i]) != 0)
+            s->at[kept++] = s->at[i];
+    s->count = kept;
+    qsort(s->at, s->count, sizeof(*s->at), newest_first);
+}
+
+void walk_history_changes_done(struct secret_changes *s)
+{
+    for (size_t i = 0; i < s->held_count; i++)
+        remote_secret_done(&s->held[i]);
+    free(s->held);
+    free(s->at);
+    *s = (struct secret_changes){.count = 0};
+}
