@@ -33,6 +33,7 @@
  *       FeedGet.reservations_after, Feed.records and .reservations; PayloadsGet, Payloads;
  *       a roster's lines `# successor`, the repair action CONSENTS, RepairAnswer.consents, TokenRepaired.consents;
  *       a change's `may-close`, `restore-since`, `lift-withdrawal` and `lift-device`;
+ *       EntryDetails, SaltsGet.with_details and .secret_id, Salt.details;
  *       versions and log indexes that a restore has raised; a status's device ids that begin with `revoked.`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
