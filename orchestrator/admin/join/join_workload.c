@@ -2,12 +2,12 @@
 #include "orchestrator/admin/join/join_workload.h"
 #include "common/crypto/ec.h"
 #include "common/crypto/kdf.h"
-#include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/attest/enrol.h"
 #include <stddef.h>
 #include <string.h>
 
 #define TYPE "join-workload/v1"
+#define FINGERPRINT_BYTES 16u /* of the body's SHA-256; see join_request.h */
 #define PCR_LEN ((size_t)1 + HASH_LEN)
 #define PCRS_MAX (JOIN_WORKLOAD_PCR_COUNT * PCR_LEN)
 
@@ -61,29 +61,33 @@ int join_workload_write(const struct join_workload *w, const char *network, stru
     return buf_ok(ret_body) ? 0 : err_set(err, ERR_TOO_LONG, "the request is longer than %u bytes", JOIN_WORKLOAD_MAX);
 }
 
-bool join_workload_has_check(const struct device *d, const char *fingerprint)
+static bool has_check(const struct device *d, const uint8_t fingerprint[FINGERPRINT_BYTES])
 {
-    uint8_t input[2 * HASH_LEN + JOIN_FINGERPRINT_LEN], hash[HASH_LEN];
-    if (strlen(fingerprint) != JOIN_FINGERPRINT_LEN)
-        return false;
+    uint8_t input[2 * HASH_LEN + FINGERPRINT_BYTES], hash[HASH_LEN];
     memcpy(input, d->key_hash, HASH_LEN);
     memcpy(input + HASH_LEN, d->ak_hash, HASH_LEN);
-    memcpy(input + (size_t)2 * HASH_LEN, fingerprint, JOIN_FINGERPRINT_LEN);
+    memcpy(input + (size_t)2 * HASH_LEN, fingerprint, FINGERPRINT_BYTES);
     sha256(BYTES_OF(input), hash);
     return hash[0] == 0 && hash[1] < 0x10;
+}
+
+bool join_workload_has_check(const struct device *d, const char *fingerprint)
+{
+    uint8_t value[FINGERPRINT_BYTES];
+    return hex_decode(bytes_str(fingerprint), value, sizeof(value)) == 0 && has_check(d, value);
 }
 
 int join_workload_add_check(const struct device *d, struct buf *body, struct err *err)
 {
     const size_t len = body->len;
-    char fingerprint[JOIN_FINGERPRINT_LEN + 1];
+    uint8_t hash[HASH_LEN];
     for (unsigned number = 0;; number++) { /* it takes 4,096 attempts on average */
         body->len = len;
         buf_printf(body, "# check: %u\n", number);
         if (!buf_ok(body))
             return err_set(err, ERR_TOO_LONG, "the request is longer than %u bytes", JOIN_WORKLOAD_MAX);
-        join_request_fingerprint(buf_view(body), fingerprint);
-        if (join_workload_has_check(d, fingerprint))
+        sha256(buf_view(body), hash);
+        if (has_check(d, hash))
             return 0;
     }
 }

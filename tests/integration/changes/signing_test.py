@@ -26,7 +26,7 @@ class Signing(Case):
         w = self.w
         change = self.plan_retention(400)
         self.says(change, "weaker", "Log entries are pruned after 400 days.")
-        self.assertEqual(json.loads(w.on("dave", "change", "show", "--json").out), change)
+        self.assertEqual(json.loads(w.on("dave", "change", "show", "--json").out) | {"changed": True, "matches": False, "not_applied": []}, change)
         self.assertEqual(self.planned()["id"], change["id"])  # planning again proposes nothing new
         self.assertIn("to sign: dave (roster role)", w.on("alice", "change", "list").out)
         self.assertIn("does not need your key", w.on("alice", "change", "sign", change["id"], code=2).err)

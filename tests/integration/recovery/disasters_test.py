@@ -60,7 +60,8 @@ class Disasters(unittest.TestCase):
 
     def fix_members(self):
         """`secret put` chooses the members freely, but the page's examples have n1 and n2 in one stage, and n3 and n4 in the other."""
-        self.net["c1"].run(r"sed -i -e '/name: gate/a\    operators: [alice, bob]' -e '/name: vault/a\    operators: [carol, frank]' policies/frank.yaml")
+        self.net["c1"].run(r"sed -i -e '/name: gate/a\    operators: [alice, bob]' "
+                           r"-e '/name: vault/a\    operators: [carol, frank]' policies/frank.yaml")
         self.net.do("c1", "plan network.yaml --allow-outage")
         self.net.sign("alice", "bob", "frank")
         self.net.do("frank", "secret put shop/db", stdin=VALUE.encode())
