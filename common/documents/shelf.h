@@ -90,7 +90,6 @@ bool shelf_binds(const struct shelf *s, enum document_type type);
  * what none after it may: a shelf that was offered it as well, before or after, takes what follows from it. Hand it out
  * beside the newest, for those who missed it: GetDocuments asks for it by the name SHELF_BASELINE. */
 #define SHELF_BASELINE "step"
-#define shelf_step shelf_baseline /* until its last callers are renamed */
 struct document *shelf_baseline(const struct shelf *s, enum document_type type);
 /* In the order in which another shelf can take them: roots (oldest first), roster, inventory, policies, envelopes,
  * status, chains. */
