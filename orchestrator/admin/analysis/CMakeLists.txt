@@ -26,4 +26,3 @@ target_sources(enf_admin PRIVATE
   recovery_findings.c
   secret_tolerance.c
 )
-target_sources(enf_admin PRIVATE ../change/describe_access.c ../change/describe_owners.c)

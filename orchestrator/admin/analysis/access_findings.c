@@ -61,7 +61,7 @@ void access_findings_add(struct access_findings *f, const struct access *a, cons
         group.persons[0] = i;
         if (a->people.at[i].person != i || owns_everything(&q))
             continue;
-        for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
+        for (enum access_effect effect = 0; effect <= ACCESS_DESTROYS; effect++) {
             const struct access_way *way = access_ways_find(&q, effect);
             if (way != NULL)
                 add(f, a->people.at[i].name, way, a->policy->name);
@@ -71,8 +71,7 @@ void access_findings_add(struct access_findings *f, const struct access *a, cons
 
 struct description access_findings_describe(const struct access_finding *f)
 {
-    static const char *const effects[ACCESS_EFFECTS] = {"read a secret", "read a secret that is stored later",
-                                                        "destroy a secret"};
+    static const char *const effects[] = {"read a secret", "read a secret that is stored later", "destroy a secret"};
     struct description text = {""};
     description_add(&text, "", "%s%s can %s under policy %s", f->who, f->way->holder == NULL ? " alone" : "",
                     effects[f->way->effect], f->first_policy);

@@ -159,7 +159,7 @@ static bool by_shares(const struct access_question *q)
 {
     for (size_t i = 0; q->envelope != NULL && i < q->envelope->sharing_count; i++)
         if (opens_sharing(q, &q->envelope->sharings[i]))
-            return true;
+            return !by_device_ca(q); /* otherwise the shares add nothing */
     return false;
 }
 
@@ -219,6 +219,13 @@ static bool by_withdrawal(const struct access_question *q)
            has_or_appoints(q, ROLE_STATUS);
 }
 
+/* ---- halting */
+
+static bool by_halt(const struct access_question *q)
+{
+    return has_or_appoints(q, ROLE_STATUS);
+}
+
 #define THRESHOLD_FIX(role) "Give the " role " role three holders and a threshold of 2"
 #define OWNER_FIX "Give the policy role to people who own no secrets"
 
@@ -257,6 +264,7 @@ static const struct access_way ways[] = {
      by_withdrawal},
     {"destroy", ACCESS_DESTROYS, NULL, "by signing `secret destroy` as its owner and as the policy role", OWNER_FIX,
      by_owner},
+    {"status", ACCESS_HALTS, NULL, "by using a status key, until the root role lifts that", NULL, by_halt},
 };
 
 const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect)
@@ -269,6 +277,6 @@ const struct access_way *access_ways_find(const struct access_question *q, enum 
 
 const char *access_ways_effect_name(enum access_effect effect)
 {
-    static const char *const names[ACCESS_EFFECTS] = {"read", "read_later", "destroy"};
+    static const char *const names[ACCESS_EFFECTS] = {"read", "read_later", "destroy", "halt"};
     return names[effect];
 }

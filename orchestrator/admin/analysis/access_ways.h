@@ -7,7 +7,8 @@
 enum access_effect {
     ACCESS_READS,
     ACCESS_READS_LATER, /* only what is sealed after they have acted */
-    ACCESS_DESTROYS,    /* for good; a halt or a withdrawal that the root role can lift does not count */
+    ACCESS_DESTROYS,    /* for good */
+    ACCESS_HALTS,       /* until the root role lifts that; any holder of a status key can, so it is no finding */
     ACCESS_EFFECTS
 };
 
@@ -22,13 +23,13 @@ struct access_way {
     enum access_effect effect;
     const char *holder; /* NULL, or who can do it, if that is somebody whom no document names */
     const char *how;    /* "by ..." */
-    const char *fix;    /* a sentence without its full stop */
+    const char *fix;    /* a sentence without its full stop; NULL for ACCESS_HALTS */
     bool (*is_open)(const struct access_question *q);
 };
 
 /* Returns the first way that is open to the group, or NULL. For an empty group, that is a way with a `holder`. */
 const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect);
-const char *access_ways_effect_name(enum access_effect effect); /* "read", "read_later" or "destroy" */
+const char *access_ways_effect_name(enum access_effect effect); /* "read", "read_later", "destroy" or "halt" */
 /* Returns whether the group has the operator of one of the envelope's members. */
 bool access_ways_has_member(const struct access_question *q);
 

@@ -17,8 +17,10 @@ target_sources(enf_admin PRIVATE
   change_signatures.c
   change_words.c
   describe.c
+  describe_access.c
   describe_attestation.c
   describe_former.c
+  describe_owners.c
   describe_policy.c
   describe_root.c
   restore_merge.c

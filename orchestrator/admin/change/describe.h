@@ -9,8 +9,8 @@
 #include "orchestrator/admin/change/change_words.h"
 #include "orchestrator/admin/remote/remote.h"
 
-/* Fills all sections but WORDS_SECRETS. `r` may be NULL, and is only asked for the names that belong to the ids of
- * secrets. ERR_DOCUMENTS: the change lacks a part that it replaces or adds. */
+/* Fills all sections, except for what change_impact.h adds. `r` may be NULL. It is asked only for the signed envelopes
+ * of secrets, and for parts that the change lacks. ERR_DOCUMENTS: the change lacks a part that it replaces or adds. */
 MUST_CHECK int describe_change(const struct change *c, struct remote *r, struct change_words *w, struct err *err);
 
 #endif

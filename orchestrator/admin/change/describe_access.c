@@ -9,10 +9,12 @@
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define WARNINGS_SHOWN 16u /* of one policy */
+#define ENVELOPES_MAX 1024u /* as many as `network status` examines */
+#define WARNINGS_SHOWN 16u  /* of one policy */
 
 enum side { BEFORE, AFTER, SIDES };
 
@@ -28,6 +30,8 @@ struct comparison {
     struct compared_policy *policies;
     size_t policy_count;
     struct access_names unused; /* new workloads that no policy admits */
+    struct document *envelopes[ENVELOPES_MAX];
+    size_t envelope_count;
     struct access_findings findings[SIDES];
 };
 
@@ -53,6 +57,8 @@ static void open_network(const struct change *c, size_t phases, const struct rem
         shelf_share_parts(r->shelf, ret->inventory->parts);
         shelf_share_parts(r->shelf, ret->status->parts);
     }
+    if (ret->status != c->base_status && ret->status->parts != NULL)
+        parts_share(ret->status->parts, c->base_status->parts);
     access_network_open(ret);
 }
 
@@ -255,6 +261,36 @@ static void describe_workloads(struct comparison *k, struct change_words *w)
 
 /* ---- people */
 
+static int keep_envelope(void *arg, struct document *d, struct err *err)
+{
+    struct comparison *k = arg;
+    (void)err;
+    if (k->envelope_count < ENVELOPES_MAX)
+        k->envelopes[k->envelope_count++] = document_ref(d);
+    return 0;
+}
+
+/* Only the envelopes show who holds the shares. Under the same conditions the guard reads them too, and it reports if
+ * that fails. */
+static void fetch_envelopes(struct comparison *k, struct remote *r)
+{
+    struct remote_envelopes list = {0};
+    struct err why = {0};
+    bool is_needed = k->network[BEFORE].roster != k->network[AFTER].roster;
+    bool has_secrets = false;
+    for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
+        is_needed |= p->has_new_rules;
+        has_secrets |= p->version[BEFORE] != NULL;
+    }
+    if (r == NULL || !is_needed || !has_secrets)
+        return;
+    (void)!remote_envelopes_list(r, NULL, NULL, &list, &why);
+    const size_t count = list.count < ENVELOPES_MAX ? list.count : ENVELOPES_MAX;
+    if (count > 0)
+        (void)!remote_batches_fetch(r, list.at, count, keep_envelope, k, &why);
+    remote_envelopes_done(&list);
+}
+
 static int find_people(struct comparison *k, enum side side, struct err *err)
 {
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++) {
@@ -264,6 +300,9 @@ static int find_people(struct comparison *k, enum side side, struct err *err)
         const int rc = access_open(&k->network[side], p->version[side], &a, err);
         if (rc == 0)
             access_findings_add(&k->findings[side], &a, NULL);
+        for (size_t i = 0; rc == 0 && i < k->envelope_count; i++)
+            if (strcmp(k->envelopes[i]->envelope.policy_name, p->version[side]->name) == 0)
+                access_findings_add(&k->findings[side], &a, &k->envelopes[i]->envelope);
         access_close(&a);
         TRY(rc);
     }
@@ -321,10 +360,11 @@ static int describe_warnings(const struct access_network *n, const struct docume
     return rc;
 }
 
-static int compare(struct comparison *k, struct change_words *w, struct err *err)
+static int compare(struct comparison *k, struct remote *r, struct change_words *w, struct err *err)
 {
     TRY(find_policies(k, err));
     describe_workloads(k, w);
+    fetch_envelopes(k, r);
     TRY(find_people(k, BEFORE, err));
     TRY(find_people(k, AFTER, err));
     describe_people(k, w);
@@ -334,12 +374,14 @@ static int compare(struct comparison *k, struct change_words *w, struct err *err
     return 0;
 }
 
-int describe_access(const struct change *c, const struct remote *r, struct change_words *w, struct err *err)
+int describe_access(const struct change *c, struct remote *r, struct change_words *w, struct err *err)
 {
     struct comparison k = {.change = c};
     open_network(c, 0, r, &k.network[BEFORE]);
     open_network(c, c->phase_count, r, &k.network[AFTER]);
-    const int rc = compare(&k, w, err);
+    const int rc = compare(&k, r, w, err);
+    while (k.envelope_count > 0)
+        document_unref(k.envelopes[--k.envelope_count]);
     free(k.policies);
     access_network_close(&k.network[BEFORE]);
     access_network_close(&k.network[AFTER]);

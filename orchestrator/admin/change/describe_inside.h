@@ -15,7 +15,7 @@ void describe_root(const struct document *before, const struct document *next, s
                    struct change_words *w);
 void describe_owners(const struct document *before, const struct document *next, struct remote *r,
                      struct change_words *w);
-MUST_CHECK int describe_access(const struct change *c, const struct remote *r, struct change_words *w, struct err *err);
+MUST_CHECK int describe_access(const struct change *c, struct remote *r, struct change_words *w, struct err *err);
 
 void describe_former(const struct roster *before, const struct roster *next, struct change_words *w);
 MUST_CHECK int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w,

@@ -28,9 +28,10 @@ class Access(changes.Case):
     def said(self, who, *arguments):
         return json.loads(self.w.on(who, *arguments, "--json").out)
 
-    def lint(self, old="", new=""):
-        """Lint's remarks under "Who could open alone", for the policy with one replacement in its text."""
-        draft = yaml.safe_load(self.policy.read_text().replace(old, new))
+    def lint(self, old="", new="", factors=None, **keys):
+        """Lint's remarks under "Who could open alone", for the policy with a replacement in its text, other factors or more keys."""
+        draft = yaml.safe_load(self.policy.read_text().replace(old, new)) | keys
+        draft["stages"] = [stage | {"factors": json.loads(json.dumps(factors or stage["factors"]))} for stage in draft["stages"]]
         path = self.w.home("alice") / "draft.yaml"
         path.write_text(yaml.safe_dump(draft | {"version": 9, "issued": "@issued@", "expires": "@expires@"}, sort_keys=False)
                         .replace("'@issued@'", "@issued@").replace("'@expires@'", "@expires@"))
@@ -57,6 +58,7 @@ class Access(changes.Case):
         self.assertEqual(set(self.groups("shop/db", "read")), pairs(ADMINS) | set(map(frozenset, itertools.product(gate, vault))))
         self.assertEqual(self.groups("shop/db", "read_later"), dict.fromkeys(pairs(ADMINS), "roster"))
         self.assertEqual(self.groups("shop/db", "destroy"), {frozenset(gate): "erase", frozenset(vault): "erase"})
+        self.assertEqual(self.groups("shop/db", "halt"), {frozenset({OPERATORS["c1"]}): "status"})
         text = self.w.on("bob", "secret", "show", "shop/db").out
         for words in ("n1 (alice, r1)", "It tolerates 1 node failure.", "\n  web-1\n", "\n  alice and bob, by "):
             self.assertIn(words, text)
@@ -69,6 +71,19 @@ class Access(changes.Case):
         self.assertEqual(roles("web-1", '"web-*"'), {"root", "inventory"})
         self.assertEqual(roles("web-1", "web-9"), {"root", "inventory"})
         self.assertIn("no-person", [remark["code"] for remark in self.lint("web-1", "web-9")])  # the role needs two people
+
+    def test_3_the_keys_of_one_person_are_combined(self):
+        def people(factors, **keys):
+            return {remark["subject"]: remark["text"] for remark in self.lint(factors=factors, **keys) if remark["code"] == "person"}
+        key = {row["name"]: row["key"] for row in self.w.described["holders"]}
+        spiffe = {"device_name": {"patterns": ["spiffe://example.net/web"]}}
+        self.assertEqual(list(people(spiffe)), ["the holder of a device CA's key"])
+        approvers = [{"name": "people", "people": [{"key": key[who]} for who in ("bob", "frank")]}]
+        for count, wanted in ((1, ["bob"]), (2, [])):  # Frank owns the secrets
+            approval = {"approvals": {"count": count, "of": "people", "text": "t", "within_s": 60}}
+            self.assertEqual(list(people({"all": [spiffe, approval]}, approvers=approvers)), wanted)
+        builds = {"name": "web", "signers": [key["carol"]], "threshold": 1, "least_version": 1, "measures": ["measurement"]}
+        self.assertIn("by signing code of their own", people({"evidence": {"format": "snp", "builds": builds}})["carol"])
 
     def test_4_a_revocation_is_a_loss_that_its_author_cannot_undo(self):
         self.w.enroll("web-2")
@@ -131,6 +146,7 @@ class Access(changes.Case):
         self.assertEqual({(row["who"], row["way"], row["policy"]) for row in found}, {("bob", "shares", "narrow"), ("bob", "erase", "narrow")})
         self.assertEqual(page.read_text().count("<figure>"), 2)
         self.assertIn("bob alone can destroy a secret under policy narrow", page.read_text())
+        self.says(self.said("alice", "plan", "--renew", "--dry-run"), "warnings", "As before, bob alone can read a secret under policy narrow")
 
 
 if __name__ == "__main__":

@@ -109,7 +109,7 @@ static void write_groups(const struct access_groups *all, struct buf *out)
 static void write_text(const struct showing *s, struct buf *out)
 {
     static const char *const headings[ACCESS_EFFECTS] = {"read it", "read the versions that are stored later",
-                                                         "destroy it"};
+                                                         "destroy it", "halt it"};
     write_members(s, out);
     write_workloads(s, out);
     for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
