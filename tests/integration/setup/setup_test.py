@@ -41,7 +41,7 @@ class Setup(unittest.TestCase):
 
     def test_each_step_can_be_repeated_without_effect(self):
         for name, line in setup_page.steps():
-            if name is not None and re.match("enfilade (?!secret get|enroll)", line):
+            if name is not None and re.match("enfilade (?!secret get)", line):
                 with self.subTest(line):
                     line = line.replace("INVITATION", self.first_invitation).replace("CHANGE", self.first_change)
                     line = line.replace("device:/dev/tpmrm0", "swtpm:path=/var/lib/tpm/tpm")

@@ -1,6 +1,7 @@
 /* enroll_command: `enfilade enroll`, which asks to add this machine as a workload and waits until it is enrolled. */
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/commands/enroll/enrollee.h"
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/join/join_items.h"
@@ -23,6 +24,7 @@ struct enrolment {
     struct enrollee me;
     struct join_link link;
     bool has_posted;
+    uint8_t files_before[HASH_LEN];
     uint8_t challenges[CHALLENGES_MAX][HASH_LEN]; /* the hashes of the last ones that were handled */
     size_t challenge_count;
     struct err reported; /* the last reason for waiting that was printed */
@@ -33,6 +35,13 @@ static void report(struct enrolment *e, const char *text)
     if (!e->json && strcmp(e->reported.text, text) != 0)
         (void)fprintf(stderr, "enfilade: %s\n", text);
     words_copy(e->reported.text, sizeof(e->reported.text), text);
+}
+
+static bool has_changed_files(const struct enrolment *e)
+{
+    uint8_t files[HASH_LEN];
+    config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, files);
+    return memcmp(files, e->files_before, HASH_LEN) != 0;
 }
 
 static int print_rows(const struct enrolment *e, const char *const rows[][2], size_t count, const char *more,
@@ -46,6 +55,7 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
         json_open(&j, NULL, '{');
         for (size_t i = 0; i < count; i++)
             json_text(&j, rows[i][0], rows[i][1]);
+        json_flag(&j, "changed", has_changed_files(e));
         json_close(&j, '}');
         buf_str(&out, "\n");
     } else {
@@ -87,11 +97,10 @@ static int print_request(const struct enrolment *e, struct bytes body, struct er
     char fingerprint[JOIN_FINGERPRINT_LEN + 1], key[2 * HASH_LEN + 1], lines[256];
     hex_encode(BYTES_OF(e->me.row.key_hash), key); /* holders compare it with `enfilade change show` */
     join_request_fingerprint(body, fingerprint);
-    const char *const rows[][2] = {{"workload", e->me.row.id},
-                                   {"state", "pending"},
-                                   {"fingerprint", fingerprint},
-                                   {"key", key},
-                                   {"next", "have it added to the network file; this command waits for that change"}};
+    const char *next = e->wait_ms > 0 ? "have it added to the network file; this command waits for that change"
+                                      : "have it added to the network file, and run this command without --wait 0";
+    const char *const rows[][2] = {
+        {"workload", e->me.row.id}, {"state", "pending"}, {"fingerprint", fingerprint}, {"key", key}, {"next", next}};
     (void)snprintf(lines, sizeof(lines), "\nworkloads:\n  - {name: %s, fingerprint: %s}\n", e->me.row.id, fingerprint);
     return print_rows(e, rows, sizeof(rows) / sizeof(rows[0]), lines, err);
 }
@@ -201,19 +210,20 @@ static int check_enrolled(struct enrolment *e, bool *ret, struct err *why, struc
     return 0;
 }
 
-static int await_enrolment(struct enrolment *e, struct err *err)
+static int await_enrolment(struct enrolment *e, bool *ret_is_enrolled, struct err *err)
 {
     for (;;) {
         struct err why = {0}, ignored = {0};
-        bool is_enrolled = false;
         if (join_link_refresh(&e->link, &why) == 0) /* a minority could hide a newer root */
-            TRY(check_enrolled(e, &is_enrolled, &why, err));
-        if (is_enrolled)
+            TRY(check_enrolled(e, ret_is_enrolled, &why, err));
+        if (*ret_is_enrolled)
             return 0;
         if (!e->has_posted)
             TRY(post_request(e, err));
         else if (join_link_is_post_due(&e->link))
             (void)post_request(e, &ignored);
+        if (e->wait_ms == 0)
+            return 0;
         if (e->options.tpm.tcti != NULL)
             (void)!join_items_find(e->link.remote, join_items_topic(e->me.row.key_hash, "challenge"), handle_challenge,
                                    e, &ignored);
@@ -258,6 +268,7 @@ static int configure_image(struct enrolment *e, struct err *err)
     struct invitation invitation;
     TRY(check_image_options(&e->options, err));
     TRY(enrollee_open(&e->options, &e->me, err));
+    config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
     TRY(choose_invitation(e, &invitation, err));
     TRY(join_link_open(&invitation, &e->link, err));
     TRY(join_link_refresh(&e->link, err)); /* a minority could hide a newer root */
@@ -275,12 +286,16 @@ static int enrol(struct enrolment *e, struct err *err)
 {
     struct invitation invitation;
     TRY(enrollee_open(&e->options, &e->me, err));
+    config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
     TRY(choose_invitation(e, &invitation, err));
     TRY(enrollee_read_keys(&e->me, err));
     int rc = join_link_open(&invitation, &e->link, err);
     if (rc != 0)
         return e->me.config == NULL ? rc : err_wrap(err, rc, "with the root that %s pins", e->me.config_path.text);
-    TRY(await_enrolment(e, err));
+    bool is_enrolled = false;
+    TRY(await_enrolment(e, &is_enrolled, err));
+    if (!is_enrolled)
+        return 0;
     TRY(enrollee_write_config(&e->me, e->link.remote, err));
     return print_result(e, err);
 }
@@ -289,8 +304,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct enrolment *e = arguments;
     e->invitation = operands.at[0];
-    e->wait_ms = UINT64_MAX;
-    if (e->wait != NULL)
+    e->wait_ms = e->wait == NULL ? UINT64_MAX : 0;
+    if (e->wait != NULL && strcmp(e->wait, "0") != 0)
         TRY(cli_span(e->wait, "wait", &e->wait_ms, err));
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
     int rc = e->options.for_image != NULL ? configure_image(e, err) : enrol(e, err);
@@ -313,7 +328,8 @@ static const struct command_option options[] = {
                 "The attestation key: one of these four types, or a handle (0x81...)."),
     OPTION_FLAG(struct enrolment, options.tpm.software, "software-tpm",
                 "Allow a software TPM even if TCTI does not identify it as one."),
-    OPTION_TEXT(struct enrolment, wait, "wait", "SPAN", "Give up after SPAN, such as 1h (default: wait indefinitely)."),
+    OPTION_TEXT(struct enrolment, wait, "wait", "SPAN",
+                "Give up after SPAN, such as 1h (default: wait indefinitely). With 0, only post the request."),
     OPTION_TEXT(struct enrolment, options.dir, "dir", "DIR",
                 "The directory for client.yaml, the key and the certificate (default: /etc/enfilade)."),
     OPTION_TEXT(struct enrolment, options.for_image, "for-image", "PATH",
