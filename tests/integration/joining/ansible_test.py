@@ -50,6 +50,7 @@ class Ansible(unittest.TestCase):
         done = execute(["ansible-playbook", "-i", "inventory.yml", "-e", "@secrets.json", EXAMPLE / "setup.yml"], environment, 300, b"", home)
         self.assertEqual(done.code, 0, done.out[-6000:] + done.err)
         self.assertNotIn(VALUE, done.out + done.err)
+        self.assertNotIn("WARNING", done.err)
         return {host: int(count) for host, count in re.findall(r"(?m)^(\S+) +: ok=\d+ +changed=(\d+)", done.out)}
 
     def state(self):
