@@ -319,7 +319,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct enrolment, options.tpm.tcti, "tcti", "TCTI",
                 "Its TPM, such as device:/dev/tpmrm0. Without it, only the device key is enrolled."),
     OPTION_TEXT(struct enrolment, options.pcrs, "pcrs", "LIST",
-                "The PCRs to report (default: 4 and 7, and those of 8, 9 and 11 that hold a measurement)."),
+                "The PCRs to report. The default is 4 and 7, those of 8, 9 and 11 to 13 that hold a measurement, and "
+                "always 12 and 13 together with 11."),
     OPTION_TEXT(struct enrolment, options.tpm.ek_cert, "ek-cert", "FILE",
                 "The certificate of the endorsement key, if the TPM does not store it."),
     OPTION_TEXT(struct enrolment, options.tpm.ek, "ek", "TYPE",
