@@ -410,6 +410,8 @@ static void on_message(void *arg, struct message *m)
         on_root_page(f, &m->documents);
     else if (m->type == MESSAGE_DOCUMENTS)
         on_documents(f, &m->documents);
+    else if (code == ERR_REFUSED) /* its usual text is about approvers */
+        fail_with(f, code, "it does not accept this node as a member, so one of the two has an older roster or status");
     else
         fail_with(f, code, err_advice_text(code));
     message_free(m);
