@@ -17,6 +17,7 @@ class Emergency(Case):
         w = self.w
         for who, words, advice in (("alice", "revoke web-1", "must run this command: example.net/c1"),
                                    ("frank", "halt network", "must run this command: example.net/c1"),
+                                   ("frank", "halt network", "give the status key with --key"),
                                    ("c1", "revoke web-1 wbe-2", "has the name 'wbe-2'"),
                                    ("c1", "revoke --node web-1", "no node 'web-1'"),
                                    ("c1", "revoke --node --workload web-1", "at most one"),

@@ -46,7 +46,7 @@ static int check_signer(struct job *j, struct err *err)
         return 0;
     return err_set(err, ERR_USAGE,
                    "nothing was %s, because your key is not a status key. One of these must run this command:%.*s. "
-                   "On a host that runs the signer, run it as root",
+                   "On a host that runs the signer, run it as root. Elsewhere, give the status key with --key",
                    j->command->verb, (int)j->holders.len, (const char *)j->holders.p);
 }
 

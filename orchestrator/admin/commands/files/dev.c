@@ -276,7 +276,9 @@ const struct command command_dev_start = {
         "The network has four HSM nodes with software tokens, a configuration server and a status signer. It runs as "
         "the calling user, on loopback addresses of its own, so several can run at once. The logs and process ids are "
         "in DIR/run. It needs the packages enfilade-node and softhsm2.\n\n"
-        "DIR holds all keys unencrypted, so such a network does not protect its secrets.",
+        "DIR holds all keys unencrypted, so such a network does not protect its secrets. Commands use the owner's key. "
+        "To act in a role, pass its key from DIR/net/keys, as in `enfilade halt network --key "
+        "DIR/net/keys/status.pem`.",
     .locks_memory = true,
     .is_evaluated = true,
     .example = "eval \"$(enfilade dev start demo)\"\n"
