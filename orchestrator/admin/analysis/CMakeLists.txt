@@ -5,6 +5,8 @@ target_sources(enf_admin PRIVATE
   access_ways.c
   access_workloads.c
   build_findings.c
+  cases.c
+  cases_run.c
   diff.c
   diff_envelopes.c
   diff_rules.c
@@ -22,6 +24,7 @@ target_sources(enf_admin PRIVATE
   policy_body.c
   policy_context.c
   policy_devices.c
+  policy_draft.c
   policy_shape.c
   recovery_findings.c
   secret_tolerance.c

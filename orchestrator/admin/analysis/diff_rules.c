@@ -4,11 +4,13 @@
  * has become stricter. A new policy key needs code here. */
 #include "common/admission/guest.h"
 #include "common/admission/rules.h"
+#include "common/base/clock.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/analysis/build_findings.h"
 #include "orchestrator/admin/analysis/diff_inside.h"
 #include "orchestrator/admin/analysis/recovery_findings.h"
+#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include "orchestrator/cli/description.h"
@@ -329,6 +331,21 @@ static void compare_policies(const struct pass *p, const struct document *from, 
         compare_class(p, a, b, &b->classes[i]);
 }
 
+static void compare_end_dates(const struct document *was, const struct document *now, struct diagnostics *r)
+{
+    char before[CLOCK_TEXT_LEN + 1], after[CLOCK_TEXT_LEN + 1];
+    if (policy_end_ms(was) == policy_end_ms(now))
+        return;
+    clock_text(was->expires_ms, before);
+    clock_text(now->expires_ms, after);
+    if (policy_end_ms(now) == 0)
+        diagnostics_warn(r, TOPIC_WEAKER, "expires", "", "it no longer ends at %s", before);
+    else if (policy_end_ms(was) != 0 && now->expires_ms > was->expires_ms)
+        diagnostics_warn(r, TOPIC_WEAKER, "expires", "", "it ends at %s instead of %s", after, before);
+    else
+        diagnostics_note(r, TOPIC_CHANGED, "expires", "", "it now ends at %s, and its secrets then close", after);
+}
+
 void diff_rules(const struct document *was, const struct document *now, struct diagnostics *r)
 {
     struct pass forward = {r, time_zones_span(now), true}, back = {r, time_zones_span(now), false};
@@ -338,6 +355,7 @@ void diff_rules(const struct document *was, const struct document *now, struct d
     else if (now->version <= was->version)
         diagnostics_note(r, TOPIC_CHANGED, "version", "", "nodes accept it only with a version above %" PRIu64,
                          was->version);
+    compare_end_dates(was, now, r);
     compare_policies(&forward, was, now);
     compare_policies(&back, now, was);
     build_findings_diff(&was->policy, &now->policy, r);

@@ -2,25 +2,28 @@
 #include "orchestrator/admin/analysis/policy_context.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/spec.h"
 #include "orchestrator/admin/base/template.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define DRAFT_NETWORK "draft.example"
 #define DRAFT_LIFE_MS (UINT64_C(90) * 86400000)
 
 /* ---- drafts */
 
-struct draft {
+struct filling {
     struct template_values values;
     struct arena memory; /* of their texts */
 };
 
-static int add_value(struct draft *d, struct bytes name, struct bytes value, struct err *err)
+static int add_value(struct filling *d, struct bytes name, struct bytes value, struct err *err)
 {
     char *both = arena_alloc(&d->memory, 1, name.len + value.len + 2);
     if (both == NULL)
@@ -31,7 +34,7 @@ static int add_value(struct draft *d, struct bytes name, struct bytes value, str
 }
 
 /* Adds a placeholder key for each @owner:NAME@ or @approver:NAME@. No one has its private half. */
-static int add_placeholder_keys(struct draft *d, const char *text, const char *begin, struct err *err)
+static int add_placeholder_keys(struct filling *d, const char *text, const char *begin, struct err *err)
 {
     for (const char *at = text; (at = strstr(at, begin)) != NULL; at++) {
         const char *name = at + strlen(begin);
@@ -49,7 +52,7 @@ static int add_placeholder_keys(struct draft *d, const char *text, const char *b
     return 0;
 }
 
-static int add_values(struct draft *d, const struct policy_context *s, const char *text, struct err *err)
+static int add_values(struct filling *d, const struct policy_context *s, const char *text, struct err *err)
 {
     char time[CLOCK_TEXT_LEN + 1];
     for (size_t i = 0; i < s->set.count; i++) { /* the first value of a name counts */
@@ -84,7 +87,7 @@ static bool is_draft(const char *text)
 /* Other files stay as they are. */
 static int fill_draft(const struct policy_context *s, struct buf *file, struct err *err)
 {
-    struct draft d = {.values.count = 0};
+    struct filling d = {.values.count = 0};
     struct buf plain;
     const char *text = normalize_text(buf_view(file), &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
     int rc = 0;
@@ -99,19 +102,61 @@ static int fill_draft(const struct policy_context *s, struct buf *file, struct e
     return rc;
 }
 
+/* ---- the policy */
+
+static int read_in_force(const struct policy_context *s, const char *name, struct buf *ret_file, struct err *err)
+{
+    struct loader l;
+    int rc = loader_open(&(struct loader_source){.config = cli_config(s->config), .accepts_minority = true}, &l, err);
+    const struct document *policy = rc == 0 ? shelf_policy_in_force(l.shelf, bytes_str(name)) : NULL;
+    buf_init(ret_file, NOTE_MAX);
+    if (rc != 0)
+        rc = err_wrap(err, rc, "there is no file %s, and the network's policies cannot be read", name);
+    else if (policy == NULL)
+        rc = err_set(err, ERR_CONFIG, "there is no file %s, and no policy of that name is in force", name);
+    else
+        buf_put(ret_file, policy->note);
+    loader_close(&l);
+    return rc;
+}
+
+static bool is_policy_name(const char *operand)
+{
+    const bool is_file = access(operand, F_OK) == 0 && !path_is_directory(operand);
+    return !is_file && name_ok(bytes_str(operand)) && !policy_draft_has_extension(operand);
+}
+
+/* A text with a version and both dates is read as it would be signed. Any other is read as `plan` reads it. */
+static int parse(struct policy_context *s, struct bytes file, const char *path, struct buf *ret_text,
+                 struct document **ret, struct err *err)
+{
+    struct policy_draft draft;
+    char said[USER_TEXT_NOTICE_MAX];
+    s->has_assumed_version = policy_draft_read(file, path, &draft, &(struct err){.code = 0}) == 0 && !draft.is_complete;
+    int rc = s->has_assumed_version ? policy_draft_document(&draft, path, s->last_version + 1, s->now_ms, ret, err)
+                                    : precheck_read(file, path, ret_text, said, ret, err);
+    policy_draft_done(&draft);
+    if (rc == 0 && s->has_assumed_version) {
+        buf_init(ret_text, DOCUMENT_MAX);
+        buf_put(ret_text, (*ret)->text);
+    }
+    if (rc == 0)
+        s->last_version = (*ret)->version;
+    return rc;
+}
+
 int policy_context_read_policy(struct policy_context *s, const char *path, struct buf *ret_file, struct document **ret,
                                struct err *err)
 {
     struct buf file, text = {.p = NULL};
     struct document *d = NULL;
-    char said[USER_TEXT_NOTICE_MAX];
     if (s->now_ms == 0)
         s->now_ms = cli_now_s_ms();
-    int rc = file_read(path, NOTE_MAX, &file, err);
+    int rc = is_policy_name(path) ? read_in_force(s, path, &file, err) : file_read(path, NOTE_MAX, &file, err);
     if (rc == 0 && fill_draft(s, &file, err) != 0)
         rc = err_wrap(err, err->code, "%s", path);
     if (rc == 0)
-        rc = precheck_read(buf_view(&file), path, &text, said, &d, err);
+        rc = parse(s, buf_view(&file), path, &text, &d, err);
     if (rc == 0 && d->type != DOCUMENT_POLICY)
         rc = err_set(err, ERR_USAGE, "%s is not a policy: its type is %s", path, document_type_name(d->type));
     buf_done(&file);

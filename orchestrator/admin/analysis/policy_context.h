@@ -25,6 +25,8 @@ struct policy_context { /* zero it, and then set the options */
     bool json;
 
     uint64_t now_ms;             /* the issue time of drafts */
+    uint64_t last_version;       /* of the policy that was read last; a draft without a version gets the next */
+    bool has_assumed_version;    /* that policy was such a draft */
     const struct roster *roster; /* this and the next three are NULL if unknown */
     struct document *root, *inventory, *status;
     struct envelope_group *groups; /* of this policy's envelopes; the newest generation of each */
@@ -47,7 +49,11 @@ struct policy_context { /* zero it, and then set the options */
                     "Use the nodes of the network that `network init` would create from this file."),                  \
         POLICY_CONTEXT_SET_ROW(type, member), OPTION_JSON(type, member.json)
 
-/* Reads a signed policy, an unsigned one, or a draft for `network init`, whose dates and keys get placeholder
+#define POLICY_CONTEXT_HELP                                                                                            \
+    "A policy can be given as a file that `enfilade plan` takes, a signed note, a draft for `network init`, or "       \
+    "the name of a policy that is in force."
+
+/* Reads what POLICY_CONTEXT_HELP lists. The dates and keys of a draft for `network init` get placeholder
  * values. If ret_file is not NULL, it receives the text, and the caller calls buf_done on it, also after an error. */
 MUST_CHECK int policy_context_read_policy(struct policy_context *s, const char *path, struct buf *ret_file,
                                           struct document **ret, struct err *err);

@@ -6,12 +6,8 @@ bool policy_end_is_marked(struct bytes text)
 {
     static const char key[] = "expires: ";
     const size_t key_len = strlen(key), mark_len = strlen(POLICY_END_MARK);
-    for (struct cursor c = {text}; c.left.len > 0;) {
-        struct bytes line;
-        if (cursor_line(&c, &line) != 0) {
-            line = c.left;
-            c.left = BYTES_NONE;
-        }
+    struct bytes line;
+    for (struct cursor c = {text}; cursor_line(&c, &line) == 0;) {
         if (line.len > key_len + mark_len && memcmp(line.p, key, key_len) == 0 &&
             memcmp(line.p + line.len - mark_len, POLICY_END_MARK, mark_len) == 0)
             return true;

@@ -9,7 +9,7 @@
 
 #define POLICY_END_MARK " # end date"
 
-/* Does this text, which may be a single line, have a marked `expires`? */
+/* Does this text have a marked `expires`? */
 bool policy_end_is_marked(struct bytes text);
 /* Returns the end date, or 0 if the document is no policy or has none. */
 uint64_t policy_end_ms(const struct document *d);

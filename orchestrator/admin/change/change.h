@@ -36,8 +36,7 @@
 #define CHANGE_LIFT_GAP 1000000u /* how far a status that lifts halts is ahead, so that no renewal overtakes it */
 
 #define CHANGE_DAY_MS (24ull * 3600 * 1000)
-#define CHANGE_LIFETIME_MS (425 * CHANGE_DAY_MS)         /* of a new root, roster or inventory */
-#define CHANGE_POLICY_LIFETIME_MS (3650 * CHANGE_DAY_MS) /* of a new policy */
+#define CHANGE_LIFETIME_MS (425 * CHANGE_DAY_MS) /* of a new root, roster or inventory */
 #define CHANGE_RENEW_AHEAD_MS (60 * CHANGE_DAY_MS)
 
 enum change_edit_kind {

@@ -2,6 +2,8 @@
 #include "orchestrator/admin/change/change_draft.h"
 #include "common/base/clock.h"
 #include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/publish/next_version.h"
 #include <string.h>
 
@@ -173,7 +175,7 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
 
 int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms, struct err *err)
 {
-    const uint64_t span_ms = old->type == DOCUMENT_POLICY ? CHANGE_POLICY_LIFETIME_MS : CHANGE_LIFETIME_MS;
+    const uint64_t span_ms = old->type == DOCUMENT_POLICY ? POLICY_LIFETIME_MS : CHANGE_LIFETIME_MS;
     struct buf text;
     TRY(next_version_text(d->base, old, now_ms, span_ms, &text, err));
     change_draft_document(d, buf_view(&text));
@@ -197,7 +199,8 @@ static bool is_halted(const struct shelf *base, const char *policy)
 
 bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms)
 {
-    return policy != NULL && policy->expires_ms < now_ms + CHANGE_LIFETIME_MS && !is_halted(base, policy->name);
+    return policy != NULL && policy_end_ms(policy) == 0 && policy->expires_ms < now_ms + CHANGE_LIFETIME_MS &&
+           !is_halted(base, policy->name);
 }
 
 bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms)
@@ -206,7 +209,8 @@ bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms)
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *d = shelf_find(base, e->type, bytes_str(e->name));
-        if (d != NULL && d->expires_ms < now_ms + CHANGE_RENEW_AHEAD_MS && !is_halted(base, d->name))
+        if (d != NULL && policy_end_ms(d) == 0 && d->expires_ms < now_ms + CHANGE_RENEW_AHEAD_MS &&
+            !is_halted(base, d->name))
             return true;
     }
     return false;

@@ -5,8 +5,8 @@
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/documents/roster_successors.h"
-#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
@@ -205,7 +205,7 @@ static int save_policy(const struct document *policy, const char *directory, str
     struct buf text;
     (void)snprintf(name, sizeof(name), "%s.yaml", policy->name);
     buf_init(&text, DOCUMENT_MAX);
-    policy_body_write(policy->text, &text);
+    policy_draft_write(policy, &text);
     int rc = buf_ok(&text) ? file_write(path_in(directory, name).text, buf_view(&text), 0644, err)
                            : err_set(err, ERR_NOMEM, "out of memory");
     buf_done(&text);

@@ -4,6 +4,7 @@
  * follow in the next phase. */
 #include "orchestrator/admin/commands/plan/plan.h"
 #include "common/base/file.h"
+#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
@@ -92,6 +93,10 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
         const bool differs = draft != NULL && plan_policy_differs(p, draft);
         if (policy == NULL || plan_drops_policy(p, e) || (differs && !defers_edits))
             continue;
+        if (!differs && p->options->renews && policy_end_ms(policy) != 0)
+            (void)fprintf(stderr,
+                          "enfilade: policy %s keeps its end date; to postpone it, change `expires` in its file\n",
+                          policy->name);
         if (!differs && p->options->renews && !p->options->skips_policies &&
             change_draft_policy_is_due(p->live->shelf, policy, p->now_ms))
             TRY(change_draft_renew(d, policy, p->now_ms, err));
@@ -214,7 +219,6 @@ static void planning_done(struct planning *p)
     buf_done(&p->inventory);
     parts_unref(p->inventory_parts);
     for (size_t i = 0; i < p->policy_count; i++) {
-        buf_done(&p->policies[i].body);
         buf_done(&p->policies[i].unwritten);
         document_unref(p->policies[i].document);
     }

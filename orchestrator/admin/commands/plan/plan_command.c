@@ -1,6 +1,7 @@
 /* plan_command: `enfilade plan` makes a change, shows it, and posts it or writes it to a file. */
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_impact.h"
@@ -128,8 +129,10 @@ static bool is_same_phase(const struct change_phase *a, const struct change_phas
     bool is_same = a->document_count == b->document_count && a->edit_count == b->edit_count;
     for (size_t i = 0; is_same && i < a->document_count; i++) {
         const struct document *x = a->documents[i].next, *y = b->documents[i].next;
+        const bool has_same_span = x->expires_ms - x->issued_ms == y->expires_ms - y->issued_ms;
+        const bool has_same_end = policy_end_ms(x) == policy_end_ms(y);
         is_same = bytes_equal(x->text, y->text) ||
-                  (succession_renews(x, y) && x->expires_ms - x->issued_ms == y->expires_ms - y->issued_ms);
+                  (succession_renews(x, y) && has_same_end && (has_same_span || policy_end_ms(x) != 0));
     }
     for (size_t i = 0; is_same && i < a->edit_count; i++)
         is_same = a->edits[i].kind == b->edits[i].kind && strcmp(a->edits[i].name, b->edits[i].name) == 0;

@@ -1,6 +1,7 @@
 /* plan_first_policy: writes a first policy for each owner whom no policy lists. */
 #include "common/admission/impact.h"
 #include "common/documents/revoked.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_shape.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
@@ -52,7 +53,11 @@ static void write_copy(const struct policy_file *from, const char *name, struct 
                        struct buf *out)
 {
     struct bytes line;
-    for (struct cursor c = {buf_view(&from->body)}; cursor_line(&c, &line) == 0; buf_str(out, "\n")) {
+    struct buf draft;
+    buf_init(&draft, DOCUMENT_MAX);
+    policy_draft_write(from->document, &draft);
+    out->failed |= !buf_ok(&draft);
+    for (struct cursor c = {buf_view(&draft)}; cursor_line(&c, &line) == 0; buf_str(out, "\n")) {
         const uint8_t *at = memmem(line.p, line.len, old_key.p, old_key.len);
         if (line.len > 5 && memcmp(line.p, "name:", 5) == 0) {
             buf_printf(out, "name: %s", name);
@@ -64,6 +69,7 @@ static void write_copy(const struct policy_file *from, const char *name, struct 
             buf_put(out, line);
         }
     }
+    buf_done(&draft);
 }
 
 static int copy_policy(struct planning *p, const struct policy_file *from, const struct note_key *old,

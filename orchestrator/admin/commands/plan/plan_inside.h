@@ -9,7 +9,6 @@
 
 struct policy_file {
     struct path path;
-    struct buf body;           /* without version and dates */
     struct document *document; /* as the next version */
     struct buf unwritten;      /* the text of a first policy, which is saved once the plan has succeeded */
 };

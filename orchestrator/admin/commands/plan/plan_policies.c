@@ -1,22 +1,22 @@
 /* plan_policies: reads the directory of drafts, and gives each of them the next version and new dates. */
-#include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
+#include "common/documents/diagnose.h"
 #include "common/documents/restore_floor.h"
-#include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/analysis/cases_run.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/precheck.h"
-#include "orchestrator/admin/base/time_zones.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/base/words.h"
 #include <dirent.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
-#define HEAD_LINES 3u /* enfilade, network and name, which draft_convert puts first */
+#define DEPTH_MAX 8u /* of subdirectories, which also ends a loop of symbolic links */
 
 struct policy_file *plan_find_policy(const struct planning *p, const char *name)
 {
@@ -29,119 +29,213 @@ struct policy_file *plan_find_policy(const struct planning *p, const char *name)
 bool plan_policy_differs(const struct planning *p, const struct policy_file *draft)
 {
     const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->document->name));
-    struct draft body = {0};
-    bool differs = newest == NULL || policy_body_convert(newest->text, &body, &(struct err){.code = 0}) != 0 ||
-                   !bytes_equal(buf_view(&body.text), buf_view(&draft->body));
-    draft_done(&body);
-    return differs;
+    return newest == NULL || !policy_draft_is_same(newest, draft->document);
 }
 
 /* ---- one draft */
 
-/* Inserts version, issued and expires after the head, and keeps the positions in step with the lines. */
-static void add_version(const struct planning *p, const struct draft *body, uint64_t version, struct draft *ret)
+static int add_draft(struct planning *p, const char *path, const struct policy_draft *d, struct err *err)
 {
-    static const struct draft_position added[3] = {{1, 1}, {1, 1}, {1, 1}};
-    struct cursor lines = {buf_view(&body->text)}, places = {buf_view(&body->places)};
-    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
-    struct bytes line, place;
-    buf_init(&ret->text, DOCUMENT_MAX);
-    buf_init(&ret->places, body->places.max);
-    for (size_t i = 0; i < HEAD_LINES && cursor_line(&lines, &line) == 0; i++) {
-        buf_put(&ret->text, BYTES(line.p, line.len + 1));
-        if (cursor_take(&places, sizeof(*added), &place) == 0)
-            buf_put(&ret->places, place);
-    }
-    clock_text(p->now_ms, issued);
-    clock_text(p->now_ms + CHANGE_POLICY_LIFETIME_MS, expires);
-    buf_printf(&ret->text, "version: %" PRIu64 "\nissued: %s\nexpires: %s\n", version, issued, expires);
-    buf_put(&ret->places, BYTES_OF(added));
-    buf_put(&ret->text, lines.left);
-    buf_put(&ret->places, places.left);
-}
-
-static int read_policy_name(const struct planning *p, struct bytes body, const char *path, name_text ret,
-                            struct err *err)
-{
-    char type[32], network[NAME_MAX_LEN + 1];
-    const struct yaml_claim claims[] = {
-        {"enfilade", type, sizeof(type)}, {"network", network, sizeof(network)}, {"name", ret, sizeof(name_text)}};
-    if (yaml_claims(body, claims, sizeof(claims) / sizeof(claims[0]), err) != 0)
-        return err_wrap(err, ERR_CONFIG, "%s", path);
-    if (strcmp(type, "policy/v1") != 0 || ret[0] == '\0' || strcmp(network, p->file->network) != 0)
+    const struct policy_file *other = plan_find_policy(p, d->name);
+    const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(d->name));
+    if (d->name[0] == '\0' || strcmp(d->network, p->file->network) != 0)
         return err_set(err, ERR_CONFIG, "%s: a policy needs `enfilade: policy/v1`, `network: %s` and a `name`", path,
                        p->file->network);
-    return 0;
-}
-
-static int parse_next(const struct planning *p, const struct draft *body, const char *path, struct document **ret,
-                      struct err *err)
-{
-    struct draft next;
-    name_text name;
-    TRY(read_policy_name(p, buf_view(&body->text), path, name, err));
-    const struct policy_file *other = plan_find_policy(p, name);
-    const struct document *newest = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(name));
     if (other != NULL)
-        return err_set(err, ERR_CONFIG, "%s and %s both describe policy %s", other->path.text, path, name);
-    add_version(p, body, restore_floor_next(p->live->shelf, newest != NULL ? newest->version : 0), &next);
-    int rc = buf_ok(&next.text) && buf_ok(&next.places) ? time_zones_write(&next.text, path, NULL, err)
-                                                        : err_set(err, ERR_CONFIG, "%s is too long", path);
-    if (rc == 0)
-        rc = document_parse(buf_view(&next.text), path, ret, err);
-    if (rc == 0)
-        rc = draft_attach(*ret, buf_view(&next.places), err);
-    else
-        draft_locate(buf_view(&next.places), err);
-    draft_done(&next);
-    return rc == ERR_FORMAT ? err->code = ERR_CONFIG : rc;
-}
-
-static int convert(struct bytes text, const char *path, struct draft *ret, struct err *err)
-{
-    struct buf plain;
-    int rc = normalize_text(text, &plain, NULL, err);
-    if (rc == 0)
-        rc = policy_body_convert(buf_view(&plain), ret, err);
-    buf_done(&plain);
-    if (rc == ERR_NOT_FOUND)
-        return err_set(err, ERR_CONFIG, "%s is not a policy; its first line must be `enfilade: policy/v1`", path);
-    return rc == 0 ? 0 : err_wrap(err, rc == ERR_NOMEM ? rc : ERR_CONFIG, "%s", path);
-}
-
-int plan_add_policy(struct planning *p, const char *path, struct bytes text, struct err *err)
-{
-    struct draft body = {0};
+        return err_set(err, ERR_CONFIG, "%s and %s both describe policy %s", other->path.text, path, d->name);
     if (p->policy_count == SHELF_POLICIES_MAX)
         return err_set(err, ERR_CONFIG, "a network has at most %d policies", SHELF_POLICIES_MAX);
     struct policy_file *draft = &p->policies[p->policy_count++];
     words_copy(draft->path.text, sizeof(draft->path.text), path);
-    int rc = convert(text, path, &body, err);
-    if (rc == 0)
-        rc = parse_next(p, &body, path, &draft->document, err);
-    draft->body = body.text;
-    buf_done(&body.places);
-    if (rc != 0 || !plan_policy_differs(p, draft))
-        return rc;
+    const uint64_t version = restore_floor_next(p->live->shelf, newest != NULL ? newest->version : 0);
+    TRY(policy_draft_document(d, path, version, p->now_ms, &draft->document, err));
+    if (d->has_ignored_expiry)
+        (void)fprintf(stderr,
+                      "enfilade: %s: `expires` is ignored beside `version` or `issued`; delete all three lines, or "
+                      "keep only `expires` to end the policy then\n",
+                      path);
+    if (!plan_policy_differs(p, draft))
+        return 0;
+    if (draft->document->expires_ms <= p->now_ms)
+        return err_set(err, ERR_CONFIG, "%s: expires: %s has passed; give a later time, or remove the file", path,
+                       d->end);
     TRY(precheck_document(draft->document, path, err));
     return precheck_names(draft->document, path, &plan_final_roster(p)->roster, &plan_final_root(p)->root, err);
 }
 
-/* ---- the directory */
-
-static int is_draft(const struct dirent *entry)
+int plan_add_policy(struct planning *p, const char *path, struct bytes text, struct err *err)
 {
-    const char *dot = strrchr(entry->d_name, '.');
-    return entry->d_name[0] != '.' && dot != NULL && (strcasecmp(dot, ".yaml") == 0 || strcasecmp(dot, ".yml") == 0);
+    struct policy_draft d;
+    int rc = policy_draft_read(text, path, &d, err);
+    if (rc == 0)
+        rc = add_draft(p, path, &d, err);
+    policy_draft_done(&d);
+    return rc;
 }
 
-static int read_draft(struct planning *p, const char *path, struct err *err)
+/* ---- test cases */
+
+/* Cases are in STEM-cases.yaml, where STEM is a policy's name, or the name of its file without the extension. */
+static const struct policy_file *policy_of_cases(const struct planning *p, const char *path)
+{
+    static const char suffix[] = "-cases.";
+    const char *file = strrchr(path, '/') + 1;
+    for (const struct policy_file *d = p->policies; d < p->policies + p->policy_count; d++) {
+        const size_t len = (size_t)(strrchr(d->path.text, '.') - d->path.text);
+        if (strncmp(path, d->path.text, len) == 0 && strncmp(path + len, suffix, strlen(suffix)) == 0)
+            return d;
+    }
+    const char *end = strstr(file, suffix);
+    if (end == NULL)
+        return p->policy_count == 1 ? p->policies : NULL;
+    name_text name;
+    (void)snprintf(name, sizeof(name), "%.*s", (int)(end - file), file);
+    return plan_find_policy(p, name);
+}
+
+static int run_cases(const struct planning *p, const char *path, struct err *err)
+{
+    const struct policy_file *draft = policy_of_cases(p, path);
+    if (draft == NULL)
+        return err_set(
+            err, ERR_CONFIG,
+            "%s has test cases, but its name matches no policy; the cases for web.yaml belong in web-cases.yaml", path);
+    struct buf failures;
+    struct cases_run run = {.policy = draft->document, .text = &failures, .omits_passed = true};
+    buf_init(&failures, DIAGNOSTICS_OUTPUT_MAX);
+    int rc = cases_run_file(&run, path, err);
+    if (rc == 0 && failures.len > 0)
+        (void)fwrite(failures.p, 1, failures.len, stderr);
+    buf_done(&failures);
+    if (rc != 0)
+        return rc;
+    if (run.failed_count > 0)
+        return err_set(err, ERR_POLICY, "%s fails %zu of the %zu test cases in %s; correct the policy or the cases",
+                       draft->path.text, run.failed_count, run.count, path);
+    (void)fprintf(stderr, "enfilade: %s passes the test cases in %s\n", draft->path.text, path);
+    return 0;
+}
+
+/* ---- the files of the directory */
+
+enum file_kind {              /* in the order in which they are read */
+                 FILE_POLICY, /* any YAML file without cases, so that a mistake in its first line is an error */
+                 FILE_JSON_POLICY,
+                 FILE_CASES,
+                 FILE_MISPLACED_POLICY,
+                 FILE_OTHER,
+};
+
+/* A file that cannot be converted, such as one with a syntax error, only has to mention the type. */
+static bool is_of_type(struct bytes file, const char *path, const char *type)
+{
+    struct buf plain;
+    struct draft converted = {0};
+    struct err why = {.code = 0};
+    char found[32];
+    bool is = normalize_text(file, &plain, NULL, &why) == 0 && plain.len > 0 &&
+              memmem(plain.p, plain.len, type, strlen(type)) != NULL;
+    if (is && draft_convert(buf_view(&plain), &converted, &why) == 0)
+        is = yaml_claims(buf_view(&converted.text), &(struct yaml_claim){"enfilade", found, sizeof(found)}, 1, &why) ==
+                 0 &&
+             strcmp(found, type) == 0;
+    else
+        is = is && (policy_draft_has_extension(path) || diagnose_has_signatures(buf_view(&plain)));
+    draft_done(&converted);
+    buf_done(&plain);
+    return is;
+}
+
+static bool is_yaml(const char *path)
+{
+    return policy_draft_has_extension(path) && strcasecmp(strrchr(path, '.'), ".json") != 0;
+}
+
+static enum file_kind kind_of(const char *path, struct bytes text, unsigned depth)
+{
+    const bool is_read = depth == 0 && policy_draft_has_extension(path);
+    if (is_read && is_of_type(text, path, "cases/v1"))
+        return FILE_CASES;
+    if (is_read && is_yaml(path))
+        return FILE_POLICY;
+    if (!is_of_type(text, path, "policy/v1"))
+        return FILE_OTHER;
+    return is_read ? FILE_JSON_POLICY : FILE_MISPLACED_POLICY;
+}
+
+/* Names a policy that the plan does not use, unless it is a copy of one that it uses. */
+static int read_other_policy(struct planning *p, const char *path, struct bytes text, enum file_kind kind,
+                             struct err *err)
+{
+    struct policy_draft d;
+    struct document *copy = NULL;
+    struct err why = {.code = 0};
+    const struct policy_file *used = policy_draft_read(text, path, &d, &why) == 0 ? plan_find_policy(p, d.name) : NULL;
+    const bool is_copy = used != NULL && policy_draft_document(&d, path, 1, p->now_ms, &copy, &why) == 0 &&
+                         policy_draft_is_same(copy, used->document);
+    document_unref(copy);
+    policy_draft_done(&d);
+    if (used == NULL && kind == FILE_JSON_POLICY)
+        return plan_add_policy(p, path, text, err);
+    if (used == NULL)
+        plan_not_applied(p, "%s is skipped; a policy must be a .yaml, .yml or .json file directly in %s", path,
+                         p->file->policies);
+    else if (!is_copy)
+        plan_not_applied(p, "%s is skipped, because %s describes the same policy; remove one of them", path,
+                         used->path.text);
+    return 0;
+}
+
+static int read_file(struct planning *p, const char *path, unsigned depth, enum file_kind wanted, struct err *err)
 {
     struct buf text;
-    int rc = file_read(path, DOCUMENT_MAX, &text, err);
-    if (rc == 0)
-        rc = plan_add_policy(p, path, buf_view(&text), err);
+    struct err why = {.code = 0};
+    const bool is_required = depth == 0 && is_yaml(path);
+    if (!is_required && !path_is_file(path))
+        return 0;
+    int rc = file_read(path, NOTE_MAX, &text, is_required ? err : &why);
+    if (rc != 0 && !is_required) {
+        if (wanted == FILE_MISPLACED_POLICY && policy_draft_has_extension(path))
+            plan_not_applied(p, "%s", why.text);
+        rc = 0;
+    } else if (rc == 0 && kind_of(path, buf_view(&text), depth) == wanted) {
+        if (wanted == FILE_POLICY)
+            rc = plan_add_policy(p, path, buf_view(&text), err);
+        else if (wanted == FILE_CASES)
+            rc = run_cases(p, path, err);
+        else
+            rc = read_other_policy(p, path, buf_view(&text), wanted, err);
+    }
     buf_done(&text);
+    return rc;
+}
+
+/* Leaves out hidden files and the backups of editors. */
+static int is_visible(const struct dirent *entry)
+{
+    return entry->d_name[0] != '.' && entry->d_name[strlen(entry->d_name) - 1] != '~';
+}
+
+static int read_directory(struct planning *p, const char *directory, unsigned depth, enum file_kind wanted,
+                          struct err *err)
+{
+    struct dirent **entries = NULL;
+    int count = scandir(directory, &entries, is_visible, alphasort), rc = 0;
+    if (count < 0 && depth == 0)
+        return file_fault(directory, errno, "read", err);
+    if (count < 0)
+        plan_not_applied(p, "%s cannot be read: %s", directory, strerror(errno));
+    for (int i = 0; i < count; i++) {
+        const struct path path = path_in(directory, entries[i]->d_name);
+        free(entries[i]);
+        if (rc != 0)
+            continue;
+        if (!path_is_directory(path.text))
+            rc = read_file(p, path.text, depth, wanted, err);
+        else if (wanted == FILE_MISPLACED_POLICY && depth < DEPTH_MAX)
+            rc = read_directory(p, path.text, depth + 1, wanted, err);
+    }
+    free(entries);
     return rc;
 }
 
@@ -156,19 +250,13 @@ static bool has_policies(const struct planning *p)
 int plan_read_policies(struct planning *p, struct err *err)
 {
     const struct path directory = network_file_path(p->options->path, p->file->policies);
-    struct dirent **entries = NULL;
     p->policies = arena_alloc(&p->memory, SHELF_POLICIES_MAX, sizeof(*p->policies));
     if (p->policies == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    int count = scandir(directory.text, &entries, is_draft, alphasort), rc = 0;
     /* In a network with policies, a mistyped directory would halt them all. */
-    if (count < 0 && (errno != ENOENT || has_policies(p)))
-        return file_fault(directory.text, errno, "read", err);
-    for (int i = 0; i < count; i++) {
-        if (rc == 0)
-            rc = read_draft(p, path_in(directory.text, entries[i]->d_name).text, err);
-        free(entries[i]);
-    }
-    free(entries);
-    return rc;
+    if (access(directory.text, F_OK) != 0 && errno == ENOENT && !has_policies(p))
+        return 0;
+    for (enum file_kind kind = FILE_POLICY; kind < FILE_OTHER; kind++)
+        TRY(read_directory(p, directory.text, 0, kind, err));
+    return 0;
 }

@@ -1,5 +1,6 @@
 /* plan_unapplied: looks for halts, revoked nodes, documents that are not in force, and unused holders. */
 #include "orchestrator/admin/commands/plan/plan_unapplied.h"
+#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include <inttypes.h>
@@ -45,7 +46,9 @@ static void check_policy(const struct planning *p, const struct policy_file *dra
     if (plan_policy_differs(p, draft) || p->options->renews)
         return;
     check_in_force(p, newest);
-    if (newest->expires_ms <= p->now_ms)
+    if (newest->expires_ms <= p->now_ms && policy_end_ms(newest) != 0)
+        plan_not_applied(p, "policy %s has ended; remove its file, or change its `expires`", name);
+    else if (newest->expires_ms <= p->now_ms)
         plan_not_applied(p, "policy %s has expired; run `enfilade plan --renew`, or edit or remove its file", name);
 }
 

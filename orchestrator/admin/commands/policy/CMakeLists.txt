@@ -1,5 +1,4 @@
 target_sources(enfilade-admin PRIVATE
-  cases.c
   diff.c
   lint.c
   new.c

@@ -5,8 +5,11 @@
 
 static void write_text(const struct policy_context *s, const struct diagnostics *r, struct buf *out)
 {
-    buf_printf(out, "policy %s, version %" PRIu64 ": %zu warning%s", s->policy->name, s->policy->version,
-               r->warning_count, description_plural(r->warning_count));
+    if (s->has_assumed_version)
+        buf_printf(out, "policy %s, draft", s->policy->name);
+    else
+        buf_printf(out, "policy %s, version %" PRIu64, s->policy->name, s->policy->version);
+    buf_printf(out, ": %zu warning%s", r->warning_count, description_plural(r->warning_count));
     if (s->roster == NULL)
         buf_str(out, "; no nodes are known: give --config or --spec for more checks\n");
     else if (s->envelope_count == 0)
@@ -74,9 +77,10 @@ const struct command command_policy_lint = {
     .operands_max = 1,
     COMMAND_OPTIONS(struct arguments, options),
     .description = "Reports the easiest way to pass the policy, who could open a secret alone, the single points of "
-                   "failure, and the effect of losing one node. POLICY is an unsigned text, a signed note or a draft. "
+                   "failure, and the effect of losing one node. "
                    "If envelopes of the policy are known, the command analyses their members. Otherwise it analyses "
                    "what could be sealed to the roster. Warnings are marked with an exclamation mark.",
+    .notes = POLICY_CONTEXT_HELP,
     .example = "enfilade policy lint shop.yaml --strict",
     .exit_codes = "0 done, 2 usage, or signing would refuse the policy, 3 there is a warning and --strict was given.",
     .run = run,

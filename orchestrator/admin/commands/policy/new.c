@@ -120,6 +120,7 @@ struct answers {
     struct new_defaults network;
     struct buf evidence; /* the file's text */
     bool admits_guests;
+    bool is_for_plan; /* `plan` adds the version and the dates, which `document sign` needs in the text */
 };
 
 static bool has(const struct answers *a, int question)
@@ -229,7 +230,7 @@ static void write_given_stages(const struct answers *a, struct buf *out)
     }
 }
 
-static void write_policy(const struct answers *a, struct buf *out)
+static void write_policy(const struct answers *a, bool has_dates, struct buf *out)
 {
     char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
     const char *people = a->at[APPROVERS];
@@ -237,8 +238,9 @@ static void write_policy(const struct answers *a, struct buf *out)
     clock_text(now, issued);
     clock_text(now + LIFE_MS, expires);
     buf_init(out, DOCUMENT_MAX);
-    buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\nversion: 1\nissued: %s\nexpires: %s\n", a->at[NETWORK],
-               a->at[NAME], issued, expires);
+    buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\n", a->at[NETWORK], a->at[NAME]);
+    if (has_dates)
+        buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", issued, expires);
     write_list("operations: ", a->at[OPERATIONS], "", out);
     write_list("owners: ", a->at[OWNERS], "", out);
     buf_str(out, "chain_lifetime_s: 86400\n");
@@ -305,7 +307,7 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     words_copy(a->at[question], ANSWER_MAX, answer);
     if (question == EVIDENCE)
         TRY(read_evidence(a, err));
-    write_policy(a, &draft);
+    write_policy(a, true, &draft);
     int rc = precheck_read(buf_view(&draft), SOURCE, &text, said, &d, &why);
     if (rc == 0)
         rc = precheck_document(d, SOURCE, &why);
@@ -385,7 +387,7 @@ static int deliver(const struct answers *a, const char *path, struct err *err)
     struct buf text;
     if (has_fitted_stages(a))
         policy_shape_warn(&a->network.shape, a->at[NAME]);
-    write_policy(a, &text);
+    write_policy(a, !a->is_for_plan, &text);
     if (path == NULL)
         return cli_print(&text);
     int rc = file_write(path, buf_view(&text), 0644, err);
@@ -412,6 +414,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     TRY(new_defaults_load(a->config, given[NETWORK], given[OWNERS], &answers.network, err));
     if (answers.network.is_owner_named)
         given[OWNERS] = answers.network.owner;
+    /* Scripts for earlier releases had to give the network's name, and may sign the result with `document sign`. */
+    answers.is_for_plan =
+        answers.network.is_connected && given[NETWORK] == NULL && (a->takes_defaults || isatty(STDIN_FILENO));
     int result = interview(&answers, given, a->takes_defaults, err);
     if (result == 0)
         result = deliver(&answers, a->out, err);
@@ -427,7 +432,8 @@ const struct command command_policy_new = {
                    "or else that of the only owner, "
                    "the operation open, and `repair: allowed`. The stages are chosen so that no operator can open a "
                    "secret alone and any one node may fail. "
-                   "The command warns if the roster is too small for that.",
+                   "The command warns if the roster is too small for that. The policy is then a file for `enfilade "
+                   "plan`. With --network, it also has the version and dates that `enfilade document sign` needs.",
     .example = "enfilade policy new --defaults --name shop --devices 'web-*' --out shop.yaml",
     .run = run,
 };

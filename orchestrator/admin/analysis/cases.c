@@ -1,5 +1,5 @@
 /* cases: parses a file of test cases, and converts each case into a simulated workload. */
-#include "orchestrator/admin/commands/policy/cases.h"
+#include "orchestrator/admin/analysis/cases.h"
 #include "common/base/clock.h"
 #include "common/evidence/reference.h"
 #include "common/factors/leaves.h"

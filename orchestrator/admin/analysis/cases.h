@@ -1,8 +1,8 @@
 /* cases: reads the input of `policy test`: example workloads, each with the expected verdict.
  *
  * deploy/manual/policies.md lists all keys. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_CASES_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_CASES_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_CASES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_CASES_H
 
 #include "common/documents/document.h"
 #include "common/factors/hypothetical.h"

@@ -1,0 +1,151 @@
+/* policy_draft: converts the draft to the signed form, and inserts the version and the dates after its head. */
+#include "orchestrator/admin/analysis/policy_draft.h"
+#include "common/base/clock.h"
+#include "common/base/normalize.h"
+#include "common/documents/diagnose.h"
+#include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/base/policy_end.h"
+#include "orchestrator/admin/base/time_zones.h"
+#include <inttypes.h>
+#include <string.h>
+#include <strings.h>
+
+/* ---- reading */
+
+bool policy_draft_has_extension(const char *path)
+{
+    const char *dot = strrchr(path, '.');
+    return dot != NULL &&
+           (strcasecmp(dot, ".yaml") == 0 || strcasecmp(dot, ".yml") == 0 || strcasecmp(dot, ".json") == 0);
+}
+
+static int read_head(struct bytes signed_form, bool is_marked, struct policy_draft *d, struct err *err)
+{
+    char type[32];
+    const struct yaml_claim claims[] = {{"enfilade", type, sizeof(type)},
+                                        {"network", d->network, sizeof(d->network)},
+                                        {"name", d->name, sizeof(d->name)},
+                                        {"expires", d->end, sizeof(d->end)}};
+    TRY(yaml_claims(signed_form, claims, sizeof(claims) / sizeof(claims[0]), err));
+    const bool has_version = yaml_has(signed_form, "version"), has_issued = yaml_has(signed_form, "issued");
+    const bool has_expires = yaml_has(signed_form, "expires");
+    d->is_complete = has_version && has_issued && has_expires;
+    d->has_end = has_expires && (is_marked || !(has_version || has_issued));
+    d->has_ignored_expiry = has_expires && !d->has_end;
+    return strcmp(type, "policy/v1") == 0 ? 0 : ERR_NOT_FOUND;
+}
+
+static int read_text(struct bytes text, struct policy_draft *d, struct err *err)
+{
+    struct draft whole;
+    int rc = draft_convert(text, &whole, err);
+    if (rc == 0)
+        rc = read_head(buf_view(&whole.text), policy_end_is_marked(text), d, err);
+    draft_done(&whole);
+    return rc == 0 ? policy_body_convert(text, &d->body, err) : rc;
+}
+
+int policy_draft_read(struct bytes file, const char *source, struct policy_draft *ret, struct err *err)
+{
+    struct buf plain;
+    struct bytes signed_text;
+    *ret = (struct policy_draft){.has_end = false};
+    int rc = normalize_text(file, &plain, NULL, err);
+    if (rc == 0) {
+        const bool is_note =
+            diagnose_has_signatures(buf_view(&plain)) && note_text(buf_view(&plain), &signed_text, NULL) == 0;
+        rc = read_text(is_note ? signed_text : buf_view(&plain), ret, err);
+    }
+    buf_done(&plain);
+    if (rc == ERR_NOT_FOUND)
+        return err_set(err, ERR_CONFIG, "%s is not a policy; its first line must be `enfilade: policy/v1`", source);
+    return rc == 0 ? 0 : err_wrap(err, rc == ERR_NOMEM ? rc : ERR_CONFIG, "%s", source);
+}
+
+void policy_draft_done(struct policy_draft *d)
+{
+    draft_done(&d->body);
+}
+
+/* ---- the document */
+
+static int write_dates(const struct policy_draft *d, const char *source, uint64_t now_ms, struct buf *out,
+                       struct err *err)
+{
+    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
+    uint64_t expires_ms = now_ms + POLICY_LIFETIME_MS;
+    if (d->has_end && (clock_parse(d->end, &expires_ms) != 0 || expires_ms == 0))
+        return err_set(err, ERR_CONFIG, "%s: expires: '%s' must be a time with its zone, like 2030-01-15T00:00:00Z",
+                       source, d->end);
+    clock_text(expires_ms > now_ms ? now_ms : expires_ms - 1000, issued);
+    clock_text(expires_ms, expires);
+    buf_printf(out, "issued: %s\nexpires: %s%s\n", issued, expires, d->has_end ? POLICY_END_MARK : "");
+    return 0;
+}
+
+/* Keeps the positions in step with the lines. draft_convert has put enfilade, network and name first. */
+static int write_text(const struct policy_draft *d, const char *source, uint64_t version, uint64_t now_ms,
+                      struct draft *out, struct err *err)
+{
+    static const struct draft_position added[3] = {{1, 1}, {1, 1}, {1, 1}};
+    const size_t head_count = 1u + (d->network[0] != '\0') + (d->name[0] != '\0');
+    struct cursor lines = {buf_view(&d->body.text)}, places = {buf_view(&d->body.places)};
+    struct bytes line, place;
+    for (size_t i = 0; i < head_count && cursor_line(&lines, &line) == 0; i++) {
+        buf_put(&out->text, BYTES(line.p, line.len + 1));
+        if (cursor_take(&places, sizeof(*added), &place) == 0)
+            buf_put(&out->places, place);
+    }
+    buf_printf(&out->text, "version: %" PRIu64 "\n", version);
+    TRY(write_dates(d, source, now_ms, &out->text, err));
+    buf_put(&out->places, BYTES_OF(added));
+    buf_put(&out->text, lines.left);
+    buf_put(&out->places, places.left);
+    if (!buf_ok(&out->text) || !buf_ok(&out->places))
+        return err_set(err, ERR_CONFIG, "%s is too long", source);
+    return time_zones_write(&out->text, source, NULL, err);
+}
+
+int policy_draft_document(const struct policy_draft *d, const char *source, uint64_t version, uint64_t now_ms,
+                          struct document **ret, struct err *err)
+{
+    struct draft next;
+    struct document *policy = NULL;
+    buf_init(&next.text, DOCUMENT_MAX);
+    buf_init(&next.places, d->body.places.max);
+    int rc = write_text(d, source, version, now_ms, &next, err);
+    if (rc == 0)
+        rc = document_parse(buf_view(&next.text), source, &policy, err);
+    if (rc == 0)
+        rc = draft_attach(policy, buf_view(&next.places), err);
+    else
+        draft_locate(buf_view(&next.places), err);
+    draft_done(&next);
+    if (rc == 0)
+        *ret = policy;
+    else
+        document_unref(policy);
+    return rc == ERR_FORMAT ? err->code = ERR_CONFIG : rc;
+}
+
+void policy_draft_write(const struct document *policy, struct buf *out)
+{
+    char end[CLOCK_TEXT_LEN + 1];
+    policy_body_write(policy->text, out);
+    if (policy_end_ms(policy) == 0)
+        return;
+    clock_text(policy_end_ms(policy), end);
+    buf_printf(out, "expires: %s\n", end);
+}
+
+bool policy_draft_is_same(const struct document *a, const struct document *b)
+{
+    struct draft first = {0}, second = {0};
+    struct err why = {.code = 0};
+    const bool is_same = policy_end_ms(a) == policy_end_ms(b) && policy_body_convert(a->text, &first, &why) == 0 &&
+                         policy_body_convert(b->text, &second, &why) == 0 &&
+                         bytes_equal(buf_view(&first.text), buf_view(&second.text));
+    draft_done(&first);
+    draft_done(&second);
+    return is_same;
+}

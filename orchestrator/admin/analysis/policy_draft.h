@@ -1,0 +1,36 @@
+/* policy_draft: reads a policy as people write it, without a version and dates, and makes a document of it.
+ *
+ * `plan`, `policy lint`, `policy test` and `policy diff` all read drafts with it. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_DRAFT_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_DRAFT_H
+
+#include "common/documents/draft.h"
+
+#define POLICY_LIFETIME_MS (UINT64_C(3650) * 24 * 3600 * 1000) /* of a policy without an end date */
+
+struct policy_draft {
+    struct draft body;       /* see policy_body.h */
+    name_text network, name; /* "" if the key is missing */
+    /* The value of `expires` if it stands alone, or is marked as an end date (base/policy_end.h). */
+    char end[64];
+    bool has_end;
+    bool has_ignored_expiry; /* it has `expires`, but that is no end date */
+    bool is_complete;        /* it has `version`, `issued` and `expires`, so `document sign` takes it too */
+};
+
+bool policy_draft_has_extension(const char *path); /* .yaml, .yml or .json */
+/* Reads any YAML or JSON, or a signed note, whose signatures it ignores. It does not check the policy's keys. Call
+ * policy_draft_done after a failure too. Errors: ERR_CONFIG, ERR_NOMEM. */
+MUST_CHECK int policy_draft_read(struct bytes file, const char *source, struct policy_draft *ret, struct err *err);
+/* Makes the unsigned document with this version. It is issued now, or just before its end date if that has passed. It
+ * expires at its end date, or else after ten years. Errors: ERR_CONFIG with the draft's line, ERR_NOMEM. */
+MUST_CHECK int policy_draft_document(const struct policy_draft *d, const char *source, uint64_t version,
+                                     uint64_t now_ms, struct document **ret, struct err *err);
+void policy_draft_done(struct policy_draft *d);
+
+/* Appends a policy as a draft, which has its rules and its end date. */
+void policy_draft_write(const struct document *policy, struct buf *out);
+/* Do two versions have the same rules and the same end date? Comments and layout make no difference. */
+bool policy_draft_is_same(const struct document *a, const struct document *b);
+
+#endif
