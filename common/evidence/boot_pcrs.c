@@ -27,20 +27,67 @@ bool boot_pcrs_is_rule(const struct claim_rule *rule)
     return rule->kind == RULE_REGISTERS && strncmp(rule->claim, "pcrs.sha", strlen("pcrs.sha")) == 0;
 }
 
-void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *arg)
+/* Returns whether the factor requires a value other than zero for this key, or leaves it to signers. */
+static bool is_pinned(const struct reference *want, const char *key)
 {
-    uint32_t named = 0, measured = 0;
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
+        if (strcmp(want->known->rules[i].key, key) == 0)
+            return (want->terms[i].count > 0 && !admits_unused(want->terms[i].lists)) ||
+                   build_terms_cover(want->builds, &want->known->rules[i]);
+    return false;
+}
+
+/* Returns whether the factor requires any value for this key, even zero. */
+static bool is_read(const struct reference *want, const char *key)
+{
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
+        if (strcmp(want->known->rules[i].key, key) == 0)
+            return want->terms[i].count > 0 || build_terms_cover(want->builds, &want->known->rules[i]);
+    return false;
+}
+
+/* Returns a bit for each PCR that the factor reads, by value or through signers. */
+static uint32_t pcrs_of(const struct reference *want, bool counts_unused)
+{
+    uint32_t bits = 0;
     for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
         const struct rule_value *t = &want->terms[i];
-        if (boot_pcrs_is_rule(&want->known->rules[i])) {
-            named |= build_terms_registers(want->builds, &want->known->rules[i]);
-            measured |= build_terms_registers(want->builds, &want->known->rules[i]);
-        }
-        for (size_t j = 0; boot_pcrs_is_rule(&want->known->rules[i]) && j < t->count; j++) {
-            named |= PCR(t->lists[j].index);
-            measured |= admits_unused(&t->lists[j]) ? 0 : PCR(t->lists[j].index);
-        }
+        if (!boot_pcrs_is_rule(&want->known->rules[i]))
+            continue;
+        bits |= build_terms_registers(want->builds, &want->known->rules[i]);
+        for (size_t j = 0; j < t->count; j++)
+            if (counts_unused || !admits_unused(&t->lists[j]))
+                bits |= PCR(t->lists[j].index);
     }
+    return bits;
+}
+
+/* systemd-stub measures what is added to an image's command line into PCR 12, and GRUB measures the command line into
+ * PCR 8. TDX maps PCRs 2 to 6 to RTMR 1, and PCRs 8 to 15 to RTMR 2 (UEFI 2.10, section 38.4.1). */
+const char *boot_pcrs_command_line_gap(const struct reference *want)
+{
+    const uint32_t named = pcrs_of(want, true);
+    if ((named & PCR(11)) != 0 && (named & PCR(12)) == 0)
+        return "PCR 11 is read without PCR 12, so the same image passes with another kernel command line, even under "
+               "Secure Boot. Add PCRs 12 and 13, also if they are zero";
+    if (strcmp(want->format, "nitrotpm") == 0 && named != 0 && (named & (PCR(8) | PCR(12))) == 0)
+        return "neither PCR 12 nor PCR 8 is read, so the same image passes with another kernel command line. Add PCRs "
+               "12 and 13, also if they are zero, or PCRs 8 and 9 with GRUB";
+    if (strcmp(want->format, "tdx") == 0 && is_pinned(want, "rtmr1") && !is_read(want, "rtmr2"))
+        return "rtmr1 is read without rtmr2, so the same kernel passes with another command line or initramfs. Add "
+               "rtmr2";
+    return NULL;
+}
+
+void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *arg)
+{
+    const uint32_t named = pcrs_of(want, true), measured = pcrs_of(want, false);
+    const char *gap = boot_pcrs_command_line_gap(want);
+    if (gap != NULL)
+        warn(arg, "no-command-line", want->format, gap);
+    if (strcmp(want->format, "tdx") == 0 && is_pinned(want, "rtmr2") && !is_read(want, "rtmr1"))
+        warn(arg, "no-loader-rtmr", want->format,
+             "rtmr2 is read without rtmr1: the same firmware can boot another system that reproduces it. Add rtmr1");
     for (unsigned i = 0; i < PCR_COUNT; i++) {
         char index[16], text[128];
         if ((named & RESETTABLE_PCRS & PCR(i)) == 0)
@@ -58,16 +105,6 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
         warn(arg, "no-loader-pcr", want->format,
              "neither PCR 4 nor 7 holds a measurement: the same firmware can boot another system "
              "that reproduces these values. Add both");
-}
-
-/* Returns whether the factor requires a value other than zero for this key, or leaves it to signers. */
-static bool is_pinned(const struct reference *want, const char *key)
-{
-    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
-        if (strcmp(want->known->rules[i].key, key) == 0)
-            return (want->terms[i].count > 0 && !admits_unused(want->terms[i].lists)) ||
-                   build_terms_cover(want->builds, &want->known->rules[i]);
-    return false;
 }
 
 /* The customers of AWS and Google can set neither host data nor an ID block. */

@@ -6,8 +6,10 @@
 
 /* `code` is a stable identifier for programs. `subject` is a PCR index or the name of the format. */
 typedef void (*boot_pcrs_warn)(void *arg, const char *code, const char *subject, const char *text);
-/* Calls `warn` for each weakness. Formats without a TPM get no warnings. */
+/* Calls `warn` for each weakness. */
 void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *arg);
+/* Returns why the factor admits its image with a changed kernel command line and what to add, or NULL. */
+const char *boot_pcrs_command_line_gap(const struct reference *want);
 /* Returns why an SEV-SNP or TDX factor may identify nothing but firmware that strangers can run too, or NULL. */
 const char *boot_pcrs_firmware_only(const struct reference *want);
 bool boot_pcrs_is_rule(const struct claim_rule *rule); /* whether it lists the PCRs of a TPM */

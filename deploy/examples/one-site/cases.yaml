@@ -10,6 +10,8 @@ usual:
           - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
           - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
           - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
+          - {index: 12, values: ["0000000000000000000000000000000000000000000000000000000000000000"]}
+          - {index: 13, values: ["0000000000000000000000000000000000000000000000000000000000000000"]}
 cases:
   - {name: a database host while it boots, expect: released}
   - {name: over IPv6, address: "fd20::17", expect: released}
@@ -27,6 +29,8 @@ cases:
             - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
             - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
             - {index: 11, values: [a787f7b6a5fa865881a68ef7963fdfd8b13e1f86fe7b82fa38fdbfd249e420ac]}
+            - {index: 12, values: ["0000000000000000000000000000000000000000000000000000000000000000"]}
+            - {index: 13, values: ["0000000000000000000000000000000000000000000000000000000000000000"]}
     expect: refused
     stage: vault
   - name: an intruder on a host that has run for a day
@@ -38,5 +42,7 @@ cases:
             - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
             - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
             - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
+            - {index: 12, values: ["0000000000000000000000000000000000000000000000000000000000000000"]}
+            - {index: 13, values: ["0000000000000000000000000000000000000000000000000000000000000000"]}
     expect: refused
     stage: vault

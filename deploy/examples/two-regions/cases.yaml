@@ -9,6 +9,8 @@ usual:
           - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
           - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
           - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
+          - {index: 12, values: ["0000000000000000000000000000000000000000000000000000000000000000"]}
+          - {index: 13, values: ["0000000000000000000000000000000000000000000000000000000000000000"]}
 cases:
   - {name: a server in the German morning, template: routine, expect: released}
   - {name: in the American afternoon, time: tue 17:59 America/New_York, template: routine, expect: released}

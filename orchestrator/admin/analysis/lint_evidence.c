@@ -2,6 +2,7 @@
 #include "common/admission/guest.h"
 #include "common/documents/devices.h"
 #include "common/evidence/boot_pcrs.h"
+#include "common/evidence/boot_phases.h"
 #include "common/evidence/chip.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -14,6 +15,17 @@ static void warn(void *remarks, const char *code, const char *subject, const cha
     diagnostics_warn(remarks, TOPIC_FACTORS, code, subject, "%s", text);
 }
 
+static bool admits_unverified_root(const struct reference *want)
+{
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
+        const struct rule_value *t = &want->terms[i];
+        for (size_t j = 0; boot_pcrs_is_rule(&want->known->rules[i]) && j < t->count; j++)
+            if (t->lists[j].index == BOOT_PHASES_PCR && boot_phases_lack_verity(t->lists[j].decoded, t->lists[j].count))
+                return true;
+    }
+    return false;
+}
+
 void lint_evidence(const struct reference *want, struct diagnostics *r)
 {
     for (const struct caveat *const *c = want->known->allowable; c != NULL && *c != NULL; c++)
@@ -21,6 +33,11 @@ void lint_evidence(const struct reference *want, struct diagnostics *r)
             diagnostics_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
                              (*c)->words);
     boot_pcrs_check(want, warn, r);
+    if (admits_unverified_root(want))
+        diagnostics_warn(r, TOPIC_FACTORS, "no-verity", want->format,
+                         "PCR 11 admits phases after the initramfs of an image without a verity root, so a swapped "
+                         "disk gets the secret. Use `policy reference --needed-in initramfs`, or give the image a "
+                         "dm-verity root");
 }
 
 /* Other factors than evidence count as met, because none of them shows which software a guest runs. */

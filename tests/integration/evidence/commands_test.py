@@ -89,7 +89,8 @@ class Commands(unittest.TestCase):
             return run("policy", "reference", "--trust-given", "--from", place).stdout
         self.assertIn("# warning: no boot PCR", factor(14))
         self.assertIn("# PCR 16 is left out: software can reset it", factor(4, 7, 16))
-        self.assertRegex(factor(4, 7, 11), r"index: 11.*\n$")
+        self.assertIn("# warning: PCR 11 is read without PCR 12", factor(4, 7, 11))
+        self.assertRegex(factor(4, 7, 11, 12, 13), r"index: 13.*\n$")
 
     def test_the_manual_has_every_key_caveat_and_reason(self):
         source = "".join(path.read_text() for path in (TOP / "common/evidence").rglob("*.[ch]"))

@@ -361,7 +361,7 @@ class Lint(Commands):
                 (policy(both(ENROLLED, snp % "")), set()),
                 (policy(f"{{evidence: {{format: ear, keys: [{VERIFIER}], policy_ids: [p]}}}}"), {("alone", "role", "verifier")}),
                 (policy(safe(A), second % tpm(A)), {("factors", "unvouched", "")}),
-                (policy(safe(A, index=11)), {("factors", "no-boot-pcr", "tpm2")}),
+                (policy(safe(A, index=11)), {("factors", "no-boot-pcr", "tpm2"), ("factors", "no-command-line", "tpm2")}),
                 (policy(safe(A, "00" * 32)), {("factors", "no-boot-pcr", "tpm2")}),
                 (policy(safe(A, index=0)), {("factors", "no-loader-pcr", "tpm2")}),
                 (policy(safe(A, index=23)), {("factors", "no-boot-pcr", "tpm2"), ("factors", "resettable-pcr", "23")}),

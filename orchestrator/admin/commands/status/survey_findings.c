@@ -4,6 +4,9 @@
 #include "common/base/clock.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair_record.h"
+#include "common/evidence/boot_pcrs.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
@@ -282,6 +285,29 @@ static void find_document_faults(struct survey *s)
     }
 }
 
+static const char *command_line_gap_of(const struct policy *p)
+{
+    const char *gap = NULL;
+    for (size_t stage = 0; stage < p->stage_count; stage++) {
+        const struct factor *leaves[FACTOR_LEAVES_MAX];
+        const size_t count = factors_leaves(&p->stages[stage].factors, leaves);
+        for (size_t i = 0; i < count && gap == NULL; i++)
+            gap = evidence_of(leaves[i]) != NULL ? boot_pcrs_command_line_gap(leaves[i]->terms) : NULL;
+    }
+    return gap;
+}
+
+static void find_policy_gaps(struct survey *s)
+{
+    for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
+        const struct status_entry *e = &s->status->status.documents[i];
+        const struct document *d = shelf_policy_in_force(s->remote->shelf, bytes_str(e->name));
+        const char *gap = e->type == DOCUMENT_POLICY && d != NULL ? command_line_gap_of(&d->policy) : NULL;
+        if (gap != NULL)
+            add(s, SURVEY_WARNING, NULL, "policy %s: %s", e->name, gap);
+    }
+}
+
 static void find_change_faults(struct survey *s)
 {
     if (s->changes_error.code != 0 && s->sync_error.code == 0)
@@ -347,6 +373,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     find_document_faults(s);
     for (size_t i = 0; i < s->node_count; i++)
         find_link_faults(s, &s->nodes[i]);
+    find_policy_gaps(s);
     find_change_faults(s);
     find_low_capacity(s);
     find_waiting_repairs(s);
