@@ -34,7 +34,8 @@
  *       a roster's lines `# successor`, the repair action CONSENTS, RepairAnswer.consents, TokenRepaired.consents;
  *       a change's `may-close`, `restore-since`, `lift-withdrawal` and `lift-device`;
  *       EntryDetails, SaltsGet.with_details and .secret_id, Salt.details;
- *       versions and log indexes that a restore has raised; a status's device ids that begin with `revoked.`
+ *       versions and log indexes that a restore has raised; a status's device ids that begin with `revoked.`;
+ *       the line `alg` of issuer keys
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -58,6 +59,7 @@
 #define LEVEL_BOUND 3u        /* shares are bound to their template */
 #define LEVEL_STAGE_QUOTAS 3u /* nodes stop updating the quota counters that release 0.2 reads */
 #define LEVEL_COLLATERAL 2u   /* a node may request collateral */
+#define LEVEL_ISSUER_ALG 4u   /* issuer keys may name their algorithm */
 #define LEVEL_TOKENS 3u       /* policies may ask for signed tokens and SPIFFE ids */
 #define LEVEL_DEVICES 3u      /* policies may ask for vouchers, and every `chip` is compared */
 #define LEVEL_MAJORITY 3u     /* policies may have `audit: majority` */

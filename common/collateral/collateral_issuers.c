@@ -9,9 +9,25 @@ struct search { /* NULL matches everything */
     const struct document *status;
     const char *name, *item_name;
     const uint8_t *key;
+    const struct bytes *issuer;
 
     const struct note_key *found;
+    const char *other_issuer; /* of a factor that differs only in its issuer */
 };
+
+static bool lists_issuer(struct search *s, const struct reference *want)
+{
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
+        if (strcmp(want->known->rules[i].key, "issuer") != 0)
+            continue;
+        const struct value_list *issuers = want->terms[i].lists;
+        for (size_t j = 0; j < issuers->count; j++)
+            if (bytes_is(*s->issuer, issuers->texts[j]))
+                return true;
+        s->other_issuer = issuers->texts[0];
+    }
+    return false;
+}
 
 static bool is_wanted(const struct search *s, const struct issuer_signers *t, const struct note_key *signer)
 {
@@ -31,7 +47,7 @@ static void search_tree(struct search *s, const struct factor *f)
     for (size_t i = 0; i < f->child_count; i++)
         search_tree(s, &f->children[i]);
     for (size_t i = 0; t != NULL && i < t->count && s->found == NULL; i++)
-        if (is_wanted(s, t, &t->signers[i]))
+        if (is_wanted(s, t, &t->signers[i]) && (s->issuer == NULL || lists_issuer(s, want)))
             s->found = &t->signers[i];
 }
 
@@ -52,6 +68,18 @@ const struct note_key *collateral_issuers_signer(const struct shelf *s, const ch
     struct search search = {.name = name, .key = key};
     search_policies(&search, s);
     return search.found;
+}
+
+int collateral_issuers_check_issuer(const struct shelf *s, const struct issuer_keys *k, struct err *err)
+{
+    struct search search = {.name = k->name, .key = k->signer.public, .issuer = &k->issuer, .other_issuer = "none"};
+    search_policies(&search, s);
+    if (search.found == NULL)
+        return err_set(err, ERR_POLICY,
+                       "no policy in force names this issuer for the keys %s, so nothing was replaced: give --issuer "
+                       "exactly as the policy has it (%s), or change the policy first",
+                       k->name, search.other_issuer);
+    return 0;
 }
 
 int collateral_issuers_check(const struct shelf *s, const char *item_name, struct err *err)

@@ -6,12 +6,16 @@
 #define ENFILADE_COMMON_COLLATERAL_COLLATERAL_ISSUERS_H
 
 #include "common/documents/shelf.h"
+#include "common/evidence/issuer_keys.h"
 #include "common/evidence/piece.h"
 
 /* Returns a signer of issuer keys in a policy that the status names, or NULL if there is none with this key or the
  * status revokes it. With a name, only the signers of those issuer keys count. */
 const struct note_key *collateral_issuers_signer(const struct shelf *s, const char *name,
                                                  const uint8_t key[ED25519_PUBLIC_LEN]);
+
+/* Returns ERR_POLICY unless a current factor uses the keys of this name and signer for tokens of this issuer. */
+MUST_CHECK int collateral_issuers_check_issuer(const struct shelf *s, const struct issuer_keys *k, struct err *err);
 
 /* Both return 0 for other kinds of items. */
 MUST_CHECK int collateral_issuers_check(const struct shelf *s, const char *item_name, struct err *err); /* ERR_POLICY */

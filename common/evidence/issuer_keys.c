@@ -25,6 +25,8 @@ void issuer_keys_write(const struct issuer_keys *k, struct buf *out)
         buf_put(out, k->keys[i].base64);
         buf_str(out, k->keys[i].id.len > 0 ? " " : "");
         buf_put(out, k->keys[i].id);
+        buf_str(out, k->keys[i].alg.len > 0 ? "\nalg: " : "");
+        buf_put(out, k->keys[i].alg);
         buf_str(out, "\n");
     }
 }
@@ -85,6 +87,8 @@ static int take_key(struct cursor *c, struct issuer_key *ret, struct err *err)
     if (base64_decode(ret->base64, der, sizeof(der), &len) != 0 || len == 0 || ret->id.len > KEY_ID_MAX)
         return err_set(err, ERR_FORMAT, "key: must be a public key in base64, and an id of at most %u characters",
                        KEY_ID_MAX);
+    if (c->left.len > 0 && c->left.p[0] == 'a')
+        TRY(take_value(c, "alg", &ret->alg, err));
     return 0;
 }
 

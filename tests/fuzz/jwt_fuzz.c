@@ -143,7 +143,8 @@ static void fuzz_jwks(struct bytes file)
                                                        0x23, 0x25, 0xaf, 0x02, 0x1a, 0x68, 0xf7, 0x07, 0x51, 0x1a};
     struct issuer_keys k = {.network = "n", .name = "n", .issuer = bytes_str("i"), .expires_ms = 1000};
     struct verification q = {.err = &(struct err){.code = 0}};
-    if (note_key_make("ann", public, &k.signer) == 0 && jwks_read(&q, file, &k) == 0)
+    if (note_key_make("ann", public, &k.signer) == 0 &&
+        jwks_read(&q, file, &k, &(struct jwks_skipped){.count = 0}) == 0)
         check_round_trip(&k);
     verification_release(&q);
 }

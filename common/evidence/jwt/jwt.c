@@ -106,6 +106,8 @@ static bool has_signed(struct verification *q, const struct jws *t, const struct
 {
     if (listed->id.len > 0 && !bytes_is(listed->id, jose_text(t->header, "kid")))
         return false;
+    if (listed->alg.len > 0 && !bytes_is(listed->alg, jose_text(t->header, "alg")))
+        return false;
     uint8_t *der = verification_alloc(q, listed->base64.len);
     size_t len = 0;
     if (der == NULL || base64_decode(listed->base64, der, listed->base64.len, &len) != 0)

@@ -26,6 +26,27 @@ static bool restricts(const struct reference *want, const char *const *path)
     return token_rules_find(want->token, path) != NULL;
 }
 
+static bool requires_confidential_vm(const struct reference *want)
+{
+    const struct token_rule *rule = token_rules_find(want->token, LIST_OF("hwmodel"));
+    for (size_t i = 0; rule != NULL && i < rule->patterns.count; i++)
+        if (strncmp(rule->patterns.at[i], "GCP_AMD_SEV", strlen("GCP_AMD_SEV")) != 0 &&
+            strncmp(rule->patterns.at[i], "GCP_INTEL_TDX", strlen("GCP_INTEL_TDX")) != 0)
+            return false;
+    return rule != NULL;
+}
+
+static bool restricts_pod_or_node(const struct reference *want)
+{
+    for (size_t i = 0; i < want->token->count; i++) {
+        const struct token_texts *path = &want->token->at[i].path;
+        if (path->count > 1 && strcmp(path->at[0], "kubernetes.io") == 0 &&
+            (strcmp(path->at[1], "node") == 0 || strcmp(path->at[1], "pod") == 0))
+            return true;
+    }
+    return false;
+}
+
 static void report_missing_claims(const struct reference *want, struct diagnostics *r)
 {
     if (lists_issuer(want, CONFIDENTIAL_SPACE) &&
@@ -35,6 +56,14 @@ static void report_missing_claims(const struct reference *want, struct diagnosti
         diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "confidential-space",
                          "any container or debug VM in the project passes: add `claims` for swname, dbgstat and the "
                          "container's image_digest");
+    if (lists_issuer(want, CONFIDENTIAL_SPACE) && !requires_confidential_vm(want))
+        diagnostics_warn(r, TOPIC_FACTORS, "token-hwmodel", "confidential-space",
+                         "a Shielded VM passes, whose memory is not encrypted: add `claims` for hwmodel, with only "
+                         "GCP_AMD_SEV, GCP_AMD_SEV_ES or GCP_INTEL_TDX");
+    if (restricts_pod_or_node(want))
+        diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "kubernetes",
+                         "a pod that requests its own token chooses the pod and node that the token names: give each "
+                         "workload its own service account instead");
     if (lists_issuer(want, GITHUB_ACTIONS) && !restricts(want, LIST_OF("repository_id")) &&
         !restricts(want, LIST_OF("repository_owner_id")))
         diagnostics_warn(r, TOPIC_FACTORS, "token-claims", "github",

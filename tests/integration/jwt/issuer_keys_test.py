@@ -61,12 +61,46 @@ class IssuerKeys(TokenPageTest):
         self.assertRegex(self.on("frank", "enfilade network status --json", code=None).out, "(?s)collateral-missing.*enfilade issuer publish")
         self.publish("henry", OLD, "p256 Thief", options="--out first")
         self.assertIn("published as ci by only henry", self.refusal("old", "shop/ci"))
-        self.publish("grace", OLD, issuer="https://other.example")
+        other = self.note("grace", issuer="https://other.example", key=base64.b64encode(self.issuer.spki(OLD)).decode())
+        (self.machines / "frank/item").write_bytes(pki.pack(("jwt", {"issuer-keys.note": other.encode()})))
+        self.on("frank", "enfilade collateral import item")
         self.assertIn("by only henry", self.refusal("old", "shop/ci"))
         self.assertEqual(json.loads(self.publish("grace", OLD, options="--json").out)["keys"][0]["id"], jwt.key_id(OLD))
         self.opens("old")
         self.assertIn("by only henry", self.refusal("thief", "shop/ci"))
         self.assertIn("shop/ci", self.on("old", "enfilade list shop/ci").out)
+
+    def a_mistyped_issuer_replaces_nothing(self):
+        self.assertIn(f"as the policy has it ({jwt.ISSUER})", self.publish("grace", OLD, issuer=jwt.ISSUER + "/", code=3).err)
+        self.opens("old")
+
+    def keys_are_read_as_issuers_publish_them(self):
+        def publish(*keys):
+            (self.machines / "grace/jwks.json").write_text(json.dumps({"keys": keys}))
+            return self.on("grace", f"enfilade issuer publish --name ci --issuer {jwt.ISSUER} --jwks jwks.json --json")
+        good = json.loads(jwt.jwks(self.issuer, OLD))["keys"][0]
+        certified = {"kty": "RSA", "x5c": [base64.b64encode(self.issuer.certificate(OLD, jwt.ROOT)).decode()]}
+        padded = good | {"n": base64.urlsafe_b64encode(b"\0" + self.issuer.modulus(OLD)).decode(), "key_ops": ["verify"]}
+        done = publish({"kty": "AKP", "alg": "ML-DSA-65", "pub": "AAAA"}, good | {"key_ops": ["encrypt"]}, good | {"alg": "RSA-OAEP"},
+                       certified, padded)
+        self.assertRegex(done.err, "(?s)key 1 is skipped: it is not RSA.*key 2 is skipped.*key_ops.*key 3 is skipped: its `alg`")
+        self.assertEqual([one["number"] for one in json.loads(done.out)["skipped"]], [1, 2, 3])
+        self.assertEqual([key["key"] for key in json.loads(done.out)["keys"]], [base64.b64encode(self.issuer.spki(OLD)).decode()] * 2)
+        publish(good | {"alg": "PS256"})
+        self.assertIn("by only henry", self.refusal("old", "shop/ci"))
+        publish(good | {"alg": "RS256"})
+        self.opens("old")
+
+    def status_names_a_policy_without_pcr_12(self):
+        before = self.on("frank", "enfilade network status", code=None)
+        self.assertNotIn("PCR 12", before.out)
+        pcrs = [{"index": index, "values": ["ab" * 32]} for index in (4, 11)]
+        (self.machines / "frank/boot.yaml").write_text(f"evidence:\n  format: tpm2\n  pcrs: {json.dumps(pcrs)}\n")
+        self.on("frank", "enfilade policy new --defaults --evidence boot.yaml --network example.net --owners OWNER --name boot "
+                         "--operations boot >policies/boot.yaml && enfilade plan network.yaml --sign")
+        self.on("grace", "enfilade change sign CHANGE")
+        self.settle()
+        self.assertRegex(self.on("frank", "enfilade network status", code=before.code).out, r"policy boot: PCR 11 is read without PCR\s+12")
 
     def a_rotation_needs_no_policy_and_cannot_be_undone(self):
         self.assertIn("if the issuer has a new key", self.refusal("new", "shop/ci"))
@@ -121,6 +155,9 @@ class IssuerKeys(TokenPageTest):
     def test_nodes_follow_the_signers(self):
         self.set_up_policy()
         self.two_signers_are_needed()
+        self.a_mistyped_issuer_replaces_nothing()
+        self.keys_are_read_as_issuers_publish_them()
+        self.status_names_a_policy_without_pcr_12()
         self.a_rotation_needs_no_policy_and_cannot_be_undone()
         self.nodes_refuse_foreign_notes()
         self.a_set_expires()

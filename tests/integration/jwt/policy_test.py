@@ -68,6 +68,38 @@ class Policies(unittest.TestCase):
         for issuer in ("https://confidentialcomputing.googleapis.com", "https://token.actions.githubusercontent.com"):
             self.assertIn("token-claims", lint(token(issuer=issuer)))
 
+    def test_lint_asks_for_a_confidential_vm_and_distrusts_claims_that_a_pod_chooses(self):
+        for models, warns in (([], True), (["GCP_*"], True), (["GCP_AMD_SEV", "GCP_SHIELDED_VM"], True), (["GCP_AMD_SEV*", "GCP_INTEL_TDX"], False)):
+            claims = [{"path": ["hwmodel"], "values": models}] if models else None
+            self.assertEqual("token-hwmodel" in lint(token(issuer="https://confidentialcomputing.googleapis.com", claims=claims)), warns, models)
+        self.assertIn("chooses the pod and node", lint(token(claims=[{"path": ["kubernetes.io", "node", "name"], "values": ["a"]}]))["token-claims"])
+
+    def test_lint_warns_of_measurements_that_miss_a_part_of_the_boot(self):
+        def pcrs(*indexes, of="tpm2", size=32, **more):
+            listed = [{"index": index, "values": [("00" if index > 11 else "ab") * size]} for index in indexes]
+            return {"format": of, "pcrs": listed, **more}
+
+        def builds(*measures):
+            return {"name": "web", "signers": [vkey("ann")], "threshold": 1, "least_version": 1, "measures": measures}
+
+        def tdx(*keys):
+            return {"format": "tdx", **{key: ["ab" * 48] for key in ("mrtd", *keys)}}
+
+        def phases(*names):
+            values = [b"\xab" * 32]
+            for name in names:
+                values.append(hashlib.sha256(values[-1] + hashlib.sha256(name.encode()).digest()).digest())
+            factor = pcrs(4, 12)
+            factor["pcrs"].insert(1, {"index": 11, "values": [value.hex() for value in values]})
+            return factor
+        gap = {"no-command-line"}
+        for factor, expected in ((pcrs(4, 11), gap), (pcrs(4, 11, 12), set()), (pcrs(7, builds=builds("pcrs.4", "pcrs.11")), gap),
+                                 (pcrs(7, 12, builds=builds("pcrs.11")), set()), (pcrs(7, builds=builds("pcrs.11", "pcrs.12")), set()),
+                                 (pcrs(4, 7, of="nitrotpm", size=48), gap), (pcrs(4, 7, 12, of="nitrotpm", size=48), set()),
+                                 (tdx("rtmr1"), gap), (tdx("rtmr2"), {"no-loader-rtmr"}), (tdx("rtmr1", "rtmr2"), set()),
+                                 (phases("enter-initrd"), set()), (phases("enter-initrd", "leave-initrd"), {"no-verity"})):
+            self.assertEqual(set(lint({"evidence": factor})) & {*gap, "no-loader-rtmr", "no-verity"}, expected, factor)
+
     def test_a_token_does_not_stand_in_for_the_tee_of_a_gpu(self):
         gpu = {"evidence": {"format": "nvidia", "measurements": [{"index": 2, "values": ["11" * 48]}]}}
         self.assertIn("require a TEE's evidence", run("policy", "lint", policy({"all": [token(), gpu]})).stderr)

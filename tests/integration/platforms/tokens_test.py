@@ -11,13 +11,14 @@ import world
 
 class Tokens(TokenPageTest):
     def test_github_actions(self):
-        jobs = {"job": {}, "branch": {"ref": "refs/heads/mine"}, "same-name": {"repository_id": "666"}}
+        jobs = {"job": {"has_ids": True}, "older": {}, "branch": {"ref": "refs/heads/mine"}, "same-name": {"repository_id": "666"}}
         server = token_services.serve(self, token_services.github(self.issuer, jobs), tls_dir=self.machines)
         for name in jobs:
             self.workload(name, "github-actions.md", "--ca", server.ca, environment=token_services.github_environment(server, name))
         self.download("https://token.actions.githubusercontent.com/.well-known/jwks", jwt.jwks(self.issuer, "p256 Next", jwt.KEY).encode())
         self.follow("github-actions.md")
         self.assertEqual(self.opened, ["job"])
+        self.assertEqual(self.on("older", "enfilade secret get shop/deploy").out, "open sesame")
         self.assertIn("sub = repo:example/shop:ref:refs/heads/mine", self.refusal("branch", "shop/deploy"))
         self.assertIn("repository_id = 666", self.refusal("same-name", "shop/deploy"))
         history = self.on("frank", "enfilade audit report --secret shop/deploy").out
@@ -27,7 +28,8 @@ class Tokens(TokenPageTest):
     def test_confidential_space(self):
         first, second = "sha256:" + "1" * 64, "sha256:" + "2" * 64
         self.words |= {"DIGEST_1": first, "DIGEST_2": second}
-        vms = {"vm-1": (first, {}), "vm-2": (second, {}), "stranger": (first, {"project": "shop-prod-2"}), "debug": (first, {"dbgstat": "enabled"})}
+        vms = {"vm-1": (first, {}), "vm-2": (second, {}), "stranger": (first, {"project": "shop-prod-2"}), "debug": (first, {"dbgstat": "enabled"}),
+               "shielded": (first, {"hwmodel": "GCP_SHIELDED_VM"})}
         for name, (digest, vm) in vms.items():
             token_services.serve(self, token_services.launcher(self.issuer, digest, **vm), socket=self.machines / f"{name}.sock")
             self.workload(name, "confidential-space.md", "--socket", self.machines / f"{name}.sock")
@@ -36,6 +38,7 @@ class Tokens(TokenPageTest):
         self.assertEqual(self.opened, ["vm-1", "vm-2"])
         self.assertIn("projects/shop-prod-2/", self.refusal("stranger", "shop/space"))
         self.assertIn("dbgstat = enabled", self.refusal("debug", "shop/space"))
+        self.assertIn("hwmodel = GCP_SHIELDED_VM", self.refusal("shielded", "shop/space"))
 
     def test_azure_attestation(self):
         self.words |= {"HASH_1": "1" * 64, "HASH_2": "2" * 64}

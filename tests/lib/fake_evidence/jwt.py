@@ -51,16 +51,17 @@ def root_hash(ca):
     return hashlib.sha256(ca.above(ROOT)[0]).hexdigest()
 
 
-def github(audience, repository="example/shop", repository_id="4711", ref="refs/heads/main"):
-    return {"iss": "https://token.actions.githubusercontent.com", "aud": audience, "sub": f"repo:{repository}:ref:{ref}", "ref": ref,
+def github(audience, repository="example/shop", repository_id="4711", ref="refs/heads/main", has_ids=False):
+    named = repository.replace("/", "@42/") + f"@{repository_id}" if has_ids else repository
+    return {"iss": "https://token.actions.githubusercontent.com", "aud": audience, "sub": f"repo:{named}:ref:{ref}", "ref": ref,
             "repository": repository, "repository_id": repository_id, "repository_owner_id": "42", "event_name": "push",
             "job_workflow_ref": f"{repository}/.github/workflows/deploy.yml@{ref}", "runner_environment": "github-hosted"}
 
 
-def confidential_space(audience, nonces, digest, project="shop-prod", dbgstat="disabled-since-boot"):
+def confidential_space(audience, nonces, digest, project="shop-prod", dbgstat="disabled-since-boot", hwmodel="GCP_AMD_SEV"):
     return {"iss": "https://confidentialcomputing.googleapis.com", "aud": audience, "eat_nonce": nonces[0] if len(nonces) == 1 else nonces,
             "sub": f"https://www.googleapis.com/compute/v1/projects/{project}/zones/europe-west4-a/instances/web-1",
-            "swname": "CONFIDENTIAL_SPACE", "dbgstat": dbgstat, "hwmodel": "GCP_AMD_SEV", "secboot": True, "oemid": 11129,
+            "swname": "CONFIDENTIAL_SPACE", "dbgstat": dbgstat, "hwmodel": hwmodel, "secboot": True, "oemid": 11129,
             "submods": {"confidential_space": {"support_attributes": ["LATEST", "STABLE", "USABLE"]}, "gce": {"project_id": project},
                         "container": {"image_digest": digest, "image_reference": "europe-docker.pkg.dev/shop-prod/images/web:1"}}}
 

@@ -5,6 +5,8 @@
 #include "orchestrator/admin/commands/policy/issuer/jwks.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
 #include "orchestrator/cli/diagnostics.h"
+#include "proto/level.h"
+#include <stdio.h>
 #include <string.h>
 
 #define VALID_DEFAULT "30d"
@@ -15,6 +17,7 @@ struct publication {
 
     struct verification q; /* owns the keys */
     struct issuer_keys keys;
+    struct jwks_skipped skipped;
     uint64_t valid_ms;
     struct remote *remote;
     struct buf note;
@@ -41,9 +44,12 @@ static int read_keys(struct publication *p, struct err *err)
 {
     struct buf file;
     int rc = file_read(p->jwks, JWKS_MAX, &file, err);
-    if (rc == 0 && (rc = jwks_read(&p->q, buf_view(&file), &p->keys)) != 0)
+    if (rc == 0 && (rc = jwks_read(&p->q, buf_view(&file), &p->keys, &p->skipped)) != 0)
         (void)err_wrap(err, rc, "%s", p->jwks);
     buf_done(&file);
+    for (size_t i = 0; rc == 0 && i < p->skipped.count; i++)
+        (void)fprintf(stderr, "enfilade: warning: %s: key %zu is skipped: %s\n", p->jwks, p->skipped.at[i].number,
+                      p->skipped.at[i].why);
     return p->q.is_out_of_memory ? err_set(err, ERR_NOMEM, "out of memory") : rc;
 }
 
@@ -60,7 +66,22 @@ static int find_signer(struct publication *p, struct err *err)
                        p->name);
     p->keys.signer = *signer;
     memcpy(p->keys.network, p->remote->network, sizeof(name_text));
-    return 0;
+    return collateral_issuers_check_issuer(p->remote->shelf, &p->keys, err);
+}
+
+/* Nodes of release 0.3 would refuse a note with the line `alg`. */
+static void drop_algorithms(struct issuer_keys *k)
+{
+    bool has_any = false;
+    for (size_t i = 0; i < k->count; i++) {
+        has_any |= k->keys[i].alg.len > 0;
+        k->keys[i].alg = BYTES_NONE;
+    }
+    if (has_any)
+        (void)fprintf(stderr,
+                      "enfilade: warning: nodes will accept every RSA algorithm with these keys, not only their `alg`: "
+                      "raise the network to level %u, and publish them again\n",
+                      LEVEL_ISSUER_ALG);
 }
 
 static int sign(struct publication *p, struct err *err)
@@ -93,6 +114,8 @@ static int publish(struct publication *p, struct err *err)
     TRY(read_options(p, err));
     TRY(read_keys(p, err));
     TRY(find_signer(p, err));
+    if (shelf_level(p->remote->shelf) < LEVEL_ISSUER_ALG)
+        drop_algorithms(&p->keys);
     TRY(sign(p, err));
     piece_add(&item, ISSUER_KEYS_PART, buf_view(&p->note));
     if (p->out != NULL)
@@ -122,6 +145,16 @@ static int print_result(const struct publication *p)
         json_open(o.json, NULL, '{');
         json_bytes(o.json, "id", p->keys.keys[i].id);
         json_bytes(o.json, "key", p->keys.keys[i].base64);
+        if (p->keys.keys[i].alg.len > 0)
+            json_bytes(o.json, "alg", p->keys.keys[i].alg);
+        json_close(o.json, '}');
+    }
+    json_close(o.json, ']');
+    json_open(o.json, "skipped", '[');
+    for (size_t i = 0; i < p->skipped.count; i++) {
+        json_open(o.json, NULL, '{');
+        json_number(o.json, "number", p->skipped.at[i].number);
+        json_text(o.json, "reason", p->skipped.at[i].why);
         json_close(o.json, '}');
     }
     json_close(o.json, ']');
@@ -164,9 +197,11 @@ const struct command command_issuer_publish = {
     COMMAND_OPTIONS(struct publication, options),
     .description = "Signs the keys with which an issuer signs its tokens, and sends them to all nodes. They replace "
                    "what you have published under this name before. An active policy must list your key under "
-                   "`issuer_keys`, and the configuration must be connected. Run it daily.",
+                   "`issuer_keys` for this issuer, and the configuration must be connected. Keys that nodes cannot use "
+                   "are skipped with a warning. Run it daily.",
     .notes = USER_KEY_HELP,
     .example = "enfilade issuer publish --name ci --issuer https://ci.example.com --jwks keys.json",
-    .exit_codes = "0 done, 2 usage or an unusable key set, 3 no policy lists your key, 4 a node does not answer.",
+    .exit_codes =
+        "0 done, 2 usage or an unusable key set, 3 no policy lists your key or the issuer, 4 a node does not answer.",
     .run = run,
 };
