@@ -218,15 +218,10 @@ class Founded(world.World):
         return printed
 
     def plan(self, who, *options, **how):
-        """Writes the network file into this person's HOME. The drafts of the policies are with c1, so others plan without them.
-        What the file lacks is removed."""
+        """Writes the network file into this person's HOME. The drafts of the policies are with c1, so others plan without them."""
         described = {key: value for key, value in self.described.items() if value and (key != "policies" or who == "c1")}
         (self.home(who) / "network.yaml").write_text(yaml.safe_dump(described, sort_keys=False, width=1000))
-        code = how.pop("code", 0)
-        done = self.on(who, "plan", "network.yaml", *options, "--json", code=None, **how)
-        if "--allow-removals" in done.out + done.err:  # release 0.3 does not have this option
-            done = self.on(who, "plan", "network.yaml", *options, "--json", "--allow-removals", code=None, **how)
-        assert code in (None, done.code), f"{who}: enfilade plan {' '.join(map(str, options))}: exit {done.code}: {done.out[-2000:]}{done.err}"
+        done = self.on(who, "plan", "network.yaml", *options, "--json", **how)
         self.planned = json.loads(done.out)["id"] if done.code == 0 else None
         return done
 

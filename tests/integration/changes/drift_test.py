@@ -65,14 +65,17 @@ class Drift(Case):
         before = self.states()
 
         old |= {"policies": "old-policies", "nodes": [row for row in old["nodes"] if row["name"] != "n4"]}
-        refusal = self.plan("--sign", "--yes", "--allow-outage", code=2, **old).err
+        as_before = self.plan("--dry-run", "--json", **old)  # a file of release 0.3
+        self.assertRegex(as_before.err, "warning: this plan removes workload/pay-1, .* Add `removed: \\[\\]`")
+        self.says(json.loads(as_before.out), "weaker", "pay-1")
+        refusal = self.plan("--sign", "--yes", "--allow-outage", code=2, **old, removed=[]).err
         self.assertIn("get the newest file", refusal)
         removed = yaml.safe_load(re.search(r"`(removed: .*?)`", refusal)[1])["removed"]
         self.assertEqual(removed, ["workload/pay-1", "node/n4", "policy/paula", "owner/pay/", "key/" + w.described["holders"][-1]["key"]])
         self.assertIn("removed: [policy/paula]", self.plan(code=2, **old, removed=removed[:2] + removed[3:]).err)
         self.assertEqual(self.states(), before)
 
-        for done in (self.plan("--dry-run", "--json", **old, removed=removed), self.plan("--dry-run", "--json", "--allow-removals", **old)):
+        for done in (self.plan("--dry-run", "--json", **old, removed=removed), self.plan("--dry-run", "--json", "--allow-removals", **old, removed=[])):
             self.says(json.loads(done.out), "changes", "Revoke workload pay-1")
             self.assertNotIn("lacks something", done.err)
         for item in removed:

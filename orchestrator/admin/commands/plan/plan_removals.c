@@ -151,6 +151,14 @@ static int refuse(const struct planning *p, struct bytes items, struct err *err)
     return 0;
 }
 
+static void warn(const struct planning *p, struct bytes items)
+{
+    (void)fprintf(stderr,
+                  "enfilade: warning: this plan removes %.*s. If a colleague has added that, get the newest file. Add "
+                  "`removed: []` to %s, so that `plan` refuses to remove what you do not list there.\n",
+                  (int)items.len, (const char *)items.p, p->options->path);
+}
+
 int plan_check_removals(const struct planning *p, struct err *err)
 {
     struct missing m = {.plan = p};
@@ -160,8 +168,10 @@ int plan_check_removals(const struct planning *p, struct err *err)
     buf_init(&m.items, NETWORK_FILE_MAX);
     add_all(&m);
     int rc = buf_ok(&m.items) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0 && m.items.len > 0)
+    if (rc == 0 && m.items.len > 0 && p->file->lists_removals)
         rc = refuse(p, buf_view(&m.items), err);
+    else if (rc == 0 && m.items.len > 0)
+        warn(p, buf_view(&m.items));
     buf_done(&m.items);
     return rc;
 }
