@@ -80,6 +80,9 @@ static void write_root(struct exporting *e)
     if (root->is_founding)
         buf_str(&e->body,
                 "administrators: [] # Name three holders. Any two sign for each role that has no holders below.\n");
+    else
+        buf_str(&e->body,
+                "removed: [] # `plan` removes only what is listed here, such as workload/web-1 or node/n4.\n");
     buf_str(&e->body, "roles:\n");
     for (enum role role = 0; role < ROLE_COUNT; role++) {
         buf_printf(&e->body, "  %s: {", role_name(role));
