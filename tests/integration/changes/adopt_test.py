@@ -63,7 +63,7 @@ class Adopt(unittest.TestCase):
         described["workloads"].append({"name": "app-1", "fingerprint": json.loads(printed.splitlines()[0])["fingerprint"]})
         self.file.write_text(yaml.safe_dump(described))
         refusal = self.planner.run("plan", code=2).err
-        self.file.write_text(yaml.safe_dump(described) + re.search(r"(?m)^removed: .*\n", refusal)[0])
+        self.file.write_text(yaml.safe_dump(described | yaml.safe_load(re.search(r"(?m)^removed: .*", refusal)[0])))
         change = self.plan()
         self.assertEqual([line.split(",")[0] for line in change["changes"] if " workload " in line and "Revoke" not in line], ["Add workload app-1"])
         self.assertEqual(sorted(line.split()[2][:-1] for line in change["changes"] if "Revoke" in line), self.ids[:70])

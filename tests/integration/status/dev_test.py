@@ -79,8 +79,8 @@ class Dev(unittest.TestCase):
         joined = self.within(directory, f"""enfilade node join n5 "$(enfilade invite)" --dir "$HOME/$1/net/nodes/n5" --json --wait 1s \\
             --address {subnet}.15:7600 --region r5 --operator op5""", code=4)
         file = self.home / "network.yaml"
-        file.write_text(re.sub(r"n1, fingerprint: \w+", "n5, fingerprint: " + json.loads(joined.stdout)["fingerprint"], file.read_text())
-                        + "removed: [node/n1]\n")
+        described = file.read_text().replace("removed: []", "removed: [node/n1]")
+        file.write_text(re.sub(r"n1, fingerprint: \w+", "n5, fingerprint: " + json.loads(joined.stdout)["fingerprint"], described))
         self.within(directory, """cd "$HOME"; enfilade node stop --dir "$1/net/nodes/n1"
             enfilade plan --sign --yes --key "$1/net/keys/roster.pem" """)
 
