@@ -119,7 +119,7 @@ class Debian(unittest.TestCase):
         self.assertFalse(self.one.boot("-smbios", "type=11,value=io.systemd.stub.kernel-cmdline-extra=loglevel=6"))
         denial = re.search(r"denial ([0-9a-f]{32})", self.one.said())
         self.assertTrue(denial, self.one.said()[-6000:])
-        self.assertRegex(self.w.on("alice", "audit", "explain", denial[1]).out, r"pcrs\.12|PCR 12")
+        self.assertEqual(self.w.unexpected_pcrs(denial[1], "web_1/web_1.efi"), {12})
         first = next(self.w.home("ci").glob("web_1/*.root")).stem.removeprefix("web_1_")
         self.assertIn(f"roothash={first}", self.one.said(), "the rollback has selected version 1")
 

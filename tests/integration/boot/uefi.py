@@ -8,6 +8,8 @@ import socket
 import subprocess
 import time
 
+import yaml
+
 from founded import Administered
 from platform_page import COMMAND, MANUAL
 from system import sh
@@ -79,6 +81,16 @@ class Fleet(Administered):
         if command.startswith("enfilade change sign") and machine == "bob":  # the second of two signatures
             self.settle()
         return done.stdout
+
+    def unexpected_pcrs(self, denial, image):
+        """Returns the PCRs whose values in the denial are not those of this image on `ci`. The node lists all that a build measures."""
+        explained = self.on("alice", "audit", "explain", denial).out
+        seen = re.search(r"no statement lists (.*)", explained)
+        assert seen, explained
+        values = {int(index): start for index, start in re.findall(r"pcrs\.(\d+) = ([0-9a-f]{16})", seen[1])}
+        reference = self.on("ci", "policy", "reference", "--format", "tpm2", "--from", image, "--loader", "loader.efi").out
+        predicted = yaml.safe_load(reference)["evidence"]["pcrs"]
+        return {pcr["index"] for pcr in predicted if not any(value.startswith(values[pcr["index"]]) for value in pcr["values"])}
 
     def follow(self, heading, **runners):
         """Runs a section of the page. A keyword such as web_1 gives the function that runs the commands of that machine."""

@@ -37,8 +37,8 @@ class SmallImage(unittest.TestCase):
         self.assertTrue(server.boot(), server.said())
         return server
 
-    def refusal(self, server):
-        return self.w.on("alice", "audit", "explain", world.denial_ids(server.run(GET, code=3))[0]).out
+    def refused_for(self, server):
+        return self.w.unexpected_pcrs(world.denial_ids(server.run(GET, code=3))[0], "web_1/web_1.efi")
 
     def test_1_the_first_boot_opens_with_predicted_values(self):
         server = self.boot("web-1", "web_1/web_1.efi")
@@ -50,7 +50,7 @@ class SmallImage(unittest.TestCase):
     def test_2_a_changed_command_line_is_refused(self):
         server = self.boot("web-1", "web_1/web_1.efi", small_image.COMMAND_LINE + " changed")
         self.assertIn("changed", server.run("cat /proc/cmdline"))
-        self.assertRegex(self.refusal(server), r"pcrs\.12|PCR 12")
+        self.assertEqual(self.refused_for(server), {12})
         server.run("enfilade secret get shop/root >/dev/null")  # as the page says, PCR 7 alone does not notice
 
     def test_3_a_changed_initramfs_is_refused(self):
@@ -59,7 +59,7 @@ class SmallImage(unittest.TestCase):
         small_image.make_image(PACKAGES, self.ci / "changed/web.efi", self.initramfs + small_image.archive(self.ci / "added"))
         server = self.boot("web-1", "changed/web.efi")
         server.run("ls /changed")
-        self.assertRegex(self.refusal(server), r"pcrs\.(4|11)|PCR (4|11)")
+        self.assertEqual(self.refused_for(server), {4, 11})
 
     def test_4_a_second_signed_build_opens_on_another_host(self):
         def on_ci(command):
