@@ -10,6 +10,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The general text of ERR_DEVICE would call an enrolled device not enrolled, if the policy only lacks its name. */
+static const char *refusal_text(const struct appraise_verdict *verdict, const struct appraise_facts *facts)
+{
+    bool lacks_only_name = verdict->code == ERR_DEVICE && facts->device != NULL;
+    for (size_t i = 0; i < verdict->count; i++)
+        if (verdict->leaf[i].code == ERR_DEVICE && strcmp(verdict->leaf[i].name, "device_name") != 0)
+            lacks_only_name = false;
+    return lacks_only_name ? "the policy does not name this device" : err_advice_text(verdict->code);
+}
+
 static struct bind_fields own_fields(const struct visit *v)
 {
     struct bind_fields f = {
@@ -131,7 +141,7 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
     if (rc != 0)
         return err_set(&v->err, ERR_POLICY, "the policy's factors cannot be evaluated");
     if (v->verdict->code != 0)
-        return err_set(&v->err, v->verdict->code, "stage %s: %s", v->stage->name, err_advice_text(v->verdict->code));
+        return err_set(&v->err, v->verdict->code, "stage %s: %s", v->stage->name, refusal_text(v->verdict, &f));
     TRY(keep_builds(v, f));
     return needs_approvals ? visit_approvals_verify(v, f.all_approve) : 0;
 }
