@@ -338,6 +338,21 @@ static int explain(const struct gather_request *s, const struct answers *a, int 
     return err_wrap(err, rc, "%s; with the local documents", why->text);
 }
 
+/* An expired policy is refused when it arrives, and would otherwise be reported as missing. */
+static int check_policy_expiry(const struct gather_request *s, const struct client_operation *op, struct err *err)
+{
+    const struct shelf *shelf = depot_shelf(s->depot);
+    if (depot_refusal(s->depot)->code != ERR_EXPIRED || shelf_fresh(shelf, now_ms(), NULL) != 0)
+        return 0;
+    struct document *envelope = fetched_envelope(s, op);
+    int rc = 0;
+    if (envelope != NULL && !has_policy(shelf, envelope))
+        rc = err_set(err, ERR_DOCUMENTS, "policy %s has expired; ask its owner to extend it",
+                     envelope->envelope.policy_name);
+    document_unref(envelope);
+    return rc;
+}
+
 /* A script may act on the answer that a secret does not exist, so most of the servers must have given it. */
 static int confirm_absence(const struct answers *a, struct err *err)
 {
@@ -372,6 +387,8 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
     if (rc == 0)
         rc = chain_selection_make(s, op->is_derived ? envelope->envelope.operation : operation, chain_path, envelope,
                                   ret, err);
+    if (is_missing_document(rc) && answers.fetch_error.code == ERR_DOCUMENTS)
+        TRY(check_policy_expiry(s, op, err));
     if (rc != 0)
         return explain(s, &answers, rc, err);
     ret->fetch_error = answers.fetch_error;

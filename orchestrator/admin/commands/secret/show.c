@@ -1,9 +1,11 @@
 /* show: writes the members of a secret, the workloads that can open it, and the groups of people who could. */
 #include "orchestrator/admin/commands/secret/show.h"
+#include "common/admission/rules.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/access_findings.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/secret_tolerance.h"
+#include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 
 #define WORKLOADS_LISTED 4096u /* in JSON */
@@ -11,6 +13,7 @@
 
 struct showing {
     const struct document *envelope, *roster;
+    struct err closed; /* why no workload can open it now, or zero */
     struct access access;
     struct secret_tolerance tolerance;
     const struct build_terms *builds[BUILDS_MAX];
@@ -110,6 +113,9 @@ static void write_text(const struct showing *s, struct buf *out)
 {
     static const char *const headings[ACCESS_EFFECTS] = {"read it", "read the versions that are stored later",
                                                          "destroy it", "halt it"};
+    if (s->closed.code != 0)
+        buf_printf(out, "\nNo workload can open it now, because %s. The rest applies once that is resolved.\n",
+                   s->closed.text);
     write_members(s, out);
     write_workloads(s, out);
     for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
@@ -194,6 +200,8 @@ static void write_json(const struct showing *s, struct json *j)
 {
     json_number(j, "version", s->envelope->version);
     json_text(j, "policy", s->access.policy->name);
+    if (s->closed.code != 0)
+        json_text(j, "closed", s->closed.text);
     write_members_json(s, j);
     secret_tolerance_write_json(&s->tolerance, j);
     write_workloads_json(s, j);
@@ -216,11 +224,23 @@ static bool is_not_revoked(const void *status, const char *node)
     return status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(node));
 }
 
+static void find_closure(struct showing *s, const struct document *status, const struct document *policy)
+{
+    const uint64_t now_ms = cli_now_s_ms();
+    if (status != NULL && rules_not_halted(status, policy->name, &s->closed) != 0)
+        return;
+    if (policy->expires_ms <= now_ms)
+        (void)err_set(&s->closed, ERR_EXPIRED, "policy %s has expired", policy->name);
+    else if (s->envelope->expires_ms <= now_ms)
+        (void)err_set(&s->closed, ERR_EXPIRED, "its envelope has expired");
+}
+
 static int analyse(struct showing *s, const struct access_network *n, const struct document *policy, struct err *err)
 {
     const struct envelope *e = &s->envelope->envelope;
     const struct secret_tolerance_question question = {
         .policy = policy, .roster = s->roster, .envelope = s->envelope, .can_serve = is_not_revoked, .arg = n->status};
+    find_closure(s, n->status, policy);
     TRY(access_open(n, policy, &s->access, err));
     TRY(secret_tolerance_count(&question, &s->tolerance, err));
     for (size_t i = 0; i < policy->policy.stage_count; i++)

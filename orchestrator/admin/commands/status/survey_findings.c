@@ -7,6 +7,7 @@
 #include "common/evidence/boot_pcrs.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
@@ -250,6 +251,23 @@ static const struct survey_secret *secret_of(const struct survey *s, const struc
     return NULL;
 }
 
+/* No renewal postpones a policy's end date, so it needs other advice than an expiry. */
+static void write_expiry(const struct survey *s, const struct expiry_item *item, char ret[EXPIRY_MESSAGE_MAX])
+{
+    const bool is_policy = strcmp(item->type, "policy") == 0;
+    const struct document *policy = is_policy ? shelf_policy_in_force(s->remote->shelf, bytes_str(item->name)) : NULL;
+    char at[CLOCK_TEXT_LEN + 1];
+    if (policy == NULL || policy_end_ms(policy) != item->expires_ms) {
+        expiry_connected_message(item, s->now_ms, ret);
+        return;
+    }
+    clock_text(item->expires_ms, at);
+    (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
+                   "policy %.64s %s its end date at %s, after which its secrets do not open: change `expires` in its "
+                   "file, or remove the policy, and run `enfilade plan`",
+                   item->name, item->expires_ms <= s->now_ms ? "reached" : "reaches", at);
+}
+
 static void find_document_faults(struct survey *s)
 {
     size_t serving = 0, hsm_count = 0;
@@ -277,7 +295,7 @@ static void find_document_faults(struct survey *s)
         const struct expiry_item item = survey_findings_expiry_item(&s->expiries[i]);
         char words[EXPIRY_MESSAGE_MAX];
         const struct survey_secret *secret = secret_of(s, &item);
-        expiry_connected_message(&item, s->now_ms, words);
+        write_expiry(s, &item, words);
         if (secret != NULL)
             add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s", secret->name, secret->owner, words);
         else if (s->expiries[i].step != EXPIRY_FAR)
