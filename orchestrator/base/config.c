@@ -520,8 +520,8 @@ int config_resolve(const struct client_config *c, const char *name, struct clien
     const struct root_owner *owner = secret_name_owner(c->owners, c->owner_count, name);
     if (owner == NULL)
         return err_set(err, ERR_NOT_FOUND,
-                       "client.yaml names no owner for the secret '%s': check the name, or add its prefix and the "
-                       "owner's key to `owners`",
+                       "client.yaml names no owner for the secret '%s': check the name. If the owner is new, run "
+                       "`enfilade enroll` again, or add its prefix and the owner's key to `owners`",
                        name);
     *ret = (struct client_operation){.needs = c->needs, .owner = owner->key, .is_derived = true};
     snprintf(ret->alias, sizeof(ret->alias), "%s", name);

@@ -66,7 +66,7 @@ static void report_envelope(const struct policy_context *s, const struct envelop
     struct err why = {.code = 0};
     struct description who = {""};
     size_t fitting = 0;
-    description_add(&who, "", "%s (%s)", d->name, e->operation);
+    description_add(&who, "", "%s (%s)", e->secret_name[0] != '\0' ? e->secret_name : d->name, e->operation);
     if (kind->count > 1)
         description_add(&who, ", ", "and %zu more like it,", kind->count - 1);
     for (size_t i = 0; i < e->sharing_count; i++)

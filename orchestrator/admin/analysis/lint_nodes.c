@@ -178,7 +178,10 @@ static struct visit_stats evaluate(const struct question *q)
         enum answer a = has_lineup(q, sharing, &t.is_tight);
         t.count[a] += q->context->groups[i].count;
         if (named[a] < 3) {
-            description_add(&t.which[a], ", ", "envelope %s (%s)", d->name, d->envelope.operation);
+            if (d->envelope.secret_name[0] != '\0')
+                description_add(&t.which[a], ", ", "secret %s", d->envelope.secret_name);
+            else
+                description_add(&t.which[a], ", ", "envelope %s (%s)", d->name, d->envelope.operation);
             named[a]++;
         }
         t.is_sealed = true;

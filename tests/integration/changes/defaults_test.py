@@ -38,6 +38,10 @@ class Defaults(Case):
     def new_policy(self, who, *options):
         return yaml.safe_load(self.w.on(who, "policy", "new", "--defaults", "--name", "p", *options).out)
 
+    def nodes_drawn_with_grants(self):
+        self.w.on("alice", "audit", "report", "--out", "audit.html")
+        return (self.w.home("alice") / "audit.html").read_text().count('<path class="grant" d="M')
+
     def test_1_secrets_share_members_of_different_operators(self):
         self.assertEqual(yaml.safe_load((self.drafts / "frank.yaml").read_text())["repair"], "allowed")
         stored = [json.loads(self.put("frank", name, "--json").out) for name in ("shop/db", "shop/a", "shop/b", "shop/c")]
@@ -48,7 +52,9 @@ class Defaults(Case):
         done = self.put("frank", "shop/db")
         self.assertRegex(done.out, r"tolerates 1 node failure\.\nIts shares survive .* too few mirrors .* without operator op1\.\n")
         self.assertEqual(done.err, "")
+        self.assertEqual(self.nodes_drawn_with_grants(), 0)  # a put is no grant
         self.assert_opens()
+        self.assertEqual(self.nodes_drawn_with_grants(), 2)
 
     def test_2_a_second_owner_gets_only_her_workloads(self):
         w = self.w
@@ -72,6 +78,9 @@ class Defaults(Case):
         self.put("paula", "pay/card")
         self.assertTrue(self.opens("pay-1", "pay/card"))
         self.assertFalse(self.opens("pay-1", "shop/db"))
+        self.assertIn("run `enfilade enroll` again", w.on("web-1", "secret", "get", "pay/card", code=2).err)
+        denial = re.search(r"denial ([0-9a-f]{32})", w.on("pay-1", "secret", "get", "shop/db", code=3).err)[1]
+        self.assertIn("the policy does not name this device", w.on("frank", "audit", "explain", denial).out)
         self.assert_unchanged()
 
     def test_3_a_later_edit_of_for_names_the_line_of_the_policy(self):
@@ -97,6 +106,9 @@ class Defaults(Case):
                 self.assertEqual(policy[key], first[key])
             self.assertEqual([stage | {"factors": None} for stage in policy["stages"]], [stage | {"factors": None} for stage in first["stages"]])
         self.assertIn("--owners: no answer", self.w.on("alice", "policy", "new", "--defaults", "--name", "p", code=2).err)
+        new = ("policy", "new", "--defaults", "--name", "p")
+        self.assertIn("admits the workloads of all owners", self.w.on("paula", *new).err)
+        self.assertNotIn("all owners", self.w.on("paula", *new, "--devices", "pay-1").err)
         chosen = self.new_policy("paula", "--needs", "1,1", "--repair", "none")
         self.assertEqual(([stage["need"] for stage in chosen["stages"]], "repair" in chosen), ([1, 1], False))
         elsewhere = self.new_policy("paula", "--network", "other.net", "--owners", first["owners"][0], "--operations", "open")

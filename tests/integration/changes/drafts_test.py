@@ -109,6 +109,8 @@ class Drafts(changes.Case):
         w = self.w
         w.on("frank", "secret", "put", "shop/db", stdin=changes.VALUE.encode())
         (self.directory / "frank.yaml").write_text(f"{self.first}expires: {self.end}\n")
+        self.assertIn("secret shop/db", self.policy("lint", "frank").out)
+        self.assertIn("shop/db (open)", self.policy("diff", "frank", "policies/frank.yaml").out)
         change = self.planned()
         self.says(change, "changes", f"it now ends at {self.end}")
         w.jump(2)
@@ -139,8 +141,16 @@ class Drafts(changes.Case):
 
     def test_8_at_its_end_the_policy_closes_and_the_network_goes_on(self):
         w = self.w
-        w.jump(2 * HOUR)
-        self.assertNotEqual(w.on("web-1", "secret", "get", "shop/db", code=None).code, 0)
+        for jump_s, verb in ((HOUR * 5 // 6, "reaches"), (HOUR, "reached")):
+            w.jump(jump_s)
+            report = w.on("alice", "network", "status", code=None).out
+            self.assertIn(f"policy frank {verb} its end date at {self.end}", report)
+            self.assertNotIn("--renew", report)
+        refusal = w.on("web-1", "secret", "get", "shop/db", code=3).err
+        self.assertRegex(refusal, "policy.*has expired")
+        self.assertNotIn("is missing", refusal)
+        self.assertIn("No workload can open it now, because policy frank has expired", w.on("frank", "secret", "show", "shop/db").out)
+        self.assertEqual(json.loads(w.on("frank", "secret", "show", "shop/db", "--json").out)["closed"], "policy frank has expired")
         self.assertIn("policy frank has ended", w.plan("c1", "--check", code=3).err)
         w.on("c1", "document", "status")
         self.assertTrue(w.is_settled("c1"))

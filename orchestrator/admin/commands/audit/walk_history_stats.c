@@ -65,6 +65,10 @@ void walk_history_mark(struct walk_history *c, const struct log_event *e)
     if (e->time_ms < c->span.from_ms || e->time_ms > c->span.to_ms)
         return;
     double part = (double)(e->time_ms - c->span.from_ms) / (double)(c->span.to_ms - c->span.from_ms + 1);
-    enum mark mark = e->type == ENTRY_DENY ? MARK_DENY : e->has_walk ? MARK_GRANT : MARK_OTHER;
+    enum mark mark = MARK_OTHER;
+    if (e->type == ENTRY_DENY)
+        mark = MARK_DENY;
+    else if (e->has_walk && e->type != ENTRY_DOCUMENT)
+        mark = MARK_GRANT;
     c->source[e->node].has[mark][(size_t)(part * (TIMELINE_SLOTS - 1))] = true;
 }

@@ -387,6 +387,9 @@ static int deliver(const struct answers *a, const char *path, struct err *err)
     struct buf text;
     if (has_fitted_stages(a))
         policy_shape_warn(&a->network.shape, a->at[NAME]);
+    if (a->network.has_several_owners && !has(a, DEVICES) && !has(a, VOUCHERS) && !has(a, EVIDENCE))
+        fprintf(stderr, "enfilade: warning: policy %s admits the workloads of all owners; name yours with --devices\n",
+                a->at[NAME]);
     write_policy(a, !a->is_for_plan, &text);
     if (path == NULL)
         return cli_print(&text);

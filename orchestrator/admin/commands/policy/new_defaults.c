@@ -51,6 +51,7 @@ static int read_network(const struct loader *l, const char *owners, struct new_d
     words_copy(d.name, sizeof(d.name), root->network);
     const struct note_key *owner = owner_of_prefix(&root->root, owners);
     d.is_owner_named = owner != NULL;
+    d.has_several_owners = root->root.owner_count > 0 && default_owner(&root->root, NULL) == NULL;
     if (owner == NULL)
         owner = default_owner(&root->root, l->remote);
     if (owner != NULL)

@@ -9,6 +9,7 @@ struct new_defaults {
     name_text name;
     char owner[1024];    /* a key; empty if it is unclear whose policy this is */
     bool is_owner_named; /* `owners` was that owner's prefix */
+    bool has_several_owners;
     struct policy_shape shape;
     char needs[32]; /* of the shape, such as "1,2" */
 };
