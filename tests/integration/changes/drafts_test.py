@@ -158,6 +158,14 @@ class Drafts(changes.Case):
         w.change(*SIGNERS)
         self.assert_opens()
 
+    def test_9_a_halt_ends_the_warning_about_an_end_date(self):
+        w = self.w
+        w.jump(8 * HOUR)
+        self.assertIn("its end date", w.on("alice", "network", "status", code=4).out)
+        w.on("c1", "halt", "policy/frank")
+        self.assertNotIn("its end date", w.on("alice", "network", "status", code=None).out)
+        self.assertIn("because policy frank is halted", w.on("frank", "secret", "show", "shop/db").out)
+
 
 if __name__ == "__main__":
     unittest.main()

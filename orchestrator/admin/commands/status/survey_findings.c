@@ -268,6 +268,13 @@ static void write_expiry(const struct survey *s, const struct expiry_item *item,
                    item->name, item->expires_ms <= s->now_ms ? "reached" : "reaches", at);
 }
 
+/* A removed policy stays in the status as a halted one, and nobody needs to renew it. */
+static bool is_halted_policy(const struct survey *s, const struct expiry_item *item)
+{
+    return strcmp(item->type, "policy") == 0 && s->status != NULL &&
+           status_halts(s->status, BYTES_NONE, bytes_str(item->name));
+}
+
 static void find_document_faults(struct survey *s)
 {
     size_t serving = 0, hsm_count = 0;
@@ -298,7 +305,7 @@ static void find_document_faults(struct survey *s)
         write_expiry(s, &item, words);
         if (secret != NULL)
             add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s", secret->name, secret->owner, words);
-        else if (s->expiries[i].step != EXPIRY_FAR)
+        else if (s->expiries[i].step != EXPIRY_FAR && !is_halted_policy(s, &item))
             add(s, SURVEY_WARNING, NULL, "%s", words);
     }
 }
