@@ -126,6 +126,8 @@ class Images(unittest.TestCase):
     def test_the_bank_is_the_formats(self):
         self.assertEqual(self.values(IMAGE, kind="nitrotpm")[11], PLAIN.pcr11(":", "enter-initrd", bank="sha384"))
         self.refused("give --format tpm2", IMAGE, kind="snp")
+        done = reference(IMAGE, kind="azure")
+        self.assertEqual((done.returncode, "needs more than the PCRs of an image" in done.stderr), (2, True), done.stderr)
 
     def test_the_stubs_release_decides_which_sections_count(self):
         def with_release(image, release):
@@ -142,6 +144,7 @@ class Images(unittest.TestCase):
     def test_systemd_measures_text_and_json(self):
         for output in (PLAIN.measure(), PLAIN.measure(stderr=subprocess.STDOUT), PLAIN.measure("--json=short"), PLAIN.measure("--json=pretty")):
             self.assertEqual(self.values(file(output)), {11: PLAIN.pcr11("enter-initrd"), 12: {ZERO}, 13: {ZERO}})
+            self.assertIn("the statement has no pcrs.4", self.warnings[1])
             self.assertEqual(self.values(file(output), "--needed-in", "system")[11], PLAIN.pcr11(*SYSTEM[1:4]))
         self.assertEqual(self.values(file(PLAIN.measure("--phase=:", "--json=short")))[11], PLAIN.pcr11(":"))
         self.refused("no sha256 value for the initramfs", file(PLAIN.measure("--phase", SYSTEM[3], "--json=short")))

@@ -85,6 +85,15 @@ static void warn_if_useless(void *statement, const struct reference *want)
                               "initramfs. Make it read PCRs 12 and 13 too\n");
 }
 
+/* Without a configuration the policies are not known. The output of systemd-measure has no PCR 4. */
+static void warn_without_policies(const struct build_statement *b)
+{
+    if (build_statement_lists(b, "pcrs.11", NULL) && !build_statement_lists(b, "pcrs.4", NULL))
+        (void)fprintf(stderr,
+                      "enfilade: warning: the statement has no pcrs.4, so it admits nothing under a policy that "
+                      "has pcrs.4 in `measures`. For such a policy, give the image itself to --from\n");
+}
+
 static int write_note(struct signing *s, const struct user_key *key, struct err *err)
 {
     uint8_t signature[ED25519_SIGNATURE_LEN];
@@ -117,6 +126,8 @@ static int sign(struct signing *s, struct err *err)
 static int sign_and_publish(struct signing *s, struct err *err)
 {
     TRY(sign(s, err));
+    if (s->invitation != NULL || s->network != NULL)
+        warn_without_policies(&s->statement);
     if (s->out != NULL)
         TRY(file_write(s->out, buf_view(&s->note), 0644, err));
     if (s->remote == NULL)

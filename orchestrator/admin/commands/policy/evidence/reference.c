@@ -250,6 +250,11 @@ static int read_image(struct request *r, size_t index, json_t **ret, struct err 
                      r->from.at[index]);
     buf_done(&file);
     TRY(rc);
+    if (boot.count > 0 && (boot_image_rule(r->options.format)->flags & RULE_IDENTIFIES) == 0)
+        return err_set(err, ERR_USAGE,
+                       "%s: a factor of format %s needs more than the PCRs of an image: give a sample of `enfilade "
+                       "device evidence`",
+                       r->from.at[index], r->options.format->name);
     if (boot.count > 0) {
         *ret = values_of_boot(r->options.format, &boot);
         return 0;
