@@ -1,4 +1,4 @@
-foreach(name access adopt capacity defaults drift emergency guard keys many_roots members signing unseen)
+foreach(name access adopt alone capacity defaults drift emergency guard keys many_roots members signing unseen)
   enf_test(changes.${name} PYTHON ${name}_test.py TIMEOUT 600)
 endforeach()
 enf_test(changes.drafts PYTHON drafts_test.py TIMEOUT 600 ENV ${SHIFT})
