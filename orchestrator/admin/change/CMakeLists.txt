@@ -20,6 +20,7 @@ target_sources(enf_admin PRIVATE
   describe_access.c
   describe_attestation.c
   describe_former.c
+  describe_key.c
   describe_owners.c
   describe_policy.c
   describe_root.c

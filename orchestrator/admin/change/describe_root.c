@@ -10,20 +10,6 @@
 
 #define QUOTED_NAME_MAX (4 * CERTIFICATE_NAME_MAX + 1)
 
-struct key_words describe_key(const struct document *root, const struct note_key *key)
-{
-    struct key_words ret = {""};
-    struct buf text;
-    buf_init(&text, sizeof(ret.text));
-    buf_printf(&text, "%s (", change_key_name(root->network, key));
-    note_key_text(key, &text);
-    buf_str(&text, ")");
-    const char *whole = buf_cstr(&text);
-    words_copy(ret.text, sizeof(ret.text), whole != NULL ? whole : "?");
-    buf_done(&text);
-    return ret;
-}
-
 static bool has_key(const struct note_key *keys, size_t count, const struct note_key *key)
 {
     for (size_t i = 0; i < count; i++)

@@ -75,7 +75,8 @@ class Drift(Case):
         self.assertIn("removed: [policy/paula]", self.plan(code=2, **old, removed=removed[:2] + removed[3:]).err)
         self.assertEqual(self.states(), before)
 
-        for done in (self.plan("--dry-run", "--json", **old, removed=removed), self.plan("--dry-run", "--json", "--allow-removals", **old, removed=[])):
+        for options, listed in (([], removed), (["--allow-removals"], [])):
+            done = self.plan("--dry-run", "--json", *options, **old, removed=listed)
             self.says(json.loads(done.out), "changes", "Revoke workload pay-1")
             self.assertNotIn("lacks something", done.err)
         for item in removed:

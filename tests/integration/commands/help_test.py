@@ -110,7 +110,8 @@ class HelpTest(unittest.TestCase):
                 is_alone = has_own_text and sum(rows[other] == words for other in rows) == 1 and not listed(help_of(path))
                 known = set().union(*map(options_of, [path] if is_alone else family), {"--help"})
                 missing = [option for option in words.split() if option.startswith("--") and option not in known]
-                self.assertEqual([option for option in missing if accepts(old / "enfilade", path, option) and not accepts(ENFILADE, path, option)], [])
+                lost = [option for option in missing if accepts(old / "enfilade", path, option) and not accepts(ENFILADE, path, option)]
+                self.assertEqual(lost, [])
 
 
 if __name__ == "__main__":
