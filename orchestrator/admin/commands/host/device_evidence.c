@@ -267,7 +267,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_TEXT(struct given, out, "out", "DIR", "The directory for the evidence. Required."),
-    OPTION_TEXT(struct given, config, "config", "FILE", "Use the attesters of this client.yaml."),
+    OPTION_TEXT(struct given, config, "config", "FILE", "Use the attesters that this file configures."),
     OPTION_TEXT(struct given, kind, "attester", "KIND",
                 "Or use one of auto (the default), tsm, nitro, nitrotpm, gramine, azure, gcp, tpm2 and command."),
     OPTION_LIST(struct given, set, "set", "KEY=VALUE",
