@@ -90,7 +90,7 @@ ROWS = {
     "envelopes that a command": "ENVELOPE_INDEX_MAX",
     "envelopes of one node": "MARGINS_MAX",
     "kinds of envelopes": "POLICY_CONTEXT_GROUPS_MAX",
-    "keys in the directory": "document/keyring.h:KEYRING_MAX",
+    "keys in the directory": "publish/keyring.h:KEYRING_MAX",
     "cases": "CASES_MAX",
     "walks that `audit report` lists": "audit_report.c:LISTED_MAX",
 }
