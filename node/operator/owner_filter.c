@@ -18,7 +18,7 @@ static bool commits_to_secret(const struct owner_filter *f, struct bytes salt, s
     struct th *hash = th_begin("commit-secret");
     th_add(hash, salt);
     th_add(hash, BYTES_OF(f->owner));
-    th_add(hash, BYTES_OF(f->secret_id));
+    th_add(hash, BYTES_OF(f->id));
     th_finish(hash, commitment);
     bool commits =
         message_unpack(MESSAGE_ENTRY, entry, &m, NULL) == 0 && bytes_equal(m->entry.secret, BYTES_OF(commitment));
@@ -36,8 +36,7 @@ bool owner_filter_admits_entry(const struct owner_filter *f, struct store_txn *t
     salts_split(row, &salt, &details);
     if (details.len > 0)
         return has_owner(f, details);
-    return f->has_secret_id && store_get(t, STORE_ENTRIES, BYTES_OF(key), &entry) == 0 &&
-           commits_to_secret(f, salt, entry);
+    return f->has_id && store_get(t, STORE_ENTRIES, BYTES_OF(key), &entry) == 0 && commits_to_secret(f, salt, entry);
 }
 
 bool owner_filter_admits_denial(const struct owner_filter *f, struct store_txn *t, struct bytes explain)

@@ -7,8 +7,8 @@
 struct owner_filter {
     uint8_t owner[ED25519_PUBLIC_LEN];
     /* Optional. A grant from before level 4 has no details, and is admitted only if it commits to this secret. */
-    uint8_t secret_id[ENVELOPE_ID_LEN];
-    bool has_secret_id;
+    uint8_t id[ENVELOPE_ID_LEN];
+    bool has_id;
 };
 
 /* These return false if the entry's salt was erased, and after any error. */

@@ -193,9 +193,9 @@ static void take_question(struct query *r, const struct message *question)
         r->from_len = sizeof(uint64_t);
         r->with_inputs = question->salts_get.with_inputs != 0;
         r->with_details = question->salts_get.with_details != 0;
-        r->filter.has_secret_id = question->salts_get.secret_id.len == ENVELOPE_ID_LEN;
-        if (r->filter.has_secret_id)
-            memcpy(r->filter.secret_id, question->salts_get.secret_id.p, ENVELOPE_ID_LEN);
+        r->filter.has_id = question->salts_get.secret_id.len == ENVELOPE_ID_LEN;
+        if (r->filter.has_id)
+            memcpy(r->filter.id, question->salts_get.secret_id.p, ENVELOPE_ID_LEN);
     } else if (r->type == MESSAGE_DENIALS && question->denials_get.after.len == DENIAL_ID_LEN) {
         memcpy(r->from, question->denials_get.after.p, DENIAL_ID_LEN);
         r->from_len = DENIAL_ID_LEN + 1; /* with a zero appended, it is the next possible key */
