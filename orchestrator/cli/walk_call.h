@@ -14,6 +14,7 @@ struct walk_call {
 };
 
 /* clang-format off */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `c` is a member's name */
 #define WALK_CALL_ROWS(type, c) \
     OPTION_TEXT(type, c.version, "version", "N", "Use this version of the secret, not the current one."), \
     OPTION_TEXT(type, c.chain, "chain", "FILE", "Use this chain. By default the chain comes from the configuration " \
@@ -31,6 +32,7 @@ struct walk_call {
                 "entry and receipt, and failures."), \
     OPTION_FLAG(type, c.table, "table", "Print the visits as a table on stderr."), \
     OPTION_ALLOW_SWAP(type, c.allows_swap), OPTION_CONFIG(type, c.config), OPTION_JSON(type, c.json)
+/* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 
 /* Converts the options that apply to every walk. *ret_wait_ms is that of --wait. ERR_USAGE, ERR_FORMAT. */

@@ -157,7 +157,8 @@ static bool passes_as(const struct access *a, const struct policy_stage *stage, 
     const size_t count = factors_leaves(&stage->factors, leaves);
     uint64_t met = names;
     for (size_t i = 0; i < count; i++)
-        met |= (uint64_t)can_meet(a, h, leaves[i], has_enrolled_tpm) << i;
+        if (can_meet(a, h, leaves[i], has_enrolled_tpm))
+            met |= UINT64_C(1) << i;
     return factors_hold(&stage->factors, met);
 }
 

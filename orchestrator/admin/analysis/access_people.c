@@ -24,6 +24,7 @@ static void merge(struct access_people *p, size_t a, size_t b)
 static void add(struct access_people *p, const char *name, const uint8_t *key)
 {
     for (size_t i = 0; i < p->count; i++)
+        /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): every entry below `count` has a name */
         if (strcmp(p->at[i].name, name) == 0 && (key == NULL || has_key(&p->at[i], key)))
             return;
     if (p->count == ACCESS_ENTRIES_MAX) {

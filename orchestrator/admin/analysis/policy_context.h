@@ -39,6 +39,7 @@ struct policy_context { /* zero it, and then set the options */
     struct envelope_index envelopes;
 };
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): `member` is a member's name */
 #define POLICY_CONTEXT_SET_ROW(type, member)                                                                           \
     OPTION_LIST(type, member.set, "set", "NAME=VALUE", "The value for @NAME@ in a draft. Can be repeated.")
 #define POLICY_CONTEXT_ROWS(type, member)                                                                              \
@@ -48,6 +49,7 @@ struct policy_context { /* zero it, and then set the options */
         OPTION_TEXT(type, member.spec, "spec", "FILE",                                                                 \
                     "Use the nodes of the network that `network init` would create from this file."),                  \
         POLICY_CONTEXT_SET_ROW(type, member), OPTION_JSON(type, member.json)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 #define POLICY_CONTEXT_HELP                                                                                            \
     "A policy can be given as a file that `enfilade plan` takes, a signed note, a draft for `network init`, or "       \

@@ -101,8 +101,9 @@ static void add_policy(struct comparison *k, const char *name, const struct docu
 static bool has_policy(const struct comparison *k, const char *name)
 {
     for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++)
-        if (strcmp(p->version[p->version[AFTER] != NULL ? AFTER : BEFORE]->name, name) == 0)
-            return true;
+        for (enum side side = BEFORE; side < SIDES; side++)
+            if (p->version[side] != NULL && strcmp(p->version[side]->name, name) == 0)
+                return true;
     return false;
 }
 

@@ -16,12 +16,14 @@ struct join_device_options {
 };
 
 /* clang-format off */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `o` is a member's name */
 #define JOIN_DEVICE_ROWS(type, o) \
     OPTION_LIST(type, o.ek_roots, "ek-roots", "PATH", "A file or directory with the certificates of the TPM vendors " \
                 "that you trust. Can be repeated. Without it, nothing proves that a new workload's TPM is genuine."), \
     OPTION_TEXT(type, o.ca_certificate, "ca-cert", "FILE", "The device CA that certifies new workloads (default: " \
                 "the one from `connect --device-ca`)."), \
     OPTION_TEXT(type, o.ca_key, "ca-key", "FILE", "The key of that CA.")
+/* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 
 struct join_proof {

@@ -12,6 +12,7 @@ struct tpm_proof_options {
     bool software;
 };
 /* Rows for a command's options, except --tcti. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `member` is a member's name */
 #define TPM_PROOF_ROWS(type, member)                                                                                   \
     OPTION_LIST(type, member.roots, "ek-roots", "PATH",                                                                \
                 "A file or directory with the certificates of the TPM vendors that you trust. Can be repeated. "       \
@@ -24,6 +25,7 @@ struct tpm_proof_options {
                     "The attestation key: one of these four types, or a handle (0x81...)."),                           \
         OPTION_FLAG(type, member.software, "software-tpm",                                                             \
                     "Allow a software TPM even if TCTI does not identify it as one.")
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* Runs on the device, and fills ek, ak and ek_certificates. Returns ERR_EVIDENCE for a software TPM that the user
  * did not declare, or if roots are given and do not certify the TPM. */

@@ -9,9 +9,11 @@ struct emergency_options {
     const char *config, *key;
     bool json;
 };
+/* NOLINTBEGIN(bugprone-macro-parentheses): `member` is a member's name */
 #define EMERGENCY_ROWS(type, member)                                                                                   \
     OPTION_TEXT(type, member.key, "key", "KEY", "The status key. Default: the configuration's."),                      \
         OPTION_CONFIG(type, member.config), OPTION_JSON(type, member.json)
+/* NOLINTEND(bugprone-macro-parentheses) */
 #define EMERGENCY_EXIT_CODES                                                                                           \
     "0 every node has it, 2 usage, an unknown name or no status key, 4 some nodes lack it, so run the command again."
 

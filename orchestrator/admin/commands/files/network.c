@@ -59,7 +59,7 @@ static int take_file(struct ceremony *c, const char *path, struct buf *ret, stru
     TRY(offer_newer(c, &claim, &(struct publication_note){buf_view(ret), path}, &held, err));
     buf_done(ret);
     buf_init(ret, NOTE_MAX);
-    buf_put(ret, held->note);
+    buf_put(ret, held->note); /* NOLINT(clang-analyzer-core.NullDereference): err_wrap never returns 0 */
     return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 

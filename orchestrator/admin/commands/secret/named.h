@@ -12,9 +12,11 @@ struct named_options {
 };
 
 /* clang-format off */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `o` is a member's name */
 #define NAMED_ROWS(type, o) \
     OPTION_TEXT(type, o.key, "key", "KEY", "Use this key instead of the one that client.yaml names."), \
     OPTION_CONFIG(type, o.config), OPTION_JSON(type, o.json)
+/* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 
 struct named {

@@ -9,9 +9,11 @@
 #include "orchestrator/cli/cli.h"
 
 /* clang-format off */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `s` is a member's name */
 #define CHANGE_SESSION_ROWS(type, s) \
     OPTION_TEXT(type, s.key, "key", "KEY", "Your key (default: the one in client.yaml)."), \
     OPTION_CONFIG(type, s.config), OPTION_JSON(type, s.json)
+/* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 
 struct change_session { /* zero it, and then set the options */

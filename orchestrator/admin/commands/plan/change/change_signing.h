@@ -12,6 +12,7 @@ struct change_signing { /* options */
 };
 
 /* clang-format off */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `o` is a member's name */
 #define CHANGE_WAIT_ROW(type, o) \
     OPTION_TEXT(type, o.wait, "wait", "SPAN", "After the last signature, wait this long for the change to be applied " \
                 "(default: 2m). With 0, do not wait.")
@@ -23,6 +24,7 @@ struct change_signing { /* options */
     OPTION_FLAG(type, o.allows_absent, "allow-absent", "Sign even if a new workload's TPM does not answer. That " \
                 "workload gets no certificate. This is the default if others answer and there is no --ek-roots."), \
     JOIN_DEVICE_ROWS(type, o.devices)
+/* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 
 /* Checks the options before anything is signed. ERR_USAGE. */

@@ -5,11 +5,13 @@
 #include "orchestrator/cli/command.h"
 
 /* clang-format off */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `source` is a member's name */
 #define RECOVER_KEY_ROWS(type, source) \
     OPTION_TEXT(type, source.key, "key", "KEY", "A PEM file, or a key in a token, as in " \
                 "pkcs11:token=LABEL;object=LABEL?module-path=LIBRARY."), \
     OPTION_TEXT(type, source.mlkem_key, "mlkem-key", "FILE", "The file with the post-quantum half of a key that is " \
                 "in a token.")
+/* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 
 #endif
