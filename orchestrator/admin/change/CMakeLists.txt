@@ -8,6 +8,7 @@ target_sources(enf_admin PRIVATE
   change_guard.c
   change_impact.c
   change_leaving.c
+  change_halts.c
   change_lift.c
   change_lines.c
   change_pending.c

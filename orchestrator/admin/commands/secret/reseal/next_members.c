@@ -84,6 +84,8 @@ static int may_join(const struct choosing *c, size_t stage, const char *node, st
 static bool keeps_stages_apart(const struct choosing *c, size_t stage, const struct roster_node *n)
 {
     const struct policy_template *t = c->templates[stage];
+    if (t == NULL)
+        return false;
     for (size_t i = 0; i < c->m->stage_count; i++)
         for (size_t k = 0; i != stage && c->templates[i] == t && k < c->m->stages[i].count; k++) {
             const struct roster_node *other = roster_find(c->w->roster, bytes_str(c->m->stages[i].nodes[k]));

@@ -1,0 +1,50 @@
+/* change_halts: finds the halts and withdrawals of a status by the names that a change gives them. */
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/change/change.h"
+#include "orchestrator/base/words.h"
+#include <stdio.h>
+#include <string.h>
+
+bool change_halt_parse(const char *name, struct halt *ret)
+{
+    const char *slash = strchr(name, '/');
+    *ret = (struct halt){.network = strcmp(name, "network") == 0};
+    if (slash == NULL || !name_ok(bytes_str(slash + 1)))
+        return ret->network;
+    struct bytes kind = BYTES(name, (size_t)(slash - name));
+    words_copy(bytes_is(kind, "node") ? ret->node : ret->policy, sizeof(name_text), slash + 1);
+    return bytes_is(kind, "node") || bytes_is(kind, "policy");
+}
+
+void change_halt_name(const struct halt *h, char ret[NAME_MAX_LEN + 8])
+{
+    if (h->network)
+        words_copy(ret, NAME_MAX_LEN + 8, "network");
+    else if (h->node[0] != '\0')
+        (void)snprintf(ret, NAME_MAX_LEN + 8, "node/%s", h->node);
+    else
+        (void)snprintf(ret, NAME_MAX_LEN + 8, "policy/%s", h->policy);
+}
+
+static bool is_halt_named(const struct halt *h, const char *name)
+{
+    char own[NAME_MAX_LEN + 8];
+    change_halt_name(h, own);
+    return strcmp(own, name) == 0;
+}
+
+bool change_has_halt(const struct document *status, const char *name)
+{
+    for (size_t i = 0; i < status->status.halt_count; i++)
+        if (is_halt_named(&status->status.halts[i], name))
+            return true;
+    return false;
+}
+
+const struct withdrawal *change_find_withdrawal(const struct document *status, const char *what)
+{
+    for (size_t i = 0; strcmp(what, "*") != 0 && i < status->status.withdrawal_count; i++)
+        if (revoked_names_withdrawal(status->network, what, &status->status.withdrawals[i]))
+            return &status->status.withdrawals[i];
+    return NULL;
+}
