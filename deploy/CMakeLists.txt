@@ -36,6 +36,9 @@ from_help(enfilade 1 enfilade-admin)
 from_help(enfilade-admin 1 enfilade)
 from_help(enfilade-gpu-evidence 1)
 set(examples client.yaml)
+generated(man/libenfilade.3 ${CMAKE_INSTALL_MANDIR}/man3
+          COMMAND ${here}/man/page ${PROJECT_SOURCE_DIR}/orchestrator/enfilade.h ${here}/man/libenfilade.3.in
+          DEPENDS man/page man/libenfilade.3.in ${PROJECT_SOURCE_DIR}/orchestrator/enfilade.h)
 if(NOT CLIENT_ONLY)
   from_help(enfilade-node 8)
   from_help(enfilade-tokend 8)
@@ -57,22 +60,21 @@ endif()
 find_program(LOWDOWN lowdown)
 if(LOWDOWN)
   if(NOT CLIENT_ONLY)
-    from_manual(enfilade-node.yaml 5 "configuration of a node" configuration.md node.yaml)
-    from_manual(enfilade-tokend.yaml 5 "how a node reaches its HSM" configuration.md tokend.yaml)
-    from_manual(enfilade-spec.yaml 5 "specification of a network for tests" configuration.md spec.yaml)
+    from_manual(enfilade-node.yaml 5 "configuration of a node" reference/configuration.md node.yaml)
+    from_manual(enfilade-tokend.yaml 5 "how a node reaches its HSM" reference/configuration.md tokend.yaml)
+    from_manual(enfilade-spec.yaml 5 "specification of a network for tests" reference/configuration.md spec.yaml)
   endif()
-  from_manual(enfilade-client.yaml 5 "configuration of workloads and operators" configuration.md client.yaml)
-  from_manual(enfilade-agent.yaml 5 "who may have which secret of the agent" booting.md agent.yaml)
-  from_manual(enfilade-documents 5 "the signed documents of a network" documents.md)
-  from_manual(libenfilade 3 "open secrets in a workload" embedding.md)
+  from_manual(enfilade-client.yaml 5 "configuration of workloads and operators" reference/configuration.md client.yaml)
+  from_manual(enfilade-agent.yaml 5 "who may have which secret of the agent" reference/configuration.md agent.yaml)
+  from_manual(enfilade-documents 5 "the signed documents of a network" reference/documents.md)
 else()
-  message(STATUS "No lowdown: the man pages of files and library are left out")
+  message(STATUS "No lowdown: the man pages of the reference are left out")
 endif()
 
 foreach(file ${examples}) # the first example in its section
   generated(examples/${file} ${doc}/examples
-            COMMAND sed -e "1,/^## ${file}/d" ${here}/manual/configuration.md | sed -e "1,/^```yaml/d" -e "/^```/Q"
-            DEPENDS manual/configuration.md)
+            COMMAND sed -e "1,/^## ${file}/d" ${here}/manual/reference/configuration.md | sed -e "1,/^```yaml/d" -e "/^```/Q"
+            DEPENDS manual/reference/configuration.md)
 endforeach()
 
 install(DIRECTORY manual/ DESTINATION ${doc})

@@ -3,7 +3,8 @@
  *
  * Each is a signed note with one signature. Its text has exactly one valid spelling, the one that approval_text writes.
  * So the note can be rebuilt byte for byte from the struct, and cannot hide a comment. These notes are never put on a
- * shelf. approval_check.h decides when one counts, and deploy/manual/approvals.md shows the texts. It does no I/O. */
+ * shelf. approval_check.h decides when one counts, and deploy/manual/reference/documents.md shows the texts. It does no
+ * I/O. */
 #ifndef ENFILADE_DOCUMENTS_APPROVAL_H
 #define ENFILADE_DOCUMENTS_APPROVAL_H
 

@@ -2,7 +2,7 @@
  *
  * A document is a signed note (common/crypto/note.h) whose text is YAML with the first line "enfilade: <type>/v1".
  * Verify first, parse after; note and text are kept as received and never re-serialised. dochash = SHA-256(text). The
- * schemas with every key stand in deploy/manual/documents.md. Pure: no clock, no files. */
+ * schemas with every key stand in deploy/manual/reference/documents.md. Pure: no clock, no files. */
 #ifndef ENFILADE_DOCUMENTS_DOCUMENT_H
 #define ENFILADE_DOCUMENTS_DOCUMENT_H
 

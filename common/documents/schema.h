@@ -1,7 +1,7 @@
 /* schema: what the files of the document types share.
  *
  * Private to this folder. Each type has one file with its libcyaml schema (structure), a read function (raw strings to
- * the struct by common/reader, every rule of deploy/manual/documents.md), and a write function. */
+ * the struct by common/reader, every rule of deploy/manual/reference/documents.md), and a write function. */
 #ifndef ENFILADE_DOCUMENTS_SCHEMA_H
 #define ENFILADE_DOCUMENTS_SCHEMA_H
 

@@ -1,8 +1,9 @@
 /* shelf_offer: decides whether a shelf accepts a document.
  *
- * The rules are those of "Documents" in proto/PROTOCOL.md and "What may follow what" in deploy/manual/documents.md.
- * Roots form a chain. Policies, envelopes, records and chains stand in rows, many at a time. Of the roster, the
- * inventory and the status, one version is in force, and the shelf has five places for each of these types:
+ * The rules are those of "Documents" in proto/PROTOCOL.md and "What may follow what" in
+ * deploy/manual/reference/documents.md. Roots form a chain. Policies, envelopes, records and chains stand in rows, many
+ * at a time. Of the roster, the inventory and the status, one version is in force, and the shelf has five places for
+ * each of these types:
  *
  *   verified ──┬── follows from the one before it ─▶ IN FORCE, and LAST
  *              ├── needs the root role ────────────▶ WAITING ───── a baseline arrives ──▶ judged again

@@ -13,8 +13,8 @@
 #include "common/documents/document.h"
 
 /* root, roster, inventory, envelope, status, chain. ret_text is initialised here (max DOCUMENT_MAX, chain CHAIN_MAX)
- * and the caller's to buf_done. Errors: ERR_FORMAT (a field is not as deploy/manual/documents.md says), ERR_TOO_LONG,
- * ERR_USAGE (policies are written by hand), ERR_VERSION (an approval: see approval.h), ERR_NOMEM. */
+ * and the caller's to buf_done. Errors: ERR_FORMAT (a field is not as deploy/manual/reference/documents.md says),
+ * ERR_TOO_LONG, ERR_USAGE (policies are written by hand), ERR_VERSION (an approval: see approval.h), ERR_NOMEM. */
 MUST_CHECK int document_write(const struct document *d, struct buf *ret_text, struct err *err);
 
 #endif

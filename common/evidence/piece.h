@@ -1,7 +1,7 @@
 /* piece: represents one piece of evidence or collateral as a list of named parts.
  *
  * Each part is a file as the vendor's tools write it. On the wire, pieces are sent in a Pieces message.
- * deploy/manual/evidence.md lists the names of the parts. A piece borrows all its data. */
+ * deploy/manual/reference/policy.md lists the names of the parts. A piece borrows all its data. */
 #ifndef ENFILADE_EVIDENCE_PIECE_H
 #define ENFILADE_EVIDENCE_PIECE_H
 

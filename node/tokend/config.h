@@ -1,5 +1,5 @@
 /* config: tokend's configuration file, enfilade: tokend/v1. Its schema with an example stands in
- * deploy/manual/configuration.md.
+ * deploy/manual/reference/configuration.md.
  *
  * Relative paths are relative to the folder of the file. The PIN itself is never in it: only the name of its file. */
 #ifndef ENFILADE_NODE_TOKEND_CONFIG_H

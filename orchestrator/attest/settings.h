@@ -1,6 +1,6 @@
 /* settings: the settings of one attester, as an array of strings: key, value, key, value, ..., NULL.
  *
- * The key of a list appears once for each of its values. deploy/manual/attesters.md lists the keys. */
+ * The key of a list appears once for each of its values. deploy/manual/reference/configuration.md lists the keys. */
 #ifndef ENFILADE_ATTEST_SETTINGS_H
 #define ENFILADE_ATTEST_SETTINGS_H
 

@@ -1,7 +1,7 @@
 /* config: client.yaml, what a workload or an auditor knows before it trusts anybody.
  *
  * Relative paths are relative to the file. Everything that trust rests on stands here (root hash, envelope ids, owner
- * keys), so the file belongs into the measured image. Every key stands in deploy/manual/configuration.md. */
+ * keys), so the file belongs into the measured image. Every key stands in deploy/manual/reference/configuration.md. */
 #ifndef ENFILADE_ORCHESTRATOR_CONFIG_H
 #define ENFILADE_ORCHESTRATOR_CONFIG_H
 

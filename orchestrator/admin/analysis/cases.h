@@ -1,6 +1,6 @@
 /* cases: reads the input of `policy test`: example workloads, each with the expected verdict.
  *
- * deploy/manual/policies.md lists all keys. */
+ * deploy/manual/reference/policy.md lists all keys. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_CASES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_CASES_H
 

@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define HEADING "# Configuration of %s %s; deploy/manual/configuration.md explains every line.\n"
+#define HEADING "# Configuration of %s %s; deploy/manual/reference/configuration.md explains every line.\n"
 
 #define CLAIM(key, array)                                                                                              \
     {                                                                                                                  \

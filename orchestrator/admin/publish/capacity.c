@@ -1,4 +1,4 @@
-/* capacity: one table with each count, its limit and the remedy. deploy/manual/limits.md explains them. */
+/* capacity: one table with each count, its limit and the remedy. deploy/manual/reference/limits.md explains them. */
 #include "orchestrator/admin/publish/capacity.h"
 #include "common/documents/revoked.h"
 #include "proto/level.h"

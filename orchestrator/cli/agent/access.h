@@ -1,6 +1,6 @@
 /* access: reads agent.yaml, which says who may have which secret. Access is denied by default.
  *
- * deploy/manual/booting.md lists all keys. */
+ * deploy/manual/reference/configuration.md lists all keys. */
 #ifndef ENFILADE_CLI_AGENT_ACCESS_H
 #define ENFILADE_CLI_AGENT_ACCESS_H
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# limits_test: every number in the table of deploy/manual/limits.md is that of the macro which sets it.
+# limits_test: every number in the table of deploy/manual/reference/limits.md is that of the macro which sets it.
 import pathlib
 import re
 import unittest
@@ -129,7 +129,7 @@ def table(text):
 
 class Limits(unittest.TestCase):
     def test_the_numbers_are_the_sources(self):
-        rows, known = table((TOP / "deploy/manual/limits.md").read_text()), macros()
+        rows, known = table((TOP / "deploy/manual/reference/limits.md").read_text()), macros()
         for beginning, expressions in ROWS.items():
             with self.subTest(beginning):
                 fitting = [rows.pop(what) for what in list(rows) if what.startswith(beginning)]

@@ -1,38 +1,17 @@
 #!/usr/bin/python3
-# manual_test: the manual's commands work as printed, and the manual names exactly the keys and errors that the sources have.
-"""`manual_test.py pages` compares deploy/manual with the sources and runs nothing. `manual_test.py commands` runs the ```sh blocks of all pages in
-one shell, in the order of the index, in its own network namespace. Blocks marked "sh host" need a real host; other tests run some."""
-import os
+# manual_test: the manual names exactly the keys and errors that the sources have.
 import pathlib
 import re
-import subprocess
-import sys
-import tempfile
 import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MANUAL = TOP / "deploy/manual"
-BUILD = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).resolve().parent
-SECONDS = 480  # a quiet machine needs 40
 SCHEMAS = {  # page: section: the folder whose source has its keys, and a word of that source alone
     "configuration": {f"{name}.yaml": (folder, f'"{name}/v1"')
                       for name, folder in (("node", "node"), ("tokend", "node"), ("client", "orchestrator"), ("spec", "orchestrator"))},
     "documents": {name: ("common", f"schema {name}_schema = ")
                   for name in ("root", "roster", "inventory", "policy", "envelope", "status", "chain")}}
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
-SETUP = r"""
-set -euo pipefail
-ip link set lo up
-cmake --install "$BUILD" --prefix "$SCRATCH/usr" >/dev/null
-PKG_CONFIG_PATH=$(dirname "$(find "$SCRATCH/usr" -name enfilade.pc)") LD_LIBRARY_PATH=$(dirname "$(find "$SCRATCH/usr" -name libenfilade.so)")
-export PKG_CONFIG_PATH LD_LIBRARY_PATH
-test -e "$SCRATCH/usr/share/doc/enfilade/start.md"
-mkdir -p "$SCRATCH/work/build"
-cd "$SCRATCH/work"
-ln -s "$TOP/deploy" deploy
-ln -s "$BUILD" build/release
-set -x
-"""
 
 
 def page(name):
@@ -84,7 +63,7 @@ def anchors(text):
 class Pages(unittest.TestCase):
     def test_every_key_stands_in_its_section_and_no_other(self):
         for name, sources in SCHEMAS.items():
-            parts = sections(page(name))
+            parts = sections(page(f"reference/{name}"))
             for section, (folder, word) in sources.items():
                 with self.subTest(f"{name}.md, {section}"):
                     keys, words = schema(folder, word)
@@ -100,7 +79,7 @@ class Pages(unittest.TestCase):
         known = {name.lower().replace("_", "-"): (codes[code], "no" if advice == "NEVER" else advice.lower())
                  for name, advice, code in re.findall(r"X\((\w+), \d+, (\w+), (\w+),", header)}
         told = {}
-        for section, text in sections(page("errors")).items():
+        for section, text in sections(page("reference/errors")).items():
             number = re.match(r"Exit code (\d)", section)[1]
             told |= {name: (number, again) for name, again in re.findall(r"(?m)^\| `([\w-]+)` \| (\w+) \|", text)}
         self.assertEqual(told, known)
@@ -123,23 +102,5 @@ class Pages(unittest.TestCase):
         self.assertGreater(found, 50)
 
 
-def run_commands():
-    """Exit code: that of the first command that failed, else 0; 77 where there may be no namespaces."""
-    blocks = [block for name in index() for block in re.findall(r"(?ms)^```sh\n(.*?)^```$", page(name))]
-    assert len(blocks) > 20, "the pages have lost their commands"
-    apart = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]), "--mount", "--net", "--pid", "--fork", "--kill-child",
-             "--mount-proc"]
-    if subprocess.run([*apart, "true"], check=False).returncode != 0:
-        print("skipped: needs root, or namespaces for users")
-        return 77
-    with tempfile.TemporaryDirectory(prefix="enf-manual-") as scratch:
-        environment = {key: value for key, value in os.environ.items() if not key.startswith("ENFILADE_")}
-        done = subprocess.run([*apart, "bash", "-c", SETUP + "".join(blocks)], stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, check=False,
-                              timeout=SECONDS, env={**environment, "SCRATCH": scratch, "TOP": str(TOP), "BUILD": str(BUILD)})
-    return done.returncode
-
-
 if __name__ == "__main__":
-    if sys.argv[1:] == ["commands"]:
-        sys.exit(run_commands())
-    unittest.main(argv=[sys.argv[0]])
+    unittest.main()

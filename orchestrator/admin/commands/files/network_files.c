@@ -129,7 +129,7 @@ int network_client_config(const struct ceremony *c, const struct spec *s, const 
     struct buf b;
     buf_init(&b, FILE_MAX);
     buf_printf(&b,
-               "# Client configuration of this workload; deploy/manual/configuration.md explains every "
+               "# Client configuration of this workload; deploy/manual/reference/configuration.md explains every "
                "line.\nenfilade: client/v1\nnetwork: %s\nroot: documents/root.note\nroot_hash: ",
                c->network);
     buf_hex(&b, BYTES(root_hash, HASH_LEN));

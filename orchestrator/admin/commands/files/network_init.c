@@ -428,7 +428,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_TEXT(struct arguments, from, "from", "SPEC.yaml",
-                "The nodes, owners, devices and policy; deploy/manual/configuration.md describes the format. The "
+                "The nodes, owners, devices and policy; enfilade-spec.yaml(5) describes the format. The "
                 "default is four HSM nodes and a configuration server on 127.0.0.10 to 127.0.0.14. Without `policy` in "
                 "the file, only workloads on this machine are admitted."),
     OPTION_LIST(struct arguments, set, "set", "NAME=VALUE", "The value for @NAME@ in the policy. Can be repeated."),

@@ -1,4 +1,5 @@
-/* network_file: reads the file that says what a network should look like. deploy/manual/changes.md has its keys. */
+/* network_file: reads the file that says what a network should look like. deploy/manual/reference/network.md has its
+ * keys. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_NETWORK_FILE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_NETWORK_FILE_H
 

@@ -1,4 +1,4 @@
-/* survey_json: writes a survey as JSON. deploy/manual/status.md lists the keys. */
+/* survey_json: writes a survey as JSON. deploy/manual/reference/metrics.md lists the keys. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_JSON_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_JSON_H
 

@@ -1,6 +1,6 @@
 # documents: the schemas of everything that people sign, and who must have signed it.
 """parse(text) checks a text by its schema; verify(note, …) checks signatures and thresholds first. Schemas:
-deploy/manual/documents.md. A Document keeps note, text and hash as received."""
+deploy/manual/reference/documents.md. A Document keeps note, text and hash as received."""
 import ipaddress
 import re
 

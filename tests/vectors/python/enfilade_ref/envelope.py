@@ -7,7 +7,7 @@ from enfilade_ref import documents, mlkem, shamir, strict, th, walk, wrap
 
 
 def text_of(fields, payload, stages, more=()):
-    """The YAML text, in the order of deploy/manual/documents.md. more: whole lines."""
+    """The YAML text, in the order of deploy/manual/reference/documents.md. more: whole lines."""
     lines = ["enfilade: envelope/v1"] + [f"{key}: {value}" for key, value in fields]
     if payload is not None:
         lines.append(f"payload: {base64.b64encode(payload).decode()}")

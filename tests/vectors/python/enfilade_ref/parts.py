@@ -1,4 +1,4 @@
-"""The parts of an inventory or a status (deploy/manual/documents.md, "Parts")."""
+"""The parts of an inventory or a status (deploy/manual/reference/documents.md, "Parts")."""
 import hashlib
 import re
 from collections.abc import Callable
