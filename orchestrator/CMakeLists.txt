@@ -22,6 +22,7 @@ endif()
 include(linking/install.cmake)
 
 add_executable(enfilade main.c)
+add_subdirectory(fields)
 add_subdirectory(cli)
 add_subdirectory(admin)
 add_subdirectory(evidence)

@@ -16,8 +16,9 @@ static void collect(void *arg, struct bytes piece)
 static void try_field(struct bytes secret, const char *field)
 {
     struct buf value;
+    struct field f;
     buf_init(&value, OUTPUT_MAX);
-    if (secret_field_read(secret, field, collect, &value, &(struct err){0}) != 0 && value.len > 0)
+    if (fields_look_up(secret, field, &f, NULL) == 0 && field_write(&f, collect, &value, NULL) != 0 && value.len > 0)
         abort();
     buf_done(&value);
 }

@@ -87,7 +87,10 @@ static int put_piece(struct writer *w, const struct secret_template_piece *piece
         put_escaped(w, secret);
         return 0;
     }
-    int rc = secret_field_read(secret, piece->field, put_escaped, w, err);
+    struct field f;
+    int rc = fields_look_up(secret, piece->field, &f, err);
+    if (rc == 0)
+        rc = field_write(&f, put_escaped, w, err);
     return rc != 0 ? err_wrap(err, rc, "secret '%s'", piece->name) : 0;
 }
 

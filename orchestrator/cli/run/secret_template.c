@@ -49,8 +49,7 @@ int secret_template_reference(struct bytes text, struct secret_template_piece *r
         ret->filter = bytes_is(part, "json") ? SECRET_TEMPLATE_JSON : SECRET_TEMPLATE_URL;
     }
     if (cut(&text, '#', &part) && !copy_line(part, ret->field, sizeof(ret->field)))
-        return err_set(err, ERR_USAGE, "the name of a field, of up to %d characters, must follow '#'",
-                       SECRET_FIELD_MAX);
+        return err_set(err, ERR_USAGE, "the name of a field, of up to %d characters, must follow '#'", FIELD_KEY_MAX);
     if (!copy_line(trim(text), ret->name, sizeof(ret->name)) ||
         !(secret_name_is_valid(ret->name) || name_ok(bytes_str(ret->name))))
         return err_set(err, ERR_USAGE, "that is not the name of a secret: " SECRET_NAME_RULE);
@@ -98,7 +97,7 @@ static bool is_unreserved(uint8_t c)
            c == '_' || c == '~';
 }
 
-void secret_template_escape(enum secret_template_filter filter, struct bytes value, secret_field_sink sink, void *arg)
+void secret_template_escape(enum secret_template_filter filter, struct bytes value, field_sink sink, void *arg)
 {
     char escaped[8];
     if (filter == SECRET_TEMPLATE_PLAIN) {

@@ -6,14 +6,14 @@
 #define ENFILADE_ORCHESTRATOR_CLI_RUN_SECRET_TEMPLATE_H
 
 #include "common/documents/secret_name.h"
-#include "orchestrator/cli/run/secret_field.h"
+#include "orchestrator/fields/fields.h"
 
 enum secret_template_filter { SECRET_TEMPLATE_PLAIN, SECRET_TEMPLATE_JSON, SECRET_TEMPLATE_URL };
 
 struct secret_template_piece {
     struct bytes text;              /* borrowed; it is output as it is */
     char name[SECRET_NAME_MAX + 1]; /* of the secret that follows the text; "": none */
-    char field[SECRET_FIELD_MAX + 1];
+    char field[FIELD_KEY_MAX + 1];
     enum secret_template_filter filter;
 };
 
@@ -24,6 +24,6 @@ MUST_CHECK int secret_template_reference(struct bytes text, struct secret_templa
 MUST_CHECK int secret_template_next(struct bytes text, size_t *offset, struct secret_template_piece *ret,
                                     struct err *err);
 /* Passes a part of a value to the sink, escaped for the inside of a JSON string or for a component of a URL. */
-void secret_template_escape(enum secret_template_filter filter, struct bytes value, secret_field_sink sink, void *arg);
+void secret_template_escape(enum secret_template_filter filter, struct bytes value, field_sink sink, void *arg);
 
 #endif

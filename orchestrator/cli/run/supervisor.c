@@ -277,7 +277,6 @@ static int supervise(struct supervisor *s, const struct walk_call *call, char **
     const struct run_user *user = o->user != NULL ? &s->user : NULL;
     uint64_t check_ms = 0;
     program_init(&s->program, command, user);
-    secret_field_setup();
     TRY(read_options(s, &check_ms, err));
     TRY(take_signals(s, err));
     if (has_files(o))

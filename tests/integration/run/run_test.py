@@ -92,7 +92,7 @@ class Values(Case):
     def test_files_variables_fields_and_templates_with_one_walk_for_each_secret(self):
         expected = {"password": 'p@ss "word"', "json#user": "shop", "json#port": "5432", "json#/db/a~1b/1": "line\n2",
                     "json#db": '{"a/b":["x","line\\n2"]}', "dotenv#PLAIN": "a#b$c", "dotenv#SINGLE": 'a\\n "b"', "dotenv#DOUBLE": 'a\n"b"\nc',
-                    "dotenv#EMPTY": ""}
+                    "dotenv#EMPTY": "", "json#ratio": "1.10"}
         template = self.file("template", '{"p": "{{password|json}}", "u": "{{ json#user }}:{{ password | url }}", "t": "{{{{ x }}"}')
         before = releases()
         out = self.output(*(f"--env=V{i}={name}" for i, name in enumerate(expected)), "--file", "B=binary", "--file", "L=long",
@@ -109,7 +109,7 @@ class Values(Case):
 
     def test_nothing_starts_if_one_value_is_missing(self):
         self.assertIn("secret 'never-sealed'", self.refusal("--file", "A=password", "--env", "B=never-sealed", code=3))
-        for reference, words in (("json#host", "no field 'host'"), ("json#none", "is null"), ("json#ratio", "store it as a string"),
+        for reference, words in (("json#host", "no field 'host'"), ("json#none", "is null"),
                                  ("dotenv#TWICE", "line 8 sets 'TWICE' for the second time"), ("password#KEY", "line 1 is not KEY=VALUE"),
                                  ("dotenv#PLAI", "none of its lines sets"), ("binary", "zero byte")):
             with self.subTest(reference):

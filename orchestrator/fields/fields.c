@@ -1,0 +1,255 @@
+/* fields: checks a text once, so that reading its entries afterwards cannot fail. */
+#include "orchestrator/fields/fields.h"
+#include "orchestrator/fields/dotenv.h"
+#include "orchestrator/fields/json_text.h"
+#include "orchestrator/fields/scan.h"
+#include <stdio.h>
+#include <string.h>
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+struct output {
+    uint8_t *p;
+    size_t len, max; /* `len` also counts what does not fit */
+};
+
+static void append(void *arg, struct bytes piece)
+{
+    struct output *out = arg;
+    if (piece.len > 0 && out->len + piece.len <= out->max)
+        memcpy(out->p + out->len, piece.p, piece.len);
+    out->len += piece.len;
+}
+
+/* ---- checking */
+
+static size_t line_of(struct bytes text, struct bytes rest)
+{
+    return 1 + scan_line_ends(scan_before(text, rest));
+}
+
+static int check_dotenv(struct bytes text, struct err *err)
+{
+    for (struct bytes rest = text; dotenv_skip(&rest);) {
+        struct dotenv_entry entry;
+        struct bytes start = rest;
+        const char *fault = dotenv_take(&rest, &entry);
+        if (fault != NULL)
+            return err_set(err, ERR_CONFIG, "it is neither JSON nor a dotenv file: line %zu %s", line_of(text, start),
+                           fault);
+    }
+    return 0;
+}
+
+static int check_json(struct bytes text, struct err *err)
+{
+    struct bytes rest = text;
+    bool is_complete = json_text_take(&rest);
+    if (is_complete)
+        scan_while(&rest, SCAN_SPACES);
+    if (is_complete && rest.len == 0)
+        return 0;
+    size_t offset = text.len - rest.len, column = 1;
+    for (; offset > 0 && !scan_is_one_of(text.p[offset - 1], "\r\n"); offset--)
+        column += (text.p[offset - 1] & 0xc0) != 0x80; /* not for the further bytes of a character */
+    return err_set(err, ERR_CONFIG, "it is not valid JSON in UTF-8 at line %zu, column %zu", line_of(text, rest),
+                   column);
+}
+
+bool fields_is_json(struct bytes text)
+{
+    scan_word(&text, BYTE_ORDER_MARK);
+    scan_while(&text, SCAN_SPACES);
+    return scan_begins_with_one_of(text, "{[");
+}
+
+int fields_init(struct fields *all, struct bytes text, struct err *err)
+{
+    if (text.len > 0 && memchr(text.p, '\0', text.len) != NULL)
+        return err_set(err, ERR_CONFIG, "it is binary or UTF-16, so it has no fields: store it as UTF-8");
+    bool is_json = fields_is_json(text);
+    scan_word(&text, BYTE_ORDER_MARK);
+    TRY(is_json ? check_json(text, err) : check_dotenv(text, err));
+    *all = (struct fields){.kind = FIELD_DOTENV, .rest = text, .line = 1};
+    if (is_json) {
+        all->line += scan_line_ends(scan_while(&all->rest, SCAN_SPACES));
+        all->kind = scan_take(&all->rest, 1).p[0] == '{' ? FIELD_OBJECT : FIELD_ARRAY;
+    }
+    return 0;
+}
+
+/* ---- entries */
+
+struct fields fields_inside(const struct field *parent)
+{
+    struct fields inside = {.kind = parent->kind, .rest = parent->raw, .line = parent->line};
+    scan_take(&inside.rest, 1);
+    return inside;
+}
+
+static bool next_in_dotenv(struct bytes *rest, struct output *key, struct field *ret)
+{
+    struct dotenv_entry entry;
+    if (!dotenv_skip(rest) || dotenv_take(rest, &entry) != NULL)
+        return false;
+    append(key, entry.key);
+    ret->kind = entry.is_ambiguous ? FIELD_AMBIGUOUS : FIELD_DOTENV;
+    ret->raw = entry.value;
+    return true;
+}
+
+static enum field_kind json_kind(struct bytes value)
+{
+    switch (value.p[0]) {
+    case '"':
+        return FIELD_STRING;
+    case '{':
+        return FIELD_OBJECT;
+    case '[':
+        return FIELD_ARRAY;
+    case 'n':
+        return FIELD_NULL;
+    default:
+        return FIELD_LITERAL;
+    }
+}
+
+/* Returns false at a closing bracket. */
+static bool take_json(struct bytes *rest, struct bytes *ret)
+{
+    scan_while(rest, ",:" SCAN_SPACES);
+    struct bytes start = *rest;
+    if (!json_text_take(rest))
+        return false;
+    *ret = scan_before(start, *rest);
+    return true;
+}
+
+static bool next_in_json(struct bytes *rest, bool has_keys, struct output *key, struct field *ret)
+{
+    if (has_keys && take_json(rest, &ret->raw))
+        json_text_write(ret->raw, append, key);
+    if (!take_json(rest, &ret->raw))
+        return false;
+    ret->kind = json_kind(ret->raw);
+    return true;
+}
+
+bool fields_next(struct fields *all, struct field *ret)
+{
+    struct field f = {.key = ""};
+    struct output key = {.p = (uint8_t *)f.key, .max = FIELD_KEY_MAX};
+    struct bytes start = all->rest;
+    bool is_found = all->kind == FIELD_DOTENV ? next_in_dotenv(&all->rest, &key, &f)
+                                              : next_in_json(&all->rest, all->kind == FIELD_OBJECT, &key, &f);
+    if (!is_found)
+        return false;
+    f.is_key_unusable = strlen(f.key) != key.len;
+    if (f.is_key_unusable)
+        f.key[0] = '\0';
+    f.line = all->line + scan_line_ends(BYTES(start.p, (size_t)(f.raw.p - start.p)));
+    all->line = f.line + scan_line_ends(f.raw);
+    *ret = f;
+    return true;
+}
+
+/* ---- finding */
+
+/* Returns the rest of the pointer. */
+static const char *take_segment(const char *pointer, char ret[FIELD_KEY_MAX + 1])
+{
+    size_t len = 0;
+    for (pointer++; *pointer != '\0' && *pointer != '/' && len < FIELD_KEY_MAX; pointer++) {
+        if (pointer[0] == '~' && (pointer[1] == '0' || pointer[1] == '1'))
+            ret[len++] = *++pointer == '0' ? '~' : '/';
+        else
+            ret[len++] = *pointer;
+    }
+    ret[len] = '\0';
+    return pointer;
+}
+
+/* Returns how often the key occurs, up to 2. *ret is the last of these. */
+static size_t find_key(struct fields all, const char *key, struct field *ret)
+{
+    struct field f;
+    size_t count = 0;
+    for (size_t index = 0; count < 2 && fields_next(&all, &f); index++) {
+        if (all.kind == FIELD_ARRAY)
+            (void)snprintf(f.key, sizeof(f.key), "%zu", index);
+        if (!f.is_key_unusable && strcmp(f.key, key) == 0) {
+            *ret = f;
+            count++;
+        }
+    }
+    return count;
+}
+
+static size_t follow_pointer(struct fields all, const char *pointer, struct field *ret)
+{
+    for (;; all = fields_inside(ret)) {
+        char key[FIELD_KEY_MAX + 1];
+        pointer = take_segment(pointer, key);
+        size_t count = find_key(all, key, ret);
+        if (count != 1 || *pointer == '\0')
+            return count;
+        if (*pointer != '/' || (ret->kind != FIELD_OBJECT && ret->kind != FIELD_ARRAY))
+            return 0;
+    }
+}
+
+int fields_find(struct fields all, const char *path, struct field *ret, struct err *err)
+{
+    bool is_json = all.kind != FIELD_DOTENV, is_pointer = is_json && path[0] == '/';
+    struct field f = {.line = 0};
+    size_t count = is_pointer ? follow_pointer(all, path, &f) : find_key(all, path, &f);
+    if (count > 1)
+        return err_set(err, ERR_CONFIG, "line %zu sets '%s' for the second time", f.line, f.key);
+    if (count == 0 && !is_json)
+        return err_set(err, ERR_CONFIG, "none of its lines sets '%s'", path);
+    if (count == 0) {
+        bool looks_nested = !is_pointer && strpbrk(path, "./") != NULL;
+        return err_set(err, ERR_CONFIG, "its JSON has no field '%s'%s", path,
+                       looks_nested ? "; write a nested field as #/outer/inner" : "");
+    }
+    *ret = f;
+    return 0;
+}
+
+int fields_look_up(struct bytes text, const char *path, struct field *ret, struct err *err)
+{
+    struct fields all;
+    TRY(fields_init(&all, text, err));
+    return fields_find(all, path, ret, err);
+}
+
+/* ---- values */
+
+int field_write(const struct field *f, field_sink sink, void *arg, struct err *err)
+{
+    if (f->kind == FIELD_NULL)
+        return err_set(err, ERR_CONFIG, "the value on line %zu is null", f->line);
+    if (f->kind == FIELD_AMBIGUOUS)
+        return err_set(err, ERR_CONFIG,
+                       "on line %zu, the text after '=' begins with '#': put it in quotes if it is the value, or write "
+                       "a blank after '#' if it is a comment",
+                       f->line);
+    if (f->kind == FIELD_DOTENV)
+        dotenv_write(f->raw, sink, arg);
+    else
+        json_text_write(f->raw, sink, arg);
+    return 0;
+}
+
+int field_copy(const struct field *f, struct secret **ret_value, struct err *err)
+{
+    struct output counted = {.max = 0};
+    struct secret *value = NULL;
+    TRY(field_write(f, append, &counted, err));
+    if (counted.len > SECRET_MAX)
+        return err_set(err, ERR_TOO_LONG, "the value on line %zu has more than 256 KiB", f->line);
+    if (secret_new_apart(counted.len, &value) != 0)
+        return secret_fault(counted.len, err);
+    *ret_value = value;
+    return field_write(f, append, &(struct output){.p = secret_write(value), .max = counted.len}, err);
+}

@@ -1,0 +1,61 @@
+/* scan: every function stops at the end of the text. */
+#include "orchestrator/fields/scan.h"
+#include <string.h>
+
+bool scan_is_one_of(uint8_t c, const char *set)
+{
+    return c != '\0' && strchr(set, c) != NULL;
+}
+
+bool scan_begins_with_one_of(struct bytes text, const char *set)
+{
+    return text.len > 0 && scan_is_one_of(text.p[0], set);
+}
+
+struct bytes scan_take(struct bytes *text, size_t len)
+{
+    struct bytes taken = BYTES(text->p, len < text->len ? len : text->len);
+    if (taken.len > 0)
+        *text = BYTES(text->p + taken.len, text->len - taken.len);
+    return taken;
+}
+
+struct bytes scan_while(struct bytes *text, const char *set)
+{
+    size_t len = 0;
+    while (len < text->len && scan_is_one_of(text->p[len], set))
+        len++;
+    return scan_take(text, len);
+}
+
+struct bytes scan_until(struct bytes *text, const char *set)
+{
+    size_t len = 0;
+    while (len < text->len && !scan_is_one_of(text->p[len], set))
+        len++;
+    return scan_take(text, len);
+}
+
+bool scan_word(struct bytes *text, const char *word)
+{
+    size_t len = strlen(word);
+    if (text->len == 0 || text->len < len || memcmp(text->p, word, len) != 0)
+        return false;
+    scan_take(text, len);
+    return true;
+}
+
+struct bytes scan_before(struct bytes text, struct bytes rest)
+{
+    return BYTES(text.p, text.len - rest.len);
+}
+
+size_t scan_line_ends(struct bytes text)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        bool ends_pair = text.p[i] == '\n' && i > 0 && text.p[i - 1] == '\r';
+        count += scan_is_one_of(text.p[i], "\r\n") && !ends_pair;
+    }
+    return count;
+}
