@@ -89,8 +89,8 @@ static const cyaml_schema_field_t needs_fields[] = {WORDS(regions, raw_needs, NE
 static const cyaml_schema_field_t operation_fields[] = {
     NEEDED(name, raw_operation),
     OPTIONAL(operation, raw_operation),
-    NEEDED(envelope, raw_operation),
-    NEEDED(owner, raw_operation),
+    OPTIONAL(envelope, raw_operation),
+    OPTIONAL(owner, raw_operation),
     OPTIONAL(certificate, raw_operation),
     CYAML_FIELD_MAPPING_PTR("needs", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_operation, needs,
                             needs_fields),
@@ -196,6 +196,27 @@ static int convert_needs(const struct raw_needs *raw, struct needs *n, struct er
     return convert_regions("avoid_regions", raw->avoid_regions, raw->avoid_regions_count, n, err);
 }
 
+/* An entry without an envelope stands for the secret of that name, which `owners` finds. */
+static int identify_operation(const struct raw_operation *from, const struct client_config *c,
+                              struct client_operation *to, struct err *err)
+{
+    if (from->envelope == NULL && from->owner == NULL && from->operation == NULL && c->owner_count > 0)
+        return config_resolve(c, from->name, to, err) == 0 ? 0 : err_wrap(err, ERR_CONFIG, "operations");
+    TRY(text_name(from->name, "operations: name", err));
+    if (from->envelope == NULL || from->owner == NULL)
+        return err_set(err, ERR_CONFIG,
+                       "operations: '%s' needs both `envelope` and `owner`, or only a name that `owners` covers",
+                       from->name);
+    const char *operation = from->operation != NULL ? from->operation : from->name;
+    TRY(text_name(operation, "operations: operation", err));
+    snprintf(to->name, sizeof(to->name), "%s", operation);
+    if (strcmp(operation, from->name) != 0)
+        snprintf(to->alias, sizeof(to->alias), "%s", from->name);
+    TRY(text_hex(from->envelope, "operations: envelope", to->envelope, sizeof(to->envelope), err));
+    int rc = note_key_parse(from->owner, &to->owner, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "operations: owner of '%s'", from->name);
+}
+
 static int convert_operations(const char *path, const struct raw *raw, struct client_config *c, struct err *err)
 {
     TRY(convert_needs(raw->needs, &c->needs, err));
@@ -207,21 +228,12 @@ static int convert_operations(const char *path, const struct raw *raw, struct cl
     for (unsigned i = 0; i < raw->operations_count; i++) {
         const struct raw_operation *from = &raw->operations[i];
         struct client_operation *to = &c->operations[i];
-        TRY(text_name(from->name, "operations: name", err));
         if (config_secret(c, from->name) != NULL)
             return err_set(err, ERR_CONFIG, "operations: '%s' is listed twice", from->name);
-        const char *operation = from->operation != NULL ? from->operation : from->name;
-        TRY(text_name(operation, "operations: operation", err));
-        snprintf(to->name, sizeof(to->name), "%s", operation);
-        if (strcmp(operation, from->name) != 0)
-            snprintf(to->alias, sizeof(to->alias), "%s", from->name);
+        TRY(identify_operation(from, c, to, err));
         to->needs = c->needs;
         if (convert_needs(from->needs, &to->needs, err) != 0)
             return err_wrap(err, ERR_CONFIG, "operations: needs of '%s'", from->name);
-        TRY(text_hex(from->envelope, "operations: envelope", to->envelope, sizeof(to->envelope), err));
-        int rc = note_key_parse(from->owner, &to->owner, err);
-        if (rc != 0)
-            return err_wrap(err, rc, "operations: owner of '%s'", from->name);
         TRY(path_beside(path, from->certificate, &to->certificate));
         c->operation_count++;
     }
@@ -423,8 +435,8 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     TRY(convert_host(raw, c, err));
     TRY(path_beside(path, raw->pcr_signature, &c->pcr_signature));
     TRY(convert_attesters(path, raw, c, err));
-    TRY(convert_operations(path, raw, c, err));
     TRY(convert_owners(raw, c, err));
+    TRY(convert_operations(path, raw, c, err));
     TRY(convert_connected(path, raw, c, err));
     TRY(convert_servers(raw, c, err));
     return convert_nodes(path, raw, c, err);

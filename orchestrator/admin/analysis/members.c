@@ -19,6 +19,7 @@
 struct candidate {
     const struct roster_node *node;
     bool is_up, is_attested;
+    bool may_be_last, may_be_earlier; /* the stages that it may serve */
     uint8_t rank[HASH_LEN];
     const struct roster_node *twin; /* the last better candidate that no rule can tell from this one; or NULL */
 };
@@ -94,7 +95,7 @@ static bool are_twins(const struct candidate *a, const struct candidate *b)
     for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
         if (!is_alike(a->node, b->node, trait))
             return false;
-    return a->is_up == b->is_up && a->is_attested == b->is_attested &&
+    return a->is_up == b->is_up && a->is_attested == b->is_attested && a->may_be_last == b->may_be_last &&
            roster_shares_in_token(a->node) == roster_shares_in_token(b->node);
 }
 
@@ -104,6 +105,14 @@ static void find_twins(struct candidate *all, size_t count)
         for (size_t k = i; k > 0 && all[i].twin == NULL; k--)
             if (are_twins(&all[i], &all[k - 1]))
                 all[i].twin = all[k - 1].node;
+}
+
+static bool is_holder(const struct members_request *r, const struct roster_node *node)
+{
+    for (size_t i = 0; i < r->holder_count; i++)
+        if (strcmp(r->holders[i], node->name) == 0)
+            return true;
+    return false;
 }
 
 static size_t list_candidates(const struct members_request *r, struct candidate *ret)
@@ -119,7 +128,9 @@ static size_t list_candidates(const struct members_request *r, struct candidate 
             continue;
         ret[count] = (struct candidate){.node = node,
                                         .is_up = r->is_up == NULL || r->is_up[i],
-                                        .is_attested = r->is_attested != NULL && r->is_attested[i]};
+                                        .is_attested = r->is_attested != NULL && r->is_attested[i],
+                                        .may_be_last = r->holder_count == 0 || is_holder(r, node),
+                                        .may_be_earlier = !is_holder(r, node)};
         members_rank(&r->policy->policy, node, ret[count++].rank);
     }
     qsort(ret, count, sizeof(*ret), compare_candidates);
@@ -130,8 +141,11 @@ static size_t list_candidates(const struct members_request *r, struct candidate 
 
 /* ---- the search */
 
-static bool admits(const struct policy_stage *rules, const struct candidate *c)
+static bool admits(const struct search *s, size_t stage, const struct candidate *c)
 {
+    const struct policy_stage *rules = &s->template->stages[stage];
+    if (!(stage + 1 == s->template->stage_count ? c->may_be_last : c->may_be_earlier))
+        return false;
     return rules_filters(rules, c->node, NULL) == 0 && (rules->hsm_keys != HSM_KEYS_ATTESTED || c->is_attested);
 }
 
@@ -152,7 +166,7 @@ static bool try_add(struct search *s, size_t stage, const struct candidate *c)
 {
     const struct policy_stage *rules = &s->template->stages[stage];
     size_t count = s->count[stage];
-    if (count == SLOT_MAX || (count < rules->need && !c->is_up && !s->ignores_outages) || !admits(rules, c) ||
+    if (count == SLOT_MAX || (count < rules->need && !c->is_up && !s->ignores_outages) || !admits(s, stage, c) ||
         !fits_with_others(s, stage, c->node))
         return false;
     s->chosen[stage][count] = c->node;
@@ -251,12 +265,12 @@ static bool can_spread(const struct search *s, size_t stage, enum trait trait)
     /* A group that is too large has one of any `need` nodes. */
     for (size_t i = 0, tried = 0; i < s->candidate_count && tried < rules->need; i++) {
         size_t others = 0;
-        if (!admits(rules, &s->candidates[i]))
+        if (!admits(s, stage, &s->candidates[i]))
             continue;
         tried++;
         for (size_t k = 0; k < s->candidate_count; k++)
             others +=
-                admits(rules, &s->candidates[k]) && !is_alike(s->candidates[i].node, s->candidates[k].node, trait);
+                admits(s, stage, &s->candidates[k]) && !is_alike(s->candidates[i].node, s->candidates[k].node, trait);
         if (others < rules->need)
             return false;
     }
@@ -268,7 +282,7 @@ static void survey_stages(struct search *s)
     for (size_t i = 0; i < s->template->stage_count; i++) {
         size_t at = i;
         for (size_t k = 0; k < s->candidate_count; k++)
-            s->admitted[i] += admits(&s->template->stages[i], &s->candidates[k]);
+            s->admitted[i] += admits(s, i, &s->candidates[k]);
         for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
             s->can_spread[i] |= (unsigned)can_spread(s, i, trait) << trait;
         for (; at > 0 && s->admitted[s->order[at - 1]] > s->admitted[i]; at--)

@@ -13,10 +13,12 @@
 
 struct members_request {
     const struct document *policy, *roster, *status;
-    size_t weakest;          /* the index of the first template to seal for */
-    const bool *is_up;       /* for each node of the roster. NULL if all are */
-    const bool *is_leaving;  /* likewise: a signed change removes it, so it is not chosen. NULL if none is */
-    const bool *is_attested; /* likewise: its key attestation was verified. NULL if none was */
+    size_t weakest;           /* the index of the first template to seal for */
+    const bool *is_up;        /* for each node of the roster. NULL if all are */
+    const bool *is_leaving;   /* likewise: a signed change removes it, so it is not chosen. NULL if none is */
+    const bool *is_attested;  /* likewise: its key attestation was verified. NULL if none was */
+    const name_text *holders; /* of a token key: only they serve the last stage, and they serve no other */
+    size_t holder_count;
 };
 
 /* The members survive the loss of any one operator and of any one region if the roster allows it. If it allows only

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/host/user.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -161,6 +162,22 @@ static int await_child(pid_t child, const struct user_command *c, struct err *er
                                               : ERR_IO,
                    "%s %s failed: fix the problem that it reported above, then run this command again", c->words[0],
                    c->words[1]);
+}
+
+void user_command_add_flag(struct user_command *c, const char *name, bool is_set)
+{
+    size_t count = 0;
+    while (c->words[count] != NULL)
+        count++;
+    assert(count + 1 < USER_WORDS_MAX);
+    if (is_set)
+        c->words[count] = name;
+}
+
+void user_command_add_option(struct user_command *c, const char *name, const char *value)
+{
+    user_command_add_flag(c, name, value != NULL);
+    user_command_add_flag(c, value, value != NULL);
 }
 
 int user_run(const struct user *u, const struct user_command *c, struct err *err)

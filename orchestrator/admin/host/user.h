@@ -38,6 +38,9 @@ struct user_command {
     const char *in, *out;              /* files, opened with our rights; NULL: /dev/null */
     bool prints;                       /* its output is ours, in place of `out` */
 };
+/* These append to `words`, unless the value is NULL or the flag is not set. */
+void user_command_add_option(struct user_command *c, const char *name, const char *value);
+void user_command_add_flag(struct user_command *c, const char *name, bool is_set);
 /* Runs a program and waits for it. It is killed if this process dies. Its exit code 2 becomes ERR_CONFIG, 4 becomes
  * ERR_UNAVAILABLE, and any other failure ERR_IO. */
 MUST_CHECK int user_run(const struct user *u, const struct user_command *c, struct err *err);

@@ -12,6 +12,7 @@ target_sources(enfilade-admin PRIVATE
   host_network.c
   host_units.c
   join.c
+  key.c
   key_dependents.c
   older_roots.c
   post_quantum.c

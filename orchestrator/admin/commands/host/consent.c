@@ -5,7 +5,6 @@
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
-#include <assert.h>
 #include <string.h>
 
 static bool lacks_fingerprint(const char *party)
@@ -52,18 +51,6 @@ static int require_fingerprints(struct host *h, struct err *err)
                    "prints, compare it, and repeat this command with NAME=FINGERPRINT");
 }
 
-static size_t add_word(struct user_command *c, size_t count, const char *word)
-{
-    assert(count + 1 < USER_WORDS_MAX);
-    c->words[count] = word;
-    return count + 1;
-}
-
-static size_t add_option(struct user_command *c, size_t count, const char *name, const char *value)
-{
-    return value == NULL ? count : add_word(c, add_word(c, count, name), value);
-}
-
 static int consent_run(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
@@ -74,19 +61,17 @@ static int consent_run(struct host *h, struct err *err)
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, and holds no shares", h->name);
     TRY(require_fingerprints(h, err));
-    size_t count = add_option(&c, 2, "--config", config.text);
-    count = add_option(&c, count, "--replace", o->replace);
-    count = add_option(&c, count, "--successor", o->consent.successor);
-    count = add_option(&c, count, "--days", o->consent.days);
-    count = add_option(&c, count, "--withdraw", o->consent.withdraw);
+    user_command_add_option(&c, "--config", config.text);
+    user_command_add_option(&c, "--replace", o->replace);
+    user_command_add_option(&c, "--successor", o->consent.successor);
+    user_command_add_option(&c, "--days", o->consent.days);
+    user_command_add_option(&c, "--withdraw", o->consent.withdraw);
     for (size_t i = 0; i < o->consent.helpers.count; i++)
-        count = add_option(&c, count, "--helper", o->consent.helpers.at[i]);
+        user_command_add_option(&c, "--helper", o->consent.helpers.at[i]);
     for (size_t i = 0; i < o->consent.in_memory.count; i++)
-        count = add_option(&c, count, "--in-memory", o->consent.in_memory.at[i]);
-    if (o->consent.show)
-        count = add_word(&c, count, "--show");
-    if (o->json)
-        (void)add_word(&c, count, "--json");
+        user_command_add_option(&c, "--in-memory", o->consent.in_memory.at[i]);
+    user_command_add_flag(&c, "--show", o->consent.show);
+    user_command_add_flag(&c, "--json", o->json);
     TRY(host_keys_prepare(h, err));
     return user_run(&h->token_user, &c, err);
 }

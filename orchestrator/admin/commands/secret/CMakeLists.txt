@@ -9,6 +9,7 @@ target_sources(enfilade-admin PRIVATE
   restore.c
   show.c
   status_withdrawal.c
+  token_key.c
   value.c
   withdraw.c
 )

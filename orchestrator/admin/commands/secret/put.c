@@ -25,7 +25,8 @@ enum { EXIT_STORED = 6, EXIT_UNKNOWN = 7 };
 struct put {
     struct named_options options;
     struct put_choices choices;
-    const char *name, *from, *expires, *if_version;
+    const char *name, *from, *expires, *if_version, *key_reference;
+    struct token_key token_key; /* from key_reference */
     uint64_t lifetime_ms, version;
     uint64_t expected; /* the version that must be current, or 0 */
     bool if_absent;
@@ -93,6 +94,7 @@ static int seal_value(struct put *p, struct err *err)
                                .bridge_key = p->bridge_key.mark,
                                .generation = p->version,
                                .issued_ms = cli_now_s_ms(),
+                               .key = p->token_key.key,
                                .stages = plan->stages,
                                .stage_count = plan->stage_count,
                                .owner = p->remote->key->signer,
@@ -202,7 +204,8 @@ static int put(struct put *p, struct err *err)
     TRY(put_plan_make(p->remote, p->name, &p->choices, &p->plan, err)); /* before anybody types a value */
     TRY(check_condition(p, &p->plan.held, err));
     uint64_t planned_ms = clock_system_monotonic_ms();
-    TRY(value_open(p->name, p->from, &p->value, err));
+    TRY(p->key_reference != NULL ? token_key_value(&p->token_key, &p->value, err)
+                                 : value_open(p->name, p->from, &p->value, err));
     if (clock_system_monotonic_ms() - planned_ms > PLAN_FRESH_MS)
         TRY(plan_again(p, err));
     fence_init(&p->fence, RESERVE_FENCE_VALUES, CONTENTION_MS);
@@ -284,6 +287,16 @@ static int fail(const struct put *p, struct err *err)
     return named_fail(err, p->options.json, EXIT_UNKNOWN, "stored", "unknown");
 }
 
+static int read_token_key(struct put *p, struct err *err)
+{
+    if (p->from != NULL || p->choices.policy != NULL)
+        return err_set(err, ERR_USAGE, "secret put: --token-key takes the place of --from and --policy");
+    TRY(token_key_parse(p->key_reference, p->name, &p->token_key, err));
+    p->choices.token_key = &p->token_key;
+    p->choices.policy = p->token_key.policy;
+    return 0;
+}
+
 /* An extra operand is usually the value, so this counts the operands and says where the value belongs. */
 static int read_arguments(struct put *p, struct operands operands, struct err *err)
 {
@@ -292,6 +305,8 @@ static int read_arguments(struct put *p, struct operands operands, struct err *e
                        "secret put: give exactly one name; the value is read from stdin or from a prompt");
     p->name = operands.at[0];
     TRY(named_check_name(p->name, err));
+    if (p->key_reference != NULL)
+        TRY(read_token_key(p, err));
     TRY(cli_span(p->expires != NULL ? p->expires : "3650d", "expires", &p->lifetime_ms, err));
     if (p->if_absent && p->if_version != NULL)
         return err_set(err, ERR_USAGE, "secret put: give either --if-absent or --if-version");
@@ -312,7 +327,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     int rc = put(p, err);
     if (rc == 0)
         (p->options.json ? write_json : write_text)(p, &out);
-    if (rc == 0 && p->tolerance.nodes.bears == 0)
+    if (rc == 0 && p->tolerance.nodes.bears == 0 && p->key_reference == NULL)
         (void)fprintf(stderr,
                       "enfilade: warning: the failure of one node can close %s: %s. `enfilade network status` shows "
                       "whether nodes are down; otherwise add nodes or change the policy, and store it again\n",
@@ -337,6 +352,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_TEXT(struct put, from, "from", "PATH",
                 "Read the value from this file, or store this directory. `secret get --to` unpacks it."),
+    OPTION_TEXT(struct put, key_reference, "token-key", "LINE",
+                "In place of a value, store the reference to a key in an HSM that `enfilade node key` printed."),
     OPTION_TEXT(struct put, choices.policy, "policy", "NAME",
                 "The policy that protects the secret. It is needed only if you have several."),
     OPTION_TEXT(struct put, choices.operation, "operation", "NAME",

@@ -150,8 +150,9 @@ static void verify_nodes(struct remote *r, const struct put_plan *plan, bool *re
     }
 }
 
-static int choose_members(struct remote *r, const char *weakest, struct put_plan *plan, struct err *err)
+static int choose_members(struct remote *r, const struct put_choices *c, struct put_plan *plan, struct err *err)
 {
+    const char *weakest = c->weakest;
     const struct policy *p = &plan->policy->policy;
     const struct policy_template *first = weakest != NULL ? policy_template(p, weakest) : p->templates;
     if (first == NULL)
@@ -166,7 +167,9 @@ static int choose_members(struct remote *r, const char *weakest, struct put_plan
                                       .weakest = (size_t)(first - p->templates),
                                       .is_up = plan->is_up,
                                       .is_leaving = plan->is_leaving,
-                                      .is_attested = is_attested};
+                                      .is_attested = is_attested,
+                                      .holders = c->token_key != NULL ? c->token_key->holders : NULL,
+                                      .holder_count = c->token_key != NULL ? c->token_key->holder_count : 0};
     int rc = members_choose(&request, plan->stages, &plan->stage_count, err);
     request.is_leaving = NULL;
     if (rc != 0 && members_choose(&request, plan->stages, &plan->stage_count, &(struct err){0}) == 0)
@@ -174,6 +177,9 @@ static int choose_members(struct remote *r, const char *weakest, struct put_plan
                      "a signed change removes nodes that this secret would need. Store it after that change is "
                      "applied; see `enfilade change list`");
     free(is_attested);
+    if (rc == ERR_POLICY && c->token_key != NULL)
+        return err_wrap(err, rc, "the last stage must have need 1 and admit %s, which holds the key",
+                        c->token_key->holders[0]);
     return rc;
 }
 
@@ -199,11 +205,12 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
     const struct remote_secret *held = &plan->held;
     const struct envelope *previous = &held->latest->envelope;
     const struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(previous->policy_name));
-    if (is_special(previous) && held->current != NULL)
+    const bool loses_protection = is_special(previous) && (c->token_key == NULL || previous->key.use == KEY_USE_NONE);
+    if (loses_protection && held->current != NULL)
         return err_set(err, ERR_USAGE,
                        "the previous version is pinned to a measurement or refers to a token key: replace it with "
                        "`enfilade seal --replaces`, or remove it first");
-    if (is_special(previous))
+    if (loses_protection)
         plan->warning = "the removed version was pinned to a measurement or referred to a token key, unlike this one";
     if (c->policy != NULL && strcmp(c->policy, previous->policy_name) != 0)
         return 0;
@@ -232,7 +239,7 @@ static int decide(struct remote *r, struct put_choices c, struct put_plan *plan,
     if (was_deleted && c.weakest == NULL && plan->policy->policy.template_count > 1)
         plan->warning = "the earlier versions of this name are deleted, and their rules are unknown. This one opens "
                         "under every template; to restrict it, store it with --weakest and withdraw this one";
-    return choose_members(r, c.weakest, plan, err);
+    return choose_members(r, &c, plan, err);
 }
 
 int put_plan_make(struct remote *r, const char *name, const struct put_choices *choices, struct put_plan *plan,

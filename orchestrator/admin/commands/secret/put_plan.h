@@ -4,9 +4,11 @@
 
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/commands/secret/named.h"
+#include "orchestrator/admin/commands/secret/token_key.h"
 
 struct put_choices { /* from the options; NULL: as in the previous version, or else the default */
     const char *policy, *operation, *weakest;
+    const struct token_key *token_key; /* NULL: the version is a value */
 };
 
 struct put_plan { /* a zeroed one is empty */

@@ -1,0 +1,161 @@
+/* key: `node key` runs `enfilade-tokend key` as tokend's user, for a key that workloads use by name. */
+#include "common/base/io.h"
+#include "common/crypto/key_type.h"
+#include "common/documents/secret_name.h"
+#include "orchestrator/admin/commands/host/host_command.h"
+#include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/cli/json.h"
+#include <string.h>
+
+#define PEM_MAX 2048
+#define OUTPUT_MAX 8192
+
+struct key_command {
+    struct node_command host; /* first, because the host points to it */
+    const char *policy, *use, *type, *weakest;
+    bool change, unprotect, remove;
+};
+
+/* Keeps the base64 between the first and the last line of the PEM text that tokend prints. */
+static int read_public_key(void *arg, int fd, struct err *err)
+{
+    char pem[PEM_MAX] = "", *next = NULL;
+    size_t len = 0;
+    if (io_read_full(fd, (uint8_t *)pem, sizeof(pem) - 1, &len) != 0)
+        return err_set(err, ERR_IO, "the public key cannot be read; run the same command again");
+    for (const char *line = strtok_r(pem, "\n", &next); line != NULL; line = strtok_r(NULL, "\n", &next))
+        if (line[0] != '-')
+            buf_str(arg, line);
+    return 0;
+}
+
+static int run_tokend(const struct host *h, const struct key_command *o, const struct note_key *owner,
+                      struct buf *ret_public, struct err *err)
+{
+    const struct path config = path_in(h->etc.text, "tokend.yaml");
+    char program[CLI_PROGRAM_MAX], id_hex[2 * ENVELOPE_ID_LEN + 1];
+    uint8_t id[ENVELOPE_ID_LEN];
+    struct buf owner_text;
+    secret_name_id(h->network, owner->public, o->host.word, id);
+    hex_encode(BYTES_OF(id), id_hex);
+    buf_init(&owner_text, OUTPUT_MAX);
+    note_key_text(owner, &owner_text);
+
+    struct user_command c = {.words = {cli_program("enfilade-tokend", program), "key"}};
+    user_command_add_option(&c, "--config", config.text);
+    user_command_add_option(&c, "--owner", buf_cstr(&owner_text));
+    user_command_add_option(&c, "--id", id_hex);
+    user_command_add_option(&c, "--policy", o->policy);
+    user_command_add_option(&c, "--use", o->use);
+    user_command_add_option(&c, "--type", o->type);
+    user_command_add_option(&c, "--weakest", o->weakest);
+    user_command_add_flag(&c, "--change", o->change);
+    user_command_add_flag(&c, "--unprotect", o->unprotect);
+    user_command_add_flag(&c, "--remove", o->remove);
+    int rc = user_run_reading(&h->token_user, &c, read_public_key, ret_public, err);
+    buf_done(&owner_text);
+    return rc;
+}
+
+/* secret/token_key.h describes the reference. */
+static int print_result(const struct host *h, const struct key_command *o, const char *reference)
+{
+    struct buf out;
+    struct json j;
+    buf_init(&out, OUTPUT_MAX);
+    if (o->host.json) {
+        json_start(&j, &out);
+        json_open(&j, NULL, '{');
+        json_text(&j, "name", o->host.word);
+        json_text(&j, "node", h->name);
+        if (!o->remove)
+            json_text(&j, "reference", reference);
+        json_close(&j, '}');
+        buf_str(&out, "\n");
+    } else if (!o->remove) {
+        node_command_progress(&o->host,
+                              "make a new backup of %s, and give the following line to the owner, who runs `enfilade "
+                              "secret put %s --token-key LINE`",
+                              h->name, o->host.word);
+        buf_printf(&out, "%s\n", reference);
+    }
+    return cli_print(&out);
+}
+
+static int key_run(struct host *h, struct err *err)
+{
+    const struct key_command *o = (const struct key_command *)h->command;
+    struct buf reference;
+    TRY(host_config_read(h, "node.yaml", err));
+    if (!h->is_hsm)
+        return err_set(err, ERR_USAGE, "%s is a configuration server, and has no token", h->name);
+    TRY(host_network_is_used(h) ? host_network_fetch(h, err) : host_read_documents(h, err));
+    const struct root *root = &shelf_find(h->loaded.shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
+    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, o->host.word);
+    if (owner == NULL)
+        return err_set(err, ERR_USAGE, "the name '%s' has no owner: begin it with the prefix of one", o->host.word);
+    TRY(host_keys_prepare(h, err));
+    buf_init(&reference, OUTPUT_MAX);
+    buf_printf(&reference, "%s:%s:%s:%s:", o->host.word, o->policy, o->use, h->name);
+    int rc = run_tokend(h, o, &owner->key, &reference, err);
+    if (rc == 0 && buf_cstr(&reference) == NULL)
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = print_result(h, o, buf_cstr(&reference));
+    buf_done(&reference);
+    return rc;
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    struct key_command *o = arguments;
+    if (!secret_name_is_valid(operands.at[0]))
+        return err_set(err, ERR_USAGE, "the name is not valid: " SECRET_NAME_RULE);
+    if (o->policy == NULL)
+        return err_set(err, ERR_USAGE, "node key: name the policy that will protect the key with --policy");
+    if (o->use == NULL)
+        o->use = "sign";
+    return host_command_run(&o->host, operands.at[0], HOST_WAIT, key_run, err);
+}
+
+static const struct command_option options[] = {
+    OPTION_TEXT(struct key_command, policy, "policy", "NAME",
+                "The policy that will protect the key. It cannot be changed later."),
+    OPTION_TEXT(struct key_command, use, "use", "USE", "What the key is for: sign (the default) or decrypt."),
+    OPTION_TEXT(struct key_command, type, "type", "TYPE",
+                "One of " KEY_TYPE_NAMES ". The default is p256, which is the only type that can decrypt."),
+    OPTION_TEXT(struct key_command, weakest, "weakest", "TEMPLATE",
+                "Use the key only under this template of the policy and those that follow it, whatever the owner "
+                "stores. An existing key gains this protection and remains the same key."),
+    OPTION_FLAG(struct key_command, change, "change", "With --weakest: replace the template, even with a weaker one."),
+    OPTION_FLAG(struct key_command, unprotect, "unprotect", "Remove the protection that --weakest added."),
+    OPTION_FLAG(struct key_command, remove, "remove",
+                "Destroy the key permanently. Stop the node first. Backups still contain the key."),
+    OPTION_TEXT(struct key_command, host.dir, "dir", "DIR",
+                "Use a plain directory in place of /etc/enfilade, its users and its systemd units."),
+    OPTION_JSON(struct key_command, host.json),
+};
+
+const struct command command_node_key = {
+    .operands = "NAME",
+    .operands_min = 1,
+    .operands_max = 1,
+    COMMAND_OPTIONS(struct key_command, options),
+    .locks_memory = true,
+    .notes = HOST_NOTES,
+    .description =
+        "The command generates the key unless it exists, tests it, and prints one line, NAME:POLICY:USE:NODE:PUBLIC. "
+        "The owner of NAME stores that line with `enfilade secret put NAME --token-key LINE`. The node keeps serving "
+        "meanwhile. No other name, owner or policy can reach the key. An HSM that performs ECDH only together with a "
+        "KDF cannot hold a decryption key.\n\n"
+        "If HSMs replicate the key themselves, including its label and id, the command prints the same public key on "
+        "each of their nodes. The owner may then list those nodes in NODE, separated by commas.\n\n"
+        "The token cannot check the name given to --weakest. If the policy has no such template, every use is refused, "
+        "so sign something once. Give the option at every node that has the key, and make a new backup, because an "
+        "older one would restore the key without protection. `enfilade network status` on this host lists the "
+        "unprotected keys whose policy has templates.",
+    .example = "enfilade node key shop/release --policy release --type p384",
+    .run = run,
+};
