@@ -30,6 +30,8 @@
  *   4   release 0.4: the document `record`, a policy's `recovery_window_s`, Reserve.fence;
  *       an envelope's lines `# value-of` and `# bridge-key`;
  *       SecretsGet.all_versions, SecretVersion.origin and .delete_ms, Secrets.records;
+ *       SecretsGet.prefix, .in_chunks and .known, Secrets.chunks and .unchanged;
+ *       StatusGet.without_secrets, Reserve.more_ids;
  *       FeedGet.reservations_after, Feed.records and .reservations; PayloadsGet, Payloads;
  *       a roster's lines `# successor`, the repair action CONSENTS, RepairAnswer.consents, TokenRepaired.consents;
  *       a change's `may-close`, `restore-since`, `lift-withdrawal` and `lift-device`;
@@ -77,6 +79,8 @@
 #define LEVEL_RESTORE 4u       /* a network can be restored from backups after the loss of a majority */
 #define LEVEL_REVOKED_ROWS 4u  /* revocations by hash may be stored like those of devices */
 #define LEVEL_PAYLOAD_LISTS 4u /* a node lists the large values that it holds */
+#define LEVEL_CHEAP_LISTS 4u   /* of a connection: a node lists secrets by prefix, and only what has changed */
+#define LEVEL_RESERVE_MANY 4u  /* of a connection: one request reserves a number for several secrets */
 #define LEVEL_SUCCESSORS 4u    /* the roster names the successor of a replaced node */
 #define LEVEL_CLOSES 4u        /* a change lists the secrets that it may close */
 #define LEVEL_LIFT_DEVICE 4u   /* a change may lift the revocation of one workload */

@@ -243,7 +243,7 @@ struct msg_collateral_taken {
     } outcomes;
 };
 struct msg_status_get {
-    char unused;
+    uint64_t without_secrets; /* leave envelopes and records out of Status.documents */
 };
 struct msg_counter {
     struct bytes name;
@@ -785,11 +785,16 @@ struct msg_published {
         size_t count;
     } outcomes;
 };
+#define SECRETS_DIGEST_LEN 16u  /* the first bytes of a chunk's SHA-256 */
+#define SECRETS_CHUNKS_MAX 128u /* in one answer, and in `known` */
 struct msg_secrets_get {
     struct bytes owner;
     struct bytes id;
     struct bytes after;
     uint64_t all_versions; /* also older, removed and withdrawn ones */
+    struct bytes prefix;   /* only the secrets whose names begin with it */
+    uint64_t in_chunks;    /* answer with `chunks` and `unchanged` */
+    struct bytes known;    /* the digests of chunks that the caller has */
 };
 struct msg_secret_version {
     struct bytes owner;
@@ -810,8 +815,14 @@ struct msg_secrets {
         struct msg_secret_version *at;
         size_t count;
     } records; /* `generation` is a record's number */
+    struct {
+        struct msg_note *at;
+        size_t count;
+    } chunks;               /* each is a packed Secrets, whose `next` is the position of its last row */
+    struct bytes unchanged; /* one bit for each digest in `known`, lowest first: that chunk belongs to this page */
 };
-enum reserve_fence { /* which lower numbers of the secret a node stops acknowledging in a Publish */
+#define RESERVE_IDS_MAX 128u /* `id` and `more_ids` together */
+enum reserve_fence {         /* which lower numbers of the secret a node stops acknowledging in a Publish */
                      RESERVE_FENCE_NONE,
                      RESERVE_FENCE_RECORDS,
                      RESERVE_FENCE_VALUES, /* records and new values, but no resealed envelopes */
@@ -823,7 +834,8 @@ struct msg_reserve {
     struct bytes attempt;
     uint64_t root_version;
     uint64_t roster_version;
-    uint64_t fence; /* enum reserve_fence */
+    uint64_t fence;        /* enum reserve_fence */
+    struct bytes more_ids; /* further secrets of that owner; the number is granted for all or for none */
 };
 struct msg_reserved {
     uint64_t code;
@@ -1060,9 +1072,9 @@ struct msg_payloads {
     X(VIEW, 0x65, view, 256 * 1024)                                                                                    \
     X(PUBLISH, 0x66, publish, 4 * 1024 * 1024)                                                                         \
     X(PUBLISHED, 0x67, published, 2 * 1024 * 1024)                                                                     \
-    X(SECRETS_GET, 0x68, secrets_get, 512)                                                                             \
+    X(SECRETS_GET, 0x68, secrets_get, 4096)                                                                            \
     X(SECRETS, 0x69, secrets, 256 * 1024)                                                                              \
-    X(RESERVE, 0x6a, reserve, 512)                                                                                     \
+    X(RESERVE, 0x6a, reserve, 4096)                                                                                    \
     X(RESERVED, 0x6b, reserved, 64)                                                                                    \
     X(LEASE, 0x6c, lease, 256)                                                                                         \
     X(LEASED, 0x6d, leased, 256)                                                                                       \

@@ -119,7 +119,7 @@ DEFINE(collateral_get, L(collateral_get, names, collateral_name, 64))
 DEFINE(collateral, L(collateral, items, piece, 64))
 DEFINE(collateral_outcome, U(collateral_outcome, is_new), U(collateral_outcome, code), T(collateral_outcome, text))
 DEFINE(collateral_taken, L(collateral_taken, outcomes, collateral_outcome, 64))
-static const struct shape shape_status_get = {&enfilade__status_get__descriptor, sizeof(struct msg_status_get), NULL, 0};
+DEFINE(status_get, SINCE(LEVEL_CHEAP_LISTS, status_get, without_secrets, U64, 0, NULL))
 DEFINE(counter, S(counter, name, WORD_MAX), U(counter, value))
 DEFINE(status, S(status, network, WORD_MAX), S(status, node, WORD_MAX), S(status, role, WORD_MAX),
        S(status, version, WORD_MAX), U(status, uptime_ms), S(status, token, WORD_MAX), U(status, tree_size),
@@ -279,16 +279,22 @@ DEFINE(view, L(view, documents, document_version, 512), U(view, is_catching_up),
 DEFINE(publish, L(publish, notes, note, 2048))
 DEFINE(published, L(published, outcomes, posted, 2048))
 DEFINE(secrets_get, B(secrets_get, owner, KEY_MAX), B(secrets_get, id, ID_MAX), B(secrets_get, after, CURSOR_MAX),
-       SINCE(LEVEL_OWNER_RECORDS, secrets_get, all_versions, U64, 0, NULL))
+       SINCE(LEVEL_OWNER_RECORDS, secrets_get, all_versions, U64, 0, NULL),
+       SINCE(LEVEL_CHEAP_LISTS, secrets_get, prefix, STRING, 128, NULL),
+       SINCE(LEVEL_CHEAP_LISTS, secrets_get, in_chunks, U64, 0, NULL),
+       SINCE(LEVEL_CHEAP_LISTS, secrets_get, known, BYTES, SECRETS_CHUNKS_MAX * SECRETS_DIGEST_LEN, NULL))
 DEFINE(secret_version, B(secret_version, owner, KEY_MAX), B(secret_version, id, ID_MAX), U(secret_version, generation),
        B(secret_version, hash, HASH_MAX), B(secret_version, repairs, HASH_MAX),
        SINCE(LEVEL_OWNER_RECORDS, secret_version, origin, U64, 0, NULL),
        SINCE(LEVEL_OWNER_RECORDS, secret_version, delete_ms, U64, 0, NULL))
 DEFINE(secrets, L(secrets, versions, secret_version, 1024), B(secrets, next, CURSOR_MAX),
-       SINCE(LEVEL_OWNER_RECORDS, secrets, records, LIST, 1024, &shape_secret_version))
+       SINCE(LEVEL_OWNER_RECORDS, secrets, records, LIST, 1024, &shape_secret_version),
+       SINCE(LEVEL_CHEAP_LISTS, secrets, chunks, LIST, SECRETS_CHUNKS_MAX, &shape_note),
+       SINCE(LEVEL_CHEAP_LISTS, secrets, unchanged, BYTES, SECRETS_CHUNKS_MAX / 8, NULL))
 DEFINE(reserve, B(reserve, owner, KEY_MAX), B(reserve, id, ID_MAX), U(reserve, version),
        B(reserve, attempt, NONCE_MAX), U(reserve, root_version), U(reserve, roster_version),
-       SINCE(LEVEL_OWNER_RECORDS, reserve, fence, U64, 0, NULL))
+       SINCE(LEVEL_OWNER_RECORDS, reserve, fence, U64, 0, NULL),
+       SINCE(LEVEL_RESERVE_MANY, reserve, more_ids, BYTES, (RESERVE_IDS_MAX - 1) * 16, NULL))
 DEFINE(reserved, U(reserved, code), U(reserved, highest))
 DEFINE(lease, B(lease, holder, NONCE_MAX), S(lease, name, WORD_MAX), U(lease, duration_ms))
 DEFINE(leased, U(leased, code), S(leased, name, WORD_MAX), U(leased, left_ms))

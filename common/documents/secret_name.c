@@ -5,17 +5,44 @@
 
 #define ID_HEX_LEN ((size_t)2 * ENVELOPE_ID_LEN)
 
+static bool is_allowed_at(const char *text, size_t i)
+{
+    const char c = text[i];
+    const bool is_first = i == 0 || text[i - 1] == '/';
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || (!is_first && c != '\0' && strchr("._-/", c) != NULL);
+}
+
 /* Returns true if the text is a name, or a name followed by one slash. */
 static bool has_valid_segments(const char *text, size_t len)
 {
-    for (size_t i = 0; i < len; i++) {
-        char c = text[i];
-        bool is_first = i == 0 || text[i - 1] == '/';
-        bool is_alphanumeric = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
-        if (!is_alphanumeric && (is_first || strchr("._-/", c) == NULL))
+    for (size_t i = 0; i < len; i++)
+        if (!is_allowed_at(text, i))
             return false;
-    }
     return true;
+}
+
+struct secret_name_fault secret_name_fault(const char *name)
+{
+    struct secret_name_fault fault;
+    char what[60];
+    size_t i = 0;
+    while (is_allowed_at(name, i))
+        i++;
+    struct cursor rest = {bytes_str(name + i)};
+    uint32_t c = (uint8_t)name[i];
+    (void)!cursor_utf8(&rest, &c);
+    if (c == ' ')
+        (void)snprintf(what, sizeof(what), "character %zu is a space", i + 1);
+    else if (c > ' ' && c < 0x7f)
+        (void)snprintf(what, sizeof(what), "character %zu is '%c'", i + 1, (char)c);
+    else if (c != 0)
+        (void)snprintf(what, sizeof(what), "character %zu is U+%04X", i + 1, (unsigned)c);
+    else if (i == 0 || i >= SECRET_NAME_MAX)
+        (void)snprintf(what, sizeof(what), "it has %zu characters", i);
+    else
+        (void)snprintf(what, sizeof(what), "it ends with '%c'", name[i - 1]);
+    (void)snprintf(fault.text, sizeof(fault.text), "%s; " SECRET_NAME_RULE, what);
+    return fault;
 }
 
 bool secret_name_is_valid(const char *name)

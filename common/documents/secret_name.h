@@ -12,7 +12,14 @@
 #define SECRET_NAME_RULE                                                                                               \
     "a name has up to 128 of the characters a-z 0-9 . _ - and /, and each part begins with a letter or digit"
 
+struct secret_name_fault {
+    char text[64 + sizeof(SECRET_NAME_RULE)];
+};
+
 bool secret_name_is_valid(const char *name);
+/* Says what is wrong with a name or prefix that was refused, and adds the rule. It quotes at most one character,
+ * because the user may have typed a value in the name's place. */
+struct secret_name_fault secret_name_fault(const char *name);
 /* A prefix is empty, or a name followed by a slash. */
 bool secret_name_is_prefix(const char *prefix);
 /* The first bytes of TH("secret-name", network, owner, name). */
