@@ -29,6 +29,12 @@ static int store_value(struct options *p, const char *attached, struct err *err)
         return err_set(err, ERR_USAGE, "--%s needs a value", o->name);
     if (p->text == NULL)
         p->text = p->argv[p->next++];
+    if (o->long_list != NULL) {
+        if (o->long_list->count == CLI_LONG_LIST_MAX)
+            return err_set(err, ERR_USAGE, "--%s may be given at most %d times", o->name, CLI_LONG_LIST_MAX);
+        o->long_list->at[o->long_list->count++] = p->text;
+        return OPTIONS_MORE;
+    }
     if (o->value == NULL) {
         if (!list_add(o->list, p->text))
             return err_set(err, ERR_USAGE, "--%s may be given at most %d times", o->name, CLI_LIST_MAX);

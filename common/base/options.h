@@ -16,13 +16,19 @@
 #include "common/base/err.h"
 
 #define CLI_LIST_MAX 64
+#define CLI_LONG_LIST_MAX 1024
 
 struct cli_list {
     const char *at[CLI_LIST_MAX];
     size_t count;
 };
 
-/* One option. Set exactly one of value, flag and list. */
+struct cli_long_list {
+    const char *at[CLI_LONG_LIST_MAX];
+    size_t count;
+};
+
+/* One option. Set exactly one of value, flag, list and long_list. */
 struct cli_option {
     const char *name;      /* without the dashes */
     const char **value;    /* receives the value; if the option is repeated, the last one counts */
@@ -30,6 +36,7 @@ struct cli_option {
     struct cli_list *list; /* receives every value, in order */
     char letter;           /* the short form, as in "-c FILE"; 0 if there is none */
     const char *implied;   /* makes the value optional: "--name" alone means this, and "--name=VALUE" overrides it */
+    struct cli_long_list *long_list;
 };
 
 /* The caller sets the first group of members and leaves the others zero. */

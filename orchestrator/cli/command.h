@@ -29,7 +29,7 @@
 #define COMMAND_OPTIONS_MAX 48
 #define OPERANDS_ANY SIZE_MAX
 
-enum option_kind { OPTION_KIND_FLAG, OPTION_KIND_TEXT, OPTION_KIND_LIST };
+enum option_kind { OPTION_KIND_FLAG, OPTION_KIND_TEXT, OPTION_KIND_LIST, OPTION_KIND_LONG_LIST };
 
 struct command_option {
     const char *name;  /* without the dashes */
@@ -41,7 +41,7 @@ struct command_option {
     const char *implied; /* see struct cli_option */
 };
 
-/* These do not compile unless the member is a bool, a const char * or a struct cli_list respectively. After the help
+/* These do not compile unless the member is a bool, a const char * or a kind of cli_list respectively. After the help
  * text, `.letter = ...` and `.implied = ...` may follow. */
 /* clang-format off */
 #define OPTION_FLAG(type, member, option, ...) \
@@ -51,8 +51,9 @@ struct command_option {
     {.name = option, .value = value_name, .kind = OPTION_KIND_TEXT, \
      .offset = _Generic(((type *)0)->member, const char *: offsetof(type, member)), .help = __VA_ARGS__}
 #define OPTION_LIST(type, member, option, value_name, ...) \
-    {.name = option, .value = value_name, .kind = OPTION_KIND_LIST, \
-     .offset = _Generic(((type *)0)->member, struct cli_list: offsetof(type, member)), .help = __VA_ARGS__}
+    {.name = option, .value = value_name, .offset = offsetof(type, member), \
+     .kind = _Generic(((type *)0)->member, struct cli_list: OPTION_KIND_LIST, \
+                      struct cli_long_list: OPTION_KIND_LONG_LIST), .help = __VA_ARGS__}
 
 #define OPTION_CONFIG(type, member) \
     OPTION_TEXT(type, member, "config", "FILE", "The client.yaml to use. See `enfilade help options` for the default.")

@@ -30,8 +30,10 @@ static struct cli_option bind_option(const struct command_option *option, void *
         bound.flag = member;
     else if (option->kind == OPTION_KIND_TEXT)
         bound.value = member;
-    else
+    else if (option->kind == OPTION_KIND_LIST)
         bound.list = member;
+    else
+        bound.long_list = member;
     return bound;
 }
 
