@@ -242,7 +242,16 @@ const struct command command_agent = {
     .description = "The agent keeps documents current and connections to the nodes open. It does not cache secrets: it "
                    "walks the chain for each reader, and waits if the network, clock, TPM or nodes are not ready. A "
                    "unit reads a secret with this setting, and does not start without the whole secret:\n"
-                   "  LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME",
+                   "  LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME\n\n"
+                   "A SetCredential= with the same ID is used if the agent refuses. A unit with Type=simple counts as "
+                   "started while it still "
+                   "waits. If the agent is killed with SIGKILL in the moment in which it answers, the unit may start "
+                   "with an empty credential.\n\n"
+                   "A program can connect to `socket` in the agent's directory, and send a secret's name and a "
+                   "newline. The answer is "
+                   "`ok LENGTH`, a newline and the secret, which is valid only if all LENGTH bytes arrive, or `error "
+                   "CODE TEXT` and a newline, "
+                   "where CODE is -ENF_ERR_* from enfilade.h.",
     .notes = "With --json, the log consists of JSON lines too.",
     .example = "enfilade agent --config " ACCESS_CONFIG,
     .exit_codes = "0 stopped by SIGTERM or SIGINT, 1 internal, 2 usage or configuration, 5 integrity.",

@@ -4,3 +4,4 @@ enf_test(keys.module PYTHON module_test.py LABELS integration quick TIMEOUT 300 
 enf_test(keys.types PYTHON types_test.py ENV ENFILADE_MODULE=$<TARGET_FILE:enfilade-pkcs11>)
 enf_test(keys.programs PYTHON programs_test.py ENV ENFILADE_MODULE=$<TARGET_FILE:enfilade-pkcs11> PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(keys.release_key PYTHON release_key_test.py ENV ENFILADE_MODULE=$<TARGET_FILE:enfilade-pkcs11> PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(keys.named PYTHON named_test.py)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# programs_test: runs the examples of deploy/manual/pkcs11.md with the real OpenSSH, GnuTLS, jarsigner and sbsign.
+# programs_test: runs the examples of deploy/manual/signing.md with the real OpenSSH, GnuTLS, jarsigner and sbsign.
 import glob
 import re
 import shutil
@@ -11,7 +11,8 @@ from cryptography.hazmat.primitives import serialization
 
 import installed
 import token_keys
-from signing_network import SigningNetwork, example
+from signing_examples import example
+from signing_network import SigningNetwork
 
 for program in ("ssh-keygen", "ssh-agent", "p11tool", "certtool", "jarsigner", "sbsign"):
     installed.require(program)
@@ -23,7 +24,8 @@ def setUpModule():
     w = SigningNetwork({"ssh-ca": "p384", "code": "rsa2048", "tls": "p256", "edwards": "ed25519"})
     unittest.addModuleCleanup(w.close)
     w.set_certificate("code", "code.crt")
-    gnutls_output = w.succeeds(example("GnuTLS"))  # writes the certificate that Java and sbsign need
+    gnutls_output = w.succeeds(example("Listing and testing keys"))
+    w.succeeds(example("A certificate for code signing"))  # which Java and sbsign need
 
 
 def ssh_public(name):
@@ -32,10 +34,11 @@ def ssh_public(name):
 
 class OpenSSH(unittest.TestCase):
     def test_a_certificate_authority(self):
-        w.succeeds("ssh-keygen -q -t ed25519 -N '' -f alice; echo hello >hello")
+        w.succeeds("echo hello >hello")
         for name in ("ssh-ca", "code", "tls"):
             with self.subTest(name):
-                self.assertIn('Key ID: "alice"', w.succeeds(example("An SSH certificate authority").replace("ssh-ca", name)))
+                script = "rm -f alice alice.pub\n" + example("An SSH certificate authority").replace("release", name)
+                self.assertIn('Key ID: "alice"', w.succeeds(script))
                 (w.dir / "signers").write_text(f'alice cert-authority {ssh_public(name)}\n')
                 self.assertIn("Good", w.succeeds("""ssh-keygen -Y sign -n file -f alice-cert.pub <hello >hello.sig
                     ssh-keygen -Y verify -n file -f signers -I alice -s hello.sig <hello"""))

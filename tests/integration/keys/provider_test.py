@@ -2,7 +2,8 @@
 # provider_test: OpenSSL signs with each type of key through pkcs11-provider. Debian 12 lacks that package, so tests/debian13 runs this.
 import unittest
 
-from signing_network import SigningNetwork, example
+from signing_examples import example
+from signing_network import SigningNetwork
 
 KEY = "'pkcs11:token=enfilade;object={}'"
 

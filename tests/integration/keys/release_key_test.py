@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# release_key_test: runs deploy/manual/release-key.md, with a directory and HOME for the build machine and for each approver.
+# release_key_test: runs the release key of deploy/manual/signing.md, with a directory and HOME for the build machine and for each approver.
 import hashlib
 import json
 import os
@@ -10,13 +10,29 @@ import unittest
 
 import installed
 import testnet
-from world import LONG_S, TOP, execute, until
+from signing_examples import example, examples
+from world import LONG_S, execute, until
 
 installed.require("jq")
 installed.require("ssh-keygen")
 MODULE = os.environ["ENFILADE_MODULE"]
-PAGE = (TOP / "deploy/manual/release-key.md").read_text()
-GENERATE, ASK, APPROVE, VERIFY, AUDIT = re.findall(r"(?s)```sh host\n(.*?)```", PAGE)
+SECTION = "A release key behind two approvers"
+ASK, APPROVE = examples(SECTION)
+GENERATE = r"""
+enfilade-tokend key --config net/nodes/n3/tokend.yaml --use sign --type p384 \
+    --owner "$OWNER" --policy release --id "$RELEASE_ID" >release.pem
+enfilade seal --operation release --policy net/config/policy-release.note --owner-key net/keys/owner-dba.pem \
+    --id "$RELEASE_ID" --use sign --public-key release.pem --stage review:1:n1,n2 --stage sign:1:n3 --out envelope.note
+enfilade network publish net envelope.note
+"""
+VERIFY = r"""
+openssl dgst -sha256 -verify release.pem -signature SHA256SUMS.sig SHA256SUMS
+"""
+AUDIT = r"""
+enfilade audit receipt walk.json
+enfilade audit lookup SHA256SUMS
+enfilade audit report --use sign --json
+"""
 
 
 def shell(place, script):
@@ -38,7 +54,7 @@ def setUpModule():
     global w
     w = testnet.Network("release-key", policy="release", operations=["release"], sealed_to=(), level=3, init=False)
     unittest.addModuleCleanup(w.close)
-    rules = re.search(r"(?s)```yaml\n(.*?)```", PAGE)[1]
+    rules = example(SECTION, "yaml")
     for place in ("alice", "bob", "carol", "builder"):
         (w.dir / place).mkdir()
         (w.dir / place / "app-1.4.tar.gz").write_text("a reproducible build")

@@ -1,4 +1,4 @@
-# signing_network: a network of level 3 with token keys of several types, in which tests run the examples of the manual's pkcs11.md.
+# signing_network: a network of level 3 with token keys of several types, in which tests run the examples of the PKCS#11 module.
 import os
 import re
 
@@ -6,10 +6,8 @@ from cryptography.hazmat.primitives import serialization
 
 import testnet
 import token_keys
-from world import TOP
 
 MODULE = os.path.realpath(os.environ["ENFILADE_MODULE"])
-PAGE = (TOP / "deploy/manual/pkcs11.md").read_text()
 
 
 class SigningNetwork(testnet.Network):
@@ -49,9 +47,3 @@ class SigningNetwork(testnet.Network):
         done = self.sh(script)
         assert done.code == 0, f"{script}\nexit {done.code}: {done.out}{done.err}"
         return done.out + done.err
-
-
-def example(heading):
-    """The commands in this section of the page."""
-    section = PAGE.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
-    return re.search(r"(?s)```sh host\n(.*?)```", section)[1]

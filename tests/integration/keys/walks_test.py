@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# walks_test: keys and pins with real nodes, against openssl, jose and nginx. It begins with the commands of deploy/manual/keys.md.
+# walks_test: keys and pins with real nodes, against openssl, jose and nginx.
 import hashlib
 import json
 import os
@@ -12,10 +12,30 @@ import subprocess
 import unittest
 
 import token_keys
-from world import LONG_S, TOP, denial_ids, until
+from signing_examples import example
+from world import LONG_S, denial_ids, until
 
 MODULE = os.environ["ENFILADE_MODULE"]
-PAGE = (TOP / "deploy/manual/keys.md").read_text()
+WITH_FILES = r"""
+enfilade-tokend key --config net/nodes/n3/tokend.yaml --use sign --owner "$OWNER" --policy keys --id "$TLS_ID" >tls.pem
+enfilade-tokend key --config net/nodes/n3/tokend.yaml --use decrypt --owner "$OWNER" --policy keys --id "$MAIL_ID" >mail.pem
+seal() {
+    enfilade seal --operation serve --policy net/config/policy-keys.note --owner-key net/keys/owner-dba.pem \
+        --stage gate:1:n1,n2 --stage final:1:n3 --out envelope.note "$@"
+    enfilade network publish net envelope.note
+}
+seal --id "$TLS_ID" --use sign --public-key tls.pem
+seal --id "$MAIL_ID" --use decrypt --public-key mail.pem
+echo 'release 1.4' >message
+enfilade sign tls --in message >message.sig
+enfilade sign tls --public >tls.pem
+openssl dgst -sha256 -verify tls.pem -signature message.sig message
+enfilade decrypt mail --jwk >mail.jwk
+jose jwe enc --compact --key mail.jwk --input '{"protected": {"enc": "A256GCM"}}' --detached message >message.jwe
+enfilade decrypt mail --in message.jwe | cmp - message
+echo 'what only this image may read' | seal --id "$STATE_ID" --self --in -
+enfilade open state
+"""
 STATE = "what only this image may read\n"
 w = token_keys.network()
 
@@ -29,7 +49,7 @@ def succeeds(script):
 def setUpModule():
     unittest.addModuleCleanup(w.close)
     given = {f"{name.upper()}_ID": token_keys.add_secret(w, name) for name in ("tls", "mail", "state")} | {"OWNER": w.owner, "MODULE": MODULE}
-    said = succeeds("".join(f"{key}='{value}'\n" for key, value in given.items()) + "".join(re.findall(r"(?s)```sh host\n(.*?)```", PAGE)))
+    said = succeeds("".join(f"{key}='{value}'\n" for key, value in given.items()) + WITH_FILES + example("A TLS server"))
     assert "Verified OK" in said and said.endswith(STATE), said
 
 
@@ -217,7 +237,7 @@ class Module(Case):
 
     @unittest.skipUnless(shutil.which("nginx", path="/usr/sbin"), "nginx is not installed")
     def test_nginx_loads_the_key_and_then_forks(self):
-        shown = re.search(r"(?s)```nginx\n(.*?)```", PAGE)[1]
+        shown = example("A TLS server", "nginx")
         folders = "".join(f"{kind}_temp_path tmp;\n" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         shown = shown.replace("listen 443 ssl;", f"listen {w.address('n9')}:8443 ssl; ssl_protocols TLSv1.2 TLSv1.3; return 200 $pid;")
         head = f"daemon off; worker_processes 2; pid nginx.pid; error_log stderr; user {pathlib.Path(w.dir).owner()}; events {{}}\n"

@@ -324,7 +324,14 @@ static const char description[] =
     "which secret it replaces, on stderr.\n"
     "\n"
     "With a connected configuration, the envelope is published to the nodes instead of being printed. The default "
-    "--owner-key is then your own key, and --policy may be the name of an active policy.";
+    "--owner-key is then your own key, and --policy may be the name of an active policy.\n"
+    "\n"
+    "--self pins the measurement at every stage that requires one. The policy must allow that measurement too. A pin "
+    "keeps "
+    "the secret confidential, but the owner can still replace it. To carry such a secret across an update, have the "
+    "old "
+    "image open it and seal it without --self, have the new image seal it with --self, and withdraw the version in "
+    "between.";
 static const char exit_codes[] = "0 done, 1 internal, 2 usage, or it is unclear which secret is meant, 3 the policy "
                                  "does not allow the envelope, 4 unavailable, 5 integrity.";
 
