@@ -26,7 +26,10 @@
  * The library's threads. A `struct enf` starts one thread for each walk that runs at the same time as others, up to
  * 64, and keeps them until enf_close. Each starts a second one when a policy requires evidence, and a short-lived
  * third one to resolve a host name. These threads block all signals, so a closed connection raises no SIGPIPE, and
- * they never call your code. A thread that hangs in a driver is abandoned.
+ * they never call your code. A thread that hangs in a driver is abandoned. Each walk's thread opens its own
+ * connections, and reads the documents and the device's key again. If your program has lost access to those files,
+ * its requests wait for one another. An attester of kind `command` runs as a child process. If your program reaps all
+ * children, the library cannot see its exit code, and sends whatever it wrote.
  *
  * The process. It should be allowed to lock 8 MiB (ulimit -l, LimitMEMLOCK=). 64 KiB is enough for short secrets. A
  * successful enf_open permanently disables core dumps and ptrace. enf_setup changes both of these. If descriptor 0, 1
@@ -71,11 +74,12 @@ ENF_API int enf_version(void);
 
 #define ENF_ALLOW_DEBUGGERS 1u  /* keep ptrace and /proc/PID, but still disable core dumps */
 #define ENF_ALLOW_CORE_DUMPS 2u /* keep core dumps too; they omit secrets, but not your copies of them */
-#define ENF_ALLOW_SWAP 4u       /* continue if memory cannot be locked */
+#define ENF_ALLOW_SWAP 4u       /* continue if memory cannot be locked; secrets may then be written to swap */
 
 /* Optional. Call it before the first enf_open, or it fails with ENF_ERR_USAGE. enf_error(NULL) says why it failed.
  *
- *   allow         ENF_ALLOW_* or 0
+ *   allow         ENF_ALLOW_* or 0. With ENF_ALLOW_DEBUGGERS, whoever may trace the process can read its secrets, and
+ *                 a core_pattern that pipes to a program may still receive a dump
  *   locked_bytes  the size of the locked heap for keys and short secrets: a power of two from 512 KiB to 1 GiB, or 0
  *                 for 4 MiB, or half of a lower limit. A handle runs one walk at a time for each 512 KiB of
  *                 it. A secret over 4 KiB gets its own locked pages, as far as the process's limit allows */
@@ -247,7 +251,8 @@ ENF_API int enf_perform(struct enf_request *r);
  *     while (rc == ENF_PENDING) { wait until enf_fd(r) is readable; rc = enf_step(r); }
  *
  * Both return ENF_PENDING or the request's result. enf_step calls the observers, and extra calls do no harm. The
- * descriptor belongs to the request. Never read or close it, and remove it from your loop before enf_request_free. */
+ * descriptor belongs to the request. Never read or close it, and remove it from your loop before enf_request_free. It
+ * works with level-triggered and edge-triggered loops. */
 #define ENF_PENDING 1
 ENF_API int enf_start(struct enf_request *r);
 ENF_API int enf_fd(const struct enf_request *r);
@@ -262,7 +267,11 @@ ENF_API void enf_cancel(struct enf_request *r);
 #define ENF_CHANGED_POLICY 2u
 #define ENF_CHANGED_DEVICE 4u /* the device's certificate */
 
-/* Strings are never NULL, and live as long as the request. */
+/* Strings are never NULL, and live as long as the request.
+ *
+ * `retry` is set for the errors with exit code 4 except CANCELLED, and for CLOCK, EXPIRED, STALE, DOCUMENTS, STATUS,
+ * TIME, QUOTA and RATE. The delay is a tenth of the time spent so far, between 0.5 and 30 s, plus up to a quarter of
+ * that. An attempt that fails at a later stage has already used quota at the earlier ones. */
 struct enf_result {
     int code;                 /* 0, ENF_ERR_*, or ENF_PENDING */
     const char *text;         /* why it failed */

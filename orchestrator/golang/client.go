@@ -7,6 +7,13 @@
 //	…
 //	defer secret.Close()
 //	err = secret.Use(func(key []byte) error { … })
+//
+// Cancelling a call's context stops its walk at once, and the error matches both ErrCancelled and context.Canceled. The context's deadline
+// replaces deadline_s of client.yaml. The call returns within half a second of it, with an error that matches context.DeadlineExceeded and
+// names the party that did not answer. Calls wait in Go's poller and occupy no thread. If a callback panics, the walk is cancelled and the
+// client remains usable.
+//
+// The first Open disables core dumps and debuggers for the process, unless Setup has allowed them.
 package enfilade
 
 /*

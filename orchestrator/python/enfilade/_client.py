@@ -84,7 +84,10 @@ def descriptor(output: int | File) -> int:
 
 
 class Client(Handle):
-    """Opens secrets, and caches documents and connections for later calls. Threads may share a client. It runs one walk at a time."""
+    """Opens secrets, and caches documents and connections for later calls.
+
+    Threads may share a client, whose walks run in parallel. Ctrl-C, or an exception in a callback, cancels the walk and leaves the client
+    usable. After a fork, and with multiprocessing, the child must create its own client."""
 
     def unseal(self, name: str, options: Options | None = None) -> Secret:
         """Opens the secret with this name, such as "shop/db". It may have up to 256 KiB."""
