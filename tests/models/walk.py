@@ -31,6 +31,7 @@ Agreement is "no evidence for a connection that is not the client's own", not in
 import sys
 
 sys.dont_write_bytecode = True
+import batch
 import builds
 import devices
 import hybrid
@@ -118,7 +119,7 @@ VARIANTS = [  # name, family, changes, attack expected
     ("sealed-policy-role-stolen-no-consent", SEALED, {"ROLE": "stolen", "CONSENT": "off"}, True),
 ]
 VARIANTS += [(name, m.FLAGS, changes, attack)
-             for m in (owner, key_types, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified)
+             for m in (owner, key_types, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified, batch)
              for name, changes, attack in m.VARIANTS]
 
 
@@ -323,6 +324,7 @@ def make(name):
             return {id(FLAGS): walk, id(BIND): connection, id(SEALED): sealed, id(owner.FLAGS): owner.model,
                     id(key_types.FLAGS): key_types.model,
                     id(builds.FLAGS): builds.model,
+                    id(batch.FLAGS): batch.model,
                     id(devices.FLAGS): devices.model, id(login.FLAGS): login.model, id(quotes.FLAGS): quotes.model,
                     id(hybrid.FLAGS): hybrid.model, id(transfer.FLAGS): transfer.model, id(verified.FLAGS): verified.model,
                     id(recovery.FLAGS): recovery.model, id(rotation.FLAGS): rotation.model}[id(family)](f)
