@@ -37,7 +37,8 @@
  *       a change's `may-close`, `restore-since`, `lift-withdrawal` and `lift-device`;
  *       EntryDetails, SaltsGet.with_details and .secret_id, Salt.details;
  *       versions and log indexes that a restore has raised; a status's device ids that begin with `revoked.`;
- *       the line `alg` of issuer keys
+ *       the line `alg` of issuer keys;
+ *       a chain's `other_envelopes`, Answer.other_shares, Deny.secret, TokenRelease.others, the want `secret`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -83,6 +84,7 @@
 #define LEVEL_RESERVE_MANY 4u  /* of a connection: one request reserves a number for several secrets */
 #define LEVEL_SUCCESSORS 4u    /* the roster names the successor of a replaced node */
 #define LEVEL_CLOSES 4u        /* a change lists the secrets that it may close */
+#define LEVEL_BATCH 4u         /* a chain may list several envelopes */
 #define LEVEL_LIFT_DEVICE 4u   /* a change may lift the revocation of one workload */
 
 #endif

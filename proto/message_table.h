@@ -104,7 +104,7 @@ struct msg_release {
 struct msg_deny {
     uint64_t code;
     struct bytes denial_id;
-    uint64_t retry_after_ms;
+    uint64_t retry_after_ms, secret;
 };
 struct msg_wrapped_tag {
     uint64_t slot;
@@ -116,7 +116,7 @@ struct msg_answer {
         struct msg_wrapped_tag *at;
         size_t count;
     } tags;
-    struct bytes result, signature;
+    struct bytes result, signature, other_shares;
 };
 struct msg_link_body {
     struct bytes network, sid, eid, chain_hash, policy_hash, envelope_hash;
@@ -310,6 +310,11 @@ struct msg_token_peer {
     uint64_t slot;
     struct bytes node, point, link_hash;
 };
+struct msg_token_share {
+    struct bytes envelope_id;
+    uint64_t generation;
+    struct bytes point, sealed, mlkem;
+};
 struct msg_token_release {
     uint64_t id;
     struct bytes owner, policy_name, envelope_id;
@@ -332,6 +337,10 @@ struct msg_token_release {
     } templates;
     struct bytes mlkem;
     struct bytes seal, kem, own_peers;
+    struct {
+        struct msg_token_share *at;
+        size_t count;
+    } others;
 };
 struct msg_token_answer {
     uint64_t id;

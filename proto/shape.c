@@ -26,6 +26,8 @@
 #define NOTE_MAX (1024 * 1024 + 16 * 1024)
 #define TPM_MAX 4096 /* a TPMS_ATTEST, TPMT_SIGNATURE or TPMT_PUBLIC */
 #define ANSWER_MAX 4096
+#define OTHERS_MAX 31   /* envelopes of a chain after its first */
+#define VERSIONS_MAX 69 /* five documents, and each envelope with its repair records */
 #define APPROVAL_MAX 4096
 #define VOUCHERS_MAX (16 * 1024)
 #define BINDINGS_LEN_MAX (32 * 64)
@@ -71,7 +73,7 @@ DEFINE(attest, L(attest, evidence, evidence, 8), L(attest, approvals, note, 32),
        SINCE(LEVEL_BUILDS, attest, pcr_signatures, BYTES, PCR_SIGNATURES_MAX, NULL))
 DEFINE(begin, S(begin, network, WORD_MAX), S(begin, node, WORD_MAX), B(begin, chain, CHAIN_MAX), U(begin, stage),
        U(begin, slot), B(begin, session_key, POINT_MAX), B(begin, client_nonce, NONCE_MAX), L(begin, links, link, 240),
-       L(begin, versions, document_version, 64), SINCE(LEVEL_ONE_FLIGHT, begin, nonce, BYTES, NONCE_MAX, NULL),
+       L(begin, versions, document_version, VERSIONS_MAX), SINCE(LEVEL_ONE_FLIGHT, begin, nonce, BYTES, NONCE_MAX, NULL),
        SINCE(LEVEL_ONE_FLIGHT, begin, attest, MESSAGE, 0, &shape_attest),
        SINCE(LEVEL_ONLINE, begin, opened_with, BYTES, HASH_MAX, NULL))
 DEFINE(nonce, B(nonce, nonce, NONCE_MAX), U(nonce, acknowledges))
@@ -80,14 +82,15 @@ DEFINE(document_want, S(document_want, type, WORD_MAX), S(document_want, name, W
 DEFINE(get_documents, L(get_documents, wants, document_want, 64))
 DEFINE(documents, L(documents, notes, note, 2048))
 DEFINE(challenge, B(challenge, nonce, NONCE_MAX), U(challenge, ttl_ms), L(challenge, factors, factor, 64),
-       L(challenge, versions, document_version, 64))
+       L(challenge, versions, document_version, VERSIONS_MAX))
 DEFINE(need_documents, L(need_documents, wants, document_want, 64), SINCE(2, need_documents, refused, U64, 0, NULL))
 DEFINE(busy, U(busy, retry_after_ms))
 DEFINE(release, M(release, link, link), B(release, answer, ANSWER_MAX))
-DEFINE(deny, U(deny, code), B(deny, denial_id, ID_MAX), U(deny, retry_after_ms))
+DEFINE(deny, U(deny, code), B(deny, denial_id, ID_MAX), U(deny, retry_after_ms), SINCE(LEVEL_BATCH, deny, secret, U64, 0, NULL))
 DEFINE(wrapped_tag, U(wrapped_tag, slot), B(wrapped_tag, tag, TAG_MAX))
 DEFINE(answer, B(answer, share, SEALED_MAX), L(answer, tags, wrapped_tag, 16),
-       SINCE(2, answer, result, BYTES, SEALED_MAX, NULL), SINCE(LEVEL_KEY_TYPES, answer, signature, BYTES, 520, NULL))
+       SINCE(2, answer, result, BYTES, SEALED_MAX, NULL), SINCE(LEVEL_KEY_TYPES, answer, signature, BYTES, 520, NULL),
+       SINCE(LEVEL_BATCH, answer, other_shares, BYTES, OTHERS_MAX * SEALED_MAX, NULL))
 DEFINE(link_body, S(link_body, network, WORD_MAX), B(link_body, sid, HASH_MAX), B(link_body, eid, HASH_MAX),
        B(link_body, chain_hash, HASH_MAX), B(link_body, policy_hash, HASH_MAX), B(link_body, envelope_hash, HASH_MAX),
        U(link_body, generation), U(link_body, stage), U(link_body, slot), S(link_body, node, WORD_MAX),
@@ -138,6 +141,8 @@ DEFINE(entries, U(entries, from), L(entries, entries, entry_bytes, 4096), B(entr
        L(entries, range, hash, 63))
 DEFINE(token_peer, U(token_peer, slot), S(token_peer, node, WORD_MAX), B(token_peer, point, POINT_MAX),
        B(token_peer, link_hash, HASH_MAX))
+DEFINE(token_share, B(token_share, envelope_id, ID_MAX), U(token_share, generation), B(token_share, point, POINT_MAX),
+       B(token_share, sealed, SEALED_MAX), B(token_share, mlkem, 1088))
 DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(token_release, policy_name, WORD_MAX),
        B(token_release, envelope_id, ID_MAX), U(token_release, generation), U(token_release, stage), U(token_release, slot),
        B(token_release, point, POINT_MAX), B(token_release, sealed, SEALED_MAX), B(token_release, session_key, POINT_MAX),
@@ -149,7 +154,8 @@ DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(
        SINCE(LEVEL_POST_QUANTUM, token_release, mlkem, BYTES, 1088, NULL),
        SINCE(LEVEL_ROTATION, token_release, seal, BYTES, POINT_MAX, NULL),
        SINCE(LEVEL_ROTATION, token_release, kem, BYTES, POINT_MAX, NULL),
-       SINCE(LEVEL_ROTATION, token_release, own_peers, BYTES, 16 * POINT_MAX, NULL))
+       SINCE(LEVEL_ROTATION, token_release, own_peers, BYTES, 16 * POINT_MAX, NULL),
+       SINCE(LEVEL_BATCH, token_release, others, LIST, OTHERS_MAX, &shape_token_share))
 DEFINE(grant_record, B(grant_record, prevhash, HASH_MAX), U(grant_record, entry_index), U(grant_record, not_after_ms),
        U(grant_record, reissues), B(grant_record, link_body, BODY_MAX), B(grant_record, answer, ANSWER_MAX))
 DEFINE(token_answer, U(token_answer, id), B(token_answer, answer, ANSWER_MAX))

@@ -1,5 +1,6 @@
 /* chain: judges a chain by the signed documents, rule by rule. */
 #include "common/admission/chain.h"
+#include "common/admission/batch.h"
 #include "common/admission/holders.h"
 #include "common/admission/measurement_pin.h"
 #include "common/admission/post_quantum.h"
@@ -20,6 +21,7 @@ struct judged {
     const struct envelope_sharing *sharing; /* of the envelope, likewise */
     const struct status *status;
     const struct chain *chain;
+    size_t position; /* of the envelope in the chain */
     uint64_t now_ms;
     bool refuses_replaced; /* members of the owner's envelope that no longer hold their slot */
     struct err *err;
@@ -56,7 +58,7 @@ static int check_names(const struct judged *j)
 {
     if (memcmp(j->chain->policy_hash, j->w->policy->hash, HASH_LEN) != 0)
         return err_set(j->err, ERR_CHAIN, "the chain names another policy");
-    if (memcmp(j->chain->envelope_hash, j->w->envelope->hash, HASH_LEN) != 0)
+    if (memcmp(chain_envelope_hash(j->chain, j->position), j->w->envelope->hash, HASH_LEN) != 0)
         return err_set(j->err, ERR_CHAIN, "the chain names another envelope");
     return 0;
 }
@@ -292,13 +294,54 @@ int chain_check(const struct chain_world *w, const struct document *chain, uint6
 {
     struct judged j = gather(w, chain, now_ms, err);
     j.refuses_replaced = true;
+    if (chain->chain.other_count > 0)
+        return err_set(err, ERR_CHAIN, "the chain lists several envelopes, which only a workload's own chain may do");
     return check_all(&j);
 }
 
-int chain_check_at_node(const struct chain_world *w, const struct document *chain, uint64_t now_ms, struct err *err)
+static int check_position(const struct judged *all, struct document *const *envelopes, size_t position, struct err *err)
 {
-    const struct judged j = gather(w, chain, now_ms, err);
-    return check_all(&j);
+    struct chain_world w = *all->w;
+    w.envelope = envelopes[position];
+    struct judged j = gather(&w, all->document, all->now_ms, err);
+    j.refuses_replaced = all->refuses_replaced;
+    j.position = position;
+    TRY(check_all(&j));
+    if (j.chain->other_count == 0 || mutant("BATCH_RULES"))
+        return 0;
+    TRY(batch_check_template(j.template, j.status->level, err));
+    return batch_check_envelope(w.envelope, envelopes, position, err);
+}
+
+/* A cause that all envelopes share, such as a halt, is not the fault of the first. */
+static int check_each(const struct judged *all, struct document *const *envelopes, size_t *ret_secret)
+{
+    const size_t count = mutant("BATCH_EACH") ? 1 : chain_envelope_count(&all->document->chain);
+    size_t first = 0;
+    int rc = 0;
+    while (first < count && (rc = check_position(all, envelopes, first, all->err)) == 0)
+        first++;
+    if (rc == 0)
+        return 0;
+    bool has_one_passed = first > 0;
+    for (size_t i = first + 1; i < count && !has_one_passed; i++)
+        has_one_passed = check_position(all, envelopes, i, NULL) == 0;
+    *ret_secret = has_one_passed ? first + 1 : 0;
+    return rc;
+}
+
+int chain_check_all(const struct chain_world *w, struct document *const *envelopes, const struct document *chain,
+                    uint64_t now_ms, size_t *ret_secret, struct err *err)
+{
+    const struct judged all = {.w = w, .document = chain, .now_ms = now_ms, .refuses_replaced = true, .err = err};
+    return check_each(&all, envelopes, ret_secret);
+}
+
+int chain_check_at_node(const struct chain_world *w, struct document *const *envelopes, const struct document *chain,
+                        uint64_t now_ms, size_t *ret_secret, struct err *err)
+{
+    const struct judged all = {.w = w, .document = chain, .now_ms = now_ms, .err = err};
+    return check_each(&all, envelopes, ret_secret);
 }
 
 int chain_member_pool(const struct chain_world *w, const struct document *chain, struct member_pool *ret,

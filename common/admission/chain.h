@@ -21,10 +21,15 @@ struct chain_world {
  * version of the policy), ERR_POLICY, ERR_REVOKED, ERR_HALTED, ERR_EXPIRED; text says which rule. */
 MUST_CHECK int chain_check(const struct chain_world *w, const struct document *chain, uint64_t now_ms, struct err *err);
 
+/* The same for a chain with any number of envelopes, which take the place of w->envelope and have the chain's order.
+ * Each must pass chain_check, and together they must pass batch.h. After an error, *ret_secret is the number (from 1)
+ * of the first envelope that has failed, or 0 if all have. */
+MUST_CHECK int chain_check_all(const struct chain_world *w, struct document *const *envelopes,
+                               const struct document *chain, uint64_t now_ms, size_t *ret_secret, struct err *err);
 /* The same for a node. It lets the chain list a member of the owner's envelope that a repair has replaced, because
  * older workloads know no repair records. The node must not count that member. */
-MUST_CHECK int chain_check_at_node(const struct chain_world *w, const struct document *chain, uint64_t now_ms,
-                                   struct err *err);
+MUST_CHECK int chain_check_at_node(const struct chain_world *w, struct document *const *envelopes,
+                                   const struct document *chain, uint64_t now_ms, size_t *ret_secret, struct err *err);
 
 /* Its members as the roster knows them, in its order. Errors: chain_check's for template and stages. */
 MUST_CHECK int chain_member_pool(const struct chain_world *w, const struct document *chain, struct member_pool *ret,

@@ -8,6 +8,7 @@
 
 #define WANT_HELD "held"         /* the client has the note with this digest, so it may be left out */
 #define WANT_POLICIES "policies" /* with each envelope, send the policies that it depends on */
+#define WANT_SECRET "secret"     /* level 4: send the envelope with this name, and its secret's record */
 
 /* The digest covers the signatures too, because an owner may sign a policy after it was published. */
 void want_hints_digest(const struct document *d, uint8_t ret[HASH_LEN]);

@@ -277,7 +277,8 @@ static bool is_about(const struct approval *a, const struct msg_entry *entry)
         return false;
     if (entry->time_ms + CLOCK_SKEW_MS < a->issued_ms || entry->time_ms > a->expires_ms + CLOCK_SKEW_MS)
         return false;
-    return a->kind == APPROVAL_STANDING || bytes_equal(BYTES_OF(walk_id), entry->walk_id);
+    return a->kind == APPROVAL_STANDING ||
+           (entry->walk_id.len == WALK_ID_LEN && context_is_same_walk(walk_id, entry->walk_id.p));
 }
 
 int approval_proves(struct bytes notes, const struct msg_entry *entry, size_t index, struct approval *ret,

@@ -14,6 +14,8 @@ struct raw_stage {
 
 struct raw_chain {
     char *enfilade, *network, *operation, *policy, *envelope, *not_after, *template, *class, *sign, *decrypt, *message;
+    char **others;
+    unsigned others_count;
     enum sign_scheme scheme;
     enum chain_lineup lineup;
     struct raw_stage *stages;
@@ -48,6 +50,7 @@ static const cyaml_schema_field_t chain_fields[] = {
     FIELD_TEXT("operation", struct raw_chain, operation),
     FIELD_TEXT("policy", struct raw_chain, policy),
     FIELD_TEXT("envelope", struct raw_chain, envelope),
+    FIELD_TEXTS("other_envelopes", CYAML_FLAG_OPTIONAL, struct raw_chain, others, 1, CHAIN_ENVELOPES_MAX - 1),
     FIELD_TEXT("not_after", struct raw_chain, not_after),
     FIELD_TEXT_OPTIONAL("template", struct raw_chain, template),
     FIELD_TEXT_OPTIONAL("class", struct raw_chain, class),
@@ -112,6 +115,15 @@ static int read_input(struct reader *r, const struct raw_chain *raw, struct chai
     return raw->decrypt != NULL ? read_point(r, "decrypt", raw->decrypt, input->point) : 0;
 }
 
+static int read_others(struct reader *r, const struct raw_chain *raw, struct chain *c)
+{
+    if (raw->others_count > 0)
+        TRY(read_array(r, raw->others_count, sizeof(*c->other_hashes), &c->other_hashes));
+    for (; c->other_count < raw->others_count; c->other_count++)
+        TRY(read_hex(r, "other_envelopes", raw->others[c->other_count], c->other_hashes[c->other_count], HASH_LEN));
+    return 0;
+}
+
 static int read_chain(struct reader *r, const void *raw_, struct document *d)
 {
     const struct raw_chain *raw = raw_;
@@ -122,6 +134,7 @@ static int read_chain(struct reader *r, const void *raw_, struct document *d)
     memcpy(d->name, c->operation, sizeof(d->name));
     TRY(read_hex(r, "policy", raw->policy, c->policy_hash, HASH_LEN));
     TRY(read_hex(r, "envelope", raw->envelope, c->envelope_hash, HASH_LEN));
+    TRY(read_others(r, raw, c));
     TRY(read_time(r, "not_after", raw->not_after, &d->expires_ms));
     if (raw->template != NULL)
         TRY(read_name(r, "template", raw->template, c->template));
@@ -143,6 +156,10 @@ static void write_chain(const struct document *d, struct buf *out)
     buf_printf(out, "operation: %s\n", c->operation);
     write_hex(out, "policy: ", BYTES_OF(c->policy_hash));
     write_hex(out, "envelope: ", BYTES_OF(c->envelope_hash));
+    if (c->other_count > 0)
+        buf_str(out, "other_envelopes:\n");
+    for (size_t i = 0; i < c->other_count; i++)
+        write_hex(out, "  - ", BYTES_OF(c->other_hashes[i]));
     write_time(out, "not_after: ", d->expires_ms);
     if (c->template[0] != '\0')
         buf_printf(out, "template: %s\n", c->template);

@@ -215,12 +215,25 @@ static inline struct bytes chain_input_data(const struct chain_input *input)
 struct chain {
     name_text operation;
     uint8_t policy_hash[HASH_LEN], envelope_hash[HASH_LEN];
+    uint8_t (*other_hashes)[HASH_LEN]; /* of further envelopes that the same walk opens */
+    size_t other_count;
     name_text template, class; /* "": none */
     enum chain_lineup lineup;
     struct chain_input input;
     struct chain_stage *stages;
     size_t stage_count;
 };
+
+static inline size_t chain_envelope_count(const struct chain *c)
+{
+    return 1 + c->other_count;
+}
+
+/* Positions count from 0. */
+static inline const uint8_t *chain_envelope_hash(const struct chain *c, size_t position)
+{
+    return position == 0 ? c->envelope_hash : c->other_hashes[position - 1];
+}
 
 /* These return NULL if there is none with that name. */
 const struct policy_template *policy_template(const struct policy *p, const char *name);

@@ -30,6 +30,17 @@ void context_walk_id(const uint8_t sid[HASH_LEN], uint8_t ret[WALK_ID_LEN])
     memcpy(ret, hash, WALK_ID_LEN);
 }
 
+void context_secret_walk_id(const uint8_t sid[HASH_LEN], size_t position, uint8_t ret[WALK_ID_LEN])
+{
+    context_walk_id(sid, ret);
+    ret[WALK_ID_LEN - 1] ^= (uint8_t)position;
+}
+
+bool context_is_same_walk(const uint8_t a[WALK_ID_LEN], const uint8_t b[WALK_ID_LEN])
+{
+    return memcmp(a, b, WALK_ID_LEN - 1) == 0 && (a[WALK_ID_LEN - 1] ^ b[WALK_ID_LEN - 1]) < CHAIN_ENVELOPES_MAX;
+}
+
 static void hash_binding(const struct bind_fields *f, bool is_for_walk, uint8_t ret[BIND_LEN])
 {
     struct th *t = th_begin(is_for_walk ? "walk-bind" : "bind");

@@ -10,6 +10,7 @@
 
 #define STAGE_MAX 15
 #define SLOT_MAX 16
+#define CHAIN_ENVELOPES_MAX 32 /* that one walk opens */
 #define ENVELOPE_ID_LEN 16
 #define WALK_ID_LEN 16
 #define BIND_LEN 64
@@ -36,6 +37,10 @@ void context_sid(const struct sid_fields *f, uint8_t ret[HASH_LEN]);
 
 /* first 16 bytes of TH("walk", sid): names a walk in ledgers without naming its session */
 void context_walk_id(const uint8_t sid[HASH_LEN], uint8_t ret[WALK_ID_LEN]);
+/* Each secret of a walk has its own id in the ledgers: the walk's, with the envelope's position in the chain (from 0)
+ * XORed into the last byte. */
+void context_secret_walk_id(const uint8_t sid[HASH_LEN], size_t position, uint8_t ret[WALK_ID_LEN]);
+bool context_is_same_walk(const uint8_t a[WALK_ID_LEN], const uint8_t b[WALK_ID_LEN]); /* for any of its secrets */
 
 /* TH512("bind", sid, node, SHA-256(kem SPKI), stage, slot, nonce, exporter, SHA-256(client leaf DER),
  *       SHA-256(server leaf SPKI), prevhash) */

@@ -437,7 +437,10 @@ static int judge_lineup(struct visit *v)
 int judge_chain(struct visit *v)
 {
     struct chain_world w = world_of(v);
-    return mutant("CHAIN") ? 0 : chain_check_at_node(&w, v->chain, v->now_ms, &v->err);
+    size_t secret = 0;
+    if (v->chain->chain.other_count > 0)
+        return err_set(&v->err, ERR_CHAIN, "this node opens one envelope in a walk");
+    return mutant("CHAIN") ? 0 : chain_check_at_node(&w, &v->envelope, v->chain, v->now_ms, &secret, &v->err);
 }
 
 /* ERR_LINK makes a workload suspect the earlier members. A link that has only run out is nobody's fault. */

@@ -10,8 +10,9 @@ from enfilade_ref.refuse import need
 class World:
     """The verified documents that judge a chain."""
 
-    def __init__(self, policy, envelope, roster, status):
+    def __init__(self, policy, envelope, roster, status, others=()):
         self.policy, self.envelope, self.roster, self.status = policy, envelope, roster, status
+        self.others = list(others)  # the envelopes of the chain's other_envelopes
         self.nodes = {node["name"]: node for node in roster["nodes"]}
 
 
@@ -20,7 +21,6 @@ def check_opens(w, chain):
     need(chain["network"] == policy["network"] == envelope["network"] == w.roster["network"] == w.status["network"], "chain",
          "documents of different networks")
     need(chain["policy"] == policy.hash, "chain", "chain names another policy")
-    need(chain["envelope"] == envelope.hash, "chain", "chain names another envelope")
     need(envelope["policy"] == policy["name"], "policy", "envelope names another policy")
     need(any(key.public == envelope.owner for key in policy["owners"]), "policy", "owner is not one of the policy's")
     need(envelope["policy_hash"] == policy.hash or documents.owner_signed(policy, envelope.owner), "policy",
@@ -141,8 +141,28 @@ def check_sealing(w):
         need(rule is None or (rule == "transition" and w.envelope["policy_hash"] != w.policy.hash), "policy", "the envelope is classical")
 
 
+def check_together(w, chain):
+    envelopes = [w.envelope, *w.others]
+    need(w.status.level >= 4, "chain", "several envelopes need level 4")
+    need(len({e["id"] for e in envelopes}) == len(envelopes), "chain", "one secret twice")
+    need(len({(e.owner, e.is_hybrid) for e in envelopes}) == 1, "chain", "the envelopes differ in owner or sealing")
+    for e in envelopes:
+        need(e.is_bound and not e["key"] and not any(stage["pin"] for stage in e["stages"]), "chain", "an envelope must walk alone")
+    leaves = [documents.leaf_terms(rule["factors"]) for rule in stages_of(w, chain)[2]]
+    need(not any(kind == "approvals" and terms["standing"] for stage in leaves for kind, terms in stage), "chain", "standing approvals")
+
+
 def check(w, chain, now_ms):
     """Refused with chain, policy, revoked, halted or expired."""
+    envelopes = [w.envelope, *w.others]
+    need([chain["envelope"], *(chain["other_envelopes"] or ())] == [e.hash for e in envelopes], "chain", "chain names another envelope")
+    for envelope in envelopes:
+        check_one(World(w.policy, envelope, w.roster, w.status), chain, now_ms)
+    if w.others:
+        check_together(w, chain)
+
+
+def check_one(w, chain, now_ms):
     check_opens(w, chain)
     check_template(w, chain)
     check_stages(w, chain)
@@ -155,10 +175,11 @@ def check(w, chain, now_ms):
     need(chain["not_after"] <= now_ms + 1000 * w.policy["chain_lifetime_s"], "chain", "chain lives longer than the policy allows")
 
 
-def make(policy, envelope, not_after_ms, template=None, sign=None, decrypt=None, scheme=None, message=None):
+def make(policy, envelope, not_after_ms, template=None, sign=None, decrypt=None, scheme=None, message=None, others=()):
     """A chain that lists all of the envelope's members for one template. sign: a digest; decrypt: a point."""
     fields = {"enfilade": "chain/v1", "network": envelope["network"], "operation": envelope["operation"], "policy": policy.hash.hex(),
-              "envelope": envelope.hash.hex(), "not_after": strict.time_text(not_after_ms), "template": template,
+              "envelope": envelope.hash.hex(), "other_envelopes": others and f"[{', '.join(e.hash.hex() for e in others)}]",
+              "not_after": strict.time_text(not_after_ms), "template": template,
               "sign": sign and sign.hex(), "scheme": scheme, "message": message and base64.b64encode(message).decode(),
               "decrypt": decrypt and base64.b64encode(decrypt).decode()}
     text = "".join(f"{key}: {value}\n" for key, value in fields.items() if value) + "stages:\n"

@@ -124,6 +124,7 @@ class Session:
         self.certificate, self.device_key, self.source = config.certificate, config.key, config.source
         self.visits, self.records, self.tags, self.secrets = [], [], {}, []
         self.level = 1  # of its connections
+        self.others = []  # the envelopes of the chain's other_envelopes
         self.reason, self.vouchers, self.approvals = "", b"", {}  # approvals: {stage: notes}
 
     def rule(self, stage):
@@ -144,7 +145,7 @@ class Session:
             document.valid_at(moment)
         documents.check_status(self.status, [self.shelf.root, self.roster, inventory, self.policy])
         need(self.envelope["operation"] == self.config.operation_of.get(self.operation, self.operation), "policy", "envelope of another operation")
-        chains.check(chains.World(self.policy, self.envelope, self.roster, self.status), self.chain, moment)
+        chains.check(chains.World(self.policy, self.envelope, self.roster, self.status, self.others), self.chain, moment)
 
     @property
     def client_key_hash(self):
@@ -338,6 +339,11 @@ class Session:
 
     def open(self):
         return opening.open_payload(self.envelope, self.chain, self.key, self.sid, self.visits, self.payload())
+
+    def open_all(self):
+        """The plaintext of each of the chain's envelopes. Their payloads must be inline."""
+        return [opening.open_payload(envelope, self.chain, self.key, self.sid, self.visits, position=position)
+                for position, envelope in enumerate([self.envelope, *self.others])]
 
     def report(self, stage, commitment):
         """The Begin for each member that served the stage, which says that the walk has opened the secret with this rebuilt share."""

@@ -396,7 +396,8 @@ SCHEMAS = {
                 "halts": sequence(halt), "withdrawn": sequence(WITHDRAWAL, most=65536)}, {}, status_check),
     "chain": ({"operation": name, "policy": HASH, "envelope": HASH, "not_after": time_ms,
                "stages": sequence(CHAIN_STAGE, 1, 15, **BY_NAME)},
-              {"template": name, "class": name, "lineup": one_of("judged"), "sign": hex_of(*key_types.HASHES), "decrypt": point,
+              {"other_envelopes": sequence(HASH, 1, 31),
+               "template": name, "class": name, "lineup": one_of("judged"), "sign": hex_of(*key_types.HASHES), "decrypt": point,
                "scheme": one_of("ecdsa-p384", "ed25519", *key_types.RSA_SCHEMES), "message": base64_of(most=key_types.MESSAGE_MAX)}, chain_check),
 }
 

@@ -49,9 +49,11 @@ def result(envelope, chain, session_key, sid, visit, visits, tags):
     return raw
 
 
-def unwrap_answer(envelope, chain, session_key, sid, visit, visits, tags):
-    """-> share; adds the tags for the next stage's members to `tags`."""
+def unwrap_answer(envelope, chain, session_key, sid, visit, visits, tags, position=0):
+    """-> the share of the envelope, which has this position in the chain; adds the tags for the next stage's members to `tags`."""
     answer = proto.unpack("Answer", visit.answer)
+    need(len(answer["other_shares"]) == 72 * len(chain["other_envelopes"] or ()), "format", "answer: number of shares")
+    wrapped = answer["other_shares"][72 * (position - 1):72 * position] if position else answer["share"]
     key = kek(session_key, sid, visit, visits, tags)
     following = chain["stages"][visit.stage]["members"] if visit.stage < len(chain["stages"]) else []
     slots = {member["slot"]: member["node"] for member in following}
@@ -61,16 +63,16 @@ def unwrap_answer(envelope, chain, session_key, sid, visit, visits, tags):
         tags[visit.node["name"], slots[item["slot"]]] = wrap.keyunwrap(key, item["tag"])
     member = next(m for m in documents.sealed_stages(envelope, chain["template"])[visit.stage - 1]["members"] if m["slot"] == visit.slot)
     return walk.check_commitment(member["commitment"], envelope["id"], envelope["generation"], visit.stage,
-                                 member.get("commitment_slot") or visit.slot, wrap.keyunwrap(key, answer["share"]))
+                                 member.get("commitment_slot") or visit.slot, wrap.keyunwrap(key, wrapped))
 
 
-def open_payload(envelope, chain, session_key, sid, visits, payload=None):
+def open_payload(envelope, chain, session_key, sid, visits, payload=None, position=0):
     """The plaintext. payload: the sealed bytes when they are not in the envelope."""
     tags, secrets = {}, []
     for number, stage in enumerate(documents.sealed_stages(envelope, chain["template"]), 1):
         here = sorted((v for v in visits if v.stage == number), key=lambda v: v.slot)
         need(len(here) == stage["need"], "shares", f"stage {number}: {len(here)} answers, not {stage['need']}")
-        secrets.append(shamir.combine({v.slot: unwrap_answer(envelope, chain, session_key, sid, v, visits, tags)
+        secrets.append(shamir.combine({v.slot: unwrap_answer(envelope, chain, session_key, sid, v, visits, tags, position)
                                        for v in here}))
     dek = walk.dek(envelope["id"], envelope["generation"], secrets)
     if chain["template"]:

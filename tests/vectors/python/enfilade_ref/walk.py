@@ -35,8 +35,10 @@ def frontier(node, size, root):
     return hashing.th("frontier", node, size, root)
 
 
-def walk_id(sid_hash):
-    return hashing.th("walk", sid_hash)[:16]
+def walk_id(sid_hash, position=0):
+    """position: of the secret's envelope in the chain."""
+    whole = hashing.th("walk", sid_hash)
+    return whole[:15] + bytes([whole[15] ^ position])
 
 
 def bind(sid_hash, node, kem_hash, stage, slot, nonce, exporter, client_leaf_hash, server_key_hash, prev):
