@@ -1,10 +1,11 @@
-/* run_fuzz: a field is delivered whole or not at all, a template always advances, and an escaped value stays text. */
+/* run_fuzz: the reader of fields agrees with Jansson, a template always advances, and an escaped value stays text. */
 #include "orchestrator/cli/run/secret_template.h"
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define OUTPUT_MAX ((size_t)16 << 20)
+#define DEPTH_MAX 4
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -21,6 +22,69 @@ static void try_field(struct bytes secret, const char *field)
     if (fields_look_up(secret, field, &f, NULL) == 0 && field_write(&f, collect, &value, NULL) != 0 && value.len > 0)
         abort();
     buf_done(&value);
+}
+
+static void compare_value(const struct field *f, struct bytes value, const json_t *expected)
+{
+    if (f->kind == FIELD_STRING) {
+        if (!json_is_string(expected) ||
+            !bytes_equal(value, BYTES(json_string_value(expected), json_string_length(expected))))
+            abort();
+        return;
+    }
+    json_t *parsed = json_loadb((const char *)value.p, value.len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    if (!json_equal(parsed, expected))
+        abort();
+    json_decref(parsed);
+}
+
+/* `expected` is NULL for a dotenv file, and for JSON that Jansson cannot hold. */
+static void try_entries(struct fields all, const json_t *expected, unsigned depth)
+{
+    struct field f;
+    size_t count = 0;
+    for (size_t line = all.line; fields_next(&all, &f); line = f.line, count++) {
+        const json_t *member =
+            all.kind == FIELD_ARRAY ? json_array_get(expected, count) : json_object_get(expected, f.key);
+        bool is_compared = expected != NULL && !f.is_key_unusable;
+        struct buf value;
+        buf_init(&value, OUTPUT_MAX);
+        bool has_value = field_write(&f, collect, &value, NULL) == 0;
+        if (f.line < line || value.len > f.raw.len || (is_compared && has_value == json_is_null(member)))
+            abort();
+        if (is_compared && has_value)
+            compare_value(&f, buf_view(&value), member);
+        buf_done(&value);
+        if ((f.kind == FIELD_OBJECT || f.kind == FIELD_ARRAY) && depth < DEPTH_MAX)
+            try_entries(fields_inside(&f), is_compared ? member : NULL, depth + 1);
+    }
+    if (expected != NULL && count != json_object_size(expected) + json_array_size(expected))
+        abort();
+}
+
+static bool is_limit_of_jansson(const json_error_t *why)
+{
+    enum json_error_code code = json_error_code(why);
+    return code == json_error_numeric_overflow || code == json_error_duplicate_key ||
+           code == json_error_null_byte_in_key || code == json_error_stack_overflow;
+}
+
+static void try_fields(struct bytes text)
+{
+    struct fields all;
+    json_error_t why;
+    bool is_valid = fields_init(&all, text, &(struct err){0}) == 0;
+    json_t *expected = NULL;
+    if (fields_is_json(text) && memchr(text.p, '\0', text.len) == NULL) {
+        size_t mark_len = text.p[0] == 0xef ? 3 : 0;
+        expected = json_loadb((const char *)text.p + mark_len, text.len - mark_len,
+                              JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &why);
+        if (expected != NULL ? !is_valid : is_valid && !is_limit_of_jansson(&why))
+            abort();
+    }
+    if (is_valid)
+        try_entries(all, expected, 0);
+    json_decref(expected);
 }
 
 /* The fields that the template names are also looked up in the input. */
@@ -58,6 +122,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     try_field(BYTES(data, size), "KEY");
     try_field(BYTES(data, size), "/a~1b/0");
+    try_fields(BYTES(data, size));
     try_template(BYTES(data, size));
     try_json_filter(BYTES(data, size));
     return 0;
