@@ -25,6 +25,7 @@ packages_missing() {
     local name
     for name in $(packages_of "$@"); do
         case $name in
+        npm) ! command -v npm >/dev/null || continue ;; # NodeSource's nodejs package has it, and conflicts with Debian's
         *\|*) if [ -n "$(apt-cache show "${name%|*}" 2>/dev/null)" ]; then name=${name%|*}; else name=${name#*|}; fi ;;
         esac
         ! dpkg-query -W -f '${db:Status-Status}\n' "${name%\?}" 2>/dev/null | grep -qx installed || continue

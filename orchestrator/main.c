@@ -1,6 +1,7 @@
 /* main: the program `enfilade`, which runs a workload's commands and executes `enfilade-admin` for the others. */
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/dispatch.h"
+#include "orchestrator/cli/run/keeper.h"
 #include <errno.h>
 #include <libgen.h>
 #include <limits.h>
@@ -77,5 +78,7 @@ static int run_admin(char **argv)
 int main(int argc, char **argv)
 {
     static const struct dispatch_program program = {"enfilade", commands, run_admin};
+    if (argc > 0 && strcmp(argv[0], KEEPER_NAME) == 0)
+        return keeper_main(argc, argv);
     return dispatch_main(&program, argc, argv);
 }

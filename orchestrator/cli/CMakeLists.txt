@@ -4,6 +4,6 @@ add_library(enf_cli STATIC archive.c cli.c command_rows.c description.c diagnost
 target_link_libraries(enf_cli PUBLIC enf_fields enf_orchestrator PkgConfig::JANSSON)
 
 # The commands that a workload uses.
-target_sources(enfilade PRIVATE dry_run.c list.c open.c sign_decrypt.c walk_call.c walk_report.c)
+target_sources(enfilade PRIVATE dry_run.c list.c open.c secret_value.c sign_decrypt.c walk_call.c walk_report.c)
 add_subdirectory(agent)
 add_subdirectory(run)

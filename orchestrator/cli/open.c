@@ -1,7 +1,7 @@
 /* open: enfilade open: walk the chain of an operation, write the secret to a descriptor. */
 #include "common/base/io.h"
 #include "orchestrator/cli/archive.h"
-#include "orchestrator/cli/walk_call.h"
+#include "orchestrator/cli/secret_value.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -19,6 +19,16 @@ static int write_piece(void *arg, struct bytes piece)
         return err_set(&out->call->refused, ERR_IO, "the secret cannot be written to descriptor %d: %s", out->fd,
                        strerror(errno));
     return 0;
+}
+
+static int open_field(struct output *out, const char *reference)
+{
+    struct secret *value = NULL;
+    int exit_code = secret_value_open(out->call, reference, &value);
+    if (exit_code == EXIT_DONE && write_piece(out, secret_borrow(value)) != 0)
+        exit_code = cli_fail(&out->call->refused, out->call->json);
+    secret_free(value);
+    return exit_code;
 }
 
 struct unpacking {
@@ -73,11 +83,16 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct arguments *a = arguments;
     if (a->out_fd != NULL && a->directory != NULL)
         return err_set(err, ERR_USAGE, "give either --out-fd or --to");
+    bool has_field = strchr(operands.at[0], '#') != NULL;
+    if (has_field && a->directory != NULL)
+        return err_set(err, ERR_USAGE, "--to unpacks a whole secret: omit the #FIELD");
     a->call.needs_report = true;
     if (a->directory != NULL)
         return open_directory(&a->call, operands.at[0], a->directory, err);
     struct output to = {.call = &a->call};
     TRY(cli_value(choose_output(a->out_fd, &to.fd, err), err));
+    if (has_field)
+        return open_field(&to, operands.at[0]);
     return walk_call_run(&a->call, operands.at[0], NULL, write_piece, &to);
 }
 
@@ -92,7 +107,7 @@ static const char description[] =
     "NAME is the name that the owner gave to `enfilade secret put`, or a name under `operations` in client.yaml. The "
     "command visits the secret's nodes stage by stage and attests to each of them, which is called a walk. It "
     "therefore works only on a workload that the secret's policy admits. The value is written byte for byte, and no "
-    "newline is added.";
+    "newline is added. NAME#FIELD gives one field of a JSON or dotenv secret, as in `enfilade run`.";
 static const char exit_codes[] = "0 done, 1 internal, 2 usage, or the secret or version does not exist or was removed, "
                                  "3 denied, or the version is withdrawn, 4 unavailable, 5 integrity.";
 

@@ -66,7 +66,7 @@ bool fields_is_json(struct bytes text)
 int fields_init(struct fields *all, struct bytes text, struct err *err)
 {
     if (text.len > 0 && memchr(text.p, '\0', text.len) != NULL)
-        return err_set(err, ERR_CONFIG, "it is binary or UTF-16, so it has no fields: store it as UTF-8");
+        return err_set(err, ERR_CONFIG, "it is binary or UTF-16, not a text with fields: save it as UTF-8");
     bool is_json = fields_is_json(text);
     scan_word(&text, BYTE_ORDER_MARK);
     TRY(is_json ? check_json(text, err) : check_dotenv(text, err));

@@ -1,67 +1,29 @@
 /* bindings: computes each value twice, first for its length and then into locked memory. */
 #include "orchestrator/cli/run/bindings.h"
-#include "common/base/yaml.h"
 #include "common/crypto/hash.h"
 #include <string.h>
 
 #define ENV_MAX (128u * 1024u) /* execve(2): MAX_ARG_STRLEN with pages of 4 KiB */
-#define VARIABLE_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789"
 
-static const char *const option_names[] = {
-    [BINDING_ENV] = "--env", [BINDING_FILE] = "--file", [BINDING_TEMPLATE] = "--template"};
-
-/* ---- options */
-
-static int read_template(struct binding *b, const char *path, struct sources *sources, struct err *err)
+bool bindings_is_file(const struct binding *b)
 {
-    struct secret_template_piece piece;
-    size_t references = 0;
-    if (file_read(path, (size_t)SECRET_MAX, &b->template, err) != 0)
-        return err->code = ERR_USAGE;
-    struct bytes text = buf_view(&b->template);
-    for (size_t offset = 0; offset < text.len;) {
-        if (secret_template_next(text, &offset, &piece, err) != 0)
-            return err_wrap(err, ERR_USAGE, "%s", path);
-        if (piece.name[0] != '\0')
-            TRY(sources_add(sources, piece.name, err));
-        references += piece.name[0] != '\0';
-    }
-    return references > 0
-               ? 0
-               : err_set(err, ERR_USAGE, "%s names no secret: write {{ NAME }} in it, and save it as UTF-8", path);
+    return b->kind == BINDING_FILE || b->kind == BINDING_TEMPLATE;
 }
 
-static int read_source(struct binding *b, const char *text, struct sources *sources, struct err *err)
+size_t bindings_count_files(const struct bindings *all)
 {
-    if (b->kind == BINDING_TEMPLATE)
-        return read_template(b, text, sources, err);
-    TRY(secret_template_reference(bytes_str(text), &b->reference, err));
-    return sources_add(sources, b->reference.name, err);
+    size_t count = 0;
+    for (size_t i = 0; i < all->count; i++)
+        count += bindings_is_file(&all->at[i]);
+    return count;
 }
-
-int bindings_add(struct bindings *all, enum binding_kind kind, const char *text, struct sources *sources,
-                 struct err *err)
-{
-    size_t len = strspn(text, VARIABLE_LETTERS);
-    if (len == 0 || len > BINDINGS_VARIABLE_MAX || text[len] != '=' || (text[0] >= '0' && text[0] <= '9'))
-        return err_set(err, ERR_USAGE, "%s: write VARIABLE=%s, with letters, digits and _ in the variable's name",
-                       option_names[kind], kind == BINDING_TEMPLATE ? "FILE" : "SECRET");
-    struct binding *b = &all->at[all->count++];
-    b->kind = kind;
-    memcpy(b->variable, text, len);
-    for (size_t i = 0; i + 1 < all->count; i++)
-        if (strcmp(all->at[i].variable, b->variable) == 0)
-            return err_set(err, ERR_USAGE, "the variable %s is given twice", b->variable);
-    int rc = read_source(b, text + len + 1, sources, err);
-    return rc != 0 ? err_wrap(err, rc, "%s %s", option_names[kind], b->variable) : 0;
-}
-
-/* ---- values */
 
 struct writer {
     struct secret *to; /* NULL: only count */
     size_t len;
     enum secret_template_filter filter;
+    size_t variable_start; /* where the last variable began */
+    bool has_zero;         /* since then */
 };
 
 static void put(void *arg, struct bytes piece)
@@ -70,6 +32,7 @@ static void put(void *arg, struct bytes piece)
     if (w->to != NULL && piece.len > 0 && w->len + piece.len <= secret_len(w->to))
         memcpy(secret_write(w->to) + w->len, piece.p, piece.len);
     w->len += piece.len;
+    w->has_zero = w->has_zero || (piece.len > 0 && memchr(piece.p, '\0', piece.len) != NULL);
 }
 
 static void put_escaped(void *arg, struct bytes piece)
@@ -94,17 +57,59 @@ static int put_piece(struct writer *w, const struct secret_template_piece *piece
     return rc != 0 ? err_wrap(err, rc, "secret '%s'", piece->name) : 0;
 }
 
+static void begin_variable(struct writer *w, const char *variable)
+{
+    w->variable_start = w->len;
+    w->has_zero = false;
+    put(w, bytes_str(variable));
+    put(w, bytes_str("="));
+}
+
+static int end_variable(struct writer *w, struct err *err)
+{
+    if (w->len - w->variable_start >= ENV_MAX)
+        return err_set(err, ERR_CONFIG, "a variable can hold at most 128 KiB: use --file");
+    if (w->has_zero)
+        return err_set(err, ERR_CONFIG, "the value contains a zero byte, which a variable cannot hold: use --file");
+    put(w, BYTES("", 1));
+    return 0;
+}
+
+/* No message names a key, because in a damaged file it may be a part of a value. */
+static int put_fields(struct writer *w, const struct binding *b, struct bytes secret, struct err *err)
+{
+    struct fields all;
+    struct field f;
+    TRY(fields_init(&all, secret, err));
+    w->filter = b->reference.filter;
+    while (fields_next(&all, &f)) {
+        variable_name variable;
+        if (!variable_name_join(bytes_str(b->variable), bytes_str(f.key), variable))
+            return err_set(err, ERR_CONFIG,
+                           "the key on line %zu cannot become a variable: " VARIABLE_NAME_RULE
+                           "; rename it, or list the fields that you need",
+                           f.line);
+        begin_variable(w, variable);
+        TRY(field_write(&f, put_escaped, w, err));
+        if (end_variable(w, err) != 0)
+            return err_wrap(err, ERR_CONFIG, "line %zu", f.line);
+    }
+    return w->len > 0 ? 0 : err_set(err, ERR_CONFIG, "it has no fields");
+}
+
 static int put_value(struct writer *w, const struct binding *b, const struct sources *sources, struct err *err)
 {
     struct secret_template_piece piece;
     if (b->kind == BINDING_FILE)
         return put_piece(w, &b->reference, sources, err);
     if (b->kind == BINDING_ENV) {
-        put(w, bytes_str(b->variable));
-        put(w, bytes_str("="));
+        begin_variable(w, b->variable);
         TRY(put_piece(w, &b->reference, sources, err));
-        put(w, BYTES("", 1));
-        return 0;
+        return end_variable(w, err);
+    }
+    if (b->kind == BINDING_FIELDS) {
+        int rc = put_fields(w, b, sources_value(sources, b->reference.name), err);
+        return rc != 0 ? err_wrap(err, rc, "secret '%s'", b->reference.name) : 0;
     }
     for (size_t offset = 0; offset < b->template.len && w->len <= SECRET_MAX;) {
         TRY(secret_template_next(buf_view(&b->template), &offset, &piece, err));
@@ -118,15 +123,44 @@ static int compute(const struct binding *b, const struct sources *sources, struc
 {
     struct writer counted = {.to = NULL};
     TRY(put_value(&counted, b, sources, err));
-    if (b->kind == BINDING_ENV && counted.len > ENV_MAX)
-        return err_set(err, ERR_CONFIG, "a variable can hold at most 128 KiB: use --file");
     if (counted.len > SECRET_MAX)
-        return err_set(err, ERR_CONFIG, "the file would have more than 256 KiB");
+        return err_set(err, ERR_CONFIG, "the %s would have more than 256 KiB",
+                       bindings_is_file(b) ? "file" : "variables");
     if (secret_new_apart(counted.len, value) != 0)
         return secret_fault(counted.len, err);
-    TRY(put_value(&(struct writer){.to = *value}, b, sources, err));
-    if (b->kind == BINDING_ENV && strlen((const char *)secret_borrow(*value).p) + 1 != counted.len)
-        return err_set(err, ERR_CONFIG, "the value contains a zero byte, which a variable cannot hold: use --file");
+    return put_value(&(struct writer){.to = *value}, b, sources, err);
+}
+
+struct names {
+    struct bytes at[BINDINGS_COUNT_MAX];
+    size_t count;
+};
+
+static int add_name(struct names *names, const char *entry, struct err *err)
+{
+    struct bytes name = BYTES(entry, strcspn(entry, "="));
+    if (names->count == BINDINGS_COUNT_MAX)
+        return err_set(err, ERR_CONFIG, "there are more than %d variables", BINDINGS_COUNT_MAX);
+    for (size_t i = 0; i < names->count; i++)
+        if (bytes_compare(names->at[i], name) == 0)
+            return err_set(err, ERR_CONFIG, "the variable %.*s is set twice", (int)name.len, entry);
+    names->at[names->count++] = name;
+    return 0;
+}
+
+/* The names that come from fields are known only now. */
+static int check_names(const struct bindings *all, struct secret *const values[], struct err *err)
+{
+    struct names names = {.count = 0};
+    for (size_t i = 0; i < all->count; i++) {
+        struct bytes value = secret_borrow(values[i]);
+        const char *text = (const char *)value.p;
+        if (all->at[i].kind != BINDING_FIELDS)
+            TRY(add_name(&names, all->at[i].variable, err));
+        else
+            for (size_t at = 0; at < value.len; at += strlen(text + at) + 1)
+                TRY(add_name(&names, text + at, err));
+    }
     return 0;
 }
 
@@ -137,8 +171,10 @@ int bindings_compute(struct bindings *all, const struct sources *sources, struct
     for (size_t i = 0; rc == 0 && i < all->count; i++) {
         rc = compute(&all->at[i], sources, &values[i], err);
         if (rc != 0)
-            (void)err_wrap(err, rc, "%s %s", option_names[all->at[i].kind], all->at[i].variable);
+            (void)err_wrap(err, rc, "%s %s", all->at[i].option, all->at[i].variable);
     }
+    if (rc == 0 && check_names(all, values, err) != 0)
+        rc = err_wrap(err, ERR_CONFIG, "--env-from");
     for (size_t i = 0; i < all->count; i++) {
         struct binding *b = &all->at[i];
         secret_free(rc == 0 ? b->value : values[i]);
@@ -168,5 +204,6 @@ void bindings_done(struct bindings *all)
     bindings_wipe(all);
     for (size_t i = 0; i < all->count; i++)
         buf_done(&all->at[i].template);
-    wipe(all, sizeof(*all));
+    wipe(all->at, all->count * sizeof(all->at[0]));
+    all->count = 0;
 }

@@ -4,18 +4,24 @@
 
 #include "orchestrator/cli/run/secret_template.h"
 #include "orchestrator/cli/run/sources.h"
+#include "orchestrator/cli/run/variable_name.h"
 
-#define BINDINGS_COUNT_MAX (3 * CLI_LIST_MAX)
-#define BINDINGS_VARIABLE_MAX 128
+#define BINDINGS_COUNT_MAX 1024 /* also of the variables in all, with those that come from fields */
 
-enum binding_kind { BINDING_ENV, BINDING_FILE, BINDING_TEMPLATE }; /* the options --env, --file and --template */
+enum binding_kind {
+    BINDING_ENV,
+    BINDING_FIELDS, /* a variable for each field of a secret */
+    BINDING_FILE,
+    BINDING_TEMPLATE,
+};
 
 struct binding {
     enum binding_kind kind;
-    char variable[BINDINGS_VARIABLE_MAX + 1];
+    const char *option;                     /* that has asked for it, for messages */
+    variable_name variable;                 /* for BINDING_FIELDS, the prefix */
     struct secret_template_piece reference; /* unless it is a template */
     struct buf template;
-    struct secret *value; /* the file's content, or for --env "VARIABLE=value" and a NUL; may be NULL */
+    struct secret *value; /* the file's content, or "VARIABLE=value" and a NUL for each variable; may be NULL */
     uint8_t hash[HASH_LEN], delivered_hash[HASH_LEN]; /* of the value, and of the one that the command has */
 };
 
@@ -24,10 +30,8 @@ struct bindings { /* zeroed, it is empty */
     size_t count;
 };
 
-/* Adds one option's value, such as "PASSWORD=shop/db#password", and adds the secrets that it names to the sources. It
- * reads a template's file. Errors: ERR_USAGE. */
-MUST_CHECK int bindings_add(struct bindings *all, enum binding_kind kind, const char *text, struct sources *sources,
-                            struct err *err);
+bool bindings_is_file(const struct binding *b);
+size_t bindings_count_files(const struct bindings *all);
 /* Computes every value from the sources, which are open. After an error, all values are as before. Errors: ERR_CONFIG
  * if a secret lacks a field or does not fit its use, ERR_NOMEM. */
 MUST_CHECK int bindings_compute(struct bindings *all, const struct sources *sources, struct err *err);

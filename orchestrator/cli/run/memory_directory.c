@@ -21,7 +21,7 @@
 #define LOCK_PAUSE_US 20000
 #define DESCRIPTORS_CLOSED 1024
 
-typedef char staged_name[BINDINGS_VARIABLE_MAX + 2];
+typedef char staged_name[VARIABLE_NAME_MAX + 2];
 
 /* No variable begins with a dot. */
 static const char *stage_name(const struct binding *b, staged_name ret)
@@ -43,7 +43,7 @@ static void delete_files(const struct memory_directory *d)
     staged_name staged;
     for (size_t i = 0; i < d->bindings->count; i++) {
         const struct binding *b = &d->bindings->at[i];
-        if (b->kind != BINDING_ENV) {
+        if (bindings_is_file(b)) {
             (void)unlinkat(d->fd, b->variable, 0);
             (void)unlinkat(d->fd, stage_name(b, staged), 0);
         }
@@ -115,7 +115,20 @@ static int start_cleaner(struct memory_directory *d, struct err *err)
     return rc;
 }
 
+static void stop_cleaner(const struct memory_directory *d)
+{
+    int status = 0;
+    (void)close(d->lifeline);
+    if (waitpid(d->cleaner, &status, 0) != d->cleaner || status != 0) /* somebody has killed it */
+        delete_files(d);
+}
+
 /* ---- creating */
+
+static const char *option_of(const struct memory_directory *d)
+{
+    return d->stays ? "--write-to" : "--dir";
+}
 
 /* Another user cannot enter the caller's runtime directory. */
 static int make_random(struct memory_directory *d, struct err *err)
@@ -169,7 +182,7 @@ static int make_and_lock(struct memory_directory *d, const char *path, struct er
             return rc;
         (void)usleep(LOCK_PAUSE_US);
     }
-    return err_set(err, ERR_CONFIG, "--dir: another `enfilade run` is using %s", d->path);
+    return err_set(err, ERR_CONFIG, "%s: another `enfilade run` is using %s", option_of(d), d->path);
 }
 
 static int check(const struct memory_directory *d, struct err *err)
@@ -179,25 +192,26 @@ static int check(const struct memory_directory *d, struct err *err)
         return file_fault(d->path, errno, "written", err);
     if (fstat(d->fd, &st) != 0 || st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
         return err_set(err, ERR_CONFIG,
-                       "--dir: %s must belong to you and not be writable by others: name a new directory in it",
-                       d->path);
+                       "%s: %s must belong to you and not be writable by others: name a new directory in it",
+                       option_of(d), d->path);
     if (!is_in_memory(d->path))
-        return err_set(err, ERR_CONFIG, "--dir: %s is not on tmpfs or ramfs, so the secrets would be written to a disk",
-                       d->path);
+        return err_set(err, ERR_CONFIG, "%s: %s is not on tmpfs or ramfs, so the secrets would be written to a disk",
+                       option_of(d), d->path);
     bool is_open_to_group = d->owner != NULL && st.st_gid == d->owner->gid && (st.st_mode & S_IXGRP) != 0;
     if (d->owner != NULL && !is_open_to_group && (st.st_mode & S_IXOTH) == 0)
-        return err_set(err, ERR_CONFIG, "--dir: the owner of the files cannot enter %s: run chmod o+x on it", d->path);
+        return err_set(err, ERR_CONFIG, "%s: the owner of the files cannot enter %s: run chmod o+x on it", option_of(d),
+                       d->path);
     return 0;
 }
 
-int memory_directory_open(struct memory_directory *d, const char *path, const struct bindings *bindings,
+int memory_directory_open(struct memory_directory *d, const char *path, bool stays, const struct bindings *bindings,
                           const struct run_user *owner, struct err *err)
 {
-    *d = (struct memory_directory){.bindings = bindings,
-                                   .owner = owner != NULL && owner->uid != geteuid() ? owner : NULL};
+    *d = (struct memory_directory){
+        .bindings = bindings, .stays = stays, .owner = owner != NULL && owner->uid != geteuid() ? owner : NULL};
     TRY(make_and_lock(d, path, err));
     int rc = check(d, err);
-    if (rc == 0)
+    if (rc == 0 && !stays)
         rc = start_cleaner(d, err);
     d->is_open = rc == 0;
     if (rc != 0 && d->is_ours)
@@ -211,10 +225,10 @@ void memory_directory_close(struct memory_directory *d)
 {
     if (!d->is_open)
         return;
-    (void)close(d->lifeline);
-    int status = 0;
-    if (waitpid(d->cleaner, &status, 0) != d->cleaner || status != 0) /* somebody has killed it */
-        delete_files(d);
+    if (!d->stays)
+        stop_cleaner(d);
+    else if (d->is_ours)
+        (void)rmdir(d->path); /* fails unless nothing was written */
     (void)close(d->fd);
     d->is_open = false;
 }
@@ -223,7 +237,7 @@ void memory_directory_close(struct memory_directory *d)
 
 static bool is_due(const struct binding *b)
 {
-    return b->kind != BINDING_ENV && bindings_is_changed(b);
+    return bindings_is_file(b) && bindings_is_changed(b);
 }
 
 static int stage(const struct memory_directory *d, const struct binding *b, struct err *err)

@@ -1,7 +1,7 @@
-/* memory_directory: the directory on tmpfs that holds the files of one `run`, and nothing after it.
+/* memory_directory: the directory on tmpfs that holds the files of one `run`.
  *
- * The files are deleted when the run ends. If it is killed, a child process that waits for its end deletes them. If
- * both are killed, the next run of that user does. */
+ * Unless they are to stay, the files are deleted when the run ends. If it is killed, a child process that waits for its
+ * end deletes them. If both are killed, the next run of that user does. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_RUN_MEMORY_DIRECTORY_H
 #define ENFILADE_ORCHESTRATOR_CLI_RUN_MEMORY_DIRECTORY_H
 
@@ -15,12 +15,13 @@ struct memory_directory { /* zeroed, it is closed */
     int fd, lifeline;             /* the cleaner waits until the lifeline is closed */
     pid_t cleaner;
     bool is_open, is_ours; /* is_ours: this run has created it */
+    bool stays;            /* the files are never deleted */
 };
 
 /* `path` is NULL for a new directory with a random name. The bindings and the owner are borrowed. It forks, so call it
  * before any thread or secret exists. Errors: ERR_CONFIG, ERR_IO. */
-MUST_CHECK int memory_directory_open(struct memory_directory *d, const char *path, const struct bindings *bindings,
-                                     const struct run_user *owner, struct err *err);
+MUST_CHECK int memory_directory_open(struct memory_directory *d, const char *path, bool stays,
+                                     const struct bindings *bindings, const struct run_user *owner, struct err *err);
 /* Replaces the files whose values have changed. A reader sees either the whole old file or the whole new one. Errors:
  * ERR_CONFIG, ERR_IO. */
 MUST_CHECK int memory_directory_update(const struct memory_directory *d, struct err *err);

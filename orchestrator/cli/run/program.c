@@ -4,7 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #define EXIT_CANNOT_RUN 126
@@ -18,12 +18,12 @@ struct environment {
     size_t owned_count;
 };
 
-void program_init(struct program *p, char **command, const struct run_user *user)
+void program_init(struct program *p, char **command, const struct run_user *user, bool exec)
 {
     p->command = command;
     p->user = user;
     p->environment = environ; /* the library installs a copy if it adds a variable */
-    (void)sigprocmask(SIG_BLOCK, NULL, &p->mask);
+    p->exec = exec;
     for (int fd = 0; fd < PROGRAM_DESCRIPTORS_MAX; fd++)
         p->is_inherited[fd] = fcntl(fd, F_GETFD) >= 0;
 }
@@ -36,6 +36,13 @@ static void add(struct environment *env, char *entry)
         if (strncmp(env->at[i], entry, len) == 0)
             return;
     env->at[env->count++] = entry;
+}
+
+static void add_each(struct environment *env, struct secret *entries)
+{
+    char *text = (char *)secret_write(entries);
+    for (size_t at = 0; at < secret_len(entries); at += strlen(text + at) + 1)
+        add(env, text + at);
 }
 
 static bool add_text(struct environment *env, const char *variable, const char *value, const char *file)
@@ -54,13 +61,13 @@ static bool environment_make(struct environment *env, const struct program *p, c
     size_t inherited = 0;
     while (p->environment != NULL && p->environment[inherited] != NULL)
         inherited++;
-    env->at = (char **)calloc(inherited + bindings->count + USER_VARIABLES + 1, sizeof(*env->at));
+    env->at = (char **)calloc(inherited + BINDINGS_COUNT_MAX + USER_VARIABLES + 1, sizeof(*env->at));
     if (env->at == NULL)
         return false;
     for (size_t i = 0; i < bindings->count; i++) {
         const struct binding *b = &bindings->at[i];
-        if (b->kind == BINDING_ENV)
-            add(env, (char *)secret_write(b->value));
+        if (!bindings_is_file(b))
+            add_each(env, b->value);
         else if (!add_text(env, b->variable, directory, b->variable))
             return false;
     }
@@ -81,42 +88,43 @@ int program_fail(const char *command)
     return code;
 }
 
+/* A change of user clears the signal that the kernel sends when our parent ends. */
+static void change_user(const struct run_user *user)
+{
+    int death_signal = 0;
+    (void)prctl(PR_GET_PDEATHSIG, &death_signal);
+    if (!run_user_become(user)) {
+        dprintf(STDERR_FILENO, "enfilade: --user: cannot become user %u: %s\n", user->uid, strerror(errno));
+        _exit(EXIT_CANNOT_RUN);
+    }
+    (void)prctl(PR_SET_PDEATHSIG, death_signal);
+}
+
 /* tpm2-tss opens the TPM without O_CLOEXEC, and the command must not get that descriptor. */
-static _Noreturn void become(const struct program *p, char **environment)
+static _Noreturn void become(const struct program *p, const struct job *job, char **environment)
 {
     for (int fd = STDERR_FILENO + 1; fd < PROGRAM_DESCRIPTORS_MAX; fd++)
         if (!p->is_inherited[fd])
             (void)close(fd);
-    if (p->user != NULL && !run_user_become(p->user)) {
-        dprintf(STDERR_FILENO, "enfilade: --user: cannot become user %u: %s\n", p->user->uid, strerror(errno));
-        _exit(EXIT_CANNOT_RUN);
-    }
-    (void)sigprocmask(SIG_SETMASK, &p->mask, NULL);
+    if (p->user != NULL)
+        change_user(p->user);
+    (void)sigprocmask(SIG_SETMASK, &job->inherited_mask, NULL);
     execvpe(p->command[0], p->command, environment);
     _exit(program_fail(p->command[0]));
 }
 
-int program_start(const struct program *p, const struct bindings *bindings, const char *directory, pid_t *ret_pid,
+int program_start(const struct program *p, const struct bindings *bindings, const char *directory, struct job *job,
                   struct err *err)
 {
     struct environment env = {.count = 0};
     int rc = environment_make(&env, p, bindings, directory) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0) {
-        pid_t pid = ret_pid != NULL ? fork() : 0;
-        if (pid == 0)
-            become(p, env.at);
-        if (pid < 0)
-            rc = err_set(err, ERR_IO, "cannot start a process: %s", strerror(errno));
-        else
-            *ret_pid = pid;
-    }
+    bool is_command = p->exec;
+    if (rc == 0 && !p->exec)
+        rc = job_fork(job, &is_command, err);
+    if (rc == 0 && is_command)
+        become(p, job, env.at);
     for (size_t i = 0; i < env.owned_count; i++)
         free(env.owned[i]);
     free((void *)env.at);
     return rc;
-}
-
-int program_exit_code(int wait_status)
-{
-    return WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : PROGRAM_EXIT_SIGNAL + WTERMSIG(wait_status);
 }

@@ -50,9 +50,10 @@ int secret_template_reference(struct bytes text, struct secret_template_piece *r
     }
     if (cut(&text, '#', &part) && !copy_line(part, ret->field, sizeof(ret->field)))
         return err_set(err, ERR_USAGE, "the name of a field, of up to %d characters, must follow '#'", FIELD_KEY_MAX);
-    if (!copy_line(trim(text), ret->name, sizeof(ret->name)) ||
-        !(secret_name_is_valid(ret->name) || name_ok(bytes_str(ret->name))))
+    if (!copy_line(trim(text), ret->name, sizeof(ret->name)))
         return err_set(err, ERR_USAGE, "that is not the name of a secret: " SECRET_NAME_RULE);
+    if (!secret_name_is_valid(ret->name) && !name_ok(bytes_str(ret->name)))
+        return err_set(err, ERR_USAGE, "that is not the name of a secret: %s", secret_name_fault(ret->name).text);
     return 0;
 }
 

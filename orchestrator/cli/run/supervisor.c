@@ -1,28 +1,12 @@
-/* supervisor: one poll loop over a signalfd and the requests for the secrets. */
+/* supervisor: one poll loop over the job and the requests for the secrets. */
 #include "orchestrator/cli/run/supervisor.h"
-#include "common/base/clock.h"
 #include "orchestrator/cli/run/memory_directory.h"
 #include "orchestrator/cli/run/program.h"
-#include <errno.h>
-#include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/signalfd.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #define CHECK_MS 60000
-#define STOP_MS 90000 /* from SIGTERM to SIGKILL, as systemd does */
-#define TICK_MS 1000  /* while something waits for a time and not for a descriptor */
-
-static const struct {
-    const char *name;
-    int number;
-} forwarded[] = {{"HUP", SIGHUP},   {"INT", SIGINT},   {"QUIT", SIGQUIT},  {"TERM", SIGTERM},
-                 {"USR1", SIGUSR1}, {"USR2", SIGUSR2}, {"WINCH", SIGWINCH}};
-
-enum state { OPENING, RUNNING, RESTARTING, ENDED };
+#define TICK_MS 1000 /* while a request cannot be started */
 
 struct supervisor {
     const struct supervisor_options *options;
@@ -33,12 +17,8 @@ struct supervisor {
     struct bindings bindings;
     struct memory_directory directory;
     struct program program;
-
-    enum state state;
-    int signals, exit_code;
-    pid_t pid;
-    uint64_t kill_ms;      /* while RESTARTING */
-    bool is_asked_to_stop; /* by the user, so the command is never restarted again */
+    struct job job;
+    bool has_values; /* all secrets have been opened once */
 };
 
 /* ---- options */
@@ -47,14 +27,11 @@ static int read_on_change(struct supervisor *s, const char *text, struct err *er
 {
     const char *name = strncasecmp(text, "SIG", 3) == 0 ? text + 3 : text;
     s->restarts = strcmp(text, "restart") == 0;
-    s->change_signal = s->restarts ? SIGTERM : 0;
-    for (size_t i = 0; i < sizeof(forwarded) / sizeof(forwarded[0]); i++)
-        if (strcasecmp(name, forwarded[i].name) == 0)
-            s->change_signal = forwarded[i].number;
+    s->change_signal = s->restarts ? SIGTERM : job_signal_number(name);
     if (s->change_signal == 0)
         return err_set(err, ERR_USAGE, "--on-change: give restart, or one of HUP, INT, QUIT, TERM, USR1, USR2, WINCH");
     bool ends_command = s->change_signal == SIGTERM || s->change_signal == SIGINT;
-    if (s->options->env.count > 0 && !ends_command)
+    if (bindings_count_files(&s->bindings) < s->bindings.count && !ends_command)
         return err_set(err, ERR_USAGE,
                        "--on-change %s: a running command cannot get a new value in --env: use --file, or "
                        "--on-change restart",
@@ -62,16 +39,16 @@ static int read_on_change(struct supervisor *s, const char *text, struct err *er
     return 0;
 }
 
-static bool has_files(const struct supervisor_options *o)
+static int check_combination(const struct supervisor_options *o, const struct bindings *bindings, struct err *err)
 {
-    return o->file.count + o->template.count > 0;
-}
-
-static int check_combination(const struct supervisor_options *o, struct err *err)
-{
-    if (o->exec && (has_files(o) || o->on_change != NULL))
+    size_t files = bindings_count_files(bindings);
+    if (o->write_to != NULL && files < bindings->count)
+        return err_set(err, ERR_USAGE, "--write-to writes only files: use --file, --template or --env-file");
+    if (o->write_to != NULL && (o->exec || o->on_change != NULL || o->user != NULL || o->directory != NULL))
+        return err_set(err, ERR_USAGE, "--write-to runs no command: omit --exec, --on-change, --user and --dir");
+    if (o->exec && (files > 0 || o->on_change != NULL))
         return err_set(err, ERR_USAGE, "--exec works only with --env: files and --on-change need a process that stays");
-    if (!has_files(o) && (o->directory != NULL || o->file_owner != NULL))
+    if (files == 0 && (o->directory != NULL || o->file_owner != NULL))
         return err_set(err, ERR_USAGE, "--dir and --file-owner need --file or --template");
     if (o->check_every != NULL && o->on_change == NULL)
         return err_set(err, ERR_USAGE, "--check-every needs --on-change");
@@ -89,12 +66,9 @@ static int find_user(const char *text, const char *option, struct run_user *ret,
 static int read_options(struct supervisor *s, uint64_t *ret_check_ms, struct err *err)
 {
     const struct supervisor_options *o = s->options;
-    const struct cli_list *lists[] = {
-        [BINDING_ENV] = &o->env, [BINDING_FILE] = &o->file, [BINDING_TEMPLATE] = &o->template};
-    TRY(check_combination(o, err));
-    for (enum binding_kind kind = BINDING_ENV; kind <= BINDING_TEMPLATE; kind++)
-        for (size_t i = 0; i < lists[kind]->count; i++)
-            TRY(bindings_add(&s->bindings, kind, lists[kind]->at[i], &s->sources, err));
+    enum binding_kind listed_kind = o->write_to != NULL ? BINDING_FILE : BINDING_ENV;
+    TRY(binding_options_read(&o->bindings, listed_kind, &s->bindings, &s->sources, err));
+    TRY(check_combination(o, &s->bindings, err));
     if (o->user != NULL)
         TRY(find_user(o->user, "--user", &s->user, err));
     if (o->file_owner != NULL)
@@ -132,26 +106,26 @@ static int start_command(struct supervisor *s, struct err *err)
 {
     bool is_changed;
     TRY(deliver(s, &is_changed, err));
+    s->has_values = true;
     if (s->change_signal == 0)
         sources_close(&s->sources);
-    TRY(program_start(&s->program, &s->bindings, s->directory.path, s->options->exec ? NULL : &s->pid, err));
+    if (s->options->write_to == NULL)
+        TRY(program_start(&s->program, &s->bindings, s->directory.path, &s->job, err));
     bindings_wipe(&s->bindings);
-    s->state = RUNNING;
     return 0;
 }
 
 static void notify_command(struct supervisor *s, const struct source *source)
 {
-    if (s->state != RUNNING || (s->restarts && s->is_asked_to_stop))
+    if (!job_takes_changes(&s->job, s->restarts))
         return;
     if (!s->json)
         fprintf(stderr, "enfilade: secret '%s' has changed (version %llu): %s the command\n", source->name,
                 (unsigned long long)enf_secret_generation(source->secret), s->restarts ? "restarting" : "signalling");
-    (void)kill(s->pid, s->change_signal);
-    if (s->restarts) {
-        s->state = RESTARTING;
-        s->kill_ms = clock_system_monotonic_ms() + STOP_MS;
-    }
+    if (s->restarts)
+        job_restart(&s->job);
+    else
+        job_notify(&s->job, s->change_signal);
 }
 
 /* Takes over the secret. A version that cannot be used is dropped, so that it does not hold back other secrets. */
@@ -160,7 +134,7 @@ static int take_secret(struct supervisor *s, struct source *source, struct enf_s
     struct enf_secret *old = source->secret;
     bool is_changed = false;
     source->secret = secret;
-    int rc = s->state != OPENING ? deliver(s, &is_changed, err) : 0;
+    int rc = s->has_values ? deliver(s, &is_changed, err) : 0;
     bindings_wipe(&s->bindings);
     if (rc != 0)
         source->secret = old;
@@ -184,106 +158,46 @@ static int step_source(struct supervisor *s, struct source *source, struct err *
     return 0;
 }
 
-/* ---- signals */
-
-static int take_signals(struct supervisor *s, struct err *err)
-{
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGCHLD);
-    sigaddset(&set, SIGPIPE); /* the command must not lose its files because our stderr was closed */
-    for (size_t i = 0; i < sizeof(forwarded) / sizeof(forwarded[0]); i++)
-        sigaddset(&set, forwarded[i].number);
-    (void)signal(SIGCHLD, SIG_DFL);
-    (void)sigprocmask(SIG_BLOCK, &set, NULL);
-    s->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    return s->signals >= 0 ? 0 : err_set(err, ERR_IO, "signalfd: %s", strerror(errno));
-}
-
-/* As the first process of a container, we also inherit the orphans. An attester's process is left to its thread. */
-static int reap(struct supervisor *s, struct err *err)
-{
-    int status;
-    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG | __WNOTHREAD)) > 0;) {
-        if (pid != s->pid)
-            continue;
-        s->pid = 0;
-        if (s->state == RESTARTING && !s->is_asked_to_stop)
-            return start_command(s, err);
-        s->exit_code = program_exit_code(status);
-        s->state = ENDED;
-    }
-    return 0;
-}
-
-static bool is_ignored(int number)
-{
-    struct sigaction action;
-    return number == SIGWINCH || (sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN);
-}
-
-/* The command gets the terminal's signals by itself, except for a hangup, which goes only to the session's leader. */
-static void on_signal(struct supervisor *s, int number, bool is_from_terminal)
-{
-    if (s->state == OPENING && !is_ignored(number)) {
-        s->exit_code = PROGRAM_EXIT_SIGNAL + number;
-        s->state = ENDED;
-    }
-    if (s->pid <= 0)
-        return;
-    s->is_asked_to_stop = s->is_asked_to_stop || number == SIGTERM || number == SIGINT || number == SIGQUIT;
-    if (!is_from_terminal || number == SIGHUP)
-        (void)kill(s->pid, number);
-}
-
-static int read_signals(struct supervisor *s, struct err *err)
-{
-    struct signalfd_siginfo info;
-    while (read(s->signals, &info, sizeof(info)) == (ssize_t)sizeof(info))
-        if (info.ssi_signo != SIGCHLD && info.ssi_signo != SIGPIPE)
-            on_signal(s, (int)info.ssi_signo, info.ssi_code > 0);
-    return reap(s, err);
-}
-
 /* ---- the loop */
 
 static int run_round(struct supervisor *s, struct err *err)
 {
-    struct pollfd fds[SOURCES_MAX + 1] = {{.fd = s->signals, .events = POLLIN}};
+    struct pollfd fds[JOB_FDS + SOURCES_MAX], *source_fds = fds + JOB_FDS;
     size_t count = s->sources.count;
-    int timeout_ms = s->state == RESTARTING ? TICK_MS : -1;
+    int timeout_ms = job_prepare(&s->job, fds);
     for (size_t i = 0; i < count; i++) {
         struct err why = {0};
-        fds[i + 1].events = POLLIN;
-        if (sources_prepare(&s->sources, &s->sources.at[i], &fds[i + 1].fd, &why) == 0)
+        source_fds[i] = (struct pollfd){.events = POLLIN};
+        if (sources_prepare(&s->sources, &s->sources.at[i], &source_fds[i].fd, &why) == 0)
             continue;
-        if (s->state == OPENING)
+        if (!s->has_values)
             return err_set(err, why.code, "%s", why.text);
-        timeout_ms = TICK_MS; /* out of memory or descriptors, which must not end the command */
+        if (timeout_ms < 0)
+            timeout_ms = TICK_MS; /* out of memory or descriptors, which must not end the command */
     }
-    (void)poll(fds, count + 1, timeout_ms);
-    TRY(read_signals(s, err));
-    for (size_t i = 0; i < count && s->state != ENDED; i++)
-        if (fds[i + 1].revents != 0)
+    (void)poll(fds, JOB_FDS + count, timeout_ms);
+    job_step(&s->job);
+    for (size_t i = 0; i < count && s->job.state != JOB_ENDED; i++)
+        if (source_fds[i].revents != 0)
             TRY(step_source(s, &s->sources.at[i], err));
-    if (s->state == RESTARTING && clock_system_monotonic_ms() >= s->kill_ms)
-        (void)kill(s->pid, SIGKILL);
-    return s->state == OPENING && sources_are_open(&s->sources) ? start_command(s, err) : 0;
+    return s->job.state == JOB_WAITING && sources_are_open(&s->sources) ? start_command(s, err) : 0;
 }
 
 static int supervise(struct supervisor *s, const struct walk_call *call, char **command, struct err *err)
 {
     const struct supervisor_options *o = s->options;
     const struct run_user *user = o->user != NULL ? &s->user : NULL;
+    bool only_writes = o->write_to != NULL;
     uint64_t check_ms = 0;
-    program_init(&s->program, command, user);
+    program_init(&s->program, command, user, o->exec);
     TRY(read_options(s, &check_ms, err));
-    TRY(take_signals(s, err));
-    if (has_files(o))
-        TRY(memory_directory_open(&s->directory, o->directory, &s->bindings, o->file_owner != NULL ? &s->owner : user,
-                                  err));
+    s->job = (struct job){.stop_ms = o->stop_ms, .is_watched = check_ms > 0, .is_quiet = s->json};
+    TRY(job_open(&s->job, err));
+    if (bindings_count_files(&s->bindings) > 0)
+        TRY(memory_directory_open(&s->directory, only_writes ? o->write_to : o->directory, only_writes, &s->bindings,
+                                  o->file_owner != NULL ? &s->owner : user, err));
     TRY(sources_open(&s->sources, call, check_ms, err));
-    while (s->state != ENDED)
+    while (s->job.state != JOB_ENDED && !(only_writes && s->has_values))
         TRY(run_round(s, err));
     return 0;
 }
@@ -294,12 +208,10 @@ int supervisor_run(const struct supervisor_options *o, const struct walk_call *c
     struct err err = {0};
     s.options = o;
     s.json = call->json;
-    s.signals = -1;
     int rc = supervise(&s, call, command, &err);
     memory_directory_close(&s.directory);
     sources_close(&s.sources);
     bindings_done(&s.bindings);
-    if (s.signals >= 0)
-        (void)close(s.signals);
-    return rc == 0 ? s.exit_code : cli_fail(&err, call->json);
+    job_close(&s.job);
+    return rc == 0 ? s.job.exit_code : cli_fail(&err, call->json);
 }

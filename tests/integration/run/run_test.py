@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -20,6 +21,10 @@ SECRETS = {
     "long": os.urandom(100_000),
     "json": b'\xef\xbb\xbf{"user": "shop", "port": 5432, "ratio": 1.10, "none": null, "db": {"a/b": ["x", "line\\n2"]}}\r\n',
     "dotenv": b'# settings\r\nexport PLAIN = a#b$c # comment\r\nSINGLE=\'a\\n "b"\'\r\nDOUBLE="a\\n\\"b\\"\r\nc" # d\r\nEMPTY=\r\nTWICE=1\nTWICE=2',
+    "numbers": b'{"id": 104567890123456789012, "ratio": 0.1, "all": [ 1E+400, -0.0, {"x" : 0.1} ], "face": "\\ud83d\\ude00", "a": 1, "a": 2}',
+    "settings": b"USER=shop\nLD_PRELOAD=/nowhere.so\nLATIN=\xe9\nUNSET= # fill this in\n",
+    "hash": b"OTHER=1\nP = #abc",
+    "keys": b"GOOD=1\nbad.key=1",
     "rotating": b"KEY=one",
     "restarting": b"one",
 }
@@ -159,6 +164,83 @@ class Values(Case):
         self.assertEqual(self.output("long", script="wc -c <&3", before=[*limit(0), "env", "ENFILADE_ALLOW_SWAP=1"]), "100000\n")
 
 
+class Fields(Case):
+    def variables(self, *options):
+        return dict(entry.split("=", 1) for entry in self.output(*options, script="env -0").split("\0")[:-1])
+
+    def get(self, *words):
+        return world.execute([BIN / "enfilade", "secret", "get", "--config", w.config(), *words], w.env)
+
+    def test_numbers_keep_their_digits(self):
+        got = self.variables("--env-from", "numbers#id,ratio,all,face")
+        self.assertEqual([got[key] for key in ("id", "ratio", "all", "face")],
+                         ["104567890123456789012", "0.1", '[1E+400,-0.0,{"x":0.1}]', "\U0001f600"])
+        self.assertIn("sets 'a' for the second time", self.refusal("--env", "A=numbers#a"))
+
+    def test_a_hash_sign_that_may_be_a_password(self):
+        said = self.refusal("--env", "A=hash#P")
+        self.assertRegex(said, "line 2.*put it in quotes")
+        self.assertNotIn("abc", said)
+        self.assertEqual(self.output("--env", "A=hash#OTHER", "--env", "B=settings#UNSET", script='echo "$A,$B"'), "1,\n")
+
+    def test_get_and_the_pipe_take_a_field(self):
+        done = self.get("json#/db/a~1b/1")
+        self.assertEqual((done.code, done.out), (0, "line\n2"), done.err)
+        self.assertEqual(self.output("numbers#id", script="cat <&3"), "104567890123456789012")
+        for words, text in ((["json#host"], "no field 'host'"), (["json#"], "must follow '#'"), (["json#db", "--to", memory / "x"], "whole secret")):
+            done = self.get(*words)
+            self.assertEqual((done.code, done.out), (2, ""))
+            self.assertIn(text, done.err)
+
+    def test_env_from_sets_only_names_that_the_caller_chose(self):
+        got = self.variables("--env-from", "APP_=settings", "--env-from", "DB_=json#user,port")
+        self.assertEqual({key: value for key, value in got.items() if key.startswith(("APP_", "DB_", "LD_PRE")) and key not in w.env},
+                         {"APP_USER": "shop", "APP_LD_PRELOAD": "/nowhere.so", "APP_LATIN": "\ufffd", "APP_UNSET": "", "DB_user": "shop",
+                          "DB_port": "5432"})
+        before = releases()
+        for text, words in (("settings", "give a prefix"), ("=settings", "give a prefix"), ("L=settings", "end with _"), ("_=settings", "a letter"),
+                            ("LD_=settings", "LD_ control"), ("NODE_=settings", "NODE_ control"), ("npm_config_=settings", "NPM_ control"),
+                            ("settings#", "commas"), ("settings#USER,USER", "given twice"), ("A_=Settings", "'S'")):
+            with self.subTest(text):
+                self.assertIn(words, self.refusal("--env-from", text))
+        self.assertIn("cannot get a new value", self.refusal("--env-from", "A_=settings", "--on-change", "HUP"))
+        self.assertEqual(releases(), before)
+        for options, words in ((["A_=json"], "line 1 is null"), (["A_=dotenv"], "A_TWICE is set twice"), (["A_=binary"], "binary"),
+                               (["A_=settings", "--file", "A_USER=password"], "A_USER is set twice"), (["A_=keys"], "key on line 2")):
+            with self.subTest(options):
+                self.assertIn(words, self.refusal("--env-from", *options))
+
+    def test_hundreds_of_variables_from_a_file_and_from_options(self):
+        lines = "\ufeff# the database\r\nexport A = 'password | url'\r\n" + "".join(f"F{i}=json#user # a comment\r\n" for i in range(300))
+        got = self.variables("--env-file", self.file("names.env", lines), *(f"--env=O{i}=json#port" for i in range(300)))
+        self.assertEqual([got["A"], *(got[f"F{i}"] + got[f"O{i}"] for i in range(300))], ["p%40ss%20%22word%22"] + ["shop5432"] * 300)
+        for text, words in (("A=password\nB=Hunter2!", "line 2: .*not its value"), ("# nothing", "names no secret"),
+                            ("A=json\nA=json", "line 2.*twice"), ("Hunter2", "line 1 is not"),
+                            ("".join(f"V{i}=json\n" for i in range(1025)), "more than 1024")):
+            said = self.refusal("--env-file", self.file("bad.env", text))
+            self.assertRegex(said, words)
+            self.assertNotIn("unter2", said)
+
+    def test_write_to_leaves_the_files(self):
+        def write(*options):
+            return world.execute([BIN / "enfilade", "run", "--config", w.config(), "--write-to", directory, *options], w.env)
+
+        def files():
+            return {path.name: (path.read_bytes(), path.stat().st_mode & 0o777) for path in directory.iterdir()}
+        directory = memory / "written"
+        self.assertEqual((write("--file", "A=json#host").code, directory.exists()), (2, False))
+        self.addCleanup(shutil.rmtree, directory)
+        for field, value in (("user", b"shop"), ("port", b"5432")):
+            done = write("--file", f"A=json#{field}", "--env-file", self.file("names.env", "B=binary"))
+            self.assertEqual((done.code, files()), (0, {"A": (value, 0o400), "B": (SECRETS["binary"], 0o400)}), done.err)
+        before = files()
+        for options, words in ((["--file", "B=json#host"], "no field"), (["--env", "B=json"], "only files"), (["--", "true"], "no command"),
+                               (["--on-change", "HUP"], "runs no command"), (["--write-to", world.TOP / "deploy"], "--write-to: ")):
+            done = write("--file", "A=password", *options)
+            self.assertEqual((done.code, files()), (2, before))
+            self.assertIn(words, done.err)
+
+
 class Process(Case):
     def test_exit_codes_and_exec(self):
         self.assertEqual(world.execute(command(["--env", "A=password"], "exit 42"), w.env).code, 42)
@@ -177,10 +259,10 @@ class Process(Case):
 
     def test_the_files_do_not_outlive_a_run_that_is_killed(self):
         for kills_cleaner in (False, True):
-            process = self.start("--file", "A=password", script='echo "$$ $A"; read x')
-            program, path = read_line(process).split()
+            process = self.start("--file", "A=password", script='echo "$PPID $A"; read x')
+            keeper, path = read_line(process).split()
             if kills_cleaner:
-                cleaner, = set(world.children(process.pid)) - {int(program)}
+                cleaner, = set(world.children(process.pid)) - {int(keeper)}
                 os.kill(cleaner, signal.SIGKILL)
                 until(lambda: not world.is_alive(cleaner), 10, "the cleaner is gone")
                 self.output("--file", "B=password", script=f"test -e {path}")  # a run that is alive keeps its files

@@ -346,7 +346,8 @@ class WalkTest(unittest.TestCase):
         walk = subprocess.Popen([world.BIN / "enfilade", "run", "unlock-db", "--config", self.w.config(), "--",
                                  "sh", "-c", script, "sh", ready], env=self.w.env)
         world.until(ready.exists, 20, "the command runs")
-        command = world.children(walk.pid)
+        keeper, = world.children(walk.pid)
+        command = [keeper, *world.children(keeper)]
         walk.terminate()
         self.assertEqual(walk.wait(world.LONG_S), 7)
         self.assertEqual([pid for pid in command if world.is_alive(pid)], [])
@@ -400,9 +401,11 @@ class WalkTest(unittest.TestCase):
             self.assertEqual(self.seen_in_processes({"argument": b"sleep\x00100", "environment": b"in-the-environment"}),
                              {"argument", "environment"}, "the search finds what is there")
             self.assertEqual(self.seen_in_processes(needles), set())
-            holder = world.children(walk.pid)[0]
+            keeper, = world.children(walk.pid)
+            holder, = world.children(keeper)
             self.assertIn("hex", world.memory_find(holder, needles), "the command itself holds it")
             self.assertEqual(world.memory_find(walk.pid, needles), set(), "enfilade has wiped it by now")
+            self.assertEqual(world.memory_find(keeper, needles), set(), "the process between them has no copy")
         finally:
             canary.kill()
             canary.wait()

@@ -1,0 +1,180 @@
+/* binding_options: no message repeats what follows a '=', because a user may have written a value there. */
+#include "orchestrator/cli/run/binding_options.h"
+#include "common/base/yaml.h"
+#include <string.h>
+
+struct context {
+    struct bindings *all;
+    struct sources *sources;
+    struct err *err;
+};
+
+/* `variable` is a valid name, or a prefix. */
+static int add(const struct context *c, enum binding_kind kind, const char *option, const variable_name variable,
+               struct binding **ret)
+{
+    if (c->all->count == BINDINGS_COUNT_MAX)
+        return err_set(c->err, ERR_USAGE, "there are more than %d variables", BINDINGS_COUNT_MAX);
+    for (size_t i = 0; i < c->all->count && kind != BINDING_FIELDS; i++)
+        if (c->all->at[i].kind != BINDING_FIELDS && strcmp(c->all->at[i].variable, variable) == 0)
+            return err_set(c->err, ERR_USAGE, "the variable %s is given twice", variable);
+    *ret = &c->all->at[c->all->count++];
+    (*ret)->kind = kind;
+    (*ret)->option = option;
+    memcpy((*ret)->variable, variable, strlen(variable));
+    return 0;
+}
+
+static int read_reference(const struct context *c, struct binding *b, struct bytes text)
+{
+    TRY(secret_template_reference(text, &b->reference, c->err));
+    return sources_add(c->sources, b->reference.name, c->err);
+}
+
+/* ---- --env, --file and --template */
+
+static int read_template(const struct context *c, struct binding *b, const char *path)
+{
+    struct secret_template_piece piece;
+    size_t references = 0;
+    if (file_read(path, (size_t)SECRET_MAX, &b->template, c->err) != 0)
+        return c->err->code = ERR_USAGE;
+    struct bytes text = buf_view(&b->template);
+    for (size_t offset = 0; offset < text.len;) {
+        if (secret_template_next(text, &offset, &piece, c->err) != 0)
+            return err_wrap(c->err, ERR_USAGE, "%s", path);
+        if (piece.name[0] != '\0')
+            TRY(sources_add(c->sources, piece.name, c->err));
+        references += piece.name[0] != '\0';
+    }
+    return references > 0
+               ? 0
+               : err_set(c->err, ERR_USAGE, "%s names no secret: write {{ NAME }} in it, and save it as UTF-8", path);
+}
+
+static int read_list(const struct context *c, enum binding_kind kind, const char *option,
+                     const struct cli_long_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const char *text = list->at[i], *equals = strchr(text, '=');
+        struct binding *b = NULL;
+        variable_name variable;
+        if (equals == NULL || !variable_name_join(BYTES_NONE, BYTES(text, (size_t)(equals - text)), variable))
+            return err_set(c->err, ERR_USAGE,
+                           "%s: write VARIABLE=%s, with letters, digits and _ in the variable's name", option,
+                           kind == BINDING_TEMPLATE ? "FILE" : "SECRET");
+        TRY(add(c, kind, option, variable, &b));
+        int rc =
+            kind == BINDING_TEMPLATE ? read_template(c, b, equals + 1) : read_reference(c, b, bytes_str(equals + 1));
+        if (rc != 0)
+            return err_wrap(c->err, rc, "%s %s", option, variable);
+    }
+    return 0;
+}
+
+/* ---- --env-from */
+
+static int read_listed_fields(const struct context *c, struct bytes prefix, struct bytes name, const char *list)
+{
+    for (;; list++) {
+        struct bytes field = BYTES(list, strcspn(list, ","));
+        struct binding *b = NULL;
+        variable_name variable;
+        if (!variable_name_join(prefix, field, variable))
+            return err_set(c->err, ERR_USAGE,
+                           "separate the fields with commas; " VARIABLE_NAME_RULE "; for another field, use --env");
+        TRY(add(c, BINDING_ENV, "--env-from", variable, &b));
+        TRY(read_reference(c, b, name));
+        memcpy(b->reference.field, field.p, field.len);
+        list += field.len;
+        if (*list == '\0')
+            return 0;
+    }
+}
+
+/* [PREFIX=]NAME[#FIELD,...] */
+static int read_env_from(const struct context *c, const char *text)
+{
+    size_t len = strcspn(text, "=#");
+    struct bytes prefix = BYTES(text, text[len] == '=' ? len : 0);
+    const char *name = text[len] == '=' ? text + len + 1 : text, *mark = strchr(name, '#');
+    if (mark != NULL)
+        return read_listed_fields(c, prefix, BYTES(name, (size_t)(mark - name)), mark + 1);
+    struct binding *b = NULL;
+    variable_name variable;
+    if (!variable_name_join(BYTES_NONE, prefix, variable))
+        return err_set(c->err, ERR_USAGE,
+                       "give a prefix, as in APP_=NAME, or list the fields, as in NAME#DB_USER,DB_PASSWORD. Otherwise "
+                       "whoever stores the secret could set variables such as LD_PRELOAD");
+    TRY(variable_name_check_prefix(variable, c->err));
+    TRY(add(c, BINDING_FIELDS, "--env-from", variable, &b));
+    return read_reference(c, b, bytes_str(name));
+}
+
+/* ---- --env-file */
+
+static void append(void *arg, struct bytes piece)
+{
+    buf_put(arg, piece);
+}
+
+static int read_line(const struct context *c, enum binding_kind kind, const struct field *line)
+{
+    struct binding *b = NULL;
+    struct buf text;
+    variable_name variable;
+    if (!variable_name_join(BYTES_NONE, bytes_str(line->key), variable))
+        return err_set(c->err, ERR_USAGE, VARIABLE_NAME_RULE);
+    TRY(add(c, kind, "--env-file", variable, &b));
+    buf_init(&text, (size_t)SECRET_MAX);
+    bool is_valid = field_write(line, append, &text, NULL) == 0 && buf_ok(&text) &&
+                    secret_template_reference(buf_view(&text), &b->reference, NULL) == 0;
+    buf_done(&text);
+    if (!is_valid)
+        return err_set(c->err, ERR_USAGE,
+                       "write VARIABLE=NAME or VARIABLE=NAME#FIELD, where NAME is a secret's name and not its value "
+                       "(`enfilade secret import` stores a file of values); " SECRET_NAME_RULE);
+    return sources_add(c->sources, b->reference.name, c->err);
+}
+
+static int read_lines(const struct context *c, enum binding_kind kind, struct bytes text)
+{
+    struct fields lines;
+    struct field line;
+    size_t count = 0;
+    TRY(fields_init(&lines, text, c->err));
+    for (; fields_next(&lines, &line); count++)
+        if (read_line(c, kind, &line) != 0)
+            return err_wrap(c->err, ERR_USAGE, "line %zu", line.line);
+    return count > 0 ? 0 : err_set(c->err, ERR_USAGE, "it names no secret: write lines such as PASSWORD=shop/db");
+}
+
+static int read_env_file(const struct context *c, enum binding_kind kind, const char *path)
+{
+    struct buf text;
+    if (file_read(path, (size_t)SECRET_MAX, &text, c->err) != 0)
+        return err_wrap(c->err, ERR_USAGE, "--env-file");
+    int rc = read_lines(c, kind, buf_view(&text));
+    buf_done(&text);
+    return rc != 0 ? err_wrap(c->err, ERR_USAGE, "--env-file %s", path) : 0;
+}
+
+bool binding_options_are_empty(const struct binding_options *o)
+{
+    return o->env.count + o->file.count + o->template.count + o->env_from.count + o->env_file.count == 0;
+}
+
+int binding_options_read(const struct binding_options *o, enum binding_kind listed_kind, struct bindings *all,
+                         struct sources *sources, struct err *err)
+{
+    const struct context c = {all, sources, err};
+    TRY(read_list(&c, BINDING_ENV, "--env", &o->env));
+    TRY(read_list(&c, BINDING_FILE, "--file", &o->file));
+    TRY(read_list(&c, BINDING_TEMPLATE, "--template", &o->template));
+    for (size_t i = 0; i < o->env_from.count; i++)
+        if (read_env_from(&c, o->env_from.at[i]) != 0)
+            return err_wrap(err, ERR_USAGE, "--env-from");
+    for (size_t i = 0; i < o->env_file.count; i++)
+        TRY(read_env_file(&c, listed_kind, o->env_file.at[i]));
+    return 0;
+}

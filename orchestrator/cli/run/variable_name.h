@@ -1,0 +1,17 @@
+/* variable_name: which names `run` gives to variables. */
+#ifndef ENFILADE_ORCHESTRATOR_CLI_RUN_VARIABLE_NAME_H
+#define ENFILADE_ORCHESTRATOR_CLI_RUN_VARIABLE_NAME_H
+
+#include "common/base/bytes.h"
+
+#define VARIABLE_NAME_MAX 128
+#define VARIABLE_NAME_RULE "a variable's name has up to 128 letters, digits and _, and does not begin with a digit"
+
+typedef char variable_name[VARIABLE_NAME_MAX + 1];
+
+/* Joins the two parts. Returns false if the result is not a valid name. */
+bool variable_name_join(struct bytes prefix, struct bytes rest, variable_name ret);
+/* May whoever stores a secret choose the rest of the names that begin with this valid name? Errors: ERR_USAGE. */
+MUST_CHECK int variable_name_check_prefix(const char *prefix, struct err *err);
+
+#endif
