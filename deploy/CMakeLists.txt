@@ -25,17 +25,17 @@ function(from_help program number) # [OTHER...]: programs that have some of its 
             DEPENDS ${program} ${ARGN} completion/generate completion/bash.in man/commands)
 endfunction()
 
-function(from_manual name number summary page) # [SECTION]
+function(from_manual name number summary page) # [SECTION...]
   generated(man/${name}.${number} ${CMAKE_INSTALL_MANDIR}/man${number}
-            COMMAND ${here}/man/from-manual ${name}.${number} ${summary} ${here}/manual/${page} ${ARGN}
-            DEPENDS man/from-manual manual/${page})
+            COMMAND ${here}/man/from-manual ${name}.${number} ${summary} ${here}/manual/reference/${page} ${ARGN}
+            DEPENDS man/from-manual manual/reference/${page})
 endfunction()
 
 add_custom_target(manual ALL)
 from_help(enfilade 1 enfilade-admin)
 from_help(enfilade-admin 1 enfilade)
 from_help(enfilade-gpu-evidence 1)
-set(examples client.yaml)
+set(examples client.yaml agent.yaml)
 generated(man/libenfilade.3 ${CMAKE_INSTALL_MANDIR}/man3
           COMMAND ${here}/man/page ${PROJECT_SOURCE_DIR}/orchestrator/enfilade.h ${here}/man/libenfilade.3.in
           DEPENDS man/page man/libenfilade.3.in ${PROJECT_SOURCE_DIR}/orchestrator/enfilade.h)
@@ -60,13 +60,19 @@ endif()
 find_program(LOWDOWN lowdown)
 if(LOWDOWN)
   if(NOT CLIENT_ONLY)
-    from_manual(enfilade-node.yaml 5 "configuration of a node" reference/configuration.md node.yaml)
-    from_manual(enfilade-tokend.yaml 5 "how a node reaches its HSM" reference/configuration.md tokend.yaml)
-    from_manual(enfilade-spec.yaml 5 "specification of a network for tests" reference/configuration.md spec.yaml)
+    from_manual(enfilade-node.yaml 5 "configuration of a node" configuration.md node.yaml)
+    from_manual(enfilade-tokend.yaml 5 "how a node reaches its HSM" configuration.md tokend.yaml)
+    from_manual(enfilade-spec.yaml 5 "specification of a network for tests" configuration.md spec.yaml)
   endif()
-  from_manual(enfilade-client.yaml 5 "configuration of workloads and operators" reference/configuration.md client.yaml)
-  from_manual(enfilade-agent.yaml 5 "who may have which secret of the agent" reference/configuration.md agent.yaml)
-  from_manual(enfilade-documents 5 "the signed documents of a network" reference/documents.md)
+  from_manual(enfilade-client.yaml 5 "configuration of workloads and operators" configuration.md client.yaml Attesters)
+  from_manual(enfilade-agent.yaml 5 "who may have which secret of the agent" configuration.md agent.yaml)
+  from_manual(enfilade-documents 5 "the signed documents of a network" documents.md)
+  from_manual(enfilade-errors 7 "errors, exit codes and remedies" errors.md)
+  from_manual(enfilade-limits 7 "fixed limits and timeouts" limits.md)
+  from_manual(enfilade-logs 7 "log entries, exports, receipts and pruning" logs.md)
+  from_manual(enfilade-metrics 7 "metrics, status and alerts" metrics.md)
+  from_manual(enfilade-performance 7 "measured figures and their methods" performance.md)
+  from_manual(enfilade-tested 7 "what was tested on what" tested.md)
 else()
   message(STATUS "No lowdown: the man pages of the reference are left out")
 endif()

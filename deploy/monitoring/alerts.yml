@@ -1,4 +1,5 @@
-# Alerts for Enfilade nodes. Each has a section in the manual's runbook.
+# Alerts for Enfilade nodes. The annotations say what each means and what to do. They name pages of the manual, which is installed in
+# /usr/share/doc/enfilade.
 groups:
   - name: enfilade
     rules:
@@ -8,7 +9,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          runbook: runbook.md#enfiladenodedown
+          description: >-
+            Prometheus cannot reach the node. Workloads use the other members of its stages.
+          action: >-
+            Run `systemctl status enfilade-node` and `journalctl -u enfilade-node -p warning`, and see
+            reference/metrics.md#when-a-node-waits-or-exits. If `/livez` answers on the host, the scrape is at fault.
+          runbook: reference/metrics.md#enfiladenodedown
 
       - alert: EnfiladeNodeRestarting
         expr: resets(enfilade_uptime_seconds[30m]) > 3
@@ -16,7 +22,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps restarting"
-          runbook: runbook.md#enfiladenoderestarting
+          description: >-
+            The node has started more than three times in 30 minutes.
+          action: >-
+            Fix the cause that its `stopping:` message names. If `journalctl -k` shows the OOM killer, add memory or lower
+            `limits.connections`.
+          runbook: reference/metrics.md#enfiladenoderestarting
 
       - alert: EnfiladeRefusing
         expr: |
@@ -26,7 +37,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses all workloads; /readyz gives the reason"
-          runbook: runbook.md#enfiladerefusing
+          description: >-
+            The node runs, but refuses every workload.
+          action: >-
+            `curl 127.0.0.1:7800/readyz` prints an error and the reason. Look it up in reference/errors.md. Restarting the node does not
+            help.
+          runbook: reference/metrics.md#enfiladerefusing
 
       - alert: EnfiladeHalted
         expr: enfilade_refusing{code=~"halted|revoked"}
@@ -34,7 +50,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is {{ $labels.code }}"
-          runbook: runbook.md#enfiladehalted
+          description: >-
+            The status has taken the node, the network or every policy out of service.
+          action: >-
+            Ask the holder of the status key. Lift the halt once its cause is resolved, or stop a revoked node. If nobody intended this,
+            treat the status key as stolen. See emergencies.md.
+          runbook: reference/metrics.md#enfiladehalted
 
       - alert: EnfiladeTokenDown
         expr: enfilade_token_up == 0
@@ -42,7 +63,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot use its token"
-          runbook: runbook.md#enfiladetokendown
+          description: >-
+            tokend is down or the HSM fails, so the node cannot release shares or cosign.
+          action: >-
+            Read `journalctl -u enfilade-tokend`, and start tokend or reconnect the HSM. After a `CKR_PIN_` error, correct the PIN before
+            you restart anything, because failed logins lock the token. See hsms.md.
+          runbook: reference/metrics.md#enfiladetokendown
 
       - alert: EnfiladeTokenRestarting
         expr: increase(enfilade_token_restarts_total[15m]) > 5
@@ -50,7 +76,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} reports repeated restarts of its token's {{ $labels.process }} process"
-          runbook: runbook.md#enfiladetokenrestarting
+          description: >-
+            tokend or its workers have restarted more than five times in 15 minutes. Requests are retried.
+          action: >-
+            Read `journalctl -u enfilade-tokend`. Check the cable or firewall in front of the HSM, and the module's version.
+          runbook: reference/metrics.md#enfiladetokenrestarting
 
       - alert: EnfiladeTokenQueue
         expr: enfilade_token_queue > 32
@@ -58,7 +88,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} requests waiting for its token"
-          runbook: runbook.md#enfiladetokenqueue
+          description: >-
+            More than 32 requests are waiting for the token.
+          action: >-
+            If the HSM has spare capacity, raise `workers` in `tokend.yaml`. Otherwise add members to the stage.
+          runbook: reference/metrics.md#enfiladetokenqueue
 
       - alert: EnfiladeSlow
         expr: |
@@ -67,7 +101,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is slow in phase {{ $labels.phase }}"
-          runbook: runbook.md#enfiladeslow
+          description: >-
+            One visit in ten spends more than a second in one phase.
+          action: >-
+            Look up what the label `phase` waits for in reference/metrics.md#series. For the CPU, raise `limits.workers`. For the disk, move
+            `state` to a faster one.
+          runbook: reference/metrics.md#enfiladeslow
 
       - alert: EnfiladeTurningAway
         expr: |
@@ -76,7 +115,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} rejects visits or connections because it has reached a limit"
-          runbook: runbook.md#enfiladeturningaway
+          description: >-
+            More than six clients a minute get `busy` or are disconnected.
+          action: >-
+            `ss -tn sport = :7600` shows who connects. Block unknown clients. If many workloads share one address, raise `limits` in
+            `node.yaml`.
+          runbook: reference/metrics.md#enfiladeturningaway
 
       - alert: EnfiladeDenials
         expr: |
@@ -86,7 +130,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} denies more than a fifth of its visits"
-          runbook: runbook.md#enfiladedenials
+          description: >-
+            More than a fifth of the node's decisions are denials.
+          action: >-
+            Run `journalctl -u enfilade-node -g decision=deny`, and then `enfilade audit explain` with a denial's id. See
+            reference/errors.md for the remedy. If a workload should not be asking, run `enfilade revoke NAME`.
+          runbook: reference/metrics.md#enfiladedenials
 
       - alert: EnfiladeNotConfirmed
         expr: enfilade_log_unconfirmed_entries > 0 and enfilade_confirmation_age_seconds > 60
@@ -94,7 +143,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has log entries that a quorum of mirrors has not confirmed"
-          runbook: runbook.md#enfiladenotconfirmed
+          description: >-
+            New log entries do not reach a quorum of mirrors, so stages with `audit: confirmed` refuse.
+          action: >-
+            `enfilade audit status` shows which mirrors are lost. Start them, open the gossip port, and check their tokens, disks and
+            clocks. Preserve this node's disk, which may hold the only copy of these entries.
+          runbook: reference/metrics.md#enfiladenotconfirmed
 
       - alert: EnfiladeMirrorBehind
         expr: |
@@ -104,7 +158,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has log entries that its mirror {{ $labels.mirror }} has not received"
-          runbook: runbook.md#enfilademirrorbehind
+          description: >-
+            A mirror lacks entries that are more than five minutes old.
+          action: >-
+            Start the node in the label `mirror`, or raise its `limits.store_gib` if its store is full. It catches up by itself.
+          runbook: reference/metrics.md#enfilademirrorbehind
 
       - alert: EnfiladeNoSpareNode
         expr: |
@@ -113,7 +171,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost contact with a node; one more node failure would make a secret unavailable"
-          runbook: runbook.md#enfiladenosparenode
+          description: >-
+            A node is down, and one more failure could make a secret unavailable.
+          action: >-
+            Postpone all maintenance and bring the node back. If it is lost for good, replace it while the secrets still open. See nodes.md.
+          runbook: reference/metrics.md#enfiladenosparenode
 
       - alert: EnfiladeTooFewNodes
         expr: enfilade_spare_nodes < 0
@@ -121,7 +183,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is connected to too few nodes for every secret to be opened"
-          runbook: runbook.md#enfiladetoofewnodes
+          description: >-
+            As this node sees it, a stage or a quorum has too few members.
+          action: >-
+            Run `enfilade network status` to see whether only this node is isolated. Bring back any missing node, and preserve their tokens,
+            because a new node cannot decrypt their shares.
+          runbook: reference/metrics.md#enfiladetoofewnodes
 
       - alert: EnfiladeSecretClosed
         expr: enfilade_secrets_closed > 0
@@ -129,21 +196,37 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} holds {{ $value }} secrets that cannot be opened"
-          runbook: runbook.md#enfiladesecretclosed
+          description: >-
+            The current documents do not let a secret open, even if all nodes are healthy. Usually a policy took effect without the owner's
+            signature, or a member was revoked.
+          action: >-
+            The node logs the secret and the reason with the words "cannot be opened". Have the owner sign the policy, put the secret again,
+            or withdraw the version if it is outdated.
+          runbook: reference/metrics.md#enfiladesecretclosed
 
       - alert: EnfiladeFork
         expr: enfilade_peers{state="frozen"} > 0 or enfilade_refusing{code="equivocation"}
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} holds proof that a log has forked"
-          runbook: runbook.md#enfiladefork
+          description: >-
+            A node has signed two contradictory logs, because it ran twice or was compromised.
+          action: >-
+            `enfilade audit evidence --out DIR` names it and saves the proof. Run `enfilade revoke NODE` at once, and see audit.md#forks.
+            The alert fires while the forked log is stored, so raise the rule's threshold instead of silencing it.
+          runbook: reference/metrics.md#enfiladefork
 
       - alert: EnfiladeCopyDamaged
         expr: enfilade_peers{state="damaged"} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} holds an altered copy of a log"
-          runbook: runbook.md#enfiladecopydamaged
+          description: >-
+            This node's copy of another log fails verification.
+          action: >-
+            `enfilade audit verify` names the entry. Check the disk and who could write to it. Once this node's own log is confirmed, stop
+            it, move its `state` directory aside, and start it. It fetches all logs again.
+          runbook: reference/metrics.md#enfiladecopydamaged
 
       - alert: EnfiladeStoreFilling
         expr: |
@@ -153,7 +236,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The store of {{ $labels.instance }} will be three quarters full within 30 days"
-          runbook: runbook.md#enfiladestorefilling
+          description: >-
+            At the last day's rate, the store will be three quarters full within 30 days. Old entries may then be pruned.
+          action: >-
+            If you need them, raise `limits.store_gib` or export the logs. See monitoring.md#disk-space.
+          runbook: reference/metrics.md#enfiladestorefilling
 
       - alert: EnfiladeStoreNearlyFull
         expr: enfilade_store_used_bytes / enfilade_store_limit_bytes > 0.83
@@ -161,7 +248,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The store of {{ $labels.instance }} is nearly full, and pruning does not help"
-          runbook: runbook.md#enfiladestorenearlyfull
+          description: >-
+            The store is 83 % full. At seven eighths, the node stops mirroring.
+          action: >-
+            The node logs whether the limit is `limits.store_gib` or the disk. Raise it and restart the node, or shorten `retention_days`.
+          runbook: reference/metrics.md#enfiladestorenearlyfull
 
       - alert: EnfiladeNoSigner
         expr: enfilade_signer_active == 0 and max_over_time(enfilade_signer_active[7d]) == 1
@@ -169,7 +260,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost contact with the signer service"
-          runbook: runbook.md#enfiladenosigner
+          description: >-
+            No status signer is active. If all nodes report this, changes wait, and the status expires within three days.
+          action: >-
+            Run `systemctl status enfilade-signer` on its host. Start it there or on another host. Until then, the holder of a status key
+            can renew the status with `enfilade document status`.
+          runbook: reference/metrics.md#enfiladenosigner
 
       - alert: EnfiladeRenewSoon
         expr: enfilade_endings{within=~"14d|3d"} > 0
@@ -177,7 +273,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has a document, certificate or collateral that expires within {{ $labels.within }}"
-          runbook: runbook.md#enfiladerenewsoon
+          description: >-
+            A document, a certificate, collateral or a set of issuer keys expires within 14 days.
+          action: >-
+            `enfilade network status` names it. For the status, start the signer. For another document, have the holders sign the proposed
+            renewal (changes.md). Owners renew or remove their own secrets. For collateral, read `journalctl -u enfilade-collateral`. For
+            issuer keys (`jwt-`), have their signers run `enfilade issuer publish`.
+          runbook: reference/metrics.md#enfiladerenewsoon
 
       - alert: EnfiladeRenewNow
         expr: enfilade_endings{within=~"1d|over"} > 0
@@ -185,7 +287,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has a document, certificate or collateral that expires within a day or has expired"
-          runbook: runbook.md#enfiladerenewnow
+          description: >-
+            Something expires within a day or has expired, or collateral or issuer keys are missing. Nothing is released without a valid
+            status, root, roster and inventory.
+          action: >-
+            `enfilade network status` names it. Renew it as reference/metrics.md#enfiladerenewsoon says.
+          runbook: reference/metrics.md#enfiladerenewnow
 
       - alert: EnfiladeDocumentsLeftOut
         expr: enfilade_documents_left_out > 0
@@ -193,4 +300,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has skipped documents that it could not accept"
-          runbook: runbook.md#enfiladedocumentsleftout
+          description: >-
+            The node could not load a document, which may contain a revocation, and serves without it.
+          action: >-
+            `enfilade network status` names the file and the reason. Replace or remove it, and run `systemctl reload enfilade-node`.
+          runbook: reference/metrics.md#enfiladedocumentsleftout

@@ -1,5 +1,6 @@
 /* prometheus: has one function for each group of metrics.
  *
+ * deploy/man/reference.py copies the help texts into the manual.
  * Label values are constants or the names of nodes and networks, which contain no characters that need escaping. */
 #include "node/metrics/prometheus.h"
 #include "node/coordination/coordination.h"
@@ -104,7 +105,8 @@ static void write_documents(const struct node *n, const struct msg_health *healt
             put_by(f, "type", document_type_name(type), ((double)first_ms[type] - now_ms) / 1000);
     put(gauge(out, "documents_left_out", "Documents that the node skipped because it could not accept them."),
         (double)health->left_out_count);
-    put(gauge(out, "secrets_closed", "Published secrets that cannot be opened under the current documents."),
+    put(gauge(out, "secrets_closed",
+              "Secrets that cannot be opened under the current documents, among the 1024 in memory."),
         (double)n->closed_count);
     put(gauge(out, "signer_active", "Whether a signer service has this node's lease."),
         coordination_signer(n)[0] != '\0');
@@ -123,7 +125,9 @@ static void write_endings(const struct metrics_sources *w, struct buf *out)
         [EXPIRY_DAYS_14] = "14d", [EXPIRY_DAYS_3] = "3d", [EXPIRY_DAY_1] = "1d", [EXPIRY_OVER] = "over"};
     uint64_t count[COUNT(steps)] = {0};
     expiry_monitor_each(w->expiry_monitor, w->node, count_expiring, count);
-    struct family f = gauge(out, "endings", "Documents, certificates and collateral that expire soon or have expired.");
+    struct family f = gauge(out, "endings",
+                            "Documents, certificates, collateral and issuer keys that expire within 14d, 3d or 1d. "
+                            "Expired and missing ones count as over.");
     for (size_t i = EXPIRY_DAYS_14; i < COUNT(steps); i++)
         put_by(f, "within", steps[i], (double)count[i]);
 }
@@ -137,13 +141,13 @@ static void write_visits(const struct visits *v, struct buf *out)
     static const int codes[] = {ERR_TABLE(CODE)};
 #undef CODE
     const struct node_counters *c = &v->node->counters;
-    put(counter(out, "releases_total", "Shares released."), (double)c->releases);
+    put(counter(out, "releases_total", "Shares released, including reissues."), (double)c->releases);
     put(counter(out, "reissues_total", "Granted answers that were sent again."), (double)c->reissues);
     put(counter(out, "busy_total", "Visits that were told to retry because the node was busy."), (double)c->busy);
-    struct family f = counter(out, "denials_total", "Visits denied.");
+    struct family f = counter(out, "denials_total", "Visits denied, including those without a log entry.");
     for (size_t i = 0; i < COUNT(codes); i++)
         put_by(f, "code", err_name(codes[i]), (double)v->stats.denied[err_wire(codes[i])]);
-    f = family(out, "histogram", "phase_seconds", "Duration of each phase of a visit.");
+    f = family(out, "histogram", "phase_seconds", "A histogram of the duration of each phase of a visit.");
     for (enum visit_phase p = PHASE_PARSE; p < PHASE_COUNT; p++)
         put_times(f, visit_stats_phase_name(p), &v->stats.phase[p]);
 }
@@ -151,7 +155,8 @@ static void write_visits(const struct visits *v, struct buf *out)
 static void write_token(const struct metrics_sources *w, struct buf *out)
 {
     struct ask_figures a = ask_figures(w->ask);
-    put(gauge(out, "token_up", "1 if the token works, otherwise 0."), token_monitor_is_healthy(w->token_monitor));
+    put(gauge(out, "token_up", "1 if the token works, otherwise 0. It is checked every 10 s."),
+        token_monitor_is_healthy(w->token_monitor));
     put(gauge(out, "token_queue", "Requests that are waiting for the token."), (double)a.queue);
     struct family f = counter(out, "token_restarts_total", "Restarts of tokend and its workers.");
     put_by(f, "process", "tokend", (double)a.tokend_restarts);
@@ -193,14 +198,18 @@ static void write_ledger(const struct mesh *m, const struct tolerance *losses, s
     put(gauge(out, "log_entries", "Signed entries in this node's log."), (double)a.signed_size);
     put(gauge(out, "unverified_entries", "Stored entries that have not been verified yet."), (double)scrub_left(m));
     if (losses->why[0] != '\0')
-        put(gauge(out, "spare_nodes", "How many more node failures every secret tolerates."), losses->bears);
+        put(gauge(out, "spare_nodes",
+                  "How many more node failures every secret tolerates; negative if one cannot be opened. A connected "
+                  "node counts as up."),
+            losses->bears);
     if (a.mirrors == 0)
         return;
     put(gauge(out, "log_unconfirmed_entries",
               "Entries in this node's log that a quorum of mirrors has not cosigned yet."),
         a.signed_size > a.confirmed_size ? (double)(a.signed_size - a.confirmed_size) : 0);
     put(gauge(out, "confirmation_age_seconds",
-              "Time since the last confirmation, or since the node started if there was none."),
+              "Time since the last confirmation, or since the node started if there was none. It also grows on an idle "
+              "node."),
         seconds(mesh_confirmation_age_ms(m)));
     struct family f = gauge(out, "mirror_lag_entries", "Entries in this node's log that a mirror does not have yet.");
     mesh_each_lag(m, put_lag, &f);

@@ -88,9 +88,9 @@ def run(page, prefix):
         (scratch / "work").mkdir()
         (scratch / "home").mkdir()
         (scratch / page.name).write_text(script(page))
-        done = subprocess.run(["timeout", "--verbose", "--signal=KILL", str(PAGE_TIMEOUT_S), *UNSHARE, "bash", "-euo", "pipefail", scratch / page.name],
-                              cwd=scratch / "work", env=environment(prefix, scratch / "home"), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
+        command = ["timeout", "--verbose", "--signal=KILL", str(PAGE_TIMEOUT_S), *UNSHARE, "bash", "-euo", "pipefail", scratch / page.name]
+        done = subprocess.run(command, cwd=scratch / "work", env=environment(prefix, scratch / "home"), stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
     return done.returncode == 0, done.stdout
 
 

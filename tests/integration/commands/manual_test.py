@@ -1,26 +1,31 @@
 #!/usr/bin/python3
-# manual_test: the manual names exactly the keys and errors that the sources have.
+# manual_test: the manual agrees with the sources, its links lead somewhere, and it stays short. It runs no command.
+import functools
 import pathlib
 import re
+import sys
 import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
+sys.path.append(str(TOP / "deploy/man"))
+import reference  # noqa: E402
+
 MANUAL = TOP / "deploy/manual"
-SCHEMAS = {  # page: section: the folder whose source has its keys, and a word of that source alone
-    "configuration": {f"{name}.yaml": (folder, f'"{name}/v1"')
-                      for name, folder in (("node", "node"), ("tokend", "node"), ("client", "orchestrator"), ("spec", "orchestrator"))},
-    "documents": {name: ("common", f"schema {name}_schema = ")
-                  for name in ("root", "roster", "inventory", "policy", "envelope", "status", "chain")}}
+REFERENCE = sorted(reference.REFERENCE.glob("*.md"))
+GUIDES = sorted(set(MANUAL.rglob("*.md")) - set(REFERENCE))
+DIRECTORIES = ("common", "deploy", "docker", "node", "orchestrator", "proto", "tests")
+SCHEMAS = {  # page: section: the directory whose source has its keys, and a word of that source alone
+    "configuration": {f"{name}.yaml": (directory, f'"{name}/v1"') for name, directory in
+                      (("node", "node"), ("tokend", "node"), ("client", "orchestrator"), ("agent", "orchestrator"), ("spec", "orchestrator"))},
+    "documents": {name: ("common", f"schema {name}_schema = ") for name in ("root", "roster", "inventory", "envelope", "status", "record", "chain")}}
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
+RELEASE_OR_LEVEL = (r"(?i)\b(?:releases?|version|from|since|before|in|of) 0\.[1-9]\b(?![.\d]*\s*(?:s|ms|seconds|%|[KMG]i?B)\b)"
+                    r"|\blevels? [1-9]\b|--level\b")
+FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|--id\b|\benvelope: "
 
 
-def page(name):
-    return (MANUAL / f"{name}.md").read_text()
-
-
-def index():
-    """The pages, in the order of the index."""
-    return re.findall(r"(?m)^\| \[[\w-]+\]\(([\w-]+)\.md\) \|", page("README"))
+def without_blocks(text, language=r"[^\n]*"):
+    return re.sub(rf"(?ms)^ *```{language}\n.*?^ *```$", "", text)
 
 
 def sections(text):
@@ -30,8 +35,7 @@ def sections(text):
 
 def quoted(text):
     """Every word that stands in backquotes outside of the examples."""
-    text = re.sub(r"(?ms)^```.*?^```$", "", text)
-    return {word for code in re.findall(r"`([^`\n]+)`", text) for word in re.findall(r"\w+", code)}
+    return {word for code in re.findall(r"`([^`\n]+)`", without_blocks(text)) for word in re.findall(r"\w+", code)}
 
 
 def rows(text):
@@ -54,52 +58,122 @@ def schema(folder, word):
     return keys, {word for enum in enums for word in re.findall(r"\{\"(\w+)\"", enum)}
 
 
-def anchors(text):
-    """What GitHub makes of the headings."""
-    text = re.sub(r"(?ms)^```.*?^```$", "", text)
-    return {re.sub(r"[^\w\- ]", "", head.lower()).replace(" ", "-") for head in re.findall(r"(?m)^#+ (.*)$", text)}
+def leads_somewhere(target, anchor):
+    """Whether the file exists, and has a heading of which GitHub makes this anchor."""
+    if not anchor or not target.is_file():
+        return target.exists()
+    headings = re.findall(r"(?m)^#+ (.*)$", without_blocks(target.read_text()))
+    return anchor in {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def links(file):
+    """(file, anchor) for each link of a Markdown file that stays in the repository."""
+    for link in re.findall(r"\]\(([^)\s]+)\)", without_blocks(file.read_text())):
+        path, _, anchor = link.partition("#")
+        if "://" not in path:
+            yield ((file.parent / path).resolve() if path else file), anchor
+
+
+@functools.cache
+def text_files():
+    """{file: its text, in which adjacent C strings are joined}, for all text files but the fuzzers' inputs"""
+    found = {}
+    for file in [TOP / "README.md", *(file for directory in DIRECTORIES for file in (TOP / directory).rglob("*"))]:
+        data = file.read_bytes() if "corpus" not in file.parts and file.is_file() else b"\0"
+        if b"\0" not in data:
+            found[file] = re.sub(r'"\n\s*"', "", data.decode(errors="replace"))
+    return found
 
 
 class Pages(unittest.TestCase):
+    maxDiff = None
+
+    def assert_none(self, faults):
+        if faults:
+            self.fail("\n" + "\n".join(faults).replace(f"{TOP}/", ""))
+
+    def assert_documents(self, source, text, tables, common=frozenset()):
+        keys, words = schema(*source)
+        self.assertGreater(len(keys), 3, "no table of fields that this test can read")
+        self.assertEqual(keys - common - quoted(text), set(), "keys that are missing")
+        self.assertEqual(words - quoted(text), set(), "words that are missing")
+        self.assertEqual(rows(tables) - keys, set(), "keys that the source does not know")
+
     def test_every_key_stands_in_its_section_and_no_other(self):
         for name, sources in SCHEMAS.items():
-            parts = sections(page(f"reference/{name}"))
-            for section, (folder, word) in sources.items():
+            parts = sections((reference.REFERENCE / f"{name}.md").read_text())
+            for section, source in sources.items():
                 with self.subTest(f"{name}.md, {section}"):
-                    keys, words = schema(folder, word)
-                    self.assertGreater(len(keys), 3, "no table of fields that this test can read")
-                    common = HEAD if name == "documents" else set()
-                    self.assertEqual(keys - common - quoted(parts[section]), set(), "keys that are missing")
-                    self.assertEqual(words - quoted(parts[section]), set(), "words that are missing")
-                    self.assertEqual(rows(parts[section]) - keys, set(), "keys that the source does not know")
+                    self.assert_documents(source, parts[section], parts[section], HEAD if name == "documents" else set())
 
-    def test_every_error_stands_below_its_exit_code(self):
-        header = (TOP / "common/base/err.h").read_text()
-        codes = dict(re.findall(r"EXIT_(\w+) = (\d)", header))
-        known = {name.lower().replace("_", "-"): (codes[code], "no" if advice == "NEVER" else advice.lower())
-                 for name, advice, code in re.findall(r"X\((\w+), \d+, (\w+), (\w+),", header)}
-        told = {}
-        for section, text in sections(page("reference/errors")).items():
-            number = re.match(r"Exit code (\d)", section)[1]
-            told |= {name: (number, again) for name, again in re.findall(r"(?m)^\| `([\w-]+)` \| (\w+) \|", text)}
-        self.assertEqual(told, known)
+    def test_every_key_of_a_policy_is_documented(self):
+        text = (reference.REFERENCE / "policy.md").read_text()
+        self.assert_documents(("common", "schema policy_schema = "), text, sections(text)["Top level"] + sections(text)["Stages"], HEAD)
+
+    def test_the_generated_tables_are_current(self):
+        for name, rewrite in reference.PAGES.items():
+            with self.subTest(name):
+                text = (reference.REFERENCE / name).read_text()
+                self.assertEqual(text, rewrite(text), "run deploy/man/reference.py")
 
     def test_the_index_has_every_page(self):
-        self.assertEqual(sorted(index()), sorted(file.stem for file in MANUAL.glob("*.md") if file.stem != "README"))
+        """The cards of a directory may be listed on the guide that has its name."""
+        index = MANUAL / "README.md"
+        listed = {target for target, _ in links(index)} | {index}
+        for directory in {page.parent for page in GUIDES} - {MANUAL}:
+            listed |= {target for target, _ in links(directory.with_suffix(".md")) if target.parent == directory}
+        self.assert_none([f"{page} is not in the index" for page in GUIDES + REFERENCE if page not in listed])
 
     def test_links_lead_somewhere(self):
-        found = 0
-        for file in [TOP / "README.md", *(file for part in TOP.glob("[a-z]*/") if part.name != "build" for file in part.rglob("*.md"))]:
-            for link in re.findall(r"\]\(([^)\s]+)\)", re.sub(r"(?ms)^```.*?^```$", "", file.read_text())):
-                path, _, anchor = link.partition("#")
-                if "://" in path:
+        found = [(file, *link) for file in text_files() if file.suffix == ".md" for link in links(file)]
+        self.assertGreater(len(found), 200)
+        self.assert_none([f"{file}: {target}#{anchor}" for file, target, anchor in found if not leads_somewhere(target, anchor)])
+
+    def test_pages_that_are_named_in_messages_units_alerts_and_comments_exist(self):
+        """A path is relative to the manual, to the file or to the repository. A bare name may be that of any Markdown file."""
+        files, faults, count = text_files(), [], 0
+        pages = [file for file in files if file.suffix == ".md"]
+        for file, text in files.items():
+            is_test = TOP / "tests" in file.parents  # tests also name files that they create, and the sources of samples
+            text = "\n".join(line for line in text.splitlines() if ".md" in line)
+            text = re.sub(r"https?://\S+|\]\([^)]*\)|\S+ in github\.com", "", text)
+            for whole, anchor in re.findall(r"(?<![\w./{}$*@-])((?!-)[A-Za-z0-9./-]+\.md)\b(?:#([\w-]+))?", text):
+                path = re.sub(r".*(manual|doc/enfilade)/", "", whole)
+                if path != whole:
+                    candidates = [MANUAL / path]
+                elif is_test:
                     continue
-                found += 1
-                target = (file.parent / path).resolve() if path else file
-                self.assertTrue(target.exists(), f"{file}: {link}")
-                if anchor:
-                    self.assertIn(anchor, anchors(target.read_text()), f"{file}: {link}")
-        self.assertGreater(found, 50)
+                else:
+                    candidates = [MANUAL / path, file.parent / path, TOP / path, *(page for page in pages if page.name == path)]
+                count += 1
+                if not any(leads_somewhere(target, anchor) for target in candidates):
+                    faults.append(f"{file}: {whole}#{anchor}")
+        self.assertGreater(count, 50)
+        self.assert_none(faults)
+
+    def test_man_pages_that_are_named_are_built(self):
+        built = set(re.findall(r"from_\w+\(([\w.-]+) (\d)", (TOP / "deploy/CMakeLists.txt").read_text()))
+        named = {(file, *page) for file, text in text_files().items() if TOP / "tests" not in file.parents
+                 for page in re.findall(r"(enfilade[\w.-]*)\((\d)\)", text) + re.findall(r"\.Xr (enfilade\S*) (\d)", text)}
+        self.assertGreater(len(named), 10)
+        self.assert_none([f"{file}: {name}({number})" for file, name, number in sorted(named) if (name, number) not in built])
+
+    def test_the_lengths(self):
+        for name, pages, limit in (("guides", GUIDES, 35000), ("reference", REFERENCE, 25000), ("README.md", [TOP / "README.md"], 700)):
+            with self.subTest(name):
+                self.assertLessEqual(sum(len(page.read_text().split()) for page in pages), limit, "words, as `wc -w` counts them")
+
+    def only_on(self, allowed, pattern):
+        """The programs' output, in ```text blocks, is not searched."""
+        self.assertRegex((MANUAL / allowed).read_text(), pattern)
+        self.assert_none([f"{page}: {words}" for page in GUIDES if page.name != allowed
+                          for words in re.findall(pattern, re.sub(r"\s+", " ", without_blocks(page.read_text(), "text")))])
+
+    def test_only_the_guide_on_upgrading_names_releases_and_levels(self):
+        self.only_on("upgrading.md", RELEASE_OR_LEVEL)
+
+    def test_only_the_guide_for_air_gapped_sites_uses_the_file_based_commands(self):
+        self.only_on("air-gapped.md", FILE_BASED)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,83 @@
+#!/usr/bin/python3 -B
+# reference: rewrites those parts of deploy/manual/reference that the sources determine.
+"""Run it after you have changed an error, a limit, a metric or an alert. The test `manual.pages` fails until you have.
+
+Cells that the sources do not determine, such as the remedy for an error, are kept. Write them in the page."""
+import pathlib
+import re
+from collections.abc import Callable
+
+import limits
+import yaml  # type: ignore
+
+TOP = pathlib.Path(__file__).resolve().parents[2]
+REFERENCE = TOP / "deploy/manual/reference"
+Rows = list[list[str]]
+
+
+def find_table(text: str, heading: str) -> re.Match[str]:
+    """Group 1 holds the rows of the first table below the heading that begins with these words."""
+    found = re.search(rf"(?m)^## {re.escape(heading)}.*\n(?:(?!#).*\n)*?\|-.*\n((?:\|.*\n)*)", text)
+    if found is None:
+        raise ValueError(f"no table below the heading '{heading}'")
+    return found
+
+
+def read_table(text: str, heading: str) -> Rows:
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in find_table(text, heading)[1].splitlines()]
+
+
+def with_table(text: str, heading: str, rows: Rows) -> str:
+    start, end = find_table(text, heading).span(1)
+    lines = ["|" + "".join(f" {cell} |" if cell else " |" for cell in row) + "\n" for row in rows]
+    return text[:start] + "".join(lines) + text[end:]
+
+
+def errors_page(text: str) -> str:
+    """The name, exit code, retry and meaning of each error come from ERR_TABLE."""
+    header = (TOP / "common/base/err.h").read_text()
+    exit_codes = re.findall(r"EXIT_(\w+) = ([1-9])", header)
+    errors = re.findall(r'X\((\w+), \d+, (\w+), (\w+),[\s\\]*"(.*)"\)', header)
+    remedies = {row[0]: row[-1] for _, number in exit_codes for row in read_table(text, f"Exit code {number}")}
+    for kind, number in exit_codes:
+        rows = []
+        for name, advice, _, meaning in sorted(error for error in errors if error[2] == kind):
+            cell = f"`{name.lower().replace('_', '-')}`"
+            if not remedies.get(cell):
+                raise ValueError(f"errors.md needs a row for {cell} whose last cell says what to do")
+            retry = "no" if advice == "NEVER" else advice.lower()
+            rows.append([cell, retry, f"{meaning[0].upper()}{meaning[1:]}.", remedies[cell]])
+        text = with_table(text, f"Exit code {number}", rows)
+    return text
+
+
+def limits_page(text: str) -> str:
+    return with_table(text, "All limits", limits.with_current_numbers(read_table(text, "All limits")))
+
+
+def alert_section(rule: dict[str, object]) -> str:
+    """The annotations name a page by its file, relative to the manual. That becomes a link."""
+    annotations, labels = rule["annotations"], rule["labels"]
+    assert isinstance(annotations, dict) and isinstance(labels, dict)
+    delay = f"after {rule['for']}" if "for" in rule else "at once"
+    advice = re.sub(r"(?:reference/)?([\w-]+)\.md(?:#[\w-]+)?", r"[\1](../\g<0>)", f"{annotations['description']} {annotations['action']}")
+    return f"\n### {rule['alert']}\n\n*{labels['severity'].capitalize()}, {delay}.* {advice.replace('../reference/', '')}\n"
+
+
+def metrics_page(text: str) -> str:
+    """The series come from their HELP lines, and the alerts, which end the page, from alerts.yml."""
+    source = (TOP / "node/metrics/prometheus.c").read_text()
+    labels = {row[0]: row[1] for row in read_table(text, "Series")}
+    rows = []
+    for name, literals in re.findall(r'(?:gauge|counter|family)\(\s*out,(?: "histogram",)? "(\w+)",((?:\s*"[^"]*")+)\)', source):
+        rows.append([f"`{name}`", labels.get(f"`{name}`", ""), "".join(re.findall(r'"([^"]*)"', literals))])
+    rules = yaml.safe_load((TOP / "deploy/monitoring/alerts.yml").read_text())["groups"][0]["rules"]
+    before_alerts = with_table(text, "Series", rows).partition("\n### Enfilade")[0]
+    return before_alerts + "".join(alert_section(rule) for rule in rules)
+
+
+PAGES: dict[str, Callable[[str], str]] = {"errors.md": errors_page, "limits.md": limits_page, "metrics.md": metrics_page}
+
+if __name__ == "__main__":
+    for page, rewrite in PAGES.items():
+        (REFERENCE / page).write_text(rewrite((REFERENCE / page).read_text()))
