@@ -85,16 +85,22 @@ struct adding {
     int rc;
 };
 
+int envelope_index_add_document(struct envelope_index *p, struct document *envelope, struct err *err)
+{
+    const struct envelope_index_entry item = {
+        .header = header_of(envelope), .note_len = envelope->note.len, .held = envelope};
+    TRY(add_item(p, &item, err));
+    (void)document_ref(envelope);
+    return 0;
+}
+
 static void add_held(void *arg, struct document *d)
 {
     struct adding *a = arg;
     const char *policy = a->index->policy;
     if (a->rc != 0 || d->type != DOCUMENT_ENVELOPE || (policy != NULL && strcmp(d->envelope.policy_name, policy) != 0))
         return;
-    a->rc = add_item(
-        a->index, &(struct envelope_index_entry){.header = header_of(d), .note_len = d->note.len, .held = d}, a->err);
-    if (a->rc == 0)
-        (void)document_ref(d);
+    a->rc = envelope_index_add_document(a->index, d, a->err);
 }
 
 /* These keys come before the shares, so reading them costs a tenth of a full parse. */

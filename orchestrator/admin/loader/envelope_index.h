@@ -54,6 +54,8 @@ MUST_CHECK int envelope_index_add(struct envelope_index *p, const struct loader 
 /* Adds a path that the user named: a file, or a directory with its `envelopes`. A damaged file is an error, except
  * in `envelopes`. */
 MUST_CHECK int envelope_index_add_path(struct envelope_index *p, const char *path, struct err *err);
+/* Adds a verified envelope, and takes a reference to it. Errors: ERR_FULL, ERR_NOMEM. */
+MUST_CHECK int envelope_index_add_document(struct envelope_index *p, struct document *envelope, struct err *err);
 
 /* Visits the current envelope of each id and owner, ordered by id, if `wants` is NULL or accepts it. The owners'
  * records among the files and on the verifier's shelf count (secret_state.h), except with visits_older.

@@ -22,7 +22,7 @@
  * The remote logs in with the first of these: opened_key, key, the configuration's key, or a login from the control
  * socket of a node in the configuration's `nodes`. With only an invitation it does not log in, has no cache, and can
  * use only remote_sync (roots and roster) and the items under request/. With an invitation and opened_key
- * it logs in, and can reserve, publish envelopes and use items. */
+ * it logs in, and can sync, reserve, fetch and publish envelopes, and use items. */
 struct remote_source {
     const char *config; /* the path of a connected client.yaml */
     const struct invitation *invitation;

@@ -194,6 +194,8 @@ static int complete_parts(void *remote, const struct document *d)
         for (size_t i = 0; i < r->count; i++)
             if (r->nodes[i]->view != NULL && remote_view_lists(r->nodes[i], d->hash) == (pass == 0))
                 fetch_parts_from(r, r->nodes[i], d);
+    if (r->config == NULL) /* there is no cache */
+        return parts_is_complete(d->parts) ? 0 : ERR_DOCUMENTS;
     return parts_save(d->parts, r->config->documents, now_ms(), NULL);
 }
 

@@ -167,6 +167,8 @@ static void shorten_chain(struct remote *r)
 
 static int repin(struct remote *r, struct err *err)
 {
+    if (r->config == NULL)
+        return 0;
     TRY(leave_founding_root(r, err));
     shorten_chain(r);
     return 0;
@@ -212,7 +214,7 @@ int remote_sync(struct remote *r, struct err *err)
 {
     struct census census = {.confirming = 0};
     bool waits_for_all = false;
-    if (r->config == NULL)
+    if (r->config == NULL && r->key == NULL)
         return sync_without_login(r, err);
     TRY(remote_connection_prepare_login(r, err));
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {

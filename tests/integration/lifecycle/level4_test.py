@@ -50,8 +50,7 @@ class Upgrade(unittest.TestCase):
 
     def reseal_all(self):
         w, home = self.w, self.w.home("frank")
-        w.on("frank", "recover", "export", "current")
-        w.on("web-1", "reseal", "--owner-key", home / ".config/enfilade/key.pem", "--out", home / "next", "--all", "--publish", home / "current")
+        w.on("web-1", "reseal", "--owner-key", home / ".config/enfilade/key.pem", "--out", home / "next", "--all", "--publish")
 
     def raise_level(self, **how):
         return self.w.on("c1", "document", "status", "--level", 4, **how)

@@ -253,7 +253,10 @@ const struct command command_node_backup = {
     HOST_COMMAND(backup_options),
     .description = "The backup has the configuration, the PIN, SoftHSM's tokens and the network's data, which is all "
                    "documents, envelopes, large values and collateral. It does not include the log, which the mirrors "
-                   "have. DIR must be new, and is not encrypted. The node keeps running.",
+                   "have. DIR must be new, and is not encrypted. The node keeps running.\n\n"
+                   "The backup has the host's status key, if there is one. It lacks systemd drop-ins, and the module, "
+                   "settings and keys of any other HSM. With --data-only, what the nodes have deleted leaves DIR a "
+                   "week later.",
     .example = "enfilade node backup --data-only /mnt/enfilade",
     .run = run_backup,
 };

@@ -104,7 +104,9 @@ const struct command command_node_consent = {
     .description =
         "`enfilade repair` needs this from the operators of the surviving members. Get each NAME=FINGERPRINT from that "
         "node's operator over a second channel. Given only a NAME, the command prints the roster's fingerprint to "
-        "compare, and changes nothing. Without options, it lists the consents of this node.",
+        "compare, and changes nothing. Without options, it lists the consents of this node.\n\n"
+        "Consent to a successor for only one node at a time. Withdrawing a consent does not take back shares that have "
+        "moved. tokend keeps the consents in its consent_dir, which no backup includes.",
     .example = "enfilade node consent --replace n2 --successor \"n5=$fingerprint\"",
     .run = run,
 };

@@ -322,7 +322,10 @@ const struct command command_node_restore = {
     .description =
         "The node keeps its name and its shares. A new identity key locks out every other copy of it.\n\n"
         "A node that joined with an invitation asks the nodes in its backup for the current documents, and continues "
-        "like `node join`. It needs an INVITATION only if none of those answers. Any other node needs --documents.",
+        "like `node join`. It needs an INVITATION only if none of those answers. Any other node needs --documents.\n\n"
+        "The HSM must allow key generation, and the old address must not answer. A backup has no store, so every "
+        "mirror must be up to return the log. The node has then lost its salts, and counts each lost grant against "
+        "every quota. The store from `node move` can be used only until a restore of it has been admitted.",
     .example = "enfilade node restore /root/n1.backup --address 10.0.0.21:7600",
     .run = run,
 };

@@ -147,7 +147,9 @@ static int run_keys(void *arguments, struct operands operands, struct err *err)
 const struct command command_node_rotate_keys = {
     HOST_COMMAND(options),
     .description = "The node keeps running. Once its new entry is admitted, secrets are sealed to the new key, and the "
-                   "old keys serve until `enfilade node retire-keys`.",
+                   "old keys serve until `enfilade node retire-keys`. The HSM needs room for three more keys. "
+                   "The ML-KEM key and the owners' keys in the HSM do not change. If the node has a key attestation, "
+                   "run `enfilade node attest` for the new keys, such as seal-2, and have that entry admitted.",
     .example = "enfilade node rotate keys",
     .run = run_keys,
 };

@@ -302,7 +302,12 @@ static const char description[] =
     "runs until SIGTERM or SIGINT.\n"
     "\n"
     "Several hosts may run it, each with its own status key. One of them is active, and another takes over about ten "
-    "seconds after that one is lost. With a key that the root does not have yet, it waits for the change that adds it.";
+    "seconds after that one is lost. With a key that the root does not have yet, it waits for the change that adds "
+    "it.\n"
+    "\n"
+    "`systemctl status enfilade-signer` shows \"active\", \"standby\", or why the service does not sign: it reaches no "
+    "majority of the nodes, the root lacks its key, or its clock is more than two minutes off. It listens on no port, "
+    "and its key must work without a person.";
 
 const struct command command_signer = {
     COMMAND_OPTIONS(struct arguments, options),

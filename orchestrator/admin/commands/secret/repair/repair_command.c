@@ -269,7 +269,15 @@ static const struct command_option options[] = {
 static const char description[] =
     "The command needs no owner key and opens no secret. The policy must allow repair, and the operators of the "
     "members must consent on their own hosts. It prints what they must run, and lists what it cannot repair. It keeps "
-    "no state, so you can interrupt it and run it again.";
+    "no state, so you can interrupt it and run it again.\n"
+    "\n"
+    "It sees only envelopes that the nodes hold, including removed and withdrawn versions. While workloads use a "
+    "token, a repair takes about a tenth of its time.\n"
+    "\n"
+    "--json prints `dry_run`, `needs_level`, `envelopes`, and the number of shares for each outcome: `repaired`, "
+    "`waiting`, `failed`, `impossible` and `needs_consent`. The list `consents` has `node`, `operator`, `replaced`, "
+    "`successor` and `command`. The list `shares` has the waiting, failed and impossible ones, with `outcome`, `id`, "
+    "`secret`, `generation`, `owner`, `owner_name`, `stage`, `node`, `code` and `reason`.";
 static const char exit_codes[] = "0 nothing is left to repair, 1 internal, 2 usage, 3 consent is missing, a waiting "
                                  "time runs, or a share cannot be repaired, 4 a node has failed.";
 

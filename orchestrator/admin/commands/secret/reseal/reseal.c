@@ -4,6 +4,7 @@
 #include "orchestrator/admin/commands/secret/reseal/next_generation.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
@@ -94,10 +95,41 @@ static int count_job(void *arg, const struct indexed_envelope *e, struct err *er
     return 0;
 }
 
+static int on_fetched(void *index, struct document *envelope, struct err *err)
+{
+    return envelope_index_add_document(index, envelope, err);
+}
+
+/* The configuration is a workload's, so the owner's key logs in at the nodes that this workload knows. */
+static int connect_as_owner(struct batch *b, struct err *err)
+{
+    struct invitation invitation;
+    const struct remote_source source = {.invitation = &invitation, .opened_key = &b->owner, .is_quiet = b->json};
+    TRY(open_new(cli_config(b->config), &b->e, err));
+    TRY(invitation_from_shelf(depot_shelf(b->e->depot), &invitation, err));
+    TRY(remote_open(&source, &b->remote, err));
+    return remote_sync(b->remote, err);
+}
+
+static int fetch_own_envelopes(struct batch *b, struct err *err)
+{
+    struct remote_envelopes list;
+    TRY(connect_as_owner(b, err));
+    int rc = remote_envelopes_list(b->remote, b->owner.signer.public, NULL, &list, err);
+    if (rc == 0)
+        rc = remote_batches_fetch(b->remote, list.at, list.count, on_fetched, &b->envelopes, err);
+    remote_envelopes_done(&list);
+    if (rc == 0 && b->envelopes.count == 0)
+        return err_set(err, ERR_USAGE, "the nodes have no secret of %s; give the envelopes as files", b->owner_key);
+    return rc;
+}
+
 /* All envelopes are read before the first is opened, so that a mistake shows at once and not after hours. */
 static int read_jobs(struct batch *b, struct err *err)
 {
     b->envelopes.is_quiet = b->json;
+    if (b->inputs.count == 0)
+        TRY(fetch_own_envelopes(b, err));
     for (size_t i = 0; i < b->inputs.count; i++)
         TRY(envelope_index_add_path(&b->envelopes, b->inputs.at[i], err));
     TRY(envelope_index_each(&b->envelopes, NULL, count_other, count_job, b, err));
@@ -304,19 +336,26 @@ static const char description[] =
     "The command opens this owner's envelopes with ordinary walks, and seals each one again for the current roster as "
     "its next generation. Members that were removed or revoked are replaced, and members with new keys get new shares. "
     "Exposed envelopes, which `network status` lists, get shares that are bound to their template. Run the command "
-    "where the policies allow a workload to open the envelopes. It is safe to run again after an interruption.\n"
+    "where the policies allow a workload to open the envelopes. The walks count against quotas.\n"
     "\n"
+    "A reseal keeps the name, the thresholds, the expiry and a pinned measurement, and never changes which value is "
+    "current. An envelope whose members stay is skipped, unless it is exposed or has other recovery keys than its "
+    "policy. A node of profile 4 replaces a node of another profile only if --replace names it.\n"
+    "\n"
+    "After an interruption, run the command again with the same --out. Another directory could get a second envelope "
+    "with the same number, which the nodes refuse. Withdraw the old versions once the new ones open.\n"
+    "\n"
+    "Without operands, the command fetches the owner's current envelopes from the nodes. "
     "A DIR may hold any number of envelopes, and its subdirectory `envelopes` is included. The list of operations in "
     "client.yaml is not used. With --json, the command prints one object per line for each envelope.";
 
 const struct command command_reseal = {
-    .operands = "--owner-key KEY --out DIR FILE|DIR...",
-    .operands_min = 1,
+    .operands = "--owner-key KEY --out DIR [FILE|DIR...]",
     .operands_max = OPERANDS_ANY,
     COMMAND_OPTIONS(struct batch, options),
     .description = description,
     .notes = USER_KEY_HELP,
-    .example = "enfilade reseal --owner-key owner.pem --out resealed --replace n4=n5 envelopes",
+    .example = "enfilade reseal --owner-key owner.pem --out resealed --replace n4=n5 --publish",
     .exit_codes = "0, or the highest one among the envelopes that failed. The command continues after a failure.",
     .locks_memory = true,
     .run = run,
