@@ -1,5 +1,5 @@
 # docker-compose.yml: the example network. Run docker/up, which also gives out the invitation and has the first change signed.
-# For docker-compose 1.29 and compose v2. deploy/manual/containers.md explains the containers and their volumes.
+# For docker-compose 1.29 and compose v2. docker/README.md explains the containers and their volumes.
 #
 #   stage gate: 1 of n1 n2      stage vault: 2 of n3 n4 n5      stage final: 1 of n6 n7      c1: documents
 

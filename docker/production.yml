@@ -1,5 +1,5 @@
 # production.yml: one host of a network, either an HSM node or a configuration server. For docker-compose 1.29 and compose v2.
-# Copy it to a directory of its own as docker-compose.yml, and put the variables into .env there. deploy/manual/containers.md has the steps.
+# Copy it to a directory of its own as docker-compose.yml, and put the variables into .env there. docker/README.md has the steps.
 
 x-confined: &confined
   image: ${ENFILADE_IMAGE:-enfilade:local}

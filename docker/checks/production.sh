@@ -1,4 +1,4 @@
-# production.sh: follows deploy/manual/containers.md with one host of production.yml, which joins the example network as n8.
+# production.sh: follows docker/README.md with one host of production.yml, which joins the example network as n8.
 # shellcheck shell=bash disable=SC2154,SC2016 # docker/test sets the names; the containers' shells expand what is in single quotes
 
 host_project=$COMPOSE_PROJECT_NAME-host

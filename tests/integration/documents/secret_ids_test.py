@@ -9,13 +9,13 @@ import testnet
 from world import BIN, TOP, execute, until
 
 
-def manual_seal(page, heading):
+def manual_seal(heading):
     """The words of the first `enfilade seal` below a heading."""
-    text = (TOP / f"deploy/manual/{page}.md").read_text().split(f"## {heading}\n")[1].replace("\\\n", " ")
+    text = (TOP / "deploy/manual/air-gapped.md").read_text().split(f"## {heading}\n")[1].replace("\\\n", " ")
     return shlex.split(re.search(r"^enfilade (seal .*)$", text, re.M)[1])
 
 
-FIRST, REPLACE = manual_seal("start", "Seal and open"), manual_seal("offline", "Replace a secret")
+FIRST, REPLACE = manual_seal("Seal a secret"), manual_seal("Replace a secret")
 
 
 class SecretIds(unittest.TestCase):

@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 # level4_test: a network that release 0.3 set up is upgraded node by node, downgraded, upgraded again and raised to level 4.
+import concurrent.futures
+import contextlib
 import json
 import os
+import threading
 import unittest
 from unittest import mock
 
@@ -10,7 +13,7 @@ import releases
 import world
 from world import until
 
-NODES = ("n1", "n2", "n3", "c1")
+NODES = ("n1", "n2", "n3", "n4", "c1")
 VALUES = {"shop/small": "open sesame", "shop/large": "0123456789abcdef" * 8192}
 
 
@@ -21,7 +24,7 @@ class Upgrade(unittest.TestCase):
     def setUpClass(cls):
         cls.old, cls.new = releases.programs("33929de"), world.BIN.resolve()
         with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
-            w = cls.w = founded.Founded("level4", 3, tpm=False)
+            w = cls.w = founded.Founded("level4", tpm=False)
             cls.addClassCleanup(w.close)
             for name, value in (VALUES | {"shop/removed": "gone"}).items():
                 w.on("frank", "secret", "put", name, stdin=value.encode())
@@ -48,9 +51,31 @@ class Upgrade(unittest.TestCase):
             done = self.run_with(programs, "web-1", "secret", "get", "shop/removed", code=None)
             self.assertEqual((done.code != 0, done.out), (True, ""))
 
+    @contextlib.contextmanager
+    def workloads_opening(self):
+        """Workloads of both releases open a secret again and again, also after the block. Every attempt must succeed."""
+        stop = threading.Event()
+
+        def keep_opening():
+            is_last = False
+            while not is_last:
+                is_last = stop.wait(0.3)
+                for programs in (self.old, self.new):
+                    done = world.execute([programs / "enfilade", "secret", "get", "shop/small"], self.w.env_of("web-1"), 60)
+                    self.assertEqual((done.code, done.out), (0, VALUES["shop/small"]), f"{programs}: {done.err}")
+        with concurrent.futures.ThreadPoolExecutor(1) as threads:
+            job = threads.submit(keep_opening)
+            try:
+                yield
+            finally:
+                stop.set()
+        job.result()
+
     def reseal_all(self):
+        """The workload has no envelope files, so the command must fetch them."""
         w, home = self.w, self.w.home("frank")
         w.on("web-1", "reseal", "--owner-key", home / ".config/enfilade/key.pem", "--out", home / "next", "--all", "--publish")
+        self.assertEqual(len(list((home / "next").glob("*.note"))), 3, "every secret but the removed one")
 
     def raise_level(self, **how):
         return self.w.on("c1", "document", "status", "--level", 4, **how)
@@ -65,13 +90,14 @@ class Upgrade(unittest.TestCase):
             self.replace(node, self.old)
         self.assert_both_releases_open(VALUES | {"shop/later": "later"})
 
-    def test_2_the_level_waits_for_the_last_node(self):
-        for node in NODES[1:]:
-            self.replace(node, self.new)
-        self.assert_both_releases_open(VALUES)
-        self.assertIn("an older release runs on n1", self.raise_level(code=3).err)
-        self.replace("n1", self.new)
-        self.raise_level()
+    def test_2_workloads_open_throughout_and_the_level_waits_for_the_last_node(self):
+        with self.workloads_opening():
+            for node in NODES[1:]:
+                self.replace(node, self.new)
+            self.assert_both_releases_open(VALUES)
+            self.assertIn("an older release runs on n1", self.raise_level(code=3).err)
+            self.replace("n1", self.new)
+            self.raise_level()
         self.assert_both_releases_open(VALUES)
 
     def test_3_a_secret_of_the_old_release_is_removed_and_restored(self):

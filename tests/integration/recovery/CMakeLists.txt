@@ -1,4 +1,4 @@
-# Recovery keys, and the procedures of the manual's page on disasters.
+# Recovery keys, and the procedures of the manual's page on emergencies.
 enf_test(recovery.commands PYTHON commands_test.py TIMEOUT 400)
 if(NOT SANITIZE)
   foreach(drill lost_region lost_stage all_nodes_lost departed_owner)

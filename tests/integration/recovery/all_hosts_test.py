@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# all_hosts_test: the network of setup.md is backed up, loses every host, and opens its secrets again by disasters.md alone.
+# all_hosts_test: the network of setup.md is backed up, loses every host, and opens its secrets again by the manual alone.
 """The test does only what the page's prose says. It has no systemd, so it runs the timer's command itself. The backups with keys are older than
 the secrets, the data backup is older than the last change, every address changes, and the status has expired."""
 import json
@@ -57,14 +57,14 @@ class AllHosts(unittest.TestCase):
 
     def test_all_hosts_lost(self):
         net = self.net
-        with_keys, timer = blocks_of("Back up")
-        caches, restore, plan, sign, reconnect = blocks_of("All hosts or a majority are lost")
+        [with_keys], [timer] = blocks_of("Back up", "nodes"), blocks_of("7. Schedule the backups", "setup")
+        caches, restore, plan, sign, reconnect = blocks_of("Most or all hosts are lost")
         net["bob"].run("cp -r ~/.config/enfilade copy")  # it still pins the founding root
         self.follow(with_keys)
         large, old_large = self.put_large("shop/large"), self.put_large("shop/newer")
         net.do("frank", "secret put shop/removed", stdin=b"removed")
         net.do("frank", "secret rm shop/removed --yes", seconds=90)
-        self.follow(timer)
+        self.follow(timer.replace("# on c1", "# on c1, n1"))
         self.assertRegex(net.do("carol", "network status", code=None).out, r"Last backup: \d+ minutes? ago")
 
         # The workload and the auditor see versions and log entries that no backup has.

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# disasters_test: the network of setup.md gets through each disaster by the commands of disasters.md.
+# disasters_test: the network of setup.md gets through each disaster by the commands of the manual.
 """Each drill builds its own network, so run one at a time. The test does only what the page's prose says: it edits files and carries them."""
 import json
 import re
@@ -14,8 +14,8 @@ HOLDERS = ("rita", "sam", "tom")
 KEY_LINE = r"(?m)^    - \{name: (\w+), key: .*\}$"
 
 
-def blocks_of(heading):
-    section = (TOP / "deploy/manual/disasters.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+def blocks_of(heading, page="emergencies"):
+    section = (TOP / f"deploy/manual/{page}.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"(?ms)^```[a-z ]+\n(.*?)^```$", section)
 
 
@@ -24,11 +24,12 @@ class Disasters(unittest.TestCase):
         self.net, self.fingerprint = setup_page.Network(), ""
         for number, name in enumerate(HOLDERS, 150):
             self.add(name, number)
-        keys, policy, change, copies = blocks_of("Prepare for repair and recovery")
+        keys, policy, copies = blocks_of("Recovery keys")
         lines = {line[1]: line[0] for line in re.finditer(KEY_LINE, self.follow(keys))}
         self.net["c1"].run("cat >>policies/frank.yaml", stdin=re.sub(KEY_LINE, lambda line: lines[line[1]], policy).encode())
-        self.assertIn("any 2 of the recovery keys rita, sam, tom", self.follow(change))
+        self.assertIn("any 2 of the recovery keys rita, sam, tom", self.change("alice", "bob", "frank"))
         self.follow(copies)
+        self.net.do("n4", "node backup keys")
         self.net.invitation = self.net.do("carol", "invite").out.strip()
 
     def add(self, name, number, package="enfilade"):
@@ -42,12 +43,15 @@ class Disasters(unittest.TestCase):
                 for line in lines.splitlines():
                     words = {"INVITATION": self.net.invitation, "CHANGE": self.net.change, "HOLDER": name, "FINGERPRINT": self.fingerprint}
                     line = re.sub("|".join(words), lambda word, words=words: words[word[0]], line)
-                    if " enroll " in line:
-                        config = self.net[name].run("cat /etc/enfilade/client.yaml").out
-                        line = line.replace("device:/dev/tpmrm0", re.search(r'swtpm:[^\s"}]+', config)[0])
                     stdin = VALUE.encode() * (" put " in line and "<" not in line)
                     said += self.net.notice(self.net[(cast or {}).get(name, name)].run(line, code=code, stdin=stdin, seconds=90)).out
         return said
+
+    def change(self, *signers, options=""):
+        """Plans and signs what the network file says. Returns the description."""
+        described = self.net.do("c1", f"plan network.yaml {options}", seconds=90).out
+        self.net.sign(*signers)
+        return described
 
     def carry(self, source, path, target):
         packed = self.net[source].run(f"tar -c -C $(dirname {path}) $(basename {path}) | base64").out
@@ -59,18 +63,17 @@ class Disasters(unittest.TestCase):
                        removed=[f"node/{name}" for name in remove])
 
     def fix_members(self):
-        """`secret put` chooses the members freely, but the page's examples have n1 and n2 in one stage, and n3 and n4 in the other."""
+        """`secret put` chooses the members freely, but the drills need n1 and n2 in one stage, and n3 and n4 in the other."""
         self.net["c1"].run(r"sed -i -e '/name: gate/a\    operators: [alice, bob]' "
                            r"-e '/name: vault/a\    operators: [carol, frank]' policies/frank.yaml")
-        self.net.do("c1", "plan network.yaml --allow-outage")
-        self.net.sign("alice", "bob", "frank")
+        self.change("alice", "bob", "frank", options="--allow-outage")
         self.net.do("frank", "secret put shop/db", stdin=VALUE.encode())
 
     def assert_opens(self):
         until(lambda: self.net.opens().out == VALUE, 20, "the workload opens the secret")
 
     def recover(self, requester):
-        request, contribute, combine = blocks_of("All nodes and their backups are lost")
+        request, contribute, combine = blocks_of("Recover without nodes")
         self.fingerprint = self.follow(request, cast={"carol": requester}).split()[-1]
         for holder in ("rita", "tom"):
             self.carry(requester, "request/request.txt", holder)
@@ -80,7 +83,7 @@ class Disasters(unittest.TestCase):
         self.follow(combine, cast={"carol": requester})
 
     def test_lost_region(self):
-        join, change, repair = blocks_of("A lost region")
+        [join], (_, change, repair) = blocks_of("Add a node", "nodes"), blocks_of("Replace a node", "nodes")
         self.fix_members()
         self.net.do("frank", "secret withdraw shop/db --before 3", seconds=90)  # a stage of those versions may lie wholly in the region
         self.net["frank"].power_off()
@@ -88,6 +91,7 @@ class Disasters(unittest.TestCase):
             self.net[lost].power_off()
             self.add(name, number, "enfilade-node")
         self.follow(join)
+        self.follow(join.replace("n5", "n6").replace(".15:", ".16:").replace("bob", "frank"))
         self.edit(remove=("n2", "n4"), nodes=("n5", "n6"))
         self.follow(change)
         self.assert_opens()
@@ -104,26 +108,25 @@ class Disasters(unittest.TestCase):
             self.net.do(survivor, "node start", seconds=90)
 
     def test_lost_stage(self):
-        lift, restore, change = blocks_of("A lost stage")
+        lift, restore = blocks_of("A lost stage")
         self.fix_members()
         self.add("n4-new", 24, "enfilade-node")
-        self.carry("n4", "backup-n4", "n4-new")
+        self.carry("n4", "keys", "n4-new")
         for _ in range(4):  # entries that the backup lacks
             self.assert_opens()
         for name in ("n3", "n4"):
             self.net[name].power_off()
         self.edit(remove=("n3", "n4"))
-        self.net.do("c1", "plan network.yaml --allow-outage")
-        self.net.sign("alice", "bob")
+        self.change("alice", "bob", options="--allow-outage")
         self.assertEqual(self.net.opens().out, "")
-        self.assertIn("--lift-revocation n4", self.net.do("n4-new", "node restore backup-n4", code=2).err)
+        self.assertIn("--lift-revocation n4", self.net.do("n4-new", "node restore keys", code=2).err)
 
         self.follow(lift)
         self.assertIn("has no revoked node 'n4'", self.net.do("alice", "plan --lift-revocation n4 --dry-run", code=2).err)
         self.assertIn("node n3", self.net.do("alice", "plan --lift-revocation n3 --dry-run").out, "the other revocation stays")
         self.follow(restore)
         self.edit(nodes=("n4",))
-        self.follow(change)
+        self.change("alice", "bob", options="--allow-outage")
         self.assert_opens()
         self.net.do("carol", "audit verify", seconds=90)  # a fork would make it fail
         self.assertRegex(self.net["n4-new"].run("cat /var/log/enfilade*node*").out, r"restored entries 0 to \d+ from n[12]")
@@ -142,21 +145,20 @@ class Disasters(unittest.TestCase):
         self.assertEqual(self.net["carol"].run("sha256sum <recovered/shop/large@1").out, large)
 
     def test_departed_owner(self):
-        connect, change, store, halt = blocks_of("A departed owner")
+        connect, store = blocks_of("Replace an owner", "changes")
         self.add("heidi", 160)
         with Opening(self.net):
             self.follow(connect)
             old_key = re.search(r'name: frank, key: "?([^\s"}]+)', self.net.described)[1]
             described = re.sub(r".*name: frank,.*", lambda _: self.net.rows["heidi", "key"], self.net.described)
             self.net.write(described.replace("holder: frank", "holder: heidi"), removed=[f"key/{old_key}"])
-            self.follow(change)
-            self.net.invitation = self.net.do("carol", "invite").out.strip()
+            self.change("alice", "bob", "heidi")
             self.net.do("heidi", "recover export copies")
             self.recover("heidi")
-            self.follow(store)
+            self.follow(store.replace("put shop/db", "put shop/db <recovered/shop/db@2"))
             self.net["c1"].run("rm policies/frank.yaml")
             self.net.write(self.net.described, removed=["policy/frank"])
-            self.follow(halt)
+            self.change("alice", "bob", options="--allow-outage")
         self.net.do("frank", "secret put shop/db", stdin=b"from the departed owner", code=None)
         self.assertEqual(self.net.opens().out, VALUE)
         self.net.do("heidi", "secret put shop/db", stdin=b"a new value")

@@ -22,7 +22,7 @@ clevis-encrypt-enfilade '{"secret": "disk"}' 2>&1 | grep client.yaml || test "${
 test -x /lib/cryptsetup/scripts/decrypt_enfilade
 test -x /usr/lib/enfilade/clevis/clevis-luks-list
 S
-blocks packages Install | on fresh
+on fresh <<<'apt-get install ./enfilade_*.deb ./enfilade-node_*.deb'
 on fresh <<'S'
 for unit in enfilade-{node,tokend}; do
     test "$(stat -c '%a %U %G' /var/lib/$unit)" = "700 $unit enfilade"

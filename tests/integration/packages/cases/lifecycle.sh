@@ -1,15 +1,32 @@
 # shellcheck shell=bash disable=SC2154
-# lifecycle.sh: the commands of deploy/manual/lifecycle.md as they stand, on hosts under systemd.
-# The host `a` is signer, workload and node n1.
+# lifecycle.sh: adds, rotates, moves, restores and replaces nodes with files, on hosts under systemd.
+# The host `a` is signer, workload and node n1. /srv/transfer stands for the files that people carry.
 
-page() { # HOST HEADING [SED]
-    { echo "root_hash=$root_hash" && blocks lifecycle "$2" | sed "${3:-}"; } | on "$1"
+entry='--documents /srv/transfer/documents --out /srv/transfer/node.entry'
+
+join_node() { # HOST ARGUMENTS
+    on "$1" <<<"enfilade node join $2 --root-hash $root_hash $entry"
+}
+
+restore() { # HOST
+    on "$1" <<<"enfilade node restore /srv/transfer/n2 --address 10.0.0.22:7600 $entry"
+}
+
+change_roster() { # COMMAND
+    on a <<H
+enfilade node $1 --config operator.yaml --keys keys
+cp -r documents /srv/transfer/
+H
+}
+
+start() { # HOST
+    on a <<<'enfilade node start --documents /srv/transfer/documents'
+    on "$1" <<<'enfilade node start --documents /srv/transfer/documents'
 }
 
 admit() { # HOST
-    page a Admit
-    page a Start
-    page "$1" Start
+    change_roster 'admit /srv/transfer/node.entry'
+    start "$1"
 }
 
 holds() {
@@ -79,42 +96,41 @@ H
 root_hash=$(on a <<<'enfilade document show --hash documents/root.note')
 admit a
 
-page b 'Add a node'
+join_node b 'n2 --address 10.0.0.12:7600 --region east --operator op2'
 admit b
 seal 1 n2
 holds
 
-page b 'Rotate keys'
+on b <<H
+enfilade node rotate pin
+enfilade node rotate mirror $entry
+H
 admit b
 holds
 
-page b 'Move a node'
+on b <<<'enfilade node move /srv/transfer/n2'
 on b <<<'! systemctl start enfilade-node'
-page c Restore
+restore c
 admit c
 holds
 
 on c <<<'rm -r /srv/transfer/n2'
-page c 'Back up'
+on c <<<'enfilade node backup /srv/transfer/n2'
 erase c
-page c Restore
+restore c
 admit c
 holds
 
 erase c
-page c 'Add a node' 's/n2/n3/; s/0\.12:/0.22:/'
-page a 'Replace a dead node' 's/--replace n2/& --lose-secrets/' # n2 was alone in its stage
-on a <<'H'
-enfilade node remove n2 --lose-secrets --config operator.yaml --keys keys
-cp -r documents /srv/transfer/
-H
-page a Start
-page c Start
+join_node c 'n3 --address 10.0.0.22:7600 --region east --operator op2'
+change_roster 'admit /srv/transfer/node.entry --replace n2 --lose-secrets' # n2 was alone in its stage
+change_roster 'remove n2 --lose-secrets'
+start c
 seal 2 n3
 holds
 
 erase b
-page b 'Add a configuration server'
+join_node b 'c1 --role config --address 10.0.0.10:7600 --region west --operator op1'
 admit b
 on b <<<'enfilade node rotate identity --out /srv/transfer/node.entry'
 admit b

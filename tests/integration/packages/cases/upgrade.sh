@@ -36,7 +36,7 @@ sed -n '/^```sh$/,/^```$/p' "$old/deploy/README.md" |
 on n1 <<<'eventually enfilade open unlock --config client.yaml'
 serves /usr/local/sbin
 
-blocks packages 'Upgrade from /usr/local' | on n1 | tee "$work/said"
+blocks upgrading 'Upgrade from /usr/local' | on n1 | tee "$work/said"
 grep -q 'in /usr/local hides' "$work/said"
 on n1 <<'S'
 test -z "$(find /usr/local -name '*enfilade*')"
@@ -59,7 +59,7 @@ test "$(systemctl show -P MainPID enfilade-{node,tokend})" = "$pids"
 test "$(systemctl is-enabled enfilade-node)" = enabled
 enfilade open unlock --config client.yaml | cmp - secret
 S
-blocks packages Upgrade | on n1
+blocks upgrading 'Upgrade the nodes' | on n1
 serves /usr/sbin
 
 on n1 <<'S'
