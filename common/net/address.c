@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/socket.h>
 
 static int parse_port(const char *text, uint16_t *ret)
@@ -38,7 +39,9 @@ int address_parse(const char *text, struct sockaddr_storage *ret)
     struct sockaddr_storage out = {0};
     struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = htons(port)};
     struct sockaddr_in6 in6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
-    if (inet_pton(v6 ? AF_INET6 : AF_INET, host, v6 ? (void *)&in6.sin6_addr : (void *)&in.sin_addr) != 1)
+    if (!v6 && strcasecmp(host, "localhost") == 0) /* no resolver is asked, so it cannot mean another interface */
+        in.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    else if (inet_pton(v6 ? AF_INET6 : AF_INET, host, v6 ? (void *)&in6.sin6_addr : (void *)&in.sin_addr) != 1)
         return ERR_FORMAT;
     if (v6)
         memcpy(&out, &in6, sizeof(in6));
@@ -46,6 +49,16 @@ int address_parse(const char *text, struct sockaddr_storage *ret)
         memcpy(&out, &in, sizeof(in));
     *ret = out;
     return 0;
+}
+
+bool address_is_loopback(const char *text)
+{
+    struct sockaddr_storage a;
+    if (address_parse(text, &a) != 0)
+        return false;
+    if (a.ss_family == AF_INET6)
+        return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)&a)->sin6_addr);
+    return ntohl(((const struct sockaddr_in *)&a)->sin_addr.s_addr) >> 24 == 127;
 }
 
 /* ---- names */

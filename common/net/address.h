@@ -7,8 +7,10 @@
 
 struct sockaddr_storage;
 
-/* "127.0.0.11:7600" or "[::1]:7600", digits only. ERR_FORMAT. */
+/* "127.0.0.11:7600" or "[::1]:7600". The only name is "localhost", which stands for 127.0.0.1. ERR_FORMAT. */
 MUST_CHECK int address_parse(const char *text, struct sockaddr_storage *ret);
+/* Does address_parse accept the text, and does it name the loopback interface? */
+bool address_is_loopback(const char *text);
 
 #define ADDRESS_HOST_MAX 253 /* of a name, RFC 1035 §2.3.4 */
 struct address {

@@ -172,6 +172,14 @@ static int read_role(const struct raw *raw, struct node_config *c, struct err *e
     return 0;
 }
 
+/* Other code reads the text again, and expects digits where the file may say "localhost". */
+static char *numeric_text(const struct sockaddr_storage *address)
+{
+    char text[ADDRESS_TEXT_MAX];
+    address_text(address, text);
+    return strdup(text);
+}
+
 static int read_gossip(const struct raw *raw, struct node_config *c, struct err *err)
 {
     struct sockaddr_storage to;
@@ -183,7 +191,7 @@ static int read_gossip(const struct raw *raw, struct node_config *c, struct err 
         return err_set(err, ERR_CONFIG,
                        "field gossip_listen: '%s' is not a numeric address with a port, like 127.0.0.11:7700",
                        raw->gossip_listen);
-    c->gossip_listen = strdup(raw->gossip_listen);
+    c->gossip_listen = numeric_text(&to);
     return c->gossip_listen != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
@@ -211,22 +219,12 @@ static int read_proxies(const struct raw *raw, struct node_config *c, struct err
     return 0;
 }
 
-static bool is_loopback(const char *address)
-{
-    struct sockaddr_storage to;
-    struct sockaddr_in6 v6;
-    if (address_parse(address, &to) != 0)
-        return false;
-    memcpy(&v6, &to, sizeof(v6));
-    return to.ss_family == AF_INET6 ? IN6_IS_ADDR_LOOPBACK(&v6.sin6_addr) : strncmp(address, "127.", 4) == 0;
-}
-
 static int read_metrics(const char *path, const char *text, struct node_config *c, struct err *err)
 {
     if (text == NULL)
         return 0;
     bool is_unix = strncmp(text, "unix:", 5) == 0 && text[5] != '\0';
-    if (!is_unix && !is_loopback(text))
+    if (!is_unix && !address_is_loopback(text))
         return err_set(err, ERR_CONFIG,
                        "field metrics_listen: '%s' is neither a loopback address, like "
                        "127.0.0.1:7800, nor unix:PATH; for other hosts put a proxy in front",
@@ -307,7 +305,7 @@ static int convert(const char *path, const struct raw *raw, struct node_config *
             return err_set(err, ERR_CONFIG,
                            "field listen: '%s' is not a numeric address with a port, like 127.0.0.11:7600",
                            raw->listen[i]);
-        c->listen[i] = strdup(raw->listen[i]);
+        c->listen[i] = numeric_text(&to);
         c->listen_count = i + 1;
     }
     TRY(read_proxies(raw, c, err));

@@ -1,16 +1,16 @@
 /* serve_options: refuses every combination that would leave the bridge open to more callers than it seems. */
 #include "orchestrator/bridge/serve_options.h"
+#include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "common/net/address.h"
 #include "common/net/socket_path.h"
-#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define DURATION_MAX_S 86400u
+#define DURATION_MAX_MS 86400000u
 
 struct raw {
     const char *socket, *listen, *token_file, *hold, *retry_after, *wait;
@@ -19,22 +19,9 @@ struct raw {
 
 static int read_duration(const char *text, const char *option, uint64_t *ret_ms, struct err *err)
 {
-    static const char units[] = "smhd";
-    static const uint64_t seconds[] = {1, 60, 3600, 86400};
-    char digits[16];
-    uint64_t count = 0;
-    if (strcmp(text, "0") == 0)
-        text = "0s";
-    size_t len = strlen(text);
-    const char *unit = len > 1 && len <= sizeof(digits) ? strchr(units, text[len - 1]) : NULL;
-    if (unit != NULL) {
-        (void)snprintf(digits, sizeof(digits), "%.*s", (int)len - 1, text);
-        if (text_u64(digits, option, 0, DURATION_MAX_S / seconds[unit - units], &count, NULL) == 0) {
-            *ret_ms = count * seconds[unit - units] * 1000;
-            return 0;
-        }
-    }
-    return err_set(err, ERR_USAGE, "--%s: '%s' is not a duration from 0s to 24h, such as 30s or 15m", option, text);
+    if (duration_parse(text, ret_ms) == 0 && *ret_ms <= DURATION_MAX_MS)
+        return 0;
+    return err_set(err, ERR_USAGE, "--%s: '%s' is not a duration from 0s to 24h, such as 30s or 1h30m", option, text);
 }
 
 /* ---- keys and secrets */
@@ -84,21 +71,11 @@ static int read_secrets(const struct cli_list *given, struct serve_options *o, s
 
 /* ---- where it listens, and for whom */
 
-static bool is_loopback(const char *text)
-{
-    struct sockaddr_storage a;
-    if (address_parse(text, &a) != 0)
-        return false;
-    if (a.ss_family == AF_INET6)
-        return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)&a)->sin6_addr);
-    return ntohl(((const struct sockaddr_in *)&a)->sin_addr.s_addr) >> 24 == 127;
-}
-
 static int read_listen(const struct raw *raw, struct serve_options *o, struct err *err)
 {
-    if (!is_loopback(raw->listen))
+    if (!address_is_loopback(raw->listen))
         return err_set(err, ERR_USAGE,
-                       "--listen: '%s' is not a loopback address such as 127.0.0.1:8200 or [::1]:8200. Only this host "
+                       "--listen: '%s' is not a loopback address such as localhost:8200 or [::1]:8200. Only this host "
                        "is attested, so run a bridge beside each client",
                        raw->listen);
     if (raw->token_file == NULL)

@@ -1,6 +1,7 @@
 /* cli: the default configuration, errors and output for all commands. */
 #include "orchestrator/cli/cli.h"
 #include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "orchestrator/cli/json.h"
 #include <limits.h>
 #include <stdarg.h>
@@ -107,22 +108,11 @@ int cli_value(int rc, struct err *err)
 
 int cli_span(const char *text, const char *option, uint64_t *ret_ms, struct err *err)
 {
-    static const struct {
-        char unit;
-        uint64_t ms;
-    } units[] = {{'s', 1000}, {'m', 60000}, {'h', 3600000}, {'d', 86400000}};
-    char number[24];
-    size_t len = strlen(text);
-    for (size_t i = 0; len > 1 && len < sizeof(number) && i < sizeof(units) / sizeof(units[0]); i++) {
-        uint64_t n;
-        memcpy(number, text, len - 1);
-        number[len - 1] = '\0';
-        if (text[len - 1] == units[i].unit && text_u64(number, option, 1, 10000000, &n, NULL) == 0) {
-            *ret_ms = n * units[i].ms;
-            return 0;
-        }
-    }
-    return err_set(err, ERR_USAGE, "--%s: '%s' is not a duration such as 30d, 12h, 90m or 20s", option, text);
+    uint64_t ms = 0;
+    if (duration_parse(text, &ms) != 0 || ms == 0)
+        return err_set(err, ERR_USAGE, "--%s: '%s' is not a duration such as 30d, 12h, 1h30m or 20s", option, text);
+    *ret_ms = ms;
+    return 0;
 }
 
 uint64_t cli_now_s_ms(void)

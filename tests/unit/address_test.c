@@ -26,7 +26,8 @@ static void addresses_are_numeric_and_strict(void **state)
                                       "[::1:80",
                                       "[::1]80",
                                       "::1:80",
-                                      "localhost:7600",
+                                      "localhost.test:7600",
+                                      "[localhost]:7600",
                                       "[1.2.3.4]:1",
                                       "127.0.0.1:-1",
                                       "127.0.0.1:+1",
@@ -42,6 +43,12 @@ static void addresses_are_numeric_and_strict(void **state)
     assert_int_equal(in.sin_family, AF_INET);
     assert_int_equal(ntohs(in.sin_port), 7600);
     assert_int_equal(ntohl(in.sin_addr.s_addr), 0x7f00000b);
+    assert_int_equal(address_parse("localhost:8210", &out), 0);
+    memcpy(&in, &out, sizeof(in));
+    assert_int_equal(ntohs(in.sin_port), 8210);
+    assert_int_equal(ntohl(in.sin_addr.s_addr), 0x7f000001);
+    assert_true(address_is_loopback("localhost:1") && address_is_loopback("127.9.0.1:1") && address_is_loopback("[::1]:1"));
+    assert_false(address_is_loopback("0.0.0.0:1") || address_is_loopback("[::]:1") || address_is_loopback("localhost"));
     assert_int_equal(address_parse("[::1]:65535", &out), 0);
     memcpy(&in6, &out, sizeof(in6));
     assert_int_equal(in6.sin6_family, AF_INET6);

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/duration.h"
 #include "common/base/options.h"
 #include <getopt.h>
 #include <stdio.h>
@@ -170,6 +171,25 @@ static void gnu_syntax_agrees_with_getopt_long(void **state)
     }
 }
 
+static void durations_may_have_several_units(void **state)
+{
+    static const struct {
+        const char *text;
+        uint64_t s;
+    } good[] = {{"0", 0}, {"0s", 0}, {"90m", 5400}, {"1h30m", 5400}, {"1h05m0s", 3900}, {"2d3s", 172803},
+                {"10000000d", UINT64_C(864000000000)}};
+    static const char *const bad[] = {"", "5", "h", "1h30", "30m1h", "1h1h", "1.5h", "-1s", "+1s", " 1s", "1h 30m", "5ms",
+                                      "10000001s", "18446744073709551617s"};
+    uint64_t ms = 1;
+    (void)state;
+    for (size_t i = 0; i < COUNT(good); i++) {
+        assert_int_equal(duration_parse(good[i].text, &ms), 0);
+        assert_int_equal(ms, good[i].s * 1000);
+    }
+    for (size_t i = 0; i < COUNT(bad); i++)
+        assert_int_equal(duration_parse(bad[i], &ms), ERR_FORMAT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +199,7 @@ int main(void)
         cmocka_unit_test(errors_name_the_argument),
         cmocka_unit_test(lists_are_bounded),
         cmocka_unit_test(gnu_syntax_agrees_with_getopt_long),
+        cmocka_unit_test(durations_may_have_several_units),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

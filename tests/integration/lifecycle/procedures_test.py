@@ -55,7 +55,7 @@ def an_outdated_store_is_never_used(f):
 
 def a_second_node_joins(f):
     f.refuses(f.join("n2", 12, "--root-hash", "0" * 64), 2, "no root document with the pinned hash")
-    f.refuses(f.join("n2", 12, "--address", "localhost:7600"), 2, "--listen")
+    f.refuses(f.join("n2", 12, "--address", "n2.test:7600"), 2, "--listen")
     f.refuses(f.join("n2", 12, "--existing"), 2, "tokend.yaml")
     f.refuses(f.join("n2", 12, "--replace", "n1"), 2, "unknown option")
     f.refuses(f.join("n1", 12, "--dir", f.host("n2")), 2, "new name")

@@ -55,7 +55,7 @@ class Monitoring(unittest.TestCase):
 
     def test_a_wrong_places_are_named(self):
         config, taken = self.w.net / "nodes/c1/wrong.yaml", self.w.address("c1")
-        cases = {"0.0.0.0:7800": "neither a loopback", "[::]:7800": "neither a loopback", "localhost:7800": "neither",
+        cases = {"0.0.0.0:7800": "neither a loopback", "[::]:7800": "neither a loopback", "n1.test:7800": "neither",
                  "unix:": "nor unix:PATH", "unix:" + "x" * 108: "shorten"}
         at_start = {"unix:wrong.yaml": "is not a socket", "unix:none/metrics": "choose a directory",
                     f"{taken}:{PORT}": "another program", "unix:taken": "another program"}

@@ -1,0 +1,12 @@
+/* duration: reads the durations of all command lines. */
+#ifndef ENFILADE_COMMON_BASE_DURATION_H
+#define ENFILADE_COMMON_BASE_DURATION_H
+
+#include "common/base/err.h"
+#include <stdint.h>
+
+/* Reads whole numbers with the units d, h, m and s, largest first, such as "90m" or "1h30m". "0" needs no unit. Each
+ * number may be up to ten million. ERR_FORMAT. */
+MUST_CHECK int duration_parse(const char *text, uint64_t *ret_ms);
+
+#endif
