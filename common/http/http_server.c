@@ -22,7 +22,7 @@ struct client {
     union endpoint socket;
     struct http_reader *reader;
     bool is_head, is_postponed;
-    struct wiped_buf response;
+    struct wiped_buf response, saved;
     uv_write_t write;
 };
 
@@ -60,6 +60,7 @@ static void on_client_closed(uv_handle_t *handle)
     struct client *c = handle->data;
     http_reader_free(c->reader);
     wiped_heap_free(c->response.p);
+    wiped_heap_free(c->saved.p);
     c->id = 0;
     c->is_postponed = false;
     if (c->server->is_accept_pending)
@@ -161,6 +162,14 @@ static void serve_any(struct client *c)
         uid = peer.uid;
     c->is_postponed = true; /* until the response */
     h->any(h->arg, c->id, http_reader_message(c->reader), uid);
+}
+
+struct wiped_buf *http_server_saved(struct http_server *s, uint64_t request_id)
+{
+    for (struct client *c = s->clients; c < s->clients + HTTP_CLIENTS_MAX; c++)
+        if (c->id == request_id)
+            return &c->saved;
+    return NULL;
 }
 
 void http_server_retry(struct http_server *s)

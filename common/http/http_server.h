@@ -55,6 +55,10 @@ MUST_CHECK int http_server_start(uv_loop_t *loop, const char *address, const str
 void http_server_respond(struct http_server *s, uint64_t request_id, enum http_code code, const char *content_type,
                          struct bytes body);
 
+/* Call it during `any`. Returns a buffer in which the handler can keep unfinished work for a postponed request. It is
+ * empty at first, and the server frees it with the connection. */
+struct wiped_buf *http_server_saved(struct http_server *s, uint64_t request_id);
+
 /* Passes every postponed request to `any` again. */
 void http_server_retry(struct http_server *s);
 

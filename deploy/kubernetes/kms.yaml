@@ -13,7 +13,7 @@ spec:
   containers:
     - name: bridge
       image: registry.example/enfilade-bridge:0.3
-      args: [kms, --socket, /run/enfilade-bridge/kms/socket, --key, shop/kubernetes]
+      args: [kms, --socket, /run/enfilade-bridge/kms/socket, --key, shop/kubernetes, --hold, 1h, --refresh, 15m]
       resources:
         requests: {cpu: 10m, memory: 32Mi}
       securityContext:

@@ -90,14 +90,20 @@ int callers_set_token(struct callers *c, const char *path, struct err *err)
     return rc;
 }
 
-static int decide(const struct callers *c, uint32_t uid, struct bytes token, struct err *err)
+static int decide_user(const struct callers *c, uint32_t uid, struct err *err)
 {
-    uint8_t hash[HASH_LEN];
     bool is_named = c->uid_count == 0 && c->has_token;
     for (size_t i = 0; i < c->uid_count; i++)
         is_named = is_named || c->uids[i] == uid;
     if (!is_named)
         return err_set(err, ERR_POLICY, "permission denied: enfilade-bridge was not started with --user %u", uid);
+    return 0;
+}
+
+static int decide(const struct callers *c, uint32_t uid, struct bytes token, struct err *err)
+{
+    uint8_t hash[HASH_LEN];
+    TRY(decide_user(c, uid, err));
     if (!c->has_token)
         return 0;
     sha256(token, hash);
@@ -106,9 +112,9 @@ static int decide(const struct callers *c, uint32_t uid, struct bytes token, str
     return 0;
 }
 
-int callers_check(struct callers *c, uint32_t uid, struct bytes token, struct err *err)
+/* Returns rc. */
+static int log_refusal(struct callers *c, int rc, const struct err *err)
 {
-    int rc = decide(c, uid, token, err);
     if (rc == 0)
         return 0;
     uint64_t minute = clock_system_monotonic_ms() / 60000;
@@ -118,4 +124,14 @@ int callers_check(struct callers *c, uint32_t uid, struct bytes token, struct er
         log_warn("%s%s", err->text,
                  c->refusal_count == REFUSALS_LOGGED_MAX ? "; further refusals in this minute are not logged" : "");
     return rc;
+}
+
+int callers_check(struct callers *c, uint32_t uid, struct bytes token, struct err *err)
+{
+    return log_refusal(c, decide(c, uid, token, err), err);
+}
+
+int callers_check_user(struct callers *c, uint32_t uid, struct err *err)
+{
+    return log_refusal(c, decide_user(c, uid, err), err);
 }

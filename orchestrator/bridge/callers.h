@@ -20,5 +20,7 @@ MUST_CHECK int callers_set_users(struct callers *c, const struct cli_list *users
 MUST_CHECK int callers_set_token(struct callers *c, const char *path, struct err *err);
 /* ERR_POLICY for a caller who is refused. The first refusals of each minute are logged. */
 MUST_CHECK int callers_check(struct callers *c, uint32_t uid, struct bytes token, struct err *err);
+/* The same for a request that needs no token. */
+MUST_CHECK int callers_check_user(struct callers *c, uint32_t uid, struct err *err);
 
 #endif

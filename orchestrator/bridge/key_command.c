@@ -133,7 +133,7 @@ static int examine(struct command *c, struct err *err)
         return err_set(
             err, ERR_USAGE,
             "the secret '%s' exists and is not a key with a secret %s/ID, so nothing was stored. Choose "
-            "another name. If a program has used it as a key, keep it, and see \"Keys\" in the manual's bridge.md",
+            "another name. If a program has used it as a key, keep it, and see KEYS in `man enfilade-bridge`",
             c->name, c->name);
     return inherit(c, previous, err);
 }

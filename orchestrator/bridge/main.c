@@ -12,6 +12,7 @@
 #define SERVER_HELP                                                                                                    \
     "  --user USER           Admit this user or uid to the socket, besides the bridge's own. Repeatable.\n"            \
     "  --hold SPAN           Keep a key or secret in memory for this long after its walk (default: 15m).\n"            \
+    "  --refresh SPAN        Open one that is in use again at this age, while it still serves (default: never).\n"     \
     "  --retry-after SPAN    Repeat a denial or failure for this long before the next walk (default: 10s).\n"          \
     "  --wait SPAN           Let a caller wait this long for nodes that are unavailable (default: 45s).\n"             \
     "  --reason TEXT         Show this to approvers.\n"                                                                \
@@ -29,7 +30,7 @@ static const char help[] =
     "\n"
     "enfilade-bridge vault: serve Vault's transit API and key-value secrets\n"
     "  --socket PATH         Listen on this unix socket.\n"
-    "  --listen ADDRESS      Or listen on this loopback address, such as 127.0.0.1:8200. This needs a token.\n"
+    "  --listen ADDRESS      Or listen on this loopback address, such as localhost:8200. This needs a token.\n"
     "  --token-file FILE     Callers must send the token that is in this file.\n"
     "  --key [PATH=]NAME     Encrypt and decrypt with this key. Clients call it PATH, or else NAME. Repeatable.\n"
     "  --secret [PATH=]NAME  Let callers read this secret. Repeatable; a repeated PATH adds its next "
@@ -37,6 +38,7 @@ static const char help[] =
     "enfilade-bridge kms: serve Kubernetes KMS v2\n"
     "  --socket PATH         Listen on this unix socket.\n"
     "  --key NAME            Encrypt and decrypt with this key.\n" SERVER_HELP "\n"
+    "A SPAN is a duration such as 30s or 1h30m, and for a server at most 24h.\n"
     "SIGHUP makes either server drop everything that it keeps in memory.\n"
     "\n"
     "enfilade-bridge key NAME: as the owner, make this key, or rotate it\n"

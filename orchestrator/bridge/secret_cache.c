@@ -1,4 +1,4 @@
-/* secret_cache: one entry for each name.
+/* secret_cache: one entry for each name, and a second one while a value is refreshed.
  *
  *                       ┌──key that encrypts──► confirming ──┐
  *                       │                                    ▼
@@ -28,6 +28,7 @@ struct entry {
     enum entry_state state;
     char name[SECRET_NAME_MAX + 1];
     uint64_t began_ms, until_ms; /* until_ms ends the states pausing and ended */
+    uint64_t refresh_ms;         /* from then on, using the value starts another walk */
     struct polled_request *walk;
     struct key_watch watch; /* zeroed unless the value is a key */
     struct enf_secret *value;
@@ -64,17 +65,50 @@ static uint64_t hold_ms(const struct entry *n)
     return (uint64_t)valid_ms < n->cache->options.hold_ms ? (uint64_t)valid_ms : n->cache->options.hold_ms;
 }
 
+/* Finds the entry of this name that has a result, or the one that has none yet. */
+static struct entry *find(struct secret_cache *c, const char *name, bool has_ended)
+{
+    for (struct entry *n = c->entries; n < c->entries + SECRET_CACHE_MAX; n++) {
+        if (n->state == ENTRY_FREE || (n->state == ENTRY_ENDED) != has_ended || strcmp(n->name, name) != 0)
+            continue;
+        if (!has_ended || clock_system_monotonic_ms() < n->until_ms)
+            return n;
+        entry_clear(n);
+    }
+    return NULL;
+}
+
+/* An outage, a used-up quota or an approver who is away says nothing against the value that is held. */
+static bool is_refusal(int code)
+{
+    if (code == ERR_APPROVALS || code == ERR_NONCE)
+        return false;
+    return code == ERR_NOT_FOUND || (err_exit(code) == EXIT_DENIED && err_advice(code) == ADVICE_NEVER);
+}
+
 /* The entry has its value or its failure. */
 static void finish(struct entry *n)
 {
     const struct secret_cache_options *o = &n->cache->options;
+    struct entry *held = find(n->cache, n->name, true);
     uint64_t keep_ms = n->value != NULL ? hold_ms(n) : o->retry_after_ms;
+    if (held != NULL && n->value == NULL && !is_refusal(n->failure.code)) {
+        const uint64_t now_ms = clock_system_monotonic_ms();
+        log_warn("could not refresh '%s', which stays in memory for %" PRIu64 " more seconds: %s", n->name,
+                 held->until_ms > now_ms ? (held->until_ms - now_ms) / 1000 : 0, n->failure.text);
+        held->refresh_ms = now_ms + o->retry_after_ms;
+        entry_clear(n);
+        return;
+    }
+    if (held != NULL)
+        entry_clear(held);
     if (n->value != NULL)
         log_info("opened '%s', version %" PRIu64, n->name, enf_secret_generation(n->value));
     else
         log_warn("could not open '%s': %s", n->name, n->failure.text);
     n->state = ENTRY_ENDED;
     n->until_ms = UINT64_MAX;
+    n->refresh_ms = n->value != NULL && o->refresh_ms > 0 ? clock_system_monotonic_ms() + o->refresh_ms : UINT64_MAX;
     o->on_walk_ended(o->arg, n->name);
     n->until_ms = clock_system_monotonic_ms() + keep_ms;
     if (keep_ms == 0)
@@ -123,6 +157,11 @@ static bool watch_if_key(struct entry *n)
                                   .arg = n};
     if (strcmp(full_name, n->name) != 0)
         memcpy(n->watch.decrypting_name, full_name, sizeof(full_name));
+    const struct entry *held = find(n->cache, n->name, true);
+    if (held != NULL && bytes_equal(value_of(held), value_of(n))) { /* what is known about this key still holds */
+        n->watch.has_seen_copy = held->watch.has_seen_copy;
+        n->watch.refusal = held->watch.refusal;
+    }
     return key_watch_start(&n->watch);
 }
 
@@ -179,29 +218,25 @@ static void on_tick(uv_timer_t *timer)
 
 /* ---- the source */
 
-static struct entry *find(struct secret_cache *c, const char *name)
-{
-    for (struct entry *n = c->entries; n < c->entries + SECRET_CACHE_MAX; n++) {
-        if (n->state == ENTRY_FREE || strcmp(n->name, name) != 0)
-            continue;
-        if (n->state != ENTRY_ENDED || clock_system_monotonic_ms() < n->until_ms)
-            return n;
-        entry_clear(n);
-    }
-    return NULL;
-}
-
 static bool is_dropped_before(const struct entry *a, const struct entry *b)
 {
     return (a->value == NULL) != (b->value == NULL) ? a->value == NULL : a->until_ms < b->until_ms;
 }
 
-static struct entry *make_room(struct secret_cache *c)
+static struct entry *find_free(struct secret_cache *c)
 {
-    struct entry *first = NULL;
-    for (struct entry *n = c->entries; n < c->entries + SECRET_CACHE_MAX; n++) {
+    for (struct entry *n = c->entries; n < c->entries + SECRET_CACHE_MAX; n++)
         if (n->state == ENTRY_FREE)
             return n;
+    return NULL;
+}
+
+static struct entry *make_room(struct secret_cache *c)
+{
+    struct entry *first = find_free(c);
+    if (first != NULL)
+        return first;
+    for (struct entry *n = c->entries; n < c->entries + SECRET_CACHE_MAX; n++) {
         bool is_in_use = n->state != ENTRY_ENDED || n->until_ms == UINT64_MAX;
         if (!is_in_use && (first == NULL || is_dropped_before(n, first)))
             first = n;
@@ -211,20 +246,23 @@ static struct entry *make_room(struct secret_cache *c)
     return first;
 }
 
+/* Starts a walk in a free entry, which may be NULL. Returns SECRET_PENDING, or an error and leaves the entry free. */
+static int open_into(struct entry *n, const char *name, struct err *err)
+{
+    if (n == NULL)
+        return err_set(err, ERR_BUSY, "too many secrets are being opened: try again");
+    (void)snprintf(n->name, sizeof(n->name), "%s", name);
+    n->began_ms = clock_system_monotonic_ms();
+    return start_walk(n) == 0 ? SECRET_PENDING : err_set(err, n->failure.code, "%s", n->failure.text);
+}
+
 static int get(void *arg, const char *name, struct bytes *ret_value, struct err *err)
 {
-    struct entry *n = find(arg, name);
-    if (n == NULL) {
-        n = make_room(arg);
-        if (n == NULL)
-            return err_set(err, ERR_BUSY, "too many secrets are being opened: try again");
-        (void)snprintf(n->name, sizeof(n->name), "%s", name);
-        n->began_ms = clock_system_monotonic_ms();
-        if (start_walk(n) != 0) /* the entry stays free */
-            return err_set(err, n->failure.code, "%s", n->failure.text);
-    }
-    if (n->state != ENTRY_ENDED)
-        return SECRET_PENDING;
+    struct entry *n = find(arg, name, true);
+    if (n == NULL)
+        return find(arg, name, false) != NULL ? SECRET_PENDING : open_into(make_room(arg), name, err);
+    if (clock_system_monotonic_ms() >= n->refresh_ms && find(arg, name, false) == NULL)
+        (void)open_into(find_free(arg), name, NULL); /* after an error, the next use tries again */
     if (n->value == NULL)
         return err_set(err, n->failure.code, "%s", n->failure.text);
     if (n->watch.refusal.code != 0)
@@ -235,7 +273,7 @@ static int get(void *arg, const char *name, struct bytes *ret_value, struct err 
 
 static struct bytes peek(void *arg, const char *name)
 {
-    return value_of(find(arg, name));
+    return value_of(find(arg, name, true));
 }
 
 struct secret_source secret_cache_source(struct secret_cache *c)

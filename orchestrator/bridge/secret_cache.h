@@ -12,6 +12,7 @@
 
 struct secret_cache_options {
     uint64_t hold_ms;        /* how long a value is kept after its walk; using it does not extend that */
+    uint64_t refresh_ms;     /* a value that is used at this age is opened again in the background; 0: never */
     uint64_t retry_after_ms; /* how long a failure is kept */
     uint64_t wait_ms;        /* how long walks are repeated while the nodes are unavailable */
     const char *reason;      /* for approvers; may be NULL */

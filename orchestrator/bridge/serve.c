@@ -11,6 +11,7 @@
 
 #define WATCHDOG_MS 1000
 #define SIGNAL_COUNT 3
+#define PUBLIC_HOLD_MIN_MS 60000u
 
 struct bridge {
     struct serve_options options;
@@ -26,17 +27,29 @@ struct bridge {
     size_t reported_failure_count; /* of wiped_heap */
 };
 
+/* A question about health may start a walk. Callers without the token may ask it only if the result is kept for a
+ * while, so that they cannot use up a quota. */
+static bool needs_token(const struct bridge *b, const struct http_message *request)
+{
+    const struct secret_cache_options *o = &b->options.cache;
+    const uint64_t kept_ms = o->refresh_ms > 0 ? o->refresh_ms : o->hold_ms;
+    return !vault_api_is_public(request) || kept_ms < PUBLIC_HOLD_MIN_MS || o->retry_after_ms == 0;
+}
+
 static void on_request(void *arg, uint64_t request_id, const struct http_message *request, uint32_t uid)
 {
     struct bridge *b = arg;
+    struct callers *callers = &b->options.callers;
     struct vault_answer answer;
     struct err err = {0};
-    if (callers_check(&b->options.callers, uid, vault_api_token(request), &err) != 0)
+    const int rc = needs_token(b, request) ? callers_check(callers, uid, vault_api_token(request), &err)
+                                           : callers_check_user(callers, uid, &err);
+    if (rc != 0)
         answer = vault_api_error(&err);
-    else if (vault_api_answer(&b->vault, request, &answer) == SECRET_PENDING)
+    else if (vault_api_answer(&b->vault, request, http_server_saved(b->http, request_id), &answer) == SECRET_PENDING)
         return;
-    http_server_respond(b->http, request_id, answer.code, NULL, bytes_str(answer.json));
-    wiped_heap_free(answer.json);
+    http_server_respond(b->http, request_id, answer.code, NULL, BYTES(answer.json.p, answer.json.len));
+    wiped_heap_free(answer.json.p);
 }
 
 static void on_walk_ended(void *arg, const char *name)
@@ -89,7 +102,8 @@ static int start_server(struct bridge *b, struct err *err)
         b->kms = (struct kms_api){.key = o->keys.at[0].name, .source = secret_cache_source(b->cache)};
         return grpc_server_start(&b->loop, o->address, &o->callers, &service, &b->grpc, err);
     }
-    b->vault = (struct vault_api){.keys = o->keys, .secrets = o->secrets, .source = secret_cache_source(b->cache)};
+    b->vault = (struct vault_api){
+        .version = ENFILADE_VERSION, .keys = o->keys, .secrets = o->secrets, .source = secret_cache_source(b->cache)};
     return http_server_start(&b->loop, o->address, &handlers, &b->http, err);
 }
 

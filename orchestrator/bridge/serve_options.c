@@ -13,7 +13,7 @@
 #define DURATION_MAX_MS 86400000u
 
 struct raw {
-    const char *socket, *listen, *token_file, *hold, *retry_after, *wait;
+    const char *socket, *listen, *token_file, *hold, *refresh, *retry_after, *wait;
     struct cli_list keys, secrets, users;
 };
 
@@ -33,7 +33,8 @@ static int read_path(const char *text, struct vault_path *ret, struct err *err)
     size_t len = strcspn(text, "=");
     *ret = (struct vault_path){.path = BYTES(text, len), .name = text[len] == '=' ? text + len + 1 : text};
     if (!secret_name_is_valid(ret->name) && !name_ok(bytes_str(ret->name)))
-        return err_set(err, ERR_USAGE, "'%s' is not the name of a secret: " SECRET_NAME_RULE, ret->name);
+        return err_set(err, ERR_USAGE, "'%s' is not the name of a secret: %s", ret->name,
+                       secret_name_fault(ret->name).text);
     if (len == 0 || strspn(text, allowed) != len || text[0] == '/')
         return err_set(err, ERR_USAGE, "'%s': the path before = may have letters, digits, '.', '_', '-' and inner '/'",
                        text);
@@ -119,6 +120,7 @@ static int parse(int argc, char **argv, struct raw *raw, struct serve_options *o
                                        {"user", .list = &raw->users},
                                        {"config", .value = &o->config},
                                        {"hold", .value = &raw->hold},
+                                       {"refresh", .value = &raw->refresh},
                                        {"retry-after", .value = &raw->retry_after},
                                        {"wait", .value = &raw->wait},
                                        {"reason", .value = &o->cache.reason},
@@ -144,6 +146,9 @@ int serve_options_read(int argc, char **argv, struct serve_options *o, struct er
     TRY(read_keys(&raw.keys, &o->keys, err));
     TRY(read_secrets(&raw.secrets, o, err));
     TRY(read_duration(raw.hold != NULL ? raw.hold : "15m", "hold", &o->cache.hold_ms, err));
+    TRY(read_duration(raw.refresh != NULL ? raw.refresh : "0", "refresh", &o->cache.refresh_ms, err));
+    if (o->cache.refresh_ms > 0 && o->cache.refresh_ms >= o->cache.hold_ms)
+        return err_set(err, ERR_USAGE, "--refresh must be shorter than --hold, as in --hold 1h --refresh 15m");
     TRY(read_duration(raw.retry_after != NULL ? raw.retry_after : "10s", "retry-after", &o->cache.retry_after_ms, err));
     TRY(read_duration(raw.wait != NULL ? raw.wait : "45s", "wait", &o->cache.wait_ms, err));
     TRY(raw.socket != NULL ? read_socket(&raw, o, err) : read_listen(&raw, o, err));

@@ -13,18 +13,37 @@ static void add_path(struct vault_paths *paths, const char *path, const char *na
     paths->at[paths->count++] = (struct vault_path){bytes_str(path), name};
 }
 
+/* Jansson cannot represent some valid JSON. */
+static void require_json(struct bytes text)
+{
+    json_error_t error;
+    json_t *parsed = json_loadb((const char *)text.p, text.len, JSON_ALLOW_NUL, &error);
+    const enum json_error_code why = parsed == NULL ? json_error_code(&error) : json_error_unknown;
+    require(json_is_object(parsed) || why == json_error_stack_overflow || why == json_error_numeric_overflow ||
+            why == json_error_null_byte_in_key);
+    json_decref(parsed);
+}
+
+/* The first call finds no secret in memory, so that a batch is interrupted and resumed. */
 static void check(const struct vault_api *api, const struct http_message *request, struct bytes input)
 {
+    struct fuzz_source *source = api->source.arg;
     struct vault_answer answer;
+    struct wiped_buf saved = {0};
     require(vault_api_token(request).len <= input.len);
-    require(vault_api_answer(api, request, &answer) == 0 && answer.json != NULL);
-    require(strncmp(answer.json, "{\"errors\":[\"", 12) == 0 ? answer.code != HTTP_OK : answer.code == HTTP_OK);
-    json_error_t error;
-    json_t *parsed = json_loads(answer.json, JSON_ALLOW_NUL, &error);
-    require(json_is_object(parsed) || json_error_code(&error) == json_error_stack_overflow);
-    require_no_key(bytes_str(answer.json), input);
-    json_decref(parsed);
-    wiped_heap_free(answer.json);
+    source->is_pending = true;
+    int rc = vault_api_answer(api, request, &saved, &answer);
+    source->is_pending = false;
+    if (rc == SECRET_PENDING)
+        rc = vault_api_answer(api, request, &saved, &answer);
+    require(rc == 0 && answer.json.len > 0 && saved.p == NULL);
+    const struct bytes json = BYTES(answer.json.p, answer.json.len);
+    const bool is_error = json.len > 12 && memcmp(json.p, "{\"errors\":[\"", 12) == 0;
+    const bool has_own_status = vault_api_is_public(request) || memmem(json.p, json.len, "\"error\":", 8) != NULL;
+    require(is_error ? answer.code != HTTP_OK : answer.code == HTTP_OK || has_own_status);
+    require_json(json);
+    require_no_key(json, input);
+    wiped_heap_free(answer.json.p);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -32,7 +51,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const char *const names[] = {"k", "input", "refused"};
     const struct bytes input = BYTES(data, size);
     struct fuzz_source source = {.input = input};
-    struct vault_api api = {.source = {fuzz_get, fuzz_peek, &source}};
+    struct vault_api api = {.version = "1.0.0", .source = {fuzz_get, fuzz_peek, &source}};
     struct http_reader *reader = NULL;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         add_path(&api.keys, names[i], names[i]);
@@ -46,6 +65,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     const struct http_message fixed[] = {
         {.method = HTTP_METHOD_GET, .path = bytes_str("/v1/m/data/input")},
+        {.method = HTTP_METHOD_GET, .path = bytes_str("/v1/m/keys/input")},
+        {.method = HTTP_METHOD_GET, .path = bytes_str("/v1/sys/health"), .query = input},
         {.method = HTTP_METHOD_PUT,
          .path = bytes_str("/v1/m/encrypt/input"),
          .body = bytes_str("{\"plaintext\":\"\"}")},

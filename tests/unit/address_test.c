@@ -47,7 +47,8 @@ static void addresses_are_numeric_and_strict(void **state)
     memcpy(&in, &out, sizeof(in));
     assert_int_equal(ntohs(in.sin_port), 8210);
     assert_int_equal(ntohl(in.sin_addr.s_addr), 0x7f000001);
-    assert_true(address_is_loopback("localhost:1") && address_is_loopback("127.9.0.1:1") && address_is_loopback("[::1]:1"));
+    assert_true(address_is_loopback("localhost:1") && address_is_loopback("127.9.0.1:1") &&
+                address_is_loopback("[::1]:1"));
     assert_false(address_is_loopback("0.0.0.0:1") || address_is_loopback("[::]:1") || address_is_loopback("localhost"));
     assert_int_equal(address_parse("[::1]:65535", &out), 0);
     memcpy(&in6, &out, sizeof(in6));

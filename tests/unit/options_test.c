@@ -176,10 +176,15 @@ static void durations_may_have_several_units(void **state)
     static const struct {
         const char *text;
         uint64_t s;
-    } good[] = {{"0", 0}, {"0s", 0}, {"90m", 5400}, {"1h30m", 5400}, {"1h05m0s", 3900}, {"2d3s", 172803},
+    } good[] = {{"0", 0},
+                {"0s", 0},
+                {"90m", 5400},
+                {"1h30m", 5400},
+                {"1h05m0s", 3900},
+                {"2d3s", 172803},
                 {"10000000d", UINT64_C(864000000000)}};
-    static const char *const bad[] = {"", "5", "h", "1h30", "30m1h", "1h1h", "1.5h", "-1s", "+1s", " 1s", "1h 30m", "5ms",
-                                      "10000001s", "18446744073709551617s"};
+    static const char *const bad[] = {"",    "5",   "h",   "1h30",   "30m1h", "1h1h",      "1.5h",
+                                      "-1s", "+1s", " 1s", "1h 30m", "5ms",   "10000001s", "18446744073709551617s"};
     uint64_t ms = 1;
     (void)state;
     for (size_t i = 0; i < COUNT(good); i++) {

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import tempfile
+import time
 import unittest
 
 import bridges
@@ -70,7 +71,9 @@ class Api(unittest.TestCase):
                 (ENCRYPT, {"plaintext": "not base64"}, 400, "base64"),
                 (ENCRYPT, {"plaintext": base64.b64encode(bytes(65537)).decode()}, 400, "up to 65536"),
                 (ENCRYPT, HELLO | {"associated_data": "AAAA"}, 400, "associated_data"),
-                (ENCRYPT, {"batch_input": [HELLO]}, 400, "batch_input"),
+                (ENCRYPT, {"batch_input": [{}] * 4097}, 400, "1 to 4096"), (ENCRYPT, {"batch_input": "x"}, 400, "batch_input"),
+                (ENCRYPT, {"batch_input": [HELLO], "partial_failure_response_code": 99}, 400, "200 to 599"),
+                (ENCRYPT, b'{"plaintext": "", "plaintext": ""}', 400, "twice"), (ENCRYPT, HELLO | {"type": "rsa-2048"}, 400, "'type'"),
                 (ENCRYPT, b"[1]", 400, "JSON object"), (ENCRYPT, b"", 400, "JSON object"), (ENCRYPT, b"[" * 100000, 400, "JSON object"),
                 ("/v1/transit/encrypt/shop/unlisted", HELLO, 403, "--key shop/unlisted"),
                 ("/v1/transit/encrypt/shop/password", HELLO, 500, "is not a key"),
@@ -98,6 +101,19 @@ class Api(unittest.TestCase):
                                   (OTHER, 403, "never reveals"), ("copy", 403, "never reveals")):
             with self.subTest(path):
                 self.refused(read(path), status, why)
+
+    def test_a_batch_may_need_keys_that_are_never_in_memory_together(self):
+        bridge = self.start("--key", "shop/batch", "--hold", "0", "--retry-after", "0")
+        items = []
+        for plain in (b"first", b"second"):
+            self.site.new_key("shop/batch")
+            items.append({"ciphertext": bridge.encrypt("shop/batch", plain)})
+        items[1:1] = [{"ciphertext": bridge.encrypt(KEY, b"x")}, items[0] | {"context": "eA==", "reference": "r"}]
+        status, answer = bridge.ask("PUT", "/v1/transit/decrypt/shop/batch", {"batch_input": items})
+        first, absent, derived, second = answer["data"]["batch_results"]
+        self.assertEqual((status, base64.b64decode(first["plaintext"]), base64.b64decode(second["plaintext"])), (400, b"first", b"second"))
+        self.assertIn(f"shop/batch/{self.id}", absent["error"])
+        self.assertEqual(("'context'" in derived["error"], derived["reference"], len(derived)), (True, "r", 2))
 
     def test_callers_share_a_walk_and_a_denial(self):
         bridge = self.start("--hold", "1h", "--retry-after", "1h")
@@ -155,6 +171,36 @@ class Api(unittest.TestCase):
             self.site.net.wait_until_caught_up()
         self.assertEqual(answer()[0], 200)
 
+    def test_refreshing_outlasts_an_outage_but_never_extends_the_hold(self):
+        self.site.config.with_name("hasty.yaml").write_text(re.sub(r"deadline_s: \d+", "deadline_s: 5", self.site.config.read_text()))
+        options = ["--refresh", "1s", "--retry-after", "1s", "--wait", "0", "--config", "hasty.yaml"]
+        held, brief = self.start("--hold", "1h30m", *options), self.start("--socket", "brief", "--hold", "3s", *options)
+
+        def status(bridge):
+            return bridge.ask("PUT", ENCRYPT, HELLO)[0]
+        world.until(lambda: status(held) == 200 and held.walks(KEY) >= 2 and status(brief) == 200, 30, "the key is opened again")
+        self.site.w.localnet("stop", "n1")
+        try:
+            hold_end = time.monotonic() + 3
+            world.until(lambda: status(held) != 200 or "could not refresh" in held.log(), 30, "a refresh fails")
+            world.until(lambda: status(brief) != 200 or time.monotonic() > hold_end, 30, "the brief hold is over")
+            self.assertEqual((status(held), status(brief)), (200, 503))
+            self.assertEqual([bridge.ask("GET", "/v1/sys/health")[0] for bridge in (held, brief)], [200, 503])
+            self.addCleanup(self.site.restore_machine)
+            self.site.change_machine()
+        finally:
+            self.site.w.localnet("start", "n1")
+            self.site.net.wait_until_caught_up()
+        world.until(lambda: status(held) == 403, 30, "a refused refresh drops the key")
+
+    def test_health_needs_the_token_if_it_could_use_up_a_quota(self):
+        listen = ["--listen", f"{self.site.w.subnet}.200:8200", "--token-file", self.token_file()]
+        for options in (["--hold", "59s"], ["--refresh", "59s"], ["--retry-after", "0"]):
+            bridge = self.start(*listen, *options)
+            self.refused(bridge.ask("GET", "/v1/sys/health"), 403, "the token is missing")
+            self.assertEqual(bridge.ask("GET", "/v1/sys/health", None, {"X-Vault-Token": TOKEN})[0], 200)
+            bridge.stop()
+
     def test_tcp_needs_the_token(self):
         bridge = self.start("--listen", f"{self.site.w.subnet}.200:8200", "--token-file", self.token_file(f"\ufeff{TOKEN} \r\n"))
         for headers in ({}, {"X-Vault-Token": TOKEN[:-1]}, {"X-Vault-Token": TOKEN + "0"}, {"Authorization": TOKEN}, {"X-Other": TOKEN}):
@@ -175,6 +221,7 @@ class Api(unittest.TestCase):
                 os.seteuid(uid)
                 undo.callback(os.seteuid, 0)
                 answer = vault.ask("PUT", ENCRYPT, HELLO)[0]
+                self.assertEqual(vault.ask("GET", "/v1/sys/health")[0], answer)
                 with contextlib.suppress(ConnectionError), contextlib.closing(bridges.Grpc(kms)) as grpc:
                     return answer, grpc.call("Status")[2]
                 return answer, None
@@ -184,6 +231,7 @@ class Api(unittest.TestCase):
     def test_wrong_options(self):
         socket, listen = ["vault", "--socket", "s"], ["vault", "--key", KEY, "--listen", f"{self.site.w.subnet}.200:8200"]
         for arguments, why in (
+                ([*socket, "--key", KEY, "--refresh", "15m"], "shorter than --hold"),
                 (socket, "at least one"), (["vault", "--key", KEY], "either"), (["kms", "--socket", "s"], "one --key"),
                 (["kms", "--socket", "s", "--key", KEY, "--secret", "a"], "--secret"), (listen, "needs --token-file"),
                 (["vault", "--key", KEY, "--listen", "0.0.0.0:8200"], "not a loopback"),

@@ -48,7 +48,7 @@ class Kubernetes(unittest.TestCase):
         return pod.get("initContainers", pod["containers"])[0]["args"]
 
     def steps(self, old):
-        return bridges.Recipe(self.site, "Rotate the key of Kubernetes", OLD=old.rpartition("/")[2])
+        return bridges.Recipe(self.site, "Rotate a key", NAME="shop/kubernetes", OLD=old.rpartition("/")[2])
 
     def keys_in_use(self, steps):
         return steps.run("etcdctl", self.env | {"ETCDCTL_ENDPOINTS": self.cluster.etcd_url}).split()[1::2]
@@ -83,6 +83,19 @@ class Kubernetes(unittest.TestCase):
             steps.run("kubectl replace", self.env)
         steps.run("secret rm", owner)
 
+    def outlast_an_outage(self, bridge):
+        """The API server passes a question about its readiness on to the bridge every 20 seconds."""
+        self.site.w.localnet("stop", "n1")
+        world.until(lambda: not self.cluster.is_ready() or "could not refresh" in bridge.log(), 90, "the bridge notices the outage")
+        self.assertTrue(self.cluster.is_ready())
+        self.cluster.must("POST", SECRETS, {"metadata": {"name": "written-in-an-outage"}})
+        bridge.forget()  # as at the end of --hold
+        world.until(lambda: not self.cluster.is_ready(), 90, "the API server is not ready without the key")
+        self.assertEqual(self.password(), VALUE)
+        self.site.w.localnet("start", "n1")
+        self.site.net.wait_until_caught_up()
+        self.cluster.wait_until_ready()
+
     def test_restart_rotation_and_refusal(self):
         self.recipe.run("enfilade-bridge key", self.site.owner.env)
         first = self.site.secrets("shop/kubernetes/")[0]["name"]
@@ -101,10 +114,11 @@ class Kubernetes(unittest.TestCase):
         bridge.stop()
         self.recipe.destroy(*first.rsplit("/", 1))
         self.site.start(*self.bridge_arguments("vault.yaml")).stop()
-        bridge = self.site.start(*self.bridge_arguments("kms.yaml"))
+        bridge = self.site.start(*("1s" if word == "15m" else word for word in self.bridge_arguments("kms.yaml")), "--wait", "0")
         self.cluster.start(*self.flags)
-        self.assertRegex(self.steps(first).run("kubectl get secrets --all-namespaces\n", self.env), "default +db")
+        self.assertRegex(world.execute([KUBECTL, "get", "secrets", "--all-namespaces"], self.env).out, "default +db")
         self.assertEqual(self.password(), VALUE)
+        self.outlast_an_outage(bridge)
 
         self.cluster.stop_api()
         bridge.stop()

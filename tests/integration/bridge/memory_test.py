@@ -118,17 +118,24 @@ class Memory(unittest.TestCase):
         self.assert_wiped(marker)
         self.assertEqual(bridge.decrypt(KEY, bridge.encrypt(KEY, marker * 2184)), marker * 2184)
 
-    def test_json_that_does_not_fit_is_not_served_as_text(self):
+    def test_json_with_many_elements_fits(self):
         self.site.put("shop/nested", b'{"a":[' + b",".join([b"[]"] * 80000) + b"]}")
         status, answer = self.start("vault", "--secret", "shop/nested").ask("GET", "/v1/secret/data/shop/nested")
-        self.assertEqual(status, 503)
-        self.assertIn("ulimit -l", answer["errors"][0])
-        status, answer = self.start_again("--secret", "shop/nested", "--allow-swap").ask("GET", "/v1/secret/data/shop/nested")
-        self.assertEqual((status, len(answer["data"]["data"]["a"])), (200, 80000))
+        self.assertEqual((status, answer.get("data", {}).get("data")), (200, {"a": [[]] * 80000}))
 
-    def start_again(self, *options):
-        self.bridge.stop()
-        return self.start("vault", *options)
+    def test_the_largest_batch_fits(self):
+        status, answer = self.start("vault").ask("PUT", f"/v1/transit/encrypt/{KEY}", {"batch_input": [{"plaintext": "eA=="}] * 4096})
+        self.assertEqual(status, 200, answer)
+        self.assertEqual(len({item["ciphertext"] for item in answer["data"]["batch_results"]}), 4096)
+
+    def test_allow_swap_serves_what_cannot_be_locked(self):
+        bridge, plain = self.start("vault", "--allow-swap"), os.urandom(65536)
+        request = encrypt_request(plain)
+        with contextlib.ExitStack() as stack:
+            lines = [stack.enter_context(bridge.connect()) for _ in range(63)]
+            for line in lines:
+                line.sendall(request[:-1])
+            self.assertEqual(bridge.decrypt(KEY, bridge.encrypt(KEY, plain)), plain)
 
     def test_a_low_limit_gets_a_warning(self):
         bridge = self.start("vault", limit=MIB)

@@ -84,7 +84,7 @@ class Vault(unittest.TestCase):
         process, _ = self.restart_vault(process)
         self.assertEqual(bridge.log().count("opened"), 1)
         old = self.site.secrets("shop/vault/")[0]["name"]
-        steps = bridges.Recipe(self.site, "Rotate Vault's key", OLD=old.rpartition("/")[2])
+        steps = bridges.Recipe(self.site, "Rotate a key", NAME="shop/vault", OLD=old.rpartition("/")[2])
         with bridge.noticing("shop/vault"):
             steps.run("enfilade-bridge key", owner)
 
@@ -115,7 +115,7 @@ class Vault(unittest.TestCase):
     def test_2_kv_get(self):
         self.site.put("shop/db", b'{"user": "shop", "password": "hunter2"}')
         bridge = self.site.start("vault", "--socket", "app.sock", "--secret", "shop/db")
-        self.assertEqual(bridges.Recipe(self.site, "The Vault API").run("vault kv get", self.env), "hunter2")
+        self.assertEqual(bridges.Recipe(self.site, "Read secrets with Vault's clients").run("vault kv get", self.env), "hunter2")
         table = world.execute([VAULT, "kv", "get", "secret/shop/db"], self.env | {"VAULT_ADDR": f"unix://{bridge.address}"})
         self.assertRegex(table.out, r"password +hunter2\nuser +shop", table.err)
 
@@ -132,7 +132,7 @@ class Vault(unittest.TestCase):
         self.bridges["sops"] = self.sops.start_bridge()
         self.assertEqual(self.decrypt_with_sops().out, plain)
         token = {"VAULT_TOKEN": (self.site.home / "sops.token").read_text().strip()}
-        bridges.Recipe(self.site, "Rotate the key of SOPS").run("sops rotate", self.env | token)
+        bridges.Recipe(self.site, "Rotate a key").run("sops rotate", self.env | token)
         self.assertIn(f"vault:v{second}:", secret.read_text())
         self.assertEqual(self.decrypt_with_sops().out, plain)
 

@@ -1,0 +1,53 @@
+/* vault_call: one request to Vault's API while it is answered, and the helpers that its handlers share.
+ *
+ * Answers are written as text into the wiped_heap. No tree is built, so the memory needed is that of the text. */
+#ifndef ENFILADE_BRIDGE_VAULT_CALL_H
+#define ENFILADE_BRIDGE_VAULT_CALL_H
+
+#include "orchestrator/bridge/vault_api.h"
+
+#define VAULT_SHOWN_MAX 200 /* bytes of the caller's text in a message */
+#define VAULT_SHOWN(text)                                                                                              \
+    (int)((text).len < VAULT_SHOWN_MAX ? (text).len : VAULT_SHOWN_MAX), ((text).len > 0 ? (const char *)(text).p : "")
+
+/* Most answers begin like this, and continue with the value of "data" and a closing brace. */
+#define VAULT_COMMON_MEMBERS                                                                                           \
+    "\"request_id\":\"\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":0,\"wrap_info\":null,\"warnings\":"  \
+    "null,"
+#define VAULT_BEFORE_DATA VAULT_COMMON_MEMBERS "\"auth\":null,\"data\":"
+
+struct vault_call {
+    const struct vault_api *api;
+    const struct http_message *request;
+    struct wiped_buf *saved; /* see vault_api_answer */
+    struct bytes path;       /* the part of the URL after the operation */
+    enum http_code code;
+    struct wiped_buf out;
+    bool is_out_of_memory; /* then all further output is dropped */
+};
+
+/* ---- reading */
+
+bool vault_call_take_prefix(struct bytes *text, const char *prefix);
+/* Takes the text before the separator, or all of it. The separator is dropped. */
+struct bytes vault_call_take_until(struct bytes *text, char separator);
+/* Reads up to 9 digits. ERR_USAGE, with a text that names `what`. */
+MUST_CHECK int vault_call_number(struct bytes digits, const char *what, unsigned *ret, struct err *err);
+/* Reads a number from the URL's query. If the parameter is absent, *value stays as it is. ERR_USAGE. */
+MUST_CHECK int vault_call_query(const struct vault_call *c, const char *name, unsigned *value, struct err *err);
+/* ERR_USAGE unless the caller may ask for an answer with this HTTP status. */
+MUST_CHECK int vault_call_check_status(unsigned status, struct err *err);
+bool vault_call_is_utf8(struct bytes text);
+
+/* ---- writing */
+
+/* The HTTP status for an error. */
+enum http_code vault_call_status_of(int code);
+void vault_call_put(struct vault_call *c, struct bytes json);
+/* For text that is no secret. */
+void vault_call_printf(struct vault_call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void vault_call_base64(struct vault_call *c, struct bytes data);    /* without quotes */
+void vault_call_string(struct vault_call *c, struct bytes utf8);    /* with quotes and escapes */
+void vault_call_error(struct vault_call *c, const struct err *err); /* its text as a string */
+
+#endif

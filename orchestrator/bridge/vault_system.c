@@ -1,0 +1,148 @@
+/* vault_system: describes the bridge in Vault's terms, as one server whose token never expires. */
+#include "orchestrator/bridge/vault_system.h"
+#include "common/base/clock.h"
+#include <inttypes.h>
+
+#define TRANSIT_MOUNT "transit"
+#define MOUNT_MEMBERS "\"description\":\"\",\"local\":false,\"seal_wrap\":false,\"external_entropy_access\":false,"
+#define KV_MEMBERS MOUNT_MEMBERS "\"type\":\"kv\",\"options\":{\"version\":\"2\"}"
+#define TRANSIT_MEMBERS MOUNT_MEMBERS "\"type\":\"transit\",\"options\":{}"
+
+/* ---- health */
+
+/* Returns 0 or SECRET_PENDING. The reason stays in the log, because the caller may have no token. */
+static int find_seal(const struct vault_api *api, bool *ret_is_sealed)
+{
+    struct wrapping_key_id id;
+    struct bytes value;
+    struct err why = {0};
+    const int rc = api->keys.count > 0 ? wrapping_key_current(&api->source, api->keys.at[0].name, &id, &why)
+                                       : api->source.get(api->source.arg, api->secrets.at[0].name, &value, &why);
+    *ret_is_sealed = rc != 0;
+    return rc == SECRET_PENDING ? rc : 0;
+}
+
+static void begin_status(struct vault_call *c, bool is_sealed)
+{
+    vault_call_printf(c, "{\"initialized\":true,\"sealed\":%s,\"version\":\"%s+enfilade\",",
+                      is_sealed ? "true" : "false", c->api->version);
+}
+
+int vault_system_health(struct vault_call *c, struct err *err)
+{
+    unsigned active_code = HTTP_OK, sealed_code = HTTP_UNAVAILABLE;
+    bool is_sealed = true;
+    TRY(vault_call_query(c, "activecode", &active_code, err));
+    TRY(vault_call_query(c, "sealedcode", &sealed_code, err));
+    TRY(vault_call_check_status(active_code, err));
+    TRY(vault_call_check_status(sealed_code, err));
+    TRY(find_seal(c->api, &is_sealed));
+    c->code = (enum http_code)(is_sealed ? sealed_code : active_code);
+    begin_status(c, is_sealed);
+    vault_call_printf(c,
+                      "\"standby\":false,\"performance_standby\":false,\"replication_performance_mode\":\"disabled\","
+                      "\"replication_dr_mode\":\"disabled\",\"enterprise\":false,\"server_time_utc\":%" PRIu64 "}",
+                      clock_system_now_ms() / 1000);
+    return 0;
+}
+
+int vault_system_seal_status(struct vault_call *c, struct err *err)
+{
+    bool is_sealed = true;
+    (void)err;
+    TRY(find_seal(c->api, &is_sealed));
+    begin_status(c, is_sealed);
+    vault_call_printf(c, "\"type\":\"enfilade\",\"t\":0,\"n\":0,\"progress\":0,\"nonce\":\"\",\"migration\":false,"
+                         "\"recovery_seal\":false,\"storage_type\":\"enfilade\"}");
+    return 0;
+}
+
+int vault_system_init(struct vault_call *c, struct err *err)
+{
+    (void)err;
+    vault_call_printf(c, "{\"initialized\":true}");
+    return 0;
+}
+
+int vault_system_leader(struct vault_call *c, struct err *err)
+{
+    (void)err;
+    vault_call_printf(c, "{\"ha_enabled\":false,\"is_self\":false,\"leader_address\":\"\","
+                         "\"leader_cluster_address\":\"\",\"performance_standby\":false}");
+    return 0;
+}
+
+/* ---- the token */
+
+/* `vault login` and `vault agent` go on with the token that the answer names. */
+static int put_token(struct vault_call *c, struct err *err)
+{
+    const struct bytes token = vault_api_token(c->request);
+    if (!vault_call_is_utf8(token))
+        return err_set(err, ERR_USAGE, "the token is not UTF-8");
+    vault_call_string(c, token);
+    return 0;
+}
+
+int vault_system_look_up_token(struct vault_call *c, struct err *err)
+{
+    vault_call_printf(c, "{" VAULT_BEFORE_DATA "{\"id\":");
+    TRY(put_token(c, err));
+    vault_call_printf(c, ",\"accessor\":\"\",\"display_name\":\"enfilade-bridge\",\"type\":\"service\",\"policies\":[],"
+                         "\"entity_id\":\"\",\"meta\":null,\"orphan\":true,\"num_uses\":0,\"renewable\":false,"
+                         "\"ttl\":0,\"creation_ttl\":0,\"explicit_max_ttl\":0,\"expire_time\":null}}");
+    return 0;
+}
+
+/* Vault refuses to renew a token that never expires. The bridge confirms it instead, because a client that was set up
+ * to renew its token would stop at the error. */
+int vault_system_renew_token(struct vault_call *c, struct err *err)
+{
+    vault_call_printf(c, "{" VAULT_COMMON_MEMBERS "\"data\":null,\"auth\":{\"client_token\":");
+    TRY(put_token(c, err));
+    vault_call_printf(c, ",\"accessor\":\"\",\"token_type\":\"service\",\"policies\":[],\"token_policies\":[],"
+                         "\"entity_id\":\"\",\"metadata\":null,\"orphan\":true,\"num_uses\":0,\"renewable\":false,"
+                         "\"lease_duration\":0}}");
+    return 0;
+}
+
+/* ---- mounts. Vault repeats the members of "data" beside it, and clients read either. */
+
+static void put_mounts(struct vault_call *c)
+{
+    const bool has_keys = c->api->keys.count > 0, has_secrets = c->api->secrets.count > 0;
+    if (has_secrets)
+        vault_call_printf(c, "\"secret/\":{" KV_MEMBERS "}%s", has_keys ? "," : "");
+    if (has_keys)
+        vault_call_printf(c, "\"" TRANSIT_MOUNT "/\":{" TRANSIT_MEMBERS "}");
+}
+
+/* The bridge serves every name of a mount, and lists the usual ones. */
+int vault_system_list_mounts(struct vault_call *c, struct err *err)
+{
+    (void)err;
+    vault_call_printf(c, "{");
+    put_mounts(c);
+    vault_call_printf(c, "," VAULT_BEFORE_DATA "{");
+    put_mounts(c);
+    vault_call_printf(c, "}}");
+    return 0;
+}
+
+int vault_system_describe_mount(struct vault_call *c, struct err *err)
+{
+    struct buf path;
+    const struct bytes mount = vault_call_take_until(&c->path, '/');
+    const bool is_transit = c->api->keys.count > 0 && bytes_is(mount, TRANSIT_MOUNT);
+    const char *members = is_transit ? TRANSIT_MEMBERS : KV_MEMBERS;
+    if (mount.len > VAULT_SHOWN_MAX || !vault_call_is_utf8(mount))
+        return err_set(err, ERR_USAGE, "the name of a mount must be UTF-8, and have up to %d bytes", VAULT_SHOWN_MAX);
+    buf_init(&path, VAULT_SHOWN_MAX + 1);
+    buf_put(&path, mount);
+    buf_str(&path, "/");
+    vault_call_printf(c, "{%s," VAULT_BEFORE_DATA "{%s,\"path\":", members, members);
+    vault_call_string(c, buf_view(&path));
+    vault_call_printf(c, "}}");
+    buf_done(&path);
+    return 0;
+}

@@ -1,0 +1,311 @@
+/* vault_transit: converts between Vault's JSON and the calls of wrapping_key. */
+#include "orchestrator/bridge/vault_transit.h"
+#include "common/base/clock.h"
+#include "orchestrator/fields/fields.h"
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CIPHERTEXT_PREFIX "vault:v"
+#define KEY_TYPE "aes256-gcm96"
+
+struct transit {
+    struct vault_call *call;
+    const char *parameter; /* the member that has the input */
+    /* Converts `text`, and writes the members of the result. After an error it has written nothing. */
+    int (*convert)(struct transit *t, struct err *err);
+    const char *key;                /* the name of the secret */
+    uint8_t *text, *plain, *cipher; /* each has room for the request's body and the overhead */
+    size_t text_len;
+};
+
+/* The members of a request, or of an item in a batch. `raw` is empty for one that is absent. */
+struct parameters {
+    struct field input, reference, batch, partial_code;
+};
+
+static const char *find_key(const struct vault_call *c)
+{
+    for (size_t i = 0; i < c->api->keys.count; i++)
+        if (bytes_equal(c->api->keys.at[i].path, c->path))
+            return c->api->keys.at[i].name;
+    return NULL;
+}
+
+/* Vault's clients expect a number where the bridge has an id. */
+static uint64_t version_of(const struct wrapping_key_id *id)
+{
+    return strtoull(id->text, NULL, 10);
+}
+
+/* ---- parameters */
+
+static bool has_no_effect(const struct field *f)
+{
+    if (strcmp(f->key, "type") == 0 && bytes_is(f->raw, "\"" KEY_TYPE "\""))
+        return true;
+    return f->kind == FIELD_NULL || bytes_is(f->raw, "false") || bytes_is(f->raw, "\"\"") || bytes_is(f->raw, "0");
+}
+
+static struct field *place_of(const struct transit *t, const struct field *f, bool is_item, struct parameters *p)
+{
+    if (strcmp(f->key, t->parameter) == 0)
+        return &p->input;
+    if (is_item)
+        return strcmp(f->key, "reference") == 0 && f->kind == FIELD_STRING ? &p->reference : NULL;
+    if (strcmp(f->key, "batch_input") == 0 && f->kind == FIELD_ARRAY)
+        return &p->batch;
+    return strcmp(f->key, "partial_failure_response_code") == 0 && f->kind == FIELD_LITERAL ? &p->partial_code : NULL;
+}
+
+/* Parameters such as associated_data promise a protection, so they are refused and not ignored. After an error, *p
+ * still has the item's reference. */
+static int read_parameters(const struct transit *t, struct fields members, bool is_item, struct parameters *p,
+                           struct err *err)
+{
+    struct field f;
+    int rc = 0;
+    while (members.kind == FIELD_OBJECT && fields_next(&members, &f)) {
+        struct field *place = place_of(t, &f, is_item, p);
+        if (place != NULL && place->raw.len > 0)
+            rc = err_set(err, ERR_USAGE, "the parameter '%s' is given twice", f.key);
+        else if (place != NULL)
+            *place = f;
+        else if (!has_no_effect(&f))
+            rc = err_set(err, ERR_USAGE, "enfilade-bridge does not support the parameter '%s' with this value", f.key);
+    }
+    if (rc == 0 && p->batch.raw.len == 0 && p->input.kind != FIELD_STRING)
+        return err_set(err, ERR_USAGE, "%s must be a JSON object with the string '%s'",
+                       is_item ? "each item" : "the body", t->parameter);
+    return rc;
+}
+
+/* The program `base64` writes line ends, and Vault ignores them. */
+static void on_text(void *arg, struct bytes piece)
+{
+    struct transit *t = arg;
+    for (size_t i = 0; i < piece.len; i++)
+        if (piece.p[i] != '\r' && piece.p[i] != '\n')
+            t->text[t->text_len++] = piece.p[i];
+}
+
+static int convert(struct transit *t, const struct field *input, struct err *err)
+{
+    t->text_len = 0;
+    TRY(field_write(input, on_text, t, err));
+    return t->convert(t, err);
+}
+
+/* ---- one input */
+
+/* Like base64_decode, which would copy the text to memory that is not locked. Only the canonical spelling passes. */
+static int decode_plaintext(struct transit *t, size_t *ret_len)
+{
+    const struct bytes text = BYTES(t->text, t->text_len);
+    if (text.len % 4 != 0 || EVP_DecodeBlock(t->plain, text.p, (int)text.len) < 0)
+        return ERR_FORMAT;
+    size_t len = text.len / 4 * 3;
+    for (size_t i = 1; len > 0 && i <= 2 && text.p[text.len - i] == '='; i++)
+        len--;
+    const int again_len = EVP_EncodeBlock(t->cipher, t->plain, (int)len);
+    *ret_len = len;
+    return bytes_equal(BYTES(t->cipher, (size_t)again_len), text) ? 0 : ERR_FORMAT;
+}
+
+static int encrypt_text(struct transit *t, struct err *err)
+{
+    struct wrapping_key_id id;
+    size_t len = 0;
+    if (decode_plaintext(t, &len) != 0)
+        return err_set(err, ERR_USAGE, "the plaintext must be base64, with padding");
+    if (len > VAULT_PLAINTEXT_MAX)
+        return err_set(err, ERR_USAGE, "the plaintext may have up to %zu bytes", VAULT_PLAINTEXT_MAX);
+    TRY(wrapping_key_encrypt(&t->call->api->source, t->key, BYTES(t->plain, len), &id, t->cipher, err));
+    vault_call_printf(t->call, "\"ciphertext\":\"" CIPHERTEXT_PREFIX "%s:", id.text);
+    vault_call_base64(t->call, BYTES(t->cipher, len + WRAPPING_KEY_OVERHEAD));
+    vault_call_printf(t->call, "\",\"key_version\":%" PRIu64, version_of(&id));
+    return 0;
+}
+
+static int decrypt_text(struct transit *t, struct err *err)
+{
+    struct bytes text = BYTES(t->text, t->text_len);
+    struct wrapping_key_id id;
+    size_t len = 0;
+    if (!vault_call_take_prefix(&text, CIPHERTEXT_PREFIX) ||
+        wrapping_key_parse_id(vault_call_take_until(&text, ':'), &id) != 0 ||
+        base64_decode(text, t->cipher, text.len, &len) != 0)
+        return err_set(err, ERR_USAGE, "the ciphertext was not made by enfilade-bridge");
+    TRY(wrapping_key_decrypt(&t->call->api->source, t->key, &id, BYTES(t->cipher, len), t->plain, err));
+    vault_call_printf(t->call, "\"plaintext\":\"");
+    vault_call_base64(t->call, BYTES(t->plain, len - WRAPPING_KEY_OVERHEAD));
+    vault_call_printf(t->call, "\"");
+    return 0;
+}
+
+/* ---- batches */
+
+/* A batch may need several keys, which need not be in memory at the same time. So while it waits for a walk, the
+ * results so far are saved, with this struct after them. */
+struct progress {
+    size_t done_count, failed_count;
+    enum http_code failure; /* the highest status of an item */
+};
+
+static void save(struct vault_call *c, const struct progress *p)
+{
+    vault_call_put(c, BYTES(p, sizeof(*p)));
+    *c->saved = c->out;
+    c->out = (struct wiped_buf){0};
+}
+
+static void begin_or_resume(struct vault_call *c, struct progress *ret)
+{
+    if (c->saved->len == 0) {
+        *ret = (struct progress){.failure = HTTP_BAD_REQUEST};
+        vault_call_printf(c, "{" VAULT_BEFORE_DATA "{\"batch_results\":[");
+        return;
+    }
+    c->out = *c->saved;
+    *c->saved = (struct wiped_buf){0};
+    c->out.len -= sizeof(*ret);
+    memcpy(ret, c->out.p + c->out.len, sizeof(*ret));
+}
+
+/* Writes the item's result or error. Returns 0, or SECRET_PENDING without having written anything. */
+static int answer_item(struct transit *t, const struct field *item, struct progress *progress)
+{
+    struct vault_call *c = t->call;
+    const size_t len_before = c->out.len;
+    struct parameters p = {0};
+    struct err err = {0};
+    vault_call_printf(c, "%s{", progress->done_count > 0 ? "," : "");
+    int rc = read_parameters(t, item->kind == FIELD_OBJECT ? fields_inside(item) : (struct fields){0}, true, &p, &err);
+    if (rc == 0)
+        rc = convert(t, &p.input, &err);
+    if (rc == SECRET_PENDING) {
+        c->out.len = len_before;
+        return rc;
+    }
+    if (rc != 0) {
+        vault_call_printf(c, "\"error\":");
+        vault_call_error(c, &err);
+        progress->failed_count++;
+        if (rc != ERR_NOT_FOUND && vault_call_status_of(rc) > progress->failure) /* 404 would stand for the URL */
+            progress->failure = vault_call_status_of(rc);
+    }
+    vault_call_printf(c, ",\"reference\":");
+    vault_call_put(c, p.reference.raw.len > 0 ? p.reference.raw : bytes_str("\"\""));
+    vault_call_printf(c, "}");
+    progress->done_count++;
+    return 0;
+}
+
+static int check_batch(const struct parameters *p, unsigned *ret_partial_code, struct err *err)
+{
+    struct field item;
+    size_t count = 0;
+    for (struct fields items = fields_inside(&p->batch); fields_next(&items, &item);)
+        count++;
+    if (count == 0 || count > VAULT_BATCH_MAX)
+        return err_set(err, ERR_USAGE, "batch_input must have 1 to %u items", VAULT_BATCH_MAX);
+    TRY(vault_call_number(p->partial_code.raw, p->partial_code.key, ret_partial_code, err));
+    return *ret_partial_code == 0 ? 0 : vault_call_check_status(*ret_partial_code, err);
+}
+
+static int answer_batch(struct transit *t, const struct parameters *p, struct err *err)
+{
+    struct vault_call *c = t->call;
+    struct fields items = fields_inside(&p->batch);
+    struct progress progress;
+    struct field item;
+    unsigned partial_code = 0;
+    TRY(check_batch(p, &partial_code, err));
+    begin_or_resume(c, &progress);
+    for (size_t i = 0; !c->is_out_of_memory && fields_next(&items, &item); i++)
+        if (i == progress.done_count && answer_item(t, &item, &progress) == SECRET_PENDING) {
+            save(c, &progress);
+            return SECRET_PENDING;
+        }
+    vault_call_printf(c, "]}}");
+    const bool is_partial = partial_code != 0 && progress.failed_count < progress.done_count;
+    if (progress.failed_count > 0)
+        c->code = is_partial ? (enum http_code)partial_code : progress.failure;
+    return 0;
+}
+
+/* ---- handlers */
+
+static int answer(struct transit *t, struct err *err)
+{
+    struct vault_call *c = t->call;
+    const size_t room = c->request->body.len + WRAPPING_KEY_OVERHEAD;
+    struct fields members;
+    struct parameters p = {0};
+    t->key = find_key(c);
+    if (t->key == NULL)
+        return err_set(err, ERR_POLICY, "enfilade-bridge was not started with --key %.*s", VAULT_SHOWN(c->path));
+    if (fields_init(&members, c->request->body, NULL) != 0)
+        members = (struct fields){0};
+    TRY(read_parameters(t, members, false, &p, err));
+    t->text = wiped_heap_alloc(3 * room);
+    c->is_out_of_memory = t->text == NULL;
+    if (t->text == NULL)
+        return ERR_NOMEM;
+    t->plain = t->text + room;
+    t->cipher = t->plain + room;
+    if (p.batch.raw.len > 0)
+        return answer_batch(t, &p, err);
+    vault_call_printf(c, "{" VAULT_BEFORE_DATA "{");
+    TRY(convert(t, &p.input, err));
+    vault_call_printf(c, "}}");
+    return 0;
+}
+
+int vault_transit_encrypt(struct vault_call *c, struct err *err)
+{
+    struct transit t = {.call = c, .parameter = "plaintext", .convert = encrypt_text};
+    int rc = answer(&t, err);
+    wiped_heap_free(t.text);
+    return rc;
+}
+
+int vault_transit_decrypt(struct vault_call *c, struct err *err)
+{
+    struct transit t = {.call = c, .parameter = "ciphertext", .convert = decrypt_text};
+    int rc = answer(&t, err);
+    wiped_heap_free(t.text);
+    return rc;
+}
+
+/* An id begins with the day on which its key was made. Returns 0 if it does not. */
+static uint64_t created_s(const struct wrapping_key_id *id)
+{
+    char text[CLOCK_TEXT_LEN + 1];
+    uint64_t ms = 0;
+    (void)snprintf(text, sizeof(text), "%.4s-%.2s-%.2sT00:00:00Z", id->text, id->text + 4, id->text + 6);
+    return clock_parse(text, &ms) == 0 ? ms / 1000 : 0;
+}
+
+/* A workload cannot list secrets, so `keys` has only the current key. The earlier ones still decrypt. */
+int vault_transit_describe_key(struct vault_call *c, struct err *err)
+{
+    const char *key = find_key(c);
+    struct wrapping_key_id id;
+    if (key == NULL)
+        return err_set(err, ERR_NOT_FOUND, "enfilade-bridge was not started with --key %.*s", VAULT_SHOWN(c->path));
+    TRY(wrapping_key_current(&c->api->source, key, &id, err));
+    vault_call_printf(c, "{" VAULT_BEFORE_DATA "{\"name\":");
+    vault_call_string(c, c->path);
+    vault_call_printf(c,
+                      ",\"type\":\"" KEY_TYPE "\",\"latest_version\":%" PRIu64 ",\"keys\":{\"%" PRIu64 "\":%" PRIu64
+                      "},"
+                      "\"min_available_version\":0,\"min_decryption_version\":1,\"min_encryption_version\":0,"
+                      "\"supports_encryption\":true,\"supports_decryption\":true,\"supports_derivation\":false,"
+                      "\"supports_signing\":false,\"derived\":false,\"exportable\":false,\"imported_key\":false,"
+                      "\"allow_plaintext_backup\":false,\"deletion_allowed\":false,\"auto_rotate_period\":0}}",
+                      version_of(&id), version_of(&id), created_s(&id));
+    return 0;
+}

@@ -1,0 +1,14 @@
+/* vault_transit: the handlers of Vault's transit API. Each returns 0, SECRET_PENDING or an error. */
+#ifndef ENFILADE_BRIDGE_VAULT_TRANSIT_H
+#define ENFILADE_BRIDGE_VAULT_TRANSIT_H
+
+#include "orchestrator/bridge/vault_call.h"
+
+#define VAULT_PLAINTEXT_MAX ((size_t)64 * 1024)
+#define VAULT_BATCH_MAX 4096u /* items */
+
+MUST_CHECK int vault_transit_encrypt(struct vault_call *c, struct err *err);
+MUST_CHECK int vault_transit_decrypt(struct vault_call *c, struct err *err);
+MUST_CHECK int vault_transit_describe_key(struct vault_call *c, struct err *err);
+
+#endif

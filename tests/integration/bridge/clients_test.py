@@ -1,0 +1,211 @@
+#!/usr/bin/python3
+# clients_test: the bridge answers like a real Vault, and Vault's own clients work with it.
+import base64
+import http.client
+import json
+import socket
+import subprocess
+import unittest
+
+import bridges
+import installed
+import world
+
+try:
+    import hvac
+except ImportError:
+    installed.missing("python3-hvac")
+
+VAULT = installed.require("vault")
+TOKEN = "0123456789abcdef0123"
+DB = '{"password": "correct horse", "client_id": 104567890123456789012, "ratio": 0.1, "limit": 1.50e3}'
+ENCRYPT, DECRYPT = "transit/encrypt/k", "transit/decrypt/k"
+# These members name the server, its keys or the time, so only their types must agree.
+OWN_VALUES = {"request_id", "version", "server_time_utc", "accessor", "display_name", "description", "created_time", "updated_time",
+              "ciphertext", "key_version", "latest_version", "error"}
+
+
+def ask(address, method, path, body=None, token=TOKEN):
+    """Returns the status and the JSON, in which a fraction is a tuple with its digits."""
+    connection = http.client.HTTPConnection(address, timeout=bridges.WAIT_S)
+    try:
+        connection.request(method, f"/v1/{path}", json.dumps(body) if isinstance(body, dict) else body, {"X-Vault-Token": token} if token else {})
+        response = connection.getresponse()
+        return response.status, json.loads(response.read() or "null", parse_float=lambda digits: (digits,))
+    finally:
+        connection.close()
+
+
+def differences(ours, theirs, path=""):
+    """The members of our answer that Vault's lacks, or has with another value."""
+    if isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
+        return {found for pair in zip(ours, theirs) for found in differences(*pair, path)}
+    if not isinstance(ours, dict) or not isinstance(theirs, dict):
+        is_own = path.rpartition(".")[2] in OWN_VALUES | {"errors"}
+        return set() if type(ours) is type(theirs) and (is_own or ours == theirs) else {path}
+    return {found for key in ours for found in differences(ours[key], theirs.get(key, ...), f"{path}.{key}".lstrip("."))}
+
+
+class Clients(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.site = site = bridges.Site("bridge-clients")
+        cls.addClassCleanup(site.close)
+        cls.id = site.new_key("shop/k")
+        site.put("shop/db", DB.encode())
+        cls.token_file = site.home / "token"
+        cls.token_file.touch(0o600)
+        cls.token_file.write_text(TOKEN)
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            listen = f"localhost:{free.getsockname()[1]}"
+        cls.bridge = site.start("vault", "--listen", listen, "--token-file", cls.token_file, "--key", "k=shop/k", "--secret", "db=shop/db",
+                                "--hold", "1h30m")
+        cls.url = f"http://{cls.bridge.address}"
+        cls.env = {"HOME": str(site.home), "PATH": site.env["PATH"], "CHECKPOINT_DISABLE": "1", "VAULT_ADDR": cls.url}
+
+    def vault(self, *arguments, code=0, stdin=b"", **env):
+        done = world.execute([VAULT, *arguments], self.env | env, cwd=self.site.home, stdin=stdin)
+        self.assertEqual(done.code, code, done.out + done.err)
+        return done.out
+
+    # ---- beside a real Vault
+
+    def start_real_vault(self):
+        self.real, log = f"{self.site.w.subnet}.201:8200", self.site.home / "vault.log"
+        with open(log, "wb") as output:
+            process = subprocess.Popen([VAULT, "server", "-dev", "-dev-no-store-token", f"-dev-root-token-id={TOKEN}",
+                                        f"-dev-listen-address={self.real}"], env=self.env, stdout=output, stderr=output)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        world.until(lambda: "Root Token" in log.read_text(), 60, "Vault has started")
+        self.assertEqual(ask(self.real, "POST", "sys/mounts/transit", {"type": "transit"})[0], 204)
+        self.assertLess(ask(self.real, "POST", "transit/keys/k", {})[0], 300)
+        world.until(lambda: ask(self.real, "POST", "secret/data/db", f'{{"data": {DB}}}')[0] == 200, 30, "Vault stores the secret")
+
+    def compare(self, method, path, body=None, token=TOKEN, differs=(), real_body=None):
+        """Sends the request to both, and returns both answers. `differs` lists the members in which the bridge is not a Vault."""
+        status, ours = ask(self.bridge.address, method, path, body, token)
+        real_status, theirs = ask(self.real, method, path, real_body or body, token)
+        with self.subTest(path=path, body=body):
+            self.assertEqual((status, differences(ours, theirs)), (real_status, set(differs)), (ours, theirs))
+            self.assertLessEqual(set(theirs or ()) & {"errors", "data", "auth", "lease_id", "lease_duration", "renewable", "warnings"},
+                                 set(ours or ()))
+        return ours, theirs
+
+    def compare_first_questions(self):
+        for token in (TOKEN, None, "wrong"):
+            self.compare("GET", "sys/health", token=token)
+            self.compare("GET", "sys/seal-status", token=token, differs={"type", "t", "n", "storage_type"})
+        for method, path in (("HEAD", "sys/health"), ("GET", "sys/health?activecode=299&standbyok=true"), ("GET", "sys/init"),
+                             ("GET", "sys/leader"), ("GET", "sys/mounts"), ("GET", "auth/token/lookup-self"),
+                             ("PUT", "auth/token/renew-self"), ("GET", "transit/keys/k"), ("GET", "secret/data/db")):
+            self.assertEqual(ask(self.bridge.address, method, path, token=None)[0], ask(self.real, method, path, token=None)[0], path)
+        self.compare("GET", "sys/init")
+        self.compare("GET", "sys/leader")
+        self.compare("GET", "auth/token/lookup-self", differs={"data.policies"})
+
+    def compare_renewal(self):
+        """Vault renews only a token that expires."""
+        expiring = ask(self.real, "POST", "auth/token/create", {"policies": ["default"], "period": "1h", "no_parent": True})[1]["auth"]
+        ours = ask(self.bridge.address, "PUT", "auth/token/renew-self", {"increment": 60})
+        theirs = ask(self.real, "PUT", "auth/token/renew-self", {"increment": 60}, expiring["client_token"])
+        self.assertEqual((ours[0], differences(ours[1], theirs[1])),
+                         (theirs[0], {f"auth.{name}" for name in ("client_token", "policies", "token_policies", "renewable", "lease_duration")}))
+
+    def compare_mounts_and_metadata(self):
+        self.assertEqual(set(self.compare("GET", "sys/mounts")[0]["data"]), {"secret/", "transit/"})
+        repeated = {"description", "local", "seal_wrap", "external_entropy_access", "type", "options"}
+        for path in ("secret/db", "transit/keys/k"):
+            self.compare("GET", f"sys/internal/ui/mounts/{path}", differs=repeated)
+        self.compare("GET", "sys/mounts/secret", differs={"data.path"})
+        key, real_key = self.compare("GET", "transit/keys/k", differs={"data.supports_derivation", f"data.keys.{self.id}"})
+        self.assertEqual((set(key["data"]), key["data"]["latest_version"]), (set(real_key["data"]), int(self.id)))
+        self.assertAlmostEqual(key["data"]["keys"][self.id], real_key["data"]["keys"]["1"], delta=2 * 86400)
+        secret = self.compare("GET", "secret/data/db", differs={"data.data.client_id", "data.data.limit"})[0]  # Vault rounds numbers
+        self.assertEqual(secret["data"]["data"], json.loads(DB, parse_float=lambda digits: (digits,)))
+        self.compare("GET", "secret/metadata/db")
+        for path in ("transit/keys/absent", "secret/data/absent", "secret/metadata/absent"):
+            self.compare("GET", path)
+
+    def compare_transit(self):
+        good, bad = {"plaintext": base64.encodebytes(bytes(range(200))).decode(), "reference": "r"}, {"plaintext": "!"}
+        for body in ({"plaintext": "aGVsbG8"}, {"plaintext": "aGVs bG8="}, {"plaintext": "", "type": "aes256-gcm96"}, {"batch_input": []},
+                     {"batch_input": [good, bad]}, {"batch_input": [good, bad], "partial_failure_response_code": 207},
+                     {"batch_input": [bad], "partial_failure_response_code": 207}, bad | {"batch_input": [good]}):
+            self.compare("PUT", ENCRYPT, body)
+        answers = self.compare("PUT", ENCRYPT, {"plaintext": "aGVs\r\nbG8=\n"})
+        ours, theirs = ({"ciphertext": answer["data"]["ciphertext"] + "\n"} for answer in answers)
+        self.assertEqual(self.compare("PUT", DECRYPT, ours, real_body=theirs)[0]["data"], {"plaintext": "aGVsbG8="})
+        ours, theirs = ([{"ciphertext": item["ciphertext"], "reference": item["reference"]} for item in answer["data"]["batch_results"]]
+                        for answer in self.compare("PUT", ENCRYPT, {"batch_input": [good, {"plaintext": ""}, {"plaintext": "eA=="}]}))
+        for more in ([], [{"ciphertext": "vault:v1:AAAA"}]):
+            answers = self.compare("PUT", DECRYPT, {"batch_input": ours + more}, real_body={"batch_input": theirs + more})
+            self.assertEqual(*(answer["data"]["batch_results"][:3] for answer in answers))
+
+    def test_answers_agree_with_vault(self):
+        self.start_real_vault()
+        self.compare_first_questions()
+        self.compare_renewal()
+        self.compare_mounts_and_metadata()
+        self.compare_transit()
+
+    # ---- clients
+
+    def test_the_vault_command(self):
+        self.assertRegex(self.vault("status"), "Sealed +false")
+        self.vault("login", "-", stdin=b"a wrong token", code=2)
+        self.assertRegex(self.vault("login", "-", stdin=TOKEN.encode()), "token_renewable +false")
+        self.addCleanup((self.site.home / ".vault-token").unlink)
+        self.assertRegex(self.vault("token", "lookup"), "ttl +0s")
+        self.assertIn(TOKEN, self.vault("token", "renew"))
+        self.assertRegex(self.vault("secrets", "list"), r"secret/ +kv .*\ntransit/ +transit")
+        self.assertRegex(self.vault("read", "transit/keys/k"), f"latest_version +{self.id}")
+        self.assertRegex(self.vault("kv", "get", "secret/db"), r"client_id +104567890123456789012\n(.*\n)*ratio +0\.1\n")
+        ciphertext = self.vault("write", "-field=ciphertext", ENCRYPT, "plaintext=-", stdin=base64.encodebytes(bytes(100)))
+        self.assertEqual(base64.b64decode(ask(self.bridge.address, "PUT", DECRYPT, {"ciphertext": ciphertext})[1]["data"]["plaintext"]), bytes(100))
+
+    def test_vault_agent_renders_a_template(self):
+        (self.site.home / "agent.hcl").write_text(f"""
+            auto_auth {{
+              method "token_file" {{ config = {{ token_file_path = "{self.token_file}" }} }}
+            }}
+            template {{
+              contents = "{{{{ with secret \\"secret/db\\" }}}}{{{{ .Data.data.password }}}} {{{{ .Data.data.client_id }}}}{{{{ end }}}}"
+              destination = "rendered"
+            }}""")
+        self.vault("agent", "-config", "agent.hcl", "-exit-after-auth")
+        self.assertEqual((self.site.home / "rendered").read_text(), "correct horse 104567890123456789012")
+
+    def hvac_client(self, token):
+        client = hvac.Client(self.url, token)
+        client.adapter.session.trust_env = False
+        self.addCleanup(client.adapter.close)
+        return client
+
+    def test_hvac(self):
+        client = self.hvac_client(TOKEN)
+        self.assertEqual((client.is_authenticated(), self.hvac_client("wrong").is_authenticated()), (True, False))
+        self.assertEqual((client.sys.is_initialized(), client.sys.is_sealed(), client.sys.read_health_status().status_code), (True, False, 200))
+        self.assertEqual(client.auth.token.renew_self()["auth"]["client_token"], TOKEN)
+        self.assertEqual(client.sys.list_mounted_secrets_engines()["secret/"]["options"], {"version": "2"})
+        self.assertEqual(client.secrets.kv.read_secret_version("db")["data"]["data"], json.loads(DB))
+        self.assertEqual(client.secrets.kv.read_secret_metadata("db")["data"]["current_version"], 1)
+        transit = client.secrets.transit
+        self.assertEqual(transit.read_key("k")["data"]["type"], "aes256-gcm96")
+        results = transit.encrypt_data("k", "", batch_input=[{"plaintext": "YQ=="}, {"plaintext": "Yg==\n"}])["data"]["batch_results"]
+        results = transit.decrypt_data("k", "", batch_input=[{"ciphertext": item["ciphertext"]} for item in results])["data"]["batch_results"]
+        self.assertEqual([item["plaintext"] for item in results], ["YQ==", "Yg=="])
+
+    def test_a_refused_host_is_sealed(self):
+        self.addCleanup(self.bridge.forget)
+        self.addCleanup(self.site.restore_machine)
+        self.site.change_machine()
+        self.bridge.forget()
+        self.assertRegex(self.vault("status", code=2), "Sealed +true")
+        for path, expected in (("sys/health", 503), ("sys/health?sealedcode=299", 299)):
+            status, answer = ask(self.bridge.address, "GET", path, token=None)
+            self.assertEqual((status, answer["sealed"]), (expected, True))
+
+
+if __name__ == "__main__":
+    unittest.main()
