@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# recipes_test: runs the ```sh recipe blocks of the manual's recipes with the real programs, and checks the result after each section.
+# recipes_test: runs the recipes of the manual's programs.md with the real programs, and checks the result after each section.
 import glob
 import os
 import re
@@ -21,6 +21,7 @@ mount -t tmpfs nginx /var/lib/nginx
 install -d -o postgres /run/postgresql
 refused() { if "$@"; then echo "this should have failed: $*"; exit 1; fi; }
 set -x
+eval "$(enfilade dev start network)"
 """
 CHECKS = {
     "PostgreSQL": r"""
@@ -55,8 +56,8 @@ SOPS_AGE_KEY_CMD='enfilade open shop/age' refused sops decrypt settings.yaml
 
 def script():
     text, checks = SETUP, dict(CHECKS)
-    for section in (TOP / "deploy/manual/recipes.md").read_text().split("\n## "):
-        text += "".join(re.findall(r"(?ms)^```sh recipe\n(.*?)^```$", section)) + checks.pop(section.partition("\n")[0], "")
+    for section in (TOP / "deploy/manual/programs.md").read_text().split("\n## "):
+        text += "".join(re.findall(r"(?ms)^```sh host\n(.*?)^```$", section)) + checks.pop(section.partition("\n")[0], "")
     assert not checks, f"the page has no section {list(checks)}"
     return text
 
