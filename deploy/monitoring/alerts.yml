@@ -54,7 +54,7 @@ groups:
             The status has taken the node, the network or every policy out of service.
           action: >-
             Ask the holder of the status key. Lift the halt once its cause is resolved, or stop a revoked node. If nobody intended this,
-            treat the status key as stolen. See emergencies.md.
+            treat the status key as stolen. See emergencies.md#revoke-and-halt.
           runbook: reference/metrics.md#enfiladehalted
 
       - alert: EnfiladeTokenDown
@@ -67,7 +67,7 @@ groups:
             tokend is down or the HSM fails, so the node cannot release shares or cosign.
           action: >-
             Read `journalctl -u enfilade-tokend`, and start tokend or reconnect the HSM. After a `CKR_PIN_` error, correct the PIN before
-            you restart anything, because failed logins lock the token. See hsms.md.
+            you restart anything, because failed logins lock the token. See hsms.md#the-pin.
           runbook: reference/metrics.md#enfiladetokendown
 
       - alert: EnfiladeTokenRestarting
@@ -174,7 +174,7 @@ groups:
           description: >-
             A node is down, and one more failure could make a secret unavailable.
           action: >-
-            Postpone all maintenance and bring the node back. If it is lost for good, replace it while the secrets still open. See nodes.md.
+            Postpone all maintenance and bring the node back. If it is lost for good, replace it while the secrets still open. See nodes.md#replace-a-node.
           runbook: reference/metrics.md#enfiladenosparenode
 
       - alert: EnfiladeTooFewNodes
@@ -277,7 +277,7 @@ groups:
             A document, a certificate, collateral or a set of issuer keys expires within 14 days.
           action: >-
             `enfilade network status` names it. For the status, start the signer. For another document, have the holders sign the proposed
-            renewal (changes.md). Owners renew or remove their own secrets. For collateral, read `journalctl -u enfilade-collateral`. For
+            renewal (changes.md#renew-the-documents). Owners renew or remove their own secrets. For collateral, read `journalctl -u enfilade-collateral`. For
             issuer keys (`jwt-`), have their signers run `enfilade issuer publish`.
           runbook: reference/metrics.md#enfiladerenewsoon
 

@@ -21,7 +21,7 @@ SCHEMAS = {  # page: section: the directory whose source has its keys, and a wor
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
 RELEASE_OR_LEVEL = (r"(?i)\b(?:releases?|version|from|since|before|in|of) 0\.[1-9]\b(?![.\d]*\s*(?:s|ms|seconds|%|[KMG]i?B)\b)"
                     r"|\blevels? [1-9]\b|--level\b")
-FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|--id\b|\benvelope: "
+FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|\b[0-9a-f]{32}\b|\benvelope: "
 
 
 def without_blocks(text, language=r"[^\n]*"):
@@ -152,9 +152,9 @@ class Pages(unittest.TestCase):
         self.assert_none(faults)
 
     def test_man_pages_that_are_named_are_built(self):
-        built = set(re.findall(r"from_\w+\(([\w.-]+) (\d)", (TOP / "deploy/CMakeLists.txt").read_text()))
+        built = set(re.findall(r"(?:from_\w+\(|generated\(man/)([\w.-]+)[ .](\d)\b", (TOP / "deploy/CMakeLists.txt").read_text()))
         named = {(file, *page) for file, text in text_files().items() if TOP / "tests" not in file.parents
-                 for page in re.findall(r"(enfilade[\w.-]*)\((\d)\)", text) + re.findall(r"\.Xr (enfilade\S*) (\d)", text)}
+                 for page in re.findall(r"(?<![\w-])((?:lib)?enfilade[\w.-]*)\((\d)\)", text) + re.findall(r"\.Xr ((?:lib)?enfilade\S*) (\d)", text)}
         self.assertGreater(len(named), 10)
         self.assert_none([f"{file}: {name}({number})" for file, name, number in sorted(named) if (name, number) not in built])
 

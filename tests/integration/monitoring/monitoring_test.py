@@ -17,7 +17,7 @@ from alert_rules import held
 from monitored import HSM, PORT
 from testnet import DAY
 
-MANUAL = world.TOP / "deploy/manual"
+REFERENCE = (world.TOP / "deploy/manual/reference/metrics.md").read_text()
 PHASES = "parse judge attest appraise lookup token write confirm".split()
 CLIENTS, REQUEST_BYTES = 64, 8192  # common/http/http_server.h
 CONNECTIONS_PER_ADDRESS = 64
@@ -106,8 +106,12 @@ class Monitoring(unittest.TestCase):
         for name in ("unlock", "plain", "web-1", "sesame", envelope):
             self.assertNotIn(name, text + decisions)
         served = set(re.findall(r"# TYPE enfilade_(\w+)", text))
-        section = (MANUAL / "monitoring.md").read_text().partition("## Series")[2].partition("\n## ")[0]
-        self.assertEqual(set(re.findall(r"(?m)^\| `(\w+)`", section)), served)
+        section = REFERENCE.partition("## Series")[2].partition("\n## ")[0]
+        documented = dict(re.findall(r"(?m)^\| `(\w+)` \|(.*?)\|", section))
+        self.assertEqual(set(documented), served)
+        for name, labels in re.findall(r"(?m)^enfilade_(\w+)(\S*) ", text):
+            if name in served:  # the others are the parts of a histogram
+                self.assertEqual(re.findall(r"\w+", documented[name]), re.findall(r"(\w+)=", labels), name)
         used = re.findall(r"enfilade_(\w+?)(?:_bucket)?\b", f"{alert_rules.RULES} {alert_rules.PANELS}")
         self.assertLessEqual(set(used), served)
 
@@ -286,14 +290,14 @@ class Monitoring(unittest.TestCase):
         self.w.jump(15 * DAY)
         self.replays.fires(held(self.refuses("status", "c1")), "Refusing", "RenewNow", "RenewSoon")
 
-    def test_q_every_alert_fires_and_stands_in_the_runbook(self):
+    def test_q_every_alert_fires_and_stands_in_the_reference(self):
         alert_rules.promtool("check", "config", alert_rules.FOLDER / "prometheus.yml")
         self.replays.check(self.w.tmp / "replays.yml")
         names = [rule["alert"] for rule in alert_rules.RULES]
         self.assertEqual(self.replays.fired, set(names))
-        self.assertEqual(re.findall(r"(?m)^## (\w+)", (MANUAL / "runbook.md").read_text()), names)
+        self.assertEqual(re.findall(r"(?m)^### (\w+)", REFERENCE), names)
         for rule in alert_rules.RULES:
-            self.assertEqual(rule["annotations"]["runbook"], f"runbook.md#{rule['alert'].lower()}")
+            self.assertEqual(rule["annotations"]["runbook"], f"reference/metrics.md#{rule['alert'].lower()}")
 
 
 if __name__ == "__main__":
