@@ -83,6 +83,7 @@ ROWS = {
     "secrets of one agent": "ACCESS_SECRETS_MAX",
     "keys and secrets that a": "SECRET_CACHE_MAX",
     "a plaintext for a bridge": "VAULT_PLAINTEXT_MAX",
+    "items of a batch": "VAULT_BATCH_MAX",
     "requests and answers in a bridge": "WIPED_HEAP_SMALL_MAX + WIPED_HEAP_PAGES_MAX",
     "KMS connections": "GRPC_CONNECTIONS_MAX; GRPC_CALLS_MAX",
     "pending requests": "AGENT_IO_CALLERS_MAX; ONE_USER_MAX",
