@@ -82,11 +82,12 @@ class Connected(unittest.TestCase):
         self.assertEqual(workload.communicate(timeout=world.LONG_S)[0], b"value of shop/db")
 
     def a_standing_approval_covers_only_the_named_secret(self):
-        standing = ("approve", "standing", "--operation", "restore", "--uses", 5, "--until", "1h", "--comment", "migration", "--secret")
+        standing = ("approve", "standing", "--uses", 5, "--until", "1h", "--comment", "migration", "--secret")
         for wrong in ("shop/missing", "Not a name"):
             self.enfilade("alice", *standing, wrong, code=2)
+        self.enfilade("alice", *standing, "shop/mail", "--operation", "other", code=2)
         self.enfilade("alice", *standing, "shop/mail")
-        self.enfilade("bob", *standing[:-1], code=2)  # Alice's choice does not become the default.
+        self.enfilade("bob", *standing[:-1], "--operation", "restore", code=2)  # Alice's choice does not become the default.
         draft = self.pending("bob", "standing")
         self.assertEqual(draft["secret_name"], "shop/mail")
         self.enfilade("bob", "approve", "yes", draft["id"])

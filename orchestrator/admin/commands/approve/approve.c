@@ -370,8 +370,8 @@ int approve_standing(void *arguments, struct operands operands, struct err *err)
 {
     struct approve_run *d = arguments;
     const struct standing_options *w = &d->options;
-    if (w->operation == NULL || w->uses == NULL || w->until == NULL || w->comment == NULL)
-        return err_set(err, ERR_USAGE, "approve standing needs --operation OP --uses N --until TIME --comment TEXT");
+    if ((w->secret == NULL && w->operation == NULL) || w->uses == NULL || w->until == NULL || w->comment == NULL)
+        return err_set(err, ERR_USAGE, "approve standing needs --secret NAME --uses N --until TIME --comment TEXT");
     d->inbox.is_for_draft = true;
     return with_inbox(d, operands, do_standing, err);
 }

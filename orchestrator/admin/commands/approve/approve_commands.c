@@ -29,14 +29,14 @@ static const struct command_option list_options[] = {
 };
 
 static const struct command_option standing_options[] = {
-    OPTION_TEXT(struct approve_run, options.operation, "operation", "OP", "The operation to approve."),
+    OPTION_TEXT(struct approve_run, options.secret, "secret", "NAME", "The secret's name, or its id."),
+    OPTION_TEXT(struct approve_run, options.operation, "operation", "OP",
+                "In place of --secret: the entry of `operations` in client.yaml, or an operation that has one secret."),
     OPTION_TEXT(struct approve_run, options.uses, "uses", "N", "Approve up to this many requests."),
     OPTION_TEXT(struct approve_run, options.until, "until", "TIME",
                 "A time such as 2027-01-08T17:00:00Z, or a duration such as 4d."),
     OPTION_LIST(struct approve_run, options.devices, "device", "ID",
                 "Limit the approval to this device. Can be repeated."),
-    OPTION_TEXT(struct approve_run, options.secret, "secret", "NAME",
-                "Select the secret by its name or id, if the operation has several."),
     OPTION_TEXT(struct approve_run, options.stage, "stage", "NAME",
                 "Select the stage, if several allow standing approvals."),
     OPTION_LIST(struct approve_run, options.nodes, "node", "NAME", "A member that counts the uses. Can be repeated."),
@@ -92,11 +92,11 @@ const struct command command_approve_show = {
 };
 
 const struct command command_approve_standing = {
-    .operands = "--operation OP --uses N --until TIME --comment TEXT",
+    .operands = "--secret NAME --uses N --until TIME --comment TEXT",
     COMMAND_OPTIONS(struct approve_run, standing_options),
     .description = "The policy's `approvals` factor must have the key `standing`, which limits the uses and the "
                    "lifetime. If it needs several approvers, the others add their signatures with `approve yes`.",
-    .example = "enfilade approve standing --operation unlock --uses 3 --until 4d --comment \"Reboots this week\"",
+    .example = "enfilade approve standing --secret shop/disk --uses 3 --until 4d --comment \"Reboots this week\"",
     .locks_memory = true,
     .run = approve_standing,
 };

@@ -7,8 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-struct search { /* for the envelope */
-    const char *operation;
+struct search {                       /* for the envelope */
+    const char *operation;            /* NULL: any */
     char id[2 * ENVELOPE_ID_LEN + 1]; /* "": any */
     const struct document *found;
     bool are_several;
@@ -17,8 +17,9 @@ struct search { /* for the envelope */
 static void match_envelope(void *arg, struct document *d)
 {
     struct search *s = arg;
-    if (d->type != DOCUMENT_ENVELOPE || strcmp(d->envelope.operation, s->operation) != 0 ||
-        (s->id[0] != '\0' && strcmp(d->name, s->id) != 0))
+    if (d->type != DOCUMENT_ENVELOPE || (s->id[0] != '\0' && strcmp(d->name, s->id) != 0))
+        return;
+    if (s->operation != NULL && strcmp(d->envelope.operation, s->operation) != 0)
         return;
     s->are_several = s->are_several || (s->found != NULL && strcmp(s->found->name, d->name) != 0);
     if (s->found == NULL || d->version > s->found->version)
@@ -42,7 +43,7 @@ static int read_secret(const char *text, const struct shelf *shelf, uint8_t ret_
 static int find_envelope(const struct standing_options *w, struct board_client *r, const struct document **ret,
                          struct err *err)
 {
-    const struct client_operation *known = config_operation(r->config, w->operation);
+    const struct client_operation *known = w->secret == NULL ? config_operation(r->config, w->operation) : NULL;
     struct search s = {.operation = w->operation};
     uint8_t id[ENVELOPE_ID_LEN];
     if (w->secret != NULL)
@@ -56,6 +57,8 @@ static int find_envelope(const struct standing_options *w, struct board_client *
             board_client_fetch(r->nodes[next], &want, 1);
         shelf_each(depot_shelf(r->depot), match_envelope, &s);
     } while (s.found == NULL && ++next < r->count);
+    if (s.found == NULL && w->operation == NULL)
+        return err_set(err, ERR_NOT_FOUND, "--secret: no node has a secret %.128s; check its name", w->secret);
     if (s.found == NULL || s.are_several)
         return err_set(err, ERR_NOT_FOUND,
                        "%s secret of operation %.64s is known here: select one with --secret, using its name or "
