@@ -75,7 +75,10 @@ class HostDirectory(unittest.TestCase):
 
     def test_mistakes_are_refused(self):
         for words, message in ((("--for-image", "efi", "--dir", "new"), "full path"), (("--for-image", "/efi/enfilade"), "requires --dir"),
-                               (("--for-image", "/efi/enfilade", "--dir", self.w.etc("web-1")), "belongs to one host")):
+                               (("--for-image", "/efi/enfilade", "--dir", self.w.etc("web-1")), "belongs to one host"),
+                               (("--guest",), "requires --dir"), (("--guest", "--dir", "new", "--name", "web-9"), "takes no --name"),
+                               (("--guest", "--dir", self.w.etc("web-1")), "belongs to an enrolled workload"),
+                               (("--guest", "--dir", self.image), "belongs to an enrolled workload")):
             self.assertIn(message, self.w.on("ci", "enroll", self.w.invitation, *words, code=2).err)
         both = self.w.dir / "both.yaml"
         both.write_text(self.config.read_text() + "documents: here\n")

@@ -252,6 +252,15 @@ static int print_result(const struct enrolment *e, struct err *err)
 
 /* ---- the client.yaml of an image */
 
+static int check_guest_options(const struct enrollee_options *o, struct err *err)
+{
+    const struct tpm_proof_options *tpm = &o->tpm;
+    const bool has_tpm = tpm->tcti != NULL || tpm->ak != NULL || tpm->ek != NULL || tpm->ek_cert != NULL;
+    if (o->dir == NULL || o->name != NULL || o->for_image != NULL || o->pcrs != NULL || has_tpm)
+        return err_set(err, ERR_USAGE, "--guest requires --dir, and takes no --name, --for-image or TPM options");
+    return 0;
+}
+
 static int check_image_options(const struct enrollee_options *o, struct err *err)
 {
     const char *host = o->for_image;
@@ -266,7 +275,7 @@ static int configure_image(struct enrolment *e, struct err *err)
 {
     char hash[2 * HASH_LEN + 1];
     struct invitation invitation;
-    TRY(check_image_options(&e->options, err));
+    TRY(e->options.is_guest ? check_guest_options(&e->options, err) : check_image_options(&e->options, err));
     TRY(enrollee_open(&e->options, &e->me, err));
     config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
     TRY(choose_invitation(e, &invitation, err));
@@ -308,7 +317,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (e->wait != NULL && strcmp(e->wait, "0") != 0)
         TRY(cli_span(e->wait, "wait", &e->wait_ms, err));
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
-    int rc = e->options.for_image != NULL ? configure_image(e, err) : enrol(e, err);
+    int rc = e->options.for_image != NULL || e->options.is_guest ? configure_image(e, err) : enrol(e, err);
     join_link_close(&e->link);
     enrollee_close(&e->me);
     return rc;
@@ -336,6 +345,9 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct enrolment, options.for_image, "for-image", "PATH",
                 "Enrol nothing, and write into --dir the client.yaml of an image for many hosts. Each host keeps its "
                 "key, certificate and cached documents in PATH, such as /efi/enfilade."),
+    OPTION_FLAG(struct enrolment, options.is_guest, "guest",
+                "Enrol nothing, and write into --dir the client.yaml of an image whose workloads have no key, and are "
+                "admitted on their evidence alone."),
     OPTION_JSON(struct enrolment, json),
 };
 

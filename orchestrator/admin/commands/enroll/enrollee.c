@@ -31,6 +31,9 @@ static int read_config(struct enrollee *e, struct err *err)
     if (e->options->for_image != NULL && c->host == NULL)
         return err_set(err, ERR_USAGE, "%s belongs to one host, not to an image: name another directory with --dir",
                        e->config_path.text);
+    if (e->options->is_guest && (c->host != NULL || c->device_key != NULL))
+        return err_set(err, ERR_USAGE, "%s belongs to an enrolled workload: name another directory with --dir",
+                       e->config_path.text);
     if (e->options->for_image != NULL)
         return 0;
     if (c->host != NULL)
@@ -53,7 +56,8 @@ int enrollee_open(const struct enrollee_options *o, struct enrollee *ret, struct
         return err_set(err, ERR_USAGE, "run this as root, or name a directory with --dir");
     if (o->tpm.tcti != NULL && o->tpm.tcti[strcspn(o->tpm.tcti, "\"\\\n")] != '\0')
         return err_set(err, ERR_USAGE, "--tcti must not contain quotes, backslashes or line breaks");
-    TRY(file_make_folder(directory, o->dir != NULL && o->for_image == NULL ? 0700 : 0755, err));
+    const bool is_private = o->dir != NULL && o->for_image == NULL && !o->is_guest;
+    TRY(file_make_folder(directory, is_private ? 0700 : 0755, err));
     if (realpath(directory, ret->directory.text) == NULL)
         return file_fault(directory, errno, "opened", err);
     directory = ret->directory.text;

@@ -11,6 +11,7 @@
 struct enrollee_options { /* each may be NULL */
     const char *dir, *name, *pcrs, *for_image;
     struct tpm_proof_options tpm;
+    bool is_guest;
 };
 
 struct enrollee {

@@ -171,10 +171,13 @@ static void set_host(const struct enrollee *e, struct buf *text)
 static void set_attester(const struct enrollee *e, struct buf *text)
 {
     const struct tpm_proof_options *tpm = &e->options->tpm;
-    if (tpm->tcti == NULL || (e->config != NULL && e->config->attester_count > 0))
+    if (e->config != NULL && e->config->attester_count > 0)
         return;
-    config_edit_set(text, "attester", "{kind: tpm2, device: \"%s\"%s%s}", tpm->tcti, tpm->ak != NULL ? ", key: " : "",
-                    tpm->ak != NULL ? tpm->ak : "");
+    if (e->options->is_guest)
+        config_edit_set(text, "attester", "{kind: auto}");
+    else if (tpm->tcti != NULL)
+        config_edit_set(text, "attester", "{kind: tpm2, device: \"%s\"%s%s}", tpm->tcti,
+                        tpm->ak != NULL ? ", key: " : "", tpm->ak != NULL ? tpm->ak : "");
 }
 
 /* The roots lead from the one that an image pins to the one that verifies the roster. */
@@ -197,7 +200,7 @@ int enrollee_write_config(const struct enrollee *e, const struct remote *r, stru
     struct path root_file;
     struct buf text;
     TRY(save_root(e, root, &root_file, err));
-    if (!is_for_image)
+    if (!is_for_image && !e->options->is_guest)
         TRY(save_documents(e, r->shelf, err));
     if (!is_for_image && e->config != NULL && e->config->host != NULL)
         return 0;
@@ -212,7 +215,7 @@ int enrollee_write_config(const struct enrollee *e, const struct remote *r, stru
     }
     if (is_for_image)
         set_host(e, &text);
-    else
+    else if (!e->options->is_guest)
         set_device(e, &text);
     set_attester(e, &text);
     hex_encode(BYTES_OF(root->hash), hash);
