@@ -5,6 +5,7 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/network.h"
+#include "common/factors/quota.h"
 #include "common/factors/time.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -33,6 +34,8 @@ void description_add_factor(struct description *p, const char *between, const st
     (void)leaf->type->evaluate(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
     if (evidence_asked(leaf) != NULL)
         description_add(p, between, "%s evidence", evidence_asked(leaf));
+    else if (quota_of(leaf) != NULL)
+        description_add(p, between, "%s at each node", f.expected);
     else
         description_add(p, between, "%s%s", before, f.expected);
 }

@@ -403,7 +403,7 @@ class New(Commands):
         cases = (f"enfilade: cases/v1\nusual: {{device: web-1, address: 'fd00::1', time: fri 17:59 Asia/Tokyo, shows: [{tpm(A)}], "
                  "approvers: [al, bo]}\ncases:\n  - {name: c, expect: released}\n")
         self.call("policy", "test", out, self.file(cases + "".join(f"  - {{name: c, {fact}, expect: refused}}\n" for fact in refused)))
-        self.assertIn("at most 5 in 86400 s per device", self.call("policy", "lint", out).out)
+        self.assertIn("at most 5 in 86400 s per device at each node", self.call("policy", "lint", out).out)
         self.assertIn("exists", self.call("policy", "new", *self.NEEDED, "--defaults", "--out", out, code=2).err)
 
     def test_vouchers_are_asked_for_in_every_stage(self):
