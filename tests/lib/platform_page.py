@@ -1,4 +1,4 @@
-# platform_page: runs the commands of a page in deploy/manual/platforms against a development network and stand-ins for its VMs.
+# platform_page: runs the commands of deploy/manual/platforms.md and its cards against a development network and stand-ins for its VMs.
 """A page has ```sh host blocks, in which a line `# on NAME, NAME` says where the commands below it run. Every command must exit with 0, or
 with 3 if it ends with `# refused`. tests/integration/platforms/README.md lists what the runner replaces."""
 import json
@@ -21,6 +21,7 @@ import world
 TEST_BIN = world.BIN.parent / "test-bin"
 MANUAL = world.TOP / "deploy/manual"
 VALUE = "open sesame"
+ADMINISTRATORS = {"alice": "policy", "bob": "roster"}  # their keys in the development network
 COMMAND = r"(?m)^(?:.*<<'END'.*\n(?:.*\n)*?END|(?:.*\\\n)*.+)$"
 PUBLISHES = r"enfilade (plan|change sign|secret put|network publish|document \w+|build \w+) "
 # The stand-ins run in the test's process, because loading their libraries for each piece of evidence would take most of the test's time.
@@ -41,15 +42,18 @@ def blocks(path, language):
     return re.findall(rf"(?ms)^```{language}\n(.*?)^```$", path.read_text())
 
 
-def commands(path):
-    """Yields (machine, command)."""
+def commands(page, heading=""):
+    """Yields (machine, command) for a page of the manual, or for its section whose heading starts with these words."""
+    text = (MANUAL / page).read_text()
+    if heading:
+        (text,) = [section for section in text.split("\n## ") if section.startswith(heading)]
     names = []
-    for block in blocks(path, "sh host"):
+    for block in re.findall(r"(?ms)^```sh host\n(.*?)^```$", text):
         for command in re.findall(COMMAND, block):
             if command.startswith("# on "):
                 names = command.removeprefix("# on ").split(", ")
             else:
-                assert names, f"{path}: the first command needs a line `# on NAME`"
+                assert names, f"{page}: the first command needs a line `# on NAME`"
                 yield from ((name, command) for name in names)
 
 
@@ -67,7 +71,7 @@ class Attesting(socketserver.StreamRequestHandler):
 
 
 class PageTest(unittest.TestCase):
-    """All tests of a class share one network, so each page uses policy and secret names of its own."""
+    """All tests of a class share one network, so each gives its policy and its secret a name of their own."""
 
     @classmethod
     def setUpClass(cls):
@@ -81,12 +85,29 @@ class PageTest(unittest.TestCase):
         cls.owner_config = (cls.dev / "client.yaml").read_text()
         cls.network, cls.root, cls.root_hash, cls.owner = (re.search(rf'(?m)\b{key}: "?([^"\n]+)', cls.owner_config)[1]
                                                            for key in ("network", "root", "root_hash", "owner"))
+        cls.appoint_administrators()
         cls.server = socketserver.UnixStreamServer(str(cls.top / "attester"), Attesting)
         threading.Thread(target=cls.server.serve_forever, args=(0.05,), daemon=True).start()
         cls.addClassCleanup(cls.server.server_close)
         cls.addClassCleanup(cls.server.shutdown)
         (cls.top / "attest").write_text(ATTESTER)
         (cls.top / "collateral").write_bytes(pki.pack(*cls.collateral()))
+
+    @classmethod
+    def appoint_administrators(cls):
+        """Two keys must then sign each policy, as in the network of setup.md."""
+        def enfilade(*words):
+            done = subprocess.run([TEST_BIN / "enfilade", *words, "--config", cls.dev / "client.yaml"], cwd=cls.top, capture_output=True,
+                                  text=True, check=False)
+            assert done.returncode == 0, done.stderr
+        enfilade("plan", "--export", "network.yaml")
+        file = cls.top / "network.yaml"
+        text, count = re.subn(r"(?m)^  policy: .*", f"  policy: {{threshold: 2, holders: [{', '.join(ADMINISTRATORS.values())}]}}", file.read_text())
+        assert count == 1, text
+        file.write_text(text)
+        enfilade("plan", "network.yaml")
+        for key in ("root-a", "root-b", *ADMINISTRATORS.values()):
+            enfilade("change", "sign", "--yes", "--key", cls.dev / f"net/keys/{key}.pem")
 
     @classmethod
     def collateral(cls):
@@ -101,8 +122,14 @@ class PageTest(unittest.TestCase):
         for name, text in PROGRAMS.items():
             self.program(name, text)
         self.person("frank", self.dev / "net/keys/owner-owner.pem")
-        self.person("grace", self.dev / "net/keys/policy.pem")
         self.on("frank", "enfilade plan --export network.yaml")
+        for name, key in ADMINISTRATORS.items():
+            self.person(name, self.dev / f"net/keys/{key}.pem")
+            self.words[name.upper()] = re.search(rf"name: {key}, key: ([^}}]+)", (self.machines / "frank/network.yaml").read_text())[1]
+        self.words["INVITATION"] = self.on("frank", "enfilade invite").out.strip()
+        self.image = self.machine("ci") / "tree/etc/enfilade"
+        self.image.parent.mkdir(parents=True)
+        self.follow(commands("platforms.md", "1."))
         self.address = next(node["address"] for node in self.nodes() if node["node"] == "c1")
 
     def program(self, name, text):
@@ -128,7 +155,7 @@ class PageTest(unittest.TestCase):
         return home
 
     def vm(self, name, attester, sysfs=None, config="", environment=None):
-        """Adds a guest with the client.yaml of platforms.md, followed by `config`. `sysfs` is {path below /sys: bytes}.
+        """Adds a guest with the configuration that platforms.md puts into the image, followed by `config`. `sysfs` is {path below /sys: bytes}.
 
         `attester` is either the value of that key, which must not name a real device or service, or {format: function}. The function gets the
         64 bytes to bind, and returns the parts of one piece of evidence, or a list of pieces."""
@@ -136,12 +163,10 @@ class PageTest(unittest.TestCase):
             self.server.stand_ins[name] = attester
             command = [sys.executable, "-IS", str(self.top / "attest"), self.server.server_address, name]
             attester = json.dumps({"kind": "command", "formats": list(attester), "command": command})
-        text = blocks(MANUAL / "platforms.md", "yaml")[0]
-        for word, value in (("example.net", self.network), ("ROOT_HASH", self.root_hash), ("OWNER", self.owner), ("10.0.0.10:7600", self.address),
-                            ("{kind: auto}", attester)):
-            assert word in text, f"the client.yaml of platforms.md has no {word}"
-            text = text.replace(word, value)
-        home = self.machine(name, text + config, environment)
+        text = (self.image / "client.yaml").read_text()
+        self.assertIn("\nattester: {kind: auto}\n", text)
+        home = self.machine(name, text.replace("{kind: auto}", attester) + config, environment)
+        shutil.copytree(self.image / "client-documents", home / "etc/client-documents")
         for path, data in (sysfs or {}).items():
             every.write((home / "sys" / path).parent, {pathlib.Path(path).name: data})
         return home
@@ -149,7 +174,7 @@ class PageTest(unittest.TestCase):
     def on(self, name, command, code=0):
         """Runs one command on a machine, and returns its Result."""
         home = self.machines / name
-        line = command.replace("/etc/enfilade", str(home / "etc"))
+        line = re.sub(r"(?<!\w)/etc/enfilade", str(home / "etc"), command)
         for word, value in self.words.items():
             line = re.sub(rf"(?<![\w-]){re.escape(word)}(?![\w-])", lambda _, value=value: value, line)
         done = subprocess.run(["bash", "-euo", "pipefail", "-c", line], cwd=home, env=self.environments[name], input=VALUE * (" put " in line),
@@ -169,9 +194,13 @@ class PageTest(unittest.TestCase):
             return all(hashes and sorted(hashes) == sorted(held[0]) for hashes in held)
         world.until(agree, 20, "all nodes have the same status and policies")
 
-    def follow(self, page):
-        """Runs all commands of the page, such as "aws-snp.md"."""
-        for name, command in commands(MANUAL / "platforms" / page):
+    def sign_change(self):
+        """The administrators sign the change that Frank has planned."""
+        self.follow((name, "enfilade change sign CHANGE") for name in ADMINISTRATORS)
+
+    def follow(self, steps):
+        """Runs each (machine, command)."""
+        for name, command in steps:
             result = self.on(name, command, code=3 if command.endswith("# refused") else 0)
             self.said.append((name, command, result))
             if re.search(PUBLISHES, command):
@@ -179,6 +208,25 @@ class PageTest(unittest.TestCase):
             if " secret get " in command and result.code == 0:
                 self.assertEqual(result.out, VALUE)
                 self.opened.append(name)
+
+    def shared_step(self, number, workload="workload"):
+        """Returns the commands of one step of platforms.md, for this test's policy and secret."""
+        return [(workload if name == "workload" else name, re.sub(r"\bapp\b", self.policy, command))
+                for name, command in commands("platforms.md", f"{number}.")]
+
+    def follow_card(self, card, policy, workload, takes_samples=False):
+        """Runs the shared steps with a card such as "aws-snp.md". The secret is shop/POLICY, and the machine `workload` opens it."""
+        steps = list(commands(f"platforms/{card}"))
+        end = 1 + max(index for index, (_, command) in enumerate(steps) if "factor.yaml" in command)
+        self.policy, self.factor_steps = policy, steps[:end]
+        if takes_samples:
+            self.follow(self.shared_step(2))
+        self.follow([*self.factor_steps, *self.shared_step(3), *steps[end:], *self.shared_step(4, workload)])
+
+    def update(self, workload, factor_commands):
+        """The machine is refused until Frank has written the factor with these commands and published it."""
+        get = f"enfilade secret get shop/{self.policy}"
+        self.follow([(workload, get + " # refused"), *(("frank", command) for command in factor_commands), *self.shared_step(3), (workload, get)])
 
     def refusal(self, name, secret):
         """Checks that the nodes refuse this machine, and returns their explanation."""

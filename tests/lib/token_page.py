@@ -15,10 +15,6 @@ class TokenPageTest(PageTest):
     def collateral(cls):
         return []
 
-    def setUp(self):
-        super().setUp()
-        self.words["GRACE"] = self.on("grace", "enfilade document vkey --key etc/key.pem --name grace").out.strip()
-
     def download(self, url, data):
         """Lets the page's `curl` download this one URL, and nothing else."""
         (self.machines / "download").write_bytes(data)

@@ -95,7 +95,7 @@ class Commands(unittest.TestCase):
     def test_the_manual_has_every_key_caveat_and_reason(self):
         source = "".join(path.read_text() for path in (TOP / "common/evidence").rglob("*.[ch]"))
         names = set(re.findall(r'(?:RULE\(|struct caveat \w+ = \{\s*|X\(\w+, )"([\w-]+)"', source))
-        page = (TOP / "deploy/manual/evidence.md").read_text()
+        page = (TOP / "deploy/manual/reference/policy.md").read_text()
         self.assertGreater(len(names), 80)
         self.assertEqual([name for name in sorted(names) if f"`{name}`" not in page], [])
 

@@ -1,4 +1,4 @@
-"""flips_test: a change of one bit is refused, unless deploy/manual/evidence.md lists its byte as unauthenticated.
+"""flips_test: a change of one bit is refused, unless common/evidence/README.md lists its byte as unauthenticated.
 
     flips_test.py PROGRAM STRIDE [PART...]     every STRIDE-th bit; 1 is all of them
 """

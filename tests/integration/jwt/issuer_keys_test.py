@@ -15,7 +15,7 @@ OLD, NEW = jwt.KEY, "p256 Next"
 
 
 class IssuerKeys(TokenPageTest):
-    """Frank, Grace and Henry are the signers, and two are needed. Henry has no other role."""
+    """Frank, Alice and Henry are the signers, and two are needed. Henry has no other role."""
 
     def publish(self, who, *keys, options="", code=0, issuer=jwt.ISSUER, name="ci"):
         (self.machines / who / "jwks.json").write_text(jwt.jwks(self.issuer, *keys))
@@ -43,14 +43,13 @@ class IssuerKeys(TokenPageTest):
             self.on("frank", f"openssl genpkey -algorithm ed25519 -out {name}.pem")
             self.person(name, self.machines / f"frank/{name}.pem")
         self.vkeys = {name: self.on(name, f"enfilade document vkey --key etc/key.pem --name {name}").out.strip()
-                      for name in ("frank", "grace", "henry", "mallory")}
-        keys = {"name": "ci", "threshold": 2, "signers": [self.vkeys[name] for name in ("frank", "grace", "henry")]}
+                      for name in ("frank", "alice", "henry", "mallory")}
+        keys = {"name": "ci", "threshold": 2, "signers": [self.vkeys[name] for name in ("frank", "alice", "henry")]}
         (self.machines / "frank/factor.yaml").write_text(
             f'evidence:\n  format: jwt\n  issuer: ["{jwt.ISSUER}"]\n  subject: ["{jwt.SUBJECT}"]\n  issuer_keys: {json.dumps(keys)}\n')
         self.on("frank", "enfilade policy new --defaults --guests --evidence factor.yaml --network example.net --owners OWNER --name ci "
                          "--operations ci >policies/ci.yaml && enfilade plan network.yaml --sign")
-        self.on("grace", "enfilade change sign CHANGE")
-        self.settle()
+        self.sign_change()
         self.on("frank", "enfilade secret put shop/ci --policy ci")
         self.settle()
         for name, key in (("old", OLD), ("new", NEW), ("thief", "p256 Thief")):
@@ -61,23 +60,23 @@ class IssuerKeys(TokenPageTest):
         self.assertRegex(self.on("frank", "enfilade network status --json", code=None).out, "(?s)collateral-missing.*enfilade issuer publish")
         self.publish("henry", OLD, "p256 Thief", options="--out first")
         self.assertIn("published as ci by only henry", self.refusal("old", "shop/ci"))
-        other = self.note("grace", issuer="https://other.example", key=base64.b64encode(self.issuer.spki(OLD)).decode())
+        other = self.note("alice", issuer="https://other.example", key=base64.b64encode(self.issuer.spki(OLD)).decode())
         (self.machines / "frank/item").write_bytes(pki.pack(("jwt", {"issuer-keys.note": other.encode()})))
         self.on("frank", "enfilade collateral import item")
         self.assertIn("by only henry", self.refusal("old", "shop/ci"))
-        self.assertEqual(json.loads(self.publish("grace", OLD, options="--json").out)["keys"][0]["id"], jwt.key_id(OLD))
+        self.assertEqual(json.loads(self.publish("alice", OLD, options="--json").out)["keys"][0]["id"], jwt.key_id(OLD))
         self.opens("old")
         self.assertIn("by only henry", self.refusal("thief", "shop/ci"))
         self.assertIn("shop/ci", self.on("old", "enfilade list shop/ci").out)
 
     def a_mistyped_issuer_replaces_nothing(self):
-        self.assertIn(f"as the policy has it ({jwt.ISSUER})", self.publish("grace", OLD, issuer=jwt.ISSUER + "/", code=3).err)
+        self.assertIn(f"as the policy has it ({jwt.ISSUER})", self.publish("alice", OLD, issuer=jwt.ISSUER + "/", code=3).err)
         self.opens("old")
 
     def keys_are_read_as_issuers_publish_them(self):
         def publish(*keys):
-            (self.machines / "grace/jwks.json").write_text(json.dumps({"keys": keys}))
-            return self.on("grace", f"enfilade issuer publish --name ci --issuer {jwt.ISSUER} --jwks jwks.json --json")
+            (self.machines / "alice/jwks.json").write_text(json.dumps({"keys": keys}))
+            return self.on("alice", f"enfilade issuer publish --name ci --issuer {jwt.ISSUER} --jwks jwks.json --json")
         good = json.loads(jwt.jwks(self.issuer, OLD))["keys"][0]
         certified = {"kty": "RSA", "x5c": [base64.b64encode(self.issuer.certificate(OLD, jwt.ROOT)).decode()]}
         padded = good | {"n": base64.urlsafe_b64encode(b"\0" + self.issuer.modulus(OLD)).decode(), "key_ops": ["verify"]}
@@ -98,8 +97,7 @@ class IssuerKeys(TokenPageTest):
         (self.machines / "frank/boot.yaml").write_text(f"evidence:\n  format: tpm2\n  pcrs: {json.dumps(pcrs)}\n")
         self.on("frank", "enfilade policy new --defaults --evidence boot.yaml --network example.net --owners OWNER --name boot "
                          "--operations boot >policies/boot.yaml && enfilade plan network.yaml --sign")
-        self.on("grace", "enfilade change sign CHANGE")
-        self.settle()
+        self.sign_change()
         self.assertRegex(self.on("frank", "enfilade network status", code=before.code).out, r"policy boot: PCR 11 is read without PCR\s+12")
 
     def a_rotation_needs_no_policy_and_cannot_be_undone(self):
@@ -108,18 +106,18 @@ class IssuerKeys(TokenPageTest):
         self.publish("frank", NEW)
         self.opens("new")
         self.assertIn("1 older", self.on("henry", "enfilade collateral import first").out)
-        self.assertIn("by only grace", self.refusal("old", "shop/ci"))
+        self.assertIn("by only alice", self.refusal("old", "shop/ci"))
 
     def nodes_refuse_foreign_notes(self):
         self.assertIn("no policy in force lists your key", self.publish("henry", NEW, name="other", code=3).err)
         far = time.strftime("%FT%TZ", time.gmtime(time.time() + 400 * pki.DAY))
-        for note, expected in ((self.note("mallory"), "no current policy lists this key"), (self.note("grace", name="other"), "no current policy"),
-                               (self.note("grace", signed_by="mallory"), "grace has not signed"),
-                               (self.note("grace", network="other.example"), "for the network other.example"),
-                               (self.note("grace", issued_ms=int(time.time() + 1800) * 1000), "not valid yet"),
-                               (self.note("grace", expires=far), "within 366 days"), (self.note("grace", key="!"), "base64"),
-                               (self.note("grace", key="AAAA" + "\nkey: AAAA" * 32), "more than 32 keys"),
-                               (self.note("grace", issuer="x" * 50000), "more than 49152 bytes")):
+        for note, expected in ((self.note("mallory"), "no current policy lists this key"), (self.note("alice", name="other"), "no current policy"),
+                               (self.note("alice", signed_by="mallory"), "alice has not signed"),
+                               (self.note("alice", network="other.example"), "for the network other.example"),
+                               (self.note("alice", issued_ms=int(time.time() + 1800) * 1000), "not valid yet"),
+                               (self.note("alice", expires=far), "within 366 days"), (self.note("alice", key="!"), "base64"),
+                               (self.note("alice", key="AAAA" + "\nkey: AAAA" * 32), "more than 32 keys"),
+                               (self.note("alice", issuer="x" * 50000), "more than 49152 bytes")):
             self.assertIn(expected, self.imported(note))
         self.refusal("thief", "shop/ci")
 

@@ -40,6 +40,12 @@ class Enclaves(PageTest):
         self.vm(name, json.dumps({"kind": kind} | places(guest), default=str), config=rest, environment=environment)
         return guest
 
+    def admit_version_2(self, workload):
+        """Repeats the card's commands for the next version, and lists both."""
+        *builds, reference = [command for _, command in self.factor_steps if re.search("shop.1", command)]
+        self.update(workload, [*(re.sub(r"(shop.)1", r"\g<1>2", command) for command in builds),
+                               re.sub(r"--from shop-1(\S+)", r"\g<0> --from shop-2\1", reference)])
+
     def fake_vsock(self):
         """Returns the environment of the stand-in. The kernel's own vsock may lead to this machine's host, so it must be in effect."""
         environment = {"LD_PRELOAD": str(world.SHIMS / "libfake_vsock.so"), "ENFILADE_VSOCK": str(self.machines)}
@@ -89,7 +95,8 @@ class Enclaves(PageTest):
             guest = self.guest(name, "nitro-enclaves.md", lambda guest: {"nsm": guest.nsm}, vsock)
             guest.nsm.touch()
             guest.module = lambda nonce, image=image: every.evidence(self.ca, "nitro", nonce, image)["attestation.cbor"]
-        self.follow("nitro-enclaves.md")
+        self.follow_card("nitro-enclaves.md", "enclave", "enclave")
+        self.admit_version_2("enclave-new")
         self.assertEqual(self.opened, ["enclave", "enclave-new"])
         self.assertIn(IMAGES["stranger"].hex()[:16], self.refusal("stranger", "shop/enclave"))
         self.assertEqual(self.on("enclave", "enfilade secret get shop/enclave").out, VALUE)
@@ -108,7 +115,8 @@ class Enclaves(PageTest):
         for name, image in zip(("instance", "instance-new", "stranger"), IMAGES.values()):
             guest = self.guest(name, "nitrotpm.md", lambda guest: {"device": guest.nsm.parent / "tpm0"})
             NitroTpm(self, guest, lambda nonce, image=image: every.evidence(self.ca, "nitrotpm", nonce, image)["attestation.cbor"])
-        self.follow("nitrotpm.md")
+        self.follow_card("nitrotpm.md", "instance", "instance")
+        self.admit_version_2("instance-new")
         self.assertEqual(self.opened, ["instance", "instance-new"])
         self.assertIn(IMAGES["stranger"].hex()[:16], self.refusal("stranger", "shop/instance"))
 
@@ -120,7 +128,8 @@ class Enclaves(PageTest):
             guest = self.guest(name, "sgx.md", lambda guest: {"attestation": guest.attestation})
             guest.attestation.mkdir()
             guest.firmware = lambda entry, image=image: every.evidence(self.ca, "sgx", entry.inblob, image)["quote.bin"]
-        self.follow("sgx.md")
+        self.follow_card("sgx.md", "sgx", "enclave")
+        self.admit_version_2("enclave-new")
         self.assertEqual(self.opened, ["enclave", "enclave-new"])
         self.assertIn(IMAGES["stranger"].hex()[:16], self.refusal("stranger", "shop/sgx"))
 
@@ -136,9 +145,8 @@ class Enclaves(PageTest):
             enfilade policy new --defaults --guests --evidence factor.yaml --network example.net --owners OWNER \\
                 --name slow --operations slow >policies/slow.yaml
             enfilade plan network.yaml --sign""")
-        for name, command in (("grace", "enfilade change sign CHANGE"), ("frank", "enfilade secret put shop/slow --policy slow")):
-            self.settle()
-            self.on(name, command)
+        self.sign_change()
+        self.on("frank", "enfilade secret put shop/slow --policy slow")
         self.settle()
         self.assertEqual(self.on("vm", "enfilade secret get shop/slow").out, VALUE)
         for i in range(10):  # together they need longer than the deadline of one

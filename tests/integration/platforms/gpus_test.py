@@ -66,11 +66,16 @@ class Gpus(PageTest):
         return {name for node in json.loads(self.on(machine, "enfilade collateral missing --json").out) for name in node["missing"]}
 
     def test_the_page_and_the_timer(self):
-        self.gpu_vm("gpu-1", range(8))
-        self.gpu_vm("gpu-new", range(8), "570.2")
-        self.follow("gpus.md")
-        self.assertEqual(self.opened, ["gpu-1", "gpu-new"])
-        self.on("frank", "mkdir etc/samples; cp driver-1/*DRIVER* driver-2/* etc/samples")
+        for name in ("vm-1", "vm-2"):
+            self.gpu_vm(name, range(8))
+        self.gpu_vm("vm-new", range(8), "570.2")
+        self.follow_card("gpus.md", "weights", "vm-1", takes_samples=True)
+        self.follow(self.shared_step(5))
+        second = [command.replace("vm-1", "vm-new").replace(" manifests", " manifests-2") for _, command in self.factor_steps]
+        both = second[-1].replace("all:", "any:").replace("vm.yaml gpus.yaml", "1.yaml 2.yaml")
+        self.update("vm-new", ["mv factor.yaml 1.yaml", *second, "mv factor.yaml 2.yaml", both])
+        self.assertEqual(self.opened, ["vm-1", "vm-new"])
+        self.on("frank", "mkdir etc/samples; cp manifests/*DRIVER* manifests-2/* etc/samples")
 
         # Nobody has a sample of this machine. Its GPUs are verified only once its VCEK is there.
         self.gpu_vm("gpu-2", range(8, 16), chip=b"\x22" * 64)
@@ -91,8 +96,8 @@ class Gpus(PageTest):
         self.assertRegex(self.refusal("gpu-2", "shop/weights"), "a certificate is revoked.*7 of 8 devices")
         self.vendors.revoke(gpu.signer_chain(self.ca, "p384 driver 550.1")[0])
         self.run_timer()
-        self.assertIn("withdrawn by NVIDIA", self.refusal("gpu-1", "shop/weights"))
-        self.assertEqual(self.on("gpu-new", "enfilade secret get shop/weights").out, VALUE)
+        self.assertIn("withdrawn by NVIDIA", self.refusal("vm-1", "shop/weights"))
+        self.assertEqual(self.on("vm-new", "enfilade secret get shop/weights").out, VALUE)
 
     def check_a_host_without_a_key_reads_all_nodes(self, name):
         config = self.person("host", self.dev / "net/keys/policy.pem") / "etc/client.yaml"

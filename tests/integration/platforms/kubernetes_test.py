@@ -50,7 +50,7 @@ class Kubernetes(TokenPageTest):
     def test_the_page(self):
         self.pod("pod-1", "web")
         self.pod("pod-2", "other")
-        self.follow("kubernetes.md")
+        self.follow_card("kubernetes.md", "pods", "pod-1")
         self.assertEqual(self.opened, ["pod-1"])
 
         self.on("pod-1", "enfilade device evidence --config /etc/enfilade/client.yaml --out evidence")

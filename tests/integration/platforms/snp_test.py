@@ -6,16 +6,16 @@ from vms import VmPageTest
 
 class Snp(VmPageTest):
     def test_aws(self):
-        self.check("aws-snp", "aws-snp.md", "shop/aws")
+        self.check("aws-snp", "aws-snp.md", "aws")
 
     def test_google(self):
-        self.check("google-snp", "google-snp.md", "shop/google")
+        self.check("google-snp", "google-snp.md", "google")
 
     def test_azure_also_after_an_update_of_the_paravisor(self):
-        self.check("azure-snp", "azure-snp.md", "shop/azure", third={"firmware": "2"})
+        self.check("azure-snp", "azure-snp.md", "azure", third={"firmware": "2"})
 
     def test_own_host(self):
-        self.check("own-snp", "own-host.md", "shop/own")
+        self.check("own-snp", "own-host.md", "own")
 
 
 unittest.main()

@@ -6,13 +6,13 @@ from vms import VmPageTest
 
 class Tdx(VmPageTest):
     def test_google(self):
-        self.check("google-tdx", "google-tdx.md", "shop/google-tdx")
+        self.check("google-tdx", "google-tdx.md", "google-tdx")
 
     def test_azure(self):
-        self.check("azure-tdx", "azure-tdx.md", "shop/azure-tdx")
+        self.check("azure-tdx", "azure-tdx.md", "azure-tdx")
 
     def test_own_host(self):
-        self.check("own-tdx", "own-host.md", "shop/own")
+        self.check("own-tdx", "own-host.md", "own")
 
 
 unittest.main()

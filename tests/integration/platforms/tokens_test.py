@@ -16,7 +16,7 @@ class Tokens(TokenPageTest):
         for name in jobs:
             self.workload(name, "github-actions.md", "--ca", server.ca, environment=token_services.github_environment(server, name))
         self.download("https://token.actions.githubusercontent.com/.well-known/jwks", jwt.jwks(self.issuer, "p256 Next", jwt.KEY).encode())
-        self.follow("github-actions.md")
+        self.follow_card("github-actions.md", "deploy", "job")
         self.assertEqual(self.opened, ["job"])
         self.assertEqual(self.on("older", "enfilade secret get shop/deploy").out, "open sesame")
         self.assertIn("sub = repo:example/shop:ref:refs/heads/mine", self.refusal("branch", "shop/deploy"))
@@ -34,7 +34,8 @@ class Tokens(TokenPageTest):
             token_services.serve(self, token_services.launcher(self.issuer, digest, **vm), socket=self.machines / f"{name}.sock")
             self.workload(name, "confidential-space.md", "--socket", self.machines / f"{name}.sock")
         self.download("https://confidentialcomputing.googleapis.com/.well-known/confidential_space_root.crt", pki.pem(*self.issuer.above(jwt.ROOT)))
-        self.follow("confidential-space.md")
+        self.follow_card("confidential-space.md", "space", "vm-1")
+        self.update("vm-2", ["""sed -i 's/"DIGEST_1"/&, "DIGEST_2"/' factor.yaml"""])
         self.assertEqual(self.opened, ["vm-1", "vm-2"])
         self.assertIn("projects/shop-prod-2/", self.refusal("stranger", "shop/space"))
         self.assertIn("dbgstat = enabled", self.refusal("debug", "shop/space"))
@@ -51,7 +52,8 @@ class Tokens(TokenPageTest):
             path.write_text(script.replace("http://localhost:8080", server.url))
             path.chmod(0o755)
         self.download("https://shop.weu.attest.azure.net/certs", jwt.jwks(self.issuer, jwt.KEY).encode())
-        self.follow("azure-attestation.md")
+        self.follow_card("azure-attestation.md", "group", "group-1")
+        self.update("group-2", ["""sed -i 's/"HASH_1"/&, "HASH_2"/' factor.yaml"""])
         self.assertEqual(self.opened, ["group-1", "group-2"])
         self.assertIn("x-ms-sevsnpvm-hostdata = eeee", self.refusal("stranger", "shop/group"))
 

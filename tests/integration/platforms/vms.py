@@ -10,17 +10,21 @@ class VmPageTest(PageTest):
     def collateral(cls):
         return [*super().collateral(), *(("snp", amd.collateral(cls.ca, product="Milan", vlek=vlek)) for vlek in (False, True))]
 
-    def check(self, platform, page, secret, third=None):
+    def check(self, platform, card, policy, third=None):
         """vm-3 is not among the samples. `third` says how else it differs. The stranger has the same firmware and another image."""
         for name, image, more in (("vm-1", "shop 1", {}), ("vm-2", "shop 1", {}), ("vm-3", "shop 1", third or {}), ("vm-new", "shop 2", {}),
                                   ("stranger", "another image", {})):
             self.vm(name, *boot.Vm(self.ca, name, image, **more).on(platform))
-        self.follow(page)
+        secret = f"shop/{policy}"
+        self.follow_card(card, policy, "vm-3", takes_samples=True)
+        self.follow(self.shared_step(5))
+        logs = {"aws-snp": "nitrotpm", "google-snp": "tpm2", "google-tdx": "tdx", "azure-snp": "azure", "azure-tdx": "azure"}.get(platform)
+        if logs:
+            explained = self.on("frank", f"enfilade audit explain DENIAL --event-log vm-1/{logs} --event-log vm-new/{logs}").out
+            self.assertIn(f"\n    changed: EFI application {boot.LOADER}\n", explained)
+        self.update("vm-new", [self.factor_steps[-1][1].replace(" >", " --from vm-new >")])
         self.assertEqual(self.opened, ["vm-3", "vm-new"])
         self.assertRegex(self.refusal("stranger", secret), r"NOT MET; expected (PCR 4|rtmr1|measurement) = ")
-        explained = next(result.out for _, command, result in self.said if "audit explain" in command)
-        if not platform.startswith("own"):
-            self.assertIn(f"\n    changed: EFI application {boot.LOADER}\n", explained)
         if platform == "google-tdx":
             self.assertRegex(explained, r"got PCR 4 = \w+\n    no event log leads to that value.*\n    not used: .*no SHA-256 digests")
             [said] = json.loads(self.on("frank", "enfilade audit explain DENIAL --json --event-log ../stranger/sys/" + boot.TPM_LOG).out)

@@ -1,8 +1,7 @@
-# page_test: a CI job admits and the status key revokes builds as deploy/manual/builds.md says, and the policy tools explain who can do so.
+# page_test: a CI job admits and the status key revokes builds as deploy/manual/images.md says, and the policy tools explain who can do so.
 import base64
 import hashlib
 import json
-import re
 import unittest
 
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
@@ -10,7 +9,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from enfilade_ref import note
 from fake_evidence import every
-from platform_page import PageTest
+from platform_page import PageTest, commands
 import world
 
 IMAGES = {version: hashlib.sha384(b"image %d" % version).digest() for version in (41, 42)}
@@ -34,24 +33,21 @@ class Builds(PageTest):
         result = super().on(name, command, code)
         if "document key" in command:
             self.words["CI_KEY"] = result.out.strip()
-        if command == "enfilade invite":
-            self.words["INVITATION"] = re.search(r"enfilade:\S+", result.out)[0]
         return result
 
     def sign(self, words, code=0, key="ci.pem"):
         return self.on("ci", f"enfilade build sign {words} --key {key} --invitation INVITATION", code)
 
     def test_the_page(self):
-        self.machine("ci")
-        self.person("status", self.dev / "net/keys/status.pem")
+        self.person("c1", self.dev / "net/keys/status.pem")
         for version, image in IMAGES.items():
             self.words[f"MEASUREMENT_{version}"] = image.hex()
             self.vm(f"vm-{version}", {"snp": lambda bind, image=image: every.evidence(self.ca, "snp", bind, image)})
         self.on("frank", "enfilade-collateral --out collateral . && enfilade collateral import collateral")
-        self.follow("../builds.md")
+        self.follow(commands("images.md"))
         self.assertEqual(self.opened, ["vm-41", "vm-42", "vm-42"])
         self.assertIn("version 41, but that version is revoked", self.said[-2][2].out)
-        self.assertEqual(sorted(path.name for path in (self.machines / "ci").iterdir()), ["ci.pem", "etc"], "the job keeps no state")
+        self.assertEqual(sorted(path.name for path in (self.machines / "ci").iterdir()), ["ci.pem", "etc", "tree"], "the job keeps no state")
 
         listed = json.loads(self.on("frank", "enfilade build list web --json").out)
         self.assertEqual([(b["version"], b["state"], b["signer"]) for b in listed], [(41, "revoked", "ci"), (42, "valid", "ci")])
@@ -66,10 +62,10 @@ class Builds(PageTest):
         self.on("signer", "enfilade build list")
         self.assertIn("does not have the right", self.on("signer", "enfilade collateral import ../frank/collateral", code=3).err)
 
-        self.on("status", "enfilade document status --revoke-build wbe@42", code=2)
+        self.on("c1", "enfilade document status --revoke-build wbe@42", code=2)
         self.publish_a_policy_whose_signer_is_also_called_ci()
-        self.assertIn("several keys have the name", self.on("status", "enfilade document status --revoke-build-signer ci", code=2).err)
-        self.on("status", "enfilade document status --revoke-build-signer CI_KEY")
+        self.assertIn("several keys have the name", self.on("c1", "enfilade document status --revoke-build-signer ci", code=2).err)
+        self.on("c1", "enfilade document status --revoke-build-signer CI_KEY")
         self.assertIn("ci's key is revoked", self.refusal("vm-42", "shop/web"))
         self.assertIn("or it is revoked", self.sign("web 43 --format snp --value measurement=MEASUREMENT_42", code=3).err)
 
@@ -78,8 +74,7 @@ class Builds(PageTest):
         (self.machines / "frank/factor.yaml").write_text(f"evidence: {{{builds((namesake,), 1, name='db')}}}\n")
         self.on("frank", "enfilade policy new --defaults --guests --evidence factor.yaml --network example.net --owners OWNER --name db "
                          "--operations db >policies/db.yaml && enfilade plan network.yaml --sign")
-        self.on("grace", "enfilade change sign CHANGE")
-        self.settle()
+        self.sign_change()
 
     def check_signing(self, hash_42):
         again = self.sign(f"web 42 --format snp --value measurement={IMAGES[42].hex().upper()} --json")

@@ -1,4 +1,4 @@
-# reference: generates random networks, and finds their admissible chains by brute force. Written from the manual's chains.md.
+# reference: generates random networks, and finds their admissible chains by brute force. Written from the manual's rules for chains.
 import itertools
 
 TRAITS = ("region", "operator", "vendor")

@@ -71,7 +71,8 @@ const struct command command_policy_test = {
     COMMAND_OPTIONS(struct arguments, options),
     .description =
         "Each case describes a workload's device, address, time, "
-        "evidence and approvers, and the expected verdict. policies.md in the manual describes the format. The command "
+        "evidence and approvers, and the expected verdict. reference/policy.md in the manual describes the format. The "
+        "command "
         "assumes that signatures are valid and quotas are not used up. It also lists the factors that no case fails. "
         "`enfilade plan` runs the cases that lie beside a policy.",
     .notes = POLICY_CONTEXT_HELP,

@@ -1,5 +1,5 @@
 # approvals: the texts that approvers sign, each in its one spelling.
-"""From deploy/manual/approvals.md, "What is signed". A text is a dict of its fields: times in ms, hashes and ids bytes."""
+"""From deploy/manual/reference/documents.md, "Approvals". A text is a dict of its fields: times in ms, hashes and ids bytes."""
 from enfilade_ref import note as notes
 from enfilade_ref import strict
 from enfilade_ref.refuse import need

@@ -1,5 +1,5 @@
 # reference_values: the keys of a policy's `evidence` factor, for each format.
-"""From the tables of deploy/manual/evidence.md. Only their form is checked here; tpm.py alone verifies evidence."""
+"""From the tables of deploy/manual/reference/policy.md. Only their form is checked here; tpm.py alone verifies evidence."""
 from enfilade_ref.refuse import Refused, need
 from enfilade_ref.strict import base64_of, hex_of, mapping, name, number, one_of, sequence, text, vkey
 
@@ -73,7 +73,7 @@ TEES = set(FORMATS) - {"jwt", "tpm2", "nitrotpm", "psa", "nvidia"}
 
 
 def signed_keys(value, keys, path):
-    """The keys whose values the factor leaves to signers (deploy/manual/builds.md)."""
+    """The keys whose values the factor leaves to signers (deploy/manual/images.md)."""
     signed = {"pcrs"} if "pcr11_keys" in value else set()
     if "builds" in value:
         builds = BUILDS(value["builds"], f"{path}.builds")
