@@ -117,7 +117,8 @@ static _Noreturn void become_keeper(pid_t run, pid_t command, int reports)
     report(REPORTS, (struct keeper_report){KEEPER_STARTED, command});
     (void)snprintf(run_text, sizeof(run_text), "%d", run);
     (void)snprintf(command_text, sizeof(command_text), "%d", command);
-    (void)execv("/proc/self/exe", (char *[]){name, run_text, command_text, NULL});
+    int self = open("/proc/self/exe", O_PATH | O_CLOEXEC); /* under valgrind, only open gives the right file */
+    (void)fexecve(self, (char *[]){name, run_text, command_text, NULL}, environ);
     dprintf(STDERR_FILENO, "enfilade: cannot execute /proc/self/exe as " KEEPER_NAME " (errno %d)\n", errno);
     descendants_kill();
     _exit(EXIT_INTERNAL);

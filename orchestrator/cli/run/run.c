@@ -105,7 +105,8 @@ const struct command command_run = {
     COMMAND_OPTIONS(struct arguments, options),
     .description =
         "All secrets are opened first. If one fails, the command is not started. SECRET is a name, or NAME#FIELD for "
-        "one field of a JSON or dotenv secret. A secret may have up to 256 KiB, and a variable up to 128 KiB and no "
+        "one field of a JSON or dotenv secret. A following |json or |url escapes the value. A secret may have up to "
+        "256 KiB, and a variable up to 128 KiB and no "
         "zero byte.\n"
         "\n"
         "With NAME in place of --file, --template and --env, the command reads that one secret from a pipe on its "
