@@ -80,7 +80,8 @@ struct vault_answer vault_api_error(const struct err *err)
 int vault_api_answer(const struct vault_api *api, const struct http_message *request, struct wiped_buf *saved,
                      struct vault_answer *ret)
 {
-    struct vault_call c = {.api = api, .request = request, .saved = saved, .code = HTTP_OK};
+    struct vault_call c = {
+        .api = api, .request = request, .saved = saved, .token = vault_api_token(request), .code = HTTP_OK};
     struct err err = {0};
     int rc = dispatch(&c, &err);
     if (c.is_out_of_memory)

@@ -4,25 +4,7 @@
 #ifndef ENFILADE_BRIDGE_VAULT_API_H
 #define ENFILADE_BRIDGE_VAULT_API_H
 
-#include "common/base/options.h"
-#include "common/http/http_server.h"
-#include "common/http/wiped_heap.h"
-#include "orchestrator/bridge/wrapping_key.h"
-
-/* The paths under which clients ask for secrets. Entries with the same path are its versions, counted from 1. */
-struct vault_paths {
-    struct vault_path {
-        struct bytes path;
-        const char *name;
-    } at[CLI_LIST_MAX];
-    size_t count;
-};
-
-struct vault_api {
-    const char *version;
-    struct vault_paths keys, secrets; /* not both empty */
-    struct secret_source source;
-};
+#include "orchestrator/bridge/vault_call.h"
 
 struct vault_answer {
     enum http_code code;

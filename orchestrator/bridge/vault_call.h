@@ -4,7 +4,10 @@
 #ifndef ENFILADE_BRIDGE_VAULT_CALL_H
 #define ENFILADE_BRIDGE_VAULT_CALL_H
 
-#include "orchestrator/bridge/vault_api.h"
+#include "common/base/options.h"
+#include "common/http/http_server.h"
+#include "common/http/wiped_heap.h"
+#include "orchestrator/bridge/wrapping_key.h"
 
 #define VAULT_SHOWN_MAX 200 /* bytes of the caller's text in a message */
 #define VAULT_SHOWN(text)                                                                                              \
@@ -16,11 +19,27 @@
     "null,"
 #define VAULT_BEFORE_DATA VAULT_COMMON_MEMBERS "\"auth\":null,\"data\":"
 
+/* The paths under which clients ask for secrets. Entries with the same path are its versions, counted from 1. */
+struct vault_paths {
+    struct vault_path {
+        struct bytes path;
+        const char *name;
+    } at[CLI_LIST_MAX];
+    size_t count;
+};
+
+struct vault_api {
+    const char *version;
+    struct vault_paths keys, secrets; /* not both empty */
+    struct secret_source source;
+};
+
 struct vault_call {
     const struct vault_api *api;
     const struct http_message *request;
     struct wiped_buf *saved; /* see vault_api_answer */
     struct bytes path;       /* the part of the URL after the operation */
+    struct bytes token;
     enum http_code code;
     struct wiped_buf out;
     bool is_out_of_memory; /* then all further output is dropped */

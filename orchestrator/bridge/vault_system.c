@@ -77,10 +77,9 @@ int vault_system_leader(struct vault_call *c, struct err *err)
 /* `vault login` and `vault agent` go on with the token that the answer names. */
 static int put_token(struct vault_call *c, struct err *err)
 {
-    const struct bytes token = vault_api_token(c->request);
-    if (!vault_call_is_utf8(token))
+    if (!vault_call_is_utf8(c->token))
         return err_set(err, ERR_USAGE, "the token is not UTF-8");
-    vault_call_string(c, token);
+    vault_call_string(c, c->token);
     return 0;
 }
 
