@@ -41,7 +41,7 @@ int consent_take_party(const char *text, const char *field, struct consent_party
     if (text[len] != '=' || !name_ok(BYTES(text, len)) ||
         text_hex(text + len + 1, field, ret->fingerprint, PARTY_FINGERPRINT_LEN, err) != 0)
         return err_set(err, ERR_FORMAT,
-                       "%s: must be NAME=FINGERPRINT, as `enfilade node consent --show` prints it on that node's host",
+                       "%s: must be NAME=KEY_HASH, as `enfilade node consent --show` prints it on that node's host",
                        field);
     memcpy(ret->node, text, len);
     ret->node[len] = '\0';

@@ -33,7 +33,7 @@ static int take_terms(const struct consent_options *o, struct consent *c, struct
 {
     uint64_t days = DAYS_DEFAULT;
     if (o->successor == NULL)
-        return err_set(err, ERR_USAGE, "--replace needs --successor NAME=FINGERPRINT");
+        return err_set(err, ERR_USAGE, "--replace needs --successor NAME=KEY_HASH");
     if ((o->helpers.count > 0) != (o->in_memory.count > 0))
         return err_set(err, ERR_USAGE,
                        "--helper and --in-memory need each other: to rebuild a lost share, tokend reads its own share "

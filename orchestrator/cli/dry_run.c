@@ -56,11 +56,11 @@ static const char *obstacle(struct enf *e, const struct self *s)
     if (own == NULL)
         return NULL;
     if (own->to_ms <= s->facts.now_ms)
-        return "the device's certificate has expired";
+        return "the workload's certificate has expired";
     if (s->facts.device_ca == NULL)
-        return "no device CA of the root has issued the device's certificate";
+        return "no device CA of the root has issued the workload's certificate";
     if (s->facts.device != NULL && status_revokes(status, REVOKED_DEVICE, bytes_str(s->facts.device->id)))
-        return "the device is revoked";
+        return "the workload is revoked";
     return NULL;
 }
 

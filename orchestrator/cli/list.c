@@ -42,7 +42,7 @@ static enum dry_run_state check_secret(struct listing *l, const struct client_op
         return DRY_RUN_MISSING;
     }
     if (p->fetch_error.code == ERR_REVOKED) { /* the stored status may not say so */
-        diagnostics_warn(r, TOPIC_DRY_RUN, "device", "", "the device is revoked");
+        diagnostics_warn(r, TOPIC_DRY_RUN, "device", "", "the workload is revoked");
         return DRY_RUN_MISSING;
     }
     bool is_whole = has_payload(l, p->envelope, r);

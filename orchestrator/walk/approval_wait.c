@@ -285,7 +285,7 @@ static void set_rejected_error(const struct approval_wait *p, const struct appro
             ret, h->code == ERR_RATE ? ERR_RATE : ERR_UNAVAILABLE,
             "stage %s: %s does not accept the request for approval: %s", p->stage->name, h->node,
             h->code == ERR_RATE
-                ? "this device has too many pending requests; each is dropped a minute after its workload disconnects"
+                ? "this workload has too many pending requests; each is dropped a minute after its connection closes"
                 : err_advice_text(h->code));
 }
 

@@ -82,7 +82,7 @@ static void report_envelope(const struct policy_context *s, const struct envelop
         return;
     }
     if (fitting < e->sharing_count)
-        diagnostics_warn(r, TOPIC_ENVELOPES, "reseal", d->name, "%s must be sealed again%s: %s", who.text,
+        diagnostics_warn(r, TOPIC_ENVELOPES, "reseal", d->name, "%s must be put again%s: %s", who.text,
                          fitting > 0 ? " to open under every template" : "", why.text);
     if (fitting == 0)
         return;

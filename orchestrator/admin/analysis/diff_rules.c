@@ -319,7 +319,7 @@ static void compare_policies(const struct pass *p, const struct document *from, 
         allows(p, "quotes", "one quote for the whole walk, so that later stages accept a measurement from its start",
                "");
     if (a->post_quantum != POST_QUANTUM_UNSET && b->post_quantum == POST_QUANTUM_UNSET)
-        drops(p, "post_quantum", "post-quantum sealing of new values, and OpenSSL 3.5 at sealers, nodes and workloads");
+        drops(p, "post_quantum", "post-quantum sealing of new values, and OpenSSL 3.5 at owners, nodes and workloads");
     if (a->post_quantum == POST_QUANTUM_REQUIRED && b->post_quantum != POST_QUANTUM_REQUIRED)
         allows(p, "classical", "envelopes that were sealed classically", "");
     compare_repair(p, &a->repair, &b->repair);

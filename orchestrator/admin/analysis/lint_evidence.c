@@ -58,7 +58,7 @@ void lint_guests(const struct policy_context *s, const struct policy_template *t
         const char *why = evidence_of(leaves[i]) != NULL ? boot_pcrs_firmware_only(leaves[i]->terms) : NULL;
         if (why != NULL)
             diagnostics_warn(r, TOPIC_WEAKEST, "firmware-only", evidence_asked(leaves[i]),
-                             "a stranger may pass as a guest: %s", why);
+                             "a stranger may pass without being enrolled: %s", why);
     }
 }
 
@@ -113,11 +113,11 @@ void lint_chips(const struct policy_context *s, struct diagnostics *r)
     if (c.untied > 0) /* the person who enrolled such a device could keep its key and use its vouchers */
         (asks_vouchers(&s->policy->policy) ? diagnostics_warn : diagnostics_note)(
             r, TOPIC_FACTORS, "no-chip", "",
-            "devices without a `chip` in the inventory: %zu. Their keys pass with another machine's evidence",
+            "workloads without a `chip` in the inventory: %zu. Their keys pass with another machine's evidence",
             c.untied);
     if (c.impossible > 0)
         diagnostics_warn(r, TOPIC_FACTORS, "impossible-chip", "",
-                         "devices whose `chip` is not valid in any evidence format: %zu (%s). It is ignored below "
+                         "workloads whose `chip` is not valid in any evidence format: %zu (%s). It is ignored below "
                          "level 3, and from level 3 on nodes refuse their evidence: enrol them again with --chip",
                          c.impossible, c.names.text);
 }

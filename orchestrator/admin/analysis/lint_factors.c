@@ -159,14 +159,14 @@ static void report_gaps(const struct policy_context *s, const struct policy_temp
     bool is_confirmed = false;
     if (lint_template_is_passable(t, is_not_of, &evidence_factor))
         diagnostics_warn(r, TOPIC_WEAKEST, "no-evidence", "",
-                         "a workload can pass without evidence: no stage checks which software uses the device's key");
+                         "a workload can pass without evidence: no stage checks which software uses its key");
     if (guest_check_policy(s->policy, NULL) == 0)
         diagnostics_note(r, TOPIC_WEAKEST, "guests", "",
                          "workloads that are not enrolled are admitted on their evidence alone");
     else if (lint_template_is_passable(t, is_met_by_unenrolled, NULL))
         diagnostics_warn(
             r, TOPIC_WEAKEST, "not-enrolled", "",
-            "a device that is not in the inventory can pass with a device CA's certificate, and cannot be revoked");
+            "a workload that is not in the inventory can pass with a device CA's certificate, and cannot be revoked");
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         is_confirmed |= r->stage->audit != AUDIT_LOCAL;
         if (lint_stage_is_passable(r->stage, is_met_by_anyone, NULL))
@@ -218,7 +218,7 @@ static void report_patterns(const struct document *inventory, const struct devic
         bool fits = devices_each(inventory, fits_pattern, (void *)p, NULL) != 0; /* or may match, in a missing part */
         description_add(&pattern, "", "%s%s%s", p->head, p->has_star ? "*" : "", p->tail);
         if (!fits)
-            diagnostics_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no device in the inventory matches %s",
+            diagnostics_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no workload in the inventory matches %s",
                              pattern.text);
     }
 }
@@ -251,7 +251,7 @@ static void report_approver(const struct policy_context *s, const struct approve
     for (size_t i = 0; s->inventory != NULL && i < who->device_count; i++)
         if (devices_by_id(s->inventory, bytes_str(who->devices[i]), &(struct device){.id = ""}, NULL) == ERR_NOT_FOUND)
             diagnostics_warn(r, TOPIC_FACTORS, "no-device", who->devices[i],
-                             "approver %s's own device %s is not in the inventory", who->key.name, who->devices[i]);
+                             "approver %s's own workload %s is not in the inventory", who->key.name, who->devices[i]);
 }
 
 void lint_factors(const struct policy_context *s, struct diagnostics *r)

@@ -31,7 +31,7 @@ void lint_quantum_envelopes(const struct policy_context *s, struct diagnostics *
         else if (!e->is_hybrid || e->was_classical)
             diagnostics_warn(
                 r, TOPIC_QUANTUM, "classical-value", d->name,
-                "%s %s sealed classically: change its value, because sealing the same value again does not "
+                "%s %s sealed classically: change its value, because putting the same value again does not "
                 "protect it",
                 who.text, e->is_hybrid ? "was once" : "is");
     }
@@ -46,9 +46,8 @@ void lint_quantum(const struct policy_context *s, struct diagnostics *r)
                          "`post_quantum` prevents that for new values");
         return;
     }
-    diagnostics_note(
-        r, TOPIC_QUANTUM, "hybrid", "",
-        "new envelopes and all walks use ML-KEM-768 too, so sealers, nodes and workloads need OpenSSL 3.5");
+    diagnostics_note(r, TOPIC_QUANTUM, "hybrid", "",
+                     "new envelopes and all walks use ML-KEM-768 too, so owners, nodes and workloads need OpenSSL 3.5");
     diagnostics_note(r, TOPIC_QUANTUM, "stays-classical", "",
                      "signatures, certificates, evidence, chain tags and keys in tokens stay classical, and a value "
                      "that was ever sealed classically must be changed");

@@ -28,13 +28,13 @@ static void report_signers(const struct access *a, const struct policy_template 
                 continue;
             vouchers_add(&reported, key);
             diagnostics_note(r, TOPIC_ALONE, "voucher", key->name,
-                             "%s, but only together with the person who enrols devices", key->name);
+                             "%s, but only together with the person who enrols workloads", key->name);
         }
     }
     if (reported.count == 0 &&
         access_passes(a, t, (struct access_powers){.has_ca = true, .has_inventory = true, .has_all_vouchers = true}))
         diagnostics_note(r, TOPIC_ALONE, "vouchers", "",
-                         "several signers of vouchers, but only together with the person who enrols devices");
+                         "several signers of vouchers, but only together with the person who enrols workloads");
 }
 
 static void report_enrolment(const struct access *a, const struct policy_template *t, struct diagnostics *r)
@@ -93,7 +93,7 @@ static void report_template(const struct access *a, const struct policy_template
 static void report_other_roles(struct diagnostics *r)
 {
     diagnostics_note(r, TOPIC_ALONE, "role", "owner",
-                     "an owner knows what they sealed, and together with the policy's signers can change its rules");
+                     "an owner knows what they put, and together with the policy's signers can change its rules");
     diagnostics_note(r, TOPIC_ALONE, "role", "roster",
                      "the signers of the roster or the root can add nodes of their own, and open what is later sealed "
                      "or resealed to those nodes, but not what is already sealed");

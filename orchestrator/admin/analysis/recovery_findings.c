@@ -41,14 +41,14 @@ void recovery_findings_diff(const struct policy *was, const struct policy *now, 
     const struct policy_recovery *a = &was->recovery, *b = &now->recovery;
     if (a->count == 0 && b->count > 0)
         diagnostics_warn(r, TOPIC_WEAKER, "recovery", "",
-                         "now lets any %u of the recovery keys %s open what is sealed from now on, " BYPASS, b->need,
+                         "now lets any %u of the recovery keys %s open what is put from now on, " BYPASS, b->need,
                          names_of(b).text);
     else if (b->count > 0 && b->need < a->need)
         diagnostics_warn(r, TOPIC_WEAKER, "recovery-need", "", "recovery needs %u keys instead of %u", b->need,
                          a->need);
     else if (b->need > a->need)
         diagnostics_note(r, TOPIC_STRICTER, "recovery-need", "",
-                         "recovery needs %u keys instead of %u, but only for what is sealed from now on", b->need,
+                         "recovery needs %u keys instead of %u, but only for what is put from now on", b->need,
                          a->need);
     for (size_t i = 0; a->count > 0 && i < b->count; i++)
         if (!has_key(a, &b->keys[i]))
@@ -80,6 +80,6 @@ void recovery_findings_envelopes(const struct policy_context *s, struct diagnost
                              "%s cannot be recovered until its owner stores or reseals it", who.text);
         if (state == RECOVERY_OUTDATED)
             diagnostics_warn(r, TOPIC_ENVELOPES, "recovery-outdated", d->name,
-                             "%s is sealed to other recovery keys than the policy names: store or reseal it", who.text);
+                             "%s is sealed to other recovery keys than the policy names: put or reseal it", who.text);
     }
 }

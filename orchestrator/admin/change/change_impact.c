@@ -70,7 +70,7 @@ static void describe_version(void *arg, const struct guard_version *v)
         if (k->spared_count++ < GUARD_NAMED_MAX)
             add_line(k->words, WORDS_SECRETS, v, "would stay open now, but the change allows it to close");
     } else if (v->loses_member && v->bears_after >= 0 && k->reduced_count++ < GUARD_NAMED_MAX) {
-        add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until its owner seals it again",
+        add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until its owner reseals it",
                  v->bears_after, v->bears_before);
     }
 }

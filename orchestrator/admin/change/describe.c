@@ -11,6 +11,7 @@
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include "orchestrator/admin/remote/remote_secret.h"
+#include "orchestrator/cli/description.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -167,9 +168,10 @@ static int describe_document(const struct change *c, struct remote *r, const str
     if (d->next->type == DOCUMENT_STATUS) {
         const struct status *s = &d->next->status;
         change_words_add(w, WORDS_CHANGES,
-                         "The root role signs a status with %zu revocations, %zu halts and %zu withdrawals%s.",
-                         s->revocation_count, s->halt_count, s->withdrawal_count,
-                         d->next->parts != NULL ? ", and more in parts" : "");
+                         "The root role signs a status with %zu revocation%s, %zu halt%s and %zu withdrawal%s%s.",
+                         s->revocation_count, description_plural(s->revocation_count), s->halt_count,
+                         description_plural(s->halt_count), s->withdrawal_count,
+                         description_plural(s->withdrawal_count), d->next->parts != NULL ? ", and more in parts" : "");
         return 0;
     }
     if (d->before != NULL && bytes_equal(d->before->text, d->next->text)) {

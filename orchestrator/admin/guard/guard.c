@@ -238,7 +238,7 @@ static void report_version(struct checking *k, const struct guard_version *v)
     hex_encode(BYTES_OF(d->envelope.owner), key);
     k->report->closed_count += !v->is_removed && v->effect != IMPACT_OUTAGE;
     guard_report_add(k->report, v->is_removed ? GUARD_REMOVED : GUARD_VERSION,
-                     "generation %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s", d->version,
+                     "version %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s", d->version,
                      d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->envelope.operation, d->name,
                      v->owner != NULL ? v->owner->name : key, v->effect == IMPACT_UNVERIFIED ? "may" : "would",
                      v->why.text);

@@ -7,7 +7,7 @@
 
 #define CHIP_OPTION_ROW(type, member)                                                                                  \
     OPTION_TEXT(type, member, "chip", "CHIP",                                                                          \
-                "The CPU or VM that the device's evidence must come from. Give its id in hex, or a directory that "    \
+                "The CPU or VM that the workload's evidence must come from. Give its id in hex, or a directory that "  \
                 "`enfilade device evidence` wrote on that machine.")
 
 /* Sets the device's chip, unless `given` is NULL. The evidence does not have to verify, because only the nodes may

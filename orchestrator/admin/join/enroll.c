@@ -105,7 +105,7 @@ static int check_known(struct bytes ca, struct bytes old, const char *id, const 
     if (rc == ERR_DOCUMENTS || (rc == 0 && strcmp(d.id, id) == 0))
         return rc;
     if (inventory != NULL)
-        return err_set(err, ERR_DEVICE, "%s: no device %s with this key is enrolled: run `enfilade device enroll`",
+        return err_set(err, ERR_DEVICE, "%s: no workload %s with this key is enrolled: run `enfilade device enroll`",
                        path, id);
     return err_set(err, ERR_DEVICE,
                    "%s: another CA issued it: name that CA, or give the current inventory with --inventory", path);
@@ -122,7 +122,7 @@ int enroll_renew(const char *ca_certificate, const char *ca_key, const char *cer
     if (rc == 0)
         rc = load_certificate(certificate, &old, err);
     if (rc == 0 && (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0))
-        rc = err_set(err, ERR_CONFIG, "%s: not a device's certificate", certificate);
+        rc = err_set(err, ERR_CONFIG, "%s: not a workload's certificate", certificate);
     if (rc == 0)
         rc = check_known(buf_view(&ca), buf_view(&old), id, certificate, inventory, err);
     if (rc == 0)

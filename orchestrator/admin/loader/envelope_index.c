@@ -61,8 +61,7 @@ static struct envelope_header header_of(const struct document *d)
 static int add_item(struct envelope_index *p, const struct envelope_index_entry *item, struct err *err)
 {
     if (p->count == ENVELOPE_INDEX_MAX)
-        return err_set(err, ERR_FULL, "more than %u envelopes; remove the files of older generations",
-                       ENVELOPE_INDEX_MAX);
+        return err_set(err, ERR_FULL, "more than %u envelopes; remove the files of older versions", ENVELOPE_INDEX_MAX);
     if (p->count == p->size) {
         size_t size = p->size + p->size / 2 + 64;
         struct envelope_index_entry *at = realloc(p->at, size * sizeof(*at));

@@ -283,7 +283,7 @@ static int read_device(struct table *t, struct cells *c, struct err *err)
     TRY(read_hash(cell_of(t, c, EK), EK, d.ek_hash, HASH_LEN, err));
     TRY(read_hash(chip, CHIP, d.chip_id, d.chip_id_len, err));
     if (++t->count > PARTS_ROWS_MAX)
-        return err_set(err, ERR_CONFIG, "more than %u devices", PARTS_ROWS_MAX);
+        return err_set(err, ERR_CONFIG, "more than %u workloads", PARTS_ROWS_MAX);
     device_pack(&d, t->rows);
     return 0;
 }
@@ -309,7 +309,7 @@ static int read_row(struct table *t, struct bytes *left, struct err *err)
         return read_heading(t, err);
     TRY(split(left, t->separator != 0 ? t->separator : separator_of(first_line(*left)), t->extra, &c, err));
     if (is_first && c.count > 0 && !has_cell(&c, is_hash) && !name_ok(bytes_str(c.at[0])))
-        return err_set(err, ERR_CONFIG, "'%s' is not a device's id, and no column is called id; put # before a title",
+        return err_set(err, ERR_CONFIG, "'%s' is not a workload's id, and no column is called id; put # before a title",
                        c.at[0]);
     return c.count > 0 ? read_device(t, &c, err) : 0;
 }
@@ -326,7 +326,7 @@ static int read_lines(struct table *t, struct bytes left, const char *path, stru
     }
     if (!buf_ok(t->rows))
         return err_set(err, ERR_NOMEM, "out of memory");
-    return t->count > 0 ? 0 : err_set(err, ERR_CONFIG, "%s names no device", path);
+    return t->count > 0 ? 0 : err_set(err, ERR_CONFIG, "%s names no workload", path);
 }
 
 int device_table_parse(struct bytes typed, const char *path, bool needs_keys, struct buf *ret_rows, size_t *ret_count,

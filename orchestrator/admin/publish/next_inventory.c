@@ -24,7 +24,7 @@ static int check_added(struct merging *m, const struct part_row *row)
     device_unpack(row, &d);
     int rc = row_set_add(&m->ids, row);
     if (rc == ERR_EQUIVOCATION)
-        return err_set(m->err, ERR_DEVICE, "device %s is named twice", d.id);
+        return err_set(m->err, ERR_DEVICE, "workload %s is named twice", d.id);
     if (rc == 0 && (rc = row_set_add(&m->keys, row)) == ERR_EQUIVOCATION)
         device_unpack(row_set_find(&m->keys, BYTES_OF(d.key_hash)), &other);
     else if (rc != 0)
@@ -32,7 +32,8 @@ static int check_added(struct merging *m, const struct part_row *row)
     else if (devices_by_key(m->old, d.key_hash, &other, NULL) != 0)
         other = d;
     if (strcmp(other.id, d.id) != 0)
-        return err_set(m->err, ERR_DEVICE, "device %s has the key of device %s: each needs its own", d.id, other.id);
+        return err_set(m->err, ERR_DEVICE, "workload %s has the key of workload %s: each needs its own", d.id,
+                       other.id);
     m->new_count += !devices_in_index(m->old, &m->old_ids, d.id, &other);
     return 0;
 }
@@ -61,7 +62,7 @@ static int merge(const struct merging *m, struct device *d, const struct device 
     if (memcmp(d->key_hash, added->key_hash, HASH_LEN) == 0 && fill(d->ak_hash, added->ak_hash, HASH_LEN) &&
         fill(d->ek_hash, added->ek_hash, HASH_LEN) && fill(d->chip_id, added->chip_id, sizeof(d->chip_id)))
         return 0;
-    return err_set(m->err, ERR_DEVICE, "device %s is enrolled with other keys: an id cannot be reused", d->id);
+    return err_set(m->err, ERR_DEVICE, "workload %s is enrolled with other keys: an id cannot be reused", d->id);
 }
 
 /* ---- text or parts */
@@ -74,7 +75,7 @@ static int put(struct merging *m, const struct device *d, bool is_listed)
     }
     if (m->listed.count == INVENTORY_LISTED_MAX)
         return err_set(m->err, ERR_FULL,
-                       "the inventory is full: more than %d devices need a network of level %u. Upgrade every node, "
+                       "the inventory is full: more than %d workloads need a network of level %u. Upgrade every node, "
                        "run `enfilade document status --level %u`, and put that status next to the inventory",
                        INVENTORY_LISTED_MAX, LEVEL_PARTS, LEVEL_PARTS);
     m->listed.devices[m->listed.count++] = *d;

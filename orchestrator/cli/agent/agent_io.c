@@ -60,7 +60,7 @@ static int conclude(struct enf_request *request, struct enf_secret **ret, struct
     struct enf_secret *secret = enf_take_secret(request);
     if (enf_secret_len(secret) == 0) {
         enf_secret_free(secret);
-        return err_set(err, ERR_PAYLOAD, "the secret is empty: seal another");
+        return err_set(err, ERR_PAYLOAD, "the secret is empty: put another value");
     }
     *ret = secret;
     return 0;

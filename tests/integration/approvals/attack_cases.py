@@ -278,6 +278,6 @@ def node_lies_about_the_device(fx):
     if fx.mutants is not None:
         fx.leave_out(f"LIE_REQUEST,{fx.mutants}")
         must(not any(matter.get("device") == "another" for matter in fx.listed().values()), "the lie is shown")
-        assert "the inventory does not list its key as device 'another'" in fx.approve("carol").err
+        assert "the inventory does not list its key as workload 'another'" in fx.approve("carol").err
         fx.leave_out(fx.mutants)
     fx.approve("bob", "no", workload.id, "--comment", "enough")

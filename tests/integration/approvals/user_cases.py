@@ -61,7 +61,7 @@ def two_people_approve(fx):
 def one_says_no(fx):
     workload = fx.waiting("pair", config="laptop")
     matter = fx.shown(workload.id, 3)
-    assert "one of your own devices" in fx.approve("alice", "yes", workload.id, code=3).err
+    assert "one of your own workloads" in fx.approve("alice", "yes", workload.id, code=3).err
     fx.approve("carol", "yes", workload.id)
     fx.approve("bob", "no", workload.id, "--comment", "not during the freeze")
     code, out, err = workload.ends()

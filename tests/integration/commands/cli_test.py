@@ -287,7 +287,7 @@ class CliTest(unittest.TestCase):
     def test_an_id_that_is_enrolled_gets_no_second_key(self):
         folder = self.w.tmp / "second"
         done = self.run_cli(3, "device", "enroll", "local", "--id", "d1", "--out", folder, *self.ca, *self.inventory)
-        self.assertIn("device d1 is already enrolled", done.err)
+        self.assertIn("workload d1 is already enrolled", done.err)
         self.assertEqual(list(folder.glob("*")), [])
 
     def test_enrolment_by_files(self):

@@ -109,9 +109,9 @@ class LargeInventory(unittest.TestCase):
         known, other, table = self.listed()[self.ids[9]], "ab" * 32, self.w.dir / "wrong.csv"
         before = self.inventory.read_bytes()
         for rows, code, words in ((f"{known['id']},{other}", 3, "cannot be reused"),
-                                  (f"new,{known['key']}", 3, f"has the key of device {known['id']}"),
+                                  (f"new,{known['key']}", 3, f"has the key of workload {known['id']}"),
                                   (f"new,{other},,{known['ek']}", 3, "have the same ek"),
-                                  (f"new,{other}\nnewer,{other}", 3, "has the key of device new"),
+                                  (f"new,{other}\nnewer,{other}", 3, "has the key of workload new"),
                                   (f"id,key,tpm\nnew,{other},{other}", 2, "line 2: column 3 is called 'tpm' and holds a hash"),
                                   (f"\nnew,{other[1:]}", 2, "line 2: key:")):
             table.write_text(rows)
@@ -134,7 +134,7 @@ class LargeInventory(unittest.TestCase):
         self.assertEqual(len(list((self.w.net / f"client/state-{self.ids[0]}/parts").iterdir())), 2)  # the index and one part
         done = self.w.enfilade("chain", "generate", "--operation", "unlock", config=self.ids[0])
         self.assertEqual(done.code, 0, done.err)
-        self.assertIn("the device is revoked", self.w.enfilade("list", config=self.ids[1]).out)
+        self.assertIn("the workload is revoked", self.w.enfilade("list", config=self.ids[1]).out)
 
     def test_05_what_the_state_lacks_is_found_beside_a_second_copy(self):
         w, device = self.w, self.ids[0]
@@ -196,7 +196,7 @@ class LargeInventory(unittest.TestCase):
     def test_10_compaction_resurrects_nothing(self):
         w = self.w
         done = w.run("device", "compact", "--network", w.net)
-        self.assertIn(f"devices removed: 1; kept because a certificate may still be valid: {REVOKED + 2}", done.err)
+        self.assertIn(f"workloads removed: 1; kept because a certificate may still be valid: {REVOKED + 2}", done.err)
         said = "".join(file.read_text() for file in parts_of(self.status)) + self.status.read_text()
         self.assertNotIn(self.old[0], said)
         self.assertNotIn(self.old[0], self.listed())

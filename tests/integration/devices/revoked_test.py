@@ -104,7 +104,7 @@ class Revoked(unittest.TestCase):
 
     def test_list_says_so(self):
         done = self.world.enfilade("list", "unlock", config="kept")
-        self.assertEqual((done.code, "the device is revoked" in done.out), (3, True), done.out)
+        self.assertEqual((done.code, "the workload is revoked" in done.out), (3, True), done.out)
 
     def test_open_with_state_fetches_no_new_envelope(self):
         def stored():
@@ -124,7 +124,7 @@ class Revoked(unittest.TestCase):
 
     def test_open_without_state(self):
         self.image("fresh")
-        self.assertIn("the device is revoked", self.is_told("fresh"))
+        self.assertIn("the workload is revoked", self.is_told("fresh"))
 
     def test_open_with_the_root_alone(self):
         self.image("bare")

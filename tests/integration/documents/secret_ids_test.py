@@ -93,7 +93,7 @@ class SecretIds(unittest.TestCase):
         shutil.copy(self.published, self.desk / "documents")
         self.assertIn("add --generation 3", self.at_desk(2, *FIRST, "--replaces", "old.note").err)
         self.assertIn("--generation 3", self.at_desk(2, *REPLACE, config=self.w.config()).err)
-        self.assertIn(f"withdrawing envelope {self.id} (operation unlock) before generation 2", self.withdraw())
+        self.assertIn(f"withdrawing envelope {self.id} (operation unlock) before version 2", self.withdraw())
         self.assertIn("withdrawn already", self.withdraw())
         self.at_desk(0, "document", "key", "--name", "other", "other.pem")
         other = ["other.pem" if word.endswith(".pem") else word for word in FIRST]

@@ -172,8 +172,8 @@ class Suggest(unittest.TestCase):
         words = ["policy", "new", "--defaults", "--network", "net", "--name", "p", "--operations", "open", "--owners", OWNER, "--guests"]
         enrolled = file(f"evidence: {{format: tpm2, pcrs: [{{index: 4, values: [{M[:64]}]}}]}}\n")
         for more, says in (([], "needs --evidence"), (["--evidence", file(SNP), "--devices", "web-*"], "--devices"),
-                           (["--evidence", enrolled], "only an enrolled device"),
-                           (["--evidence", file(SNP), "--vouchers", "owners"], "only an enrolled device")):
+                           (["--evidence", enrolled], "only an enrolled workload"),
+                           (["--evidence", file(SNP), "--vouchers", "owners"], "only an enrolled workload")):
             done = run(*words, *more)
             self.assertEqual((done.returncode, says in done.stderr), (2, True), done.stderr)
 

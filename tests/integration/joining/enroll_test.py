@@ -113,7 +113,7 @@ class Enroll(unittest.TestCase):
         w = self.w
         (w.home("erin") / ".config/enfilade/device-ca.pem").unlink()
         w.enroll("web-4", tpm=False)
-        self.assertIn("no device web-4", w.on("olga", "device", "certify", "web-4", code=2).err)
+        self.assertIn("no workload web-4", w.on("olga", "device", "certify", "web-4", code=2).err)
         w.plan("dave")
         self.assertIn("device certify web-4", w.on("erin", "change", "sign", w.planned).err)
         self.assertIn("no device CA", w.on("dave", "device", "certify", "web-4", code=2).err)

@@ -277,9 +277,9 @@ class RostersAndRoots(Case):
         w = self.w
         w.seal(generation=2, to=("gate:1:n1", "final:1:n2"), out=w.served / "envelope-second.note")
         roster = self.roster_without_final_stage()
-        self.refused(("network", "publish", w.net, roster), "generation 1 of secret unlock .* would close", "only the secrets on this machine")
+        self.refused(("network", "publish", w.net, roster), "version 1 of secret unlock .* would close", "only the secrets on this machine")
         w.run("document", "status", "--network", w.net, "--withdraw-older")
-        self.assertRegex(w.run("network", "publish", w.net, roster).err, r"could no longer be restored:\n.*generation 1 of secret unlock")
+        self.assertRegex(w.run("network", "publish", w.net, roster).err, r"could no longer be restored:\n.*version 1 of secret unlock")
 
     def test_nodes_that_start_later_have_the_policy_in_force(self):
         w = self.w

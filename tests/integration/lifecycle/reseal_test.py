@@ -72,7 +72,7 @@ class Reseal(unittest.TestCase):
 
     def test_3_nothing_is_made_unless_a_server_confirms_the_generation(self):
         self.w.localnet("stop", "c1")
-        self.assertIn("no server reported which generation", self.outcomes(code=4, key="text")[0])
+        self.assertIn("no server reported which version", self.outcomes(code=4, key="text")[0])
         self.w.localnet("start", "c1")
         self.assertEqual(contents(self.new), {})
 

@@ -80,7 +80,7 @@ class Backups(Case):
         self.w.sign("grace", change=re.search(r"change sign ([0-9a-f]+)", asked.out + asked.err)[1])
 
     def test_1_a_backup_with_keys_holds_the_data(self):
-        self.assertIn("Last backup: none", self.w.on("carol", "network", "status", code=None).out)
+        self.assertIn("No node reports a backup", self.w.on("carol", "network", "status", code=None).out)
         self.put("shop/db", "one")
         self.put("shop/large", LARGE)
         for node in NODES:  # two of them must fetch the large value
@@ -148,7 +148,7 @@ class Backups(Case):
         self.begin_restore(lost=("c1", "n1"), survivors=("n3", "n4"))
         self.assertIn("--without n2", w.on("c1", "plan", "--restore", self.shared, code=2).err)
         closing = w.on("c1", "plan", "--restore", self.shared, *(f"--without=n{n}" for n in (1, 2, 3)), code=None).err
-        self.assertRegex(closing, "generation 2 of secret shop/db .* would close")
+        self.assertRegex(closing, "version 2 of secret shop/db .* would close")
         self.change.unlink(missing_ok=True)
         self.begin_restore(lost=("n2",))
         for node in ("n1", "n3"):

@@ -150,7 +150,7 @@ class Recovery(unittest.TestCase):
         self.assertEqual(self.states[2], dict.fromkeys(VALUES, "current") | {"shop/never": "missing"})
         self.assertIn("resealed, generation 2", self.resealed)
         self.assertEqual(self.opened.encode(), VALUES["shop/db"])
-        self.assertRegex(self.exported, r"^shop/never: .*store or reseal it\n.*: 5\. Recovery keys can open 4 ")
+        self.assertRegex(self.exported, r"^shop/never: .*put or reseal it\n.*: 5\. Recovery keys can open 4 ")
 
     def test_plan_and_lint_say_what_recovery_bypasses(self):
         self.assertRegex(self.plan, "any 2 of the recovery keys rita, sam, tom .* no log records it")

@@ -293,8 +293,8 @@ class Rules(Tokens):
         n1, n2, n3 = self.nodes[:3]
         self.assertEqual((n1.must("consent", "--show"), n1.must("consent")), (n1.named() + "\n", "n1 has not consented to any repair\n"))
         give = ["--replace", "lost", "--successor", n3.named()]
-        for words, said in ((give[:2], "needs --successor"), (give[2:], "need --replace"), ([*give[:3], "n3"], "NAME=FINGERPRINT"),
-                            ([*give[:3], n3.named()[:-1]], "NAME=FINGERPRINT"), ([*give[:3], n1.named()], "nor this node"),
+        for words, said in ((give[:2], "needs --successor"), (give[2:], "need --replace"), ([*give[:3], "n3"], "NAME=KEY_HASH"),
+                            ([*give[:3], n3.named()[:-1]], "NAME=KEY_HASH"), ([*give[:3], n1.named()], "nor this node"),
                             ([*give, "--helper", n2.named()], "--in-memory"), ([*give, "--days", "0"], "--days"),
                             (["--replace", "../pin", *give[2:]], "--replace"), (["--withdraw", "../tokend"], "--withdraw"),
                             ([*give, "--show"], "only one of")):

@@ -223,7 +223,7 @@ static int check_request(const struct shelf *shelf, const struct msg_request *re
     if (rc == ERR_DOCUMENTS)
         return rc;
     if (inventory == NULL || strcmp(m->c.asked.device, device.id) != 0)
-        return err_set(err, ERR_DEVICE, "the inventory does not list its key as device '%s'", m->c.asked.device);
+        return err_set(err, ERR_DEVICE, "the inventory does not list its key as workload '%s'", m->c.asked.device);
     return rc == 0 ? revoked_check_device(world.status, bytes_str(device.id), err) : 0;
 }
 
@@ -317,7 +317,7 @@ static const char *find_obstacle(const struct inbox_item *m, const struct docume
     if (m->tally.count >= m->c.terms->count)
         return "it has all its approvals";
     if (!inbox_item_is_standing(m) && approver_is_requester(m->c.terms->set, m->me, m->c.asked.device))
-        return "it comes from one of your own devices, so others must approve it";
+        return "it comes from one of your own workloads, so others must approve it";
     return NULL;
 }
 

@@ -191,7 +191,7 @@ static bool next_gap(const struct walk_history *c, size_t *place, struct gap *re
     *ret = (struct gap){.is_missing = true};
     if (*place == first_own && c->history.newer_inventory.code != 0) {
         *place = first_own + 1;
-        (void)snprintf(ret->text, sizeof(ret->text), "Names of devices may be missing. %s.",
+        (void)snprintf(ret->text, sizeof(ret->text), "Names of workloads may be missing. %s.",
                        c->history.newer_inventory.text);
         return true;
     }

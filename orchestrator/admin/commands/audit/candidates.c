@@ -108,7 +108,7 @@ static bool add_devices(struct candidates *c, const struct history *h)
 {
     struct err why = {.code = 0};
     if (each_device(c, h, &why) != 0)
-        (void)fprintf(stderr, "enfilade: some devices cannot be identified: %s\n", why.text);
+        (void)fprintf(stderr, "enfilade: some workloads cannot be identified: %s\n", why.text);
     c->device_max = c->devices.count;
     c->devices.at = arena_alloc(&c->memory, c->device_max + 1, sizeof(*c->devices.at));
     c->devices.count = 0;

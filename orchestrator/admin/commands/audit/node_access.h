@@ -27,9 +27,9 @@ MUST_CHECK int node_access_ask(const struct client_node *n, const struct message
 struct message *node_access_get(const struct client_node *n, enum message_type type, enum message_type expected,
                                 struct err *err);
 
-#define NODE_ACCESS_OWN_ONLY "an owner sees devices, secrets and the reasons for denials only for their own secrets"
+#define NODE_ACCESS_OWN_ONLY "an owner sees workloads, secrets and the reasons for denials only for their own secrets"
 #define NODE_ACCESS_REFUSED                                                                                            \
-    "the nodes show devices, secrets and the reasons for denials only to an auditor or a holder of a root key, and "   \
+    "the nodes show workloads, secrets and the reasons for denials only to an auditor or a holder of a root key, and " \
     "to "                                                                                                              \
     "a secret's owner once the network is raised to level 4"
 

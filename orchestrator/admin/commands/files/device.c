@@ -25,10 +25,10 @@ struct given {
         ACCEPTED(tpm.tcti, "tcti"), ACCEPTED(tpm.ak, "ak"), ACCEPTED(tpm.ek, "ek"), ACCEPTED(tpm.ek_cert, "ek-cert"),  \
         OPTION_LIST(struct given, tpm.roots, "ek-roots", "PATH", NULL),                                                \
         OPTION_FLAG(struct given, tpm.software, "software-tpm", NULL)
-#define ID_ROW OPTION_TEXT(struct given, id, "id", "ID", "The device's id.")
+#define ID_ROW OPTION_TEXT(struct given, id, "id", "ID", "The workload's id.")
 #define TCTI_ROW                                                                                                       \
     OPTION_TEXT(struct given, tpm.tcti, "tcti", "TCTI",                                                                \
-                "The device's TPM, such as device:/dev/tpmrm0 or swtpm:path=SOCKET.")
+                "The workload's TPM, such as device:/dev/tpmrm0 or swtpm:path=SOCKET.")
 #define CA_ROWS                                                                                                        \
     OPTION_TEXT(struct given, ca_cert, "ca-cert", "FILE", "The certificate of the device CA."),                        \
         OPTION_TEXT(struct given, ca_key, "ca-key", "FILE", "The key of the device CA.")
@@ -36,7 +36,7 @@ struct given {
 
 static const char refusal_notes[] =
     "The exit code is 3 if the TPM is refused or does not have that key, or if the id is enrolled with other keys.\n\n"
-    "To retire a device, revoke it with `enfilade revoke ID`, or without a connection with `enfilade document status "
+    "To retire a workload, revoke it with `enfilade revoke ID`, or without a connection with `enfilade document status "
     "--revoke-device ID`. Its id stays in the inventory and cannot be reused. Removing the id requires the signatures "
     "of the root role.";
 
@@ -67,7 +67,7 @@ static int device_identity(const char *folder, const char *ca_cert, const char *
         return rc;
     if (rc == 0)
         return err_set(err, ERR_DEVICE,
-                       "device %s is already enrolled, but %s does not exist: copy it here, or choose another id", id,
+                       "workload %s is already enrolled, but %s does not exist: copy it here, or choose another id", id,
                        certificate);
     return enroll_new_key(ca_cert, ca_key, id, certificate, key, key_hash, err);
 }
@@ -268,7 +268,7 @@ const struct command command_device_enroll_challenge = {
     .operands_min = 1,
     .operands_max = 1,
     COMMAND_OPTIONS(struct given, challenge_options),
-    .description = "Give the challenge to the device, which runs `enfilade device enroll answer`. The exit code is 3 "
+    .description = "Give the challenge to the workload, which runs `enfilade device enroll answer`. The exit code is 3 "
                    "if the TPM is refused.",
     .example = "enfilade device enroll challenge request --out challenge --secret expected --ek-roots vendors",
     .locks_memory = true,
@@ -371,7 +371,7 @@ static int enroll_accept(void *arguments, struct operands operands, struct err *
 static const struct command_option accept_options[] = {
     OPTION_TEXT(struct given, secret, "secret", "FILE", "The expected answer, from step 2."),
     CA_ROWS,
-    OPTION_TEXT(struct given, certificate, "certificate", "OUT", "Where to write the device's certificate."),
+    OPTION_TEXT(struct given, certificate, "certificate", "OUT", "Where to write the workload's certificate."),
     INVENTORY_ROW,
     OPTION_TEXT(struct given, inventory_out, "inventory-out", "TEXT", "Where to write the next inventory."),
     CHIP_OPTION_ROW(struct given, chip),

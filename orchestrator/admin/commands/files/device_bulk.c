@@ -137,7 +137,7 @@ static int enroll_many(void *arguments, struct operands operands, struct err *er
         return cli_usage("device enroll many: give either --network or both --inventory and --out");
     int rc = device_table_read(operands.at[0], true, &rows, &count, err);
     if (rc == 0) {
-        fprintf(stderr, "enfilade: enrolling %zu device%s\n", count, count == 1 ? "" : "s");
+        fprintf(stderr, "enfilade: enrolling %zu workload%s\n", count, count == 1 ? "" : "s");
         rc = start_open(g, &s, err);
     }
     if (rc == 0)
@@ -149,7 +149,7 @@ static int enroll_many(void *arguments, struct operands operands, struct err *er
 
 static const struct command_option enroll_options[] = {
     OPTION_FLAG(struct given, new_keys, "new-keys",
-                "Allow a new key for a device that has the same ak, ek or chip as before."),
+                "Allow a new key for a workload that has the same ak, ek or chip as before."),
     OUT_ROW,
     SOURCE_ROWS,
 };
@@ -159,13 +159,14 @@ const struct command command_device_enroll_many = {
     .operands_min = 1,
     .operands_max = 1,
     COMMAND_OPTIONS(struct given, enroll_options),
-    .description = "TABLE has one row `ID KEY [AK [EK [CHIP]]]` for each device, with hex values as in the inventory. "
-                   "KEY is the SHA-256 hash of the certificate's public key (SPKI, DER). Separate the columns with "
-                   "spaces, commas, semicolons or tabs, and write `-` for a missing value. The first row may name the "
-                   "columns. The table may include devices that are already enrolled. This command does not verify the "
-                   "keys, so the signer is responsible for them.",
-    .notes =
-        "The exit code is 3 if an id is enrolled with other keys, or two devices share a key. Nothing is written then.",
+    .description =
+        "TABLE has one row `ID KEY [AK [EK [CHIP]]]` for each workload, with hex values as in the inventory. "
+        "KEY is the SHA-256 hash of the certificate's public key (SPKI, DER). Separate the columns with "
+        "spaces, commas, semicolons or tabs, and write `-` for a missing value. The first row may name the "
+        "columns. The table may include workloads that are already enrolled. This command does not verify the "
+        "keys, so the signer is responsible for them.",
+    .notes = "The exit code is 3 if an id is enrolled with other keys, or two workloads share a key. Nothing is "
+             "written then.",
     .example = "enfilade device enroll many rack-7.txt --network net",
     .run = enroll_many,
 };
@@ -268,7 +269,7 @@ static const struct command_option list_options[] = {
 const struct command command_device_list = {
     COMMAND_OPTIONS(struct given, list_options),
     .description = "The list has the format that `enfilade device enroll many` reads, or with --json one object per "
-                   "line. Devices are marked as revoked if the status in the inventory's directory revokes them.",
+                   "line. Workloads are marked as revoked if the status in the inventory's directory revokes them.",
     .example = "enfilade device list --network net",
     .run = list,
 };
@@ -297,8 +298,9 @@ static int compact(const struct given *g, struct start *s, struct compaction *co
     char own[PATH_MAX];
     TRY(start_open(g, s, err));
     if (s->status == NULL)
-        return err_set(err, ERR_USAGE,
-                       "the inventory's directory has no status document, which is needed to know the revoked devices");
+        return err_set(
+            err, ERR_USAGE,
+            "the inventory's directory has no status document, which is needed to know the revoked workloads");
     compaction->status = s->status;
     TRY(parts_load_all(s->status->parts, err));
     if (g->issued == NULL && g->network != NULL)
@@ -307,7 +309,7 @@ static int compact(const struct given *g, struct start *s, struct compaction *co
         TRY(issued_archive_read(&compaction->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY, now_ms(),
                                 err));
     TRY(make_next(g, s, (struct device_changes){.leaves = leaves, .arg = compaction}, err));
-    fprintf(stderr, "enfilade: revoked devices removed: %zu; kept because a certificate may still be valid: %zu\n",
+    fprintf(stderr, "enfilade: revoked workloads removed: %zu; kept because a certificate may still be valid: %zu\n",
             compaction->removed_count, compaction->kept_count);
     return 0;
 }
@@ -328,7 +330,7 @@ static int run_compact(void *arguments, struct operands operands, struct err *er
 
 static const struct command_option compact_options[] = {
     OPTION_TEXT(struct given, issued, "issued", "DIR",
-                "A directory with EVERY certificate that was issued to these devices (*.pem, *.crt). With --network, "
+                "A directory with EVERY certificate that was issued to these workloads (*.pem, *.crt). With --network, "
                 "the default is the network's directory `devices`."),
     OUT_ROW,
     SOURCE_ROWS,
@@ -337,11 +339,12 @@ static const struct command_option compact_options[] = {
 const struct command command_device_compact = {
     COMMAND_OPTIONS(struct given, compact_options),
     .description =
-        "A device that is not in the inventory cannot be revoked, and a valid certificate would still pass the stages "
-        "that have no `device` factor. A device therefore stays if --issued has no certificate for it. The id of a "
-        "removed device can be used again. At level 2, a long inventory is also split into parts.\n\n"
+        "A workload that is not in the inventory cannot be revoked, and a valid certificate would still pass the "
+        "stages "
+        "that have no `device` factor. A workload therefore stays if --issued has no certificate for it. The id of a "
+        "removed workload can be used again. At level 2, a long inventory is also split into parts.\n\n"
         "The root role must sign the result too. Afterwards, `enfilade document status --compact` drops the "
-        "revocations of the removed devices. With --network, this happens automatically.",
+        "revocations of the removed workloads. With --network, this happens automatically.",
     .example = "enfilade device compact --network net --issued net/devices",
     .run = run_compact,
 };

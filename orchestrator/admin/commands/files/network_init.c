@@ -428,7 +428,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_TEXT(struct arguments, from, "from", "SPEC.yaml",
-                "The nodes, owners, devices and policy; enfilade-spec.yaml(5) describes the format. The "
+                "The nodes, owners, workloads and policy; enfilade-spec.yaml(5) describes the format. The "
                 "default is four HSM nodes and a configuration server on 127.0.0.10 to 127.0.0.14. Without `policy` in "
                 "the file, only workloads on this machine are admitted."),
     OPTION_LIST(struct arguments, set, "set", "NAME=VALUE", "The value for @NAME@ in the policy. Can be repeated."),
@@ -438,7 +438,7 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct arguments, how.post_quantum, "post-quantum",
                 "Give each HSM node a key for post-quantum sealing. This needs OpenSSL 3.5 or later."),
     OPTION_TEXT(struct arguments, tpm.tcti, "tcti", "TCTI",
-                "The TPM of the first device, which is proved, enrolled and used as the client's attester."),
+                "The TPM of the first workload, which is proved, enrolled and used as the client's attester."),
     TPM_PROOF_ROWS(struct arguments, tpm),
     OPTION_TEXT(struct arguments, how.module, "module", "FILE",
                 "The PKCS#11 module. The default is " HOST_CONFIG_SOFTHSM "."),

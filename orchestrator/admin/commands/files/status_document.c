@@ -303,7 +303,7 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct given, expires, "expires", "SPAN",
                 "The lifetime. Default: 3d. Renew it twice a day, which leaves days to fix a failing renewal."),
     OPTION_LIST(struct given, revoked[REVOKE_NODE], "revoke-node", "NAME", "Revoke a node."),
-    OPTION_LIST(struct given, revoked[REVOKE_WORKLOAD], "revoke-device", "ID", "Revoke a device."),
+    OPTION_LIST(struct given, revoked[REVOKE_WORKLOAD], "revoke-device", "ID", "Revoke a workload."),
     OPTION_TEXT(struct given, table, "revoke-devices", "TABLE",
                 "Revoke any number of devices: one id per line, or rows of `enfilade device list`."),
     OPTION_LIST(struct given, revoked[REVOKE_APPROVER], "revoke-approver", "NAME", "Revoke an approver."),
@@ -320,18 +320,19 @@ static const struct command_option options[] = {
     OPTION_LIST(struct given, halt_policies, "halt-policy", "NAME", "Stop all releases under a policy."),
     OPTION_FLAG(struct given, changes.halt_network, "halt-network", "Stop all releases."),
     OPTION_FLAG(struct given, changes.withdraw_older, "withdraw-older",
-                "Stop the earlier generations of each envelope here from opening; none is deleted. The command lists "
+                "Stop the earlier versions of each envelope here from opening; none is deleted. The command lists "
                 "them, and warns if there are none."),
     OPTION_FLAG(struct given, changes.lift_halts, "lift-halts", "Remove all halts."),
     OPTION_FLAG(struct given, changes.lift_revocations, "lift-revocations", "Remove all revocations."),
     OPTION_LIST(struct given, lifted, "lift-withdrawal", "NAME",
                 "Remove the withdrawal of a secret, of an envelope's id, or with '*' of all."),
-    OPTION_FLAG(struct given, changes.compacts, "compact",
-                "Drop the revocations of devices that are no longer in the inventory (see `enfilade device compact`), "
-                "and from level 2 on move a long text into parts."),
+    OPTION_FLAG(
+        struct given, changes.compacts, "compact",
+        "Drop the revocations of workloads that are no longer in the inventory (see `enfilade device compact`), "
+        "and from level 2 on move a long text into parts."),
     OPTION_TEXT(struct given, issued, "issued", "DIR",
                 "With --compact: a directory with EVERY envelope that was ever sealed or renewed. A withdrawal is "
-                "dropped if each generation that it withdraws is there and has expired."),
+                "dropped if each version that it withdraws is there and has expired."),
     OPTION_TEXT(struct given, level, "level", "N",
                 "Raise the network's level permanently. Every node must answer and support the level."),
     OPTION_FLAG(struct given, changes.allows_outage, GUARD_OPTION,

@@ -27,8 +27,8 @@ static int on_envelope(void *arg, const struct indexed_envelope *e, struct err *
     const struct document *d = e->document;
     (void)err;
     if (t->new_count++ < SHOWN_MAX)
-        (void)fprintf(stderr, "enfilade: withdrawing envelope %s (operation %s) before generation %" PRIu64 "\n",
-                      d->name, d->envelope.operation, d->version);
+        (void)fprintf(stderr, "enfilade: withdrawing envelope %s (operation %s) before version %" PRIu64 "\n", d->name,
+                      d->envelope.operation, d->version);
     return 0;
 }
 
@@ -37,13 +37,13 @@ int withdrawal_report_print(const struct loader *l, struct err *err)
     struct visit_stats t = {.status = shelf_last_status(l->shelf)};
     TRY(envelope_index_each_of(l, has_unwithdrawn_generations, on_envelope, &t, err));
     if (t.new_count > SHOWN_MAX)
-        (void)fprintf(stderr, "enfilade: and the older generations of %zu more\n", t.new_count - SHOWN_MAX);
+        (void)fprintf(stderr, "enfilade: and the older versions of %zu more\n", t.new_count - SHOWN_MAX);
     if (t.new_count == 0)
         (void)fprintf(
             stderr,
             "enfilade: warning: --withdraw-older withdraws nothing: %s. If a secret was replaced, its old value still "
             "opens: put the new envelope into the local documents directory, then run this command again\n",
-            t.replaced_count == 0 ? "no envelope here has a generation above 1"
-                                  : "the older generations of all envelopes here are withdrawn already");
+            t.replaced_count == 0 ? "no envelope here has a version above 1"
+                                  : "the older versions of all envelopes here are withdrawn already");
     return 0;
 }

@@ -19,7 +19,7 @@ static int show_listed(const struct host *h, const char *name, struct err *err)
     if (!lacks_fingerprint(name))
         return 0;
     if (!name_ok(bytes_str(name)))
-        return err_set(err, ERR_USAGE, "--successor and --helper take NAME=FINGERPRINT");
+        return err_set(err, ERR_USAGE, "--successor and --helper take NAME=KEY_HASH");
     const struct roster_node *n = roster_entry_current(h->loaded.shelf, name);
     if (n == NULL || n->profile == 0) {
         node_command_progress(h->command, "the roster on this host has no HSM node %s", name);
@@ -48,7 +48,7 @@ static int require_fingerprints(struct host *h, struct err *err)
         TRY(show_listed(h, helpers->at[i], err));
     return err_set(err, ERR_USAGE,
                    "no consent was given. Ask each of those nodes' operators what `enfilade node consent --show` "
-                   "prints, compare it, and repeat this command with NAME=FINGERPRINT");
+                   "prints, compare it, and repeat this command with NAME=KEY_HASH");
 }
 
 static int consent_run(struct host *h, struct err *err)
@@ -82,12 +82,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
-    OPTION_FLAG(struct node_command, consent.show, "show",
-                "Print this node's NAME=FINGERPRINT, which the other operators need."),
+    OPTION_FLAG(
+        struct node_command, consent.show, "show",
+        "Print this node's NAME=KEY_HASH, which the other operators need. It is not the fingerprint in network.yaml."),
     OPTION_TEXT(struct node_command, replace, "replace", "NAME",
                 "Consent to the replacement of this node. An earlier consent for it ends."),
     OPTION_TEXT(struct node_command, consent.successor, "successor", "PARTY",
-                "The NAME=FINGERPRINT of the node that gets the shares."),
+                "The NAME=KEY_HASH of the node that gets the shares."),
     OPTION_LIST(struct node_command, consent.helpers, "helper", "PARTY",
                 "Another member with which this node may rebuild a lost share. Can be repeated."),
     OPTION_LIST(struct node_command, consent.in_memory, "in-memory", "POLICY",
@@ -102,11 +103,11 @@ static const struct command_option options[] = {
 const struct command command_node_consent = {
     HOST_COMMAND(options),
     .description =
-        "`enfilade repair` needs this from the operators of the surviving members. Get each NAME=FINGERPRINT from that "
-        "node's operator over a second channel. Given only a NAME, the command prints the roster's fingerprint to "
+        "`enfilade repair` needs this from the operators of the surviving members. Get each NAME=KEY_HASH from that "
+        "node's operator over a second channel. Given only a NAME, the command prints the roster's key hash to "
         "compare, and changes nothing. Without options, it lists the consents of this node.\n\n"
         "Consent to a successor for only one node at a time. Withdrawing a consent does not take back shares that have "
         "moved. tokend keeps the consents in its consent_dir, which no backup includes.",
-    .example = "enfilade node consent --replace n2 --successor \"n5=$fingerprint\"",
+    .example = "enfilade node consent --replace n2 --successor \"n5=$key_hash\"",
     .run = run,
 };

@@ -74,17 +74,18 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
-    OPTION_TEXT(struct given, id, "id", "ID", "The device's id. Required."),
-    OPTION_TEXT(struct given, key, "key", "FILE", "The device's private key, device.key. Required."),
-    OPTION_TEXT(struct given, tcti, "tcti", "TCTI", "The device's TPM, such as device:/dev/tpmrm0."),
+    OPTION_TEXT(struct given, id, "id", "ID", "The workload's id. Required."),
+    OPTION_TEXT(struct given, key, "key", "FILE", "The workload's private key, device.key. Required."),
+    OPTION_TEXT(struct given, tcti, "tcti", "TCTI", "The workload's TPM, such as device:/dev/tpmrm0."),
     OPTION_TEXT(struct given, ak, "ak", "KEY", "The TPM's attestation key, if the attester's configuration names one."),
     CHIP_OPTION_ROW(struct given, chip),
 };
 
 const struct command command_device_describe = {
     COMMAND_OPTIONS(struct given, options),
-    .description = "The row is `ID KEY AK - CHIP`. Run the command on the device, with the same TPM and chip as at its "
-                   "enrolment. `enfilade device vouch` and `enfilade device enroll many` read such rows.",
+    .description =
+        "The row is `ID KEY AK - CHIP`. Run the command on the workload, with the same TPM and chip as at its "
+        "enrolment. `enfilade device vouch` and `enfilade device enroll many` read such rows.",
     .locks_memory = true,
     .example = "enfilade device describe --id web-1 --key /etc/enfilade/device.key --tcti device:/dev/tpmrm0",
     .run = run,

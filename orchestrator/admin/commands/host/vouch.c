@@ -70,7 +70,7 @@ static int sign_all(struct signing *s, struct err *err)
     if (keys_only > 0)
         (void)fprintf(stderr,
                       "enfilade: warning: rows without an attestation key or a chip: %zu. Anyone with a copy of such a "
-                      "device's key can use its voucher\n",
+                      "workload's key can use its voucher\n",
                       keys_only);
     return 0;
 }
@@ -93,8 +93,9 @@ static const struct command_option options[] = {
                 "Your Ed25519 key, in PEM or OpenSSH format, or the public half of a key in ssh-agent."),
     OPTION_TEXT(struct signing, name, "name", "KEYNAME",
                 "The key's name in the policy, which is the text before the first +."),
-    OPTION_TEXT(struct signing, out, "out", "DIR",
-                "The output directory, which is created if necessary. Earlier vouchers of these devices are replaced."),
+    OPTION_TEXT(
+        struct signing, out, "out", "DIR",
+        "The output directory, which is created if necessary. Earlier vouchers of these workloads are replaced."),
     OPTION_TEXT(struct signing, expires, "expires", "SPAN",
                 "The lifetime of the vouchers, such as 365d. By default they never expire."),
     OPTION_TEXT(struct signing, key_source.module, "module", "FILE",
@@ -111,11 +112,11 @@ const struct command command_device_vouch = {
     COMMAND_OPTIONS(struct signing, options),
     .description =
         "This is for policies with the `vouched` factor. For each row of TABLE, the command writes DIR/ID.voucher and "
-        "prints that path. Append each voucher to the file that the device's client.yaml names as `device.vouchers`. "
+        "prints that path. Append each voucher to the file that the workload's client.yaml names as `device.vouchers`. "
         "The command needs no network and no configuration.\n\n"
-        "Get the rows by running `enfilade device describe` on the devices themselves. Rows from the inventory, or "
-        "from the person who enrols devices, would only confirm the keys that this person chose.\n\n"
-        "To cancel a voucher, revoke the device with `enfilade revoke`.",
+        "Get the rows by running `enfilade device describe` on the workloads themselves. Rows from the inventory, or "
+        "from the person who enrols workloads, would only confirm the keys that this person chose.\n\n"
+        "To cancel a voucher, revoke the workload with `enfilade revoke`.",
     .locks_memory = true,
     .example = "enfilade device vouch rows.txt --network acme --key carol.pem --name carol --out vouchers",
     .run = run,

@@ -54,7 +54,7 @@ const struct command command_policy_diff = {
     .description =
         "If a stage admits more workloads than before, the command shows an example, which it has confirmed with the "
         "nodes' own code. Changes that it cannot prove harmless are listed under \"Cannot tell\". For the envelopes "
-        "that it knows, it reports which need their owner's signature on NEW, and which must be sealed again.",
+        "that it knows, it reports which need their owner's signature on NEW, and which must be put again.",
     .notes = POLICY_CONTEXT_HELP,
     .example = "enfilade policy diff shop policies/shop.yaml",
     .exit_codes = "0 nothing is weaker, 2 usage, 3 something is weaker or may be.",

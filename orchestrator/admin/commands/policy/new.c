@@ -54,12 +54,12 @@ static const struct command_option options[] = {
     ANSWER(NAME, "name", "NAME", "The policy's name."),
     ANSWER(OPERATIONS, "operations", "LIST", "The operations that workloads may request."),
     ANSWER(OWNERS, "owners", "LIST",
-           "The keys of the people who seal secrets, as `document vkey` prints them. On a connected machine, also one "
+           "The keys of the people who put secrets, as `document vkey` prints them. On a connected machine, also one "
            "owner's prefix."),
     ANSWER(NEEDS, "needs", "LIST",
            "How many nodes must agree in each stage. Default: what fits the roster, or else 1,2"),
     ANSWER(DEVICES, "devices", "LIST",
-           "Device ids, or patterns like web-*. With none, every enrolled device is allowed."),
+           "Workload ids, or patterns like web-*. With none, every enrolled workload is allowed."),
     ANSWER(EVIDENCE, "evidence", "FILE", "The output of `policy reference`."),
     ANSWER(NETWORKS, "networks", "LIST", "The allowed source networks, like 10.1.0.0/16."),
     ANSWER(HOURS, "hours", "WINDOW", "The allowed hours, like 08:00-18:00."),
@@ -67,10 +67,10 @@ static const struct command_option options[] = {
     ANSWER(ZONE, "zone", "NAME", "With --hours, the time zone, like Europe/Berlin. Default: UTC"),
     ANSWER(APPROVERS, "approvers", "LIST", "The keys of the people who approve in the last stage."),
     ANSWER(APPROVALS, "approvals", "N", "How many of them must approve. Default: 1"),
-    ANSWER(PER_DAY, "per-day", "N", "The daily limit of releases to one device, at each node of the first stage."),
+    ANSWER(PER_DAY, "per-day", "N", "The daily limit of releases to one workload, at each node of the first stage."),
     ANSWER(VOUCHERS, "vouchers", "LIST",
-           "The keys of signers who confirm each device's keys, or the word owners. Without vouchers, the person who "
-           "enrols devices can open the secrets. Requires level 3."),
+           "The keys of signers who confirm each workload's keys, or the word owners. Without vouchers, the person who "
+           "enrols workloads can open the secrets. Requires level 3."),
     ANSWER(VOUCHES, "vouches", "N", "How many of them must vouch. Default: 1"),
     ANSWER(REPAIR, "repair", "allowed",
            "Let the nodes' operators move shares to a new node without the owners, who consent by signing the policy. "
@@ -95,9 +95,9 @@ static const struct question {
     [NETWORK] = {"The network's name, as in client.yaml", NULL, NETWORK},
     [NAME] = {"A name for the policy", NULL, NETWORK},
     [OPERATIONS] = {"Which operations may workloads request (like unlock-db)", NULL, NETWORK},
-    [OWNERS] = {"Who seals secrets (keys as `enfilade document vkey` prints them)", NULL, NETWORK},
+    [OWNERS] = {"Who puts secrets (keys as `enfilade document vkey` prints them)", NULL, NETWORK},
     [NEEDS] = {"How many nodes must agree in each stage", "1,2", NETWORK},
-    [DEVICES] = {"Only enrolled devices with these ids (like web-*)", "none", NETWORK},
+    [DEVICES] = {"Only enrolled workloads with these ids (like web-*)", "none", NETWORK},
     [EVIDENCE] = {"A file with the workload's reference values, from `enfilade policy reference`", "none", NETWORK},
     [NETWORKS] = {"Only from these networks (like 10.1.0.0/16)", "none", NETWORK},
     [HOURS] = {"Only at these hours (like 08:00-18:00)", "none", NETWORK},
@@ -105,8 +105,8 @@ static const struct question {
     [ZONE] = {"In this time zone (like Europe/Berlin)", "UTC", HOURS},
     [APPROVERS] = {"People who must approve (their keys)", "none", NETWORK},
     [APPROVALS] = {"How many of them", "1", APPROVERS},
-    [PER_DAY] = {"The most releases to one device in a day", "none", NETWORK},
-    [VOUCHERS] = {"Who must confirm a device's keys, so that enrolling one is not enough (keys, or: owners)", "none",
+    [PER_DAY] = {"The most releases to one workload in a day", "none", NETWORK},
+    [VOUCHERS] = {"Who must confirm a workload's keys, so that enrolling one is not enough (keys, or: owners)", "none",
                   NETWORK},
     [VOUCHES] = {"How many of them", "1", VOUCHERS},
     [REPAIR] = {"May operators replace a lost node without the owners (allowed, or: none)", "none", NETWORK},
@@ -312,7 +312,8 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     if (rc == 0)
         rc = precheck_document(d, SOURCE, &why);
     if (rc == 0 && a->admits_guests && a->evidence.len > 0 && guest_check_policy(d, NULL) != 0)
-        rc = err_set(&why, ERR_USAGE, "only an enrolled device can meet this, so it cannot be combined with --guests");
+        rc =
+            err_set(&why, ERR_USAGE, "only an enrolled workload can meet this, so it cannot be combined with --guests");
     document_unref(d);
     buf_done(&draft);
     buf_done(&text);

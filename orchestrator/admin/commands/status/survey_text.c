@@ -187,11 +187,11 @@ static void put_backup(const struct survey *s, struct buf *out)
 {
     const char *node = NULL;
     const uint64_t time_ms = survey_text_last_backup(s, &node);
-    buf_str(out, "Last backup: ");
     if (time_ms == 0) {
-        buf_str(out, "none that a node reports; run `enfilade node backup` on the nodes' hosts\n");
+        buf_str(out, "No node reports a backup. Run `enfilade node backup` on each node's host.\n");
         return;
     }
+    buf_str(out, "Last backup: ");
     put_span(time_ms < s->now_ms ? s->now_ms - time_ms : 0, out);
     buf_printf(out, " ago, on %s\n", node);
 }

@@ -101,8 +101,8 @@ static void report(struct exporting *x, const struct document *d, const struct e
 {
     static const char *const remarks[] = {
         [RECOVERY_NONE] = "it is not sealed to recovery keys",
-        [RECOVERY_MISSING] = "it is not yet sealed to its policy's recovery keys: store or reseal it",
-        [RECOVERY_OUTDATED] = "it is sealed to recovery keys that differ from its policy's: store or reseal it"};
+        [RECOVERY_MISSING] = "it is not yet sealed to its policy's recovery keys: put or reseal it",
+        [RECOVERY_OUTDATED] = "it is sealed to recovery keys that differ from its policy's: put or reseal it"};
     const struct document *policy = shelf_policy_in_force(x->remote->shelf, bytes_str(d->envelope.policy_name));
     const enum recovery_state state = recovery_state_on(&d->envelope, policy);
     const char *remark = fault->code != 0 ? fault->text : remarks[state];

@@ -179,7 +179,7 @@ static void write_consents(const struct consent_list *consents, struct buf *out)
             continue;
         if (is_first)
             buf_str(out, "\nConsent is missing\n"
-                         "  Each operator first compares every fingerprint with the one that the operator of that\n"
+                         "  Each operator first compares every key hash with the one that the operator of that\n"
                          "  node reads out from `enfilade node consent --show`.\n");
         is_first = false;
         buf_printf(out, "  Operator %s runs on the host of %s:\n    ", c->operator_, c->node);

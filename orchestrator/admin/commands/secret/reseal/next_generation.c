@@ -63,7 +63,7 @@ static int check_present(const struct making *m, const struct document *present,
         m->result->generation = there->generation;
     } else if (!is_old) {
         return err_set(err, ERR_EQUIVOCATION,
-                       "%s does not follow generation %llu with the current members: remove it if it was never "
+                       "%s does not follow version %llu with the current members: remove it if it was never "
                        "published, otherwise give it as input",
                        m->path, (unsigned long long)old->generation);
     }
@@ -112,7 +112,7 @@ static int ask_servers(struct making *m, struct err *err)
     gather_result_done(&m->papers);
     TRY(open_papers(m->e, m->wanted.name, NULL, &m->papers, err));
     if (m->e->config->server_count > 0 && !m->papers.is_confirmed)
-        return err_set(err, m->papers.fetch_error.code, "no server reported which generation is the newest: %s",
+        return err_set(err, m->papers.fetch_error.code, "no server reported which version is the newest: %s",
                        m->papers.fetch_error.text);
     return 0;
 }

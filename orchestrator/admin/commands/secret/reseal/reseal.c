@@ -205,7 +205,7 @@ static void put_line(const struct document *d, const struct next_generation *s, 
 static const char *exposure_text(const struct next_generation *s)
 {
     if (s->binds)
-        return "; the previous generation is exposed";
+        return "; the previous version is exposed";
     return s->stays_exposed ? "; it is exposed" : "";
 }
 
@@ -281,7 +281,7 @@ static int reseal_all(struct batch *b, struct err *err)
         (void)fprintf(stderr, "enfilade: next, publish the files in %s\n", b->terms.directory);
     if (b->bound > 0)
         (void)fprintf(stderr,
-                      "enfilade: %zu stay exposed until the old generations are withdrawn: after "
+                      "enfilade: %zu stay exposed until the old versions are withdrawn: after "
                       "publishing, run `enfilade document status --withdraw-older`\n",
                       b->bound);
     if (b->exposed > 0)
@@ -321,7 +321,7 @@ static const struct command_option options[] = {
     OPTION_LIST(struct batch, drop, "drop", "NODE", "Remove this member without replacing it. Can be repeated."),
     OPTION_FLAG(struct batch, terms.all, "all", "Also reseal envelopes whose members do not change."),
     OPTION_FLAG(struct batch, is_newest, "newest",
-                "Assume that the inputs are the newest generations, as in a server's own directory, and do not ask a "
+                "Assume that the inputs are the newest versions, as in a server's own directory, and do not ask a "
                 "server about unchanged ones. Use this for thousands of envelopes."),
     OPTION_TEXT(struct batch, expires, "expires", "SPAN",
                 "How long the new envelopes can be opened (default: until the old ones expire)."),
@@ -334,7 +334,7 @@ static const struct command_option options[] = {
 
 static const char description[] =
     "The command opens this owner's envelopes with ordinary walks, and seals each one again for the current roster as "
-    "its next generation. Members that were removed or revoked are replaced, and members with new keys get new shares. "
+    "its next version. Members that were removed or revoked are replaced, and members with new keys get new shares. "
     "Exposed envelopes, which `network status` lists, get shares that are bound to their template. Run the command "
     "where the policies allow a workload to open the envelopes. The walks count against quotas.\n"
     "\n"
