@@ -1,4 +1,4 @@
-# procedures_test: takes one network through every section of deploy/manual/lifecycle.md.
+# procedures_test: takes one network through the procedures of deploy/manual/nodes.md, with files.
 """Each procedure builds on those before it, and is followed by the checks of Hosts.holds. The secret is sealed so that it needs the node that the
 procedure changes."""
 import hashlib
