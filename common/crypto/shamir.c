@@ -96,15 +96,16 @@ static uint8_t weight(const uint8_t *x, unsigned k, unsigned i, uint8_t at)
 int shamir_combine(const uint8_t *x, struct secret *const *y, unsigned k, struct secret **ret_secret)
 {
     TRY(check_x(x, k));
+    const size_t len = secret_len(y[0]);
     for (unsigned i = 0; i < k; i++)
-        if (secret_len(y[i]) != SHAMIR_LEN)
+        if (secret_len(y[i]) != len || len == 0 || len % SHAMIR_LEN != 0)
             return ERR_SHARES;
     struct secret *secret = NULL;
-    TRY(secret_new(SHAMIR_LEN, &secret));
+    TRY(secret_new(len, &secret));
     uint8_t *out = secret_write(secret);
     for (unsigned i = 0; i < k; i++) {
         uint8_t w = weight(x, k, i, 0);
-        for (unsigned b = 0; b < SHAMIR_LEN; b++)
+        for (size_t b = 0; b < len; b++)
             out[b] ^= mul(w, secret_borrow(y[i]).p[b]);
     }
     *ret_secret = secret;

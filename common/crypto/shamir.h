@@ -19,7 +19,8 @@ struct shamir_share {
  * m > 16, x = 0, x > 16 or twice. */
 MUST_CHECK int shamir_split(const struct secret *secret, unsigned k, const uint8_t *x, unsigned m, struct rng rng,
                             struct secret **ret_y);
-/* exactly k shares with the given x. ERR_SHARES as above. */
+/* exactly k shares with the given x. Each y may be the shares of several secrets, one after the other, and then so is
+ * the result. ERR_SHARES as above. */
 MUST_CHECK int shamir_combine(const uint8_t *x, struct secret *const *y, unsigned k, struct secret **ret_secret);
 
 /* The enrolment protocol: the holders of the k shares at x compute the share at `target` for somebody else. Each holder

@@ -120,9 +120,16 @@ static void put_record(void *arg, struct document *record)
     put_note(arg, record);
 }
 
-static void put_records(struct reply *r)
+/* A generation may follow the id in the name of an envelope. */
+static struct bytes id_of(struct bytes name)
 {
-    if (hex_decode(r->want->name, r->id, ENVELOPE_ID_LEN) == 0)
+    const size_t id_len = 2 * (size_t)ENVELOPE_ID_LEN;
+    return BYTES(name.p, name.len < id_len ? name.len : id_len);
+}
+
+static void put_records(struct reply *r, struct bytes id)
+{
+    if (hex_decode(id, r->id, ENVELOPE_ID_LEN) == 0)
         shelf_each_record(r->shelf, r->id, put_record, r);
 }
 
@@ -230,6 +237,18 @@ static bool is_repeated(const struct msg_document_want *wants, size_t i)
     return false;
 }
 
+static void recall_secrets(const struct reply *r)
+{
+    unsigned left = r->for_guest ? RECALLS_MAX / 2 : CHAIN_ENVELOPES_MAX;
+    for (size_t i = 0; i < r->want_count && left > 0; i++) {
+        if (!bytes_is(r->wants[i].type, WANT_SECRET))
+            continue;
+        left--;
+        shelf_load_archived(r->shelf, DOCUMENT_ENVELOPE, r->wants[i].name, NULL);
+        shelf_load_archived(r->shelf, DOCUMENT_RECORD, id_of(r->wants[i].name), NULL);
+    }
+}
+
 /* This must run before any view is taken, because loading a document can evict another from the shelf. */
 static void recall_all(const struct reply *r)
 {
@@ -262,10 +281,15 @@ void papers_find(const struct shelf *s, enum papers_audience audience, const str
     }
     if (count > 0)
         shelf_forget_part_texts(s);
+    recall_secrets(&r);
     recall_all(&r);
     for (size_t i = 0; i < count; i++) {
         enum document_type type = document_type_from(wants[i].type);
         r.want = &wants[i];
+        if (bytes_is(wants[i].type, WANT_SECRET) && !is_repeated(wants, i)) {
+            put_envelopes(&r);
+            put_records(&r, id_of(wants[i].name));
+        }
         if (type == DOCUMENT_NONE || is_repeated(wants, i) || put_parts(&r, type))
             continue;
         if (wants[i].hash.len == HASH_LEN)
@@ -275,7 +299,7 @@ void papers_find(const struct shelf *s, enum papers_audience audience, const str
         else if (type == DOCUMENT_ENVELOPE)
             put_envelopes(&r);
         else if (type == DOCUMENT_RECORD)
-            put_records(&r);
+            put_records(&r, wants[i].name);
         else
             put_current(&r, type);
     }

@@ -56,6 +56,8 @@
 
 struct log_append {
     struct msg_entry entry; /* index and time_ms are filled in by the log; views must live until done */
+    const struct msg_entry *following; /* these get the next indexes in the same transaction, and no receipts */
+    size_t following_count;
     /* On the store thread, inside the transaction, before the entry is written; entry_index is the one it will get. May
      * change nothing of the log. Non-zero refuses this append. When another append of the group is refused, the
      * transaction is thrown away and this is called once more. NULL: nothing to do. */

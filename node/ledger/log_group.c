@@ -7,6 +7,24 @@
 #include <stdlib.h>
 #include <string.h>
 
+static int write_following(struct node_log *l, struct item *item, struct store_txn *txn, uint64_t time_ms)
+{
+    struct buf bytes;
+    int rc = 0;
+    buf_init(&bytes, ENTRY_MAX);
+    for (size_t i = 0; i < item->a->following_count && rc == 0; i++) {
+        struct msg_entry e = item->a->following[i];
+        e.index = l->tree.range.size;
+        e.time_ms = time_ms;
+        bytes.len = 0;
+        rc = entry_make(&e, &bytes, &item->err);
+        if (rc == 0)
+            rc = tree_write(&l->tree, txn, buf_view(&bytes), &item->err);
+    }
+    buf_done(&bytes);
+    return rc;
+}
+
 static int write_bytes(struct node_log *l, struct item *item, struct store_txn *txn, uint64_t time_ms)
 {
     struct log_append *a = item->a;
@@ -21,7 +39,8 @@ static int write_bytes(struct node_log *l, struct item *item, struct store_txn *
     if (a->with != NULL)
         TRY(a->with(a, txn, item->index, time_ms, &item->err));
     TRY(entry_make(&e, &item->entry, &item->err));
-    return tree_write(&l->tree, txn, buf_view(&item->entry), &item->err);
+    TRY(tree_write(&l->tree, txn, buf_view(&item->entry), &item->err));
+    return write_following(l, item, txn, time_ms);
 }
 
 /* In a transaction of its own: a refused append leaves nothing behind. */

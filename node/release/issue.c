@@ -21,10 +21,10 @@ static const uint8_t *counted_key(const struct visit *v)
     return v->peer.is_guest ? guests : v->peer.key_hash;
 }
 
-static struct quota_facts quota_facts(const struct visit *v)
+static struct quota_facts quota_facts(const struct visit *v, size_t position)
 {
     return (struct quota_facts){.policy = v->policy,
-                                .envelope = v->envelope,
+                                .envelope = v->envelopes[position],
                                 .template = v->chain->chain.template,
                                 .stage = v->begin->begin.stage,
                                 .device = v->device,
@@ -67,16 +67,19 @@ void issue_failed(struct visit *v, const struct err *err)
 
 static int look(struct visit *v, struct store_txn *t, struct err *err)
 {
-    struct quota_facts quota = quota_facts(v);
     uint64_t lost = 0;
     int rc = mutant("ONCE") ? ERR_NOT_FOUND : grant_find(t, v->grant_key, &v->grant_owner, &v->grant, err);
     v->grant_found = rc == 0;
     if (rc != ERR_NOT_FOUND)
         return rc;
     *err = (struct err){.code = 0};
-    TRY(lost_walk(t, BYTES_OF(v->walk_id), &lost, err));
+    TRY(lost_walk(t, BYTES_OF(v->secrets[0].walk_id), &lost, err));
     TRY(device_grants_check(t, counted_key(v), v->now_ms, err));
-    TRY(quota_check(t, &quota, v->now_ms, &v->quota_used, err));
+    for (size_t i = 0; i < v->secret_count; i++) {
+        struct quota_facts quota = quota_facts(v, i);
+        quota.planned = i;
+        TRY(visit_secret_blame(v, i, quota_check(t, &quota, v->now_ms, &v->quota_used, err)));
+    }
     return visit_approvals_check_uses(v, t, err);
 }
 
@@ -109,8 +112,8 @@ static int make_link(struct visit *v)
                                  .eid = h(v->eid),
                                  .chain_hash = h(v->chain->hash),
                                  .policy_hash = h(v->policy->hash),
-                                 .envelope_hash = h(v->envelope->hash),
-                                 .generation = v->envelope->envelope.generation,
+                                 .envelope_hash = h(v->envelopes[0]->hash),
+                                 .generation = v->envelopes[0]->envelope.generation,
                                  .stage = b->stage,
                                  .slot = b->slot,
                                  .node = bytes_str(v->node->config->name),
@@ -182,22 +185,37 @@ static size_t templates_met(const struct visit *v, struct msg_factor ret[TEMPLAT
     return count;
 }
 
+static size_t other_shares(const struct visit *v, struct msg_token_share ret[CHAIN_ENVELOPES_MAX - 1])
+{
+    for (size_t i = 1; i < v->secret_count; i++) {
+        const struct envelope *e = &v->envelopes[i]->envelope;
+        const struct envelope_member *m = v->secrets[i].member;
+        ret[i - 1] = (struct msg_token_share){.envelope_id = BYTES_OF(e->id),
+                                              .generation = e->generation,
+                                              .point = BYTES_OF(m->point),
+                                              .sealed = BYTES_OF(m->sealed),
+                                              .mlkem = m->mlkem_ciphertext};
+    }
+    return v->secret_count - 1;
+}
+
 int issue_question(struct visit *v, struct issue_question *ret)
 {
     struct msg_token_release *r = &ret->message.token_release;
     const struct msg_begin *b = &v->begin->begin;
+    const struct envelope_member *member = v->secrets[0].member;
     TRY(make_link(v));
     ret->message = (struct message){.type = MESSAGE_TOKEN_RELEASE};
     *r = (struct msg_token_release){
-        .owner = BYTES_OF(v->envelope->envelope.owner),
+        .owner = BYTES_OF(v->envelopes[0]->envelope.owner),
         .policy_name = bytes_str(v->policy->name),
-        .envelope_id = BYTES_OF(v->envelope->envelope.id),
-        .generation = v->envelope->envelope.generation,
+        .envelope_id = BYTES_OF(v->envelopes[0]->envelope.id),
+        .generation = v->envelopes[0]->envelope.generation,
         .stage = b->stage,
         .slot = b->slot,
-        .point = BYTES_OF(v->member->point),
-        .sealed = BYTES_OF(v->member->sealed),
-        .mlkem = v->member->mlkem_ciphertext,
+        .point = BYTES_OF(member->point),
+        .sealed = BYTES_OF(member->sealed),
+        .mlkem = member->mlkem_ciphertext,
         .session_key = b->session_key,
         .client_key_hash = h(v->peer.key_hash),
         .client_nonce = b->client_nonce,
@@ -205,9 +223,10 @@ int issue_question(struct visit *v, struct issue_question *ret)
         .prevhash = h(v->seen->prevhash),
         .link_hash = h(v->link_hash),
         .tag_profile = v->root->root.tag_profile,
-        .pin = envelope_pin_hash(envelope_stage_of(&v->envelope->envelope, &v->chain->chain, b->stage)),
-        .is_bound = v->envelope->envelope.is_bound,
-        .templates = {ret->templates, templates_met(v, ret->templates)}};
+        .pin = envelope_pin_hash(envelope_stage_of(&v->envelopes[0]->envelope, &v->chain->chain, b->stage)),
+        .is_bound = v->envelopes[0]->envelope.is_bound,
+        .templates = {ret->templates, templates_met(v, ret->templates)},
+        .others = {ret->others, other_shares(v, ret->others)}};
     if (mutant("LIE_TAGS"))
         r->link_hash = h(v->sid);
     r->previous.at = ret->previous;
@@ -225,77 +244,87 @@ int issue_answer(struct visit *v, const struct message *reply)
     return buf_ok(&v->answer) ? 0 : err_set(&v->err, ERR_TOKEN, "tokend's answer is too long");
 }
 
-/* ---- the entry, and what is written with it */
+/* ---- one entry for each secret, and what is written with them */
 
 /* Salted commitments: the ledger proves to who is shown the salt what was judged, and tells others nothing. */
-static void make_commitments(struct visit *v)
+static void make_commitments(const struct visit *v, const struct envelope *e, struct visit_secret *s)
 {
     struct th *t = th_begin("commit-evidence");
-    th_add(t, BYTES_OF(v->salt));
+    th_add(t, BYTES_OF(s->salt));
     for (size_t i = 0; i < v->attest->evidence.count; i++)
         th_add(t, v->attest->evidence.at[i].data);
-    th_finish(t, v->commit[0]);
+    th_finish(t, s->commit[0]);
     t = th_begin("commit-subject");
-    th_add(t, BYTES_OF(v->salt));
+    th_add(t, BYTES_OF(s->salt));
     th_add_str(t, v->device != NULL ? v->device->id : "");
     th_add(t, h(v->peer.key_hash));
-    th_finish(t, v->commit[1]);
+    th_finish(t, s->commit[1]);
     t = th_begin("commit-secret");
-    th_add(t, BYTES_OF(v->salt));
-    th_add(t, BYTES_OF(v->envelope->envelope.owner));
-    th_add(t, BYTES_OF(v->envelope->envelope.id));
-    th_finish(t, v->commit[2]);
+    th_add(t, BYTES_OF(s->salt));
+    th_add(t, BYTES_OF(e->owner));
+    th_add(t, BYTES_OF(e->id));
+    th_finish(t, s->commit[2]);
 }
 
-static void fill_entry(struct visit *v, uint64_t type)
+static void fill_entries(struct visit *v, uint64_t type)
 {
-    make_commitments(v);
     sha256(v->grant.link_body, v->link_hash);
     sha256(v->grant.answer, v->response_hash);
-    v->append = (struct log_append){.arg = v,
-                                    .entry = {.type = type,
-                                              .walk_id = BYTES_OF(v->walk_id),
-                                              .policy_hash = h(v->policy->hash),
-                                              .evidence = h(v->commit[0]),
-                                              .subject = h(v->commit[1]),
-                                              .secret = h(v->commit[2]),
-                                              .link_hash = h(v->link_hash),
-                                              .response_hash = h(v->response_hash)}};
-    visit_approvals_add_to_entry(v, &v->append.entry);
-    visit_evidence_add_to_entry(v, &v->append.entry);
+    for (size_t i = 0; i < v->secret_count; i++) {
+        struct visit_secret *s = &v->secrets[i];
+        make_commitments(v, &v->envelopes[i]->envelope, s);
+        v->entries[i] = (struct msg_entry){.type = type,
+                                           .walk_id = BYTES_OF(s->walk_id),
+                                           .policy_hash = h(v->policy->hash),
+                                           .evidence = h(s->commit[0]),
+                                           .subject = h(s->commit[1]),
+                                           .secret = h(s->commit[2]),
+                                           .link_hash = h(v->link_hash),
+                                           .response_hash = h(v->response_hash)};
+        visit_approvals_add_to_entry(v, &v->entries[i]);
+        visit_evidence_add_to_entry(v, &v->entries[i]);
+    }
+    v->append = (struct log_append){
+        .arg = v, .entry = v->entries[0], .following = v->entries + 1, .following_count = v->secret_count - 1};
 }
 
-static int put_salt(const struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err)
+static int put_rows(struct visit *v, struct store_txn *t, uint64_t first_index, struct err *err)
 {
-    struct msg_entry_details details;
-    if (visit_secret_details(v, &details))
-        return salts_put_details(t, entry_index, v->salt, &details, err);
-    return salts_put(t, entry_index, v->salt, err);
+    for (size_t i = 0; i < v->secret_count; i++) {
+        struct msg_entry_details details;
+        TRY(visit_approvals_store(v, t, first_index + i, err));
+        if (visit_secret_details(v, i, &details))
+            TRY(salts_put_details(t, first_index + i, v->secrets[i].salt, &details, err));
+        else
+            TRY(salts_put(t, first_index + i, v->secrets[i].salt, err));
+    }
+    return 0;
 }
 
 static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
                       struct err *err)
 {
     struct visit *v = a->arg;
-    struct quota_facts quota = quota_facts(v);
     if (time_ms >= v->chain->expires_ms)
         return err_set(err, ERR_EXPIRED, "the chain's not_after has passed");
     v->grant.entry_index = entry_index;
     v->grant.not_after_ms = grant_end(time_ms, v->chain->expires_ms);
     TRY(device_grants_add(t, counted_key(v), time_ms, err));
     TRY(grant_create(t, v->grant_key, &v->grant, err));
-    if (v->envelope->envelope.key.use != KEY_USE_NONE)
+    if (v->envelopes[0]->envelope.key.use != KEY_USE_NONE)
         TRY(grant_keep_input(t, &v->grant, &v->begin->begin, v->peer.key_hash, err));
-    TRY(quota_take(t, &quota, time_ms, &v->quota_used, err));
-    TRY(visit_approvals_store(v, t, entry_index, err));
-    return put_salt(v, t, entry_index, err);
+    for (size_t i = 0; i < v->secret_count; i++) {
+        const struct quota_facts quota = quota_facts(v, i);
+        TRY(visit_secret_blame(v, i, quota_take(t, &quota, time_ms, &v->quota_used, err)));
+    }
+    return put_rows(v, t, entry_index, err);
 }
 
 int issue_grant(struct visit *v)
 {
     v->grant = (struct grant){.link_body = buf_view(&v->link_body), .answer = buf_view(&v->answer)};
     memcpy(v->grant.prevhash, v->seen->prevhash, HASH_LEN);
-    fill_entry(v, ENTRY_GRANT);
+    fill_entries(v, ENTRY_GRANT);
     v->append.with = with_grant;
     return 0;
 }
@@ -306,8 +335,7 @@ static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entr
     struct visit *v = a->arg;
     (void)time_ms;
     TRY(grant_reissue(t, v->grant_key, v->seen->prevhash, err));
-    TRY(visit_approvals_store(v, t, entry_index, err));
-    return put_salt(v, t, entry_index, err);
+    return put_rows(v, t, entry_index, err);
 }
 
 int issue_reissue(struct visit *v)
@@ -315,7 +343,7 @@ int issue_reissue(struct visit *v)
     /* A reissue counts: it is not spent when its entry could not be signed. */
     if (strcmp(v->node->token->health(v->node->token), "absent") == 0)
         return err_set(&v->err, ERR_TOKEN, "the token is absent");
-    fill_entry(v, ENTRY_REISSUE);
+    fill_entries(v, ENTRY_REISSUE);
     v->append.with = with_reissue;
     return 0;
 }

@@ -50,6 +50,11 @@ static void want_newer(struct visit *v, struct wants *w)
     }
 }
 
+bool judge_is_about(const struct visit *v, const struct msg_document_version *theirs, struct bytes envelope_name)
+{
+    return v->chain->chain.other_count == 0 || bytes_equal(theirs->name, envelope_name);
+}
+
 /* Could the workload have a repair record that explains its chain? It is asked once, since it may be the one that lags.
  */
 static bool may_lack_repairs(const struct visit *v, const struct document *envelope)
@@ -58,7 +63,8 @@ static bool may_lack_repairs(const struct visit *v, const struct document *envel
     const struct document *roster = shelf_find(v->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct document *status = shelf_find(v->node->shelf, DOCUMENT_STATUS, BYTES_NONE);
     for (size_t i = 0; i < b->versions.count && roster != NULL && !v->peer.has_offered; i++)
-        if (bytes_is(b->versions.at[i].type, HOLDERS_VERSION_TYPE) && b->versions.at[i].version > 0)
+        if (bytes_is(b->versions.at[i].type, HOLDERS_VERSION_TYPE) && b->versions.at[i].version > 0 &&
+            judge_is_about(v, &b->versions.at[i], bytes_str(envelope->name)))
             return !bytes_equal(b->versions.at[i].hash, h(envelope->envelope.repairs.digest)) &&
                    !holders_match_chain(envelope, &v->chain->chain, roster, status);
     return false;
@@ -70,6 +76,21 @@ static struct document *hold(const struct node *n, enum document_type type)
     return d != NULL ? document_ref(d) : NULL;
 }
 
+/* Each is referenced at once, because loading the next one may evict it. */
+static void take_envelopes(struct visit *v, struct wants *w)
+{
+    const struct chain *c = &v->chain->chain;
+    for (size_t i = 0; i < chain_envelope_count(c); i++) {
+        const uint8_t *hash = chain_envelope_hash(c, i);
+        shelf_load_archived(v->node->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, hash);
+        struct document *envelope = shelf_find_hash(v->node->shelf, DOCUMENT_ENVELOPE, hash);
+        if (envelope == NULL || may_lack_repairs(v, envelope))
+            want(w, DOCUMENT_ENVELOPE, BYTES_NONE, h(hash));
+        else
+            v->envelopes[i] = document_ref(envelope);
+    }
+}
+
 static int take_documents(struct visit *v, struct wants *w)
 {
     struct node *n = v->node;
@@ -77,17 +98,20 @@ static int take_documents(struct visit *v, struct wants *w)
         want_newer(v, w);
     const struct chain *c = &v->chain->chain;
     shelf_load_archived(n->shelf, DOCUMENT_POLICY, BYTES_NONE, c->policy_hash);
-    shelf_load_archived(n->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, c->envelope_hash);
-    struct document *policy = shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash);
-    struct document *envelope = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, c->envelope_hash);
-    if (policy == NULL)
+    if (shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash) == NULL)
         want(w, DOCUMENT_POLICY, BYTES_NONE, h(c->policy_hash));
-    if (envelope == NULL || may_lack_repairs(v, envelope))
-        want(w, DOCUMENT_ENVELOPE, BYTES_NONE, h(c->envelope_hash));
+    take_envelopes(v, w);
+    struct document *policy = shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash);
     if (w->count > 0)
         return 0;
+    if (policy == NULL) /* loading the envelopes has evicted it */
+        return ERR_BUSY;
+    v->secrets = calloc(chain_envelope_count(c), sizeof(*v->secrets));
+    v->entries = calloc(chain_envelope_count(c), sizeof(*v->entries));
+    if (v->secrets == NULL || v->entries == NULL)
+        return err_set(&v->err, ERR_NOMEM, "out of memory");
+    v->secret_count = chain_envelope_count(c);
     v->policy = document_ref(policy);
-    v->envelope = document_ref(envelope);
     v->root = hold(n, DOCUMENT_ROOT);
     v->roster = hold(n, DOCUMENT_ROSTER);
     v->inventory = hold(n, DOCUMENT_INVENTORY);
@@ -104,8 +128,9 @@ static int check_halts(struct visit *v)
         return err_set(&v->err, ERR_REVOKED, "this node is revoked by the status document");
     if (status_revokes(v->status, REVOKED_CHAIN, h(v->chain->hash)))
         return err_set(&v->err, ERR_REVOKED, "this chain is revoked by the status document");
-    if (v->envelope->expires_ms <= v->now_ms)
-        return err_set(&v->err, ERR_EXPIRED, "the envelope has expired: seal the secret again");
+    for (size_t i = 0; i < v->secret_count; i++)
+        if (v->envelopes[i]->expires_ms <= v->now_ms)
+            return visit_secret_blame(v, i, err_set(&v->err, ERR_EXPIRED, "the envelope has expired: seal the secret again"));
     return 0;
 }
 
@@ -211,11 +236,11 @@ static bool holds_slot(const struct visit *v, const struct document *envelope, u
 }
 
 /* A chain may list a replaced member, and a record may arrive during the visit. */
-static int check_holders(struct visit *v)
+static int check_holders(struct visit *v, const struct document *envelope)
 {
     const struct msg_begin *b = &v->begin->begin;
-    const struct document *newest = shelf_find_hash(v->node->shelf, DOCUMENT_ENVELOPE, v->envelope->hash);
-    const struct document *e = newest != NULL ? newest : v->envelope;
+    const struct document *newest = shelf_find_hash(v->node->shelf, DOCUMENT_ENVELOPE, envelope->hash);
+    const struct document *e = newest != NULL ? newest : envelope;
     if (e->envelope.repairs.count == 0)
         return 0;
     if (!holds_slot(v, e, b->stage, b->slot, b->node))
@@ -247,7 +272,8 @@ int judge_today(struct visit *v)
         return err_set(&v->err, ERR_DEVICE, "the device is no longer enrolled");
     if (v->chain->expires_ms <= v->now_ms)
         return err_set(&v->err, ERR_EXPIRED, "the chain's not_after has passed");
-    TRY(check_holders(v));
+    for (size_t i = 0; i < v->secret_count; i++)
+        TRY(visit_secret_blame(v, i, check_holders(v, v->envelopes[i])));
     return check_link_lives(v, &v->err);
 }
 
@@ -257,11 +283,11 @@ static const struct policy_template *template_of(const struct visit *v)
 }
 
 /* Stage and slot must be mine in chain, policy and envelope alike. */
-static int find_place(struct visit *v)
+static int find_member(struct visit *v, const struct document *envelope, const struct envelope_member **ret)
 {
     const struct msg_begin *b = &v->begin->begin;
     const struct chain *c = &v->chain->chain;
-    const struct envelope_sharing *e = envelope_sharing(&v->envelope->envelope, c->template);
+    const struct envelope_sharing *e = envelope_sharing(&envelope->envelope, c->template);
     const struct policy_template *t = template_of(v);
     if (e == NULL || t == NULL)
         return err_set(&v->err, ERR_CHAIN, "the %s has no template '%s'", t == NULL ? "policy" : "envelope",
@@ -275,14 +301,21 @@ static int find_place(struct visit *v)
     const struct envelope_stage *es = &e->stages[b->stage - 1];
     for (size_t i = 0; i < es->count; i++)
         if (es->members[i].slot == b->slot && strcmp(es->members[i].node, v->node->config->name) == 0)
-            v->member = &es->members[i];
-    if (v->member == NULL && mutant("PLACE"))
-        v->member = &es->members[0];
-    else if (!listed || v->member == NULL)
+            *ret = &es->members[i];
+    if (*ret == NULL && mutant("PLACE"))
+        *ret = &es->members[0];
+    else if (!listed || *ret == NULL)
         return err_set(&v->err, ERR_STAGE, "stage %llu slot %llu does not belong to this node",
                        (unsigned long long)b->stage, (unsigned long long)b->slot);
+    return 0;
+}
+
+static int find_place(struct visit *v)
+{
+    for (size_t i = 0; i < v->secret_count; i++)
+        TRY(visit_secret_blame(v, i, find_member(v, v->envelopes[i], &v->secrets[i].member)));
     TRY(visit_keys_choose(v));
-    v->stage = &t->stages[b->stage - 1];
+    v->stage = &template_of(v)->stages[v->begin->begin.stage - 1];
     return 0;
 }
 
@@ -330,7 +363,8 @@ static int make_sid(struct visit *v)
         return err_set(&v->err, ERR_FORMAT, "the client nonce has %zu bytes, not %d", b->client_nonce.len, NONCE_LEN);
     ec_point_spki_hash(b->session_key.p, v->eid);
     derive_sid(v, v->sid);
-    context_walk_id(v->sid, v->walk_id);
+    for (size_t i = 0; i < v->secret_count; i++)
+        context_secret_walk_id(v->sid, i, v->secrets[i].walk_id);
     grant_key(v->sid, b->stage, b->slot, v->grant_key);
     v->has_sid = true;
     return 0;
@@ -405,7 +439,7 @@ static void expect_links(struct visit *v, struct stage_views *s, struct links_ex
         }
     }
     *x = (struct links_expect){.network = bytes_str(v->node->config->network),
-                               .generation = v->envelope->envelope.generation,
+                               .generation = v->envelopes[0]->envelope.generation,
                                .now_ms = v->now_ms,
                                .skew_ms = CLOCK_SKEW_MS,
                                .stages = s->stage,
@@ -416,12 +450,12 @@ static void expect_links(struct visit *v, struct stage_views *s, struct links_ex
     memcpy(x->eid, v->eid, HASH_LEN);
     memcpy(x->chain_hash, v->chain->hash, HASH_LEN);
     memcpy(x->policy_hash, v->policy->hash, HASH_LEN);
-    memcpy(x->envelope_hash, v->envelope->hash, HASH_LEN);
+    memcpy(x->envelope_hash, v->envelopes[0]->hash, HASH_LEN);
 }
 
 static struct chain_world world_of(const struct visit *v)
 {
-    return (struct chain_world){.policy = v->policy, .envelope = v->envelope, .roster = v->roster, .status = v->status};
+    return (struct chain_world){.policy = v->policy, .envelope = v->envelopes[0], .roster = v->roster, .status = v->status};
 }
 
 /* Those who served this walk so far, and this node. */
@@ -437,10 +471,7 @@ static int judge_lineup(struct visit *v)
 int judge_chain(struct visit *v)
 {
     struct chain_world w = world_of(v);
-    size_t secret = 0;
-    if (v->chain->chain.other_count > 0)
-        return err_set(&v->err, ERR_CHAIN, "this node opens one envelope in a walk");
-    return mutant("CHAIN") ? 0 : chain_check_at_node(&w, &v->envelope, v->chain, v->now_ms, &secret, &v->err);
+    return mutant("CHAIN") ? 0 : chain_check_at_node(&w, v->envelopes, v->chain, v->now_ms, &v->at_fault, &v->err);
 }
 
 /* ERR_LINK makes a workload suspect the earlier members. A link that has only run out is nobody's fault. */
@@ -520,7 +551,7 @@ static int check_revoked_first(struct visit *v, const struct wants *w)
 
 static int check_key_exchange(struct visit *v)
 {
-    if (v->peer.is_hybrid || !post_quantum_applies(&v->policy->policy, &v->envelope->envelope))
+    if (v->peer.is_hybrid || !post_quantum_applies(&v->policy->policy, &v->envelopes[0]->envelope))
         return 0;
     struct err why = {.text = "the workload did not offer it"};
     (void)!mlkem_require(&why);

@@ -223,7 +223,7 @@ static int one(struct store_txn *t, const struct quota_facts *f, const struct qu
     key_by_name(q, f, own.key);
     TRY(find(t, q, now_ms, &own, err));
     TRY(granted_by_old(t, f, q, now_ms, &granted, err));
-    granted += own.c.count;
+    granted += own.c.count + (q->per != QUOTA_PER_SECRET ? f->planned : 0);
     uint64_t from_ms = own.c.end_ms > q->window_ms ? own.c.end_ms - q->window_ms : 0;
     TRY(lost_count(t, from_ms, granted < q->count ? q->count - granted : 0, &lost, err));
     if (lost > 0 && granted + lost >= q->count) {

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define RETRY_AFTER_MS 250u /* for a twin, or a table that is full */
-#define ANNOUNCED_MAX 7     /* documents whose versions a Challenge names */
+#define ANNOUNCED_MAX (5 + 2 * CHAIN_ENVELOPES_MAX) /* documents whose versions a Challenge names */
 #define REFUSED_RETRY_MS 1000u
 #define TOKEN_DEADLINE_MS 3000u
 
@@ -46,9 +46,13 @@ static void visit_free(struct visit *v)
 {
     unlink_it(v);
     fair_queue_remove(&v->visits->queue, &v->ticket);
-    struct document *held[] = {v->chain, v->root, v->roster, v->inventory, v->status, v->policy, v->envelope};
+    struct document *held[] = {v->chain, v->root, v->roster, v->inventory, v->status, v->policy};
     for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
         document_unref(held[i]);
+    for (size_t i = 0; i < CHAIN_ENVELOPES_MAX; i++)
+        document_unref(v->envelopes[i]);
+    free(v->secrets);
+    free(v->entries);
     collateral_set_unref(v->stock);
     collateral_reply_note(v->node, &v->missing, v->peer.address, v->peer.is_guest);
     free(v->builds);
@@ -103,7 +107,7 @@ static void on_denial(void *arg, struct bytes denial_id)
     struct visit *v = arg;
     struct message m = {
         .type = MESSAGE_DENY,
-        .deny = {.code = err_wire(v->err.code), .denial_id = denial_id, .retry_after_ms = retry_after(v)}};
+        .deny = {.code = err_wire(v->err.code), .denial_id = denial_id, .retry_after_ms = retry_after(v), .secret = v->at_fault}};
     visit_stats_add_denial(&v->visits->stats, v->err.code);
     visit_log_denial(v, denial_id);
     answer(v, &m);
@@ -116,6 +120,7 @@ static void refuse(struct visit *v, int code)
     fair_queue_remove(&v->visits->queue, &v->ticket);
     if (v->err.code == 0) /* some checks give a code alone */
         (void)err_set(&v->err, code, "%s", err_advice_text(code));
+    const size_t position = v->at_fault > 0 ? v->at_fault - 1 : 0;
     struct msg_entry_details details;
     struct denial_facts f = {.why = &v->err,
                              .is_guest = v->peer.is_guest,
@@ -124,10 +129,10 @@ static void refuse(struct visit *v, int code)
                              .device = v->device != NULL ? v->device->id : "",
                              .stage = v->begin->begin.stage,
                              .slot = v->begin->begin.slot,
-                             .walk_id = v->has_sid ? v->walk_id : NULL,
+                             .walk_id = v->has_sid ? v->secrets[position].walk_id : NULL,
                              .policy_hash = v->policy != NULL ? v->policy->hash : NULL,
                              .verdict = v->verdict,
-                             .details = visit_secret_details(v, &details) ? &details : NULL,
+                             .details = visit_secret_details(v, position, &details) ? &details : NULL,
                              .refusal = visit_approvals_refusal(v)};
     denial_write(v->visits->denials, &f, on_denial, v);
 }
@@ -273,45 +278,50 @@ static int await_token(struct visit *v)
 /* ERR_BUSY if the node is overloaded. */
 static int admit(struct visit *v)
 {
-    const uint8_t *owner = v->peer.is_guest ? NULL : v->envelope->envelope.owner;
+    const uint8_t *owner = v->peer.is_guest ? NULL : v->envelopes[0]->envelope.owner;
     v->visits->queue.thread_count = v->node->config->workers;
     return fair_queue_admit(&v->visits->queue, &v->ticket, owner, clock_monotonic_ms(&v->node->clock)) ? 0 : ERR_BUSY;
 }
 
 /* A workload wants the current version, and its configuration server may lag behind. Older releases expect to hear of
  * another one only for a secret with a name. */
-static struct msg_document_version current_envelope(const struct visit *v)
+static struct msg_document_version current_envelope(const struct visit *v, size_t position)
 {
-    const struct document *d = v->envelope;
+    const struct document *d = v->envelopes[position];
+    const struct visit_secret *s = &v->secrets[position];
     bool is_named = d->envelope.secret_name[0] != '\0' && v->status->status.level >= LEVEL_ONLINE;
-    bool is_other = (is_named || v->peer.level >= LEVEL_ONE_FLIGHT) && v->current_generation != d->version;
+    bool is_other = (is_named || v->peer.level >= LEVEL_ONE_FLIGHT) && s->current_generation != d->version;
     return (struct msg_document_version){bytes_str(document_type_name(d->type)), bytes_str(d->name),
-                                         is_other ? v->current_generation : d->version,
-                                         h(is_other ? v->current_hash : d->hash)};
+                                         is_other ? s->current_generation : d->version,
+                                         h(is_other ? s->current_hash : d->hash)};
 }
 
 static size_t list_versions(const struct visit *v, struct msg_document_version ret[ANNOUNCED_MAX])
 {
-    const struct envelope_repairs *repairs = &v->envelope->envelope.repairs;
     struct document *docs[] = {v->root, v->roster, v->inventory, v->status, v->policy};
     size_t count = 0;
     for (size_t i = 0; i < sizeof(docs) / sizeof(docs[0]); i++)
         if (docs[i] != v->inventory || !v->peer.is_guest) /* it would ask for it in vain */
             ret[count++] = (struct msg_document_version){bytes_str(document_type_name(docs[i]->type)),
                                                          bytes_str(docs[i]->name), docs[i]->version, h(docs[i]->hash)};
-    ret[count++] = current_envelope(v);
-    if (repairs->count > 0 && v->peer.level >= LEVEL_ONLINE)
-        ret[count++] = (struct msg_document_version){bytes_str(HOLDERS_VERSION_TYPE), bytes_str(v->envelope->name),
-                                                     repairs->count, h(repairs->digest)};
+    for (size_t i = 0; i < v->secret_count; i++) {
+        const struct envelope_repairs *repairs = &v->envelopes[i]->envelope.repairs;
+        ret[count++] = current_envelope(v, i);
+        if (repairs->count > 0 && v->peer.level >= LEVEL_ONLINE)
+            ret[count++] = (struct msg_document_version){bytes_str(HOLDERS_VERSION_TYPE), bytes_str(v->envelopes[i]->name),
+                                                         repairs->count, h(repairs->digest)};
+    }
     return count;
 }
 
 /* After a rollback, the current envelope has a lower generation. */
-static bool is_news(const struct msg_document_version *ours, const struct msg_document_version *theirs)
+static bool is_news(const struct visit *v, const struct msg_document_version *ours, const struct msg_document_version *theirs)
 {
     if (!bytes_equal(ours->type, theirs->type))
         return false;
     bool is_envelope = document_type_from(ours->type) == DOCUMENT_ENVELOPE;
+    if ((is_envelope || bytes_is(ours->type, HOLDERS_VERSION_TYPE)) && !judge_is_about(v, theirs, ours->name))
+        return false;
     return is_envelope ? ours->version != theirs->version : ours->version > theirs->version;
 }
 
@@ -323,7 +333,7 @@ static bool has_newer_documents(const struct visit *v)
     size_t count = list_versions(v, ours);
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < b->versions.count; j++)
-            if (is_news(&ours[i], &b->versions.at[j]))
+            if (is_news(v, &ours[i], &b->versions.at[j]))
                 return !mutant("NEWER_HELD");
     return false;
 }
@@ -333,7 +343,10 @@ static int prepare_for_evidence(struct visit *v)
 {
     struct node *n = v->node;
     v->challenged_ms = clock_monotonic_ms(&n->clock);
-    if (n->rng.fill(n->rng.arg, v->salt, SALT_LEN) != 0 || v->io->exporter(v->arg, v->nonce, v->exporter) != 0)
+    int rc = 0;
+    for (size_t i = 0; i < v->secret_count && rc == 0; i++)
+        rc = n->rng.fill(n->rng.arg, v->secrets[i].salt, SALT_LEN);
+    if (rc != 0 || v->io->exporter(v->arg, v->nonce, v->exporter) != 0)
         return err_set(&v->err, ERR_INTERNAL, "cannot bind the visit to its connection");
     return 0;
 }

@@ -66,7 +66,7 @@ int visit_approvals_verify(struct visit *v, bool is_needed)
     const struct msg_attest *a = v->attest;
     const struct approval_session s = {.chain = v->chain,
                                        .policy = v->policy,
-                                       .envelope = v->envelope,
+                                       .envelope = v->envelopes[0],
                                        .stage = v->begin->begin.stage,
                                        .sid = v->sid,
                                        .device = bytes_str(v->device != NULL ? v->device->id : ""),

@@ -161,7 +161,7 @@ int visit_evidence_verify(struct visit *v)
         return err_set(&v->err, ERR_EVIDENCE, "more than %d pieces of evidence", APPRAISE_EVIDENCE_MAX);
     evidence_set_verify(&p, a->evidence.at, a->evidence.count);
     keep_subjects(v, &p);
-    measurement_pin_filter(&envelope_stage_of(&v->envelope->envelope, &v->chain->chain, v->begin->begin.stage)->pin,
+    measurement_pin_filter(&envelope_stage_of(&v->envelopes[0]->envelope, &v->chain->chain, v->begin->begin.stage)->pin,
                            p.at, p.count);
     int rc = evaluate_factors(v, p.at, p.count);
     evidence_set_done(&p);

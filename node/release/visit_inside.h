@@ -34,6 +34,13 @@ enum visit_state { /* what is awaited; the way is drawn in visit.h */
                    REFUSING,
 };
 
+struct visit_secret {                     /* one of the chain's envelopes */
+    const struct envelope_member *member; /* this node */
+    uint64_t current_generation;          /* of its secret; visit_secret_check sets both */
+    uint8_t current_hash[HASH_LEN];
+    uint8_t walk_id[WALK_ID_LEN], salt[SALT_LEN], commit[3][HASH_LEN]; /* of its log entry */
+};
+
 struct visit {
     struct visits *visits;
     struct node *node;
@@ -51,14 +58,16 @@ struct visit {
 
     struct message *begin, *attest_frame;
     const struct msg_attest *attest; /* in one of those two */
-    struct document *chain, *root, *roster, *inventory, *status, *policy, *envelope;
-    uint64_t current_generation; /* of the envelope's secret; visit_secret_check sets both */
-    uint8_t current_hash[HASH_LEN];
+    struct document *chain, *root, *roster, *inventory, *status, *policy;
+    struct document *envelopes[CHAIN_ENVELOPES_MAX]; /* in the chain's order */
+    struct visit_secret *secrets;                    /* one for each */
+    struct msg_entry *entries;                       /* likewise */
+    size_t secret_count;                             /* 0 until the node has all of them */
+    size_t at_fault;                                 /* as in Deny.secret */
     const struct policy_stage *stage;     /* of policy */
-    const struct envelope_member *member; /* of envelope: this node */
     const struct device *device;          /* &enrolled, or NULL */
     struct device enrolled;
-    uint8_t sid[HASH_LEN], eid[HASH_LEN], walk_id[WALK_ID_LEN];
+    uint8_t sid[HASH_LEN], eid[HASH_LEN];
     uint8_t nonce[NONCE_LEN], exporter[32];
     struct links_seen *seen;
     uint64_t links_end_ms; /* when the first of them ends; judge_today sets it */
@@ -83,7 +92,7 @@ struct visit {
     bool grant_found;
     struct quota_used quota_used; /* when the answer is ERR_QUOTA */
     struct buf link_body, answer;
-    uint8_t link_hash[HASH_LEN], response_hash[HASH_LEN], commit[3][HASH_LEN], salt[SALT_LEN];
+    uint8_t link_hash[HASH_LEN], response_hash[HASH_LEN];
     uint8_t report_root[HASH_LEN]; /* visit_report.c's */
     struct log_append append;
     struct mesh_wait wait;
@@ -96,7 +105,7 @@ struct visit {
 /* ---- judge.c */
 
 struct wants {
-    struct msg_document_want at[8];
+    struct msg_document_want at[8 + CHAIN_ENVELOPES_MAX];
     size_t count;
 };
 MUST_CHECK int judge_begin(struct visit *v);                        /* before the chain is parsed */
@@ -109,6 +118,8 @@ MUST_CHECK int judge_today(struct visit *v);                        /* by the do
 MUST_CHECK int judge_chain(struct visit *v);                        /* loop or worker */
 uint64_t judge_link_end(const struct visit *v);                     /* of the link that this visit is granted */
 bool judge_asks_mirrors(const struct visit *v); /* does the policy want this stage's entries confirmed? */
+/* Does this version of an envelope or its repairs, from the Begin, mean that envelope? With one, it needs no name. */
+bool judge_is_about(const struct visit *v, const struct msg_document_version *theirs, struct bytes envelope_name);
 /* Also of a visit that is refused early. False: its Begin was not read that far, or is malformed. */
 bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN]);
 
@@ -161,6 +172,7 @@ struct issue_question {
     struct message message; /* views of v and of the two */
     struct msg_token_peer previous[SLOT_MAX], next[SLOT_MAX];
     struct msg_factor templates[TEMPLATES_MAX];
+    struct msg_token_share others[CHAIN_ENVELOPES_MAX - 1];
     uint8_t own_peers[SLOT_MAX][EC_POINT_LEN];
 };
 MUST_CHECK int issue_question(struct visit *v, struct issue_question *ret);
@@ -171,15 +183,17 @@ MUST_CHECK int issue_reissue(struct visit *v); /* the grant that was found, once
 
 /* ---- visit_secret.c */
 
-/* ERR_REVOKED: the owner has removed this version, or the workload could mistake it for the current one. */
+/* Returns rc. If that is an error, the refusal will name the envelope at this position of the chain. */
+MUST_CHECK int visit_secret_blame(struct visit *v, size_t position, int rc);
+/* ERR_REVOKED: the owner has removed one of the versions, or the workload could mistake it for the current one. */
 MUST_CHECK int visit_secret_check(struct visit *v);
-/* Describes the visit for its entry's row of salts, with views of v. Returns false below LEVEL_OWNER_RECORDS, or if the
+/* Describes one secret's release for its entry's row of salts, with views of v. Returns false below LEVEL_OWNER_RECORDS, or if the
  * envelope is not known yet. */
-bool visit_secret_details(const struct visit *v, struct msg_entry_details *ret);
+bool visit_secret_details(const struct visit *v, size_t position, struct msg_entry_details *ret);
 
 /* ---- visit_keys.c */
 
-/* Sets kem_hash. ERR_STAGE: the member's share is sealed to a key that this node does not have. */
+/* Sets kem_hash. ERR_STAGE: a share is sealed to a key that this node does not have, or to another than the first. */
 MUST_CHECK int visit_keys_choose(struct visit *v);
 /* The peer key of `node` for the chain tag that belongs to this link; borrowed. */
 const uint8_t *visit_keys_peer(const struct visit *v, const struct roster_node *node, const struct link_seen *link);

@@ -18,13 +18,22 @@ static const uint8_t *own_kem(const struct visit *v)
     return me != NULL ? me->kem : v->node->keys.kem;
 }
 
-int visit_keys_choose(struct visit *v)
+static int check_seal(struct visit *v, const struct envelope_member *member)
 {
     const struct roster_node *me = own_entry(v);
-    bool has_seal = me != NULL ? roster_keys_has_seal(me, v->member->seal)
-                               : memcmp(v->member->seal, v->node->keys.seal, EC_POINT_LEN) == 0;
-    if (!has_seal || v->member->profile != v->node->keys.profile)
+    bool has_seal =
+        me != NULL ? roster_keys_has_seal(me, member->seal) : memcmp(member->seal, v->node->keys.seal, EC_POINT_LEN) == 0;
+    if (!has_seal || member->profile != v->node->keys.profile)
         return err_set(&v->err, ERR_STAGE, "the envelope was sealed to another key of this node: seal it again");
+    if (memcmp(member->seal, v->secrets[0].member->seal, EC_POINT_LEN) != 0)
+        return err_set(&v->err, ERR_STAGE, "the chain's envelopes were sealed to different keys of this node");
+    return 0;
+}
+
+int visit_keys_choose(struct visit *v)
+{
+    for (size_t i = 0; i < v->secret_count; i++)
+        TRY(visit_secret_blame(v, i, check_seal(v, v->secrets[i].member)));
     ec_point_spki_hash(own_kem(v), v->kem_hash);
     return 0;
 }
@@ -50,7 +59,7 @@ int visit_keys_name(struct visit *v, struct issue_question *q)
     for (size_t i = 0; i < v->seen->count && count < SLOT_MAX; i++)
         if (v->seen->at[i].stage + 1 == v->begin->begin.stage)
             memcpy(q->own_peers[count++], visit_keys_peer(v, me, &v->seen->at[i]), EC_POINT_LEN);
-    r->seal = BYTES_OF(v->member->seal);
+    r->seal = BYTES_OF(v->secrets[0].member->seal);
     r->kem = BYTES_OF(me->kem);
     r->own_peers = BYTES(q->own_peers, count * EC_POINT_LEN);
     return 0;

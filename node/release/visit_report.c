@@ -10,7 +10,7 @@ static int find_reported(struct visit *v, const struct envelope_member **ret)
     const struct msg_begin *b = &v->begin->begin;
     for (size_t i = 0; i < v->seen->count; i++) {
         const struct link_seen *link = &v->seen->at[i];
-        const struct envelope_member *m = holders_find(v->envelope, &v->chain->chain, link->stage, link->slot);
+        const struct envelope_member *m = holders_find(v->envelopes[0], &v->chain->chain, link->stage, link->slot);
         if (link->stage != b->stage || m == NULL)
             continue;
         if (bytes_equal(b->opened_with, BYTES_OF(m->commitment)))
@@ -23,9 +23,11 @@ static int find_reported(struct visit *v, const struct envelope_member **ret)
 
 int visit_report_fill_entry(struct visit *v)
 {
-    const struct envelope *e = &v->envelope->envelope;
+    const struct envelope *e = &v->envelopes[0]->envelope;
     const struct envelope_member *reported = NULL;
     uint8_t statement[HASH_LEN];
+    if (v->secret_count > 1)
+        return err_set(&v->err, ERR_CHAIN, "a walk for several secrets cannot verify a rebuilt share");
     TRY(find_reported(v, &reported));
     if (reported == NULL || e->repairs.count == 0)
         return err_set(&v->err, ERR_STAGE, "the reported walk has used no rebuilt share with this commitment");
@@ -38,7 +40,7 @@ int visit_report_fill_entry(struct visit *v)
     struct repair_batch *batch = calloc(1, sizeof(*batch));
     if (batch == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
-    repair_member_statement(v->envelope, &record, statement);
+    repair_member_statement(v->envelopes[0], &record, statement);
     repair_batch_add(batch, statement);
     repair_batch_root(batch, v->report_root);
     free(batch);

@@ -1,4 +1,5 @@
-/* visit_secret: compares the envelope that a workload opens with the state of its secret. */
+/* visit_secret: compares each envelope that a workload opens with the state of its secret. */
+#include "common/base/mutant.h"
 #include "common/documents/shelf_records.h"
 #include "common/factors/spiffe.h"
 #include "node/documents/entry_details.h"
@@ -8,37 +9,51 @@
 
 /* A workload that does not know records takes the highest generation that it has seen, and would ignore the name of a
  * lower one. A Begin does not show whether it has asked for a particular version. */
-static bool can_find_current(const struct visit *v, const struct shelf_secret *secret)
+static bool can_find_current(const struct visit *v, const struct shelf_secret *secret, uint64_t generation)
 {
     return shelf_secret_has_current(secret) &&
-           (v->peer.level >= LEVEL_OWNER_RECORDS || secret->best.generation > v->envelope->version);
+           (v->peer.level >= LEVEL_OWNER_RECORDS || secret->best.generation > generation);
 }
 
-int visit_secret_check(struct visit *v)
+int visit_secret_blame(struct visit *v, size_t position, int rc)
 {
-    const struct envelope *e = &v->envelope->envelope;
-    const struct secret_version opened = secret_version_of(v->envelope);
+    if (rc != 0 && v->secret_count > 1)
+        v->at_fault = position + 1;
+    return rc;
+}
+
+static int check_version(struct visit *v, const struct document *envelope, struct visit_secret *s)
+{
+    const struct envelope *e = &envelope->envelope;
+    const struct secret_version opened = secret_version_of(envelope);
     struct shelf_secret secret;
     TRY(shelf_secret_read(v->node->shelf, e->owner, e->id, &secret, &v->err));
-    shelf_secret_consider(&secret, opened, v->envelope->issued_ms, v->envelope->hash);
-    v->current_generation = secret.best.generation;
-    memcpy(v->current_hash, secret.hash, HASH_LEN);
+    shelf_secret_consider(&secret, opened, envelope->issued_ms, envelope->hash);
+    s->current_generation = secret.best.generation;
+    memcpy(s->current_hash, secret.hash, HASH_LEN);
     if (secret_state_is_closed(&secret.state, opened))
         return err_set(&v->err, ERR_REVOKED, "the owner has removed version %" PRIu64 " with record %" PRIu64,
                        opened.generation, secret.state.number);
-    if (opened.origin != secret.best.origin && !can_find_current(v, &secret))
+    if (opened.origin != secret.best.origin && !can_find_current(v, &secret, opened.generation))
         return err_set(&v->err, ERR_REVOKED,
                        "version %" PRIu64 " is not current, and the workload could take it for the current one",
                        opened.generation);
     return 0;
 }
 
-bool visit_secret_details(const struct visit *v, struct msg_entry_details *ret)
+int visit_secret_check(struct visit *v)
 {
-    if (v->envelope == NULL || v->status == NULL || v->status->status.level < LEVEL_OWNER_RECORDS)
+    for (size_t i = 0; i < v->secret_count && (i == 0 || !mutant("BATCH_EACH")); i++)
+        TRY(visit_secret_blame(v, i, check_version(v, v->envelopes[i], &v->secrets[i])));
+    return 0;
+}
+
+bool visit_secret_details(const struct visit *v, size_t position, struct msg_entry_details *ret)
+{
+    if (v->secret_count == 0 || v->status == NULL || v->status->status.level < LEVEL_OWNER_RECORDS)
         return false;
     const char *spiffe_id = v->peer.is_guest ? NULL : spiffe_id_of(v->peer.uri);
-    *ret = entry_details_of_envelope(v->envelope);
+    *ret = entry_details_of_envelope(v->envelopes[position]);
     ret->device = bytes_str(v->device != NULL ? v->device->id : "");
     ret->device_key = BYTES(v->peer.key_hash, HASH_LEN);
     ret->subject = buf_view(&v->subjects);

@@ -30,6 +30,8 @@ struct pending {
     uint64_t id;
     uint64_t since_ms; /* when it was made, or when an earlier request was last answered */
     unsigned least_ms; /* its deadline on a fast token */
+    size_t other_shares;      /* that it releases after the first */
+    size_t most_other_shares; /* of this request and of those that it may have to wait for */
     enum message_type reply;
     struct buf record;
     unsigned resends;
@@ -259,7 +261,8 @@ static void on_reply(struct ask *a, struct message *m)
     if (p->leaf == NULL)
         restart_later_requests(a, p->id);
     if (m->type == p->reply) {
-        speed_add(&a->speed, m->type, uv_now(a->loop) - p->since_ms);
+        /* A further share costs about two thirds of a whole release. */
+        speed_add(&a->speed, m->type, (uv_now(a->loop) - p->since_ms) * 3 / (3 + 2 * p->other_shares));
         complete(a, p, m, &err);
         return;
     }
@@ -405,9 +408,22 @@ static void connect_main(struct ask *a)
 
 /* ---- deadlines */
 
+static uint64_t batch_ms(const struct ask *a, size_t other_shares)
+{
+    return 2 * other_shares * speed_request_ms(&a->speed);
+}
+
+static size_t most_other_shares(const struct ask *a)
+{
+    size_t most = 0;
+    for (const struct pending *p = a->first; p != NULL; p = p->next)
+        most = p->other_shares > most ? p->other_shares : most;
+    return most;
+}
+
 static uint64_t deadline_of(const struct ask *a, const struct pending *p)
 {
-    return p->since_ms + speed_timeout_ms(&a->speed, p->least_ms);
+    return p->since_ms + speed_timeout_ms(&a->speed, p->least_ms) + batch_ms(a, p->most_other_shares);
 }
 
 static void on_deadline(uv_timer_t *t)
@@ -468,6 +484,7 @@ static int submit(struct ask *a, struct pending *p)
         TRY(link_open(a, a->leaf_path, p->id, &p->leaf, NULL));
     *place_of(a, p->id) = p;
     a->pending_count++;
+    p->most_other_shares = most_other_shares(a);
     if (p->leaf != NULL)
         (void)send_record(p->leaf, p);
     fill_window(a);
@@ -492,6 +509,7 @@ static int on_ask(struct token *t, struct message *m, unsigned deadline_ms, toke
     uv_update_time(a->loop);
     *p = (struct pending){
         .id = id, .since_ms = uv_now(a->loop), .least_ms = deadline_ms, .reply = reply, .done = done, .arg = arg};
+    p->other_shares = m->type == MESSAGE_TOKEN_RELEASE ? m->token_release.others.count : 0;
     *ids_of(m) = id;
     buf_init(&p->record, RECORD_MAX);
     int rc = record_pack(m, &p->record, NULL);
@@ -516,11 +534,11 @@ static struct token_speed on_speed(const struct token *t)
     const struct pending *oldest = a->first;
     while (oldest != NULL && oldest->leaf != NULL)
         oldest = oldest->next;
-    struct token_speed speed = {.request_ms = speed_request_ms(&a->speed)};
+    struct token_speed speed = {.request_ms = speed_request_ms(&a->speed), .batch_ms = batch_ms(a, most_other_shares(a))};
     if (oldest != NULL) {
         uint64_t silent_since_ms = oldest->since_ms > a->answered_ms ? oldest->since_ms : a->answered_ms;
         speed.is_overdue =
-            a->expired_since_ms != 0 || uv_now(a->loop) > silent_since_ms + SPEED_MARGIN * speed.request_ms;
+            a->expired_since_ms != 0 || uv_now(a->loop) > silent_since_ms + SPEED_MARGIN * speed.request_ms + speed.batch_ms;
     }
     return speed;
 }

@@ -31,6 +31,7 @@ typedef void (*token_done)(void *arg, const struct message *reply, const struct 
 
 struct token_speed {
     uint64_t request_ms; /* how long a request usually takes; 0 if that is not known yet */
+    uint64_t batch_ms;   /* how much longer a release of several shares that is under way may take; else 0 */
     bool is_overdue;     /* requests are waiting, and nothing has been answered for several times as long */
 };
 
@@ -54,7 +55,8 @@ static inline struct token_speed token_speed(const struct token *t)
 /* Returns how long to wait for work that queues for the token. It is least_ms on a fast token. t may be NULL. */
 static inline uint64_t token_wait_ms(const struct token *t, uint64_t least_ms)
 {
-    uint64_t queue_ms = TOKEN_QUEUE_REQUESTS * token_speed(t).request_ms;
+    const struct token_speed speed = token_speed(t);
+    uint64_t queue_ms = TOKEN_QUEUE_REQUESTS * speed.request_ms + speed.batch_ms;
     return queue_ms > least_ms ? queue_ms : least_ms;
 }
 

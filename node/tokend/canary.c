@@ -49,10 +49,11 @@ static int canary_init(struct canary *c, const struct vault *v)
                                       .slot = 1};
     TRY(share_seal(&c->fields, v->keys.public[KEY_SEAL], c -> share, &c -> sealed));
     struct release *r = &c->release;
-    memcpy(r->point, c->sealed.point, sizeof(r->point));
-    memcpy(r->sealed, c->sealed.sealed, sizeof(r->sealed));
+    r->share_count = 1;
+    memcpy(r->shares[0].point, c->sealed.point, EC_POINT_LEN);
+    memcpy(r->shares[0].sealed, c->sealed.sealed, SEALED_LEN);
     ec_key_point(c->e, r->session_key);
-    context_share(&c->fields, r->ctx_share);
+    context_share(&c->fields, r->shares[0].ctx);
     r->session =
         (struct session_fields){.profile = v->p.dialect.profile, .node = bytes_str("canary"), .stage = 2, .slot = 1};
     ec_point_spki_hash(r->session_key, r->session.sid);

@@ -52,28 +52,28 @@ static int derive_for_session(struct vault *v, const struct release *r, const ui
     return release_ops_for(v)->derive(v, &d, ret, err);
 }
 
-static int derive_for_share(struct vault *v, const struct release *r, struct key_handle *ret, struct err *err)
+static int derive_for_share(struct vault *v, const struct release *r, const struct release_share *s, struct key_handle *ret, struct err *err)
 {
     uint8_t ctx[HASH_LEN];
     const enum key seal = r->uses_next_seal ? KEY_NEXT_SEAL : KEY_SEAL;
-    const struct derivation d = {v->p.dialect.profile, seal, r->point, ctx, USE_UNWRAP};
-    if (r->mlkem.len > 0 && v->mlkem.seed == NULL)
+    const struct derivation d = {v->p.dialect.profile, seal, s->point, ctx, USE_UNWRAP};
+    if (s->mlkem.len > 0 && v->mlkem.seed == NULL)
         return err_set(err, ERR_TOKEN, "the share is hybrid, but the token has no ML-KEM key: restore a newer backup");
-    memcpy(ctx, r->ctx_share, HASH_LEN);
-    TRY(hybrid_decapsulate(v->mlkem.seed, r->mlkem, r->point, v->keys.public[seal], ctx, err));
+    memcpy(ctx, s->ctx, HASH_LEN);
+    TRY(hybrid_decapsulate(v->mlkem.seed, s->mlkem, s->point, v->keys.public[seal], ctx, err));
     int rc = release_ops_for(v)->derive(v, &d, ret, err);
     wipe(ctx, sizeof(ctx));
     return rc;
 }
 
 /* The share is open between two steps that follow each other at once. */
-static int rewrap_share(struct vault *v, const struct release *r, struct key_handle kek, uint8_t ret[SEALED_LEN],
+static int rewrap_share(struct vault *v, const struct release *r, const struct release_share *s, struct key_handle kek, uint8_t ret[SEALED_LEN],
                         struct err *err)
 {
     const struct release_ops *steps = release_ops_for(v);
     struct key_handle key = {0}, share = {0};
-    TRY(derive_for_share(v, r, &key, err));
-    int rc = steps->unwrap(v, key, BYTES_OF(r->sealed), &share, err);
+    TRY(derive_for_share(v, r, s, &key, err));
+    int rc = steps->unwrap(v, key, BYTES_OF(s->sealed), &share, err);
     if (rc == 0)
         rc = steps->wrap(v, kek, share, ret, SEALED_LEN, err);
     steps->drop(v, &share);
@@ -150,10 +150,12 @@ static int use_key(struct vault *v, const struct release *r, const struct sessio
 static int make_answer(struct vault *v, const struct release *r, const struct session_keys *s, struct buf *ret_answer,
                        struct err *err)
 {
-    uint8_t wrapped[SEALED_LEN], tag[SLOT_MAX][WRAPPED_TAG_LEN], result[KEY_RESULT_WRAPPED_MAX];
+    uint8_t wrapped[CHAIN_ENVELOPES_MAX * SEALED_LEN], tag[SLOT_MAX][WRAPPED_TAG_LEN], result[KEY_RESULT_WRAPPED_MAX];
     struct msg_wrapped_tag at[SLOT_MAX];
-    struct message m = {.type = MESSAGE_ANSWER, .answer = {.share = BYTES_OF(wrapped)}};
-    TRY(rewrap_share(v, r, s->kek, wrapped, err));
+    struct message m = {.type = MESSAGE_ANSWER, .answer = {.share = BYTES(wrapped, SEALED_LEN)}};
+    for (size_t i = 0; i < r->share_count; i++)
+        TRY(rewrap_share(v, r, &r->shares[i], s->kek, wrapped + i * SEALED_LEN, err));
+    m.answer.other_shares = BYTES(wrapped + SEALED_LEN, (r->share_count - 1) * SEALED_LEN);
     for (size_t i = 0; i < r->next_count; i++) {
         TRY(mint_tag(v, s->kek, &r->next[i], tag[i], err));
         at[i] = (struct msg_wrapped_tag){r->next[i].slot, BYTES_OF(tag[i])};

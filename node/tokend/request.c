@@ -160,15 +160,37 @@ static int take_session_key(const struct msg_token_release *m, const struct requ
     return 0;
 }
 
+/* *fields has what all shares of a request have in common, so one of another owner, policy, operation or template does
+ * not open. This adds the rest. */
+static int add_share(const struct msg_token_share *m, struct share_fields *fields, struct release *r, struct err *err)
+{
+    struct release_share *s = &r->shares[r->share_count++];
+    TRY(take(m->envelope_id, fields->envelope_id, ENVELOPE_ID_LEN, "envelope_id", err));
+    TRY(take_point(m->point, s->point, ERR_FORMAT, "the point of the sealed share", err));
+    TRY(take(m->sealed, s->sealed, SEALED_LEN, "sealed", err));
+    s->mlkem = m->mlkem;
+    fields->generation = m->generation;
+    context_share(fields, s->ctx);
+    return 0;
+}
+
+static int check_others(const struct msg_token_release *m, const struct chain *chain, struct err *err)
+{
+    if (m->others.count != chain->other_count)
+        return err_set(err, ERR_CHAIN, "%zu further shares instead of %zu", m->others.count, chain->other_count);
+    if (chain->other_count > 0 && (chain->input.use != KEY_USE_NONE || m->pin.len > 0 || m->is_bound == 0))
+        return err_set(err, ERR_CHAIN, "a share with a key or a pin, or an unbound one, is released only alone");
+    return 0;
+}
+
 /* The key's id is made of the share's own fields: no envelope reaches the key of another. */
-static int take_share(const struct msg_token_release *m, const struct chain *chain, const struct request_self *self,
+static int take_shares(const struct msg_token_release *m, const struct chain *chain, const struct request_self *self,
                       struct release *r, struct err *err)
 {
     struct share_fields share = {
         .profile = self->profile,
         .network = self->network,
         .policy_name = m->policy_name,
-        .generation = m->generation,
         .stage = m->stage,
         .slot = m->slot,
         .pin = m->pin,
@@ -179,13 +201,12 @@ static int take_share(const struct msg_token_release *m, const struct chain *cha
     if (m->pin.len != 0 && m->pin.len != HASH_LEN)
         return err_set(err, ERR_FORMAT, "pin has %zu bytes instead of %d", m->pin.len, HASH_LEN);
     TRY(take(m->owner, share.owner, ED25519_PUBLIC_LEN, "owner", err));
-    TRY(take(m->envelope_id, share.envelope_id, ENVELOPE_ID_LEN, "envelope_id", err));
     if (!name_ok(m->policy_name))
         return err_set(err, ERR_FORMAT, "policy_name is not a name");
-    TRY(take_point(m->point, r->point, ERR_FORMAT, "the point of the sealed share", err));
-    TRY(take(m->sealed, r->sealed, SEALED_LEN, "sealed", err));
-    r->mlkem = m->mlkem;
-    context_share(&share, r->ctx_share);
+    const struct msg_token_share first = {m->envelope_id, m->generation, m->point, m->sealed, m->mlkem};
+    TRY(add_share(&first, &share, r, err));
+    for (size_t i = 0; i < m->others.count; i++)
+        TRY(add_share(&m->others.at[i], &share, r, err));
     if (r->input.use == KEY_USE_NONE)
         return 0;
     context_key(&share, r->input.use, r->key_id);
@@ -217,7 +238,8 @@ static int check(const struct msg_token_release *m, const struct document *chain
         r->input = chain->chain.input;
     TRY(choose_keys(m, self, r, err));
     TRY(take_session_key(m, self, r, err));
-    TRY(take_share(m, &chain->chain, self, r, err));
+    TRY(check_others(m, &chain->chain, err));
+    TRY(take_shares(m, &chain->chain, self, r, err));
     TRY(take_session(m, self, r, err));
     TRY(check_previous(m, &chain->chain, self, r, err));
     TRY(check_prevhash(m, r, err));

@@ -19,12 +19,17 @@ struct neighbour {
     bool uses_next_peer; /* this node's own key for the tag is that of its next set */
 };
 
-struct release {
+struct release_share {
     uint8_t point[EC_POINT_LEN]; /* R */
     uint8_t sealed[SEALED_LEN];
-    struct bytes mlkem;                /* the ciphertext of a hybrid share, in the request; else empty */
+    struct bytes mlkem; /* the ciphertext of a hybrid share, in the request; else empty */
+    uint8_t ctx[HASH_LEN];
+};
+
+struct release {
+    struct release_share shares[CHAIN_ENVELOPES_MAX]; /* one for each of the chain's envelopes */
+    size_t share_count;
     uint8_t session_key[EC_POINT_LEN]; /* E */
-    uint8_t ctx_share[HASH_LEN];
     bool uses_next_seal, uses_next_kem;
     struct session_fields session; /* all but the locks */
     size_t previous_count, next_count;
@@ -47,7 +52,7 @@ struct request_self { /* who this tokend is */
 /* Names in *ret point into m. Errors (text for the operator): ERR_VERSION (tag profile), ERR_FORMAT, ERR_TOO_LONG (the
  * text is not a valid chain, a field has the wrong length), ERR_NETWORK (another network's chain), ERR_STAGE (this node
  * is not at that stage and slot), ERR_LINK (previous members: other number than `need`, unlisted, out of order, twice;
- * prevhash), ERR_CHAIN (next members are not exactly the chain's), ERR_SESSION_KEY (E off the curve or one of our own
+ * prevhash), ERR_CHAIN (next members or the number of shares are not the chain's), ERR_SESSION_KEY (E off the curve or one of our own
  * keys), ERR_KEYS (the request names a key as this node's that the token does not hold). */
 MUST_CHECK int request_check(const struct msg_token_release *m, const struct request_self *self, struct release *ret,
                              struct err *err);

@@ -36,8 +36,8 @@ struct door {
 static int unwrap_share(const struct cast_node *n, const struct release *r, struct secret **ret)
 {
     struct secret *k = NULL;
-    TRY(derive(CAST_PROFILE, n->seal, BYTES_OF(r->point), r->ctx_share, &k));
-    int rc = keywrap_unwrap(k, BYTES_OF(r->sealed), ret);
+    TRY(derive(CAST_PROFILE, n->seal, BYTES_OF(r->shares[0].point), r->shares[0].ctx, &k));
+    int rc = keywrap_unwrap(k, BYTES_OF(r->shares[0].sealed), ret);
     secret_free(k);
     return rc;
 }
