@@ -55,7 +55,7 @@
 #define LOG_READ_COUNT_MAX 4096u
 
 struct log_append {
-    struct msg_entry entry; /* index and time_ms are filled in by the log; views must live until done */
+    struct msg_entry entry;            /* index and time_ms are filled in by the log; views must live until done */
     const struct msg_entry *following; /* these get the next indexes in the same transaction, and no receipts */
     size_t following_count;
     /* On the store thread, inside the transaction, before the entry is written; entry_index is the one it will get. May

@@ -130,7 +130,8 @@ static int check_halts(struct visit *v)
         return err_set(&v->err, ERR_REVOKED, "this chain is revoked by the status document");
     for (size_t i = 0; i < v->secret_count; i++)
         if (v->envelopes[i]->expires_ms <= v->now_ms)
-            return visit_secret_blame(v, i, err_set(&v->err, ERR_EXPIRED, "the envelope has expired: seal the secret again"));
+            return visit_secret_blame(v, i,
+                                      err_set(&v->err, ERR_EXPIRED, "the envelope has expired: seal the secret again"));
     return 0;
 }
 
@@ -455,7 +456,8 @@ static void expect_links(struct visit *v, struct stage_views *s, struct links_ex
 
 static struct chain_world world_of(const struct visit *v)
 {
-    return (struct chain_world){.policy = v->policy, .envelope = v->envelopes[0], .roster = v->roster, .status = v->status};
+    return (struct chain_world){
+        .policy = v->policy, .envelope = v->envelopes[0], .roster = v->roster, .status = v->status};
 }
 
 /* Those who served this walk so far, and this node. */

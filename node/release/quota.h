@@ -31,7 +31,7 @@ struct quota_facts {
     const struct device *device; /* or NULL: then the key counts */
     const uint8_t *device_key;   /* [HASH_LEN] */
     unsigned level;              /* the network's */
-    uint64_t planned; /* for quota_check: other secrets that the same visit will count first */
+    uint64_t planned;            /* for quota_check: other secrets that the same visit will count first */
 };
 
 struct quota_used { /* why it was refused, for words */

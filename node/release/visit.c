@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RETRY_AFTER_MS 250u /* for a twin, or a table that is full */
+#define RETRY_AFTER_MS 250u                         /* for a twin, or a table that is full */
 #define ANNOUNCED_MAX (5 + 2 * CHAIN_ENVELOPES_MAX) /* documents whose versions a Challenge names */
 #define REFUSED_RETRY_MS 1000u
 #define TOKEN_DEADLINE_MS 3000u
@@ -105,9 +105,11 @@ static uint64_t retry_after(const struct visit *v)
 static void on_denial(void *arg, struct bytes denial_id)
 {
     struct visit *v = arg;
-    struct message m = {
-        .type = MESSAGE_DENY,
-        .deny = {.code = err_wire(v->err.code), .denial_id = denial_id, .retry_after_ms = retry_after(v), .secret = v->at_fault}};
+    struct message m = {.type = MESSAGE_DENY,
+                        .deny = {.code = err_wire(v->err.code),
+                                 .denial_id = denial_id,
+                                 .retry_after_ms = retry_after(v),
+                                 .secret = v->at_fault}};
     visit_stats_add_denial(&v->visits->stats, v->err.code);
     visit_log_denial(v, denial_id);
     answer(v, &m);
@@ -308,14 +310,15 @@ static size_t list_versions(const struct visit *v, struct msg_document_version r
         const struct envelope_repairs *repairs = &v->envelopes[i]->envelope.repairs;
         ret[count++] = current_envelope(v, i);
         if (repairs->count > 0 && v->peer.level >= LEVEL_ONLINE)
-            ret[count++] = (struct msg_document_version){bytes_str(HOLDERS_VERSION_TYPE), bytes_str(v->envelopes[i]->name),
-                                                         repairs->count, h(repairs->digest)};
+            ret[count++] = (struct msg_document_version){
+                bytes_str(HOLDERS_VERSION_TYPE), bytes_str(v->envelopes[i]->name), repairs->count, h(repairs->digest)};
     }
     return count;
 }
 
 /* After a rollback, the current envelope has a lower generation. */
-static bool is_news(const struct visit *v, const struct msg_document_version *ours, const struct msg_document_version *theirs)
+static bool is_news(const struct visit *v, const struct msg_document_version *ours,
+                    const struct msg_document_version *theirs)
 {
     if (!bytes_equal(ours->type, theirs->type))
         return false;

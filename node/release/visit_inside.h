@@ -64,8 +64,8 @@ struct visit {
     struct msg_entry *entries;                       /* likewise */
     size_t secret_count;                             /* 0 until the node has all of them */
     size_t at_fault;                                 /* as in Deny.secret */
-    const struct policy_stage *stage;     /* of policy */
-    const struct device *device;          /* &enrolled, or NULL */
+    const struct policy_stage *stage;                /* of policy */
+    const struct device *device;                     /* &enrolled, or NULL */
     struct device enrolled;
     uint8_t sid[HASH_LEN], eid[HASH_LEN];
     uint8_t nonce[NONCE_LEN], exporter[32];
@@ -187,8 +187,8 @@ MUST_CHECK int issue_reissue(struct visit *v); /* the grant that was found, once
 MUST_CHECK int visit_secret_blame(struct visit *v, size_t position, int rc);
 /* ERR_REVOKED: the owner has removed one of the versions, or the workload could mistake it for the current one. */
 MUST_CHECK int visit_secret_check(struct visit *v);
-/* Describes one secret's release for its entry's row of salts, with views of v. Returns false below LEVEL_OWNER_RECORDS, or if the
- * envelope is not known yet. */
+/* Describes one secret's release for its entry's row of salts, with views of v. Returns false below
+ * LEVEL_OWNER_RECORDS, or if the envelope is not known yet. */
 bool visit_secret_details(const struct visit *v, size_t position, struct msg_entry_details *ret);
 
 /* ---- visit_keys.c */

@@ -21,8 +21,8 @@ static const uint8_t *own_kem(const struct visit *v)
 static int check_seal(struct visit *v, const struct envelope_member *member)
 {
     const struct roster_node *me = own_entry(v);
-    bool has_seal =
-        me != NULL ? roster_keys_has_seal(me, member->seal) : memcmp(member->seal, v->node->keys.seal, EC_POINT_LEN) == 0;
+    bool has_seal = me != NULL ? roster_keys_has_seal(me, member->seal)
+                               : memcmp(member->seal, v->node->keys.seal, EC_POINT_LEN) == 0;
     if (!has_seal || member->profile != v->node->keys.profile)
         return err_set(&v->err, ERR_STAGE, "the envelope was sealed to another key of this node: seal it again");
     if (memcmp(member->seal, v->secrets[0].member->seal, EC_POINT_LEN) != 0)

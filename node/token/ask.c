@@ -28,8 +28,8 @@ struct link { /* one connection; outlives its place in struct ask until libuv ha
 
 struct pending {
     uint64_t id;
-    uint64_t since_ms; /* when it was made, or when an earlier request was last answered */
-    unsigned least_ms; /* its deadline on a fast token */
+    uint64_t since_ms;        /* when it was made, or when an earlier request was last answered */
+    unsigned least_ms;        /* its deadline on a fast token */
     size_t other_shares;      /* that it releases after the first */
     size_t most_other_shares; /* of this request and of those that it may have to wait for */
     enum message_type reply;
@@ -534,11 +534,12 @@ static struct token_speed on_speed(const struct token *t)
     const struct pending *oldest = a->first;
     while (oldest != NULL && oldest->leaf != NULL)
         oldest = oldest->next;
-    struct token_speed speed = {.request_ms = speed_request_ms(&a->speed), .batch_ms = batch_ms(a, most_other_shares(a))};
+    struct token_speed speed = {.request_ms = speed_request_ms(&a->speed),
+                                .batch_ms = batch_ms(a, most_other_shares(a))};
     if (oldest != NULL) {
         uint64_t silent_since_ms = oldest->since_ms > a->answered_ms ? oldest->since_ms : a->answered_ms;
-        speed.is_overdue =
-            a->expired_since_ms != 0 || uv_now(a->loop) > silent_since_ms + SPEED_MARGIN * speed.request_ms + speed.batch_ms;
+        speed.is_overdue = a->expired_since_ms != 0 ||
+                           uv_now(a->loop) > silent_since_ms + SPEED_MARGIN * speed.request_ms + speed.batch_ms;
     }
     return speed;
 }

@@ -52,7 +52,8 @@ static int derive_for_session(struct vault *v, const struct release *r, const ui
     return release_ops_for(v)->derive(v, &d, ret, err);
 }
 
-static int derive_for_share(struct vault *v, const struct release *r, const struct release_share *s, struct key_handle *ret, struct err *err)
+static int derive_for_share(struct vault *v, const struct release *r, const struct release_share *s,
+                            struct key_handle *ret, struct err *err)
 {
     uint8_t ctx[HASH_LEN];
     const enum key seal = r->uses_next_seal ? KEY_NEXT_SEAL : KEY_SEAL;
@@ -67,8 +68,8 @@ static int derive_for_share(struct vault *v, const struct release *r, const stru
 }
 
 /* The share is open between two steps that follow each other at once. */
-static int rewrap_share(struct vault *v, const struct release *r, const struct release_share *s, struct key_handle kek, uint8_t ret[SEALED_LEN],
-                        struct err *err)
+static int rewrap_share(struct vault *v, const struct release *r, const struct release_share *s, struct key_handle kek,
+                        uint8_t ret[SEALED_LEN], struct err *err)
 {
     const struct release_ops *steps = release_ops_for(v);
     struct key_handle key = {0}, share = {0};

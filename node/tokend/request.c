@@ -185,7 +185,7 @@ static int check_others(const struct msg_token_release *m, const struct chain *c
 
 /* The key's id is made of the share's own fields: no envelope reaches the key of another. */
 static int take_shares(const struct msg_token_release *m, const struct chain *chain, const struct request_self *self,
-                      struct release *r, struct err *err)
+                       struct release *r, struct err *err)
 {
     struct share_fields share = {
         .profile = self->profile,

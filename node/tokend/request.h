@@ -52,8 +52,8 @@ struct request_self { /* who this tokend is */
 /* Names in *ret point into m. Errors (text for the operator): ERR_VERSION (tag profile), ERR_FORMAT, ERR_TOO_LONG (the
  * text is not a valid chain, a field has the wrong length), ERR_NETWORK (another network's chain), ERR_STAGE (this node
  * is not at that stage and slot), ERR_LINK (previous members: other number than `need`, unlisted, out of order, twice;
- * prevhash), ERR_CHAIN (next members or the number of shares are not the chain's), ERR_SESSION_KEY (E off the curve or one of our own
- * keys), ERR_KEYS (the request names a key as this node's that the token does not hold). */
+ * prevhash), ERR_CHAIN (next members or the number of shares are not the chain's), ERR_SESSION_KEY (E off the curve or
+ * one of our own keys), ERR_KEYS (the request names a key as this node's that the token does not hold). */
 MUST_CHECK int request_check(const struct msg_token_release *m, const struct request_self *self, struct release *ret,
                              struct err *err);
 

@@ -99,6 +99,16 @@ void depot_forget_chain(struct depot *d); /* the fetched one */
 void depot_expect(struct depot *d, const struct client_operation *secret);
 /* The version of that envelope, even if the shelf has refused it, or zero. */
 struct secret_version depot_fetched_version(const struct depot *d);
+/* Further secrets, whose envelopes and records come with every fetch of an envelope, from servers of level 4. */
+struct depot_other {
+    const struct client_operation *secret;
+    bool is_wanted;                /* for at most CHAIN_ENVELOPES_MAX - 1 at a time */
+    struct secret_version fetched; /* set by the depot, like depot_fetched_version */
+};
+void depot_expect_others(struct depot *d, struct depot_other *others, size_t count); /* borrowed until the next call */
+/* depot_fetched_version for the expected secret or one of the others. */
+struct secret_version depot_fetched_version_of(const struct depot *d, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                               const uint8_t id[ENVELOPE_ID_LEN]);
 /* The last fetched envelope note (not verified: it waits for its policy), else empty. */
 struct bytes depot_envelope(const struct depot *d);
 

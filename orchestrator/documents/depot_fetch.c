@@ -92,6 +92,26 @@ struct secret_version depot_fetched_version(const struct depot *d)
     return d->fetched;
 }
 
+void depot_expect_others(struct depot *d, struct depot_other *others, size_t count)
+{
+    d->others = others;
+    d->other_count = count;
+}
+
+static bool is_secret(const struct client_operation *op, const uint8_t *owner, const uint8_t *id)
+{
+    return memcmp(op->envelope, id, ENVELOPE_ID_LEN) == 0 && memcmp(op->owner.public, owner, ED25519_PUBLIC_LEN) == 0;
+}
+
+struct secret_version depot_fetched_version_of(const struct depot *d, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                               const uint8_t id[ENVELOPE_ID_LEN])
+{
+    for (size_t i = 0; i < d->other_count && !is_secret(&d->expected, owner, id); i++)
+        if (d->others[i].is_wanted && is_secret(d->others[i].secret, owner, id))
+            return d->others[i].fetched;
+    return d->fetched;
+}
+
 struct signer_search {
     const uint8_t *public;
     bool has_signed;
@@ -112,35 +132,72 @@ static int check_signature(void *arg, struct bytes text, struct bytes name, stru
     return 0;
 }
 
-static bool replaces_fetched(const struct depot *d, struct secret_version v)
+static bool replaces_fetched(const struct depot *d, const struct client_operation *op, struct secret_version fetched,
+                             struct secret_version v)
 {
-    const struct client_operation *op = &d->expected;
     const struct secret_version none = {0};
     struct secret_state state;
     if (op->generation > 0)
         return v.generation == op->generation;
     (void)!secret_state_read(NULL, shelf_find_record(d->shelf, op->owner.public, op->envelope), op->owner.public,
                              op->envelope, &state, NULL);
-    return secret_state_prefers(&state, v, none) && !secret_state_prefers(&state, d->fetched, v);
+    return secret_state_prefers(&state, v, none) && !secret_state_prefers(&state, fetched, v);
+}
+
+static bool claims_id(const struct document_claim *claim, const struct client_operation *op)
+{
+    name_text id;
+    secret_name_want(op->envelope, 0, id);
+    return strcmp(claim->name, id) == 0;
+}
+
+static int read_signed_version(const struct client_operation *wanted, struct bytes note,
+                               const struct document_claim *claim, struct secret_version *ret, struct err *err)
+{
+    struct signer_search signer = {.public = wanted->owner.public};
+    struct bytes text;
+    if (claims_id(claim, wanted))
+        TRY(note_each(note, check_signature, &signer, &text, err));
+    if (!signer.has_signed)
+        return err_set(err, ERR_SIGNATURE, "envelope %s is another secret, or has another owner", claim->name);
+    ret->generation = claim->version;
+    return secret_version_read_origin(text, claim->version, &ret->origin, err);
 }
 
 static int take_expected(struct depot *d, struct bytes note, const struct document_claim *claim, struct err *err)
 {
-    const struct client_operation *wanted = &d->expected;
-    struct signer_search signer = {.public = wanted->owner.public};
-    struct bytes text;
-    name_text id;
-    secret_name_want(wanted->envelope, 0, id);
-    if (strcmp(claim->name, id) == 0)
-        TRY(note_each(note, check_signature, &signer, &text, err));
-    if (!signer.has_signed)
-        return err_set(err, ERR_SIGNATURE, "envelope %s is another secret, or has another owner", claim->name);
-    struct secret_version version = {.generation = claim->version};
-    TRY(secret_version_read_origin(text, claim->version, &version.origin, err));
-    if (!replaces_fetched(d, version))
+    struct secret_version version = {0};
+    TRY(read_signed_version(&d->expected, note, claim, &version, err));
+    if (!replaces_fetched(d, &d->expected, d->fetched, version))
         return 0;
     d->fetched = version;
     return keep(&d->envelope, note, err);
+}
+
+/* Returns NULL unless the note claims to be the envelope of one of the other secrets. */
+static struct depot_other *find_other(const struct depot *d, const struct document_claim *claim)
+{
+    for (size_t i = 0; i < d->other_count && claim->type == DOCUMENT_ENVELOPE && !claims_id(claim, &d->expected); i++)
+        if (d->others[i].is_wanted && claims_id(claim, d->others[i].secret))
+            return &d->others[i];
+    return NULL;
+}
+
+/* Call it after their policies have been taken. If the shelf refuses one, `fetched` keeps an older one from being used.
+ */
+static void take_others(struct depot *d, const struct msg_documents *docs, const char *source)
+{
+    for (size_t i = 0; i < docs->notes.count && d->other_count > 0; i++) {
+        const struct bytes note = docs->notes.at[i].text;
+        struct document_claim claim;
+        struct secret_version version = {0};
+        struct depot_other *other = document_peek(note, &claim, NULL) == 0 ? find_other(d, &claim) : NULL;
+        if (other == NULL || read_signed_version(other->secret, note, &claim, &version, NULL) != 0 ||
+            !replaces_fetched(d, other->secret, other->fetched, version))
+            continue;
+        other->fetched = version;
+        (void)!depot_offer(d, note, source, NULL);
+    }
 }
 
 /* Offers a server's note to the shelf. A chain, and an envelope whose policy may be missing, are stored unverified. */
@@ -152,6 +209,8 @@ static int take(struct depot *d, struct bytes note, const char *source, struct e
         return keep(&d->chain, note, err);
     if (claim.type != DOCUMENT_ENVELOPE)
         return depot_offer(d, note, source, err);
+    if (find_other(d, &claim) != NULL)
+        return 0;
     if (d->expected.is_derived || d->expected.generation > 0)
         return take_expected(d, note, &claim, err);
     if (d->envelope.len > 0 && !is_expected(d, note, claim.name))
@@ -270,6 +329,18 @@ static void add_held(void *arg, struct document *doc)
     want_hints_digest(doc, h->wants[h->count++].hash);
 }
 
+static void add_others(struct depot *d, struct hinted *h)
+{
+    for (size_t i = 0; i < d->other_count && h->count < FETCH_WANTS_MAX - BASELINE_WANTS; i++) {
+        const struct client_operation *op = d->others[i].secret;
+        if (!d->others[i].is_wanted)
+            continue;
+        h->wants[h->count] = (struct fetch_want){.hint = WANT_SECRET};
+        secret_name_want(op->envelope, op->generation, h->wants[h->count++].name);
+        depot_parts_add_envelope(&d->parts, op->envelope);
+    }
+}
+
 /* Only a request for an envelope gets hints. A revoked device may make some other requests, but none with hints. */
 static int ask_with_hints(struct depot_request *r, struct err *err)
 {
@@ -290,6 +361,7 @@ static int ask_with_hints(struct depot_request *r, struct err *err)
         h.wants[h.count] = (struct fetch_want){.type = DOCUMENT_RECORD};
         (void)snprintf(h.wants[h.count++].name, 2 * ENVELOPE_ID_LEN + 1, "%.*s", 2 * ENVELOPE_ID_LEN, envelope_name);
         h.wants[h.count++] = (struct fetch_want){.hint = WANT_POLICIES};
+        add_others(d, &h);
         shelf_each(d->shelf, add_held, &h);
         add_held(&h, shelf_baseline(d->shelf, DOCUMENT_STATUS));
         add_held(&h, shelf_baseline(d->shelf, DOCUMENT_INVENTORY));
@@ -381,6 +453,8 @@ static void on_fetched(void *arg, const struct msg_documents *docs, const struct
         take_type(d, DOCUMENT_RECORD, docs, r->asked.node);
     for (enum document_type type = DOCUMENT_ROOT; docs != NULL && type <= DOCUMENT_CHAIN; type++)
         take_type(d, type, docs, r->asked.node);
+    if (docs != NULL)
+        take_others(d, docs, r->asked.node);
     r->has_news = r->has_news || d->accepted_count > accepted_count;
     r->level = fetch_level(r->fetch);
     if (docs == NULL)

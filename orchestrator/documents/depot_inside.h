@@ -47,6 +47,8 @@ struct depot {
     struct buf chain, envelope;             /* fetched */
     struct client_operation expected;       /* the secret that is being opened */
     struct secret_version fetched;          /* of `envelope`, if the expected owner has signed it; else zero */
+    struct depot_other *others;
+    size_t other_count;
     struct depot_parts parts;
     struct shared_notes_reader shared; /* its `notes` is NULL unless the depot belongs to a handle */
     struct served_chains served_chains;

@@ -396,6 +396,15 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
     return 0;
 }
 
+struct document *gather_other(const struct gather_request *s, const struct client_operation *op)
+{
+    struct document *envelope = NULL;
+    struct err ignored = {0};
+    name_text hex;
+    secret_name_want(op->envelope, op->generation, hex);
+    return has_enough(s, op) && find_envelope(s, op, hex, &envelope, &ignored) == 0 ? envelope : NULL;
+}
+
 /* ---- only the version */
 
 /* A server that is cut off from the other nodes still answers, so some nodes are asked as well, others each time. */

@@ -19,6 +19,8 @@ MUST_CHECK int gather_version(const struct gather_request *s, struct document **
 /* Does what gather_documents does for s->wanted, without asking a server. Returns false unless the stored documents are
  * enough, and a walk may start from them while recheck.h asks for newer ones. */
 bool gather_stored(const struct gather_request *s, const char *chain_path, struct gather_result *ret);
+/* Returns the envelope for one of depot_expect_others, borrowed from the shelf, or NULL if a document is missing. */
+struct document *gather_other(const struct gather_request *s, const struct client_operation *op);
 /* Lists the documents that s->wanted needs from a server, and returns their number. */
 size_t gather_wants(const struct gather_request *s, struct fetch_want ret[GATHER_WANTS_MAX]);
 uint64_t gather_server_until_ms(const struct gather_request *s); /* how long a server that is asked now may take */

@@ -9,11 +9,12 @@ struct document *secret_version_find(struct depot *d, const struct client_operat
 {
     const struct shelf *shelf = depot_shelf(d);
     struct shelf_secret secret;
+    const struct secret_version fetched = depot_fetched_version_of(d, wanted->owner.public, wanted->envelope);
     struct document *found = NULL;
     (void)!shelf_secret_read(shelf, wanted->owner.public, wanted->envelope, &secret, NULL);
     if (wanted->generation > 0)
         found = shelf_find_generation(shelf, wanted->owner.public, wanted->envelope, wanted->generation);
-    else if (secret.best.generation > 0 && !secret_state_prefers(&secret.state, depot_fetched_version(d), secret.best))
+    else if (secret.best.generation > 0 && !secret_state_prefers(&secret.state, fetched, secret.best))
         found = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, secret.hash);
     return found != NULL && !secret_state_is_closed(&secret.state, secret_version_of(found)) ? found : NULL;
 }
@@ -25,7 +26,8 @@ bool secret_version_is_replaced(struct depot *d, const struct document *envelope
     (void)!shelf_secret_read(depot_shelf(d), envelope->envelope.owner, envelope->envelope.id, &secret, NULL);
     return !secret_state_prefers(&secret.state, own, (struct secret_version){0}) ||
            secret_state_prefers(&secret.state, secret.best, own) ||
-           secret_state_prefers(&secret.state, depot_fetched_version(d), own);
+           secret_state_prefers(&secret.state,
+                                depot_fetched_version_of(d, envelope->envelope.owner, envelope->envelope.id), own);
 }
 
 /* ---- why there is none */
@@ -91,7 +93,7 @@ static int explain_absence(struct depot *d, const struct client_operation *wante
 int secret_version_select(struct depot *d, const struct client_operation *wanted, struct document **ret,
                           struct err *err)
 {
-    const struct secret_version fetched = depot_fetched_version(d);
+    const struct secret_version fetched = depot_fetched_version_of(d, wanted->owner.public, wanted->envelope);
     struct shelf_secret secret;
     TRY(shelf_secret_read(depot_shelf(d), wanted->owner.public, wanted->envelope, &secret, err));
     if (wanted->generation > 0 && wanted->generation < secret.state.blocked_below)

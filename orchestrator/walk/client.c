@@ -31,7 +31,7 @@ struct client {
     bool is_accepted;           /* the node has reacted to it */
     name_text unmet;            /* formats that were asked for and not sent */
     struct quote *quote;        /* being made for a Challenge */
-    uint64_t retry_after_ms;
+    uint64_t retry_after_ms, denied_secret;
     bool was_turned_away;
 };
 
@@ -313,6 +313,7 @@ static void on_deny(struct client *c, const struct msg_deny *m)
     else
         err_set(&err, code, "refused: %s", err_advice_text(code));
     c->retry_after_ms = m->retry_after_ms;
+    c->denied_secret = m->secret;
     end_warm(c);
     c->events->on_failed(c->arg, &err, true, m->denial_id);
 }
@@ -517,6 +518,11 @@ uint64_t client_round_trip_ms(const struct client *c)
 bool client_was_turned_away(const struct client *c)
 {
     return c->was_turned_away;
+}
+
+uint64_t client_denied_secret(const struct client *c)
+{
+    return c->denied_secret;
 }
 
 uint64_t client_retry_after_ms(const struct client *c)

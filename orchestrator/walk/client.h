@@ -70,5 +70,6 @@ const char *client_awaits(const struct client *c);      /* what it waits for now
 uint64_t client_round_trip_ms(const struct client *c);  /* also during the handshake; 0: TCP is not connected */
 bool client_was_turned_away(const struct client *c);    /* that is why it failed (dial.h) */
 uint64_t client_retry_after_ms(const struct client *c); /* what its Deny named; 0: nothing */
+uint64_t client_denied_secret(const struct client *c);  /* its Deny.secret */
 
 #endif

@@ -57,30 +57,57 @@ static int fill_session(const struct harvest_order *o, struct session_fields *f,
 
 /* ---- what is in it */
 
-static int open_share(const struct harvest_order *o, const struct secret *kek, const struct msg_answer *a,
-                      struct harvested *g, struct err *err)
+static int open_share(const struct harvest_order *o, const struct document *envelope, const struct secret *kek,
+                      struct bytes wrapped, uint8_t ret[SHARE_LEN], struct harvested *g, struct err *err)
 {
-    const struct envelope *e = &o->envelope->envelope;
-    const struct envelope_member *m = holders_find(o->envelope, &o->chain->chain, o->stage, o->slot);
+    const struct envelope *e = &envelope->envelope;
+    const struct envelope_member *m = holders_find(envelope, &o->chain->chain, o->stage, o->slot);
+    struct secret *share = NULL;
     if (m == NULL)
         return err_set(err, ERR_CHAIN, "the envelope has no slot %u in stage %u", o->slot, o->stage);
-    if (a->share.len != WRAPPED_SHARE_LEN)
-        return err_set(err, ERR_FORMAT, "its wrapped share has %zu bytes, not %d", a->share.len, WRAPPED_SHARE_LEN);
     struct share_fields f = {.profile = m->profile,
-                             .network = bytes_str(o->envelope->network),
+                             .network = bytes_str(envelope->network),
                              .policy_name = bytes_str(e->policy_name),
                              .generation = e->generation,
                              .stage = o->stage,
                              .slot = m->commitment_slot != 0 ? m->commitment_slot : o->slot};
     memcpy(f.owner, e->owner, sizeof(f.owner));
     memcpy(f.envelope_id, e->id, sizeof(f.envelope_id));
-    int rc = share_open(kek, a->share, &f, m->commitment, &g->share);
-    g->is_unverified = m->is_unverified;
-    memcpy(g->commitment, m->commitment, HASH_LEN);
-    g->is_shut = rc == ERR_SIGNATURE;
+    int rc = share_open(kek, wrapped, &f, m->commitment, &share);
+    if (envelope == o->envelope) {
+        g->is_unverified = m->is_unverified;
+        memcpy(g->commitment, m->commitment, HASH_LEN);
+        g->is_shut = rc == ERR_SIGNATURE;
+    }
     if (rc == ERR_COMMITMENT)
         return err_set(err, rc, "its share is not the one that was sealed for it");
-    return rc != 0 ? err_set(err, rc, "its wrapped share does not open under this session's key") : 0;
+    if (rc != 0)
+        return err_set(err, rc, "its wrapped share does not open under this session's key");
+    memcpy(ret, secret_borrow(share).p, SHARE_LEN);
+    secret_free(share);
+    return 0;
+}
+
+static int open_shares(const struct harvest_order *o, const struct secret *kek, const struct msg_answer *a,
+                       struct harvested *g, struct err *err)
+{
+    const size_t other_count = o->chain->chain.other_count;
+    struct secret *all = NULL;
+    if (a->share.len != WRAPPED_SHARE_LEN)
+        return err_set(err, ERR_FORMAT, "its wrapped share has %zu bytes, not %d", a->share.len, WRAPPED_SHARE_LEN);
+    if (a->other_shares.len != other_count * WRAPPED_SHARE_LEN)
+        return err_set(err, ERR_FORMAT, "its answer does not have one share for each envelope");
+    TRY(secret_new((1 + other_count) * SHARE_LEN, &all));
+    int rc = open_share(o, o->envelope, kek, a->share, secret_write(all), g, err);
+    for (size_t i = 0; i < other_count && rc == 0; i++) {
+        const struct bytes wrapped = BYTES(a->other_shares.p + i * WRAPPED_SHARE_LEN, WRAPPED_SHARE_LEN);
+        rc = open_share(o, o->others[i], kek, wrapped, secret_write(all) + (i + 1) * SHARE_LEN, g, err);
+    }
+    if (rc == 0)
+        g->share = all;
+    else
+        secret_free(all);
+    return rc;
 }
 
 static int open_tags(const struct harvest_order *o, const struct secret *kek, const struct msg_answer *a,
@@ -137,7 +164,7 @@ static int open_answer(const struct harvest_order *o, struct bytes answer, struc
     if (rc == 0)
         rc = share_kek(o->e, o->node->kem, &f, &kek);
     if (rc == 0)
-        rc = open_share(o, kek, &m->answer, g, err);
+        rc = open_shares(o, kek, &m->answer, g, err);
     if (rc == 0)
         rc = open_tags(o, kek, &m->answer, g, err);
     if (rc == 0)

@@ -23,8 +23,8 @@ struct harvested {
     bool is_oddly_dated;                     /* its link holds now and by this clock, but perhaps not at a later node */
     bool is_unverified; /* its share matches `commitment`, which is only its own word and not the owner's */
     uint8_t commitment[HASH_LEN];
-    bool is_shut; /* after an error: the share did not unwrap, for which a wrong tag before it is enough */
-    struct secret *share;
+    bool is_shut;          /* after an error: the share did not unwrap, for which a wrong tag before it is enough */
+    struct secret *share;  /* for each of the chain's envelopes, one after the other */
     struct secret *result; /* of the envelope's key (common/walk/key_result.h), at the end of a chain with an input */
     struct secret
         *tag[SLOT_MAX + 1]; /* for the next stage's member in this slot; NULL for others and in the last stage */
@@ -37,6 +37,7 @@ struct harvest_order {
     const struct links_expect *expect; /* stages may be empty: what binds all links of this session */
     const struct ec_key *e;
     const struct document *chain, *envelope, *policy, *roster; /* checked: chain_check */
+    struct document *const *others;                            /* the chain's further envelopes */
     const struct roster_node *node;
     unsigned stage, slot;             /* from 1 */
     const uint8_t *prevhash;          /* [32] */

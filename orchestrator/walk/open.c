@@ -1,5 +1,4 @@
 /* open: papers found, their chain walked, payload opened. */
-#include "orchestrator/walk/open.h"
 #include "common/base/rng.h"
 #include "common/dial/keepalive.h"
 #include "common/documents/payload_holders.h"
@@ -8,8 +7,10 @@
 #include "orchestrator/seal/payload_file.h"
 #include "orchestrator/walk/expiry_notice.h"
 #include "orchestrator/walk/needed_evidence.h"
+#include "orchestrator/walk/open_inside.h"
 #include "orchestrator/walk/payload_download.h"
 #include "orchestrator/walk/payload_key.h"
+#include "orchestrator/walk/walk_group.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -299,12 +300,22 @@ static int open_attester(struct enf *e, const struct gather_result *p, struct er
 
 /* ---- walk and payload */
 
+static struct walk_secrets only_secret(const struct open_order *o, const struct gather_result *p)
+{
+    return (struct walk_secrets){
+        .envelopes = {p->envelope}, .keeps_generation = {o->keeps_generation || o->wanted.generation > 0}, .count = 1};
+}
+
 static int walk_to_key(struct enf *e, const struct open_order *o, const struct gather_result *p,
-                       const struct gather_request *search, struct secret **ret_key, struct err *err)
+                       const struct walk_secrets *secrets, const struct gather_request *search, struct secret **ret_key,
+                       struct err *err)
 {
     document_unref(e->chain);
     e->chain = NULL;
-    TRY(key_operation_chain(&o->key_operation, p->envelope, p->chain, &e->chain, err));
+    if (secrets->count > 1)
+        TRY(walk_group_chain(p->chain, secrets, &e->chain, err));
+    else
+        TRY(key_operation_chain(&o->key_operation, p->envelope, p->chain, &e->chain, err));
     if (loop_is_cancelled(e->loop))
         return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     e->doing = "the attester";
@@ -324,13 +335,12 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct g
         .pcr_signature = e->config->pcr_signature,
         .chain = e->chain,
         .policy = p->policy,
-        .envelope = p->envelope,
+        .secrets = *secrets,
         .until_ms = e->until_ms,
         .deadline_ms = o->deadline_ms,
         .hedge_ms = e->config->hedge_ms,
         .needs = &o->needs,
         .health = &e->health,
-        .keeps_generation = o->keeps_generation || o->wanted.generation > 0,
         .spreads = p->is_spread,
         .search = search,
         .found = p,
@@ -363,7 +373,8 @@ int open_key(struct enf *e, const struct gather_result *p, struct secret **ret_k
     walk_free(e->walk);
     e->walk = NULL;
     e->until_ms = loop_now_ms(e->loop) + e->config->deadline_ms;
-    return walk_to_key(e, &o, p, NULL, ret_key, err);
+    const struct walk_secrets secret = only_secret(&o, p);
+    return walk_to_key(e, &o, p, &secret, NULL, ret_key, err);
 }
 
 static int tell_length(uint64_t len, open_begin begin, void *arg, struct err *err)
@@ -384,7 +395,7 @@ static uint64_t draw_spread(const struct enf *e)
     return !e->config->keeps_order && rng.fill(rng.arg, (uint8_t *)&spread, sizeof(spread)) == 0 ? spread : 0;
 }
 
-static struct gather_request search_for(struct enf *e, const struct open_order *o)
+struct gather_request open_search(struct enf *e, const struct open_order *o)
 {
     return (struct gather_request){.config = e->config,
                                    .depot = e->depot,
@@ -407,7 +418,7 @@ static void on_rechecked(void *arg)
 /* If the stored documents allow it, this returns them at once, and the servers are asked during the walk. */
 static bool find_stored(struct enf *e, const struct open_order *o, struct gather_result *ret, struct recheck *recheck)
 {
-    *recheck = (struct recheck){.request = search_for(e, o), .stored = ret, .on_answer = on_rechecked, .arg = e};
+    *recheck = (struct recheck){.request = open_search(e, o), .stored = ret, .on_answer = on_rechecked, .arg = e};
     e->doing = "the search for a chain (the state directory or the chain's file)";
     if (o->key_operation.is_public_only || !gather_stored(&recheck->request, o->chain_path, ret))
         return false;
@@ -435,9 +446,9 @@ static int finish_recheck(struct enf *e, int rc, struct err *err)
     return rc;
 }
 
-static int find_papers(struct enf *e, const struct open_order *o, struct gather_result *ret, struct err *err)
+int open_find_papers(struct enf *e, const struct open_order *o, struct gather_result *ret, struct err *err)
 {
-    const struct gather_request s = search_for(e, o);
+    const struct gather_request s = open_search(e, o);
     e->doing = "the search for documents and chain (a server, the state directory or the chain's file)";
     int rc = gather_documents(&s, o->wanted.name, o->chain_path, ret, err);
     tell_state(e);
@@ -454,7 +465,7 @@ int open_papers(struct enf *e, const char *name, const char *chain_path, struct 
     TRY(open_order_init(e, name, &o, err));
     o.chain_path = chain_path;
     e->until_ms = loop_now_ms(e->loop) + o.deadline_ms;
-    return find_papers(e, &o, ret, err);
+    return open_find_papers(e, &o, ret, err);
 }
 
 /* Connections that were made with another certificate are not used again. */
@@ -490,7 +501,7 @@ int open_prefetch(struct enf *e, const struct open_order *order, bool warm, stru
 {
     struct gather_result p = {0};
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
-    int rc = find_papers(e, order, &p, err);
+    int rc = open_find_papers(e, order, &p, err);
     if (rc == 0 && warm)
         warm_up(e, p.chain);
     gather_result_done(&p);
@@ -501,7 +512,7 @@ int open_version(struct enf *e, const struct open_order *order, struct document 
 {
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     open_refresh(e);
-    const struct gather_request s = search_for(e, order);
+    const struct gather_request s = open_search(e, order);
     e->doing = "the search for the current version";
     int rc = gather_version(&s, ret, err);
     tell_state(e);
@@ -514,13 +525,12 @@ static void remember(struct enf *e, const struct gather_result *p)
     e->envelope = p != NULL ? document_ref(p->envelope) : NULL;
 }
 
-/* A generated chain that lacks members is followed by one without those that are down. */
-static int walk_chains(struct enf *e, const struct open_order *o, struct gather_result *p, struct secret **ret_key,
-                       struct err *err)
+int open_walk_chains(struct enf *e, const struct open_order *o, struct gather_result *p,
+                     const struct walk_secrets *secrets, struct secret **ret_key, struct err *err)
 {
-    const struct gather_request s = search_for(e, o);
+    const struct gather_request s = open_search(e, o);
     for (int i = 1;; i++) {
-        int rc = walk_to_key(e, o, p, i < CHAINS_MAX ? &s : NULL, ret_key, err);
+        int rc = walk_to_key(e, o, p, secrets, i < CHAINS_MAX ? &s : NULL, ret_key, err);
         if (rc == 0 || rc == ERR_CANCELLED || err_exit(rc) != EXIT_UNAVAILABLE || i == CHAINS_MAX ||
             !chain_selection_retry(&s, p))
             return finish_recheck(e, rc, err);
@@ -529,18 +539,23 @@ static int walk_chains(struct enf *e, const struct open_order *o, struct gather_
     }
 }
 
-static int open_payload(struct enf *e, const struct open_order *o, struct gather_result *p, struct err *err)
+int open_find_payload(struct enf *e, const struct open_order *o, const struct document *envelope,
+                      struct payload_source *ret, struct err *err)
 {
-    struct secret *key = NULL;
-    struct payload_source source = {0};
-    /* Before anything is asked for: a payload that is missing, or too long for the caller, must not cost a walk. */
     e->doing = "reading the payload";
     const struct payload_download from = {e->config, e->depot, e->loop, &e->until_ms, o->progress};
-    int rc = tell_length(payload_plain_len(p->envelope->envelope.payload_len), o->begin, o->arg, err);
+    TRY(tell_length(payload_plain_len(envelope->envelope.payload_len), o->begin, o->arg, err));
+    return payload_download(&from, envelope, ret, err);
+}
+
+static int open_payload(struct enf *e, const struct open_order *o, struct gather_result *p, struct err *err)
+{
+    const struct walk_secrets secret = only_secret(o, p);
+    struct secret *key = NULL;
+    struct payload_source source = {0};
+    int rc = open_find_payload(e, o, p->envelope, &source, err);
     if (rc == 0)
-        rc = payload_download(&from, p->envelope, &source, err);
-    if (rc == 0)
-        rc = walk_chains(e, o, p, &key, err);
+        rc = open_walk_chains(e, o, p, &secret, &key, err);
     e->doing = "delivering the payload";
     if (rc == 0)
         rc = payload_deliver(p->envelope, &source, key, o->sink, o->arg, err);
@@ -551,12 +566,13 @@ static int open_payload(struct enf *e, const struct open_order *o, struct gather
 
 static int use_key(struct enf *e, const struct open_order *o, struct gather_result *p, struct err *err)
 {
+    const struct walk_secrets secret = only_secret(o, p);
     struct secret *result = NULL;
     uint64_t len = 0;
     TRY(key_operation_check(&o->key_operation, p->envelope, &len, err));
     TRY(tell_length(len, o->begin, o->arg, err));
     if (!o->key_operation.is_public_only)
-        TRY(walk_chains(e, o, p, &result, err));
+        TRY(open_walk_chains(e, o, p, &secret, &result, err));
     e->doing = "delivering the result";
     int rc = key_operation_deliver(&o->key_operation, p->envelope, result, o->sink, o->arg, err);
     secret_free(result);
@@ -565,7 +581,7 @@ static int use_key(struct enf *e, const struct open_order *o, struct gather_resu
 
 /* Did the attempt fail because a change reached the nodes after this workload had fetched its documents? A chain that
  * the caller has named would stay the same. Nodes delete the payload of a withdrawn version. */
-static bool is_outdated(struct enf *e, const struct open_order *o, const struct gather_result *p, int rc)
+bool open_is_outdated(struct enf *e, const struct open_order *o, const struct gather_result *p, int rc)
 {
     const struct chain_stage *first = &p->chain->chain.stages[0];
     const char *nodes[SLOT_MAX];
@@ -575,7 +591,7 @@ static bool is_outdated(struct enf *e, const struct open_order *o, const struct 
     if (count == 0 && rc == ERR_UNAVAILABLE && payload_is_on_nodes(&p->envelope->envelope))
         for (; count < first->count; count++)
             nodes[count] = first->members[count].node;
-    const struct gather_request s = search_for(e, o);
+    const struct gather_request s = open_search(e, o);
     if (count == 0 && !walk_may_be_outdated(rc))
         return err_exit(rc) == EXIT_UNAVAILABLE && gather_has_other_repairs(&s, p);
     return gather_has_newer(&s, p, nodes, count);
@@ -590,13 +606,13 @@ static int unseal_once(struct enf *e, const struct open_order *o, bool *from_sto
     *ret_is_outdated = false;
     *from_stored = *from_stored && find_stored(e, o, &p, &recheck);
     if (!*from_stored)
-        TRY(find_papers(e, o, &p, err));
+        TRY(open_find_papers(e, o, &p, err));
     remember(e, &p);
     int rc = o->key_operation.use != KEY_USE_NONE ? use_key(e, o, &p, err) : open_payload(e, o, &p, err);
     rc = finish_recheck(e, rc, err); /* if it failed before the walk */
     if (rc != 0 && err != NULL && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
-    *ret_is_outdated = is_outdated(e, o, &p, rc);
+    *ret_is_outdated = open_is_outdated(e, o, &p, rc);
     if (rc == ERR_DEADLINE && p.fetch_error.code != 0)
         err_wrap(err, rc, "%s; then", p.fetch_error.text);
     if (rc == ERR_CLOCK) /* signed documents say best which clock is wrong */
@@ -605,15 +621,20 @@ static int unseal_once(struct enf *e, const struct open_order *o, bool *from_sto
     return rc;
 }
 
-int open_unseal(struct enf *e, const struct open_order *order, struct err *err)
+void open_start(struct enf *e, const struct open_order *order)
 {
-    struct open_order attempt = *order;
     walk_free(e->walk);
     e->walk = NULL;
     remember(e, NULL);
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     open_refresh(e);
     wake_attester(e, order);
+}
+
+int open_unseal(struct enf *e, const struct open_order *order, struct err *err)
+{
+    struct open_order attempt = *order;
+    open_start(e, order);
     for (int number = 1, asked = 0;; number++) {
         bool has_newer = false, from_stored = number == 1, is_last = number == ATTEMPTS_MAX;
         if (err != NULL)

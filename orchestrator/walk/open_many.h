@@ -8,16 +8,25 @@
 
 #include "orchestrator/walk/open.h"
 
+#define OPEN_MANY_DEADLINES 3
+#define OPEN_MANY_SPLIT 1
+
 /* Reports the result for orders[index], right after its walk and in no fixed order. With err->code 0, its sink has
  * received the whole secret. `envelope` is borrowed, and NULL if none was found. A nonzero result stops the call. */
 typedef int (*open_done)(void *arg, size_t index, const struct err *err, const struct document *envelope);
 
 /* Each order is as for open_unseal, with its own `begin`, `sink` and `arg`. A name may occur twice. A shared walk takes
  * deadline_ms, reason, approval_wait_ms, explanation and observer from its first order. The deadline starts again after
- * each call of `done`. Walks run one after the other; for parallel ones, give each sibling (open_sibling) a part of the
- * orders. This calls depot_catch_up itself.
+ * each call of `done`. Tokens need time for each share, so the next call may come after up to OPEN_MANY_DEADLINES times
+ * the deadline. The strings of a walk's visits are valid until the next walk begins. Walks run one after the other; for
+ * parallel ones, give each sibling (open_sibling) a part of the orders. This calls depot_catch_up itself.
+ *
+ * If ret_groups is not NULL and the orders need more than one walk, nothing is walked and `done` is not called. The
+ * result is then OPEN_MANY_SPLIT, and ret_groups has a number from 0 to count for each order. Orders with equal numbers
+ * would share a walk, except that 0 is for all whose documents are missing.
  *
  * Returns 0 once `done` has been called for every order, and otherwise its nonzero result, or ERR_NOMEM. */
-MUST_CHECK int open_many(struct enf *e, const struct open_order *orders, size_t count, open_done done, void *arg);
+MUST_CHECK int open_many(struct enf *e, const struct open_order *orders, size_t count, open_done done, void *arg,
+                         size_t *ret_groups);
 
 #endif

@@ -28,10 +28,10 @@ static int make_dek(const struct envelope *v, const struct envelope_sharing *sha
     return rc == ERR_SIGNATURE ? ERR_COMMITMENT : rc;
 }
 
-static int open_dek(const struct walk_inputs *in, struct secret *const *secrets, struct secret **ret_key,
-                    struct err *err)
+static int open_dek(const struct walk_inputs *in, size_t position, struct secret *const *secrets,
+                    struct secret **ret_key, struct err *err)
 {
-    const struct envelope *v = &in->envelope->envelope;
+    const struct envelope *v = &in->secrets.envelopes[position]->envelope;
     struct secret *dek = NULL;
     uint8_t commitment[HASH_LEN];
     int rc = make_dek(v, envelope_sharing(v, in->chain->chain.template), secrets, &dek);
@@ -43,6 +43,33 @@ static int open_dek(const struct walk_inputs *in, struct secret *const *secrets,
         rc = share_payload_key(dek, ret_key);
     secret_free(dek);
     return rc != 0 ? err_set(err, rc, "the stages' secrets do not yield the envelope's key") : 0;
+}
+
+/* Each of `joined` has one stage's secret for every envelope. */
+static int open_one_key(const struct walk_inputs *in, size_t position, struct secret *const *joined,
+                        struct secret **ret_key, struct err *err)
+{
+    struct secret *own[STAGE_MAX] = {NULL};
+    int rc = 0;
+    for (size_t s = 0; s < in->chain->chain.stage_count && rc == 0; s++)
+        rc = secret_copy(BYTES(secret_borrow(joined[s]).p + position * SHARE_LEN, SHARE_LEN), &own[s]);
+    rc = rc == 0 ? open_dek(in, position, own, ret_key, err) : secret_fault(SHARE_LEN, err);
+    for (size_t s = 0; s < STAGE_MAX; s++)
+        secret_free(own[s]);
+    return rc;
+}
+
+static int open_keys(const struct walk_inputs *in, struct secret *const *joined, struct secret **ret_keys,
+                     struct err *err)
+{
+    int rc = 0;
+    for (size_t i = 0; i < in->secrets.count && rc == 0; i++)
+        rc = open_one_key(in, i, joined, &ret_keys[i], err);
+    for (size_t i = 0; i < in->secrets.count && rc != 0; i++) {
+        secret_free(ret_keys[i]);
+        ret_keys[i] = NULL;
+    }
+    return rc;
 }
 
 /* ---- rebuilt shares, which only the data key can check */
@@ -88,10 +115,10 @@ static void blame_rebuilt(struct walking *k)
     (void)snprintf(text, sizeof(text),
                    "envelope %s: the share that was rebuilt for %s is wrong, so other members were used; have the "
                    "operators repeat that repair",
-                   k->in.envelope->name, names);
-    notices_add(
-        k->in.notices,
-        &(struct enf_notice){.severity = ENF_WARNING, .what = "repair", .name = k->in.envelope->name, .text = text});
+                   k->in.secrets.envelopes[0]->name, names);
+    notices_add(k->in.notices,
+                &(struct enf_notice){
+                    .severity = ENF_WARNING, .what = "repair", .name = k->in.secrets.envelopes[0]->name, .text = text});
 }
 
 /* ---- walks */
@@ -105,11 +132,12 @@ static int take_key(struct walking *k, struct walk *w, struct secret **secrets, 
         secrets[c->stage_count - 1] = NULL;
         return 0;
     }
-    int rc = open_dek(&k->in, secrets, ret_key, err);
+    int rc = open_keys(&k->in, secrets, ret_key, err);
     if (rc != 0)
         return rc == ERR_COMMITMENT ? suspect_rebuilt(k, w, err) : rc;
     blame_rebuilt(k);
-    walk_verify_shares(w);
+    if (k->in.secrets.count == 1)
+        walk_verify_shares(w);
     return 0;
 }
 

@@ -6,8 +6,9 @@
 #include "orchestrator/walk/walk.h"
 
 /* This function sets in->route and in->earlier itself. *last is the previous walk or NULL. On return, also after an
- * error, it is the newest walk, which owns the earlier ones. If the chain has an input to sign or decrypt, *ret_key
- * is the result of that operation. Errors: those of walk_run, and ERR_COMMITMENT. */
+ * error, it is the newest walk, which owns the earlier ones. ret_key has one place for each
+ * envelope, all NULL. If the chain has an input to sign or decrypt, *ret_key is the result of that operation. Errors:
+ * those of walk_run, and ERR_COMMITMENT. */
 MUST_CHECK int payload_key_obtain(const struct walk_inputs *in, struct walk **last, struct secret **ret_key,
                                   struct err *err);
 

@@ -148,10 +148,10 @@ static int start_client(struct attempt *a, struct err *err)
         .pcr_signature = w->in.pcr_signature,
         .pool = w->in.pool,
         .begin = &a->begin,
-        .needs_hybrid_tls = post_quantum_applies(&w->in.policy->policy, &w->in.envelope->envelope),
+        .needs_hybrid_tls = post_quantum_applies(&w->in.policy->policy, &w->in.secrets.envelopes[0]->envelope),
         .factors = &rules_of(w)->factors,
         .approval_wait = w->approval_wait,
-        .pin = &envelope_stage_of(&w->in.envelope->envelope, &w->in.chain->chain, w->stage)->pin,
+        .pin = &envelope_stage_of(&w->in.secrets.envelopes[0]->envelope, &w->in.chain->chain, w->stage)->pin,
         .sid = w->session.sid,
         .prevhash = w->prevhash};
     return client_start(&order, &client_events, a, &a->client, err);
@@ -203,7 +203,8 @@ static int start_refresh(struct attempt *a, struct err *err)
     if (!depot_follows_inventory(w->in.depot))
         wants[2] = depot_inventory_want(w->in.depot);
     memcpy(wants[4].name, w->in.policy->name, sizeof(wants[4].name));
-    secret_name_want(w->envelope->envelope.id, w->in.keeps_generation ? w->envelope->version : 0, wants[5].name);
+    const struct document *first = w->envelopes[0]; /* the depot adds the others */
+    secret_name_want(first->envelope.id, w->in.secrets.keeps_generation[0] ? first->version : 0, wants[5].name);
     struct client_server at = {.address = ""};
     memcpy(at.node, member_of(a)->node, sizeof(at.node));
     TRY(depot_fetch(w->in.depot, wants, sizeof(wants) / sizeof(wants[0]), &at, on_refreshed, w, err));
@@ -308,6 +309,15 @@ static void on_attested(void *arg)
     walk_members_dial_ahead(w, 1);
 }
 
+static void note_refused_secret(struct walk *w, uint64_t number, struct err *why)
+{
+    if (w->in.secrets.count == 1 || number == 0 || number > w->in.secrets.count)
+        return;
+    const struct document *d = w->envelopes[number - 1];
+    w->refused_secret = number;
+    err_wrap(why, why->code, "secret %s", d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name);
+}
+
 static void on_failed(void *arg, const struct err *why, bool denied, struct bytes denial_id)
 {
     struct attempt *a = arg;
@@ -320,6 +330,8 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
     }
     if (denied && copy.code == ERR_DEVICE)
         walk_errors_explain_device(w, &copy);
+    if (denied)
+        note_refused_secret(w, client_denied_secret(a->client), &copy);
     if (denied && copy.code == ERR_LINK)
         dispute(a, ROUTE_LINKS, &copy);
     if (denied && (copy.code == ERR_APPROVALS || copy.code == ERR_TIME))
@@ -416,7 +428,7 @@ static int begin_approval_wait(struct walk *w)
                                               .source = w->in.source,
                                               .chain = w->in.chain,
                                               .policy = w->in.policy,
-                                              .envelope = w->in.envelope,
+                                              .envelope = w->in.secrets.envelopes[0],
                                               .stage = w->stage,
                                               .sid = w->session.sid,
                                               .device_key = w->session.client_key_hash,
@@ -478,6 +490,7 @@ static void stage_begin(struct walk *w)
     const struct chain_stage *s = stage_of(w);
     uv_update_time(w->in.loop);
     uint64_t now = uv_now(w->in.loop);
+    w->refused_secret = 0;
     route_plan(w->in.route, w->stage - 1, now, &w->plan);
     if (w->in.hedge_ms > 0)
         w->plan.hedge_ms = w->in.hedge_ms;
@@ -561,7 +574,7 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
     struct document *roster = shelf_find(depot_shelf(in->depot), DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL)
         return err_set(err, ERR_DOCUMENTS, "there is no roster");
-    if (post_quantum_applies(&in->policy->policy, &in->envelope->envelope))
+    if (post_quantum_applies(&in->policy->policy, &in->secrets.envelopes[0]->envelope))
         TRY(mlkem_require(err));
     struct walk *w = calloc(1, sizeof(*w));
     if (w == NULL)
@@ -569,8 +582,10 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
     w->in = *in;
     document_ref(in->chain);
     document_ref(in->policy);
-    document_ref(in->envelope);
-    w->envelope = document_ref(in->envelope);
+    for (size_t i = 0; i < in->secrets.count; i++) {
+        document_ref(in->secrets.envelopes[i]);
+        w->envelopes[i] = document_ref(in->secrets.envelopes[i]);
+    }
     w->roster = document_ref(roster);
     report_init(&w->report, in->observer, in->observer_arg);
     int rc = walk_members_init(w, err);
@@ -609,8 +624,10 @@ void walk_free(struct walk *w)
     walk_free(w->in.earlier);
     document_unref(w->in.chain);
     document_unref(w->in.policy);
-    document_unref(w->in.envelope);
-    document_unref(w->envelope);
+    for (size_t i = 0; i < w->in.secrets.count; i++) {
+        document_unref(w->in.secrets.envelopes[i]);
+        document_unref(w->envelopes[i]);
+    }
     document_unref(w->roster);
     document_unref(w->listed_by);
     free(w);
@@ -677,6 +694,11 @@ const struct walk_session *walk_session(const struct walk *w)
 bool walk_has_other_route(const struct walk *w)
 {
     return w->has_other_route;
+}
+
+size_t walk_refused_secret(const struct walk *w)
+{
+    return w->rc != 0 ? w->refused_secret : 0;
 }
 
 uint64_t walk_until_ms(const struct walk *w)

@@ -36,7 +36,7 @@ static void add_version(struct attempt *a, const struct document *d)
     memcpy(a->version_hash[i], d->hash, HASH_LEN);
     a->versions[i] = (struct msg_document_version){
         .type = bytes_str(document_type_name(d->type)), .version = d->version, .hash = BYTES_OF(a->version_hash[i])};
-    if (d == a->walk->in.policy || d == a->walk->in.envelope) /* these two stay valid for the whole walk */
+    if (d->type == DOCUMENT_POLICY || d->type == DOCUMENT_ENVELOPE) /* these stay valid for the whole walk */
         a->versions[i].name = bytes_str(d->name);
     a->begin.begin.versions.count++;
 }
@@ -54,14 +54,16 @@ static void add_inventory(struct attempt *a, struct depot *depot)
     add_version(a, e != NULL ? &named : shelf_find(depot_shelf(depot), DOCUMENT_INVENTORY, BYTES_NONE));
 }
 
-static void add_repairs(struct attempt *a)
+static void add_repairs(struct attempt *a, size_t position)
 {
-    const struct envelope_repairs *repairs = &a->walk->envelope->envelope.repairs;
+    const struct walk_secrets *all = &a->walk->in.secrets;
+    const struct envelope_repairs *repairs = &a->walk->envelopes[position]->envelope.repairs;
     size_t i = a->begin.begin.versions.count++;
     assert(i < VERSIONS_MAX);
     memcpy(a->version_hash[i], repairs->digest, HASH_LEN);
     a->versions[i] =
         (struct msg_document_version){.type = bytes_str(HOLDERS_VERSION_TYPE),
+                                      .name = all->count > 1 ? bytes_str(all->envelopes[position]->name) : BYTES_NONE,
                                       .version = repairs->count,
                                       .hash = BYTES(a->version_hash[i], repairs->count > 0 ? HASH_LEN : 0)};
 }
@@ -92,8 +94,10 @@ void walk_begin_fill(struct attempt *a)
     add_inventory(a, w->in.depot);
     add_version(a, shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE));
     add_version(a, w->in.policy);
-    if (!w->in.keeps_generation && !a->asked) /* otherwise a newer generation would only cost a Challenge */
-        add_version(a, w->in.envelope);
-    if (shelf_level(shelf) >= LEVEL_ONLINE)
-        add_repairs(a);
+    for (size_t i = 0; i < w->in.secrets.count; i++) {
+        if (!w->in.secrets.keeps_generation[i] && !a->asked) /* otherwise a newer one would only cost a Challenge */
+            add_version(a, w->in.secrets.envelopes[i]);
+        if (shelf_level(shelf) >= LEVEL_ONLINE)
+            add_repairs(a, i);
+    }
 }

@@ -5,6 +5,19 @@
 #include "orchestrator/walk/walk_inside.h"
 #include <string.h>
 
+static int renew_envelope(struct walk *w, size_t position, struct err *err)
+{
+    const struct document *first_known = w->in.secrets.envelopes[position];
+    if (!w->in.secrets.keeps_generation[position] && secret_version_is_replaced(w->in.depot, first_known))
+        return err_set(err, ERR_STALE, "envelope %s was replaced while the chain was walked", first_known->name);
+    struct document *effective = shelf_find_hash(depot_shelf(w->in.depot), DOCUMENT_ENVELOPE, first_known->hash);
+    if (effective != NULL && effective != w->envelopes[position]) {
+        document_unref(w->envelopes[position]);
+        w->envelopes[position] = document_ref(effective);
+    }
+    return 0;
+}
+
 /* The same judgement as before the walk, under the documents in force now. */
 int documents_judge(struct walk *w, struct err *err)
 {
@@ -19,18 +32,24 @@ int documents_judge(struct walk *w, struct err *err)
     const struct document *policy = shelf_policy_in_force(shelf, bytes_str(w->in.policy->name));
     if (policy != NULL && policy->version > w->in.policy->version)
         return err_set(err, ERR_STALE, "policy %s was replaced while the chain was walked", policy->name);
-    if (!w->in.keeps_generation && secret_version_is_replaced(w->in.depot, w->in.envelope))
-        return err_set(err, ERR_STALE, "envelope %s was replaced while the chain was walked", w->in.envelope->name);
-    struct document *effective = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, w->envelope->hash);
-    if (effective != NULL && effective != w->envelope) {
-        document_unref(w->envelope);
-        w->envelope = document_ref(effective);
+    for (size_t i = 0; i < w->in.secrets.count; i++)
+        TRY(renew_envelope(w, i, err));
+    struct chain_world world = {
+        .policy = w->in.policy, .roster = w->roster, .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
+    return chain_check_all(&world, w->envelopes, w->in.chain, now, &w->refused_secret, err);
+}
+
+/* After a rollback, the current version is a lower one. */
+static bool is_news_of_secret(const struct walk *w, const struct msg_document_version *v)
+{
+    for (size_t i = 0; i < w->in.secrets.count; i++) {
+        if (!bytes_is(v->name, w->envelopes[i]->name))
+            continue;
+        if (bytes_is(v->type, HOLDERS_VERSION_TYPE))
+            return v->version > w->envelopes[i]->envelope.repairs.count;
+        return !w->in.secrets.keeps_generation[i] && v->version != w->envelopes[i]->version;
     }
-    struct chain_world world = {.policy = w->in.policy,
-                                .envelope = w->envelope,
-                                .roster = w->roster,
-                                .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
-    return chain_check(&world, w->in.chain, now, err);
+    return false;
 }
 
 bool documents_newer(void *arg, const struct msg_document_version *v)
@@ -40,8 +59,8 @@ bool documents_newer(void *arg, const struct msg_document_version *v)
     struct shelf *shelf = depot_shelf(w->in.depot);
     const struct document *ours = NULL;
     enum document_type type = document_type_from(v->type);
-    if (bytes_is(v->type, HOLDERS_VERSION_TYPE)) /* a member that did not deliver them is still visited */
-        return !a->asked && v->version > w->envelope->envelope.repairs.count;
+    if (type == DOCUMENT_ENVELOPE || bytes_is(v->type, HOLDERS_VERSION_TYPE))
+        return !a->asked && is_news_of_secret(w, v); /* a member that did not deliver what it named is still visited */
     if (type == DOCUMENT_INVENTORY && !depot_follows_inventory(w->in.depot))
         return false;
     switch (type) {
@@ -54,11 +73,6 @@ bool documents_newer(void *arg, const struct msg_document_version *v)
     case DOCUMENT_POLICY:
         ours = w->in.policy;
         break;
-    case DOCUMENT_ENVELOPE:
-        if (w->in.keeps_generation || a->asked) /* a member that did not deliver what it named is still visited */
-            return false;
-        /* After a rollback, the current version is a lower one. */
-        return bytes_is(v->name, w->in.envelope->name) && v->version != w->in.envelope->version;
     default:
         return false;
     }

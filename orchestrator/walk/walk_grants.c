@@ -9,14 +9,14 @@
 static void expect_link(const struct walk *w, struct links_expect *ret)
 {
     *ret = (struct links_expect){.network = bytes_str(w->in.network),
-                                 .generation = w->in.envelope->envelope.generation,
+                                 .generation = w->in.secrets.envelopes[0]->envelope.generation,
                                  .now_ms = now_ms(),
                                  .skew_ms = CLOCK_SKEW_MS};
     memcpy(ret->sid, w->session.sid, HASH_LEN);
     memcpy(ret->eid, w->session.eid, HASH_LEN);
     memcpy(ret->chain_hash, w->session.chain_hash, HASH_LEN);
     memcpy(ret->policy_hash, w->in.policy->hash, HASH_LEN);
-    memcpy(ret->envelope_hash, w->in.envelope->hash, HASH_LEN);
+    memcpy(ret->envelope_hash, w->in.secrets.envelopes[0]->hash, HASH_LEN);
 }
 
 static struct link_expiry_walk life_of(const struct walk *w)
@@ -48,7 +48,8 @@ int walk_grants_take(struct attempt *a, const struct msg_release *release, struc
     struct harvest_order order = {.expect = &expect,
                                   .e = w->e,
                                   .chain = w->in.chain,
-                                  .envelope = w->envelope,
+                                  .envelope = w->envelopes[0],
+                                  .others = w->envelopes + 1,
                                   .policy = w->in.policy,
                                   .roster = w->roster,
                                   .node = roster_find(w->roster, bytes_str(member_of(a)->node)),

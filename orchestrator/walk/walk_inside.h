@@ -7,7 +7,7 @@
 #include "orchestrator/walk/walk.h"
 #include <uv.h>
 
-#define VERSIONS_MAX 7
+#define VERSIONS_MAX (5 + 2 * CHAIN_ENVELOPES_MAX) /* each envelope has its repair records too */
 
 struct attempt { /* at one member of the stage under way */
     struct walk *walk;
@@ -31,10 +31,11 @@ struct walk {
     struct walk_session session;
     struct ec_key *e;
     uint8_t point[EC_POINT_LEN];
-    struct document *roster;    /* in force */
-    struct document *envelope;  /* in.envelope with the newest repair records */
-    struct member_pool listed;  /* the chain's members */
-    struct document *listed_by; /* the roster that they point into */
+    struct document *roster;                         /* in force */
+    struct document *envelopes[CHAIN_ENVELOPES_MAX]; /* those of `in`, with the newest repair records */
+    size_t refused_secret;                           /* in this stage; as in Deny.secret */
+    struct member_pool listed;                       /* the chain's members */
+    struct document *listed_by;                      /* the roster that they point into */
     struct report report;
     struct walk_quotes *quotes; /* NULL before the first visit */
 

@@ -33,7 +33,7 @@ static uint16_t complete(void *arg, const uint8_t *members, unsigned count)
 int walk_members_init(struct walk *w, struct err *err)
 {
     const struct chain_world world = {.policy = w->in.policy,
-                                      .envelope = w->in.envelope,
+                                      .envelope = w->in.secrets.envelopes[0],
                                       .roster = w->roster,
                                       .status = shelf_find(depot_shelf(w->in.depot), DOCUMENT_STATUS, BYTES_NONE)};
     w->listed_by = document_ref(w->roster);
@@ -51,7 +51,8 @@ static void prefer_one_unverified(const struct walk *w, unsigned stage, const st
     bool has_first = false;
     memcpy(given, order, sizeof(given));
     for (unsigned i = 0; i < s->count; i++) {
-        const struct envelope_member *m = holders_find(w->envelope, &w->in.chain->chain, stage + 1, s->slot[given[i]]);
+        const struct envelope_member *m =
+            holders_find(w->envelopes[0], &w->in.chain->chain, stage + 1, s->slot[given[i]]);
         if (m == NULL || !m->is_unverified) {
             order[count++] = given[i];
         } else if (has_first || preference_hint(wish, s->node[given[i]]).down) {

@@ -54,7 +54,8 @@ static bool allowed(void *arg, enum message_type type)
 
 static void wants_of(const struct walk *w, unsigned stage, struct attest_order *ret)
 {
-    const struct envelope_stage *sealed = envelope_stage_of(&w->in.envelope->envelope, &w->in.chain->chain, stage);
+    const struct envelope_stage *sealed =
+        envelope_stage_of(&w->in.secrets.envelopes[0]->envelope, &w->in.chain->chain, stage);
     needed_evidence_order(&w->listed.template->stages[stage - 1].factors, &sealed->pin, ret);
 }
 

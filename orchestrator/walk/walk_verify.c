@@ -76,7 +76,7 @@ static int report(struct walk *w, unsigned stage, const struct envelope_member *
 static int make_note(struct walk *w, unsigned stage, const struct envelope_member *rebuilt, struct reporting *v,
                      struct buf *ret_note)
 {
-    const struct envelope *e = &w->envelope->envelope;
+    const struct envelope *e = &w->envelopes[0]->envelope;
     const struct repair_record record = {.kind = REPAIR_VERIFIED,
                                          .stage =
                                              (unsigned)(envelope_stage_of(e, &w->in.chain->chain, stage) - e->stages),
@@ -84,7 +84,7 @@ static int make_note(struct walk *w, unsigned stage, const struct envelope_membe
                                          .proofs = v->proofs,
                                          .proof_count = v->count};
     uint8_t statement[HASH_LEN];
-    repair_member_statement(w->envelope, &record, statement);
+    repair_member_statement(w->envelopes[0], &record, statement);
     repair_batch_add(&v->batch, statement);
     for (size_t i = 0; i < v->count; i++) {
         if (v->calls[i].release == NULL)
@@ -93,7 +93,7 @@ static int make_note(struct walk *w, unsigned stage, const struct envelope_membe
         v->proofs[i].receipt = v->calls[i].release->release.link.receipt;
         v->proofs[i].path = repair_batch_path(&v->batch, 0, v->path);
     }
-    return repair_record_attach(w->envelope, &record, 1, ret_note, &(struct err){0});
+    return repair_record_attach(w->envelopes[0], &record, 1, ret_note, &(struct err){0});
 }
 
 /* A node does not answer Documents. Its answer to the request that follows shows that it has processed them. */
@@ -140,7 +140,7 @@ static const struct envelope_member *find_rebuilt(const struct walk *w, unsigned
     unsigned count = 0;
     for (size_t i = 0; i < w->grant_count[stage - 1]; i++) {
         const struct harvested *g = &w->grants[stage - 1][i];
-        const struct envelope_member *m = holders_find(w->envelope, &w->in.chain->chain, stage, g->slot);
+        const struct envelope_member *m = holders_find(w->envelopes[0], &w->in.chain->chain, stage, g->slot);
         count += g->is_unverified;
         if (g->is_unverified && m != NULL && m->is_unverified && memcmp(m->commitment, g->commitment, HASH_LEN) == 0)
             found = m;
