@@ -149,6 +149,11 @@ void display_print(const struct inbox_item *m)
         label("name");
         (void)puts(m->secret_name);
     }
+    for (size_t i = 0; i < m->other_count; i++) {
+        hex_encode(BYTES_OF(m->others[i].id), secret);
+        label(i == 0 ? "and" : "");
+        (void)puts(m->others[i].name[0] != '\0' ? m->others[i].name : secret);
+    }
     (inbox_item_is_standing(m) ? print_standing : print_request)(m);
     print_until(m->until_ms);
     label("approved");
@@ -189,6 +194,19 @@ static void json_members(const struct inbox_item *m, struct json *j)
     json_close(j, ']');
 }
 
+static void json_other_secrets(const struct inbox_item *m, struct json *j)
+{
+    json_open(j, "other_secrets", '[');
+    for (const struct inbox_secret *s = m->others; s < m->others + m->other_count; s++) {
+        json_open(j, NULL, '{');
+        json_hex(j, "secret", BYTES_OF(s->id));
+        if (s->name[0] != '\0')
+            json_text(j, "secret_name", s->name);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
 static void json_kind(const struct inbox_item *m, struct json *j)
 {
     const struct approval *a = &m->c.asked;
@@ -223,6 +241,8 @@ void display_json(const struct inbox_item *m, struct json *j)
     json_hex(j, "secret", BYTES_OF(a->secret));
     if (m->secret_name[0] != '\0')
         json_text(j, "secret_name", m->secret_name);
+    if (m->other_count > 0)
+        json_other_secrets(m, j);
     json_text(j, "policy", a->policy);
     json_text(j, "stage", a->stage);
     json_text(j, "until", until);

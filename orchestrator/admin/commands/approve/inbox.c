@@ -52,28 +52,29 @@ static void find_missing(const struct board_node *s, struct missing *ret)
         if (document_parse(s->board->board.requests.at[i].chain, "chain", &chain, NULL) == 0 &&
             chain->type == DOCUMENT_CHAIN) {
             want(ret, shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-            want(ret, shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash);
+            for (size_t k = 0; k < chain_envelope_count(&chain->chain); k++)
+                want(ret, shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, k));
         }
         document_unref(chain);
     }
 }
 
 /* Fetches the parts of the inventory and status that would list or revoke the request's device, or withdraw its
- * envelope. */
+ * envelopes. */
 static void fetch_parts(struct board_node *s, const struct msg_request *request)
 {
     struct depot_parts needs = {.needs_device = true};
     struct document *chain = NULL;
     if (request->device_key.len != HASH_LEN || document_parse(request->chain, "chain", &chain, NULL) != 0)
         return;
-    const struct document *envelope =
-        chain->type == DOCUMENT_CHAIN
-            ? shelf_find_hash(shelf_of(s->client), DOCUMENT_ENVELOPE, chain->chain.envelope_hash)
-            : NULL;
+    for (size_t i = 0; chain->type == DOCUMENT_CHAIN && i < chain_envelope_count(&chain->chain); i++) {
+        const struct document *envelope =
+            shelf_find_hash(shelf_of(s->client), DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, i));
+        if (envelope != NULL)
+            depot_parts_add_envelope(&needs, envelope->envelope.id);
+    }
     document_unref(chain);
     memcpy(needs.device_key, request->device_key.p, HASH_LEN);
-    if (envelope != NULL)
-        depot_parts_add_envelope(&needs, envelope->envelope.id);
     board_client_fetch_parts(s, &needs);
 }
 
@@ -130,14 +131,37 @@ static const struct approval *add_note(struct inbox *d, const struct shelf *shel
 
 /* ---- names of secrets */
 
-void inbox_item_set_secret_name(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope)
+static void copy_name(const struct shelf *shelf, const struct document *envelope, char ret[SECRET_NAME_MAX + 1])
 {
     const struct root *root = &shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
     if (envelope == NULL || envelope->envelope.secret_name[0] == '\0')
         return;
     const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, envelope->envelope.secret_name);
     if (owner != NULL && memcmp(owner->key.public, envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
-        (void)snprintf(m->secret_name, sizeof(m->secret_name), "%s", envelope->envelope.secret_name);
+        memcpy(ret, envelope->envelope.secret_name, SECRET_NAME_MAX + 1);
+}
+
+void inbox_item_set_secret_name(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope)
+{
+    copy_name(shelf, envelope, m->secret_name);
+}
+
+/* A request is shown only if all its secrets can be. */
+static int list_secrets(const struct shelf *shelf, const struct chain *chain,
+                        struct document *ret_envelopes[CHAIN_ENVELOPES_MAX], struct inbox_item *m, struct err *err)
+{
+    for (size_t i = 0; i < chain_envelope_count(chain); i++) {
+        ret_envelopes[i] = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(chain, i));
+        if (ret_envelopes[i] == NULL)
+            return err_set(err, ERR_DOCUMENTS, "one of its envelopes is not available");
+    }
+    copy_name(shelf, ret_envelopes[0], m->secret_name);
+    for (m->other_count = 0; m->other_count < chain->other_count; m->other_count++) {
+        const struct document *envelope = ret_envelopes[m->other_count + 1];
+        memcpy(m->others[m->other_count].id, envelope->envelope.id, ENVELOPE_ID_LEN);
+        copy_name(shelf, envelope, m->others[m->other_count].name);
+    }
+    return 0;
 }
 
 /* Returns NULL if it has not been fetched. */
@@ -210,15 +234,15 @@ static struct inbox_item *find_or_add(struct inbox *d, struct inbox_item *new, c
 }
 
 static int check_request(const struct shelf *shelf, const struct msg_request *request, const struct document *chain,
-                         const struct inbox_item *m, struct err *err)
+                         struct document *const *envelopes, const struct inbox_item *m, struct err *err)
 {
     const struct chain_world world = {.policy = m->policy,
-                                      .envelope = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash),
                                       .roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
                                       .status = shelf_last_status(shelf)};
     const struct document *inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     struct device device = {.id = ""};
-    TRY(chain_check(&world, chain, now_ms(), err));
+    size_t refused = 0;
+    TRY(chain_check_all(&world, envelopes, chain, now_ms(), &refused, err));
     int rc = devices_by_key(inventory, request->device_key.p, &device, err);
     if (rc == ERR_DOCUMENTS)
         return rc;
@@ -235,13 +259,15 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
     if (rc != 0)
         err_set(err, rc, "%s", rc == ERR_DOCUMENTS ? "its policy or envelope is not available" : "it is malformed");
     else {
+        struct document *envelopes[CHAIN_ENVELOPES_MAX];
         const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
         ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-        inbox_item_set_secret_name(ret, shelf, shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash));
         ret->until_ms = request->until_ms < chain->expires_ms ? request->until_ms : chain->expires_ms;
         for (; ret->member_count < stage->count; ret->member_count++)
             memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
-        rc = mutant("DOCKET") ? 0 : check_request(shelf, request, chain, ret, err);
+        rc = list_secrets(shelf, &chain->chain, envelopes, ret, err);
+        if (rc == 0 && !mutant("DOCKET"))
+            rc = check_request(shelf, request, chain, envelopes, ret, err);
     }
     document_unref(chain);
     return rc;

@@ -20,11 +20,18 @@ struct inbox_member { /* a member of the stage, or a node that counts the uses o
     uint64_t used;                    /* of a standing approval */
 };
 
+struct inbox_secret {
+    uint8_t id[ENVELOPE_ID_LEN];
+    char name[SECRET_NAME_MAX + 1]; /* "" if it has none */
+};
+
 struct inbox_item { /* a request, or a standing approval */
     char id[APPROVAL_SHORT_ID_LEN + 1];
     struct approval_context c;             /* c.asked is what an approval signs, or the standing approval itself */
     struct document *policy;               /* holds a reference */
     char secret_name[SECRET_NAME_MAX + 1]; /* "" if it has none */
+    struct inbox_secret others[CHAIN_ENVELOPES_MAX - 1]; /* that the same approval opens */
+    size_t other_count;
     struct inbox_member members[SLOT_MAX];
     size_t member_count;
     uint64_t until_ms;

@@ -1,4 +1,5 @@
 /* walk_history_outcomes: groups events by walk id, determines each walk's outcome, and applies the filter. */
+#include "common/walk/link.h"
 #include "orchestrator/admin/commands/audit/key_input.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
 #include <fnmatch.h>
@@ -73,10 +74,23 @@ void walk_history_group(struct walk_history *c)
 
 /* ---- outcomes */
 
+static bool is_beside(const struct log_event *x, const struct log_event *y)
+{
+    return x->has_walk && y->has_walk && context_is_same_walk(x->walk_id, y->walk_id);
+}
+
+/* A node releases all secrets of a walk or none, and later stages verify only its first entry. So a grant for any of
+ * them counts, and a node cannot hide a release by omitting entries. Their events are neighbours in c->by_walk. */
 static bool has_granted(const struct walk_history *c, const struct walk_record *p, const char *node)
 {
-    for (size_t i = 0; i < p->event_count; i++)
-        if (p->events[i]->type == ENTRY_GRANT && strcmp(walk_history_node(c, p->events[i]), node) == 0)
+    struct log_event *const *first = p->events, *const *end = p->events + p->event_count;
+    const size_t most = (size_t)CHAIN_ENVELOPES_MAX * LINK_COUNT_MAX;
+    for (size_t i = 0; i < most && first > c->by_walk && is_beside(first[-1], p->events[0]); i++)
+        first--;
+    for (size_t i = 0; i < most && end < c->by_walk + c->event_count && is_beside(*end, p->events[0]); i++)
+        end++;
+    for (; first < end; first++)
+        if ((*first)->type == ENTRY_GRANT && strcmp(walk_history_node(c, *first), node) == 0)
             return true;
     return false;
 }
