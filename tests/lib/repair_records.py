@@ -45,13 +45,22 @@ class Envelope:
                                       shares_salts=shares_salts, frames=self.frames)
         self.document = documents.parse(note.parse(self.note)[0])
 
+    @classmethod
+    def of(cls, w, document, signed, frames):
+        """An envelope that was sealed elsewhere, for the network's first policy."""
+        e = cls.__new__(cls)
+        e.w, e.document, e.note, e.frames = w, document, signed, frames
+        e.nodes, e.policy = {node["name"]: node for node in w.document("roster")["nodes"]}, w.document(f"policy-{w.policy_name}")
+        return e
+
     def keys_of(self, node, slot):
         return {"slot": slot, "node": node, "profile": self.nodes[node]["profile"], "seal": self.nodes[node]["seal"]}
 
     def record(self, stage, slot, successor, frame, agreeing, **fields):
         """stage: from 1; frame: share ‖ salt"""
         e, member = self.document, self.keys_of(successor, slot)
-        context = walk.share_context(member["profile"], e["network"], e["owner"], e["policy"], e["id"], 1, stage, slot)
+        context = walk.share_context(member["profile"], e["network"], e["owner"], e["policy"], e["id"], 1, stage, slot,
+                                     bound=(e["operation"], "") if e.is_bound else None)
         point, sealed = walk.seal_share(member["profile"], member["seal"], b"\x01" + os.urandom(31), context, frame[:32], frame[32:])
         r = {"kind": repair.SHARE, "stage": stage - 1, **member, "policy_hash": self.policy.hash, "point": point, "sealed": sealed,
              "replaced": e["stages"][stage - 1]["members"][slot - 1]["node"], "mlkem_ciphertext": b"", "commitment_slot": 0,

@@ -1,6 +1,7 @@
 enf_test(integration.walk PYTHON walk_test.py LABELS integration quick TIMEOUT 900)
 enf_test(integration.outdated PYTHON outdated_test.py LABELS integration quick TIMEOUT 180)
 enf_test(integration.repaired PYTHON repaired_test.py LABELS integration quick TIMEOUT 240)
+enf_test(integration.shared_walk PYTHON shared_walk_test.py LABELS integration quick TIMEOUT 240)
 enf_test(integration.round_trips PYTHON round_trips_test.py LABELS integration quick TIMEOUT 240)
 if(NOT SANITIZE)
   enf_test(integration.balancer PYTHON balancer_test.py TIMEOUT 180 ENV ${SHIFT})
