@@ -98,15 +98,23 @@ void enf_observe_notices(struct enf *e, enf_notice_observer observer, void *arg)
 
 /* ---- secrets */
 
-static int unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret, struct err *err)
+static int check_simple_call(struct enf *e, bool has_arguments, struct err *err)
 {
     if (!is_ours(e))
         return err_set(err, ERR_USAGE, FORKED);
     if (queue_is_observing(e->queue))
         return err_set(err, ERR_USAGE, "this struct enf is in use: its observer cannot call enf_unseal");
-    if (name == NULL || ret == NULL)
-        return err_set(err, ERR_USAGE, "enf_unseal: an argument is NULL");
-    return simple_call_unseal(e, name, chain_path, ret, err);
+    return has_arguments ? 0 : err_set(err, ERR_USAGE, "enf_unseal: an argument is NULL");
+}
+
+static void keep_refusal(const struct enf *e, const struct err *why)
+{
+    if (why->code != 0) {
+        refusal = *why;
+        refused_for = e;
+    } else if (refused_for == e) {
+        refused_for = NULL;
+    }
 }
 
 int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret)
@@ -114,13 +122,22 @@ int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct e
     struct err why = {0};
     if (e == NULL)
         return err_set(&early, ERR_USAGE, "enf_unseal: the handle is NULL: did enf_open fail?");
-    int rc = unseal(e, name, chain_path, ret, &why);
-    if (why.code != 0) {
-        refusal = why;
-        refused_for = e;
-    } else if (refused_for == e) {
-        refused_for = NULL;
-    }
+    int rc = check_simple_call(e, name != NULL && ret != NULL, &why);
+    if (rc == 0)
+        rc = simple_call_unseal(e, name, chain_path, ret, &why);
+    keep_refusal(e, &why);
+    return rc;
+}
+
+int enf_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_secret **ret_secrets)
+{
+    struct err why = {0};
+    if (e == NULL)
+        return err_set(&early, ERR_USAGE, "enf_unseal_many: the handle is NULL: did enf_open fail?");
+    int rc = check_simple_call(e, names != NULL && ret_secrets != NULL, &why);
+    if (rc == 0)
+        rc = simple_call_unseal_many(e, names, count, ret_secrets, &why);
+    keep_refusal(e, &why);
     return rc;
 }
 
@@ -162,6 +179,16 @@ static int make_request(struct enf *e, enum request_kind kind, const char *name,
 int enf_request_unseal(struct enf *e, const char *name, struct enf_request **ret)
 {
     return make_request(e, REQUEST_UNSEAL, name, ret);
+}
+
+int enf_request_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_request **ret)
+{
+    early = (struct err){0};
+    if (e == NULL || names == NULL || ret == NULL)
+        return err_set(&early, ERR_USAGE, "cannot create a request: an argument is NULL");
+    if (!is_ours(e))
+        return err_set(&early, ERR_USAGE, FORKED);
+    return call_new_many(e, REQUEST_UNSEAL, names, count, ret, &early);
 }
 
 int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret)
@@ -256,7 +283,7 @@ void enf_cancel(struct enf_request *r)
 
 #define UNUSABLE(why)                                                                                                  \
     {                                                                                                                  \
-        .code = ERR_USAGE, .text = (why), .stage = "", .node = "", .denial_id = "", .explanation = ""                  \
+        .code = ERR_USAGE, .text = (why), .stage = "", .node = "", .denial_id = "", .explanation = "", .name = ""      \
     }
 
 const struct enf_result *enf_result_of(const struct enf_request *r)
@@ -273,6 +300,20 @@ struct enf_secret *enf_take_secret(struct enf_request *r)
         return NULL;
     struct enf_secret *s = r->outcome.secret;
     r->outcome.secret = NULL;
+    return s;
+}
+
+const struct enf_result *enf_result_at(const struct enf_request *r, size_t index)
+{
+    return is_usable(r) && r->result.code != ENF_PENDING && index < r->item_count ? &r->items[index].result : NULL;
+}
+
+struct enf_secret *enf_take_secret_at(struct enf_request *r, size_t index)
+{
+    if (enf_result_at(r, index) == NULL || index >= r->outcome.part_count)
+        return NULL;
+    struct enf_secret *s = r->outcome.parts[index].secret;
+    r->outcome.parts[index].secret = NULL;
     return s;
 }
 

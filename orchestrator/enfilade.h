@@ -109,6 +109,11 @@ struct enf_secret;
  * chain to walk. With NULL, the library uses the configuration server's chain, or else generates one that the policy
  * allows. ENF_ERR_NOT_FOUND: there is no such secret, or it was removed. */
 ENF_API int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret);
+/* Opens 1 to ENF_NAMES_MAX secrets in as few walks as possible, as enf_request_unseal_many does. Blocks. It stores
+ * either all `count` secrets in ret_secrets, in the order of the names, or none. enf_error then names the secret that
+ * could not be opened. Since 0.4. */
+#define ENF_NAMES_MAX 1024
+ENF_API int enf_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_secret **ret_secrets);
 ENF_API const void *enf_secret_data(const struct enf_secret *s);
 ENF_API size_t enf_secret_len(const struct enf_secret *s);
 ENF_API uint64_t enf_secret_generation(const struct enf_secret *s); /* increases with each sealing. Since 0.2 */
@@ -186,6 +191,16 @@ struct enf_request;
 /* These functions fail only for invalid arguments, a handle from the parent process, or a lack of memory or
  * descriptors. enf_error(NULL) says which. */
 ENF_API int enf_request_unseal(struct enf *e, const char *name, struct enf_request **ret);
+/* Opens 1 to ENF_NAMES_MAX secrets. Up to 32 with the same owner, policy, operation, needs and members share one walk,
+ * and so one quote for each stage and one request to approvers. Any other secret has a walk of its own, and the walks
+ * run one after the other. Nodes log each secret and count it against quotas, as if it had been opened alone.
+ *
+ * The request stops at the first secret that fails, and its result names that secret. Those that it has opened by then
+ * can still be taken, and those that it has not tried have ENF_ERR_CANCELLED. With enf_set_wait, it retries only the
+ * missing ones. The deadline starts again whenever a secret has been opened, and a shared walk may take up to three
+ * times as long, because the HSMs need time for each secret. enf_set_chain and enf_set_output do not apply.
+ * Since 0.4. */
+ENF_API int enf_request_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_request **ret);
 /* Waits for a change. The request succeeds when the secret's envelope, its policy or the device's certificate
  * differs from what the handle's last request for this secret saw. `changed` in the result says which. A watch
  * checks the files every second and asks the configuration servers every minute. It walks no chain and does not
@@ -284,11 +299,16 @@ struct enf_result {
     int64_t expires_s;        /* when its envelope expires, in Unix time */
     uint64_t len;             /* of the secret, when code is 0 */
     unsigned changed;         /* ENF_CHANGED_* bits, relative to the handle's last success for this secret */
+    const char *name;         /* of the secret; "" if the result is about several. Since 0.4 */
 };
 ENF_API const struct enf_result *enf_result_of(const struct enf_request *r);
 /* The caller frees the secret. Returns NULL if the request has not succeeded, if it wrote to a descriptor, or if the
  * secret was already taken. */
 ENF_API struct enf_secret *enf_take_secret(struct enf_request *r);
+/* For enf_request_unseal_many: the same for the secret at this index of the names. They return NULL while the request
+ * is pending, after the last name, and for other requests. Since 0.4. */
+ENF_API const struct enf_result *enf_result_at(const struct enf_request *r, size_t index);
+ENF_API struct enf_secret *enf_take_secret_at(struct enf_request *r, size_t index);
 /* The visits and notices of this request so far, whether or not an observer is set. The index counts from 0, and the
  * result is NULL after the last one. They are valid as long as the request, which keeps up to 1024 of each. */
 ENF_API const struct enf_visit *enf_visit_at(const struct enf_request *r, size_t index);
@@ -296,8 +316,8 @@ ENF_API const struct enf_notice *enf_notice_at(const struct enf_request *r, size
 
 /* ---- Errors */
 
-/* Why the last enf_unseal on e failed. If threads share e, this is the calling thread's last call. With NULL, why
- * this thread's last enf_open, enf_setup or enf_request_* failed. */
+/* Why the last enf_unseal or enf_unseal_many on e failed. If threads share e, this is the calling thread's last
+ * call. With NULL, why this thread's last enf_open, enf_setup or enf_request_* failed. */
 ENF_API const char *enf_error(const struct enf *e);
 ENF_API const char *enf_error_name(int code); /* "quota" for ENF_ERR_QUOTA */
 ENF_API int enf_exit_code(int code);          /* the programs' exit code, as grouped below */

@@ -51,23 +51,33 @@ static void end_if_due(struct enf_request *r)
         end_late(r);
 }
 
+static struct enf_result result_of(struct outcome *o, const char *name)
+{
+    const char *explanation = o->explanation.len > 0 ? buf_cstr(&o->explanation) : NULL;
+    return (struct enf_result){.code = o->err.code,
+                               .text = o->err.text,
+                               .retry = o->pause_ms > 0,
+                               .retry_after_ms = o->pause_ms,
+                               .stage = o->failure.stage,
+                               .node = o->failure.node,
+                               .denial_id = o->failure.denial_id,
+                               .explanation = explanation != NULL ? explanation : "",
+                               .generation = o->generation,
+                               .expires_s = o->expires_s,
+                               .len = o->len,
+                               .changed = o->changed,
+                               .name = name};
+}
+
+/* A request that was cancelled or came too late has no parts, and its error is that of every item. */
 static int publish(struct enf_request *r)
 {
     struct outcome *o = &r->outcome;
-    const char *explanation = o->explanation.len > 0 ? buf_cstr(&o->explanation) : NULL;
+    const char *failed = o->name != NULL ? o->name : "";
     r->is_stopping = true; /* nothing changes it any more */
-    r->result = (struct enf_result){.code = o->err.code,
-                                    .text = o->err.text,
-                                    .retry = o->pause_ms > 0,
-                                    .retry_after_ms = o->pause_ms,
-                                    .stage = o->failure.stage,
-                                    .node = o->failure.node,
-                                    .denial_id = o->failure.denial_id,
-                                    .explanation = explanation != NULL ? explanation : "",
-                                    .generation = o->generation,
-                                    .expires_s = o->expires_s,
-                                    .len = o->len,
-                                    .changed = o->changed};
+    r->result = result_of(o, r->items != NULL ? failed : r->name);
+    for (size_t i = 0; i < r->item_count; i++)
+        r->items[i].result = result_of(o->parts != NULL ? &o->parts[i] : o, r->items[i].name);
     return r->result.code;
 }
 
@@ -89,11 +99,48 @@ int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf
     r->output = r->given_output = -1;
     r->limit_ms = REQUEST_NEVER;
     r->result = (struct enf_result){
-        .code = ENF_PENDING, .text = "", .stage = "", .node = "", .denial_id = "", .explanation = ""};
+        .code = ENF_PENDING, .text = "", .stage = "", .node = "", .denial_id = "", .explanation = "", .name = r->name};
     words_copy(r->name, sizeof(r->name), name);
     queue_lock(r->queue);
     (void)!open_order_init(e, name, &r->order, &r->outcome.err); /* reported like a setter's failure */
     queue_add(r->queue, r);
+    queue_unlock(r->queue);
+    *ret = r;
+    return 0;
+}
+
+/* An unknown name is reported like a setter's failure. Call it under the lock. */
+static void resolve_item(struct enf *e, struct enf_request *r, struct request_item *item, const char *name)
+{
+    struct err why = {0};
+    words_copy(item->name, sizeof(item->name), name);
+    if (config_resolve(e->config, name, &item->wanted, &why) != 0 && r->outcome.name == NULL) {
+        r->outcome.err = why;
+        r->outcome.name = item->name;
+    }
+    item->needs = item->wanted.needs;
+}
+
+int call_new_many(struct enf *e, enum request_kind kind, const char *const *names, size_t count,
+                  struct enf_request **ret, struct err *err)
+{
+    struct enf_request *r = NULL;
+    if (count == 0 || count > ENF_NAMES_MAX)
+        return err_set(err, ERR_USAGE, "cannot create a request: give 1 to %d names", ENF_NAMES_MAX);
+    for (size_t i = 0; i < count; i++)
+        if (names[i] == NULL)
+            return err_set(err, ERR_USAGE, "cannot create a request: a name is NULL");
+    struct request_item *items = calloc(count, sizeof(*items));
+    int rc = items != NULL ? call_new(e, kind, names[0], &r, err) : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc != 0) {
+        free(items);
+        return rc;
+    }
+    queue_lock(r->queue);
+    r->items = items;
+    r->item_count = count;
+    for (size_t i = 0; i < count; i++)
+        resolve_item(e, r, &items[i], names[i]);
     queue_unlock(r->queue);
     *ret = r;
     return 0;
@@ -124,6 +171,26 @@ void call_set_fetch_period(struct enf_request *r, uint64_t ms)
 void call_wait_in_queue(struct enf_request *r)
 {
     r->waits_in_queue = true;
+}
+
+void call_try_all(struct enf_request *r)
+{
+    r->tries_all = true;
+}
+
+void call_allow_split(struct enf_request *r)
+{
+    r->may_split = true;
+}
+
+size_t call_group_at(const struct enf_request *r, size_t index)
+{
+    return index < r->outcome.part_count ? r->outcome.parts[index].group : 0;
+}
+
+void call_set_generation(struct enf_request *r, size_t index, uint64_t generation)
+{
+    r->items[index].generation = generation;
 }
 
 static void enqueue(struct enf_request *r)

@@ -40,7 +40,9 @@ static void store_outcome(struct enf_request *r, struct outcome *o, uint64_t due
 static void run_attempt(struct engine *g, struct enf_request *r, uint64_t now)
 {
     struct queue *q = g->queue;
-    struct outcome outcome = {0};
+    struct outcome outcome = {.parts = r->outcome.parts, .part_count = r->outcome.part_count};
+    r->outcome.parts = NULL;
+    r->outcome.part_count = 0;
     if (r->waits_in_queue)
         request_begin(r, now);
     r->waits_in_queue = false;

@@ -5,6 +5,7 @@
 #include "orchestrator/api/queue.h"
 #include "orchestrator/base/retry.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/walk/open_many.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,8 +13,9 @@
 #define EXPLANATION_MAX (64u * 1024u)
 #define FAILURES_MAX 16
 
-struct execution {
+struct execution { /* for one secret */
     struct enf_request *r;
+    const char *name;
     struct engine *engine;
     struct enf *e;
     struct outcome *outcome;
@@ -24,9 +26,8 @@ struct execution {
 
 /* ---- changes */
 
-static const struct document *held_envelope(const struct execution *t)
+static const struct document *held_envelope(const struct execution *t, const struct client_operation *op)
 {
-    const struct client_operation *op = &t->r->order.wanted;
     return shelf_find_current(depot_shelf(t->e->depot), op->owner.public, op->envelope);
 }
 
@@ -63,11 +64,11 @@ static struct secret_hashes *last_seen_hashes(const struct execution *t)
     struct queue *q = t->r->queue;
     assert(q->seen_max > 0);
     for (size_t i = 0; i < q->seen_count && i < q->seen_max; i++)
-        if (strcmp(q->seen[i].name, t->r->name) == 0)
+        if (strcmp(q->seen[i].name, t->name) == 0)
             return &q->seen[i].hashes;
     struct seen_secret *oldest = &q->seen[q->seen_count++ % q->seen_max];
     *oldest = (struct seen_secret){.hashes.is_known = false};
-    words_copy(oldest->name, sizeof(oldest->name), t->r->name);
+    words_copy(oldest->name, sizeof(oldest->name), t->name);
     return &oldest->hashes;
 }
 
@@ -113,14 +114,37 @@ static void notify_waiting(const struct execution *t, const struct err *why)
     snprintf(text, sizeof(text), "%s; trying again", why->text);
     if (why->code != 0)
         queue_report_notice(
-            t->engine, &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = t->r->name, .text = text});
+            t->engine, &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = t->name, .text = text});
+}
+
+static struct open_order order_for(const struct open_order *common, const struct request_item *item)
+{
+    struct open_order order = *common;
+    order.wanted = item->wanted;
+    order.needs = item->needs;
+    return order;
+}
+
+/* Keeps the first error. */
+static void prefetch(const struct execution *t, struct open_order order, struct err *first)
+{
+    struct err why = {0};
+    if (order.deadline_ms > t->e->config->deadline_ms)
+        order.deadline_ms = t->e->config->deadline_ms;
+    order.needs_answer = order.wanted.is_derived; /* such a secret is in no file that could change */
+    (void)!open_prefetch(t->e, &order, t->r->is_warm, &why);
+    if (first->code == 0)
+        *first = why;
 }
 
 /* Returns false if another request interrupted it. */
 static bool fetch_documents(const struct execution *t, const struct open_order *order)
 {
     struct err why = {0};
-    (void)!open_prefetch(t->e, order, t->r->is_warm, &why);
+    if (t->r->items == NULL)
+        prefetch(t, *order, &why);
+    for (size_t i = 0; i < t->r->item_count && !loop_is_cancelled(t->e->loop); i++)
+        prefetch(t, order_for(order, &t->r->items[i]), &why);
     if (loop_is_cancelled(t->e->loop))
         return false;
     notify_waiting(t, &why);
@@ -131,18 +155,15 @@ static bool fetch_documents(const struct execution *t, const struct open_order *
     return true;
 }
 
-static uint64_t watch(const struct execution *t, struct open_order *order)
+static uint64_t watch(const struct execution *t, const struct open_order *order)
 {
     struct enf_request *r = t->r;
     if (!r->hashes.is_known)
         r->hashes = last_seen(t);
-    if (order->deadline_ms > t->e->config->deadline_ms)
-        order->deadline_ms = t->e->config->deadline_ms;
-    order->needs_answer = order->wanted.is_derived; /* such a secret is in no file that could change */
     open_refresh(t->e);
     if (request_now_ms() >= r->fetch_ms && !fetch_documents(t, order) && !r->hashes.is_known)
         return request_now_ms();
-    struct secret_hashes now = current_hashes(t, held_envelope(t));
+    struct secret_hashes now = current_hashes(t, held_envelope(t, &order->wanted));
     if (now.generation == 0 && r->hashes.is_known) { /* a removal is no change, because there is nothing to open */
         const struct secret_hashes without = now;
         now = r->hashes;
@@ -153,8 +174,33 @@ static uint64_t watch(const struct execution *t, struct open_order *order)
     if (t->outcome->changed == 0)
         return request_now_ms() + EXECUTE_STAT_PERIOD_MS;
     (void)remember(t, &now);
-    describe(t->outcome, held_envelope(t));
+    describe(t->outcome, held_envelope(t, &order->wanted));
     return REQUEST_NEVER;
+}
+
+/* Secrets that change together should be reported together. Some may have been fetched just before the change, so the
+ * first change that it sees starts one more round. */
+static uint64_t watch_items(const struct execution *t, const struct open_order *order)
+{
+    struct enf_request *r = t->r;
+    bool has_changed = false;
+    open_refresh(t->e);
+    if (request_now_ms() >= r->fetch_ms && !fetch_documents(t, order))
+        return request_now_ms();
+    for (size_t i = 0; i < r->item_count; i++) {
+        struct outcome *part = &t->outcome->parts[i];
+        depot_catch_up(t->e->depot, &r->items[i].wanted);
+        part->generation = r->items[i].generation; /* a removal is no change */
+        describe(part, held_envelope(t, &r->items[i].wanted));
+        has_changed = has_changed || part->generation != r->items[i].generation;
+    }
+    if (!has_changed)
+        return request_now_ms() + EXECUTE_STAT_PERIOD_MS;
+    if (r->has_seen_change)
+        return REQUEST_NEVER;
+    r->has_seen_change = true;
+    r->fetch_ms = 0;
+    return request_now_ms();
 }
 
 /* ---- failures of members */
@@ -234,10 +280,10 @@ static int write_piece(void *arg, struct bytes piece)
 
 /* ---- unsealing */
 
-static void succeed(const struct execution *t)
+static void succeed(const struct execution *t, const struct document *envelope)
 {
     struct outcome *o = t->outcome;
-    struct secret_hashes now = current_hashes(t, t->e->envelope);
+    struct secret_hashes now = current_hashes(t, envelope);
     o->err = (struct err){0};
     o->changed = remember(t, &now);
     if (o->secret != NULL) {
@@ -246,7 +292,8 @@ static void succeed(const struct execution *t)
     }
 }
 
-static uint64_t fail(struct execution *t, int code)
+/* Completes the outcome of a failed attempt. */
+static void describe_failure(struct execution *t, int code)
 {
     struct outcome *o = t->outcome;
     const struct enf_request *r = t->r;
@@ -260,31 +307,148 @@ static uint64_t fail(struct execution *t, int code)
     o->len = 0;
     outcome_free_secret(o->secret);
     o->secret = NULL;
-    if (!retry_is_transient(code) || has_written)
-        return REQUEST_NEVER;
-    uint64_t now = request_now_ms(), spent_ms = now - r->began_ms;
-    o->pause_ms = retry_pause_ms(spent_ms, o->failure.retry_after_ms, now);
-    if (retry_try_ms(spent_ms + o->pause_ms, r->wait_ms, r->order.deadline_ms) == 0)
+    if (retry_is_transient(code) && !has_written)
+        o->pause_ms = retry_pause_ms(request_now_ms() - r->began_ms, o->failure.retry_after_ms, request_now_ms());
+}
+
+static uint64_t plan_retry(const struct execution *t)
+{
+    const struct outcome *o = t->outcome;
+    const struct enf_request *r = t->r;
+    const uint64_t now = request_now_ms();
+    if (o->pause_ms == 0 || retry_try_ms(now - r->began_ms + o->pause_ms, r->wait_ms, r->order.deadline_ms) == 0)
         return REQUEST_NEVER;
     notify_waiting(t, &o->err);
     return now + o->pause_ms;
 }
 
-static uint64_t unseal(struct execution *t, struct open_order *order)
+static void connect_order(struct execution *t, struct open_order *order)
 {
-    struct outcome *o = t->outcome;
-    buf_init(&o->explanation, EXPLANATION_MAX);
-    order->explanation = t->r->is_simple_call ? NULL : &o->explanation;
     order->observer = on_visit;
     order->observer_arg = order->arg = t;
     order->begin = t->r->output < 0 ? on_begin : NULL;
     order->sink = t->r->output < 0 ? keep_piece : write_piece;
-    int rc = open_unseal(t->e, order, &o->err);
-    describe(o, t->e->envelope);
-    if (rc != 0)
-        return fail(t, rc);
-    succeed(t);
+}
+
+static void finish_unsealing(struct execution *t, int code, const struct document *envelope)
+{
+    describe(t->outcome, envelope);
+    if (code == 0)
+        succeed(t, envelope);
+    else
+        describe_failure(t, code);
+}
+
+static uint64_t unseal(struct execution *t, struct open_order *order)
+{
+    connect_order(t, order);
+    int rc = open_unseal(t->e, order, &t->outcome->err);
+    finish_unsealing(t, rc, t->e->envelope);
+    return plan_retry(t);
+}
+
+/* ---- unsealing several secrets */
+
+struct missing { /* the items that no earlier attempt has opened */
+    struct outcome *whole;
+    struct execution *executions;
+    struct open_order *orders;
+    size_t count;
+};
+
+/* The request's outcome is that of its first failure. */
+static int on_item_done(void *arg, size_t index, const struct err *err, const struct document *envelope)
+{
+    const struct missing *m = arg;
+    struct execution *t = &m->executions[index];
+    const struct outcome *part = t->outcome;
+    t->outcome->err = *err;
+    finish_unsealing(t, err->code, envelope);
+    queue_renew_deadline(t->engine, OPEN_MANY_DEADLINES * m->orders[index].deadline_ms);
+    if (err->code != 0 && m->whole->name == NULL) {
+        err_set(&m->whole->err, err->code, "secret '%s': %s", t->name, part->err.text);
+        m->whole->name = t->name;
+        m->whole->failure = part->failure;
+        m->whole->pause_ms = part->pause_ms;
+    }
+    return t->r->tries_all && err->code != ERR_CANCELLED ? 0 : err->code;
+}
+
+static void add_missing(struct missing *m, const struct execution *whole, const struct open_order *common, size_t index)
+{
+    const struct request_item *item = &whole->r->items[index];
+    struct execution *t = &m->executions[m->count];
+    struct open_order *order = &m->orders[m->count++];
+    t->r = whole->r;
+    t->engine = whole->engine;
+    t->e = whole->e;
+    t->name = item->name;
+    t->outcome = &whole->outcome->parts[index];
+    *t->outcome = (struct outcome){0};
+    err_set(&t->outcome->err, ERR_CANCELLED, "it was not opened, because another secret has failed");
+    *order = order_for(common, item);
+    connect_order(t, order);
+}
+
+/* An item that was interrupted may hold a part of its secret. */
+static void drop_unfinished(const struct missing *m)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        struct outcome *part = m->executions[i].outcome;
+        if (part->err.code != 0) {
+            outcome_free_secret(part->secret);
+            part->secret = NULL;
+            part->len = 0;
+        }
+    }
+}
+
+static int open_missing(struct missing *m, const struct execution *t)
+{
+    size_t groups[ENF_NAMES_MAX];
+    if (m->count > 1)
+        queue_renew_deadline(t->engine, OPEN_MANY_DEADLINES * m->orders[0].deadline_ms);
+    int rc = open_many(t->e, m->orders, m->count, on_item_done, m, t->r->may_split ? groups : NULL);
+    for (size_t i = 0; rc == OPEN_MANY_SPLIT && i < m->count; i++)
+        m->executions[i].outcome->group = groups[i] + 1;
+    return rc == OPEN_MANY_SPLIT ? 0 : rc;
+}
+
+static uint64_t fail_for_memory(struct outcome *o)
+{
+    outcome_done(o);
+    err_set(&o->err, ERR_NOMEM, "out of memory");
     return REQUEST_NEVER;
+}
+
+static uint64_t unseal_items(struct execution *t, const struct open_order *common)
+{
+    const size_t count = t->r->item_count;
+    struct missing m = {t->outcome, calloc(count, sizeof(*m.executions)), calloc(count, sizeof(*m.orders)), 0};
+    int rc = m.executions != NULL && m.orders != NULL ? 0 : ERR_NOMEM;
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        if (t->outcome->parts[i].secret == NULL)
+            add_missing(&m, t, common, i);
+    if (rc == 0)
+        rc = open_missing(&m, t);
+    drop_unfinished(&m);
+    free(m.executions);
+    free(m.orders);
+    if (rc != 0 && t->outcome->name == NULL)
+        return fail_for_memory(t->outcome);
+    t->name = t->outcome->name;
+    return plan_retry(t);
+}
+
+static uint64_t execute_items(struct execution *t, const struct open_order *common)
+{
+    struct outcome *o = t->outcome;
+    if (o->parts == NULL)
+        o->parts = calloc(t->r->item_count, sizeof(*o->parts));
+    if (o->parts == NULL)
+        return fail_for_memory(o);
+    o->part_count = t->r->item_count;
+    return t->r->kind == REQUEST_WATCH ? watch_items(t, common) : unseal_items(t, common);
 }
 
 /* ---- the current version */
@@ -296,16 +460,22 @@ static uint64_t find_version(struct execution *t, const struct open_order *order
     int rc = open_version(t->e, order, &envelope, &t->outcome->err);
     t->outcome->generation = depot_fetched_version(t->e->depot).generation; /* even if that version cannot be used */
     describe(t->outcome, envelope);
-    return rc == 0 ? REQUEST_NEVER : fail(t, rc);
+    if (rc != 0)
+        describe_failure(t, rc);
+    return plan_retry(t);
 }
 
 uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret)
 {
-    struct execution t = {.r = r, .engine = r->engine, .e = r->engine->e, .outcome = ret};
+    struct execution t = {.r = r, .name = r->name, .engine = r->engine, .e = r->engine->e, .outcome = ret};
     struct open_order order = r->order;
     order.deadline_ms = ms;
     order.chain_path = r->chain_path;
     order.reason = r->reason;
+    buf_init(&ret->explanation, EXPLANATION_MAX);
+    order.explanation = r->kind == REQUEST_UNSEAL && !r->is_simple_call ? &ret->explanation : NULL;
+    if (r->items != NULL)
+        return execute_items(&t, &order);
     depot_catch_up(t.e->depot, &order.wanted);
     if (r->kind == REQUEST_VERSION)
         return find_version(&t, &order);

@@ -175,6 +175,17 @@ uint64_t queue_until_ms(struct engine *g)
     return until_ms;
 }
 
+void queue_renew_deadline(struct engine *g, uint64_t ms)
+{
+    queue_lock(g->queue);
+    struct enf_request *r = g->current;
+    if (r->state == REQUEST_RUNNING && !r->is_stopping) {
+        r->limit_ms = request_now_ms() + ms + REQUEST_GRACE_MS;
+        request_arm(r);
+    }
+    queue_unlock(g->queue);
+}
+
 /* ---- observers */
 
 bool queue_is_observing(struct queue *q)

@@ -76,5 +76,7 @@ void queue_report_notice(struct engine *g, const struct enf_notice *notice);
 /* The deadline of the running attempt. A wait for approvals suspends it, and the next call of this function starts a
  * new one. */
 uint64_t queue_until_ms(struct engine *g);
+/* Gives the running attempt this much time from now on. */
+void queue_renew_deadline(struct engine *g, uint64_t ms);
 
 #endif

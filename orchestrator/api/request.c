@@ -15,6 +15,9 @@ void outcome_free_secret(struct enf_secret *s)
 
 void outcome_done(struct outcome *o)
 {
+    for (size_t i = 0; i < o->part_count; i++)
+        outcome_free_secret(o->parts[i].secret);
+    free(o->parts);
     outcome_free_secret(o->secret);
     buf_done(&o->explanation);
     *o = (struct outcome){0};
@@ -76,6 +79,7 @@ void request_destroy(struct enf_request *r)
     free(r->chain_path);
     free(r->reason);
     free(r->input);
+    free(r->items);
     free(r);
 }
 

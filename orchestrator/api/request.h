@@ -44,6 +44,10 @@ struct outcome { /* the result of one attempt; zeroed, it is empty */
     uint64_t generation, len, pause_ms; /* pause_ms is the delay before a retry; 0 if a retry is pointless */
     int64_t expires_s;
     unsigned changed;
+    const char *name;      /* of the secret that has failed, in a request with items; borrowed from that item */
+    struct outcome *parts; /* one for each item, or NULL. The next attempt takes them over */
+    size_t part_count;
+    size_t group; /* of a part, from 1, if its request was split; otherwise 0 */
 };
 void outcome_done(struct outcome *o);
 void outcome_free_secret(struct enf_secret *s); /* NULL is fine */
@@ -54,6 +58,14 @@ struct secret_hashes { /* the inputs of a secret whose changes a watch reports *
     uint8_t envelope[HASH_LEN], policy[HASH_LEN], device[HASH_LEN];
 };
 
+struct request_item { /* one of the secrets of a request for several */
+    char name[SECRET_NAME_MAX + 1];
+    struct client_operation wanted;
+    struct needs needs;
+    uint64_t generation;      /* a watch ends when another one is current */
+    struct enf_result result; /* owned by the caller's thread */
+};
+
 struct enf_request {
     /* fixed at the start */
     struct queue *queue;
@@ -61,7 +73,11 @@ struct enf_request {
     char name[SECRET_NAME_MAX + 1];
     struct open_order order; /* holds the caller's observer; its strings point to the next two members */
     char *chain_path, *reason;
-    void *input; /* the input of order.key_operation */
+    struct request_item *items; /* NULL for one secret. Otherwise `name` and `order` are those of the first item */
+    size_t item_count;
+    bool may_split; /* see call_allow_split */
+    bool tries_all; /* an item that fails does not stop the others */
+    void *input;    /* the input of order.key_operation */
     bool has_deadline, is_blocking, is_warm;
     int given_output;                   /* the caller's number of `output`, or -1 */
     uint64_t fetch_period_ms;           /* how often a watch asks the servers; 0: as usual */
@@ -71,8 +87,9 @@ struct enf_request {
     /* owned by the running attempt */
     int output; /* -1: none */
     struct secret_hashes hashes;
-    uint64_t fetch_ms; /* when a watch asks the servers next */
-    int notified_code; /* the failure that the last notice was about */
+    uint64_t fetch_ms;    /* when a watch asks the servers next */
+    bool has_seen_change; /* a watch of several secrets, which then asks for all of them once more */
+    int notified_code;    /* the failure that the last notice was about */
 
     /* under the queue's lock */
     struct enf_request *next;

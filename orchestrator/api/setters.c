@@ -30,12 +30,17 @@ int enf_set_need(struct enf_request *r, const char *key, const char *value)
     TRY(check(r));
     if (key == NULL || value == NULL)
         return refuse(r, ERR_USAGE, "enf_set_need: an argument is NULL");
-    return needs_set(&r->order.needs, key, value, &why) != 0 ? call_fail_before_start(r, &why) : 0;
+    int rc = needs_set(&r->order.needs, key, value, &why);
+    for (size_t i = 0; rc == 0 && i < r->item_count; i++)
+        rc = needs_set(&r->items[i].needs, key, value, &why);
+    return rc != 0 ? call_fail_before_start(r, &why) : 0;
 }
 
 int enf_set_chain(struct enf_request *r, const char *path)
 {
     TRY(check(r));
+    if (r->items != NULL && path != NULL)
+        return refuse(r, ERR_USAGE, "enf_set_chain: a chain is for one secret, and this request is for several");
     return set_text(r, &r->chain_path, path);
 }
 
@@ -61,6 +66,8 @@ int enf_set_output(struct enf_request *r, int fd)
     struct err why = {0};
     int copy = -1;
     TRY(check(r));
+    if (r->items != NULL)
+        return refuse(r, ERR_USAGE, "enf_set_output: an output is for one secret, and this request is for several");
     if (output_copy(fd, &copy, &why) != 0)
         return call_fail_before_start(r, &why);
     if (r->output >= 0)

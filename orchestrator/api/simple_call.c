@@ -70,6 +70,25 @@ int simple_call_unseal(struct enf *e, const char *name, const char *chain_path, 
     return 0;
 }
 
+int simple_call_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_secret **ret_secrets,
+                            struct err *err)
+{
+    struct enf_request *made = NULL;
+    TRY(call_new_many(e, REQUEST_UNSEAL, names, count, &made, err));
+    struct enf_request *r __attribute__((cleanup(finish))) = made;
+    begin(r);
+    int rc = call_perform(r);
+    for (size_t i = 0; i < r->outcome.part_count; i++) {
+        struct outcome *part = &r->outcome.parts[i];
+        if (rc == 0)
+            ret_secrets[i] = part->secret;
+        else
+            outcome_free_secret(part->secret); /* now, because the request is kept */
+        part->secret = NULL;
+    }
+    return rc;
+}
+
 /* Prefers the calling thread's own error. But a handle may also be passed between threads, so that one makes the
  * call and another asks why it failed. */
 const char *simple_call_error(struct queue *q)

@@ -12,6 +12,8 @@
 /* err is set only if the request could not be set up. Other errors are stored in the request. */
 MUST_CHECK int simple_call_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret,
                                   struct err *err);
+MUST_CHECK int simple_call_unseal_many(struct enf *e, const char *const *names, size_t count,
+                                       struct enf_secret **ret_secrets, struct err *err);
 const char *simple_call_error(struct queue *q);
 
 #endif

@@ -20,8 +20,8 @@ package enfilade
 #cgo pkg-config: enfilade
 #include <enfilade.h>
 #include <stdlib.h>
-#if ENF_VERSION < 300
-#error "this package needs libenfilade 0.3 or later"
+#ifndef ENF_NAMES_MAX
+#error "this package needs libenfilade 0.4 or later"
 #endif
 */
 import "C"
@@ -107,6 +107,39 @@ func (c *Client) Names() []string {
 // Unseal opens the secret with this name, such as "shop/db". The secret may have up to 256 KiB.
 func (c *Client) Unseal(ctx context.Context, name string, options ...Option) (*Secret, error) {
 	return c.secret(ctx, name, options, makeUnseal)
+}
+
+// UnsealMany opens 1 to 1024 secrets, of which up to 32 share a walk. It returns all of them, or an Error whose Secret names one.
+func (c *Client) UnsealMany(ctx context.Context, names []string, options ...Option) (Secrets, error) {
+	var strings cStrings
+	defer strings.free()
+	var distinct []string
+	secrets := Secrets{}
+	for _, name := range names {
+		if _, isListed := secrets[name]; !isListed {
+			secrets[name] = nil
+			distinct = append(distinct, name)
+			strings.of(name)
+		}
+	}
+	if strings.err != nil {
+		return nil, strings.err
+	}
+	if len(distinct) == 0 {
+		return nil, newError(C.ENF_ERR_USAGE, "UnsealMany needs at least one name")
+	}
+	create := func(handle *C.struct_enf, _ *C.char, made **C.struct_enf_request) C.int {
+		return C.enf_request_unseal_many(handle, &strings.made[0], C.size_t(len(distinct)), made)
+	}
+	err := c.perform(ctx, "", options, create, func(r *request) {
+		for i, name := range distinct {
+			secrets[name] = takeSecretAt(r, i)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return secrets, nil
 }
 
 func (c *Client) secret(ctx context.Context, name string, options []Option, create maker) (*Secret, error) {

@@ -30,6 +30,7 @@ type Error struct {
 	ExitCode    int
 	Retry       bool          // the same call may succeed later
 	RetryAfter  time.Duration // if so, wait this long first
+	Secret      string        // the name of the secret that could not be opened
 	Stage, Node string        // the member that refused or failed; "" if no node did
 	DenialID    string        // for `enfilade audit explain`
 
@@ -58,6 +59,7 @@ func because(e *Error, cause error) error {
 func errorFrom(r *C.struct_enf_result) *Error {
 	e := newError(r.code, C.GoString(r.text))
 	e.Retry, e.RetryAfter = r.retry != 0, time.Duration(r.retry_after_ms)*time.Millisecond
+	e.Secret = C.GoString(r.name)
 	e.Stage, e.Node, e.DenialID = C.GoString(r.stage), C.GoString(r.node), C.GoString(r.denial_id)
 	return e
 }

@@ -18,8 +18,27 @@ type Secret struct {
 	pointer *C.struct_enf_secret
 }
 
+// Secrets are the result of UnsealMany, by name.
+type Secrets map[string]*Secret
+
+// Close wipes all of them. It may be called again, and never fails.
+func (all Secrets) Close() error {
+	for _, s := range all {
+		s.Close()
+	}
+	return nil
+}
+
 func takeSecret(r *request) *Secret {
-	s := &Secret{Result: r.result(), pointer: C.enf_take_secret(r.pointer)}
+	return newSecret(r.result(), C.enf_take_secret(r.pointer))
+}
+
+func takeSecretAt(r *request, index int) *Secret {
+	return newSecret(resultFrom(C.enf_result_at(r.pointer, C.size_t(index))), C.enf_take_secret_at(r.pointer, C.size_t(index)))
+}
+
+func newSecret(result Result, pointer *C.struct_enf_secret) *Secret {
+	s := &Secret{Result: result, pointer: pointer}
 	runtime.SetFinalizer(s, (*Secret).Close)
 	return s
 }

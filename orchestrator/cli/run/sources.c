@@ -1,10 +1,12 @@
-/* sources: one request for each secret, all on one handle. */
+/* sources: one request for the secrets that are due, and one watch for all, on one handle. */
 #include "orchestrator/cli/run/sources.h"
+#include "common/base/clock.h"
 #include "orchestrator/api/call.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/walk_report.h"
 #include <string.h>
 
+#define NOT_DUE UINT64_MAX
 #define PAUSE_MIN_MS 5000u
 #define PAUSE_MAX_MS 900000u /* each attempt may use quota, or ask an approver */
 
@@ -65,81 +67,188 @@ int sources_open(struct sources *all, const struct walk_call *call, uint64_t che
     return 0;
 }
 
+/* ---- starting requests */
+
 /* A setter that fails makes the request fail, and walk_call_check has accepted the needs. */
-static void configure(const struct sources *all, const struct source *s)
+static void set_needs(const struct walk_call *call, struct enf_request *r)
 {
-    const struct walk_call *call = all->call;
     for (size_t i = 0; i < call->needs.count; i++) {
         const char *need = call->needs.at[i];
         name_text key;
         (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(need, "="), need);
-        (void)enf_set_need(s->request, key, need + strlen(key) + 1);
+        (void)enf_set_need(r, key, need + strlen(key) + 1);
     }
-    if (s->is_watch) {
-        call_set_fetch_period(s->request, all->check_ms);
-        if (s->pause_ms > 0)
-            (void)enf_set_deadline(s->request, s->pause_ms);
-        return;
-    }
-    call_wait_in_queue(s->request); /* so that any number of secrets open, however slow the attester is */
-    (void)enf_set_wait(s->request, s->secret == NULL ? all->wait_ms : 0);
-    (void)enf_set_reason(s->request, call->reason);
-    if (call->approval_wait != NULL)
-        (void)enf_set_approval_wait(s->request, all->approval_wait_ms);
 }
 
-int sources_prepare(struct sources *all, struct source *s, int *ret_fd, struct err *err)
+static bool is_due(const struct source *s, uint64_t now)
 {
-    *ret_fd = -1;
-    if (s->request == NULL && s->is_watch && all->check_ms == 0)
+    return s->opening == NULL && s->due_ms <= now;
+}
+
+static int start_opening(struct sources *all, uint64_t now, struct enf_request **ret, struct err *err)
+{
+    const char *names[SOURCES_MAX];
+    size_t count = 0, group = 0;
+    for (const struct source *s = all->at; s < all->at + all->count; s++)
+        if (is_due(s, now) && (count == 0 || s->group == group)) {
+            group = s->group;
+            names[count++] = s->name;
+        }
+    if (count == 0)
         return 0;
-    if (s->request == NULL) {
-        int rc = (s->is_watch ? enf_request_watch : enf_request_unseal)(all->e, s->name, &s->request);
-        if (rc != 0)
-            return err_set(err, rc, "%s", enf_error(NULL));
-        configure(all, s);
-        (void)enf_start(s->request); /* if it has ended already, its descriptor is readable */
-    }
-    *ret_fd = enf_fd(s->request);
+    TRY(call_new_many(all->e, REQUEST_UNSEAL, names, count, ret, err));
+    struct enf_request *r = *ret;
+    for (struct source *s = all->at; s < all->at + all->count; s++)
+        if (is_due(s, now) && s->group == group) {
+            s->opening = r;
+            s->group = 0;
+            s->due_ms = NOT_DUE;
+        }
+    set_needs(all->call, r);
+    call_wait_in_queue(r); /* so that any number of groups open, however slow the attester is */
+    call_allow_split(r);
+    if (sources_are_open(all))
+        call_try_all(r);
+    else
+        (void)enf_set_wait(r, all->wait_ms);
+    (void)enf_set_reason(r, all->call->reason);
+    if (all->call->approval_wait != NULL)
+        (void)enf_set_approval_wait(r, all->approval_wait_ms);
+    (void)enf_start(r); /* if it has ended already, its descriptor is readable */
     return 0;
 }
 
-static int finish_opening(struct source *s, struct enf_secret **ret_secret, struct err *err)
+static int start_watch(struct sources *all, struct err *err)
 {
-    const struct enf_result *r = enf_result_of(s->request);
-    s->is_watch = true;
-    if (r->code == 0) {
-        s->pause_ms = 0;
-        *ret_secret = enf_take_secret(s->request);
+    const char *names[SOURCES_MAX];
+    if (all->watch != NULL || all->check_ms == 0 || all->count == 0 || !sources_are_open(all))
         return 0;
-    }
-    s->pause_ms = s->pause_ms == 0 ? PAUSE_MIN_MS : 2 * s->pause_ms;
-    s->pause_ms = s->pause_ms < PAUSE_MAX_MS ? s->pause_ms : PAUSE_MAX_MS;
-    bool adds_id = r->denial_id[0] != '\0' && strstr(r->text, r->denial_id) == NULL;
-    return err_set(err, r->code, "secret '%s': %s%s%s", s->name, r->text, adds_id ? ", denial " : "",
-                   adds_id ? r->denial_id : "");
+    for (size_t i = 0; i < all->count; i++)
+        names[i] = all->at[i].name;
+    TRY(call_new_many(all->e, REQUEST_WATCH, names, all->count, &all->watch, err));
+    for (size_t i = 0; i < all->count; i++)
+        call_set_generation(all->watch, i, all->at[i].generation);
+    set_needs(all->call, all->watch);
+    call_set_fetch_period(all->watch, all->check_ms);
+    (void)enf_start(all->watch);
+    return 0;
 }
 
-int sources_step(struct source *s, struct enf_secret **ret_secret, struct err *err)
+static struct pollfd wait_for(const struct enf_request *r)
 {
+    return (struct pollfd){.fd = r != NULL ? enf_fd(r) : -1, .events = POLLIN};
+}
+
+int sources_prepare(struct sources *all, struct pollfd ret_fds[SOURCES_FDS], int *timeout_ms, struct err *err)
+{
+    const uint64_t now = clock_system_monotonic_ms();
     int rc = 0;
-    *ret_secret = NULL;
-    if (enf_step(s->request) == ENF_PENDING)
-        return 0;
-    if (s->is_watch)
-        s->is_watch = s->pause_ms == 0 && (enf_result_of(s->request)->changed & ENF_CHANGED_SECRET) == 0;
-    else
-        rc = finish_opening(s, ret_secret, err);
-    enf_request_free(s->request);
-    s->request = NULL;
+    for (size_t i = 0; i < SOURCES_OPENINGS_MAX; i++) {
+        if (rc == 0 && all->openings[i] == NULL)
+            rc = start_opening(all, now, &all->openings[i], err);
+        ret_fds[i] = wait_for(all->openings[i]);
+    }
+    if (rc == 0)
+        rc = start_watch(all, err);
+    ret_fds[SOURCES_OPENINGS_MAX] = wait_for(all->watch);
+    for (const struct source *s = all->at; s < all->at + all->count; s++)
+        if (s->due_ms > now && s->due_ms != NOT_DUE && (*timeout_ms < 0 || s->due_ms - now < (uint64_t)*timeout_ms))
+            *timeout_ms = (int)(s->due_ms - now);
     return rc;
+}
+
+/* ---- results */
+
+/* If the watch has reported a version during the request, the source stays due unless it has got that version. */
+static void record_success(struct source *s, struct enf_secret *secret)
+{
+    s->fresh = secret;
+    s->pause_ms = 0;
+    if (s->secret == NULL)
+        s->generation = enf_secret_generation(secret);
+    if (s->generation == enf_secret_generation(secret))
+        s->due_ms = NOT_DUE;
+}
+
+static void record_failure(struct source *s, uint64_t now)
+{
+    s->pause_ms = s->pause_ms == 0 ? PAUSE_MIN_MS : 2 * s->pause_ms;
+    s->pause_ms = s->pause_ms < PAUSE_MAX_MS ? s->pause_ms : PAUSE_MAX_MS;
+    if (s->due_ms == NOT_DUE)
+        s->due_ms = now + s->pause_ms;
+}
+
+/* The request has its sources in their order. */
+static int finish_opening(struct sources *all, struct enf_request *r, struct err *err)
+{
+    const struct enf_result *result = enf_result_of(r);
+    const uint64_t now = clock_system_monotonic_ms();
+    size_t index = 0;
+    for (struct source *s = all->at; s < all->at + all->count; s++) {
+        if (s->opening != r)
+            continue;
+        const size_t group = call_group_at(r, index);
+        struct enf_secret *secret = enf_take_secret_at(r, index++);
+        s->opening = NULL;
+        if (secret != NULL) {
+            record_success(s, secret);
+        } else if (group != 0) {
+            s->group = all->group_count + group;
+            s->due_ms = 0;
+        } else {
+            record_failure(s, now);
+        }
+    }
+    all->group_count += index; /* no group of this request has a higher number */
+    if (result->code == 0)
+        return 0;
+    bool adds_id = result->denial_id[0] != '\0' && strstr(result->text, result->denial_id) == NULL;
+    return err_set(err, result->code, "%s%s%s", result->text, adds_id ? ", denial " : "",
+                   adds_id ? result->denial_id : "");
+}
+
+static void finish_watch(struct sources *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        struct source *s = &all->at[i];
+        const struct enf_result *result = enf_result_at(all->watch, i);
+        if (result->code != 0 || result->generation == s->generation)
+            continue;
+        s->generation = result->generation;
+        const bool has_it = s->opening == NULL && s->generation == enf_secret_generation(s->secret);
+        s->due_ms = has_it ? NOT_DUE : 0;
+    }
+}
+
+int sources_step(struct sources *all, struct err *err)
+{
+    if (all->watch != NULL && enf_step(all->watch) != ENF_PENDING) {
+        finish_watch(all);
+        enf_request_free(all->watch);
+        all->watch = NULL;
+    }
+    for (size_t i = 0; i < SOURCES_OPENINGS_MAX; i++) {
+        if (all->openings[i] == NULL || enf_step(all->openings[i]) == ENF_PENDING)
+            continue;
+        int rc = finish_opening(all, all->openings[i], err);
+        enf_request_free(all->openings[i]);
+        all->openings[i] = NULL;
+        return rc; /* the descriptors of the others stay readable */
+    }
+    return 0;
 }
 
 void sources_close(struct sources *all)
 {
+    for (size_t i = 0; i < SOURCES_OPENINGS_MAX; i++) {
+        enf_request_free(all->openings[i]);
+        all->openings[i] = NULL;
+    }
+    enf_request_free(all->watch);
+    all->watch = NULL;
     for (size_t i = 0; i < all->count; i++) {
-        enf_request_free(all->at[i].request);
         enf_secret_free(all->at[i].secret);
+        enf_secret_free(all->at[i].fresh);
     }
     enf_close(all->e);
     all->e = NULL;

@@ -1,28 +1,36 @@
-/* sources: the secrets of one `run`, which are opened in parallel and then watched for new versions.
+/* sources: the secrets of one `run`, which are opened together and then watched for new versions.
  *
- *   opening ──secret──► watching ──a new version──► opening again ──secret──► watching
- *      └── failure ends the run          ▲                 └──failure──► watching, for a pause that doubles
- *                                        └───────────────────────────────────┘
- */
+ * One request opens all sources that are due, so that they share a walk. If they need several walks, that request only
+ * sorts them into groups, which are then opened in parallel.
+ *
+ * At the start every source is due, and a failure ends the run. Later a source becomes due when the watch reports a new
+ * version, or after a failure, for which it pauses twice as long each time. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_RUN_SOURCES_H
 #define ENFILADE_ORCHESTRATOR_CLI_RUN_SOURCES_H
 
 #include "orchestrator/cli/walk_call.h"
+#include <poll.h>
 
-#define SOURCES_MAX 256
+#define SOURCES_MAX ENF_NAMES_MAX
+#define SOURCES_OPENINGS_MAX 64 /* requests at once, including those that wait for approvers */
+#define SOURCES_FDS (SOURCES_OPENINGS_MAX + 1)
 
 struct source {
     char name[SECRET_NAME_MAX + 1];
     struct enf_secret *secret;   /* NULL before it has been opened */
-    struct enf_request *request; /* NULL: idle */
-    bool is_watch;
-    uint64_t pause_ms; /* not 0 if the newest version could not be opened */
+    struct enf_secret *fresh;    /* a version that has just been opened, which the caller takes over; or NULL */
+    struct enf_request *opening; /* the request that is opening it, or NULL */
+    size_t group;                /* it is opened with the due sources that have the same number */
+    uint64_t generation;         /* the current one, as far as we know */
+    uint64_t due_ms;             /* when to open it, on the monotonic clock; UINT64_MAX: not now */
+    uint64_t pause_ms;           /* not 0 if the current version could not be opened */
 };
 
 struct sources { /* zeroed, it is empty */
     struct source at[SOURCES_MAX];
-    size_t count;
+    size_t count, group_count;
     struct enf *e;
+    struct enf_request *openings[SOURCES_OPENINGS_MAX], *watch; /* NULL: none */
     const struct walk_call *call;
     uint64_t wait_ms, approval_wait_ms;
     uint64_t check_ms; /* how often the servers are asked for new versions; 0 if the secrets are not watched */
@@ -33,11 +41,13 @@ struct bytes sources_value(const struct sources *all, const char *name);
 bool sources_are_open(const struct sources *all);
 /* Checks the options and reads client.yaml. It starts no walk. `call` is borrowed. */
 MUST_CHECK int sources_open(struct sources *all, const struct walk_call *call, uint64_t check_ms, struct err *err);
-/* Starts the source's next request if it needs one. *ret_fd is the descriptor to wait for, or -1. */
-MUST_CHECK int sources_prepare(struct sources *all, struct source *s, int *ret_fd, struct err *err);
-/* Call it when that descriptor is readable. *ret_secret is a version that has just been opened, which the caller takes
- * over, or NULL. Errors name the secret. After one, a source that already has a secret tries again by itself. */
-MUST_CHECK int sources_step(struct source *s, struct enf_secret **ret_secret, struct err *err);
+/* Starts the requests that are due. It fills in what to wait for, also after an error, and lowers *timeout_ms, which
+ * is as for poll, if a source becomes due earlier. */
+MUST_CHECK int sources_prepare(struct sources *all, struct pollfd ret_fds[SOURCES_FDS], int *timeout_ms,
+                               struct err *err);
+/* Call it after the wait, and then take every source's `fresh`, also after an error. Errors name the secret. After
+ * one, a source that already has a secret tries again by itself. */
+MUST_CHECK int sources_step(struct sources *all, struct err *err);
 void sources_close(struct sources *all); /* cancels the requests and wipes the secrets */
 
 #endif

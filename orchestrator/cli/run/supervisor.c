@@ -115,46 +115,100 @@ static int start_command(struct supervisor *s, struct err *err)
     return 0;
 }
 
-static void notify_command(struct supervisor *s, const struct source *source)
+/* ---- new versions */
+
+struct changes {
+    bool has_new_value;
+    size_t count; /* of the secrets that have a new version */
+    const struct source *last;
+};
+
+static void notify_command(struct supervisor *s, const struct changes *c)
 {
-    if (!job_takes_changes(&s->job, s->restarts))
+    const char *action = s->restarts ? "restarting" : "signalling";
+    if (!c->has_new_value || !job_takes_changes(&s->job, s->restarts))
         return;
-    if (!s->json)
-        fprintf(stderr, "enfilade: secret '%s' has changed (version %llu): %s the command\n", source->name,
-                (unsigned long long)enf_secret_generation(source->secret), s->restarts ? "restarting" : "signalling");
+    if (!s->json && c->count == 1)
+        fprintf(stderr, "enfilade: secret '%s' has changed (version %llu): %s the command\n", c->last->name,
+                (unsigned long long)enf_secret_generation(c->last->secret), action);
+    else if (!s->json)
+        fprintf(stderr, "enfilade: %zu secrets have changed: %s the command\n", c->count, action);
     if (s->restarts)
         job_restart(&s->job);
     else
         job_notify(&s->job, s->change_signal);
 }
 
-/* Takes over the secret. A version that cannot be used is dropped, so that it does not hold back other secrets. */
-static int take_secret(struct supervisor *s, struct source *source, struct enf_secret *secret, struct err *err)
+/* Returns how many of the sources have a fresh version. */
+static size_t swap_versions(struct source *first, size_t count)
 {
-    struct enf_secret *old = source->secret;
-    bool is_changed = false;
-    source->secret = secret;
-    int rc = s->has_values ? deliver(s, &is_changed, err) : 0;
-    bindings_wipe(&s->bindings);
-    if (rc != 0)
-        source->secret = old;
-    enf_secret_free(rc != 0 ? secret : old);
-    if (is_changed)
-        notify_command(s, source);
-    return rc;
+    size_t swapped = 0;
+    for (struct source *source = first; source < first + count; source++) {
+        struct enf_secret *fresh = source->fresh;
+        if (fresh == NULL)
+            continue;
+        source->fresh = source->secret;
+        source->secret = fresh;
+        swapped++;
+    }
+    return swapped;
 }
 
-static int step_source(struct supervisor *s, struct source *source, struct err *err)
+static void drop_fresh(struct source *source)
 {
-    struct enf_secret *secret = NULL;
+    enf_secret_free(source->fresh);
+    source->fresh = NULL;
+}
+
+/* Delivers the fresh versions of these sources in one step. After an error, they are still fresh. */
+static int take_versions(struct supervisor *s, struct source *first, size_t count, struct changes *c, struct err *err)
+{
+    bool is_changed = false;
+    if (swap_versions(first, count) == 0)
+        return 0;
+    int rc = deliver(s, &is_changed, err);
+    bindings_wipe(&s->bindings);
+    if (rc != 0) {
+        (void)swap_versions(first, count);
+        return rc;
+    }
+    c->has_new_value = c->has_new_value || is_changed;
+    for (struct source *source = first; source < first + count; source++) {
+        if (source->fresh == NULL)
+            continue;
+        drop_fresh(source);
+        c->count++;
+        c->last = source;
+    }
+    return 0;
+}
+
+/* A version that cannot be used is dropped, so that it does not hold back other secrets. */
+static void take_changes(struct supervisor *s)
+{
+    struct sources *all = &s->sources;
+    struct changes c = {.count = 0};
+    const bool has_taken_all = take_versions(s, all->at, all->count, &c, &(struct err){0}) == 0;
+    for (size_t i = 0; !has_taken_all && i < all->count; i++) {
+        struct err why = {0};
+        if (take_versions(s, &all->at[i], 1, &c, &why) != 0)
+            warn(s, &why);
+        drop_fresh(&all->at[i]);
+    }
+    notify_command(s, &c);
+}
+
+static int step_sources(struct supervisor *s, struct err *err)
+{
     struct err why = {0};
-    int rc = sources_step(source, &secret, &why);
-    if (secret != NULL)
-        rc = take_secret(s, source, secret, &why);
-    if (rc != 0 && source->secret == NULL)
-        return err_set(err, rc, "%s", why.text);
+    int rc = sources_step(&s->sources, &why);
+    if (!s->has_values) {
+        (void)swap_versions(s->sources.at, s->sources.count);
+        return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+    }
     if (rc != 0)
         warn(s, &why);
+    take_changes(s);
     return 0;
 }
 
@@ -162,24 +216,19 @@ static int step_source(struct supervisor *s, struct source *source, struct err *
 
 static int run_round(struct supervisor *s, struct err *err)
 {
-    struct pollfd fds[JOB_FDS + SOURCES_MAX], *source_fds = fds + JOB_FDS;
-    size_t count = s->sources.count;
+    struct pollfd fds[JOB_FDS + SOURCES_FDS];
+    struct err why = {0};
     int timeout_ms = job_prepare(&s->job, fds);
-    for (size_t i = 0; i < count; i++) {
-        struct err why = {0};
-        source_fds[i] = (struct pollfd){.events = POLLIN};
-        if (sources_prepare(&s->sources, &s->sources.at[i], &source_fds[i].fd, &why) == 0)
-            continue;
+    if (sources_prepare(&s->sources, fds + JOB_FDS, &timeout_ms, &why) != 0) {
         if (!s->has_values)
             return err_set(err, why.code, "%s", why.text);
-        if (timeout_ms < 0)
+        if (timeout_ms < 0 || timeout_ms > TICK_MS)
             timeout_ms = TICK_MS; /* out of memory or descriptors, which must not end the command */
     }
-    (void)poll(fds, JOB_FDS + count, timeout_ms);
+    (void)poll(fds, JOB_FDS + SOURCES_FDS, timeout_ms);
     job_step(&s->job);
-    for (size_t i = 0; i < count && s->job.state != JOB_ENDED; i++)
-        if (source_fds[i].revents != 0)
-            TRY(step_source(s, &s->sources.at[i], err));
+    if (s->job.state != JOB_ENDED)
+        TRY(step_sources(s, err));
     return s->job.state == JOB_WAITING && sources_are_open(&s->sources) ? start_command(s, err) : 0;
 }
 

@@ -6,7 +6,6 @@ from ctypes import POINTER, c_char_p, c_double, c_int, c_int64, c_size_t, c_uint
 from typing import Any
 
 SONAME = "libenfilade.so.0"
-LEAST_VERSION = 300
 
 PENDING = 1
 FOREVER = 2**64 - 1
@@ -31,7 +30,7 @@ class enf_notice(ctypes.Structure):
 class enf_result(ctypes.Structure):
     _fields_ = [("code", c_int), ("text", c_char_p), ("retry", c_int), ("retry_after_ms", c_uint64), ("stage", c_char_p),
                 ("node", c_char_p), ("denial_id", c_char_p), ("explanation", c_char_p), ("generation", c_uint64),
-                ("expires_s", c_int64), ("len", c_uint64), ("changed", c_uint)]
+                ("expires_s", c_int64), ("len", c_uint64), ("changed", c_uint), ("name", c_char_p)]
 
 
 # name: (what it returns, its arguments…)
@@ -45,6 +44,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "enf_secret_len": (c_size_t, c_void_p),
     "enf_secret_free": (None, c_void_p),
     "enf_request_unseal": (c_int, c_void_p, c_char_p, POINTER(c_void_p)),
+    "enf_request_unseal_many": (c_int, c_void_p, POINTER(c_char_p), c_size_t, POINTER(c_void_p)),
     "enf_request_watch": (c_int, c_void_p, c_char_p, POINTER(c_void_p)),
     "enf_request_sign": (c_int, c_void_p, c_char_p, c_char_p, c_size_t, POINTER(c_void_p)),
     "enf_request_sign_pss": (c_int, c_void_p, c_char_p, c_char_p, c_size_t, POINTER(c_void_p)),
@@ -65,6 +65,8 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "enf_cancel": (None, c_void_p),
     "enf_result_of": (POINTER(enf_result), c_void_p),
     "enf_take_secret": (c_void_p, c_void_p),
+    "enf_result_at": (POINTER(enf_result), c_void_p, c_size_t),
+    "enf_take_secret_at": (c_void_p, c_void_p, c_size_t),
     "enf_visit_at": (POINTER(enf_visit), c_void_p, c_size_t),
     "enf_notice_at": (POINTER(enf_notice), c_void_p, c_size_t),
     "enf_error": (c_char_p, c_void_p),
@@ -90,8 +92,8 @@ def find() -> ctypes.CDLL:
 
 def load() -> ctypes.CDLL:
     library = find()
-    if not hasattr(library, "enf_version") or library.enf_version() < LEAST_VERSION:
-        raise ImportError(f"{SONAME} is from an older release than this package: install 0.3 or later")
+    if not all(hasattr(library, name) for name in FUNCTIONS):
+        raise ImportError(f"{SONAME} is from an older release than this package: install 0.4 or later")
     for name, (returned, *arguments) in FUNCTIONS.items():
         function = getattr(library, name)
         function.restype, function.argtypes = returned, arguments

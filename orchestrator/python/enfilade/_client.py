@@ -4,14 +4,14 @@ import ctypes
 import os
 import threading
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Protocol
 
 from . import _c
 from ._c import lib, string, text
 from ._errors import check, error_of
 from ._request import Options, Request
-from ._secret import Secret
+from ._secret import Secret, Secrets
 from ._values import Changed, Key, Result
 
 
@@ -48,13 +48,15 @@ class Handle:
             names.append(text(name))
         self.names = tuple(names)  # of the secrets in client.yaml
 
-    def _start(self, request: Request, make: Callable[..., int], name: str, *more: bytes | int, output: int | File | None = None) -> None:
+    def _start(self, request: Request, make: Callable[..., int], name: str | list[str], *more: bytes | int,
+               output: int | File | None = None) -> None:
         if self._pid != os.getpid():  # a thread of the parent may have held the lock during the fork
             raise error_of(_c.ERR_USAGE, "this client belongs to the parent process: create a new one after the fork")
         with self._lock:
             if not self._free.alive:
                 raise error_of(_c.ERR_USAGE, "this client is closed")
-            check(make(self._pointer, string(name), *more, ctypes.byref(request.pointer)))
+            target = (ctypes.c_char_p * len(name))(*map(string, name)) if isinstance(name, list) else string(name)
+            check(make(self._pointer, target, *more, ctypes.byref(request.pointer)))
             if output is not None:
                 lib.enf_set_output(request.pointer, descriptor(output))
             request.start()
@@ -71,6 +73,12 @@ def sized(data: bytes | str) -> tuple[bytes, int]:
     """Returns a copy and its length. Passed on unchecked, an integer would be taken for an address."""
     copy = data.encode() if isinstance(data, str) else memoryview(data).tobytes()
     return copy, len(copy)
+
+
+def distinct(names: Iterable[str]) -> list[str]:
+    if isinstance(names, (str, bytes)):
+        raise TypeError("give a list of names, or call unseal for one")
+    return list(dict.fromkeys(names))
 
 
 def descriptor(output: int | File) -> int:
@@ -94,6 +102,14 @@ class Client(Handle):
         with Request(options) as request:
             self._start(request, lib.enf_request_unseal, name)
             return request.secret(request.finish())
+
+    def unseal_many(self, names: Iterable[str], options: Options | None = None) -> Secrets:
+        """Opens 1 to 1024 secrets, of which up to 32 share a walk. It returns all of them, or raises an Error whose `secret` names one."""
+        wanted = distinct(names)
+        with Request(options) as request:
+            self._start(request, lib.enf_request_unseal_many, wanted, len(wanted))
+            request.finish()
+            return request.secrets(wanted)
 
     def unseal_to(self, name: str, output: int | File, options: Options | None = None) -> Result:
         """Writes a secret of any length to a file, pipe or socket. After an exception, part of it may have been written."""
@@ -143,6 +159,13 @@ class AsyncClient(Handle):
         with Request(options) as request:
             self._start(request, lib.enf_request_unseal, name)
             return request.secret(await request.finish_async())
+
+    async def unseal_many(self, names: Iterable[str], options: Options | None = None) -> Secrets:
+        wanted = distinct(names)
+        with Request(options) as request:
+            self._start(request, lib.enf_request_unseal_many, wanted, len(wanted))
+            await request.finish_async()
+            return request.secrets(wanted)
 
     async def unseal_to(self, name: str, output: int | File, options: Options | None = None) -> Result:
         with Request(options) as request:

@@ -9,6 +9,7 @@ class Error(Exception):
     exit_code = 1
     retry = False  # the same request may succeed later
     retry_after = 0.0  # if so, wait this many seconds first
+    secret = ""  # the name of the secret that could not be opened
     stage = ""
     node = ""
     denial_id = ""  # for `enfilade audit explain`
@@ -51,6 +52,7 @@ def error_of(code: int, message: str) -> Error:
 def error_from(r: _c.enf_result) -> Error:
     error = error_of(r.code, text(r.text))
     error.retry, error.retry_after = bool(r.retry), r.retry_after_ms / 1000
+    error.secret = text(r.name)
     error.stage, error.node, error.denial_id = text(r.stage), text(r.node), text(r.denial_id)
     return error
 

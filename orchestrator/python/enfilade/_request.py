@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from . import _c
 from ._c import lib, string
 from ._errors import error_from
-from ._secret import Secret
+from ._secret import Secret, Secrets
 from ._values import Notice, Result, Visit, notice_from, result_from, visit_from
 
 
@@ -137,6 +137,10 @@ class Request:
 
     def secret(self, result: Result) -> Secret:
         return Secret(lib.enf_take_secret(self.pointer), result)
+
+    def secrets(self, names: Sequence[str]) -> Secrets:
+        return Secrets({name: Secret(lib.enf_take_secret_at(self.pointer, i), result_from(lib.enf_result_at(self.pointer, i).contents))
+                        for i, name in enumerate(names)})
 
     def public(self, result: Result) -> bytes:
         with self.secret(result) as secret:

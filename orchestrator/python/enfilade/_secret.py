@@ -42,3 +42,17 @@ class Secret:
 
     def __reduce__(self) -> NoReturn:
         raise TypeError("a Secret cannot be copied or pickled")
+
+
+class Secrets(dict[str, Secret]):
+    """Secrets by name. close(), or the end of a `with` block, wipes them all."""
+
+    def close(self) -> None:
+        for secret in self.values():
+            secret.close()
+
+    def __enter__(self) -> "Secrets":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

@@ -82,7 +82,7 @@ class Python(installation.Installed):
     def test_it_mirrors_the_header(self):
         def compiler_agrees(structs):
             claims = [f"ENF_{name} == {value}{'u' * (value > 2**62)}" for name, value in vars(enfilade._c).items()
-                      if name.isupper() and type(value) is int and name != "LEAST_VERSION"]
+                      if name.isupper() and type(value) is int]
             claims += [f"ENF_{one.name} == {one.value}" for one in enfilade.Severity]
             claims += [f"ENF_CHANGED_{one.name} == {one.value}" for one in enfilade.Changed]
             claims += [f"ENF_KEY_{one.name} == {one.value}" for one in enfilade.Key]
@@ -106,6 +106,17 @@ class Python(installation.Installed):
             self.assertGreater(secret.result.expires.timestamp(), time.time())
         self.assertEqual([(v.stage, v.stage_number) for v in visits if v.result == "ok"], [("gate", 1), ("final", 2)])
         self.assertTrue(visits[-1].receipt.startswith("c2sp.org/tlog-proof") and visits[-1].entry and visits[-1].link_body)
+
+    def test_several_secrets(self):
+        async def with_asyncio(names):
+            async with enfilade.AsyncClient(self.w.config()) as client:
+                return await client.unseal_many(names)
+        for secrets in (self.client.unseal_many(["unlock", "unlock"]), asyncio.run(with_asyncio(iter(["unlock"])))):
+            with secrets:
+                view = secrets["unlock"].data
+                self.assertEqual((list(secrets), view, secrets["unlock"].result.length), (["unlock"], SECRET, 11))
+            self.assertEqual(view, bytes(11))
+        self.assertRaises(TypeError, self.client.unseal_many, "unlock")
 
     def test_a_notice(self):
         notices = []

@@ -15,6 +15,7 @@ enf_test(library.quick PYTHON embedded_test.py ARGS Requests Changes.test_nothin
 if(LONG)
   enf_test(library.soak PYTHON soak_test.py ARGS 3600 TIMEOUT 4200 ENV ${env})
 endif()
+enf_test(library.many PYTHON many_test.py TIMEOUT 300 ENV ${LIBRARY})
 enf_test(library.old_image PYTHON old_image_test.py TIMEOUT 180 ENV ${LIBRARY} ${SHIFT})
 enf_test(integration.embed PYTHON embed_test.py TIMEOUT 360 ENV ${LIBRARY})
 enf_test(integration.deadline PYTHON deadline_test.py TIMEOUT 360 ENV ${LIBRARY} ${SHIFT})

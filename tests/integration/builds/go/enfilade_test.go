@@ -304,3 +304,24 @@ func TestANewGenerationIsAnnounced(t *testing.T) { // the last one: it changes t
 		t.Fatal(changed, err)
 	}
 }
+
+func TestSeveralSecrets(t *testing.T) {
+	client := open(t, "KEYS") // the name of a key opens to its public key
+	secrets, err := client.UnsealMany(background, []string{"sign", "unlock", "sign"}, patiently)
+	if err != nil || len(secrets) != 2 || secrets["sign"].Length != 91 {
+		t.Fatal(secrets, err)
+	}
+	got := ""
+	read := func(data []byte) error { got = string(data); return nil }
+	if err := secrets["unlock"].Use(read); err != nil || got != plain {
+		t.Errorf("opened %q, %v", got, err)
+	}
+	secrets.Close()
+	is(t, secrets["unlock"].Use(read), enfilade.ErrUsage)
+	_, err = client.UnsealMany(background, []string{"unlock", "unknown"})
+	if failure := is(t, err, enfilade.ErrUsage); failure.Secret != "unknown" {
+		t.Errorf("%v is about %q", err, failure.Secret)
+	}
+	_, err = client.UnsealMany(background, nil)
+	is(t, err, enfilade.ErrUsage)
+}
