@@ -18,6 +18,8 @@ enf_test(bench.day COMMAND day_bench ARGS 1 LABELS bench ENV TMPDIR=/dev/shm)
 enf_test(bench.table PYTHON table_test.py LABELS bench quick)
 enf_test(bench.counts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lab/run ARGS --only counts --check LABELS bench TIMEOUT 600 ENV TMPDIR=/dev/shm
          PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(bench.many COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lab/run ARGS --only many --check LABELS bench TIMEOUT 600 ENV TMPDIR=/dev/shm
+         PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(bench.links PYTHON lab/links_test.py LABELS bench PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(bench.scenario PYTHON scenario ARGS --form small LABELS bench)
 enf_test(bench.guests PYTHON guests_bench.py ARGS --visits 10 --rounds 1 LABELS bench ENV ${TEST_BIN} ${SHIFT})
@@ -29,8 +31,8 @@ enf_test(bench.repair PYTHON repair_bench.py ARGS --envelopes $<IF:$<BOOL:${LONG
 if(LONG)
   enf_test(bench.runs PYTHON confirm_bench ARGS --nodes 4 --rates 5 --seconds 2 --walks 1 --faults dead,slow --fault-rate 5
            LABELS bench integration TIMEOUT 900)
-  enf_test(bench.lab COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lab/run ARGS --only distances hsms quotes crowd --rounds 1 --workloads 5
-           LABELS bench TIMEOUT 1200 PROPERTIES SKIP_RETURN_CODE 77)
+  enf_test(bench.lab COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lab/run ARGS --only distances hsms quotes crowd many-times --small --rounds 1
+           --workloads 5 LABELS bench TIMEOUT 1200 PROPERTIES SKIP_RETURN_CODE 77)
   foreach(subject opens visits replication devices envelopes publishing ledgers concurrency)
     enf_test(bench.small.${subject} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run LABELS bench PROPERTIES RESOURCE_LOCK packages
              ARGS --only ${subject} --form small --rounds 1 --bin ${CMAKE_BINARY_DIR}/bin --results ${CMAKE_CURRENT_BINARY_DIR}/small)

@@ -257,7 +257,9 @@ def chain_with(text, nodes):
 
 
 def level_option(level):
-    """For `network init`. Releases before 0.3 lack the option, and start at the lowest level."""
+    """For `network init`. Releases before 0.3 lack the option, and start at the lowest level. None is the highest level."""
+    if level is None:
+        return []
     return ["--level", str(level)] if "--level" in execute([BIN / "enfilade", "network", "init", "--help"], os.environ).out else []
 
 

@@ -29,6 +29,7 @@ def round_trips(steps, walk, out, name):
     packets = steps.one_way_trips(walk)
     out.trace(name, map(describe_packets, packets))
     out.figure(name, math.ceil(len(packets) / 2))
+    return out.figures[name]
 
 
 def of_running_program(lab, steps, out):

@@ -39,28 +39,30 @@ def has_level_3():
     return bool(world.level_option(3))
 
 
-def rules(has_tpm):
+def rules(stages, has_tpm):
     factors = [testnet.ENROLLED] + [testnet.pcr(14, "00" * 32)] * has_tpm
     network = f'{{network: {{cidrs: ["{links.SUBNET}.0/24"]}}}}'
     return testnet.stages(*(testnet.stage(name, testnet.all_of(*factors, *[network] * (name == "gate")), need, "confirmed")
-                            for name, need, _ in STAGES))
+                            for name, need, _ in stages))
 
 
 class Lab:
-    """A network of the programs in world.BIN, at their highest level. Its nodes are not running yet. Only one Lab can exist at a time.
+    """A network of the programs in world.BIN, at level 3, or with level=None at their highest. Its nodes are not running yet. Only one Lab can exist at a time.
 
     profile     the PKCS#11 profile of the metered tokens
     tpm         whether each stage demands a quote
     workloads   the number of the workloads' addresses. Beyond DEVICES_MAX, they share devices.
     policy      further lines for the policy
+    stages      like STAGES. The network has the nodes that they name, from n1 on.
     """
 
-    def __init__(self, profile, tpm=False, workloads=1, policy=""):
+    def __init__(self, profile, tpm=False, workloads=1, policy="", stages=STAGES, level=3, limits=None):
+        node_count = sum(len(members) for _, _, members in stages)
         with contextlib.ExitStack() as self.cleanups:
             self.w = self.cleanups.enter_context(testnet.Network(
-                "lab", 7, entries={node: {"region": region, "operator": region} for node, region in REGION.items()}, subnet=links.SUBNET,
-                rules=policy + rules(tpm), sealed_to=[f"{name}:{need}:{','.join(members)}" for name, need, members in STAGES],
-                devices=[f"d{i}" for i in range(min(workloads, DEVICES_MAX))], tpm=tpm, level=3, init=False))
+                "lab", node_count, entries={node: {"region": region, "operator": region} for node, region in REGION.items()}, subnet=links.SUBNET,
+                rules=policy + rules(stages, tpm), sealed_to=[f"{name}:{need}:{','.join(members)}" for name, need, members in stages],
+                devices=[f"d{i}" for i in range(min(workloads, DEVICES_MAX))], tpm=tpm, level=level, limits=limits, init=False))
             self.addresses = [f"{links.SUBNET}.{FIRST_WORKLOAD + i}" for i in range(workloads)]
             hosts = {node: [self.w.address(node)] for node in self.w.entries} | {links.WORKLOAD: self.addresses}
             self.links = self.cleanups.enter_context(contextlib.closing(links.Links(hosts)))
@@ -92,7 +94,7 @@ class Lab:
         if errors:
             raise Failed(f"{len(errors)} nodes do not start", errors[0])
         world.until(lambda: all(map(self.has_caught_up, self.w.entries)), 30, "all nodes have copied the documents of the others")
-        copies.settle(self.w)
+        copies.settle(self.w, self.w.nodes)
 
     def has_caught_up(self, node):
         log = self.w.log(node)

@@ -9,6 +9,8 @@ The network has seven nodes in three stages, and each host is a network namespac
   hsms       the time of a walk when each PKCS#11 call is slow
   quotes     the time of a walk when each quote is slow
   crowd      many workloads at once, with all keys in models of a YubiHSM 2
+  many       the counts of `enfilade run` with 30 secrets, in a network of three nodes and two stages
+  many-times its time with slow quotes and slow HSMs, and its memory
 
 The times of HSMs and quotes are models. Take times on an idle machine. ENFILADE_BIN names the programs (default: build/gcc/bin), which
 must be those of a build with tests. Progress goes to stderr.
@@ -17,25 +19,31 @@ Exit codes: 0 measured, 1 a walk of this build failed or --check found a count a
 import argparse
 import os
 import pathlib
+import re
 import sys
 
 import counts
 import crowd_of_workloads
 import lab as labs
+import many_secrets
 import netns
+import releases
 import results
 import seven_tangs
 import times
 import world
 
-GROUPS = {"counts": counts.measure, "distances": times.distances, "hsms": times.hsms, "quotes": times.quotes, "crowd": crowd_of_workloads.measure}
+GROUPS = {"counts": counts.measure, "distances": times.distances, "hsms": times.hsms, "quotes": times.quotes, "crowd": crowd_of_workloads.measure,
+          "many": many_secrets.measure_counts, "many-times": many_secrets.measure_times}
+EXACT = {"counts", "many"}
 HELPERS = [world.PROGRAMS / "warm_walks", *(world.SHIMS / f"lib{name}.so" for name in ("pkcs11_meter", "pkcs11_quirks", "stop_clock"))]
 
 
 def parse_options():
     parser = argparse.ArgumentParser("tests/bench/lab/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", choices=[*GROUPS, "clevis"], default=[*GROUPS, "clevis"], metavar="GROUP", help="measure these alone")
-    parser.add_argument("--earlier", type=pathlib.Path, metavar="BIN", help="also measure the programs of another release, in this directory")
+    parser.add_argument("--earlier", metavar="BIN", help="also measure another release: the directory of its programs, or a commit to build")
+    parser.add_argument("--small", action="store_true", help="leave out the 300 secrets of many-times")
     parser.add_argument("--rounds", type=int, default=3, metavar="N", help="a time is the median of so many walks (default: 3)")
     parser.add_argument("--workloads", type=int, default=30, metavar="N", help="the size of the crowd (default: 30)")
     parser.add_argument("--profile", type=int, choices=(1, 2, 3, 4), help="the tokens' profile (default: 2, and 4 for the crowd)")
@@ -45,8 +53,11 @@ def parse_options():
     options = parser.parse_args()
     if options.rounds < 1 or not 1 <= options.workloads <= labs.WORKLOADS_MAX:
         parser.error(f"--rounds must be at least 1, and --workloads from 1 to {labs.WORKLOADS_MAX}")
-    if options.check and ("counts" not in options.only or options.profile not in (None, counts.PROFILE)):
-        parser.error(f"--check needs the group counts, in profile {counts.PROFILE}")
+    if options.check and (not EXACT & set(options.only) or options.profile not in (None, counts.PROFILE)):
+        parser.error(f"--check needs the group counts or many, in profile {counts.PROFILE}")
+    if options.earlier:
+        is_commit = re.fullmatch("[0-9a-f]{7,40}", options.earlier)
+        options.earlier = releases.programs(options.earlier) if is_commit else pathlib.Path(options.earlier)
     if options.earlier and not (options.earlier / "enfilade-node").exists():
         parser.error(f"there is no enfilade-node in {options.earlier}: --earlier names the bin directory of a build")
     for path in (world.BIN / "enfilade-node", *HELPERS):
@@ -67,11 +78,11 @@ def column_of(title, groups, options):
     return column
 
 
-def check(column):
-    for name in column.over_limit():
+def check(column, groups):
+    for name in column.over_limit(groups):
         row = results.ROWS[name]
         results.say(f"{column.traces.get(name, '')}lab: {row.what}: {column.figures.get(name, 'not measured')}, but the limit is {row.limit}")
-    return not column.over_limit()
+    return not column.over_limit(groups)
 
 
 def main():
@@ -86,7 +97,7 @@ def main():
     if "clevis" in options.only:
         columns.append(column_of(results.CLEVIS, {"clevis": seven_tangs.measure}, options))
     sys.stdout.write(results.as_json(columns) if options.json else results.table(columns))
-    return 0 if (not options.check or check(columns[0])) and not columns[0].errors else 1
+    return 0 if (not options.check or check(columns[0], options.only)) and not columns[0].errors else 1
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ class Row(NamedTuple):
     what: str
     unit: str = ""
     limit: int | None = None  # of an exact count, which --check enforces
+    group: str = "counts"  # that must measure it, if it has a limit
 
 
 ROWS = {
@@ -40,6 +41,21 @@ ROWS = {
     "crowd.grants": Row(f"the crowd: grants ({labs.VISITS} are needed for each walk)"),
     "crowd.checkpoints": Row("the crowd: signed checkpoints"),
     "crowd.cosignatures": Row("the crowd: cosignatures"),
+    "many.quotes": Row("run with 30 secrets: quotes", limit=2, group="many"),
+    "many.visits": Row("run with 30 secrets: visits", limit=2, group="many"),
+    "many.trips.one": Row("run with 1 secret: round trips in sequence"),
+    "many.trips": Row("run with 30 secrets: round trips in sequence"),
+    "many.trips.more": Row("run with 30 secrets: round trips beyond those for 1", limit=1, group="many"),
+    "many.calls": Row("run with 30 secrets: PKCS#11 calls at the busiest member", limit=250, group="many"),
+    "many.quote.1": Row("run with 1 secret at 1 s a quote", "s"),
+    "many.quote.30": Row("run with 30 secrets at 1 s a quote", "s"),
+    "many.quote.ratio": Row("the second time over the first (the target is 1.5)"),
+    "many.hsm.1": Row("run with 1 secret at 35 ms a PKCS#11 call", "s"),
+    "many.hsm.30": Row("run with 30 secrets at 35 ms a PKCS#11 call", "s"),
+    "many.hsm.300": Row("run with 300 secrets at 35 ms a PKCS#11 call", "s"),
+    "many.memory.1": Row("run with 1 secret: peak resident memory", "MiB"),
+    "many.memory.30": Row("run with 30 secrets: peak resident memory", "MiB"),
+    "many.memory.300": Row("run with 300 secrets: peak resident memory", "MiB"),
 }
 
 
@@ -77,10 +93,10 @@ class Column:
             self.fail(error)
             self.figures[name] = error.args[0]
 
-    def over_limit(self):
+    def over_limit(self, groups):
         """A count that could not be measured is among them."""
         numbers = {name: value for name, value in self.figures.items() if not isinstance(value, str)}
-        return [name for name, row in ROWS.items() if row.limit is not None and numbers.get(name, float("inf")) > row.limit]
+        return [name for name, row in ROWS.items() if row.limit is not None and row.group in groups and numbers.get(name, float("inf")) > row.limit]
 
 
 def measured(columns):
@@ -95,6 +111,7 @@ def table(columns):
 
 def as_json(columns):
     keys = {THIS: "value", EARLIER: "earlier", CLEVIS: "clevis"}
-    figures = [{"figure": name, **row._asdict(), **{keys[column.title]: column.figures.get(name) for column in columns}}
+    figures = [{"figure": name, "what": row.what, "unit": row.unit, "limit": row.limit,
+                **{keys[column.title]: column.figures.get(name) for column in columns}}
                for name, row in measured(columns).items()]
     return json.dumps({"figures": figures, "errors": {keys[column.title]: column.errors for column in columns}}, indent=1) + "\n"
