@@ -199,7 +199,7 @@ static int finish_opening(struct sources *all, struct enf_request *r, struct err
             record_failure(s, now);
         }
     }
-    all->group_count += index; /* no group of this request has a higher number */
+    all->group_count += index + 1; /* no group of this request has a higher number */
     if (result->code == 0)
         return 0;
     bool adds_id = result->denial_id[0] != '\0' && strstr(result->text, result->denial_id) == NULL;

@@ -12,6 +12,7 @@ import unittest
 import testnet
 import world
 from connected import Connected
+from secret_sets import SecretSets
 from world import BIN, LONG_S, read_line, until
 
 COUNT = 33  # one more than a walk holds
@@ -78,7 +79,7 @@ class Library(Case):
         return 0, values
 
     def test_32_secrets_share_a_walk(self):
-        for names, walks in ((NAMES[:32], 1), (NAMES[::-1], 2), (["app/1", "app/2", "app/1"], 1)):
+        for names, walks in ((NAMES[:32], 1), (NAMES[::-1], 2), (["app/1", "app/2", "app/1"], 2)):
             with self.subTest(len(names)), self.takes_walks(walks):
                 self.assertEqual(self.unseal_many(names), (0, names))
 
@@ -158,6 +159,19 @@ class Run(Case):
         self.assertEqual(read_line(process, 20), "newer new old")
         while "secret 'app/moved'" not in (line := read_line(process, 20, errors=True)):
             self.assertNotEqual(line, "", "it never names the refused secret")
+
+
+class Hundreds(unittest.TestCase):
+    def test_run_sorts_300_secrets_of_two_policies_into_ten_walks(self):
+        sets, names = SecretSets("hundreds"), [f"shop/{i}" for i in range(300)]
+        self.addCleanup(sets.w.close)
+        for policy, part in (("plain", names[::2]), ("second", names[1::2])):
+            for first in range(0, len(part), 30):
+                sets.publish(*(sets.seal(name, policy=policy) for name in part[first:first + 30]))
+        done = sets.w.run("run", "--config", sets.w.config(), *(f"--env=V{i}={name}" for i, name in enumerate(names)),
+                          "--", "printenv", *(f"V{i}" for i in range(300)), config=None)
+        self.assertEqual(done.out.splitlines(), [f"{name} 1" for name in names])
+        self.assertEqual(sets.w.status()["n3"]["counters"]["releases"], 10)
 
 
 class Agent(Case):
