@@ -60,7 +60,8 @@ class Lab:
         node_count = sum(len(members) for _, _, members in stages)
         with contextlib.ExitStack() as self.cleanups:
             self.w = self.cleanups.enter_context(testnet.Network(
-                "lab", node_count, entries={node: {"region": region, "operator": region} for node, region in REGION.items()}, subnet=links.SUBNET,
+                "lab", node_count, subnet=links.SUBNET,
+                entries={node: {"region": region, "operator": region} for node, region in REGION.items()},
                 rules=policy + rules(stages, tpm), sealed_to=[f"{name}:{need}:{','.join(members)}" for name, need, members in stages],
                 devices=[f"d{i}" for i in range(min(workloads, DEVICES_MAX))], tpm=tpm, level=level, limits=limits, init=False))
             self.addresses = [f"{links.SUBNET}.{FIRST_WORKLOAD + i}" for i in range(workloads)]

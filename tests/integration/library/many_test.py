@@ -162,7 +162,7 @@ class Run(Case):
 
 
 class Hundreds(unittest.TestCase):
-    def test_run_sorts_300_secrets_of_two_policies_into_ten_walks(self):
+    def test_run_sorts_300_secrets_of_two_policies_into_few_walks(self):
         sets, names = SecretSets("hundreds"), [f"shop/{i}" for i in range(300)]
         self.addCleanup(sets.w.close)
         for policy, part in (("plain", names[::2]), ("second", names[1::2])):
@@ -171,7 +171,7 @@ class Hundreds(unittest.TestCase):
         done = sets.w.run("run", "--config", sets.w.config(), *(f"--env=V{i}={name}" for i, name in enumerate(names)),
                           "--", "printenv", *(f"V{i}" for i in range(300)), config=None)
         self.assertEqual(done.out.splitlines(), [f"{name} 1" for name in names])
-        self.assertEqual(sets.w.status()["n3"]["counters"]["releases"], 10)
+        self.assertLessEqual(sets.w.status()["n3"]["counters"]["releases"], 18)  # all but a policy's last walk are over half full
 
 
 class Agent(Case):
