@@ -104,7 +104,7 @@ static void on_message(void *arg, struct message *m)
         if (m->type == MESSAGE_BUSY)
             f->retry_after_ms = m->busy.retry_after_ms < FETCH_ANSWER_MS ? m->busy.retry_after_ms : FETCH_ANSWER_MS;
         err_set(&err, code, "the configuration server refused: %s",
-                code == ERR_REVOKED ? "the device is revoked"
+                code == ERR_REVOKED ? "the workload is revoked"
                 : code == ERR_TLS
                     ? "our certificate is self-signed, and none of the node's current policies admits guests "
                       "(enrol this workload, and name its `device` in client.yaml)"

@@ -275,7 +275,10 @@ class Alone(unittest.TestCase):
         until(lambda: w.on("pay-1", "secret", "get", "pay/card", code=None).code == 3, 10, "pay-1 is refused")
         for lift in (("--lift-halt", "policy/paula"), ("--lift-revocation", "pay-1"),
                      ("--lift-withdrawal", "pay/card", "--lift-withdrawal", "shop/db")):
-            w.sign("carol", change=json.loads(w.on("bob", "plan", *lift, "--sign", "--json").out)["id"])
+            change = json.loads(w.on("bob", "plan", *lift, "--sign", "--json").out)["id"]
+            if lift[0] == "--lift-halt":
+                self.assertIn("with 1 revocation, 0 halts", " ".join(w.on("carol", "change", "show", change).out.split()))
+            w.sign("carol", change=change)
         w.wait_until_it_opens("paula")
         until(lambda: w.on("pay-1", "secret", "get", "pay/card", "--version", 1, code=None).out == "an older value", 10, "version 1 opens")
 

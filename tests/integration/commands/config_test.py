@@ -176,6 +176,13 @@ class ConfigTest(unittest.TestCase):
     def test_1_node_yaml_checked(self):
         self.check_table(NODE, self.n1 / "node.yaml", lambda file: self.node(file, "check"))
 
+    def test_1_localhost_is_a_listen_address(self):
+        file = self.n1 / "case.yaml"
+        text = re.sub(r"(?m)^(gossip_|metrics_)?listen: .*\n", "", (self.n1 / "node.yaml").read_text())
+        file.write_text(text + 'listen: ["localhost:7600"]\ngossip_listen: localhost:7700\nmetrics_listen: localhost:7800\n')
+        done = world.execute(self.node(file, "check"), self.w.env)
+        self.assertEqual(done.code, 0, done.err)
+
     def test_1_a_servers_key_that_is_anothers(self):
         original = self.w.net / "nodes/c1/node.yaml"
         file = original.with_name("case.yaml")
