@@ -27,29 +27,39 @@ static int prepare_status(const struct shelf *s, const struct document *root, co
     return 0;
 }
 
-static int prepare_secret(const struct shelf *s, const struct caller *who, const struct msg_reserve *m,
-                          struct reservation *r)
+static int add_secret(const struct shelf *s, const uint8_t id[ENVELOPE_ID_LEN], struct reservation *r)
 {
+    struct reservation_secret *secret = &r->secrets[r->secret_count++];
     uint64_t least = 0;
-    if (m->owner.len != sizeof(r->key) || m->id.len != sizeof(r->id))
+    memcpy(secret->id, id, sizeof(secret->id));
+    TRY(revoked_least_generation(shelf_last_status(s), r->key, id, &least, NULL));
+    const struct document *newest = shelf_find_envelope(s, r->key, id);
+    const struct document *record = shelf_find_record(s, r->key, id);
+    secret->held = least > 0 ? least - 1 : 0;
+    if (record != NULL && record->version > secret->held)
+        secret->held = record->version;
+    if (newest != NULL && newest->version > secret->held)
+        secret->held = newest->version;
+    if (restore_floor(s) > secret->held)
+        secret->held = restore_floor(s);
+    return 0;
+}
+
+static int prepare_secrets(const struct shelf *s, const struct caller *who, const struct msg_reserve *m,
+                           struct reservation *r)
+{
+    if (m->owner.len != sizeof(r->key) || m->id.len != ENVELOPE_ID_LEN || m->more_ids.len % ENVELOPE_ID_LEN != 0 ||
+        m->more_ids.len / ENVELOPE_ID_LEN >= RESERVE_IDS_MAX)
         return ERR_FORMAT;
     if ((who->rights & LOGIN_OWNER) == 0 || !bytes_equal(m->owner, BYTES_OF(who->key)))
         return ERR_IDENTITY;
     r->kind = RESERVATION_SECRET;
     memcpy(r->key, m->owner.p, sizeof(r->key));
-    memcpy(r->id, m->id.p, sizeof(r->id));
-    TRY(revoked_least_generation(shelf_last_status(s), r->key, r->id, &least, NULL));
-    const struct document *newest = shelf_find_envelope(s, r->key, r->id);
-    const struct document *record = shelf_find_record(s, r->key, r->id);
     r->fence.records_below = m->fence >= RESERVE_FENCE_RECORDS ? m->version : 0;
     r->fence.values_below = m->fence >= RESERVE_FENCE_VALUES ? m->version : 0;
-    r->held = least > 0 ? least - 1 : 0;
-    if (record != NULL && record->version > r->held)
-        r->held = record->version;
-    if (newest != NULL && newest->version > r->held)
-        r->held = newest->version;
-    if (restore_floor(s) > r->held)
-        r->held = restore_floor(s);
+    TRY(add_secret(s, m->id.p, r));
+    for (size_t at = 0; at < m->more_ids.len; at += ENVELOPE_ID_LEN)
+        TRY(add_secret(s, m->more_ids.p + at, r));
     return 0;
 }
 
@@ -66,7 +76,8 @@ int reservation_prepare(const struct shelf *s, const struct caller *who, const s
     if (root == NULL || m->root_version < root->version || (roster != NULL && m->roster_version < roster->version))
         return ERR_DOCUMENTS;
     sha256(m->attempt, r.attempt);
-    TRY(m->owner.len == 0 && m->id.len == 0 ? prepare_status(s, root, who, m, &r) : prepare_secret(s, who, m, &r));
+    const bool is_of_status = m->owner.len == 0 && m->id.len == 0 && m->more_ids.len == 0;
+    TRY(is_of_status ? prepare_status(s, root, who, m, &r) : prepare_secrets(s, who, m, &r));
     *ret = r;
     return 0;
 }
@@ -169,15 +180,17 @@ uint64_t reservation_most_secrets(struct store_txn *t)
     return most;
 }
 
-int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t *ret_highest, struct err *err)
+/* `secret` is NULL for the status. */
+static int grant(struct store_txn *t, const struct reservation *r, const struct reservation_secret *secret,
+                 uint64_t *ret_highest, struct err *err)
 {
-    bool is_secret = r->kind == RESERVATION_SECRET;
+    const bool is_secret = secret != NULL;
     uint8_t key_bytes[ROW_KEY_MAX], value[ROW_LEN];
-    struct bytes key = is_secret ? row_key('e', r->key, r->id, key_bytes) : row_key('s', r->key, NULL, key_bytes);
-    uint64_t others = r->held;
+    struct bytes key = is_secret ? row_key('e', r->key, secret->id, key_bytes) : row_key('s', r->key, NULL, key_bytes);
+    uint64_t others = is_secret ? secret->held : r->held;
     struct row own;
     TRY(read_row(t, key, &own));
-    TRY(is_secret ? stored_numbers(t, r->key, r->id, &others) : status_numbers(t, r, &others));
+    TRY(is_secret ? stored_numbers(t, r->key, secret->id, &others) : status_numbers(t, r, &others));
     if (r->kind == RESERVATION_NEXT_ROOT && own.version > r->held + RESERVATION_NEXT_ROOT_WINDOW)
         own.version = 0; /* it dates from before a new root reset the numbers */
 
@@ -186,7 +199,7 @@ int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t
     if (r->version <= (is_repeated ? others : *ret_highest))
         return ERR_STALE;
     if (is_repeated)
-        return is_secret ? fence_raise(t, r->key, r->id, r->fence, err) : 0;
+        return is_secret ? fence_raise(t, r->key, secret->id, r->fence, err) : 0;
     if (r->kind == RESERVATION_NEXT_ROOT && r->version > r->held + RESERVATION_NEXT_ROOT_WINDOW)
         return ERR_FULL;
     if (is_secret && own.version == 0)
@@ -195,7 +208,16 @@ int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t
     memcpy(value + 8, r->attempt, HASH_LEN);
     TRY(store_put(t, STORE_RESERVATIONS, key, BYTES_OF(value), false, err));
     *ret_highest = r->version;
-    return is_secret ? fence_raise(t, r->key, r->id, r->fence, err) : 0;
+    return is_secret ? fence_raise(t, r->key, secret->id, r->fence, err) : 0;
+}
+
+int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t *ret_highest, struct err *err)
+{
+    if (r->kind != RESERVATION_SECRET)
+        return grant(t, r, NULL, ret_highest, err);
+    for (size_t i = 0; i < r->secret_count; i++)
+        TRY(grant(t, r, &r->secrets[i], ret_highest, err));
+    return 0;
 }
 
 /* ---- copying */

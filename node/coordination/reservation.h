@@ -23,14 +23,20 @@
 
 enum reservation_kind { RESERVATION_STATUS, RESERVATION_NEXT_ROOT, RESERVATION_SECRET };
 
+struct reservation_secret {
+    uint8_t id[ENVELOPE_ID_LEN];
+    uint64_t held; /* the highest version that the documents in memory show to be used */
+};
+
 struct reservation {
     enum reservation_kind kind;
     uint8_t key[ED25519_PUBLIC_LEN]; /* the status key or the owner; zero for the next root */
-    uint8_t id[ENVELOPE_ID_LEN];
+    struct reservation_secret secrets[RESERVE_IDS_MAX];
+    size_t secret_count;
     uint8_t attempt[HASH_LEN];
     uint64_t version;
     struct fence fence;
-    uint64_t held; /* the highest version that the documents in memory show to be used */
+    uint64_t held; /* the version of the status */
     uint8_t status_keys[RESERVATION_STATUS_KEYS_MAX][ED25519_PUBLIC_LEN];
     size_t status_key_count;
 };
@@ -39,8 +45,9 @@ struct reservation {
  * right), ERR_DOCUMENTS (the caller's root or roster is older than this node's). */
 MUST_CHECK int reservation_prepare(const struct shelf *s, const struct caller *who, const struct msg_reserve *m,
                                    struct reservation *ret);
-/* Records it in a write transaction. *ret_highest is the highest number that is taken, also after ERR_STALE (this
- * number is not above it). Other errors: ERR_FULL (too many secrets, or beyond the window), ERR_STORAGE. */
+/* Records it in a write transaction, which the caller must abort after an error. *ret_highest is the highest number
+ * that is taken, also after ERR_STALE (this number is not above it). Other errors: ERR_FULL (too many secrets, or
+ * beyond the window), ERR_STORAGE. */
 MUST_CHECK int reservation_grant(struct store_txn *t, const struct reservation *r, uint64_t *ret_highest,
                                  struct err *err);
 /* Returns the highest number of secrets for which one owner has ever reserved a version. */

@@ -1,5 +1,6 @@
 /* envelope_store: maintains the envelopes' rows and their indexes. */
 #include "node/documents/envelope_store.h"
+#include "common/documents/secret_name.h"
 #include "node/documents/envelope_layout.h"
 #include "node/documents/late_arrivals.h"
 #include "node/documents/secret_index.h"
@@ -271,12 +272,13 @@ int envelope_store_owned(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC
 
 /* ---- writing */
 
-/* An older release changes the total size without changing this mark. */
+/* Release 0.2 changes the total size without changing this mark. Release 0.3 writes it without its last byte. */
 static bool is_feed_complete(struct store_txn *t)
 {
     struct cursor mark = {BYTES_NONE};
     uint64_t all = 0, indexed = 0;
-    if (store_get(t, STORE_FEED, bytes_str(INDEXED_KEY), &mark.left) == 0 && cursor_u64be(&mark, &indexed) != 0)
+    if (store_get(t, STORE_FEED, bytes_str(INDEXED_KEY), &mark.left) == 0 &&
+        (cursor_u64be(&mark, &indexed) != 0 || mark.left.len == 0))
         return false;
     return envelope_store_bytes(t, NULL, &all) == 0 && all == indexed;
 }
@@ -284,7 +286,7 @@ static bool is_feed_complete(struct store_txn *t)
 static int mark_feed_complete(struct store_txn *t, struct err *err)
 {
     uint64_t all = 0;
-    uint8_t value[8];
+    uint8_t value[9] = {[8] = 1};
     TRY(envelope_store_bytes(t, NULL, &all));
     u64be_put(all, value);
     return store_put(t, STORE_FEED, bytes_str(INDEXED_KEY), BYTES_OF(value), false, err);
@@ -318,9 +320,25 @@ static struct feed_row row_of(const struct envelope_record *c)
     return row;
 }
 
+/* Finds the name without parsing the envelope, which would slow down the indexing of a large store. */
+static void find_name(struct store_txn *t, const struct envelope_record *c, char ret[SECRET_NAME_MAX + 1])
+{
+    const size_t label_len = strlen(SECRET_NAME_LINE);
+    struct cursor note = {BYTES_NONE};
+    struct bytes line;
+    memset(ret, 0, SECRET_NAME_MAX + 1);
+    (void)!envelope_store_note(t, c->hash, &note.left);
+    while (ret[0] == '\0' && note.left.len > 0 && cursor_line(&note, &line) == 0 && line.len > 0)
+        if (starts_with(line, SECRET_NAME_LINE) && line.len - label_len <= SECRET_NAME_MAX)
+            memcpy(ret, line.p + label_len, line.len - label_len);
+}
+
 static int list_record(struct store_txn *t, const struct envelope_record *c, struct err *err)
 {
-    struct feed_row row;
+    struct feed_row row = row_of(c);
+    char name[SECRET_NAME_MAX + 1];
+    find_name(t, c, name);
+    TRY(secret_index_put_name(t, &row, bytes_str(name), err));
     int rc = feed_store_find(t, c->hash, &row);
     if (rc != ERR_NOT_FOUND)
         return rc;
@@ -376,9 +394,12 @@ static int delete_record(struct store_txn *t, const struct envelope_record *c, s
 {
     struct bytes note = BYTES_NONE;
     struct feed_row row = row_of(c);
+    char name[SECRET_NAME_MAX + 1];
     TRY(feed_store_delete(t, c->hash));
     TRY(late_arrivals_forget(t, c->hash));
     TRY(secret_index_delete(t, &row, c->issued_ms));
+    find_name(t, c, name);
+    TRY(secret_index_delete_name(t, &row, bytes_str(name)));
     if (envelope_store_note(t, c->hash, &note) == 0)
         TRY(envelope_store_count(t, c->owner, 0, note.len, err));
     TRY(drop(t, note_key(c->id, c->hash)));
@@ -487,7 +508,7 @@ int envelope_store_migrate(struct store *s, struct err *err)
     return finish(t, rc, "indexed", err);
 }
 
-/* ---- a store that release 0.2 has written to */
+/* ---- a store that release 0.2 or 0.3 has written to */
 
 static bool take_one(void *ret, const struct envelope_record *c, enum envelope_rank rank)
 {

@@ -11,7 +11,8 @@
  *   "count/" owner                                   u64be: their number, without those that release 0.3 stored
  *
  *   table STORE_FEED
- *   "indexed"                                        the value of "bytes/" when this release last wrote it
+ *   "indexed"                                        the value of "bytes/" when this release last wrote it,
+ *                                                    and one more byte if the names are indexed too
  *
  * The numbers in a record's key are u64be and inverted, so that an owner's newest envelope sorts first. Each envelope
  * also has a row in feed_store.h and in secret_index.h. */
@@ -49,7 +50,7 @@ MUST_CHECK int envelope_store_delete_records(struct store *s, const struct envel
                                              struct err *err);
 /* Builds the indexes for a store of release 0.1, which has only the envelopes. It does nothing if they exist. */
 MUST_CHECK int envelope_store_migrate(struct store *s, struct err *err);
-/* Adds the envelopes that an older release stored to the feed and the index of secrets. It does nothing, and reads no
+/* Adds the envelopes that an older release stored to the feed and to secret_index.h. It does nothing, and reads no
  * record, if only this release has written envelopes since the last call. */
 MUST_CHECK int envelope_store_complete_feed(struct store *s, struct err *err);
 

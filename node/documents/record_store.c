@@ -196,6 +196,7 @@ int record_store_put(struct store_txn *t, const struct document *record, struct 
     memcpy(row.owner, o->owner, sizeof(row.owner));
     memcpy(row.id, o->id, sizeof(row.id));
     TRY(feed_store_add(t, &row, err));
+    TRY(secret_index_put_name(t, &row, bytes_str(o->secret_name), err));
     return secret_index_put_record(t, &row, err);
 }
 

@@ -2,6 +2,10 @@
 #include "node/documents/secret_index.h"
 #include <string.h>
 
+#define NAME_PREFIX "named/"
+#define NAME_PREFIX_LEN (sizeof(NAME_PREFIX) - 1)
+#define OWNER_AND_ID_LEN (ED25519_PUBLIC_LEN + ENVELOPE_ID_LEN)
+
 static struct secret_index_key key_of(const struct feed_row *envelope, uint64_t issued_ms)
 {
     struct secret_index_key k;
@@ -31,4 +35,89 @@ int secret_index_delete(struct store_txn *t, const struct feed_row *envelope, ui
     struct secret_index_key k = key_of(envelope, issued_ms);
     int rc = store_delete(t, STORE_FEED, BYTES(&k, sizeof(k)));
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* ---- names */
+
+struct name_key {
+    uint8_t at[NAME_PREFIX_LEN + SECRET_INDEX_NAME_MAX + 1];
+    size_t len;
+};
+
+static void add_to_key(struct name_key *k, struct bytes part)
+{
+    if (part.len > 0)
+        memcpy(k->at + k->len, part.p, part.len);
+    k->len += part.len;
+}
+
+/* The key ends with a zero byte, which follows a name, or makes a position exclusive. */
+static struct name_key key_after(struct bytes text)
+{
+    struct name_key k = {.len = 0};
+    add_to_key(&k, bytes_str(NAME_PREFIX));
+    add_to_key(&k, text);
+    k.len++;
+    return k;
+}
+
+static struct name_key name_key_of(const struct feed_row *secret, struct bytes name)
+{
+    struct name_key k = key_after(name);
+    add_to_key(&k, BYTES_OF(secret->owner));
+    add_to_key(&k, BYTES_OF(secret->id));
+    return k;
+}
+
+int secret_index_put_name(struct store_txn *t, const struct feed_row *secret, struct bytes name, struct err *err)
+{
+    if (name.len == 0 || name.len > SECRET_NAME_MAX)
+        return 0;
+    const struct name_key k = name_key_of(secret, name);
+    return store_put(t, STORE_FEED, BYTES(k.at, k.len), bytes_str(""), false, err);
+}
+
+static bool take_key(void *ret, struct bytes key, struct bytes value)
+{
+    (void)value;
+    *(struct bytes *)ret = key;
+    return false;
+}
+
+/* Finds the first key at or after `from`. ERR_NOT_FOUND unless its first common_len bytes are those of `from`. */
+static int find_key(struct store_txn *t, struct bytes from, size_t common_len, struct bytes *ret)
+{
+    *ret = BYTES_NONE;
+    TRY(store_scan(t, STORE_FEED, from, take_key, ret));
+    return ret->len > common_len && memcmp(ret->p, from.p, common_len) == 0 ? 0 : ERR_NOT_FOUND;
+}
+
+int secret_index_delete_name(struct store_txn *t, const struct feed_row *secret, struct bytes name)
+{
+    const struct secret_index_key rows = key_of(secret, 0);
+    const size_t common_len = offsetof(struct secret_index_key, numbers);
+    struct bytes found;
+    if (name.len == 0 || name.len > SECRET_NAME_MAX)
+        return 0;
+    int rc = find_key(t, BYTES(&rows, common_len), common_len, &found);
+    if (rc != ERR_NOT_FOUND)
+        return rc;
+    const struct name_key k = name_key_of(secret, name);
+    rc = store_delete(t, STORE_FEED, BYTES(k.at, k.len));
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int secret_index_next_name(struct store_txn *t, struct bytes prefix, struct secret_index_name *position)
+{
+    const struct name_key from = key_after(BYTES(position->at, position->len));
+    struct bytes found;
+    if (position->len < prefix.len || !bytes_equal(BYTES(position->at, prefix.len), prefix))
+        return ERR_NOT_FOUND;
+    TRY(find_key(t, BYTES(from.at, from.len), NAME_PREFIX_LEN + prefix.len, &found));
+    const size_t len = found.len - NAME_PREFIX_LEN;
+    if (len <= OWNER_AND_ID_LEN || len > sizeof(position->at))
+        return ERR_STORAGE;
+    memcpy(position->at, found.p + NAME_PREFIX_LEN, len);
+    position->len = len;
+    return 0;
 }

@@ -4,10 +4,18 @@
 #include "node/documents/secret_index.h"
 #include <string.h>
 
+/* A chunk ends after every secret whose id is divisible by this. The ends therefore do not move when other secrets
+ * come and go, and a change affects only one chunk. */
+#define CHUNK_SECRETS 32u
+#define ENOUGH_ROWS (SECRET_LISTING_PAGE * 3 / 4) /* after so many, a page in chunks ends together with a chunk */
+#define OWNER_AND_ID_LEN (ED25519_PUBLIC_LEN + ENVELOPE_ID_LEN)
+
 struct seek {
-    struct secret_index_key key; /* The search starts after this key, and replaces it with the one that it finds. */
-    size_t common_len;           /* All requested keys begin with this many bytes of it. */
-    bool is_found;
+    const struct msg_secrets_get *request;
+    struct secret_index_name name; /* with a prefix: that of the secret whose rows are being read */
+    struct secret_index_key key;   /* The search starts after this key, and replaces it with the one that it finds. */
+    size_t common_len;             /* All requested keys begin with this many bytes of it. */
+    bool is_found, is_at_end;
     struct feed_row row;
 };
 
@@ -28,21 +36,79 @@ static bool on_row(void *arg, struct bytes key, struct bytes value)
     return false;
 }
 
+static int seek_row(struct store_txn *t, struct seek *s)
+{
+    const struct secret_index_key from = s->key;
+    s->is_found = false;
+    return store_scan(t, STORE_FEED, BYTES(&from, sizeof(from)), on_row, s);
+}
+
+/* Finds no row, without being at the end, if the next name belongs to another owner. */
+static int next_row(struct store_txn *t, struct seek *s)
+{
+    const struct msg_secrets_get *request = s->request;
+    TRY(seek_row(t, s));
+    if (s->is_found)
+        return 0;
+    const int rc = request->prefix.len > 0 ? secret_index_next_name(t, request->prefix, &s->name) : ERR_NOT_FOUND;
+    s->is_at_end = rc == ERR_NOT_FOUND;
+    if (rc != 0)
+        return s->is_at_end ? 0 : rc;
+    const uint8_t *owner = s->name.at + s->name.len - OWNER_AND_ID_LEN;
+    const bool is_wanted = request->owner.len == 0 || bytes_equal(request->owner, BYTES(owner, ED25519_PUBLIC_LEN));
+    memcpy(s->key.owner, owner, sizeof(s->key.owner));
+    memcpy(s->key.id, owner + sizeof(s->key.owner), sizeof(s->key.id));
+    memset(s->key.numbers, is_wanted ? 0 : 0xff, sizeof(s->key.numbers));
+    return seek_row(t, s);
+}
+
+static struct secret_position position_of(const struct seek *s)
+{
+    const size_t name_len = s->request->prefix.len > 0 ? s->name.len - OWNER_AND_ID_LEN : 0;
+    struct secret_position p = {.len = name_len + SECRET_LISTING_POSITION_LEN};
+    memcpy(p.at, s->name.at, name_len);
+    memcpy(p.at + name_len, (const uint8_t *)&s->key + sizeof(s->key.prefix), SECRET_LISTING_POSITION_LEN);
+    return p;
+}
+
+static bool is_well_formed(const struct msg_secrets_get *request)
+{
+    const size_t name_max = request->prefix.len > 0 ? SECRET_NAME_MAX + 1 : 0, after_len = request->after.len;
+    const bool has_owner = request->owner.len > 0;
+    return (!has_owner || request->owner.len == ED25519_PUBLIC_LEN) && request->prefix.len <= SECRET_NAME_MAX &&
+           (request->id.len == 0 || (has_owner && request->id.len == ENVELOPE_ID_LEN && request->prefix.len == 0)) &&
+           (after_len == 0 ||
+            (after_len >= SECRET_LISTING_POSITION_LEN && after_len <= name_max + SECRET_LISTING_POSITION_LEN));
+}
+
+static void start_at_name(struct seek *s)
+{
+    const struct msg_secrets_get *request = s->request;
+    struct bytes from = request->prefix;
+    if (request->after.len > 0)
+        from = BYTES(request->after.p, request->after.len - sizeof(s->key.numbers));
+    memcpy(s->name.at, from.p, from.len);
+    s->name.len = from.len;
+    s->common_len = offsetof(struct secret_index_key, numbers);
+    if (request->after.len == 0 || (request->owner.len > 0 && !bytes_equal(request->owner, BYTES_OF(s->key.owner))))
+        memset(s->key.numbers, 0xff, sizeof(s->key.numbers));
+}
+
 static int read_request(const struct msg_secrets_get *request, struct seek *ret)
 {
     struct secret_index_key *k = &ret->key;
-    bool has_owner = request->owner.len > 0, has_id = request->id.len > 0;
-    if ((has_owner && request->owner.len != sizeof(k->owner)) ||
-        (has_id && (!has_owner || request->id.len != sizeof(k->id))) ||
-        (request->after.len > 0 && request->after.len != SECRET_LISTING_POSITION_LEN))
+    if (!is_well_formed(request))
         return ERR_FORMAT;
-    *ret = (struct seek){.common_len = sizeof(k->prefix) + request->owner.len + request->id.len};
+    *ret = (struct seek){.request = request, .common_len = sizeof(k->prefix) + request->owner.len + request->id.len};
     memcpy(k->prefix, SECRET_INDEX_PREFIX, sizeof(k->prefix));
     if (request->after.len > 0)
-        memcpy((uint8_t *)k + sizeof(k->prefix), request->after.p, request->after.len);
-    if (has_owner)
+        memcpy((uint8_t *)k + sizeof(k->prefix), request->after.p + request->after.len - SECRET_LISTING_POSITION_LEN,
+               SECRET_LISTING_POSITION_LEN);
+    if (request->prefix.len > 0)
+        start_at_name(ret);
+    else if (request->owner.len > 0)
         memcpy(k->owner, request->owner.p, sizeof(k->owner));
-    if (has_id)
+    if (request->id.len > 0)
         memcpy(k->id, request->id.p, sizeof(k->id));
     return 0;
 }
@@ -99,31 +165,59 @@ static bool is_readable(struct store_txn *t, const struct document *status, cons
     return record_store_is_readable(t, status, &c);
 }
 
+static int add_row(struct store_txn *t, const struct document *status, struct seek *s, struct secret_page *page)
+{
+    if (s->row.version == SECRET_INDEX_RECORD)
+        return add_record(t, page, &s->row);
+    if (s->request->all_versions == 0 && s->request->id.len == 0) {
+        memset(s->key.numbers, 0xff, sizeof(s->key.numbers)); /* skip this secret's other versions */
+        return add_current(t, status, page, &s->row);
+    }
+    if (s->request->all_versions != 0 || is_readable(t, status, &s->row))
+        add_version(t, page, &s->row);
+    return 0;
+}
+
+static bool ends_chunk(const struct secret_index_key *last, const struct secret_index_key *next)
+{
+    return last->id[ENVELOPE_ID_LEN - 1] % CHUNK_SECRETS == 0 &&
+           memcmp(last, next, offsetof(struct secret_index_key, numbers)) != 0;
+}
+
+static void end_chunk(struct secret_page *page, const struct seek *last)
+{
+    page->chunks[page->chunk_count++] = (struct secret_chunk){.version_count = page->message.secrets.versions.count,
+                                                              .record_count = page->message.secrets.records.count,
+                                                              .last = position_of(last)};
+}
+
 int secret_listing_read(struct store_txn *t, const struct msg_secrets_get *request, const struct document *status,
                         bool (*is_stored)(struct store_txn *t, const uint8_t hash[HASH_LEN]), struct secret_page *ret)
 {
     struct seek s;
     TRY(read_request(request, &s));
+    struct seek last = s;
+    size_t count = 0;
     ret->message = (struct message){.type = MESSAGE_SECRETS,
                                     .secrets = {.versions = {.at = ret->versions}, .records = {.at = ret->records}}};
-    for (size_t i = 0; i < SECRET_LISTING_PAGE; i++) {
-        struct secret_index_key from = s.key;
-        s.is_found = false;
-        TRY(store_scan(t, STORE_FEED, BYTES(&from, sizeof(from)), on_row, &s));
-        if (!s.is_found)
-            return 0;
-        if (s.row.version == SECRET_INDEX_RECORD) {
-            TRY(add_record(t, ret, &s.row));
-        } else if (!is_stored(t, s.row.hash)) {
-            continue;
-        } else if (request->all_versions == 0 && request->id.len == 0) {
-            TRY(add_current(t, status, ret, &s.row));
-            memset(s.key.numbers, 0xff, sizeof(s.key.numbers)); /* skip this secret's other versions */
-        } else if (request->all_versions != 0 || is_readable(t, status, &s.row)) {
-            add_version(t, ret, &s.row);
+    ret->chunk_count = 0;
+    for (; count < SECRET_LISTING_PAGE; count++, last = s) {
+        TRY(next_row(t, &s));
+        if (s.is_at_end)
+            break;
+        if (request->in_chunks != 0 && count > 0 && ends_chunk(&last.key, &s.key)) {
+            if (count >= ENOUGH_ROWS || ret->chunk_count + 1 == SECRETS_CHUNKS_MAX)
+                break;
+            end_chunk(ret, &last);
         }
+        if (s.is_found && (s.row.version == SECRET_INDEX_RECORD || is_stored(t, s.row.hash)))
+            TRY(add_row(t, status, &s, ret));
     }
-    memcpy(ret->next, (const uint8_t *)&s.key + sizeof(s.key.prefix), sizeof(ret->next));
-    ret->message.secrets.next = BYTES_OF(ret->next);
+    if (count > 0)
+        end_chunk(ret, &last);
+    if (!s.is_at_end) {
+        const struct secret_position *end = &ret->chunks[ret->chunk_count - 1].last;
+        ret->message.secrets.next = BYTES(end->at, end->len);
+    }
     return 0;
 }

@@ -158,7 +158,7 @@ static int on_repair(const struct call *c)
 
 static int on_status(const struct call *c)
 {
-    return status_query_start(c->context->host->visits, c->context->sweep, c->reply, c->arg);
+    return status_query_start(c->context->host->visits, c->context->sweep, &c->m->status_get, c->reply, c->arg);
 }
 
 static int on_health(const struct call *c)

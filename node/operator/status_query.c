@@ -16,6 +16,7 @@ struct query {
     struct err disk; /* code 0: the store accepts writes */
     struct msg_document_version versions[VERSIONS_MAX];
     size_t version_count;
+    bool lists_secrets;
     uint64_t most_secrets;
     caller_reply reply;
     void *arg;
@@ -24,7 +25,8 @@ struct query {
 static void add_version(void *arg, struct document *d)
 {
     struct query *q = arg;
-    if (q->version_count < VERSIONS_MAX)
+    const bool is_of_secret = d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_RECORD;
+    if (q->version_count < VERSIONS_MAX && (q->lists_secrets || !is_of_secret))
         q->versions[q->version_count++] = (struct msg_document_version){
             bytes_str(document_type_name(d->type)), bytes_str(d->name), d->version, BYTES_OF(d->hash)};
 }
@@ -96,13 +98,15 @@ static void on_tried(struct worker_job *job, bool cancelled)
     finish((struct query *)job);
 }
 
-int status_query_start(const struct visits *visits, const struct sweep *sweep, caller_reply reply, void *arg)
+int status_query_start(const struct visits *visits, const struct sweep *sweep, const struct msg_status_get *request,
+                       caller_reply reply, void *arg)
 {
     struct query *q = calloc(1, sizeof(*q));
     if (q == NULL)
         return ERR_NOMEM;
     q->job = (struct worker_job){.run = try_write, .done = on_tried};
     q->visits = visits;
+    q->lists_secrets = request->without_secrets == 0;
     q->reply = reply;
     q->arg = arg;
     if (sweep->late_ticks > 0) { /* the store's thread is stuck, and the job would wait behind it */

@@ -7,7 +7,7 @@
 #include "node/release/visits.h"
 
 /* Has the contract of caller_handler. ERR_BUSY, ERR_NOMEM. */
-MUST_CHECK int status_query_start(const struct visits *visits, const struct sweep *sweep, caller_reply reply,
-                                  void *arg);
+MUST_CHECK int status_query_start(const struct visits *visits, const struct sweep *sweep,
+                                  const struct msg_status_get *request, caller_reply reply, void *arg);
 
 #endif

@@ -3,7 +3,7 @@
 #include "common/base/log.h"
 #include "node/base/state_file.h"
 #include "node/documents/envelope_store.h"
-#include "node/documents/secret_listing.h"
+#include "node/documents/secret_chunks.h"
 #include "node/sync/feed_server.h"
 #include "node/sync/follower.h"
 #include <stdio.h>
@@ -412,6 +412,16 @@ int sync_answer_feed(struct node *n, const struct caller *who, const struct mess
     return 0;
 }
 
+static int reply_in_chunks(const struct secret_page *page, struct bytes known, caller_reply reply, void *arg)
+{
+    struct secret_chunks chunks;
+    int rc = secret_chunks_init(&chunks, page, known);
+    if (rc == 0)
+        reply(arg, &chunks.message, NULL);
+    secret_chunks_done(&chunks);
+    return rc;
+}
+
 int sync_answer_secrets(struct node *n, const struct caller *who, const struct message *m, caller_reply reply,
                         void *arg)
 {
@@ -424,7 +434,9 @@ int sync_answer_secrets(struct node *n, const struct caller *who, const struct m
     if (rc == 0)
         rc = secret_listing_read(t, &m->secrets_get, shelf_last_status(n->shelf), envelope_store_has, page);
     store_abort(t);
-    if (rc == 0)
+    if (rc == 0 && m->secrets_get.in_chunks != 0)
+        rc = reply_in_chunks(page, m->secrets_get.known, reply, arg);
+    else if (rc == 0)
         reply(arg, &page->message, NULL);
     free(page);
     return rc;
