@@ -1,6 +1,7 @@
 /* change_pending: turns the items under change/ into verified changes, and back. */
 #include "orchestrator/admin/change/change_pending.h"
 #include "common/base/clock.h"
+#include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/base/words.h"
 #include <stdio.h>
@@ -160,6 +161,13 @@ int change_pending_read(struct remote *r, const struct shelf *live, struct chang
     if (ret->count > 0)
         qsort(ret->at, ret->count, sizeof(*ret->at), by_age);
     return rc;
+}
+
+void change_pending_ask_early(struct remote *r)
+{
+    const struct message list = {.type = MESSAGE_ITEMS_GET,
+                                 .items_get = {.prefix = bytes_str(PREFIX), .with_bodies = 1}};
+    remote_early_ask(r, &list, MESSAGE_ITEMS, r->count);
 }
 
 void change_pending_done(struct change_pending *p)

@@ -36,6 +36,8 @@ struct change_pending {        /* a zeroed one is empty */
  * also after a failure. Errors: ERR_NOMEM, and those of the remote library. */
 MUST_CHECK int change_pending_read(struct remote *r, const struct shelf *live, struct change_pending *ret,
                                    struct err *err);
+/* Sends the request of change_pending_read ahead (remote_early.h). */
+void change_pending_ask_early(struct remote *r);
 void change_pending_done(struct change_pending *p);
 /* True if the nodes name a key that has a role in this root as the item's author. One node can falsify that. */
 bool change_pending_is_from_role(const struct document *root, const struct remote_item *item);

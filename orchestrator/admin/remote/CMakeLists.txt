@@ -5,13 +5,17 @@ target_sources(enf_admin PRIVATE
   remote_ask.c
   remote_batches.c
   remote_cache.c
+  remote_chunks.c
   remote_collateral.c
   remote_config.c
   remote_connection.c
   remote_consents.c
+  remote_early.c
   remote_envelopes.c
   remote_fetch.c
+  remote_files.c
   remote_items.c
+  remote_listed.c
   remote_open.c
   remote_pages.c
   remote_payload.c

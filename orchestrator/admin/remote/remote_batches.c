@@ -11,6 +11,7 @@
 #define BATCH_MAX 16u            /* a node reads no more envelopes from its store for one request */
 #define NOTES_PER_ANSWER_MAX 64u /* several owners may have records with one id */
 #define STRIKES_MAX 2u           /* fruitless requests for what only that node has listed */
+#define EARLY_NOTES_MAX 4u
 #define PROGRESS_MS 2000u
 
 /* ---- verifying */
@@ -62,6 +63,21 @@ static struct document *verify(const struct remote *r, struct bytes note, const 
                             &effective);
     document_unref(v.envelope);
     return effective;
+}
+
+struct document *remote_batches_recognize(const struct remote *r, struct bytes note,
+                                          const struct remote_envelope *wanted)
+{
+    if (note.len == 0)
+        return NULL;
+    if (wanted->is_record)
+        return verify_record(r, note, wanted);
+    struct document *d = verify(r, note, wanted);
+    if (d != NULL && memcmp(d->hash, wanted->hash, HASH_LEN) == 0 &&
+        memcmp(d->envelope.repairs.digest, wanted->repairs, HASH_LEN) == 0)
+        return d;
+    document_unref(d);
+    return NULL;
 }
 
 /* ---- fetching */
@@ -128,6 +144,18 @@ static bool assign(struct fetching *f, size_t node)
     return count > 0;
 }
 
+/* Takes the reference, which may be NULL. */
+static int deliver(struct fetching *f, size_t i, struct document *d, struct err *err)
+{
+    if (d == NULL)
+        return 0;
+    f->progress[i].is_done = true;
+    f->done_count++;
+    int rc = f->visit(f->arg, d, err);
+    document_unref(d);
+    return rc;
+}
+
 static int take_note(struct fetching *f, const struct source *s, struct bytes note, struct err *err)
 {
     struct bytes text;
@@ -141,13 +169,19 @@ static int take_note(struct fetching *f, const struct source *s, struct bytes no
         if (f->progress[i].is_done || (!wanted->is_record && memcmp(hash, wanted->hash, HASH_LEN) != 0))
             continue;
         struct document *d = (wanted->is_record ? verify_record : verify)(f->remote, note, wanted);
-        if (d == NULL)
-            continue;
-        f->progress[i].is_done = true;
-        f->done_count++;
-        int rc = f->visit(f->arg, d, err);
-        document_unref(d);
-        TRY(rc);
+        TRY(deliver(f, i, d, err));
+    }
+    return 0;
+}
+
+/* See remote_secret_ask_early. An honest node's answer has two notes, unless several owners use the id. */
+static int take_early_documents(struct fetching *f, const struct message *answer, struct err *err)
+{
+    for (size_t k = 0; answer != NULL && k < answer->documents.notes.count && k < EARLY_NOTES_MAX; k++) {
+        const struct bytes note = answer->documents.notes.at[k].text;
+        for (size_t i = 0; i < f->count && i < EARLY_NOTES_MAX; i++)
+            if (!f->progress[i].is_done)
+                TRY(deliver(f, i, remote_batches_recognize(f->remote, note, &f->wanted[i]), err));
     }
     return 0;
 }
@@ -211,6 +245,8 @@ static int fetch_all(struct fetching *f, struct err *err)
 {
     const struct remote_private *p = f->remote->private;
     uint64_t progress_ms = loop_now_ms(p->loop) + PROGRESS_MS;
+    for (size_t i = 0; i < f->remote->count; i++)
+        TRY(take_early_documents(f, f->remote->nodes[i]->connection->early_documents, err));
     for (unsigned pass = 0; pass < 2; pass++) {
         for (size_t asked = 1; asked > 0;) {
             TRY(fetch_round(f, pass > 0, &asked, err));

@@ -1,13 +1,15 @@
-/* remote_connection: dials a node, logs in, and has one request at a time on the wire.
+/* remote_connection: dials a node, logs in, and has one round's request at a time on the wire.
  *
  *   dial ──► Login or Introduce ──► question ──► answer
  *                                      ▲            │ Busy
  *                                      └── pause ◄──┘
  *
- * A round may end before a slow node has answered. Its connection stays open, and the late answer is discarded. */
+ * A round may end before a slow node has answered. Its connection stays open, and the late answer is discarded.
+ * With early questions (remote_early.h), the Login, the question and those are sent without waiting in between. */
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/depot.h"
 #include "proto/level.h"
@@ -111,7 +113,7 @@ static void disconnect(struct remote_connection *c)
     c->dial = NULL;
     c->is_ready = c->is_introduced = false;
     c->login_expires_ms = 0;
-    c->awaited = 0;
+    c->sent_count = 0;
 }
 
 static void fail(struct remote_connection *c, int code, const char *text)
@@ -173,27 +175,40 @@ static void on_busy(struct remote_connection *c, uint64_t pause_ms)
     c->due_ms = time_ms(c->remote) + (pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms);
 }
 
-static void on_deny(struct remote_connection *c, uint64_t wire_code)
+static void on_deny(struct remote_connection *c, uint64_t wire_code, bool is_greeting)
 {
     int code = wire_code != 0 ? remote_code(wire_code) : ERR_INTERNAL;
-    bool is_greeting = c->sent == REMOTE_SENT_GREETING;
     fail(c, code, denial_text(code, is_greeting, logs_in(c->remote)));
     if (is_greeting || code == ERR_EXPIRED)
         disconnect(c);
 }
 
+void remote_connection_abandon(struct remote_connection *c, enum remote_sent kind)
+{
+    for (size_t i = 0; i < c->sent_count; i++)
+        if (c->sent[i].kind == kind)
+            c->sent[i].kind = REMOTE_SENT_ABANDONED;
+}
+
 static void on_message(void *arg, struct message *m)
 {
     struct remote_connection *c = arg;
+    const struct remote_request request = c->sent[0];
     c->remote->private->is_waiting = false;
-    c->awaited = 0;
+    c->sent_count--; /* `allowed` has made sure that there is one */
+    memmove(c->sent, c->sent + 1, c->sent_count * sizeof(*c->sent));
     if (m->type == MESSAGE_BUSY) {
         on_busy(c, m->busy.retry_after_ms);
-    } else if (c->sent == REMOTE_SENT_ABANDONED) {
+        if (request.kind == REMOTE_SENT_GREETING) /* the question is repeated together with it */
+            remote_connection_abandon(c, REMOTE_SENT_QUESTION);
+    } else if (request.kind == REMOTE_SENT_ABANDONED) {
         c->is_slow = false;
+    } else if (request.kind == REMOTE_SENT_EARLY) {
+        remote_early_keep(c, request.early, m);
+        return;
     } else if (m->type == MESSAGE_DENY) {
-        on_deny(c, m->deny.code);
-    } else if (c->sent == REMOTE_SENT_GREETING) {
+        on_deny(c, m->deny.code, request.kind == REMOTE_SENT_GREETING);
+    } else if (request.kind == REMOTE_SENT_GREETING) {
         c->is_introduced = true;
         c->node->rights = m->type == MESSAGE_LOGGED_IN ? m->logged_in.rights : 0;
     } else {
@@ -209,7 +224,7 @@ static void on_message(void *arg, struct message *m)
 static bool allowed(void *arg, enum message_type type)
 {
     const struct remote_connection *c = arg;
-    return c->awaited != 0 && (type == c->awaited || type == MESSAGE_DENY || type == MESSAGE_BUSY);
+    return c->sent_count > 0 && (type == c->sent[0].awaited || type == MESSAGE_DENY || type == MESSAGE_BUSY);
 }
 
 /* ---- sending */
@@ -245,31 +260,43 @@ static int start_dial(struct remote_connection *c, struct err *err)
     return rc;
 }
 
+int remote_connection_send(struct remote_connection *c, const struct message *m, struct remote_request request,
+                           struct err *err)
+{
+    c->sent[c->sent_count++] = request;
+    c->sent_ms = time_ms(c->remote);
+    return conn_send(dial_conn(c->dial), m, err);
+}
+
+static int greet(struct remote_connection *c, const struct message *m, enum message_type awaited, struct err *err)
+{
+    c->is_introduced = false;
+    return remote_connection_send(c, m, (struct remote_request){.awaited = awaited, .kind = REMOTE_SENT_GREETING}, err);
+}
+
 static int send_next(struct remote_connection *c, struct err *err)
 {
     const struct remote_private *p = c->remote->private;
     const struct message introduce = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(p->root_hash)}};
-    const struct message *m = c->question;
-    const bool has_login = logs_in(c->remote);
-    c->awaited = c->expected;
-    if (has_login && (!c->is_introduced || c->login_expires_ms != p->login.login.expires_ms)) {
-        m = &p->login;
-        c->awaited = MESSAGE_LOGGED_IN;
-        c->is_introduced = false;
+    const struct remote_request request = {.awaited = c->expected, .kind = REMOTE_SENT_QUESTION};
+    if (logs_in(c->remote) && (!c->is_introduced || c->login_expires_ms != p->login.login.expires_ms)) {
         c->login_expires_ms = p->login.login.expires_ms;
-    } else if (!c->is_introduced && m->type != MESSAGE_INTRODUCE) {
-        m = &introduce;
-        c->awaited = MESSAGE_DOCUMENTS;
+        TRY(greet(c, &p->login, MESSAGE_LOGGED_IN, err));
+        if (p->early_count == 0)
+            return 0;
+    } else if (!c->is_introduced && c->question->type != MESSAGE_INTRODUCE) {
+        return greet(c, &introduce, MESSAGE_DOCUMENTS, err);
     }
-    c->sent = m == c->question ? REMOTE_SENT_QUESTION : REMOTE_SENT_GREETING;
-    c->sent_ms = time_ms(c->remote);
-    return conn_send(dial_conn(c->dial), m, err);
+    if (c->question->type == MESSAGE_VIEW_GET) /* what a caller reads after a View must not be older than that View */
+        remote_early_drop_answers(c);
+    TRY(remote_connection_send(c, c->question, request, err));
+    return remote_early_send(c, err);
 }
 
 static void step(struct remote_connection *c, uint64_t now)
 {
     struct err why = {0};
-    if (c->question == NULL || c->awaited != 0 || now < c->due_ms)
+    if (c->question == NULL || c->sent_count > 0 || now < c->due_ms)
         return;
     if (c->is_ready && send_next(c, &why) != 0)
         on_close(c, &why);
@@ -332,7 +359,7 @@ static void begin_round(struct remote *r, const struct remote_round *round)
         message_free(n->answer);
         n->answer = NULL;
         n->err = (struct err){0};
-        if (c->awaited != 0 && time_ms(r) - c->sent_ms > REMOTE_ANSWER_MS)
+        if (c->sent_count > 0 && time_ms(r) - c->sent_ms > REMOTE_ANSWER_MS)
             disconnect(c);
         if (round->questions != NULL)
             c->question = round->questions[i];
@@ -343,6 +370,7 @@ static void begin_round(struct remote *r, const struct remote_round *round)
         c->was_late = false;
         if (no_login.code != 0)
             fail(c, no_login.code, no_login.text);
+        remote_early_match(c);
     }
 }
 
@@ -352,8 +380,7 @@ static void end_round(struct remote *r, bool is_early)
         struct remote_connection *c = r->nodes[i]->connection;
         if (c->question == NULL)
             continue;
-        if (c->awaited != 0 && c->sent == REMOTE_SENT_QUESTION)
-            c->sent = REMOTE_SENT_ABANDONED;
+        remote_connection_abandon(c, REMOTE_SENT_QUESTION);
         c->is_slow = true;
         c->was_late = is_early;
         if (!is_early && !c->is_ready)
@@ -451,6 +478,8 @@ void remote_node_free(struct remote_node *n)
     if (n == NULL)
         return;
     disconnect(n->connection);
+    remote_early_drop_answers(n->connection);
+    message_free(n->connection->early_documents);
     buf_done(&n->connection->delivered);
     message_free(n->view);
     message_free(n->answer);

@@ -4,7 +4,9 @@
 #include "common/documents/owner_record.h"
 #include "common/documents/repair.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/remote/remote_chunks.h"
 #include "orchestrator/admin/remote/remote_pages.h"
 #include <dirent.h>
 #include <errno.h>
@@ -20,8 +22,9 @@
 
 struct listing {
     const struct msg_secrets_get *request;
-    size_t *counts;     /* for each node */
-    struct buf entries; /* an array of struct remote_envelope, with the node's index in holder_count */
+    struct remote_chunks *chunks; /* NULL for the list of one secret */
+    size_t *counts;               /* for each node */
+    struct buf entries;           /* an array of struct remote_envelope, with the node's index in holder_count */
 };
 
 static bool is_as_requested(const struct msg_secrets_get *request, const struct msg_secret_version *v)
@@ -52,13 +55,29 @@ static int take_entry(struct listing *l, size_t node, const struct msg_secret_ve
     return 0;
 }
 
-static int take_page(void *listing, size_t node, const struct message *page, struct err *err)
+static int take_entries(void *listing, size_t node, const struct message *page, struct err *err)
 {
     for (size_t i = 0; i < page->secrets.versions.count; i++)
         TRY(take_entry(listing, node, &page->secrets.versions.at[i], false, err));
     for (size_t i = 0; i < page->secrets.records.count; i++)
         TRY(take_entry(listing, node, &page->secrets.records.at[i], true, err));
     return 0;
+}
+
+static int take_page(void *listing, size_t node, const struct message *page, struct err *err)
+{
+    struct listing *l = listing;
+    TRY(take_entries(l, node, page, err)); /* an older node sends no chunks */
+    return l->chunks != NULL ? remote_chunks_each(l->chunks, node, page, take_entries, l, err) : 0;
+}
+
+static void prepare_question(void *listing, size_t node, struct message *question)
+{
+    struct listing *l = listing;
+    if (l->chunks == NULL)
+        return;
+    question->secrets_get.in_chunks = 1;
+    question->secrets_get.known = remote_chunks_offer(l->chunks, node, question->secrets_get.after);
 }
 
 /* ---- merging */
@@ -132,12 +151,18 @@ static int read_lists(struct remote *r, const struct msg_secrets_get *request, s
     const struct remote_pages pages = {.question = {.type = MESSAGE_SECRETS_GET, .secrets_get = *request},
                                        .what = "no majority of the nodes sent its list of secrets",
                                        .take = take_page,
+                                       .prepare = prepare_question,
                                        .arg = &l};
     *ret = (struct remote_envelopes){.count = 0};
     if (l.counts == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     buf_init(&l.entries, (size_t)8 * REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(struct remote_envelope));
-    int rc = remote_pages_read(r, &pages, ret_complete, err);
+    int rc = request->id.len == 0 ? remote_chunks_new(r, request, &l.chunks, err) : 0;
+    if (rc == 0)
+        rc = remote_pages_read(r, &pages, ret_complete, err);
+    if (rc == 0 && l.chunks != NULL)
+        remote_chunks_save(l.chunks);
+    remote_chunks_free(l.chunks);
     free(l.counts);
     ret->at = (struct remote_envelope *)(void *)l.entries.p;
     ret->count = merge(ret->at, l.entries.len / sizeof(*ret->at));
@@ -266,14 +291,19 @@ static void apply_records(const struct remote *r, const struct msg_secrets_get *
     list->count = kept;
 }
 
-static int list_secrets(struct remote *r, const uint8_t *owner, const uint8_t *id, bool wants_all,
-                        struct remote_envelopes *ret, bool *ret_complete, struct err *err)
+static struct msg_secrets_get request_for(const uint8_t *owner, const uint8_t *id, bool wants_all)
 {
-    const struct msg_secrets_get request = {.owner = BYTES(owner, owner != NULL ? ED25519_PUBLIC_LEN : 0),
-                                            .id = BYTES(id, id != NULL ? ENVELOPE_ID_LEN : 0),
-                                            .all_versions = wants_all};
+    return (struct msg_secrets_get){.owner = BYTES(owner, owner != NULL ? ED25519_PUBLIC_LEN : 0),
+                                    .id = BYTES(id, id != NULL ? ENVELOPE_ID_LEN : 0),
+                                    .all_versions = wants_all};
+}
+
+static int list_secrets(struct remote *r, struct msg_secrets_get request, struct remote_envelopes *ret,
+                        bool *ret_complete, struct err *err)
+{
+    const bool wants_all_records = request.all_versions != 0 || request.id.len > 0;
     int rc = read_lists(r, &request, ret, ret_complete, err);
-    int fetch_rc = fetch_records(r, ret, wants_all || id != NULL, rc == 0 ? err : &(struct err){0});
+    int fetch_rc = fetch_records(r, ret, wants_all_records, rc == 0 ? err : &(struct err){0});
     apply_records(r, &request, ret);
     return rc != 0 ? rc : fetch_rc;
 }
@@ -281,13 +311,24 @@ static int list_secrets(struct remote *r, const uint8_t *owner, const uint8_t *i
 int remote_envelopes_list(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret,
                           struct err *err)
 {
-    return list_secrets(r, owner, id, false, ret, NULL, err);
+    return list_secrets(r, request_for(owner, id, false), ret, NULL, err);
 }
 
 int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret,
                               bool *ret_complete, struct err *err)
 {
-    return list_secrets(r, owner, id, true, ret, ret_complete, err);
+    return list_secrets(r, request_for(owner, id, true), ret, ret_complete, err);
+}
+
+int remote_envelopes_list_prefix(struct remote *r, const uint8_t *owner, const char *prefix, bool wants_all,
+                                 struct remote_envelopes *ret, struct err *err)
+{
+    struct msg_secrets_get request = request_for(owner, NULL, wants_all);
+    request.prefix = bytes_str(prefix);
+    *ret = (struct remote_envelopes){.count = 0};
+    if (!secret_name_is_valid(prefix) && !secret_name_is_prefix(prefix))
+        return 0; /* no name begins with it */
+    return list_secrets(r, request, ret, NULL, err);
 }
 
 void remote_envelopes_done(struct remote_envelopes *list)

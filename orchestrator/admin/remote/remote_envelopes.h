@@ -24,6 +24,10 @@ MUST_CHECK int remote_envelopes_list(struct remote *r, const uint8_t *owner, con
  * 0.3 lists only what it lists for remote_envelopes_list. ret_complete may be NULL, and is remote_pages_read's. */
 MUST_CHECK int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint8_t *id,
                                          struct remote_envelopes *ret, bool *ret_complete, struct err *err);
+/* Either of those lists, of the secrets whose names begin with the prefix. A node of release 0.3 lists the others too.
+ */
+MUST_CHECK int remote_envelopes_list_prefix(struct remote *r, const uint8_t *owner, const char *prefix, bool wants_all,
+                                            struct remote_envelopes *ret, struct err *err);
 /* Returns the list's record of this secret, or NULL. */
 struct document *remote_envelopes_record(const struct remote_envelopes *list, const uint8_t owner[ED25519_PUBLIC_LEN],
                                          const uint8_t id[ENVELOPE_ID_LEN]);

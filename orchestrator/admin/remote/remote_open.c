@@ -2,6 +2,7 @@
 #include "common/net/identity.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_connection.h"
+#include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/loop.h"
 #include <signal.h>
 #include <stdlib.h>
@@ -137,6 +138,7 @@ void remote_close(struct remote *r)
         return;
     struct remote_private *p = r->private;
     struct remote_state state = remote_cache_state(r);
+    remote_early_forget(r);
     free_nodes(r);
     loop_free(p->loop, CLOSE_MS);
     remote_state_done(&state);

@@ -52,6 +52,8 @@ static size_t read_round(struct remote *r, const struct remote_pages *pages, str
                          (complete < r->majority || readers[i].has_page);
         questions[i] = is_active ? &readers[i].question : NULL;
         asked += is_active;
+        if (is_active && pages->prepare != NULL)
+            pages->prepare(pages->arg, i, &readers[i].question);
     }
     *ret_asked = asked;
     round.expected = pages->question.type == MESSAGE_ITEMS_GET ? MESSAGE_ITEMS : MESSAGE_SECRETS;

@@ -10,6 +10,8 @@ struct remote_pages {
     /* Takes a page of the node with this index. After an error, which it writes to *err, that node is not asked again.
      */
     int (*take)(void *arg, size_t node, const struct message *page, struct err *err);
+    /* May be NULL. Completes the question for this node's next page. */
+    void (*prepare)(void *arg, size_t node, struct message *question);
     void *arg;
 };
 

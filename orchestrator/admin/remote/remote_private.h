@@ -6,6 +6,21 @@
 #include "orchestrator/admin/remote/remote.h"
 
 #define REMOTE_ATTEMPT_LEN 16u
+#define REMOTE_EARLY_MAX 6u
+
+struct remote_early { /* a question of remote_early.h */
+    struct message *question;
+    struct buf packed;
+    enum message_type expected;
+};
+
+enum remote_sent { REMOTE_SENT_GREETING, REMOTE_SENT_QUESTION, REMOTE_SENT_EARLY, REMOTE_SENT_ABANDONED };
+
+struct remote_request { /* one that is on the wire */
+    enum message_type awaited;
+    enum remote_sent kind;
+    size_t early; /* its index among the early questions */
+};
 
 struct remote_private {
     uv_loop_t *loop;
@@ -26,6 +41,9 @@ struct remote_private {
 
     struct message reservation; /* the last one that was granted; it points into the next three members */
     uint8_t reserved_owner[ED25519_PUBLIC_LEN], reserved_id[ENVELOPE_ID_LEN], attempt[REMOTE_ATTEMPT_LEN];
+
+    struct remote_early early[REMOTE_EARLY_MAX];
+    size_t early_count;
 };
 
 struct remote_connection {
@@ -37,10 +55,14 @@ struct remote_connection {
     bool is_introduced;        /* without a key: Introduce was answered */
     uint64_t login_expires_ms; /* of the Login that the node has accepted */
 
-    /* The request that is on the wire. It may belong to an earlier round. */
-    enum message_type awaited; /* 0: none */
-    enum { REMOTE_SENT_GREETING, REMOTE_SENT_QUESTION, REMOTE_SENT_ABANDONED } sent;
+    /* The requests that are on the wire, oldest first. They may belong to an earlier round. */
+    struct remote_request sent[2 + REMOTE_EARLY_MAX];
+    size_t sent_count;
     uint64_t sent_ms;
+
+    bool is_early_due[REMOTE_EARLY_MAX]; /* that question is still to be sent */
+    struct message *early_answers[REMOTE_EARLY_MAX];
+    struct message *early_documents; /* the last early answer of that type; remote_batches verifies its notes */
 
     /* The current round. */
     const struct message *question; /* NULL once it is answered or has failed */

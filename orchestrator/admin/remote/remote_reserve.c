@@ -3,6 +3,7 @@
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/base/loop.h"
+#include "proto/level.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +29,8 @@ static struct votes ask(struct remote *r, bool is_hasty)
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
         int code = n->answer != NULL ? remote_code(n->answer->reserved.code) : 0;
+        if (n->answer != NULL && r->private->reservation.reserve.more_ids.len > 0 && n->level < LEVEL_RESERVE_MANY)
+            code = ERR_VERSION; /* it has seen only the first id */
         v.granted += n->answer != NULL && code == 0;
         v.taken += code == ERR_STALE;
         v.outdated += code == ERR_DOCUMENTS;
@@ -169,6 +172,16 @@ int remote_reserve(struct remote *r, const struct remote_reservation *wanted, ui
     for (size_t i = 0; wanted->has_granted != NULL && i < r->count; i++)
         wanted->has_granted[i] = r->nodes[i]->answer != NULL && r->nodes[i]->answer->reserved.code == 0;
     return 0;
+}
+
+int remote_reserve_first(struct remote *r, const uint8_t *owner, struct bytes ids, uint64_t *ret_version,
+                         struct err *err)
+{
+    struct msg_reserve request = request_for(r, owner, ids.p, restore_floor(r->shelf) + 1);
+    request.more_ids = BYTES(ids.p + ENVELOPE_ID_LEN, ids.len - ENVELOPE_ID_LEN);
+    int rc = reserve(r, request, true, ret_version, err);
+    r->private->reservation.type = 0; /* it borrows `ids` */
+    return rc;
 }
 
 int remote_reserve_peek(struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t used, uint64_t *ret_next,

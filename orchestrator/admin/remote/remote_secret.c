@@ -1,7 +1,10 @@
 /* remote_secret: lists one secret, and fetches either all its versions or only the wanted one. */
 #include "orchestrator/admin/remote/remote_secret.h"
+#include "orchestrator/admin/remote/remote_early.h"
 #include <stdlib.h>
 #include <string.h>
+
+#define EARLY_SOURCES 2u /* nodes that are asked for the documents before the list says which are wanted */
 
 static int add_envelope(void *arg, struct document *envelope, struct err *err)
 {
@@ -136,6 +139,24 @@ int remote_secret_get_latest(struct remote *r, const uint8_t owner[ED25519_PUBLI
         TRY(fetch_best(r, ret, without_bounds(&ret->state), 0, err));
     conclude(ret);
     return 0;
+}
+
+/* The documents are requested first, so that they have arrived when the list has. */
+void remote_secret_ask_early(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
+                             const uint8_t id[ENVELOPE_ID_LEN])
+{
+    char name[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES(id, ENVELOPE_ID_LEN), name);
+    struct msg_document_want wants[] = {
+        {.type = bytes_str(document_type_name(DOCUMENT_ENVELOPE)), .name = bytes_str(name)},
+        {.type = bytes_str(document_type_name(DOCUMENT_RECORD)), .name = bytes_str(name)}};
+    const struct message documents = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {wants, 2}};
+    const struct message list = {.type = MESSAGE_SECRETS_GET,
+                                 .secrets_get = {.owner = BYTES(owner, ED25519_PUBLIC_LEN),
+                                                 .id = BYTES(id, ENVELOPE_ID_LEN),
+                                                 .all_versions = 1}};
+    remote_early_ask(r, &documents, MESSAGE_DOCUMENTS, EARLY_SOURCES);
+    remote_early_ask(r, &list, MESSAGE_SECRETS, r->count);
 }
 
 int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],

@@ -24,6 +24,9 @@ MUST_CHECK int remote_secret_get(struct remote *r, const uint8_t owner[ED25519_P
 MUST_CHECK int remote_secret_get_latest(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
                                         const uint8_t id[ENVELOPE_ID_LEN], struct remote_secret *ret,
                                         bool *ret_complete, struct err *err);
+/* Sends the reads of remote_secret_get_latest ahead (remote_early.h). */
+void remote_secret_ask_early(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
+                             const uint8_t id[ENVELOPE_ID_LEN]);
 /* Returns the entry of the list from which this envelope was fetched, or NULL. */
 const struct remote_envelope *remote_secret_entry(const struct remote_envelopes *list, const struct document *envelope);
 void remote_secret_done(struct remote_secret *s);

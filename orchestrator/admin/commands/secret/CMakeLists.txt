@@ -6,6 +6,7 @@ target_sources(enfilade-admin PRIVATE
   named.c
   put.c
   put_plan.c
+  put_version.c
   restore.c
   show.c
   status_withdrawal.c

@@ -4,8 +4,10 @@
 #include "common/base/clock.h"
 #include "common/documents/recovery.h"
 #include "common/documents/secret_kind.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/show.h"
+#include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/seal/payload_file.h"
@@ -127,26 +129,31 @@ static int begin_rows(struct listing *l, const struct remote_envelopes *list, st
     return l->rows != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
-static int list_closed(struct remote *r, const uint8_t *owner, struct remote_envelopes *ret, struct err *err)
+static int fetch_closed(struct listing *l, struct remote_envelopes *held, struct err *err)
 {
     size_t kept = 0;
-    TRY(remote_envelopes_list_all(r, owner, NULL, ret, NULL, err));
-    for (size_t i = 0; i < ret->count; i++)
-        if (ret->at[i].access != SECRET_READABLE)
-            ret->at[kept++] = ret->at[i];
-    ret->count = kept;
-    return 0;
+    for (size_t i = 0; i < held->count; i++)
+        if (held->at[i].access != SECRET_READABLE)
+            held->at[kept++] = held->at[i];
+    held->count = kept;
+    return remote_batches_fetch(l->remote, held->at, held->count, add_row, l, err);
+}
+
+static int fetch_current(struct listing *l, const uint8_t *owner, const struct remote_envelopes *held, struct err *err)
+{
+    if (l->prefix[0] == '\0')
+        remote_listed_prune(l->remote, owner, held);
+    return remote_listed_fetch(l->remote, held->at, held->count, add_row, l, err);
 }
 
 static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *err)
 {
     struct remote_envelopes held = {0};
-    int rc = l->is_of_removed ? list_closed(l->remote, owner, &held, err)
-                              : remote_envelopes_list(l->remote, owner, NULL, &held, err);
+    int rc = remote_envelopes_list_prefix(l->remote, owner, l->prefix, l->is_of_removed, &held, err);
     if (rc == 0)
         rc = begin_rows(l, &held, err);
     if (rc == 0)
-        rc = remote_batches_fetch(l->remote, held.at, held.count, add_row, l, err);
+        rc = l->is_of_removed ? fetch_closed(l, &held, err) : fetch_current(l, owner, &held, err);
     remote_envelopes_done(&held);
     l->list = NULL;
     return rc;
@@ -376,6 +383,9 @@ static int run_list(void *arguments, struct operands operands, struct err *err)
 {
     struct listing *l = arguments;
     l->prefix = operands.count > 0 ? operands.at[0] : "";
+    if (!secret_name_is_valid(l->prefix) && !secret_name_is_prefix(l->prefix) && !l->options.json)
+        (void)fprintf(stderr, "enfilade: warning: no name can begin with that: %s\n",
+                      secret_name_fault(l->prefix).text);
     return print_listing(l, err);
 }
 

@@ -8,14 +8,21 @@
 /* The message does not repeat the name, because the user may have typed the value in its place. */
 int named_check_name(const char *name, struct err *err)
 {
-    return secret_name_is_valid(name) ? 0 : err_set(err, ERR_USAGE, "the name is not valid: " SECRET_NAME_RULE);
+    if (secret_name_is_valid(name))
+        return 0;
+    return err_set(err, ERR_USAGE, "the name is not valid: %s", secret_name_fault(name).text);
+}
+
+int named_open(const struct named_options *o, struct remote **ret, struct err *err)
+{
+    const struct remote_source source = {.config = cli_config(o->config), .key = o->key, .is_quiet = o->json};
+    (void)signal(SIGPIPE, SIG_IGN);
+    return remote_open(&source, ret, err);
 }
 
 int named_connect(const struct named_options *o, struct remote **ret, struct err *err)
 {
-    const struct remote_source source = {.config = cli_config(o->config), .key = o->key, .is_quiet = o->json};
-    (void)signal(SIGPIPE, SIG_IGN);
-    TRY(remote_open(&source, ret, err));
+    TRY(named_open(o, ret, err));
     return remote_sync(*ret, err);
 }
 

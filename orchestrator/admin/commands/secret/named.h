@@ -25,6 +25,8 @@ struct named {
 };
 
 MUST_CHECK int named_check_name(const char *name, struct err *err); /* ERR_USAGE */
+/* Opens the remote, and contacts no node. */
+MUST_CHECK int named_open(const struct named_options *o, struct remote **ret, struct err *err);
 /* Opens the remote and syncs it. Call remote_close also after an error. */
 MUST_CHECK int named_connect(const struct named_options *o, struct remote **ret, struct err *err);
 

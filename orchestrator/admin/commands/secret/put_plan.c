@@ -1,12 +1,16 @@
 /* put_plan: continues with the choices of the previous version, so that a new value is never weaker by accident. */
 #include "orchestrator/admin/commands/secret/put_plan.h"
 #include "orchestrator/admin/change/change_leaving.h"
+#include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/join/attestation_source.h"
+#include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define LIST_TEXT_MAX 400
+
+static const struct message status_get = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = 1};
 
 static void list_add(char list[LIST_TEXT_MAX], const char *word)
 {
@@ -15,7 +19,7 @@ static void list_add(char list[LIST_TEXT_MAX], const char *word)
 }
 
 /* Workloads get their `owners` from the root, so they would never ask for a name outside the key's prefixes. */
-static int check_prefix(const struct remote *r, const struct named *n, struct err *err)
+int put_plan_check_name(const struct remote *r, const struct named *n, struct err *err)
 {
     const struct root *root = &shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE)->root;
     const struct root_owner *owner = named_root_owner(r, n->name);
@@ -119,7 +123,7 @@ static int probe_nodes(struct remote *r, struct put_plan *plan, struct err *err)
     if (plan->is_up == NULL || plan->has_failed_token == NULL || plan->is_leaving == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     TRY(change_leaving_find(r, plan->roster, plan->is_leaving, err));
-    (void)remote_ask_all(r, &(struct message){.type = MESSAGE_STATUS_GET}, MESSAGE_STATUS, REMOTE_WAIT_MAJORITY);
+    (void)remote_ask_all(r, &status_get, MESSAGE_STATUS, REMOTE_WAIT_MAJORITY);
     for (size_t i = 0; i < roster->count; i++) {
         const struct remote_node *node = remote_find(r, roster->nodes[i].name);
         if (node == NULL)
@@ -242,20 +246,31 @@ static int decide(struct remote *r, struct put_choices c, struct put_plan *plan,
     return choose_members(r, &c, plan, err);
 }
 
+void put_plan_ask_early(struct remote *r, const char *name)
+{
+    struct named n;
+    if (named_own(r, name, &n, &(struct err){0}) != 0)
+        return;
+    change_pending_ask_early(r);
+    remote_early_ask(r, &status_get, MESSAGE_STATUS, r->count);
+    remote_secret_ask_early(r, n.owner, n.id);
+}
+
 int put_plan_make(struct remote *r, const char *name, const struct put_choices *choices, struct put_plan *plan,
                   struct err *err)
 {
     struct named *n = &plan->secret;
     put_plan_done(plan);
     TRY(named_own(r, name, n, err));
-    TRY(check_prefix(r, n, err));
+    TRY(put_plan_check_name(r, n, err));
     int rc = shelf_fresh(r->shelf, now_ms(), err);
     if (rc != 0)
         return err_wrap(err, rc, "no secret can be opened now");
     plan->roster = document_ref(shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE));
     plan->status = document_ref(shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE));
     TRY(probe_nodes(r, plan, err));
-    TRY(remote_secret_get_latest(r, n->owner, n->id, &plan->held, NULL, err));
+    if (!choices->is_for_new_secrets)
+        TRY(remote_secret_get_latest(r, n->owner, n->id, &plan->held, NULL, err));
     return decide(r, *choices, plan, err);
 }
 

@@ -8,6 +8,7 @@
 
 struct put_choices { /* from the options; NULL: as in the previous version, or else the default */
     const char *policy, *operation, *weakest;
+    bool is_for_new_secrets;           /* the plan ignores any previous version, and `held` is empty */
     const struct token_key *token_key; /* NULL: the version is a value */
 };
 
@@ -23,6 +24,10 @@ struct put_plan { /* a zeroed one is empty */
     size_t stage_count;
 };
 
+/* Sends the reads of put_plan_make ahead, with the next remote_sync (remote_early.h). */
+void put_plan_ask_early(struct remote *r, const char *name);
+/* ERR_POLICY if the root does not give this name to the remote's key. */
+MUST_CHECK int put_plan_check_name(const struct remote *r, const struct named *n, struct err *err);
 /* Replaces *plan by a plan for the remote's last sync and its key.
  *
  * Errors: ERR_POLICY if the name belongs to another owner, or the key has not signed the policy's current version.

@@ -2,10 +2,8 @@
 #include "orchestrator/admin/commands/secret/value.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
-#include "common/crypto/payload.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/archive.h"
-#include "orchestrator/seal/seal.h"
 #include "orchestrator/walk/payload_download.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -13,10 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define INLINE_MAX (SEAL_INLINE_MAX - SEAL_INLINE_MAX / PAYLOAD_CHUNK * PAYLOAD_TAG) /* before encryption */
+#define SHORT_MAX 4096u /* longer values are files, which end with a newline on purpose */
 #define TYPED_MAX 1000u /* terminal_secret cuts a line that is a little longer */
 
-_Static_assert(INLINE_MAX < SECRET_MAX, "the head shows whether a value is large");
+_Static_assert(VALUE_INLINE_MAX < SECRET_MAX, "the head shows whether a value is large");
 
 static int read_more(const struct value *v, uint8_t *to, size_t len, size_t *ret_len, struct err *err)
 {
@@ -61,7 +59,7 @@ int value_open(const char *name, const char *path, struct value *ret, struct err
     TRY(read_more(ret, secret_write(ret->head), SECRET_MAX, &ret->len, err));
     if (ret->len == 0) /* usually the command before the pipe has failed */
         return err_set(err, ERR_USAGE, "%s is empty, so nothing was stored", path != NULL ? path : "stdin");
-    return ret->len > INLINE_MAX ? payload_temporary_file(NULL, &ret->payload, err) : 0;
+    return ret->len > VALUE_INLINE_MAX ? payload_temporary_file(NULL, &ret->payload, err) : 0;
 }
 
 int value_read(void *arg, struct secret *room, size_t *ret_len, struct err *err)
@@ -104,6 +102,56 @@ bool value_rewind(struct value *v)
         return v->used == 0;
     v->used = 0;
     return true;
+}
+
+static bool is_space(uint32_t c)
+{
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
+/* Returns false unless it is UTF-8 without control characters, apart from white space. */
+static bool is_text(struct bytes value, bool *ret_is_blank)
+{
+    *ret_is_blank = true;
+    for (struct cursor rest = {value}; rest.left.len > 0;) {
+        uint32_t c = 0;
+        if (cursor_utf8(&rest, &c) != 0 || (c < ' ' && !is_space(c)))
+            return false;
+        *ret_is_blank = *ret_is_blank && (is_space(c) || c == 0xfeff);
+    }
+    return true;
+}
+
+static void warn(const char *what, const char *advice)
+{
+    (void)fprintf(stderr, "enfilade: warning: the value %s, and was stored that way. If that is not intended, %s\n",
+                  what, advice);
+}
+
+void value_warn(const struct value *v)
+{
+    const uint8_t *p = secret_borrow(v->head).p;
+    bool is_blank = false;
+    if (v->len > SHORT_MAX || v->archive != NULL)
+        return;
+    if (v->len >= 4 && memcmp(p, "\xff\xfe", 2) == 0 && p[3] == 0)
+        warn("begins with a byte order mark of UTF-16", "save it as UTF-8 without one, and put it again");
+    if (!is_text(BYTES(p, v->len), &is_blank))
+        return;
+    if (is_blank) {
+        warn("is only white space", "check the command that printed it, and put it again");
+        return;
+    }
+    if (v->len >= 3 && memcmp(p, "\xef\xbb\xbf", 3) == 0)
+        warn("begins with a byte order mark", "save it as UTF-8 without one, and put it again");
+    if (p[v->len - 1] != '\n')
+        return;
+    size_t line_len = v->len; /* a text of several lines, such as a PEM file, ends with a newline on purpose */
+    while (is_space(p[line_len - 1]))
+        line_len--;
+    if (memchr(p, '\n', line_len) == NULL)
+        warn(p[v->len - 2] == '\r' ? "ends with a Windows newline (CR LF)" : "ends with a newline",
+             "put it again with `printf %s`, or through `tr -d '\\r\\n'`");
 }
 
 void value_close(struct value *v)

@@ -4,7 +4,11 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_VALUE_H
 
 #include "common/base/secret.h"
+#include "common/crypto/payload.h"
+#include "orchestrator/seal/seal.h"
 #include <stdio.h>
+
+#define VALUE_INLINE_MAX (SEAL_INLINE_MAX - SEAL_INLINE_MAX / PAYLOAD_CHUNK * PAYLOAD_TAG) /* before encryption */
 
 struct value {
     struct secret *head; /* all of the value, or the beginning of a large one */
@@ -25,6 +29,8 @@ MUST_CHECK int value_write(void *arg, struct bytes chunk, struct err *err);
 MUST_CHECK int value_finish(struct value *v, struct err *err);
 /* Prepares the value to be sealed again. Returns false for a large value or a directory, which are not kept. */
 bool value_rewind(struct value *v);
+/* Prints a warning if a short text has bytes that an editor or `echo` has probably added. */
+void value_warn(const struct value *v);
 void value_close(struct value *v);
 
 #endif

@@ -85,7 +85,9 @@ static int probe(struct survey *s, struct err *err)
 /* Stores each answer in the member of survey_node at `offset`. Only the View is requested from a node without one. */
 static int ask(struct survey *s, enum message_type type, enum message_type expected, size_t offset, struct err *err)
 {
-    const struct message question = {.type = type};
+    struct message question = {.type = type};
+    if (type == MESSAGE_STATUS_GET)
+        question.status_get.without_secrets = 1;
     const struct message **questions = (const struct message **)calloc(s->node_count + 1, sizeof(void *));
     if (questions == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");

@@ -5,7 +5,7 @@
 #include "common/admission/tolerance.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/base/words.h"
 #include <limits.h>
 #include <stdlib.h>
@@ -267,13 +267,14 @@ static void fetch_scarce(struct survey *s, const struct remote_envelopes *list, 
         if (survey_payloads_count_listed(s, list->at[i].hash) == copy_count)
             chosen[count++] = list->at[i];
     if (count > 0)
-        (void)!remote_batches_fetch(s->remote, chosen, count, add_envelope, s, &s->secrets_error);
+        (void)!remote_listed_fetch(s->remote, chosen, count, add_envelope, s, &s->secrets_error);
 }
 
 static void fetch(struct survey *s)
 {
     struct remote_envelopes list = {0};
-    (void)!remote_envelopes_list(s->remote, NULL, NULL, &list, &s->secrets_error);
+    if (remote_envelopes_list(s->remote, NULL, NULL, &list, &s->secrets_error) == 0)
+        remote_listed_prune(s->remote, NULL, &list);
     size_t listed = 0;
     for (size_t i = 0; i < list.count; i++)
         listed += i == 0 || !is_same_secret(&list.at[i - 1], &list.at[i]);
@@ -283,7 +284,7 @@ static void fetch(struct survey *s)
         keep_worst(s, &list);
     }
     if (list.count > 0)
-        (void)!remote_batches_fetch(s->remote, list.at, list.count, add_envelope, s, &s->secrets_error);
+        (void)!remote_listed_fetch(s->remote, list.at, list.count, add_envelope, s, &s->secrets_error);
     s->secret_total = listed > SURVEY_SECRETS_MAX ? listed : s->secret_count;
     remote_envelopes_done(&list);
 }

@@ -1,0 +1,210 @@
+/* put_version: reserves a version, seals the value and publishes the envelope. */
+#include "orchestrator/admin/commands/secret/put_version.h"
+#include "common/documents/secret_name.h"
+#include "orchestrator/admin/change/change_leaving.h"
+#include "orchestrator/admin/join/attestation_source.h"
+#include "orchestrator/admin/remote/remote_early.h"
+#include "orchestrator/admin/remote/remote_payload.h"
+#include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/cli/transfer_progress.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define CONTENTION_MS 30000 /* for how long it tries again while other commands change the secret */
+
+static int sync_and_plan(struct put *p, struct err *err)
+{
+    TRY(remote_sync(p->remote, err));
+    if (p->condition != PUT_ALWAYS)
+        TRY(named_require_records(p->remote, p->condition == PUT_IF_ABSENT ? "--if-absent" : "--if-version", err));
+    return put_plan_make(p->remote, p->name, &p->choices, &p->plan, err);
+}
+
+int put_version_plan(struct put *p, struct err *err)
+{
+    put_plan_ask_early(p->remote, p->name);
+    int rc = sync_and_plan(p, err);
+    remote_early_forget(p->remote);
+    return rc;
+}
+
+/* An earlier attempt of this command may have become current, and then takes the place of the expected version. */
+static int check_condition(struct put *p, const struct remote_secret *held, struct err *err)
+{
+    const uint64_t current = held->current != NULL ? held->current->version : 0;
+    if (p->condition == PUT_ALWAYS || (current > 0 && (current == p->expected || current == p->unconfirmed)))
+        return 0;
+    if (p->expected == 0 && held->count == 0)
+        return 0;
+    p->found = current;
+    if (current > 0)
+        return err_set(err, ERR_STALE, "--if-version %" PRIu64 ": the current version of '%s' is %" PRIu64, p->expected,
+                       p->name, current);
+    (void)named_absent(p->name, held, err);
+    if (p->condition == PUT_IF_ABSENT)
+        return err_wrap(err, ERR_STALE, "--if-absent needs a name that is new");
+    return err_wrap(err, ERR_STALE, "--if-version %" PRIu64, p->expected);
+}
+
+int put_version_check_condition(struct put *p, struct err *err)
+{
+    return check_condition(p, &p->plan.held, err);
+}
+
+int put_version_check_value(struct put *p, struct err *err)
+{
+    const struct bytes head = BYTES(secret_borrow(p->value.head).p, p->value.len);
+    return bridge_keys_check_put(p->remote, p->name, &p->plan.held, head, &p->bridge_key, err);
+}
+
+static int reserve(struct put *p, struct err *err)
+{
+    const struct named *n = &p->plan.secret;
+    const struct remote_reservation plain = {.owner = n->owner, .id = n->id, .least = p->plan.held.highest + 1};
+    struct remote_secret held = {.count = 0};
+    if (p->condition == PUT_ALWAYS)
+        return fence_retry_if_stale(remote_reserve(p->remote, &plain, &p->version, err), err);
+    int rc = fence_reserve(&p->fence, p->remote, n, plain.least, &p->version, &held, err);
+    if (rc == 0)
+        rc = check_condition(p, &held, err);
+    remote_secret_done(&held);
+    return rc;
+}
+
+int put_version_seal(struct put *p, struct err *err)
+{
+    const struct put_plan *plan = &p->plan;
+    struct attestation_source source = {.config = p->remote->config, .remote = p->remote};
+    struct seal_order order = {.operation = plan->operation,
+                               .policy = plan->policy,
+                               .roster = plan->roster,
+                               .status = plan->status,
+                               .secret_name = p->name,
+                               .bridge_key = p->bridge_key.mark,
+                               .generation = p->version,
+                               .issued_ms = cli_now_s_ms(),
+                               .stages = plan->stages,
+                               .stage_count = plan->stage_count,
+                               .owner = p->remote->key->signer,
+                               .verifier = attestation_source_verifier(&source),
+                               .read = value_read,
+                               .write = p->value.payload != NULL ? value_write : NULL,
+                               .arg = &p->value};
+    order.expires_ms = order.issued_ms + p->lifetime_ms;
+    if (p->choices.token_key != NULL)
+        order.key = p->choices.token_key->key;
+    if (p->bridge_key.is_key && !p->is_lifetime_chosen)
+        order.expires_ms = SECRET_KIND_NEVER_MS;
+    secret_name_id(p->remote->network, plan->secret.owner, p->name, order.id);
+    document_unref(p->envelope);
+    p->envelope = NULL;
+    buf_done(&p->note);
+    buf_init(&p->note, NOTE_MAX);
+    TRY(seal(&order, &p->note, err));
+    TRY(value_finish(&p->value, err));
+    return document_open(buf_view(&p->note), (struct document_trust){.policy = plan->policy}, "the new envelope",
+                         &p->envelope, err);
+}
+
+/* ---- publishing */
+
+/* Returns whether the node has the envelope and can use its token. A node that has refused it because of a later
+ * command's fence copies it from the others at once. */
+static bool can_serve(const void *arg, const char *name)
+{
+    const struct put *p = arg;
+    const struct remote_node *node = remote_find(p->remote, name);
+    const struct roster_node *entry = roster_find(p->plan.roster, bytes_str(name));
+    return node != NULL && node->is_voter && (node->err.code == 0 || fence_was_hit_at(node)) && entry != NULL &&
+           !p->plan.has_failed_token[entry - p->plan.roster->roster.nodes];
+}
+
+/* Returns whether a member that answered the last sync still lacks the envelope. */
+static bool has_slow_member(const struct put *p)
+{
+    for (const struct seal_stage *s = p->plan.stages; s < p->plan.stages + p->plan.stage_count; s++)
+        for (size_t i = 0; i < s->count; i++) {
+            const struct remote_node *node = remote_find(p->remote, s->nodes[i]);
+            if (node != NULL && node->view != NULL && node->err.code != 0 && !fence_was_hit_at(node))
+                return true;
+        }
+    return false;
+}
+
+static int count_tolerance(struct put *p, struct err *err)
+{
+    const struct secret_tolerance_question question = {.policy = p->plan.policy,
+                                                       .roster = p->plan.roster,
+                                                       .envelope = p->envelope,
+                                                       .can_serve = can_serve,
+                                                       .arg = p,
+                                                       .copy_count = p->copy_count};
+    return secret_tolerance_count(&question, &p->tolerance, err);
+}
+
+static bool is_refused_by_all(const struct remote *r)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        const struct remote_node *node = r->nodes[i];
+        if (node->is_voter && (node->answer == NULL || node->err.code == 0 || node->err.code == ERR_BUSY))
+            return false;
+    }
+    return true;
+}
+
+int put_version_publish(struct put *p, const struct bytes *notes, size_t count, struct err *err)
+{
+    struct remote_batch batch = {.notes = notes, .count = count, .wait = REMOTE_WAIT_MAJORITY};
+    int rc = remote_publish(p->remote, &batch, NULL, err);
+    if (rc != 0 && !is_refused_by_all(p->remote)) {
+        p->stored = PUT_STORED_UNKNOWN;
+        p->unconfirmed = p->version;
+    }
+    if (rc != 0)
+        return fence_was_hit(p->remote) ? fence_retry(err) : rc;
+    p->stored = PUT_STORED_YES;
+    batch.wait = REMOTE_WAIT_ALL;
+    if (has_slow_member(p))
+        (void)!remote_publish(p->remote, &batch, NULL, &(struct err){0}); /* the nodes' errors count below */
+    TRY(count_tolerance(p, err));
+    if (p->tolerance.nodes.bears < 0)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "version %" PRIu64 " is stored, but cannot be opened until more nodes are up: %s", p->version,
+                       p->tolerance.nodes.why);
+    return change_leaving_check(p->remote, p->plan.roster, p->envelope, err);
+}
+
+/* ERR_BUSY: another command was in the way. */
+static int attempt(struct put *p, struct err *err)
+{
+    TRY(put_version_check_condition(p, err));
+    if (p->unconfirmed == 0) /* otherwise it has passed, and would now find its own key in the way */
+        TRY(put_version_check_value(p, err));
+    TRY(reserve(p, err));
+    TRY(put_version_seal(p, err));
+    if (p->value.payload != NULL)
+        TRY(remote_payload_upload(p->remote, p->envelope, p->value.payload,
+                                  p->is_quiet ? NULL : transfer_progress_print, &p->copy_count, err));
+    const struct bytes note = buf_view(&p->note);
+    return put_version_publish(p, &note, 1, err);
+}
+
+int put_version_store(struct put *p, struct err *err)
+{
+    fence_init(&p->fence, RESERVE_FENCE_VALUES, CONTENTION_MS);
+    for (;;) {
+        int rc = attempt(p, err);
+        if (rc != ERR_BUSY || !value_rewind(&p->value) || !fence_pause(&p->fence))
+            return rc;
+        *err = (struct err){0};
+        TRY(put_version_plan(p, err));
+    }
+}
+
+void put_version_done(struct put *p)
+{
+    buf_done(&p->note);
+    document_unref(p->envelope);
+    value_close(&p->value);
+    put_plan_done(&p->plan);
+}

@@ -1,0 +1,24 @@
+/* remote_early: sends reads ahead of the rounds that need them, so that those rounds cost no round trip.
+ *
+ * An early question goes out directly behind the question of the next round. A node answers in order. When a later
+ * round has the same question, it takes that answer, once. Nothing else depends on this: a question that was not sent
+ * early, or was refused, is asked in the usual way. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_EARLY_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_EARLY_H
+
+#include "orchestrator/admin/remote/remote.h"
+
+/* Asks the first node_count voters. The question is copied. */
+void remote_early_ask(struct remote *r, const struct message *question, enum message_type expected, size_t node_count);
+/* Call this before anything is written, and before a read that must see the present state. */
+void remote_early_forget(struct remote *r);
+
+/* ---- for remote_connection */
+
+MUST_CHECK int remote_early_send(struct remote_connection *c, struct err *err);
+void remote_early_keep(struct remote_connection *c, size_t index, struct message *answer); /* takes the answer */
+/* At the start of a round: if its question was sent early, that request takes the question's place. */
+void remote_early_match(struct remote_connection *c);
+void remote_early_drop_answers(struct remote_connection *c);
+
+#endif
