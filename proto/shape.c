@@ -26,8 +26,7 @@
 #define NOTE_MAX (1024 * 1024 + 16 * 1024)
 #define TPM_MAX 4096 /* a TPMS_ATTEST, TPMT_SIGNATURE or TPMT_PUBLIC */
 #define ANSWER_MAX 4096
-#define OTHERS_MAX 31   /* envelopes of a chain after its first */
-#define VERSIONS_MAX 69 /* five documents, and each envelope with its repair records */
+#define OTHERS_MAX 31 /* envelopes of a chain after its first */
 #define APPROVAL_MAX 4096
 #define VOUCHERS_MAX (16 * 1024)
 #define BINDINGS_LEN_MAX (32 * 64)
@@ -73,7 +72,7 @@ DEFINE(attest, L(attest, evidence, evidence, 8), L(attest, approvals, note, 32),
        SINCE(LEVEL_BUILDS, attest, pcr_signatures, BYTES, PCR_SIGNATURES_MAX, NULL))
 DEFINE(begin, S(begin, network, WORD_MAX), S(begin, node, WORD_MAX), B(begin, chain, CHAIN_MAX), U(begin, stage),
        U(begin, slot), B(begin, session_key, POINT_MAX), B(begin, client_nonce, NONCE_MAX), L(begin, links, link, 240),
-       L(begin, versions, document_version, VERSIONS_MAX), SINCE(LEVEL_ONE_FLIGHT, begin, nonce, BYTES, NONCE_MAX, NULL),
+       L(begin, versions, document_version, 64), SINCE(LEVEL_ONE_FLIGHT, begin, nonce, BYTES, NONCE_MAX, NULL),
        SINCE(LEVEL_ONE_FLIGHT, begin, attest, MESSAGE, 0, &shape_attest),
        SINCE(LEVEL_ONLINE, begin, opened_with, BYTES, HASH_MAX, NULL))
 DEFINE(nonce, B(nonce, nonce, NONCE_MAX), U(nonce, acknowledges))
@@ -82,7 +81,7 @@ DEFINE(document_want, S(document_want, type, WORD_MAX), S(document_want, name, W
 DEFINE(get_documents, L(get_documents, wants, document_want, 64))
 DEFINE(documents, L(documents, notes, note, 2048))
 DEFINE(challenge, B(challenge, nonce, NONCE_MAX), U(challenge, ttl_ms), L(challenge, factors, factor, 64),
-       L(challenge, versions, document_version, VERSIONS_MAX))
+       L(challenge, versions, document_version, 64))
 DEFINE(need_documents, L(need_documents, wants, document_want, 64), SINCE(2, need_documents, refused, U64, 0, NULL))
 DEFINE(busy, U(busy, retry_after_ms))
 DEFINE(release, M(release, link, link), B(release, answer, ANSWER_MAX))

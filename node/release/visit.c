@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RETRY_AFTER_MS 250u                         /* for a twin, or a table that is full */
-#define ANNOUNCED_MAX (5 + 2 * CHAIN_ENVELOPES_MAX) /* documents whose versions a Challenge names */
+#define RETRY_AFTER_MS 250u /* for a twin, or a table that is full */
+#define ANNOUNCED_MAX 64    /* documents whose versions a Challenge can name */
 #define REFUSED_RETRY_MS 1000u
 #define TOKEN_DEADLINE_MS 3000u
 
@@ -306,9 +306,10 @@ static size_t list_versions(const struct visit *v, struct msg_document_version r
         if (docs[i] != v->inventory || !v->peer.is_guest) /* it would ask for it in vain */
             ret[count++] = (struct msg_document_version){bytes_str(document_type_name(docs[i]->type)),
                                                          bytes_str(docs[i]->name), docs[i]->version, h(docs[i]->hash)};
-    for (size_t i = 0; i < v->secret_count; i++) {
-        const struct envelope_repairs *repairs = &v->envelopes[i]->envelope.repairs;
+    for (size_t i = 0; i < v->secret_count; i++)
         ret[count++] = current_envelope(v, i);
+    for (size_t i = 0; i < v->secret_count && count < ANNOUNCED_MAX; i++) {
+        const struct envelope_repairs *repairs = &v->envelopes[i]->envelope.repairs;
         if (repairs->count > 0 && v->peer.level >= LEVEL_ONLINE)
             ret[count++] = (struct msg_document_version){
                 bytes_str(HOLDERS_VERSION_TYPE), bytes_str(v->envelopes[i]->name), repairs->count, h(repairs->digest)};

@@ -94,10 +94,11 @@ void walk_begin_fill(struct attempt *a)
     add_inventory(a, w->in.depot);
     add_version(a, shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE));
     add_version(a, w->in.policy);
-    for (size_t i = 0; i < w->in.secrets.count; i++) {
+    for (size_t i = 0; i < w->in.secrets.count; i++)
         if (!w->in.secrets.keeps_generation[i] && !a->asked) /* otherwise a newer one would only cost a Challenge */
             add_version(a, w->in.secrets.envelopes[i]);
+    /* The last few may not fit. If a member refuses one of those secrets for its records, it walks alone. */
+    for (size_t i = 0; i < w->in.secrets.count && a->begin.begin.versions.count < VERSIONS_MAX; i++)
         if (shelf_level(shelf) >= LEVEL_ONLINE)
             add_repairs(a, i);
-    }
 }

@@ -7,7 +7,7 @@
 #include "orchestrator/walk/walk.h"
 #include <uv.h>
 
-#define VERSIONS_MAX (5 + 2 * CHAIN_ENVELOPES_MAX) /* each envelope has its repair records too */
+#define VERSIONS_MAX 64 /* that a Begin can name */
 
 struct attempt { /* at one member of the stage under way */
     struct walk *walk;

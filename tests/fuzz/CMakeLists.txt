@@ -74,7 +74,7 @@ enf_fuzz(vault enf_bridge)
 enf_fuzz(kms enf_bridge)
 enf_fuzz(voucher enf_documents)
 enf_fuzz(transfer enf_tokend)
-foreach(name consent transfer_request) # so that they are instrumented
+foreach(name consent request transfer_request) # so that they are instrumented
   target_sources(transfer_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/node/tokend/${name}.c)
 endforeach()
 enf_fuzz(draft enf_documents)

@@ -151,11 +151,24 @@ static void check_part(struct bytes text)
     part_unref(part);
 }
 
+/* There is only one envelope, so a chain with several is never admissible. */
+static void check_chain(const struct document *chain)
+{
+    const struct chain_world w = {net.policy, net.envelope, net.roster, net.status};
+    struct document *envelopes[CHAIN_ENVELOPES_MAX];
+    size_t refused = 0;
+    assert(chain_envelope_count(&chain->chain) <= CHAIN_ENVELOPES_MAX);
+    for (size_t i = 0; i < CHAIN_ENVELOPES_MAX; i++)
+        envelopes[i] = net.envelope;
+    const bool is_admissible = chain_check_all(&w, envelopes, chain, NETWORK_NOW_MS, &refused, NULL) == 0;
+    assert(is_admissible == (chain_check(&w, chain, NETWORK_NOW_MS, NULL) == 0));
+    assert(refused <= chain_envelope_count(&chain->chain));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     const struct bytes input = BYTES(data, len);
     const struct document_trust trust = {.root = net.root, .policy = net.policy};
-    const struct chain_world w = {net.policy, net.envelope, net.roster, net.status};
     struct document_claim claim;
     struct document *d = NULL;
     struct err err = {0};
@@ -177,7 +190,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         if (d->type == DOCUMENT_ENVELOPE)
             check_origin(d);
         if (d->type == DOCUMENT_CHAIN)
-            (void)!chain_check(&w, d, NETWORK_NOW_MS, &err);
+            check_chain(d);
         document_unref(d);
     }
     check_offer(input);

@@ -80,6 +80,18 @@ static void save_record(const char *folder, const struct network *n)
     buf_done(&text);
 }
 
+static void save_chain_of_two(const char *folder, const struct network *n)
+{
+    struct document chain = *n->chain;
+    struct buf text;
+    chain.chain.other_hashes = &n->envelope->hash;
+    chain.chain.other_count = 1;
+    if (document_write(&chain, &text, NULL) != 0)
+        abort();
+    save(folder, "chain-of-two.text", buf_view(&text));
+    buf_done(&text);
+}
+
 int main(int argc, char **argv)
 {
     struct network n;
@@ -98,6 +110,7 @@ int main(int argc, char **argv)
     }
     save_all_parts(argv[1], &n);
     save_record(argv[1], &n);
+    save_chain_of_two(argv[1], &n);
     network_done(&n);
     return EXIT_DONE;
 }

@@ -1,6 +1,7 @@
-/* transfer_fuzz: a consent file survives being written again, and tokend allows no repair that breaks a rule.
+/* transfer_fuzz: a consent file survives being written again, and tokend allows no repair or release that breaks a
+ * rule.
  *
- * An input is a record with a TokenRepair, or else the text of a consent. */
+ * An input is a record with a TokenRepair or a TokenRelease, or else the text of a consent. */
 #include "node/tokend/consent.h"
 #include "proto/frame.h"
 #include <stdlib.h>
@@ -63,13 +64,34 @@ static void check_request(const struct msg_token_repair *m)
         check_allowed(&t);
 }
 
+static void check_release(const struct msg_token_release *m)
+{
+    static const uint8_t own[EC_POINT_LEN];
+    static struct release r;
+    const struct request_self self = {.network = bytes_str("example.test"),
+                                      .node = bytes_str("n1"),
+                                      .profile = 1,
+                                      .kem = own,
+                                      .seal = own,
+                                      .peer = own};
+    struct err err = {0};
+    if (request_check(m, &self, &r, &err) != 0)
+        return;
+    require(r.share_count == 1 + m->others.count && r.share_count <= CHAIN_ENVELOPES_MAX);
+    require(r.share_count == 1 || (m->is_bound != 0 && m->pin.len == 0 && r.input.use == KEY_USE_NONE));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct message *m = NULL;
-    if (size == 0 || data[0] != MESSAGE_TOKEN_REPAIR)
+    if (size == 0 || (data[0] != MESSAGE_TOKEN_REPAIR && data[0] != MESSAGE_TOKEN_RELEASE))
         check_text(BYTES(data, size));
-    else if (record_unpack(BYTES(data, size), &m, NULL) == 0)
+    else if (record_unpack(BYTES(data, size), &m, NULL) != 0)
+        return 0;
+    else if (m->type == MESSAGE_TOKEN_REPAIR)
         check_request(&m->token_repair);
+    else
+        check_release(&m->token_release);
     message_free(m);
     return 0;
 }

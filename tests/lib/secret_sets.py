@@ -73,15 +73,12 @@ class SecretSets:
         root = self.w.document("root")
         return [documents.verify(one.encode(), root, list(self.policies.values())) for one in notes]
 
-    def removal(self, name):
-        """The owner's record that removes version 1."""
+    def record(self, name, **bounds):
+        """The owner's record with these keys, such as removed_below."""
         issued = time.strftime("%FT%TZ", time.gmtime())
         return testnet.signer(self.w.owner_key, "owner")(
             f"enfilade: record/v1\nnetwork: {self.w.domain}\nid: {self.id_of(name).hex()}\nowner: {note.vkey_read(self.w.owner).public.hex()}\n"
-            f"name: {name}\nnumber: 2\nissued: {issued}\nremoved_below: 2\n")
-
-    def log_size(self, node):
-        return self.w.status()[node]["tree_size"]
+            f"name: {name}\nnumber: 9\nissued: {issued}\n" + "".join(f"{key}: {value}\n" for key, value in bounds.items()))
 
     def open_command(self, *names, mode="walk", config="client"):
         return [world.PROGRAMS / "open_many", self.w.config(config), mode, *names]

@@ -13,7 +13,6 @@ import secret_sets
 import testnet
 import world
 import yaml
-from enfilade_ref import documents, note
 
 Opened = collections.namedtuple("Opened", "results visits groups walks")
 
@@ -105,7 +104,7 @@ class SharedWalk(unittest.TestCase):
     def test_a_removed_secret_is_named_and_fails_alone(self):
         some = names("removed", 3)
         config = self.lagging("removed", self.sets.store(*some))
-        self.sets.publish(self.sets.removal(some[1]))
+        self.sets.publish(self.sets.record(some[1], removed_below=2))
         opened = self.assert_opens(some, 1, [f"{some[0]} 1", "not-found", f"{some[2]} 1"], config=config)
         self.assertRegex(" ".join(opened.visits[0]), f"^n[12] revoked secret {some[1]}: refused")
         world.until(lambda: self.report(some[1]), 10, "the refusal is in the report")
@@ -148,20 +147,17 @@ class SharedWalk(unittest.TestCase):
             self.w.thaw(pids)
 
     def test_repaired_secrets_share_a_walk_that_learns_of_the_repair(self):
-        some = names("repaired", 3)
+        some = names("repaired", 32)  # more versions than a Begin can name
         config = self.lagging("repaired", envelopes := self.sets.store(*some, members={"gate": (1, ["n1"]), "final": (1, ["n3"])}))
-        for name, one in zip(some, envelopes):
-            self.sets.publish(self.moved(name, one, 1, "n1", "n4").decode())
+        self.sets.publish(*(self.moved(name, one) for name, one in zip(some, envelopes)))
         for how in ({}, {"config": config}):
-            opened = self.open(*some, **how)
-            self.assertEqual(opened.results, values(some), opened.visits)
+            opened = self.assert_opens(some, 1, **how)
             self.assertEqual({visit[0] for visit in opened.visits if visit[1] == "ok"}, {"n3", "n4"})
-        self.assert_opens(some, 1)
 
-    def moved(self, name, envelope, stage, replaced, successor):
-        """The envelope's note, with a record that gives the first slot of the stage to the successor."""
-        e = repair_records.Envelope.of(self.w, documents.parse(note.parse(envelope.note)[0]), envelope.note, self.sets.frames[name])
-        e.move(stage, 1, successor, [replaced])
+    def moved(self, name, envelope):
+        """The envelope's note, with a record that gives the slot of n1 to n4."""
+        e = repair_records.Envelope.of(self.w, envelope, envelope.note, self.sets.frames[name])
+        e.move(1, 1, "n4", ["n1"])
         return e.note
 
     def test_an_approver_sees_all_names_and_answers_once(self):

@@ -29,6 +29,7 @@ class Denied(Exception):
     def __init__(self, node, message):
         names = {wire_code: name for name, (wire_code, _) in error_table().items()}
         self.node, self.code, self.denial_id = node, names.get(message["code"], "unknown"), message["denial_id"]
+        self.secret = message["secret"]  # which of the chain's envelopes is the cause, from 1; or 0
         super().__init__(f"{node} denies: {self.code} (denial {self.denial_id.hex() or 'without id'})")
 
 
