@@ -12,6 +12,7 @@
 #include <string.h>
 
 #define REPEATS_MAX 3                             /* of a shared walk whose documents keep changing */
+#define FLIGHT_ENVELOPES 4                        /* about as many as TCP's first flight holds */
 #define DOWNLOAD_MAX (UINT64_C(16) * 1024 * 1024) /* bytes of large values that wait for one shared walk */
 
 struct item {
@@ -248,15 +249,15 @@ static void handle_failure(struct call *c, const struct group *g, int rc, const 
 {
     const bool is_final = rc == ERR_CANCELLED || rc == ERR_REFUSED || rc == ERR_DEADLINE;
     const size_t refused = c->e->walk != NULL && !is_final ? walk_refused_secret(c->e->walk) : 0;
+    const bool is_outdated = rc == ERR_STALE || open_is_outdated(c->e, &c->orders[g->index[0]], &g->papers, rc);
+    if (is_outdated && ++c->items[g->index[0]].repeats < REPEATS_MAX)
+        return; /* before any secret is singled out, because a repair or a reseal changes all of them */
     if (refused > 0) {
         c->items[g->index[refused - 1]].is_alone = true;
         if (rc == ERR_QUOTA && walk_group_has_common_quota(&g->papers))
             c->next_group_max = refused - 1;
         return;
     }
-    const bool is_outdated = rc == ERR_STALE || open_is_outdated(c->e, &c->orders[g->index[0]], &g->papers, rc);
-    if (is_outdated && ++c->items[g->index[0]].repeats < REPEATS_MAX)
-        return;
     for (size_t i = 0; i < g->secrets.count; i++) {
         struct err err = *why;
         c->items[g->index[i]].is_alone = true;
@@ -309,6 +310,42 @@ static void assign_missing(struct call *c, size_t first, int rc)
     }
 }
 
+static void dial_members(struct enf *e, const struct chain *chain)
+{
+    const struct document *roster = shelf_find(depot_shelf(e->depot), DOCUMENT_ROSTER, BYTES_NONE);
+    struct tls_context *tls;
+    unsigned left = DIAL_POOL_MAX;
+    if (depot_tls(e->depot, &tls, NULL) != 0)
+        return;
+    for (const struct chain_stage *s = chain->stages; s < chain->stages + chain->stage_count; s++)
+        for (size_t i = 0; i < s->count && left > 0; i++, left--) {
+            const struct dial_target to = {.node = roster_find(roster, bytes_str(s->members[i].node)),
+                                           .source = e->config->source,
+                                           .pool = e->pool};
+            dial_ahead(e->loop, tls, &to);
+        }
+}
+
+/* Many envelopes take several round trips on a new connection. So the first comes alone, and its members are dialled
+ * while the others arrive. */
+static int fetch_group(struct call *c, struct group *g, const struct open_order *o, struct err *err)
+{
+    const struct client_operation *first = &o->wanted;
+    if (g->secrets.count > FLIGHT_ENVELOPES &&
+        shelf_find_envelope(depot_shelf(c->e->depot), first->owner.public, first->envelope) == NULL) {
+        struct open_order quiet = *o;
+        quiet.explanation = NULL;
+        depot_expect_others(c->e->depot, NULL, 0);
+        int rc = open_find_papers(c->e, &quiet, &g->papers, err);
+        depot_expect_others(c->e->depot, c->others, c->count);
+        if (rc != 0 || has_lower_level(c))
+            return rc;
+        dial_members(c->e, &g->papers.chain->chain);
+        gather_result_done(&g->papers);
+    }
+    return open_find_papers(c->e, o, &g->papers, err);
+}
+
 /* Each round finishes a secret, makes one walk alone, fetches an envelope for the first time, or uses up a repeat. */
 static void open_group(struct call *c, struct group *g, bool has_more)
 {
@@ -316,7 +353,7 @@ static void open_group(struct call *c, struct group *g, bool has_more)
     struct open_order o = order_with_time_left(c, first);
     struct err err = {0};
     open_start(c->e, &o);
-    int rc = open_find_papers(c->e, &o, &g->papers, &err);
+    int rc = fetch_group(c, g, &o, &err);
     if (rc == ERR_STALE)
         c->items[first].is_alone = true;
     else if (rc != 0 && c->groups != NULL)
@@ -357,6 +394,7 @@ static void run_round(struct call *c, size_t first)
         payload_source_done(&g.sources[i]);
     }
     gather_result_done(&g.papers);
+    dial_pool_settle(c->e->pool);
 }
 
 static void run_rounds(struct call *c)

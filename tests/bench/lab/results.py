@@ -45,7 +45,7 @@ ROWS = {
     "many.visits": Row("run with 30 secrets: visits", limit=2, group="many"),
     "many.trips.one": Row("run with 1 secret: round trips in sequence"),
     "many.trips": Row("run with 30 secrets: round trips in sequence"),
-    "many.trips.more": Row("run with 30 secrets: round trips beyond those for 1 (the target is 1)", limit=2, group="many"),
+    "many.trips.more": Row("run with 30 secrets: round trips beyond those for 1 (the target is 1)", limit=1, group="many"),
     "many.calls": Row("run with 30 secrets: PKCS#11 calls at the busiest member", limit=250, group="many"),
     "many.quote.1": Row("run with 1 secret at 1 s a quote", "s"),
     "many.quote.30": Row("run with 30 secrets at 1 s a quote", "s"),
