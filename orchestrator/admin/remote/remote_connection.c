@@ -183,10 +183,10 @@ static void on_deny(struct remote_connection *c, uint64_t wire_code, bool is_gre
         disconnect(c);
 }
 
-void remote_connection_abandon(struct remote_connection *c, enum remote_sent kind)
+static void abandon_question(struct remote_connection *c)
 {
     for (size_t i = 0; i < c->sent_count; i++)
-        if (c->sent[i].kind == kind)
+        if (c->sent[i].kind == REMOTE_SENT_QUESTION)
             c->sent[i].kind = REMOTE_SENT_ABANDONED;
 }
 
@@ -200,7 +200,7 @@ static void on_message(void *arg, struct message *m)
     if (m->type == MESSAGE_BUSY) {
         on_busy(c, m->busy.retry_after_ms);
         if (request.kind == REMOTE_SENT_GREETING) /* the question is repeated together with it */
-            remote_connection_abandon(c, REMOTE_SENT_QUESTION);
+            abandon_question(c);
     } else if (request.kind == REMOTE_SENT_ABANDONED) {
         c->is_slow = false;
     } else if (request.kind == REMOTE_SENT_EARLY) {
@@ -260,8 +260,8 @@ static int start_dial(struct remote_connection *c, struct err *err)
     return rc;
 }
 
-int remote_connection_send(struct remote_connection *c, const struct message *m, struct remote_request request,
-                           struct err *err)
+static int send_request(struct remote_connection *c, const struct message *m, struct remote_request request,
+                        struct err *err)
 {
     c->sent[c->sent_count++] = request;
     c->sent_ms = time_ms(c->remote);
@@ -271,7 +271,20 @@ int remote_connection_send(struct remote_connection *c, const struct message *m,
 static int greet(struct remote_connection *c, const struct message *m, enum message_type awaited, struct err *err)
 {
     c->is_introduced = false;
-    return remote_connection_send(c, m, (struct remote_request){.awaited = awaited, .kind = REMOTE_SENT_GREETING}, err);
+    return send_request(c, m, (struct remote_request){.awaited = awaited, .kind = REMOTE_SENT_GREETING}, err);
+}
+
+static int send_early(struct remote_connection *c, struct err *err)
+{
+    const struct remote_private *p = c->remote->private;
+    for (size_t i = 0; i < p->early_count; i++) {
+        const struct remote_request request = {.awaited = p->early[i].expected, .kind = REMOTE_SENT_EARLY, .early = i};
+        if (!c->is_early_due[i])
+            continue;
+        c->is_early_due[i] = false;
+        TRY(send_request(c, p->early[i].question, request, err));
+    }
+    return 0;
 }
 
 static int send_next(struct remote_connection *c, struct err *err)
@@ -289,8 +302,8 @@ static int send_next(struct remote_connection *c, struct err *err)
     }
     if (c->question->type == MESSAGE_VIEW_GET) /* what a caller reads after a View must not be older than that View */
         remote_early_drop_answers(c);
-    TRY(remote_connection_send(c, c->question, request, err));
-    return remote_early_send(c, err);
+    TRY(send_request(c, c->question, request, err));
+    return send_early(c, err);
 }
 
 static void step(struct remote_connection *c, uint64_t now)
@@ -380,7 +393,7 @@ static void end_round(struct remote *r, bool is_early)
         struct remote_connection *c = r->nodes[i]->connection;
         if (c->question == NULL)
             continue;
-        remote_connection_abandon(c, REMOTE_SENT_QUESTION);
+        abandon_question(c);
         c->is_slow = true;
         c->was_late = is_early;
         if (!is_early && !c->is_ready)

@@ -27,12 +27,6 @@ MUST_CHECK int remote_connection_prepare_login(struct remote *r, struct err *err
 /* Turns the code in a Posted into the node's error. Returns that code. */
 int remote_connection_set_error(struct remote_node *n, const struct msg_posted *posted);
 
-/* For remote_early. The connection must be ready. */
-MUST_CHECK int remote_connection_send(struct remote_connection *c, const struct message *m,
-                                      struct remote_request request, struct err *err);
-/* The answers to the requests of this kind that are on the wire will be discarded. */
-void remote_connection_abandon(struct remote_connection *c, enum remote_sent kind);
-
 /* `entry` is borrowed. Returns NULL if memory runs out. */
 struct remote_node *remote_node_new(struct remote *r, const struct roster_node *entry);
 void remote_node_free(struct remote_node *n); /* NULL is fine */

@@ -1,6 +1,6 @@
 /* remote_early: recognises a round's question by its encoding. */
 #include "orchestrator/admin/remote/remote_early.h"
-#include "orchestrator/admin/remote/remote_connection.h"
+#include "orchestrator/admin/remote/remote_private.h"
 
 static bool pack(const struct message *m, struct buf *ret)
 {
@@ -35,19 +35,6 @@ void remote_early_forget(struct remote *r)
         buf_done(&p->early[i].packed);
     }
     p->early_count = 0;
-}
-
-int remote_early_send(struct remote_connection *c, struct err *err)
-{
-    const struct remote_private *p = c->remote->private;
-    for (size_t i = 0; i < p->early_count; i++) {
-        const struct remote_request request = {.awaited = p->early[i].expected, .kind = REMOTE_SENT_EARLY, .early = i};
-        if (!c->is_early_due[i])
-            continue;
-        c->is_early_due[i] = false;
-        TRY(remote_connection_send(c, p->early[i].question, request, err));
-    }
-    return 0;
 }
 
 void remote_early_keep(struct remote_connection *c, size_t index, struct message *answer)
@@ -91,7 +78,9 @@ void remote_early_match(struct remote_connection *c)
 
 void remote_early_drop_answers(struct remote_connection *c)
 {
-    remote_connection_abandon(c, REMOTE_SENT_EARLY);
+    for (size_t i = 0; i < c->sent_count; i++)
+        if (c->sent[i].kind == REMOTE_SENT_EARLY)
+            c->sent[i].kind = REMOTE_SENT_ABANDONED;
     for (size_t i = 0; i < REMOTE_EARLY_MAX; i++) {
         message_free(c->early_answers[i]);
         c->early_answers[i] = NULL;

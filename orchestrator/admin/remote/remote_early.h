@@ -15,7 +15,6 @@ void remote_early_forget(struct remote *r);
 
 /* ---- for remote_connection */
 
-MUST_CHECK int remote_early_send(struct remote_connection *c, struct err *err);
 void remote_early_keep(struct remote_connection *c, size_t index, struct message *answer); /* takes the answer */
 /* At the start of a round: if its question was sent early, that request takes the question's place. */
 void remote_early_match(struct remote_connection *c);
