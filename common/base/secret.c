@@ -1,6 +1,7 @@
 /* secret: locked, undumpable, wiped memory. */
 #include "common/base/secret.h"
 #include "common/base/mutant.h"
+#include "common/base/secret_long.h"
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
@@ -186,6 +187,13 @@ int secret_new(size_t len, struct secret **ret_secret)
     if (is_heap_small && len > SMALL_HEAP_ITEM_MAX && new_in_own_pages(len, ret_secret) == 0)
         return 0;
     return new_in_heap(len, ret_secret);
+}
+
+int secret_new_long(size_t len, struct secret **ret_secret)
+{
+    if (len <= SECRET_MAX)
+        return secret_new_apart(len, ret_secret);
+    return len <= SECRET_LONG_MAX ? new_in_own_pages(len, ret_secret) : ERR_TOO_LONG;
 }
 
 int secret_copy(struct bytes from, struct secret **ret_secret)

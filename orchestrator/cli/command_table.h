@@ -21,6 +21,7 @@ WORKLOAD(command_agent_files, "agent files", TOPIC_WORKLOADS, HIDDEN,
 
 GROUP("secret", TOPIC_SECRETS, "Keep secrets by name")
 ADMIN(command_secret_put, "secret put", TOPIC_SECRETS, SHOWN, "Store a new secret, or the next version of one")
+ADMIN(command_secret_import, "secret import", TOPIC_SECRETS, SHOWN, "Store each entry of a dotenv, JSON or YAML file")
 WORKLOAD(command_secret_get, "secret get", TOPIC_SECRETS, SHOWN, "Open a secret on a workload and write it to stdout")
 ADMIN(command_secret_list, "secret list", TOPIC_SECRETS, SHOWN, "List the secrets and their current versions")
 ADMIN(command_secret_show, "secret show", TOPIC_SECRETS, SHOWN, "Show the versions of a secret, and who can open it")

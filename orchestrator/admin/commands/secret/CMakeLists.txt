@@ -14,6 +14,7 @@ target_sources(enfilade-admin PRIVATE
   value.c
   withdraw.c
 )
+add_subdirectory(import)
 add_subdirectory(recover)
 add_subdirectory(repair)
 add_subdirectory(reseal)

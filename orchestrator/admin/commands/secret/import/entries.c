@@ -1,0 +1,292 @@
+/* entries: reads every format through orchestrator/fields, and decodes each value once to check it. */
+#include "orchestrator/admin/commands/secret/import/entries.h"
+#include "orchestrator/admin/commands/secret/import/yaml_json.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SOPS_CIPHERTEXT "ENC[AES256_GCM,"
+
+struct collector {
+    struct entries_rules rules;
+    struct buf found; /* an array of struct entry */
+    bool is_dotenv;
+};
+
+struct place { /* of an entry */
+    char text[SECRET_NAME_MAX + 32];
+};
+
+/* In a damaged dotenv file, what looks like a key may be part of a value, so only its line is named. */
+static struct place place_of(const struct collector *c, const struct entry *e)
+{
+    struct place p;
+    if (c->is_dotenv)
+        (void)snprintf(p.text, sizeof(p.text), "line %zu", e->line);
+    else
+        (void)snprintf(p.text, sizeof(p.text), "line %zu (%s)", e->line, e->name);
+    return p;
+}
+
+/* ---- values */
+
+/* Kubernetes accepts line ends in base64. The decoder copies the text before it writes, so this can work in place. */
+static int decode_base64(struct secret *value, size_t *ret_len)
+{
+    uint8_t *p = secret_write(value);
+    size_t len = 0;
+    for (size_t i = 0; i < secret_len(value); i++)
+        if (p[i] != '\n' && p[i] != '\r')
+            p[len++] = p[i];
+    return base64_decode(BYTES(p, len), p, len, ret_len);
+}
+
+int entries_value(const struct entry *e, struct secret **ret_value, size_t *ret_len, struct err *err)
+{
+    struct secret *value = NULL;
+    TRY(field_copy(&(struct field){.line = e->line, .kind = e->kind, .raw = e->raw}, &value, err));
+    *ret_len = secret_len(value);
+    int rc = e->is_base64 ? decode_base64(value, ret_len) : 0;
+    if (rc == 0) {
+        *ret_value = value;
+        return 0;
+    }
+    secret_free(value);
+    if (rc == ERR_NOMEM)
+        return err_set(err, rc, "out of memory");
+    return err_set(err, ERR_CONFIG, "line %zu (%s) is not base64, as the `data` of a Kubernetes Secret must be",
+                   e->line, e->name);
+}
+
+static int check_value(const struct collector *c, struct entry *e, struct err *err)
+{
+    const size_t marker_len = strlen(SOPS_CIPHERTEXT);
+    struct secret *value = NULL;
+    size_t len = 0;
+    int rc = e->is_empty ? 0 : entries_value(e, &value, &len, err);
+    if (rc == ERR_TOO_LONG || len > c->rules.value_max)
+        rc = err_set(err, ERR_TOO_LONG, "%s has a value of about 256 KiB or more: store that with `secret put`",
+                     place_of(c, e).text);
+    else if (rc == 0 && len == 0 && !c->rules.allows_empty)
+        rc = err_set(err, ERR_CONFIG, "%s has no value: give it one, or leave such entries out with --skip-empty",
+                     place_of(c, e).text);
+    else if (rc == 0 && len >= marker_len && memcmp(secret_borrow(value).p, SOPS_CIPHERTEXT, marker_len) == 0)
+        rc = err_set(err, ERR_CONFIG, "%s is still encrypted: pipe the file through `sops -d`", place_of(c, e).text);
+    e->is_empty = len == 0;
+    secret_free(value);
+    return rc;
+}
+
+/* ---- names */
+
+static int refuse_name(const struct collector *c, const struct field *f, const char *name, struct err *err)
+{
+    struct buf shown;
+    if (c->is_dotenv)
+        return err_set(err, ERR_CONFIG, "the key on line %zu gives no valid name. With the prefix, %s", f->line,
+                       secret_name_fault(name).text);
+    buf_init(&shown, (size_t)4 * SECRET_NAME_MAX + 1);
+    buf_printable(&shown, BYTES(name, strnlen(name, SECRET_NAME_MAX)));
+    const char *text = buf_cstr(&shown);
+    int rc = err_set(err, ERR_CONFIG, "line %zu (%s) has no valid name: %s", f->line, text != NULL ? text : "",
+                     secret_name_fault(name).text);
+    buf_done(&shown);
+    return rc;
+}
+
+/* `parent` is empty or ends with a slash. */
+static int make_name(const struct collector *c, const char *parent, const struct field *f,
+                     char ret[SECRET_NAME_MAX + 1], struct err *err)
+{
+    char name[SECRET_NAME_MAX + 2 + FIELD_KEY_MAX + 1];
+    if (f->is_key_unusable)
+        return err_set(err, ERR_CONFIG, "the key on line %zu is too long, or has a zero byte", f->line);
+    (void)snprintf(name, sizeof(name), "%.*s%s", SECRET_NAME_MAX + 1, parent, f->key);
+    for (char *p = name; *p != '\0'; p++)
+        if (*p >= 'A' && *p <= 'Z')
+            *p = (char)(*p - 'A' + 'a');
+    if (!secret_name_is_valid(name))
+        return refuse_name(c, f, name, err);
+    memcpy(ret, name, strlen(name) + 1);
+    return 0;
+}
+
+/* ---- collecting */
+
+static bool is_container(const struct field *f)
+{
+    return f->kind == FIELD_OBJECT || f->kind == FIELD_ARRAY;
+}
+
+static bool has_entries(const struct field *f)
+{
+    struct fields inside = fields_inside(f);
+    return fields_next(&inside, &(struct field){.line = 0});
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): each level makes the name longer, and its length is limited */
+static int collect(struct collector *c, struct fields all, const char *parent, bool is_base64, struct err *err)
+{
+    struct field f;
+    for (size_t index = 0; fields_next(&all, &f); index++) {
+        struct entry e = {.line = f.line, .kind = f.kind, .raw = f.raw, .is_base64 = is_base64};
+        if (all.kind == FIELD_ARRAY)
+            (void)snprintf(f.key, sizeof(f.key), "%zu", index);
+        TRY(make_name(c, parent, &f, e.name, err));
+        if (is_container(&f) && has_entries(&f)) {
+            char folder[SECRET_NAME_MAX + 2];
+            (void)snprintf(folder, sizeof(folder), "%s/", e.name);
+            TRY(collect(c, fields_inside(&f), folder, is_base64, err));
+            continue;
+        }
+        e.is_empty = is_container(&f) || f.kind == FIELD_NULL;
+        TRY(check_value(c, &e, err));
+        buf_put(&c->found, BYTES(&e, sizeof(e)));
+        if (!buf_ok(&c->found))
+            return err_set(err, ERR_TOO_LONG, "it has more than %u entries: split it", ENTRIES_MAX);
+    }
+    return 0;
+}
+
+/* ---- the output of other programs */
+
+static bool find(struct fields all, const char *path, enum field_kind kind, struct field *ret)
+{
+    return fields_find(all, path, ret, &(struct err){0}) == 0 && ret->kind == kind;
+}
+
+static bool has_key(struct fields all, const char *key)
+{
+    for (struct field f; fields_next(&all, &f);)
+        if (strcmp(f.key, key) == 0)
+            return true;
+    return false;
+}
+
+static bool is_of_kind(struct fields all, const char *quoted_kind)
+{
+    struct field f;
+    return find(all, "kind", FIELD_STRING, &f) && bytes_is(f.raw, quoted_kind);
+}
+
+/* Version 2 of Vault's engine puts the values into a second `data`, beside their `metadata`. */
+static int collect_vault(struct collector *c, struct fields all, struct err *err)
+{
+    struct field f;
+    const bool is_versioned = fields_find(all, "/data/metadata/created_time", &f, &(struct err){0}) == 0;
+    if (!find(all, is_versioned ? "/data/data" : "data", FIELD_OBJECT, &f))
+        return err_set(err, ERR_CONFIG, "this answer of Vault has no data; that version may be deleted");
+    return collect(c, fields_inside(&f), c->rules.prefix, false, err);
+}
+
+static int collect_kubernetes_secret(struct collector *c, struct fields all, const char *parent, struct err *err)
+{
+    if (!is_of_kind(all, "\"Secret\""))
+        return err_set(err, ERR_CONFIG, "the Kubernetes object at line %zu is not a Secret", all.line);
+    for (struct field f; fields_next(&all, &f);) {
+        const bool is_base64 = strcmp(f.key, "data") == 0;
+        if ((is_base64 || strcmp(f.key, "stringData") == 0) && f.kind == FIELD_OBJECT)
+            TRY(collect(c, fields_inside(&f), parent, is_base64, err));
+    }
+    return 0;
+}
+
+static int collect_kubernetes_item(struct collector *c, const struct field *item, struct err *err)
+{
+    char name[SECRET_NAME_MAX + 1], folder[SECRET_NAME_MAX + 2];
+    struct field f;
+    if (item->kind != FIELD_OBJECT || !find(fields_inside(item), "/metadata/name", FIELD_STRING, &f))
+        return err_set(err, ERR_CONFIG, "the Kubernetes object at line %zu has no name", item->line);
+    (void)snprintf(f.key, sizeof(f.key), "%.*s", (int)f.raw.len - 2, (const char *)f.raw.p + 1);
+    TRY(make_name(c, c->rules.prefix, &f, name, err));
+    (void)snprintf(folder, sizeof(folder), "%s/", name);
+    return collect_kubernetes_secret(c, fields_inside(item), folder, err);
+}
+
+static int collect_kubernetes(struct collector *c, struct fields all, struct err *err)
+{
+    struct field f;
+    if (!is_of_kind(all, "\"List\"") || !find(all, "items", FIELD_ARRAY, &f))
+        return collect_kubernetes_secret(c, all, c->rules.prefix, err);
+    for (struct fields items = fields_inside(&f); fields_next(&items, &f);)
+        TRY(collect_kubernetes_item(c, &f, err));
+    return 0;
+}
+
+static int collect_any(struct collector *c, struct fields all, const char **ret_source, struct err *err)
+{
+    *ret_source = "file";
+    if (all.kind == FIELD_ARRAY)
+        return err_set(err, ERR_CONFIG, "it begins with '[', but its entries must be keys with values");
+    if (all.kind == FIELD_OBJECT && has_key(all, "request_id") && has_key(all, "lease_duration")) {
+        *ret_source = "vault";
+        return collect_vault(c, all, err);
+    }
+    if (all.kind == FIELD_OBJECT && has_key(all, "apiVersion") && has_key(all, "kind")) {
+        *ret_source = "kubernetes";
+        return collect_kubernetes(c, all, err);
+    }
+    return collect(c, all, c->rules.prefix, false, err);
+}
+
+/* ---- the whole text */
+
+/* The first of '=' and ':' outside the comments decides. orchestrator/fields explains what is wrong with UTF-16. */
+static bool is_yaml(struct bytes text)
+{
+    bool is_in_comment = false;
+    if (fields_is_json(text) || (text.len > 0 && memchr(text.p, '\0', text.len) != NULL))
+        return false;
+    for (size_t i = 0; i < text.len; i++) {
+        const uint8_t c = text.p[i];
+        is_in_comment = c == '#' || (is_in_comment && c != '\n' && c != '\r');
+        if (!is_in_comment && (c == '=' || c == ':'))
+            return c == ':';
+    }
+    return false;
+}
+
+static int compare_entries(const void *x, const void *y)
+{
+    const struct entry *a = x, *b = y;
+    int order = strcmp(a->name, b->name);
+    return order != 0 ? order : (a->line > b->line) - (a->line < b->line);
+}
+
+static int sort_and_check(struct entries *all, struct err *err)
+{
+    if (all->count == 0)
+        return err_set(err, ERR_CONFIG, "it has no entries");
+    qsort(all->at, all->count, sizeof(*all->at), compare_entries);
+    for (const struct entry *e = all->at + 1; e < all->at + all->count; e++)
+        if (strcmp(e[-1].name, e->name) == 0)
+            return err_set(err, ERR_CONFIG, "lines %zu and %zu both give the name %s: rename or remove one", e[-1].line,
+                           e->line, e->name);
+    return 0;
+}
+
+int entries_read(struct bytes text, struct entries_rules rules, struct entries *ret, struct err *err)
+{
+    struct collector c = {.rules = rules};
+    struct fields all;
+    *ret = (struct entries){.format = fields_is_json(text) ? "json" : "dotenv"};
+    if (is_yaml(text)) {
+        ret->format = "yaml";
+        TRY(yaml_json_convert(text, &ret->json, err));
+        text = secret_borrow(ret->json);
+    }
+    TRY(fields_init(&all, text, err));
+    c.is_dotenv = all.kind == FIELD_DOTENV;
+    buf_init(&c.found, ENTRIES_MAX * sizeof(struct entry));
+    int rc = collect_any(&c, all, &ret->source, err);
+    ret->at = (struct entry *)(void *)c.found.p;
+    ret->count = c.found.len / sizeof(*ret->at);
+    return rc == 0 ? sort_and_check(ret, err) : rc;
+}
+
+void entries_done(struct entries *all)
+{
+    free(all->at);
+    secret_free(all->json);
+    *all = (struct entries){.count = 0};
+}

@@ -1,0 +1,254 @@
+/* import: `enfilade secret import`, which reads its options and the file, and reports what was stored. */
+#include "common/base/file.h"
+#include "common/base/io.h"
+#include "common/base/secret_long.h"
+#include "orchestrator/admin/commands/secret/import/import_store.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TEXT_FIRST ((size_t)64 * 1024)
+#define TEXT_MAX ((size_t)16 * 1024 * 1024)
+#define OUTPUT_MAX ((size_t)64 * 1024 * 1024)
+
+enum { EXIT_INCOMPLETE = 6 };
+
+struct import_command {
+    struct named_options options;
+    const char *expires;
+    bool is_dry_run, skips_empty;
+    char prefix[SECRET_NAME_MAX + 1];
+    struct secret *text;
+    size_t text_len;
+    struct entries entries;
+    struct import import;
+};
+
+/* ---- reading */
+
+static int read_text(struct import_command *c, int fd, struct err *err)
+{
+    for (size_t size = TEXT_FIRST; size <= TEXT_MAX; size *= 2) {
+        struct secret *larger = NULL;
+        size_t len = 0;
+        if (secret_new_long(size, &larger) != 0)
+            return err_wrap(err, secret_fault(size, err), "it may need to be split");
+        if (c->text != NULL)
+            memcpy(secret_write(larger), secret_borrow(c->text).p, c->text_len);
+        secret_free(c->text);
+        c->text = larger;
+        if (io_read_full(fd, secret_write(larger) + c->text_len, size - c->text_len, &len) != 0)
+            return err_set(err, errno == EISDIR ? ERR_USAGE : ERR_IO, "it cannot be read: %s", strerror(errno));
+        c->text_len += len;
+        if (c->text_len < size)
+            return c->text_len > 0 ? 0 : err_set(err, ERR_USAGE, "it is empty");
+    }
+    return err_set(err, ERR_TOO_LONG, "it has 16 MiB or more: split it");
+}
+
+static int read_entries(struct import_command *c, const char *path, struct err *err)
+{
+    const struct entries_rules rules = {
+        .prefix = c->prefix, .value_max = VALUE_INLINE_MAX, .allows_empty = c->skips_empty};
+    const bool is_stdin = strcmp(path, "-") == 0;
+    if (is_stdin && isatty(STDIN_FILENO) == 1)
+        return err_set(err, ERR_USAGE, "secret import: name a file, or pipe its text in");
+    const int fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return file_fault(path, errno, "read", err);
+    int rc = read_text(c, fd, err);
+    if (!is_stdin)
+        (void)close(fd);
+    if (rc == 0)
+        rc = entries_read(BYTES(secret_borrow(c->text).p, c->text_len), rules, &c->entries, err);
+    if (rc == ERR_TOO_LONG)
+        rc = ERR_CONFIG;
+    return rc != 0 ? err_wrap(err, rc, "%s", is_stdin ? "stdin" : path) : 0;
+}
+
+static int read_prefix(struct import_command *c, const char *text, struct err *err)
+{
+    const size_t len = strlen(text);
+    (void)snprintf(c->prefix, sizeof(c->prefix), "%.*s%s", SECRET_NAME_MAX - 1, text,
+                   len > 0 && text[len - 1] != '/' ? "/" : "");
+    if (len < SECRET_NAME_MAX && secret_name_is_prefix(c->prefix))
+        return 0;
+    return err_set(err, ERR_USAGE, "the prefix is not valid: %s", secret_name_fault(text).text);
+}
+
+/* ---- the result */
+
+static const struct action_words {
+    const char *planned, *done;
+} action_words[] = {[IMPORT_CREATE] = {"create", "created"},
+                    [IMPORT_REPLACE] = {"replace", "replaced"},
+                    [IMPORT_KEEP] = {"keep", "kept"},
+                    [IMPORT_SKIP] = {"skip", "skipped"}};
+
+static size_t count_of(const struct import *im, enum import_action action)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < im->entries->count; i++)
+        count += im->items[i].action == action;
+    return count;
+}
+
+static void write_json(const struct import_command *c, struct buf *out)
+{
+    const struct import *im = &c->import;
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_flag(&j, "dry_run", c->is_dry_run);
+    json_text(&j, "format", c->entries.format);
+    json_text(&j, "source", c->entries.source);
+    json_number(&j, "stored", im->stored_count);
+    if (im->stored_count > 0)
+        secret_tolerance_write_json(&im->tolerance, &j);
+    json_open(&j, "secrets", '[');
+    for (const struct import_item *item = im->items; item < im->items + c->entries.count; item++) {
+        json_open(&j, NULL, '{');
+        json_text(&j, "name", item->entry->name);
+        json_text(&j, "action", action_words[item->action].planned);
+        if (item->version > 0)
+            json_number(&j, "version", item->version);
+        json_close(&j, '}');
+    }
+    json_close(&j, ']');
+    json_close(&j, '}');
+    buf_str(out, "\n");
+}
+
+static void write_text(const struct import_command *c, struct buf *out)
+{
+    const struct import *im = &c->import;
+    const size_t kept = count_of(im, IMPORT_KEEP), count = c->entries.count;
+    const int failures = im->tolerance.nodes.bears;
+    for (const struct import_item *item = im->items; item < im->items + count; item++) {
+        const struct action_words *words = &action_words[item->action];
+        buf_printf(out, "%-8s  %s", c->is_dry_run ? words->planned : words->done, item->entry->name);
+        if (item->version > 0)
+            buf_printf(out, ", version %" PRIu64, item->version);
+        buf_str(out, item->action == IMPORT_SKIP ? ", which is empty\n" : "\n");
+    }
+    if (c->is_dry_run)
+        buf_printf(out, "This was a dry run. %zu of %zu entries would be stored.\n",
+                   count_of(im, IMPORT_CREATE) + count_of(im, IMPORT_REPLACE), count);
+    else
+        buf_printf(out, "Stored %zu of %zu entries.\n", im->stored_count, count);
+    if (im->stored_count > 0 && failures > 0)
+        buf_printf(out, "Each tolerates at least %d node failure%s.\n", failures, failures == 1 ? "" : "s");
+    if (kept > 0)
+        buf_str(out,
+                "A secret that exists is kept, even if the file has another value. --replace stores the file's.\n");
+}
+
+static int print_result(const struct import_command *c)
+{
+    const struct import *im = &c->import;
+    struct buf out;
+    buf_init(&out, OUTPUT_MAX);
+    (c->options.json ? write_json : write_text)(c, &out);
+    if (im->stored_count > 0 && im->tolerance.nodes.bears == 0)
+        (void)fprintf(stderr,
+                      "enfilade: warning: the failure of one node can close these secrets: %s. `enfilade network "
+                      "status` shows whether nodes are down\n",
+                      im->tolerance.nodes.why);
+    const int exit_code = cli_print(&out);
+    buf_done(&out);
+    return exit_code != EXIT_DONE && im->may_have_stored ? EXIT_INCOMPLETE : exit_code;
+}
+
+static int fail(const struct import_command *c, struct err *err)
+{
+    const struct import *im = &c->import;
+    if (!im->may_have_stored) {
+        (void)err_wrap(err, err->code, "nothing was stored");
+        return named_fail(err, c->options.json, (int)err_exit(err->code), "stored", "no");
+    }
+    (void)err_wrap(err, err->code, "the import stopped after %zu of %zu entries, and running it again stores the rest",
+                   im->stored_count, c->entries.count);
+    return named_fail(err, c->options.json, EXIT_INCOMPLETE, "stored", "some");
+}
+
+/* ---- the command */
+
+static int import_file(struct import_command *c, struct operands operands, struct err *err)
+{
+    struct import *im = &c->import;
+    im->prefix = c->prefix;
+    im->entries = &c->entries;
+    im->settings.is_quiet = c->options.json;
+    im->settings.is_lifetime_chosen = c->expires != NULL;
+    TRY(read_prefix(c, operands.at[0], err));
+    TRY(cli_span(c->expires != NULL ? c->expires : PUT_LIFETIME, "expires", &im->settings.lifetime_ms, err));
+    TRY(read_entries(c, operands.count > 1 ? operands.at[1] : "-", err));
+    TRY(named_open(&c->options, &im->settings.remote, err));
+    TRY(import_store_check(im, err));
+    return c->is_dry_run ? 0 : import_store_all(im, err);
+}
+
+static int run(void *arguments, struct operands operands, struct err *err)
+{
+    struct import_command *c = arguments;
+    const int exit_code = import_file(c, operands, err) == 0 ? print_result(c) : fail(c, err);
+    import_store_done(&c->import);
+    remote_close(c->import.settings.remote);
+    entries_done(&c->entries);
+    secret_free(c->text);
+    return exit_code;
+}
+
+static const struct command_option options[] = {
+    OPTION_FLAG(struct import_command, is_dry_run, "dry-run",
+                "Check everything and show the names, but store nothing."),
+    OPTION_FLAG(struct import_command, import.replaces, "replace",
+                "Store a new version of each secret that exists or was removed."),
+    OPTION_FLAG(struct import_command, skips_empty, "skip-empty", "Leave out entries that are empty or null."),
+    OPTION_TEXT(struct import_command, import.settings.choices.policy, "policy", "NAME",
+                "The policy that protects the secrets. It is needed only if you have several."),
+    OPTION_TEXT(struct import_command, import.settings.choices.operation, "operation", "NAME",
+                "The policy's operation that opens the secrets (default: its first)."),
+    OPTION_TEXT(struct import_command, import.settings.choices.weakest, "weakest", "TEMPLATE",
+                "Only this template of the policy and the stronger ones open them (default: all)."),
+    OPTION_TEXT(struct import_command, expires, "expires", "SPAN",
+                "How long the versions can be opened (default: " PUT_LIFETIME ")."),
+    NAMED_ROWS(struct import_command, options),
+};
+
+static const char description[] =
+    "Stores each entry of a dotenv, JSON or YAML file as the secret PREFIX/KEY, with the key in lower case. Without "
+    "FILE, or with -, it reads stdin. Nested keys and the indexes of lists are joined with slashes. Numbers keep their "
+    "digits, and variables are not expanded. It shows names, and never values.\n"
+    "\n"
+    "Of the output of `vault kv get -format=json` and `kubectl get secret -o json`, it stores only the data, and "
+    "decodes "
+    "that of Kubernetes from base64. A list of Kubernetes Secrets becomes PREFIX/SECRET/KEY. Decrypt a file of SOPS "
+    "with "
+    "`sops -d` first.\n"
+    "\n"
+    "A bad entry or two equal names stop the command before it stores anything. A secret that exists is kept, so the "
+    "same command finishes an interrupted import. An owner cannot read values, so it is kept even if the file has "
+    "another value. With --replace, every run stores every entry.\n"
+    "\n"
+    "The JSON has dry_run, format, source, stored (a count) and secrets. Each of those has name, action (create, "
+    "replace, keep or skip) and, if there is one, version. In an error, stored is `no` or `some`.";
+static const char exit_codes[] =
+    "0 every entry is stored, kept or skipped. Nothing was stored: 1 internal, 2 usage or a bad entry, 3 a name or the "
+    "policy is not yours, or a secret was removed, 4 too few nodes answer, 5 integrity. 6 it stopped after it may have "
+    "stored some entries.";
+
+const struct command command_secret_import = {
+    .operands = "PREFIX [FILE]",
+    .operands_min = 1,
+    .operands_max = 2,
+    COMMAND_OPTIONS(struct import_command, options),
+    .description = description,
+    .notes = USER_KEY_HELP,
+    .example = "sops -d secrets.yaml | enfilade secret import shop/",
+    .exit_codes = exit_codes,
+    .locks_memory = true,
+    .run = run,
+};

@@ -1,0 +1,321 @@
+/* import_store: stores new names in groups, and all others one at a time. */
+#include "orchestrator/admin/commands/secret/import/import_store.h"
+#include "common/base/clock.h"
+#include "orchestrator/admin/remote/remote_listed.h"
+#include "orchestrator/admin/remote/remote_publish.h"
+#include "proto/level.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define GROUP_MAX RESERVE_IDS_MAX
+#define SEALING_MS 1000u                      /* after this long, what is sealed is published */
+#define SEALED_MAX ((size_t)2u * 1024 * 1024) /* likewise after so many bytes */
+#define PROGRESS_FIRST_MS 1000u
+#define PROGRESS_MS 2000u
+
+static void show_progress(struct import *im, const char *verb, size_t count, size_t total)
+{
+    const uint64_t now_ms = clock_system_monotonic_ms();
+    if (im->settings.is_quiet || now_ms < im->progress_ms)
+        return;
+    im->progress_ms = now_ms + PROGRESS_MS;
+    (void)fprintf(stderr, "enfilade: %s %zu of %zu secrets\n", verb, count, total);
+}
+
+static int load(struct put *p, const struct import_item *item, struct err *err)
+{
+    value_close(&p->value);
+    p->name = item->entry->name;
+    return entries_value(item->entry, &p->value.head, &p->value.len, err);
+}
+
+static bool is_to_store(const struct import_item *item)
+{
+    return item->action == IMPORT_CREATE || item->action == IMPORT_REPLACE;
+}
+
+static bool is_in_group(const struct import_item *item)
+{
+    return item->action == IMPORT_CREATE && !item->is_alone && !item->is_stored;
+}
+
+/* ---- checking */
+
+static int compare_id(const void *id, const void *entry)
+{
+    return memcmp(id, ((const struct remote_envelope *)entry)->id, ENVELOPE_ID_LEN);
+}
+
+static int compare_name(const void *name, const void *item)
+{
+    return strcmp(name, ((const struct import_item *)item)->entry->name);
+}
+
+static bool is_at_majority(const struct remote *r, const struct remote_envelopes *list, const struct document *d)
+{
+    const struct remote_envelope *entry = remote_secret_entry(list, d);
+    return entry != NULL && entry->holder_count >= r->majority;
+}
+
+struct search {
+    struct import *import;
+    const struct remote_envelopes *list;
+};
+
+static int keep_if_current(void *search, struct document *d, struct err *err)
+{
+    const struct search *s = search;
+    const struct import *im = s->import;
+    struct secret_state state;
+    struct import_item *item =
+        bsearch(d->envelope.secret_name, im->items, im->entries->count, sizeof(*item), compare_name);
+    TRY(remote_envelopes_state(im->settings.remote, s->list, d->envelope.owner, d->envelope.id, &state, err));
+    if (item == NULL || item->action == IMPORT_SKIP || !is_at_majority(im->settings.remote, s->list, d) ||
+        !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
+        return 0;
+    item->action = IMPORT_KEEP;
+    item->version = d->version > item->version ? d->version : item->version;
+    return 0;
+}
+
+/* A list is only a claim, so a secret is kept only if its envelope verifies. */
+static int find_kept(struct import *im, struct err *err)
+{
+    struct remote *r = im->settings.remote;
+    struct remote_envelopes list;
+    int rc = remote_envelopes_list_prefix(r, r->key->signer.public, im->prefix, false, &list, err);
+    if (rc == 0)
+        rc = remote_listed_fetch(r, list.at, list.count, keep_if_current, &(struct search){im, &list}, err);
+    remote_envelopes_done(&list);
+    return rc;
+}
+
+static int find_used_names(struct import *im, struct err *err)
+{
+    struct remote *r = im->settings.remote;
+    struct remote_envelopes list;
+    bool has_any = false;
+    int rc = remote_envelopes_list_prefix(r, r->key->signer.public, im->prefix, true, &list, err);
+    for (struct import_item *item = im->items; rc == 0 && item < im->items + im->entries->count; item++) {
+        item->is_alone =
+            remote_envelopes_record(&list, r->key->signer.public, item->id) != NULL ||
+            (list.count > 0 && bsearch(item->id, list.at, list.count, sizeof(*list.at), compare_id) != NULL);
+        has_any = has_any || item->is_alone;
+    }
+    remote_envelopes_done(&list);
+    return rc == 0 && has_any && !im->replaces ? find_kept(im, err) : rc;
+}
+
+/* Makes the plan for one item, and sets its action by what the nodes hold now. */
+static int plan_alone(const struct import *im, struct import_item *item, struct put *p, struct err *err)
+{
+    const struct remote_secret *held = &p->plan.held;
+    TRY(load(p, item, err));
+    TRY(put_version_plan(p, err));
+    if (held->current != NULL && !im->replaces) {
+        item->action = IMPORT_KEEP;
+        item->version = held->current->version;
+        item->is_scarce = !is_at_majority(p->remote, &held->list, held->current);
+        return 0;
+    }
+    if (held->count > 0 && !im->replaces)
+        return err_set(err, ERR_STALE,
+                       "this secret was removed. Restore it, or store the file's values with --replace");
+    item->action = held->current != NULL ? IMPORT_REPLACE : IMPORT_CREATE;
+    return put_version_check_value(p, err);
+}
+
+/* `shared` has the plan for all new secrets, once one of them has been checked. */
+static int check_item(const struct import *im, struct import_item *item, struct put *shared, struct err *err)
+{
+    if (item->is_alone) {
+        struct put p = im->settings;
+        int rc = plan_alone(im, item, &p, err);
+        put_version_done(&p);
+        return rc != 0 ? err_wrap(err, rc, "%s", item->entry->name) : 0;
+    }
+    TRY(load(shared, item, err));
+    if (shared->plan.policy == NULL)
+        TRY(put_version_plan(shared, err));
+    return put_version_check_value(shared, err);
+}
+
+static int make_items(struct import *im, struct err *err)
+{
+    im->items = calloc(im->entries->count, sizeof(*im->items));
+    if (im->items == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < im->entries->count; i++) {
+        const struct entry *e = &im->entries->at[i];
+        struct named n;
+        TRY(named_own(im->settings.remote, e->name, &n, err));
+        TRY(put_plan_check_name(im->settings.remote, &n, err));
+        im->items[i] = (struct import_item){.entry = e, .action = e->is_empty ? IMPORT_SKIP : IMPORT_CREATE};
+        memcpy(im->items[i].id, n.id, sizeof(n.id));
+    }
+    return 0;
+}
+
+int import_store_check(struct import *im, struct err *err)
+{
+    struct put shared = im->settings;
+    int rc = 0;
+    shared.choices.is_for_new_secrets = true;
+    im->progress_ms = clock_system_monotonic_ms() + PROGRESS_FIRST_MS;
+    TRY(remote_sync(im->settings.remote, err));
+    TRY(make_items(im, err));
+    TRY(find_used_names(im, err));
+    for (size_t i = 0; rc == 0 && i < im->entries->count; i++) {
+        if (im->items[i].action == IMPORT_CREATE)
+            rc = check_item(im, &im->items[i], &shared, err);
+        im->total += is_to_store(&im->items[i]);
+        show_progress(im, "checked", i + 1, im->entries->count);
+    }
+    put_version_done(&shared);
+    return rc;
+}
+
+/* ---- storing */
+
+static void mark_stored(struct import *im, struct import_item *item, uint64_t version)
+{
+    item->is_stored = true;
+    item->version = version;
+    im->stored_count++;
+    show_progress(im, "stored", im->stored_count, im->total);
+}
+
+/* `rc` is the result of storing or publishing. */
+static void note_outcome(struct import *im, const struct put *p, int rc)
+{
+    im->may_have_stored = im->may_have_stored || p->stored != PUT_STORED_NO;
+    if (rc == 0 && (im->stored_count == 0 || p->tolerance.nodes.bears < im->tolerance.nodes.bears))
+        im->tolerance = p->tolerance;
+}
+
+static int put_alone(struct import *im, struct import_item *item, struct put *p, struct err *err)
+{
+    const uint64_t own_version = is_to_store(item) ? item->version : 0; /* of a group whose publication failed */
+    TRY(plan_alone(im, item, p, err));
+    if (item->action == IMPORT_KEEP && item->is_scarce) /* an import was interrupted while it published */
+        TRY(remote_publish_note(p->remote, p->plan.held.current->note, err));
+    if (item->action == IMPORT_KEEP && item->version == own_version) {
+        item->action = IMPORT_CREATE;
+        mark_stored(im, item, own_version);
+    }
+    if (item->action == IMPORT_KEEP || item->is_stored)
+        return 0;
+    if (!im->replaces && shelf_level(p->remote->shelf) >= LEVEL_OWNER_RECORDS)
+        p->condition = PUT_IF_ABSENT;
+    int rc = put_version_store(p, err);
+    note_outcome(im, p, rc);
+    if (p->stored == PUT_STORED_YES)
+        mark_stored(im, item, p->version);
+    if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)
+        (void)fprintf(stderr, "enfilade: warning: %s: %s\n", p->name, p->plan.warning);
+    if (rc != ERR_STALE || p->found == 0 || p->stored == PUT_STORED_YES)
+        return rc;
+    *err = (struct err){0};
+    item->action = IMPORT_KEEP;
+    item->version = p->found;
+    return 0;
+}
+
+static int store_alone(struct import *im, struct import_item *item, struct err *err)
+{
+    struct put p = im->settings;
+    int rc = put_alone(im, item, &p, err);
+    put_version_done(&p);
+    return rc != 0 ? err_wrap(err, rc, "%s", item->entry->name) : 0;
+}
+
+struct group {
+    struct import_item *items[GROUP_MAX];
+    size_t count, published_count;
+    uint64_t version;
+};
+
+/* Below level 4, a request reserves a number for only one secret. */
+static int reserve(struct remote *r, struct group *g, struct err *err)
+{
+    const size_t step = shelf_level(r->shelf) >= LEVEL_RESERVE_MANY ? g->count : 1;
+    uint8_t ids[GROUP_MAX][ENVELOPE_ID_LEN];
+    for (size_t i = 0; i < g->count; i++)
+        memcpy(ids[i], g->items[i]->id, ENVELOPE_ID_LEN);
+    for (size_t i = 0; i < g->count; i += step) {
+        const struct bytes some = BYTES(ids + i, step * ENVELOPE_ID_LEN);
+        TRY(fence_retry_if_stale(remote_reserve_first(r, r->key->signer.public, some, &g->version, err), err));
+    }
+    return 0;
+}
+
+/* Seals the group's next items with a new plan, and publishes them. The notes are kept in `texts`. */
+static int publish_next(struct import *im, struct group *g, struct put *p, struct arena *texts, struct err *err)
+{
+    struct import_item **items = g->items + g->published_count;
+    struct bytes notes[GROUP_MAX];
+    size_t count = 0, size = 0;
+    p->name = items[0]->entry->name;
+    TRY(put_version_plan(p, err));
+    const uint64_t until_ms = clock_system_monotonic_ms() + SEALING_MS;
+    do {
+        TRY(load(p, items[count], err));
+        TRY(put_version_check_value(p, err));
+        TRY(put_version_seal(p, err));
+        uint8_t *copy = arena_alloc(texts, p->note.len, 1);
+        if (copy == NULL)
+            return err_set(err, ERR_NOMEM, "out of memory");
+        items[count]->version = p->version;
+        notes[count++] = BYTES(memcpy(copy, p->note.p, p->note.len), p->note.len);
+        size += p->note.len;
+    } while (g->published_count + count < g->count && size < SEALED_MAX && clock_system_monotonic_ms() < until_ms);
+    int rc = put_version_publish(p, notes, count, err);
+    note_outcome(im, p, rc);
+    for (size_t i = 0; p->stored == PUT_STORED_YES && i < count; i++)
+        mark_stored(im, items[i], p->version);
+    g->published_count += count;
+    return rc;
+}
+
+static int store_group(struct import *im, struct group *g, struct err *err)
+{
+    int rc = reserve(im->settings.remote, g, err);
+    while (rc == 0 && g->published_count < g->count) {
+        struct put p = im->settings;
+        struct arena texts = {0};
+        p.choices.is_for_new_secrets = true;
+        p.version = g->version;
+        rc = publish_next(im, g, &p, &texts, err);
+        arena_done(&texts);
+        put_version_done(&p);
+    }
+    if (rc != ERR_BUSY)
+        return rc;
+    *err = (struct err){0}; /* an interrupted import or another command has used a number */
+    for (size_t i = 0; i < g->count; i++)
+        g->items[i]->is_alone = true;
+    return 0;
+}
+
+int import_store_all(struct import *im, struct err *err)
+{
+    struct import_item *const end = im->items + im->entries->count;
+    for (struct import_item *next = im->items; next < end;) {
+        struct group g = {.count = 0};
+        for (; next < end && g.count < GROUP_MAX; next++)
+            if (is_in_group(next))
+                g.items[g.count++] = next;
+        if (g.count > 0)
+            TRY(store_group(im, &g, err));
+    }
+    for (struct import_item *item = im->items; item < end; item++)
+        if (item->is_scarce || (!item->is_stored && is_to_store(item)))
+            TRY(store_alone(im, item, err));
+    return 0;
+}
+
+void import_store_done(struct import *im)
+{
+    free(im->items);
+    im->items = NULL;
+}

@@ -1,0 +1,48 @@
+/* import_store: decides what happens to each entry of an import, and stores the entries. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_IMPORT_STORE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_IMPORT_STORE_H
+
+#include "orchestrator/admin/commands/secret/import/entries.h"
+#include "orchestrator/admin/commands/secret/put_version.h"
+
+enum import_action { IMPORT_CREATE, IMPORT_REPLACE, IMPORT_KEEP, IMPORT_SKIP };
+
+struct import_item {
+    const struct entry *entry;
+    enum import_action action;
+    bool is_stored;
+    uint64_t version; /* the one that was stored or kept, or 0 */
+
+    /* Private. */
+    uint8_t id[ENVELOPE_ID_LEN];
+    bool is_alone;  /* the name has been used, so it is stored like a single `put` */
+    bool is_scarce; /* it is kept, but no majority has it yet */
+};
+
+struct import {
+    /* The caller zeroes the struct and sets these. */
+    struct put settings; /* remote, choices, lifetime and is_quiet */
+    const char *prefix;
+    const struct entries *entries;
+    bool replaces;
+
+    /* The results. */
+    struct import_item *items; /* one for each entry, in the same order */
+    size_t stored_count;
+    bool may_have_stored;
+    struct secret_tolerance tolerance; /* of the weakest secret, if any was stored */
+
+    /* Private. */
+    size_t total;
+    uint64_t progress_ms;
+};
+
+/* Syncs the remote, sets each item's action, and checks that it can be carried out. It stores nothing. Errors:
+ * ERR_STALE if a secret is removed and `replaces` is not set, and those of put_version_plan and
+ * put_version_check_value. */
+MUST_CHECK int import_store_check(struct import *im, struct err *err);
+/* Carries out the actions. An item that another command has created meanwhile becomes IMPORT_KEEP. */
+MUST_CHECK int import_store_all(struct import *im, struct err *err);
+void import_store_done(struct import *im);
+
+#endif
