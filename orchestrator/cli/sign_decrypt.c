@@ -229,11 +229,11 @@ static const struct command_option sign_options[] = {
 };
 
 const struct command command_sign = {
-    .operands = "OPERATION",
+    .operands = "NAME",
     .operands_min = 1,
     .operands_max = 1,
     COMMAND_OPTIONS(struct work, sign_options),
-    .description = "The key is in the HSM of the operation's last stage. The command writes a signature to stdout, in "
+    .description = "The key is in the HSM of the policy's last stage. The command writes a signature to stdout, in "
                    "the format that `openssl dgst -sha256 -verify` reads. An Ed25519 key signs the data itself, up to "
                    "4096 bytes, and `openssl pkeyutl -verify -rawin` reads its signature.",
     .example = "enfilade sign release --in shop.tar > shop.tar.sig\n"
@@ -249,11 +249,11 @@ static const struct command_option decrypt_options[] = {
 };
 
 const struct command command_decrypt = {
-    .operands = "OPERATION",
+    .operands = "NAME",
     .operands_min = 1,
     .operands_max = 1,
     COMMAND_OPTIONS(struct work, decrypt_options),
-    .description = "The key is in the HSM of the operation's last stage. The command reads a compact JWE with alg "
+    .description = "The key is in the HSM of the policy's last stage. The command reads a compact JWE with alg "
                    "ECDH-ES or ECDH-ES+A256KW and enc A256GCM or A128GCM, and writes its plaintext to stdout. The "
                    "plaintext may have up to 256 KiB.",
     .example = "enfilade decrypt inbox --in message.jwe",

@@ -47,7 +47,8 @@ def rules(stages, has_tpm):
 
 
 class Lab:
-    """A network of the programs in world.BIN, at level 3, or with level=None at their highest. Its nodes are not running yet. Only one Lab can exist at a time.
+    """A network of the programs in world.BIN, at level 3, or with level=None at their highest. Its nodes are not running yet.
+    Only one Lab can exist at a time.
 
     profile     the PKCS#11 profile of the metered tokens
     tpm         whether each stage demands a quote
