@@ -2,7 +2,9 @@
 #ifndef ENFILADE_BASE_SECRET_LONG_H
 #define ENFILADE_BASE_SECRET_LONG_H
 
-#include "common/base/secret.h"
+#include "common/base/bytes.h"
+
+struct secret;
 
 #define SECRET_LONG_MAX ((size_t)128 * 1024 * 1024)
 

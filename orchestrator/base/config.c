@@ -245,8 +245,8 @@ static int convert_owner(const struct raw_owner *from, struct client_config *c, 
     struct root_owner *to = &c->owners[c->owner_count];
     const char *prefix = from->prefix != NULL ? from->prefix : "";
     if (!secret_name_is_prefix(prefix))
-        return err_set(err, ERR_CONFIG, "owners: prefix: '%s' must be a name followed by a slash, such as shop/",
-                       prefix);
+        return err_set(err, ERR_CONFIG, "owners: prefix: '%s' must be a name followed by a slash, such as shop/: %s",
+                       prefix, secret_name_fault(prefix).text);
     for (size_t i = 0; i < c->owner_count; i++)
         if (strcmp(c->owners[i].prefix, prefix) == 0)
             return err_set(err, ERR_CONFIG, "owners: the prefix '%s' is listed twice", prefix);
@@ -528,7 +528,7 @@ int config_resolve(const struct client_config *c, const char *name, struct clien
     if (c->owner_count == 0 && strchr(name, '/') == NULL)
         return err_set(err, ERR_NOT_FOUND, "the configuration has no operation '%s'", name);
     if (!secret_name_is_valid(name))
-        return err_set(err, ERR_NOT_FOUND, "'%s' is not the name of a secret: " SECRET_NAME_RULE, name);
+        return err_set(err, ERR_NOT_FOUND, "'%s' is not the name of a secret: %s", name, secret_name_fault(name).text);
     const struct root_owner *owner = secret_name_owner(c->owners, c->owner_count, name);
     if (owner == NULL)
         return err_set(err, ERR_NOT_FOUND,

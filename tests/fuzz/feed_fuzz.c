@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "node/documents/envelope_store.h"
-#include "node/documents/secret_listing.h"
+#include "node/documents/secret_chunks.h"
 #include "node/sync/feed_items.h"
 #include "node/sync/feed_server.h"
 #include "tests/lib/papers_case.h"
@@ -101,6 +101,10 @@ static void try_secrets_get(const struct msg_secrets_get *request)
     if (rc != 0)
         return;
     require_packs(&page.message);
+    struct secret_chunks chunks;
+    if (secret_chunks_init(&chunks, &page, request->known) == 0)
+        require_packs(&chunks.message);
+    secret_chunks_done(&chunks);
     for (size_t i = 0; i < page.message.secrets.versions.count; i++)
         require((request->owner.len == 0 || bytes_equal(page.versions[i].owner, request->owner)) &&
                 (request->id.len == 0 || bytes_equal(page.versions[i].id, request->id)));

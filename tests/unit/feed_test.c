@@ -67,7 +67,8 @@ static size_t listed_secrets(void)
     do {
         assert_int_equal(secret_listing_read(t, &request, NULL, envelope_store_has, &page), 0);
         count += page.message.secrets.versions.count;
-        memcpy(after, page.next, sizeof(after));
+        if (page.message.secrets.next.len > 0)
+            memcpy(after, page.message.secrets.next.p, sizeof(after));
         request.after = BYTES(after, page.message.secrets.next.len);
     } while (request.after.len > 0);
     store_abort(t);

@@ -9,11 +9,11 @@
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/remote/remote_listed.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define ENVELOPES_MAX 1024u /* as many as `network status` examines */
+#define ENVELOPES_MAX 1024u /* that differ in who holds them */
 #define WARNINGS_SHOWN 16u  /* of one policy */
 
 enum side { BEFORE, AFTER, SIDES };
@@ -32,6 +32,7 @@ struct comparison {
     struct access_names unused; /* new workloads that no policy admits */
     struct document *envelopes[ENVELOPES_MAX];
     size_t envelope_count;
+    bool has_more_envelopes;
     struct access_findings findings[SIDES];
 };
 
@@ -262,12 +263,43 @@ static void describe_workloads(struct comparison *k, struct change_words *w)
 
 /* ---- people */
 
+static bool has_same_members(const struct envelope_sharing *a, const struct envelope_sharing *b)
+{
+    bool is_same = strcmp(a->template, b->template) == 0 && a->stage_count == b->stage_count;
+    for (size_t i = 0; is_same && i < a->stage_count; i++) {
+        const struct envelope_stage *x = &a->stages[i], *y = &b->stages[i];
+        is_same = x->need == y->need && x->count == y->count;
+        for (size_t k = 0; is_same && k < x->count; k++)
+            is_same = strcmp(x->members[k].node, y->members[k].node) == 0;
+    }
+    return is_same;
+}
+
+/* Compares everything of an envelope that analysis/access_ways reads. */
+static bool has_same_holders(const struct envelope *a, const struct envelope *b)
+{
+    bool is_same = memcmp(a->owner, b->owner, sizeof(a->owner)) == 0 && strcmp(a->policy_name, b->policy_name) == 0 &&
+                   a->sharing_count == b->sharing_count && a->recovery.need == b->recovery.need &&
+                   a->recovery.count == b->recovery.count;
+    for (size_t i = 0; is_same && i < a->sharing_count; i++)
+        is_same = has_same_members(&a->sharings[i], &b->sharings[i]);
+    for (size_t i = 0; is_same && i < a->recovery.count; i++)
+        is_same = strcmp(a->recovery.shares[i].name, b->recovery.shares[i].name) == 0;
+    return is_same;
+}
+
+/* Most secrets of a policy have the same members, so one envelope stands for all of them. */
 static int keep_envelope(void *arg, struct document *d, struct err *err)
 {
     struct comparison *k = arg;
     (void)err;
+    for (size_t i = 0; i < k->envelope_count; i++)
+        if (has_same_holders(&k->envelopes[i]->envelope, &d->envelope))
+            return 0;
     if (k->envelope_count < ENVELOPES_MAX)
         k->envelopes[k->envelope_count++] = document_ref(d);
+    else
+        k->has_more_envelopes = true;
     return 0;
 }
 
@@ -286,9 +318,8 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
     if (r == NULL || !is_needed || !has_secrets)
         return;
     (void)!remote_envelopes_list(r, NULL, NULL, &list, &why);
-    const size_t count = list.count < ENVELOPES_MAX ? list.count : ENVELOPES_MAX;
-    if (count > 0)
-        (void)!remote_batches_fetch(r, list.at, count, keep_envelope, k, &why);
+    if (list.count > 0)
+        (void)!remote_listed_fetch(r, list.at, list.count, keep_envelope, k, &why);
     remote_envelopes_done(&list);
 }
 
@@ -319,6 +350,11 @@ static void describe_people(const struct comparison *k, struct change_words *w)
         change_words_add(w, is_new ? WORDS_WEAKER : WORDS_WARNINGS, "%s, %s. %s.", is_new ? "From now on" : "As before",
                          access_findings_describe(f).text, f->way->fix);
     }
+    if (k->has_more_envelopes)
+        change_words_add(w, WORDS_WARNINGS,
+                         "The secrets have more than %u different sets of members, and only those were checked for "
+                         "people who can read or destroy them alone.",
+                         ENVELOPES_MAX);
     if (after->has_more)
         change_words_add(w, WORDS_WEAKER, "More people than these can read or destroy a secret alone.");
     for (const struct access_finding *f = before->at; !after->has_more && f < before->at + before->count; f++)

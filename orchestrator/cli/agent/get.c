@@ -19,7 +19,7 @@ static int call(int fd, const char *sockets, const char *name, struct err *err)
     socklen_t len = sizeof(peer);
     char line[AGENT_PROTOCOL_REQUEST_MAX];
     if (!secret_name_is_valid(name))
-        TRY(cli_value(text_name(name, "agent get", err), err));
+        return err_set(err, ERR_USAGE, "agent get: '%.70s' is not a name: %s", name, secret_name_fault(name).text);
     TRY(agent_io_address(sockets, PROGRAM_SOCKET_NAME, &to, err));
     if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s: %s: is the agent running? (systemctl status enfilade-agent)",

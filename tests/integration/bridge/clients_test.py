@@ -142,12 +142,26 @@ class Clients(unittest.TestCase):
             answers = self.compare("PUT", DECRYPT, {"batch_input": ours + more}, real_body={"batch_input": theirs + more})
             self.assertEqual(*(answer["data"]["batch_results"][:3] for answer in answers))
 
+    def import_from_vault(self):
+        """Tests `enfilade secret import` here, because a real Vault is running."""
+        real = {"VAULT_ADDR": f"http://{self.real}", "VAULT_TOKEN": TOKEN}
+        self.assertEqual(ask(self.real, "POST", "sys/mounts/old", {"type": "kv", "options": {"version": "1"}})[0], 204)
+        self.assertEqual(ask(self.real, "POST", "old/db", DB)[0], 204)
+        for path, form in (("secret/db", "json"), ("old/db", "json"), ("secret/db", "yaml")):
+            prefix = f"shop/{form}/{path}/"
+            self.site.owner.run("secret", "import", prefix, stdin=self.vault("kv", "get", f"-format={form}", path, **real).encode())
+            self.assertEqual([row["name"] for row in self.site.secrets(prefix)], [prefix + key for key in sorted(json.loads(DB))])
+        self.site.wait_for_secrets("shop/json/secret/db/")
+        for key, value in (("password", "correct horse"), ("client_id", "104567890123456789012")):
+            self.assertEqual(world.execute([world.BIN / "enfilade", "secret", "get", f"shop/json/secret/db/{key}"], self.site.env).out, value)
+
     def test_answers_agree_with_vault(self):
         self.start_real_vault()
         self.compare_first_questions()
         self.compare_renewal()
         self.compare_mounts_and_metadata()
         self.compare_transit()
+        self.import_from_vault()
 
     # ---- clients
 

@@ -96,6 +96,15 @@ class Kubernetes(unittest.TestCase):
         self.site.net.wait_until_caught_up()
         self.cluster.wait_until_ready()
 
+    def import_from_kubectl(self):
+        """Tests `enfilade secret import` here, because a real API server is running."""
+        for words, name in ((["db", "-o", "json"], "shop/password"), (["-o", "json"], "shop/db/password")):
+            printed = world.execute([KUBECTL, "get", "secret", *words], self.env).out
+            result = json.loads(self.site.owner.run("secret", "import", "shop/", "--json", stdin=printed.encode()).out)
+            self.assertEqual([row["name"] for row in result["secrets"]], [name])
+            self.site.wait_for_secrets(name)
+            self.assertEqual(world.execute([world.BIN / "enfilade", "secret", "get", name], self.site.env).out, VALUE.decode())
+
     def test_restart_rotation_and_refusal(self):
         self.recipe.run("enfilade-bridge key", self.site.owner.env)
         first = self.site.secrets("shop/kubernetes/")[0]["name"]
@@ -107,6 +116,7 @@ class Kubernetes(unittest.TestCase):
         self.assertNotIn(VALUE.decode(), self.stored())
         self.assertEqual(bridge.log().count("opened"), 1)
 
+        self.import_from_kubectl()
         self.remove_too_early(bridge, first)
         self.rotate_and_remove(first)
 

@@ -31,8 +31,9 @@ static int read_secret(const char *text, const struct shelf *shelf, uint8_t ret_
     const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
     if (text_hex(text, "--secret", ret_id, ENVELOPE_ID_LEN, NULL) == 0)
         return 0;
-    const struct root_owner *owner =
-        secret_name_is_valid(text) ? secret_name_owner(root->root.owners, root->root.owner_count, text) : NULL;
+    if (!secret_name_is_valid(text))
+        return err_set(err, ERR_USAGE, "--secret: the name is not valid: %s", secret_name_fault(text).text);
+    const struct root_owner *owner = secret_name_owner(root->root.owners, root->root.owner_count, text);
     if (owner == NULL)
         return err_set(err, ERR_USAGE,
                        "--secret: give an id of 32 hex digits, or a name that has an owner in the root");

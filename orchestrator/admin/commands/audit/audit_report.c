@@ -48,7 +48,8 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
     ret->outcome = OUTCOME_COUNT;
     ret->use = g->use;
     if (g->secret != NULL && !secret_name_is_valid(g->secret))
-        return err_set(err, ERR_USAGE, "--secret: '%s' is not a secret's name: " SECRET_NAME_RULE, g->secret);
+        return err_set(err, ERR_USAGE, "--secret: '%s' is not a secret's name: %s", g->secret,
+                       secret_name_fault(g->secret).text);
     if (g->operation != NULL && strchr(g->operation, '/') != NULL)
         return err_set(err, ERR_USAGE,
                        "--operation: '%s' is not an operation; for a secret, use `audit report --secret %s`",

@@ -112,7 +112,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct key_command *o = arguments;
     if (!secret_name_is_valid(operands.at[0]))
-        return err_set(err, ERR_USAGE, "the name is not valid: " SECRET_NAME_RULE);
+        return err_set(err, ERR_USAGE, "the name is not valid: %s", secret_name_fault(operands.at[0]).text);
     if (o->policy == NULL)
         return err_set(err, ERR_USAGE, "node key: name the policy that will protect the key with --policy");
     if (o->use == NULL)

@@ -232,7 +232,8 @@ static int check_owner(const struct network_file *f, size_t i, struct err *err)
     TRY(check_known(f, f->owners[i].holder, field_of("owners", i, ".holder", field), err));
     (void)field_of("owners", i, ".prefix", field);
     if (!secret_name_is_prefix(prefix))
-        return err_set(err, ERR_CONFIG, "%s: must be a name followed by a slash, such as shop/", field);
+        return err_set(err, ERR_CONFIG, "%s: must be a name followed by a slash, such as shop/: %s", field,
+                       secret_name_fault(prefix).text);
     for (size_t k = 0; k < i; k++)
         if (strcmp(f->owners[k].prefix != NULL ? f->owners[k].prefix : "", prefix) == 0)
             return err_set(err, ERR_CONFIG, "%s: these names belong to %s already", field, f->owners[k].holder);

@@ -400,6 +400,12 @@ static const char list_description[] =
     "Only secrets that have a name are listed. An owner sees their own secrets, and anybody else sees those of all "
     "owners.\n"
     "\n"
+    "A STATE is `current`, `older`, `expired` (workloads do not fall back to an older version), or `foreign` if the "
+    "root gives the name to another owner. The owner can restore a version that is `removed` or `withdrawn`. Only the "
+    "root role can restore one that is `blocked` by the status. In JSON, those three are in the array `removed`, with "
+    "`restorable_until` if the nodes will delete them. `value_of` is the version in which the value was put, which is "
+    "lower after a reseal.\n"
+    "\n"
     "A future quantum computer could open a value whose SEALING is `classical` or `once-classical`. To prevent that, "
     "change the value under a policy with `post_quantum`.";
 
@@ -453,7 +459,13 @@ static const char show_description[] =
     "Lists the secret's versions. For the current one it prints the nodes that hold its shares, the failures that it "
     "tolerates, the workloads and builds that its policy admits, and the smallest groups of people who could read or "
     "destroy it without any workload. The answer comes from the signed documents. `enfilade network status` shows "
-    "which nodes serve now.";
+    "which nodes serve now. Workloads are compared by their names and by whether they have a TPM, but not by their "
+    "measurements.\n"
+    "\n"
+    "The JSON has the keys of `secret history`, and version, policy, stages, tolerated_failures, critical_regions, "
+    "critical_operators, workloads (the first 4,096), workload_count, workloads_complete, admits_unenrolled, builds "
+    "and groups. `groups` has the arrays read, read_later, destroy and halt, each with up to 32 groups of `people` and "
+    "their `way`. If a halt or an expiry keeps the secret closed, `closed` has the reason.";
 
 const struct command command_secret_show = {
     .operands = "NAME",

@@ -198,6 +198,11 @@ static const char description[] =
     "have the new version. Older versions stay readable until you withdraw them. A new version keeps the policy, "
     "operation and weakest template of the previous one, unless you give others.\n"
     "\n"
+    "Two commands that run at once get different version numbers, and the higher one is current. A policy is used only "
+    "if you have signed its current version. The JSON has tolerated_failures, which counts only the nodes that are up, "
+    "and the critical_regions and critical_operators without which the secret does not open. In an error, `stored` is "
+    "no, yes or unknown.\n"
+    "\n"
     "A NAME such as shop/db has up to 128 of the characters a-z 0-9 . _ - and /. Names are not secret. The command "
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =

@@ -82,6 +82,7 @@ static void write_text(const struct edit_job *j, struct buf *out)
 static int close_versions(struct edit_job *j, struct err *err)
 {
     struct buf out;
+    TRY(named_check_name(j->edit.name, err));
     if (!j->is_confirmed && !terminal_is_there())
         return err_set(err, ERR_USAGE, "there is no terminal to ask for confirmation: add --yes to %s the secret",
                        j->edit.kind == EDIT_DESTROY ? "destroy" : "remove");
@@ -101,7 +102,8 @@ static int close_versions(struct edit_job *j, struct err *err)
 #define UNDO_HELP                                                                                                      \
     "`enfilade secret restore NAME` undoes this for 30 days, or for the policy's `recovery_window_s`. Then the nodes " \
     "delete the versions. In a network below level 4, the signer service enters a withdrawal into the status, and "    \
-    "only the root role can lift it. A workload that has already read a value still knows it."
+    "only the root role can lift it. A workload that has already read a value still knows it. After exit code 4 "      \
+    "the command may still take effect, so repeat it."
 static const char exit_codes[] = "0 done, 1 internal, 2 usage or no such secret, 3 the secret is not yours, 4 the "
                                  "signer service or too many nodes do not answer.";
 static const struct command_option confirmed_options[] = {
@@ -122,7 +124,8 @@ const struct command command_secret_rm = {
     .operands_min = 1,
     .operands_max = 1,
     COMMAND_OPTIONS(struct edit_job, confirmed_options),
-    .description = "You can use the name again, and its version numbers then continue. " UNDO_HELP,
+    .description = "You can use the name again, and its version numbers then continue. Versions that turn up later, "
+                   "such as that of a failed put, are removed too. " UNDO_HELP,
     .notes = USER_KEY_HELP,
     .example = "enfilade secret rm shop/db --yes",
     .exit_codes = exit_codes,

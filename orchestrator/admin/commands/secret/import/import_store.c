@@ -193,18 +193,24 @@ static void note_outcome(struct import *im, const struct put *p, int rc)
         im->tolerance = p->tolerance;
 }
 
+/* An import may have been interrupted while it published. A fence means that another command is changing the secret. */
+static int spread(const struct import_item *item, const struct put *p, struct err *err)
+{
+    struct err why = {0};
+    if (!item->is_scarce || remote_publish_note(p->remote, p->plan.held.current->note, &why) == 0 ||
+        fence_was_hit(p->remote))
+        return 0;
+    return err_set(err, why.code, "%s", why.text);
+}
+
 static int put_alone(struct import *im, struct import_item *item, struct put *p, struct err *err)
 {
-    const uint64_t own_version = is_to_store(item) ? item->version : 0; /* of a group whose publication failed */
+    p->unconfirmed = is_to_store(item) ? item->version : 0; /* of a group that another command has interrupted */
     TRY(plan_alone(im, item, p, err));
-    if (item->action == IMPORT_KEEP && item->is_scarce) /* an import was interrupted while it published */
-        TRY(remote_publish_note(p->remote, p->plan.held.current->note, err));
-    if (item->action == IMPORT_KEEP && item->version == own_version) {
+    if (item->action == IMPORT_KEEP && item->version != p->unconfirmed)
+        return spread(item, p, err);
+    if (item->action == IMPORT_KEEP)
         item->action = IMPORT_CREATE;
-        mark_stored(im, item, own_version);
-    }
-    if (item->action == IMPORT_KEEP || item->is_stored)
-        return 0;
     if (!im->replaces && shelf_level(p->remote->shelf) >= LEVEL_OWNER_RECORDS)
         p->condition = PUT_IF_ABSENT;
     int rc = put_version_store(p, err);

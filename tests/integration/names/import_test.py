@@ -1,0 +1,191 @@
+#!/usr/bin/python3
+# import_test: `enfilade secret import`, the warnings of `secret put`, and the messages about wrong names.
+import concurrent.futures
+import json
+import os
+import re
+import subprocess
+import unittest
+
+from cryptography.hazmat.primitives import serialization
+
+import connected
+import installed
+import logins
+import named_network
+import testnet
+import world
+from terminal import Terminal
+
+SOPS, AGE_KEYGEN = installed.require("sops"), installed.require("age-keygen")
+VALUE = "hunter2"  # no message may contain it
+KUBERNETES = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\n"
+BAD = {
+    f"A=1\nB={VALUE}\nb=2\n": "lines 2 and 3 both give the name bad/b",
+    f'{{"a": {{"b": "{VALUE}"}}, "a/b": 2}}': "both give the name bad/a/b",
+    f"a: {VALUE}\nb: 1\na: 2\n": "lines 1 and 3 both give",
+    f"A={VALUE}\nB=\n": "line 2 has no value.*--skip-empty",
+    f"A=1\n{VALUE}=\n": "line 2 has no value",
+    f"a: {VALUE}\nb:\n": r"line 2 \(bad/b\) has no value",
+    f"A=1\nP = #{VALUE}\n": "line 2.*begins with '#'",
+    f"A=1\n{VALUE}\n": "line 2 is not KEY=VALUE",
+    f"A=1\n_{VALUE}=1\n": "line 2 .*character 5 is '_'",
+    f'{{"a": 1, "db password": "{VALUE}"}}': r"\(bad/db password\).*character 7 is a space",
+    f'{{"a": "{VALUE}",}}': "not valid JSON.*line 1",
+    f'["{VALUE}"]': "keys with values",
+    f"a: 1\nb: !{VALUE} x\n": "line 2 has a YAML tag",
+    f"a: 1\nb: &{VALUE} x\n": "line 2 has a YAML tag, anchor or alias",
+    f"a: 1\nb: '{VALUE}\n": "valid YAML: line 3",
+    f"a: 1\n---\nb: {VALUE}\n": "line 3 begins a second YAML document",
+    f"A=1\nB={'x' * 262081}\n": "line 2 has a value of about 256 KiB",
+    f"{KUBERNETES}data: {{a: {VALUE}}}\n": r"line 4 \(bad/a\) is not base64",
+    f"apiVersion: v1\nkind: ConfigMap\ndata: {{a: {VALUE}}}\n": "not a Secret",
+    "# nothing\n": "no entries",
+    "": "stdin: it is empty",
+}
+
+
+class Import(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.net = connected.Connected("secret-import", 2, level=4, owners=("dba", "shop"), sealed_to=(), mirrors=False,
+                                      rules=testnet.stages(testnet.stage("gate")))
+        cls.addClassCleanup(cls.net.close)
+        cls.w, cls.owner = cls.net.w, cls.net.person("owner-dba")
+        cls.config = named_network.workload(cls.w, "web", owners=[{"owner": cls.w.owner}])
+
+    def imported(self, prefix, text, *options):
+        """Returns {key: (action, version)}."""
+        result = json.loads(self.owner.run("secret", "import", prefix, "--json", *options, stdin=text.encode()).out)
+        return {row["name"].partition("/")[2]: (row["action"], row.get("version")) for row in result["secrets"]}
+
+    def listed(self, prefix):
+        return {row["name"][len(prefix):]: row["version"] for row in json.loads(self.owner.run("secret", "list", prefix, "--json").out)["secrets"]}
+
+    def get(self, name):
+        return subprocess.check_output([world.BIN / "enfilade", "secret", "get", name, "--config", self.config], env=self.w.env)
+
+    def assert_values(self, prefix, text, values, *options):
+        self.assertEqual(set(self.imported(prefix, text, *options)) & set(self.listed(prefix + "/")), set(values))
+        self.assertEqual({key: self.get(f"{prefix}/{key}") for key in values}, values)
+
+    def test_dotenv(self):
+        self.assert_values("env", '\ufeff# see: here\r\nexport DB_URL=pg://a:b@c # note\r\nKey="a\\nb $HOME"\r\nUNSET=\r\n',
+                           {"db_url": b"pg://a:b@c", "key": b"a\nb $HOME"}, "--skip-empty")
+
+    def test_json_numbers_keep_their_digits(self):
+        self.assert_values("json", '{"ID": 104567890123456789012, "db": {"ratio": 0.10, "hosts": ["\\ud83d\\ude00"]}}',
+                           {"id": b"104567890123456789012", "db/ratio": b"0.10", "db/hosts/0": "\U0001f600".encode()})
+
+    def test_yaml_scalars_stay_text(self):
+        self.assert_values("yaml", '# a=b\n---\npin: 007\ndb:\n  tls: no\n  word: "null"\npem: |\n  "a"\n  b\\\nnone: ~\n---\n',
+                           {"pin": b"007", "db/tls": b"no", "db/word": b"null", "pem": b'"a"\nb\\\n'}, "--skip-empty")
+
+    def test_a_manifest_of_kubernetes(self):
+        self.assert_values("kube", KUBERNETES + "data:\n  tls.key: |\n    AP8A\n    Cg==\nstringData: {user: YQ==}\n",
+                           {"tls.key": b"\0\xff\0\n", "user": b"YQ=="})
+
+    def test_sops(self):
+        home = self.owner.home
+        world.execute([AGE_KEYGEN, "-o", home / "age.key"], self.w.env)
+        recipient = re.search(r"age1\w+", (home / "age.key").read_text())[0]
+
+        def sops(*words):
+            return subprocess.check_output([SOPS, *words], env={"HOME": str(home), "SOPS_AGE_KEY_FILE": str(home / "age.key")}, cwd=home, text=True)
+        for kind, text in (("yaml", f"# note\ndb:\n  Password: {VALUE}\n"), ("json", f'{{"db": {{"password": "{VALUE}"}}}}'),
+                           ("env", f"# note\nPASSWORD={VALUE}\n")):
+            (home / f"s.{kind}").write_text(text)
+            sops("-e", "-i", "--age", recipient, f"s.{kind}")
+            self.assertIn("`sops -d`", self.owner.run("secret", "import", "sops/", f"s.{kind}", code=2).err)
+            self.assert_values(f"sops-{kind}", sops("-d", f"s.{kind}"), {"password" if kind == "env" else "db/password": VALUE.encode()})
+
+    def test_a_bad_entry_stops_it_before_anything_is_stored(self):
+        for text, message in BAD.items():
+            with self.subTest(message):
+                done = self.owner.run("secret", "import", "bad/", stdin=text.encode(), code=2)
+                self.assertRegex(done.err, f"nothing was stored: .*{message}")
+                self.assertNotIn(VALUE, done.out + done.err)
+        self.assertIn("save it as UTF-8", self.owner.run("secret", "import", "bad/", stdin="A=1\n".encode("utf-16"), code=2).err)
+        foreign = json.loads(self.owner.run("secret", "import", "", "--json", stdin=b"bad: {a: 1}\nshop: {db: 2}\n", code=3).err)
+        self.assertEqual((foreign["stored"], self.listed("bad/")), ("no", {}))
+        self.assertIn("'shop/db' belongs to", foreign["text"])
+
+    def test_a_dry_run_shows_names_and_uses_no_number(self):
+        (self.owner.home / ".env").write_text(f"A={VALUE}\n")
+        done = self.owner.run("secret", "import", "dry", ".env", "--dry-run")
+        self.assertRegex(done.out, "^create +dry/a\nThis was a dry run")
+        self.assertEqual(self.listed("dry/"), {})
+        stored = self.owner.run("secret", "import", "dry", ".env")
+        self.assertRegex(stored.out, "^created +dry/a, version 1\nStored 1 of 1")
+        self.assertNotIn(VALUE, done.out + done.err + stored.out + stored.err)
+
+    def test_existing_secrets_are_kept_unless_replaced(self):
+        self.imported("again", "A=old\nB=old\n")
+        self.assertEqual(self.imported("again", "A=new\nC=new\n"), {"a": ("keep", 1), "c": ("create", 1)})
+        self.assertEqual(self.get("again/a"), b"old")
+        self.owner.run("secret", "rm", "again/b", "--yes")
+        self.assertRegex(self.owner.run("secret", "import", "again", stdin=b"AA=1\nB=new\n", code=3).err, "again/b: .*removed.*--replace")
+        self.assertEqual(self.listed("again/"), {"a": 1, "c": 1})
+        self.assertEqual(self.imported("again", "A=new\nB=new\n", "--replace"), {"a": ("replace", 2), "b": ("create", 3)})
+        self.assertEqual((self.get("again/a"), self.get("again/b")), (b"new", b"new"))
+
+    def reserve(self, node, version, *names):
+        key, ids = logins.key_of(self.w, "owner-dba"), [bytes.fromhex(named_network.id_of(self.w, name)) for name in names]
+        with logins.Line(self.w, node, level=4) as line:
+            line.log_in(key)
+            request = {"owner": logins.public(key), "id": ids[0], "more_ids": b"".join(ids[1:]), "version": version, "attempt": os.urandom(16),
+                       "root_version": 99, "roster_version": 99}
+            return logins.error_name(line.get("Reserve", request, "Reserved")["code"])
+
+    def test_a_number_is_reserved_for_all_secrets_or_none(self):
+        self.assertEqual([self.reserve("n1", 1, *names) for names in (("r/a", "r/b"), ("r/c", "r/b"), ("r/c",), ("r/a",))],
+                         ["ok", "stale", "ok", "stale"])
+
+    def test_it_finishes_an_import_that_stopped_after_its_reservation(self):
+        self.imported("rest", "A=1\n")
+        for node in self.net.nodes:
+            self.assertEqual(self.reserve(node, 1, "rest/b", "rest/c"), "ok")
+        self.assertEqual(self.imported("rest", "A=1\nB=2\nC=3\nD=4\n"),
+                         {"a": ("keep", 1), "b": ("create", 2), "c": ("create", 2), "d": ("create", 1)})
+        self.assertEqual(self.get("rest/c"), b"3")
+
+    def test_of_two_imports_at_once_only_one_creates_each_secret(self):
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            results = list(pool.map(lambda who: self.imported("race", "".join(f"K{i}={who}\n" for i in range(4))), range(2)))
+        for key in results[0]:
+            creators = [who for who in range(2) if results[who][key][0] == "create"]
+            self.assertEqual(creators, [int(self.get(f"race/{key}"))], results)
+
+    def test_the_passphrase_is_asked_once_while_the_file_comes_from_stdin(self):
+        locked = self.owner.home / "locked.pem"
+        locked.write_bytes(logins.key_of(self.w, "owner-dba").private_bytes(
+            serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.BestAvailableEncryption(b"sesame")))
+        locked.chmod(0o600)
+        terminal = Terminal(["/bin/sh", "-c", f"printf 'A=1\\nB=2\\n' | {world.BIN}/enfilade secret import locked --key {locked}"], self.owner.env)
+        self.addCleanup(terminal.close)
+        terminal.shows("(?i)passphrase.*: ")
+        terminal.types("sesame\n")
+        self.assertEqual((terminal.ends(), self.listed("locked/")), (0, {"a": 1, "b": 1}), terminal.seen)
+
+    def test_put_warns_of_what_an_editor_adds(self):
+        for value, warning in ((b"correct horse\r\n", "ends with a Windows newline"), (b"x\n", "ends with a newline"),
+                               (b"\xef\xbb\xbfx", "begins with a byte order mark"), ("x".encode("utf-16"), "byte order mark of UTF-16"),
+                               (b"\n", "only white space"), (b" \t", "only white space"),
+                               (b"x y", None), (b"two\nlines\n", None), (b"\x01\xf0\n", None), (b"x" * 5000 + b"\n", None)):
+            with self.subTest(value=value[:20]):
+                warnings = re.findall("warning: the value .*", self.owner.run("secret", "put", "warned", stdin=value).err)
+                self.assertEqual([warning in one for one in warnings], [True] if warning else [])
+        self.owner.run("secret", "put", "warned", stdin=b"correct horse\r\n")
+        self.assertEqual(self.get("warned"), b"correct horse\r\n")
+
+    def test_a_refused_name_is_shown_with_its_fault(self):
+        for name, fault in (("shop/DB_PASSWORD", "character 6 is 'D'"), ("shop//db", "character 6 is '/'"), ("shop/", "it ends with '/'"),
+                            ("caf\u00e9", "character 4 is U+00E9"), ("a\r", "character 2 is U+000D"), ("x" * 129, "it has 129 characters")):
+            self.assertIn(fault, self.owner.run("secret", "put", name, stdin=b"x", code=2).err)
+        for words in (["secret", "history"], ["secret", "rm"], ["secret", "import"], ["secret", "list"], ["agent", "get"],
+                      ["secret", "get", "--config", self.config], ["audit", "report", "--secret"]):
+            self.assertIn("character 6 is 'D'", self.owner.run(*words, "shop/DB", stdin=b"", code=None).err, words)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
