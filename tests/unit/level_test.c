@@ -45,17 +45,28 @@ static void a_reader_gets_no_field_of_a_higher_level(void **state)
     }
 }
 
-static void describe(const struct shape *s, struct buf *out)
+static void describe(const struct shape *s, unsigned level, struct buf *out)
 {
     for (unsigned i = 0; i < s->field_count; i++) {
         const struct shape_field *f = &s->fields[i];
-        if (f->level > LEVEL_FIRST)
+        if (f->level > level)
             continue;
         buf_printf(out, "%u %d %zu (", i + 1, (int)s->descriptor->fields[i].type, f->max);
         if (f->sub != NULL)
-            describe(f->sub, out);
+            describe(f->sub, level, out);
         buf_str(out, ")");
     }
+}
+
+static void assert_hash(struct buf *description, const char *expected)
+{
+    uint8_t hash[HASH_LEN];
+    char hex[2 * HASH_LEN + 1];
+    assert_true(buf_ok(description));
+    sha256(buf_view(description), hash);
+    hex_encode(BYTES(hash, 8), hex);
+    buf_done(description);
+    assert_string_equal(hex, expected);
 }
 
 /* Number, type and limit of each field of each message that release 0.1 has. If this fails, a new
@@ -68,23 +79,36 @@ static void the_first_level_is_frozen(void **state)
                                                   {MESSAGE_GOSSIP_HELLO, MESSAGE_GOSSIP_OK},
                                                   {MESSAGE_ANSWER, MESSAGE_FORK}};
     struct buf all;
-    uint8_t hash[HASH_LEN];
-    char hex[2 * HASH_LEN + 1];
     (void)state;
     buf_init(&all, 65536);
     for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++)
         for (enum message_type type = ranges[i][0]; type <= ranges[i][1]; type++)
-            describe(shape_find(type), &all);
-    sha256(buf_view(&all), hash);
-    hex_encode(BYTES(hash, 8), hex);
-    buf_done(&all);
-    assert_string_equal(hex, "e0c9473bdeb2f19f");
+            describe(shape_find(type), LEVEL_FIRST, &all);
+    assert_hash(&all, "e0c9473bdeb2f19f");
+}
+
+/* The same for all messages, as each of the levels 2 to 4 sees them. Leave out the messages of later levels here. */
+static void the_later_levels_are_frozen(void **state)
+{
+    struct buf all;
+    (void)state;
+    buf_init(&all, (size_t)1024 * 1024);
+    for (unsigned level = 2; level <= 4; level++)
+        for (unsigned type = 0; type <= UINT8_MAX; type++) {
+            const struct shape *shape = shape_find((enum message_type)type);
+            if (shape == NULL)
+                continue;
+            buf_printf(&all, "\n%u %u ", level, type);
+            describe(shape, level, &all);
+        }
+    assert_hash(&all, "a4aa7fa6263bac58");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_highest_common_level_is_chosen),
                                        cmocka_unit_test(a_reader_gets_no_field_of_a_higher_level),
-                                       cmocka_unit_test(the_first_level_is_frozen)};
+                                       cmocka_unit_test(the_first_level_is_frozen),
+                                       cmocka_unit_test(the_later_levels_are_frozen)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
