@@ -286,6 +286,8 @@ static void fill_entries(struct visit *v, uint64_t type)
     }
     v->append = (struct log_append){
         .arg = v, .entry = v->entries[0], .following = v->entries + 1, .following_count = v->secret_count - 1};
+    if (mutant("LIE_ENTRIES"))
+        v->append.following_count = 0;
 }
 
 static int put_rows(struct visit *v, struct store_txn *t, uint64_t first_index, struct err *err)

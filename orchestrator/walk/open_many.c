@@ -233,12 +233,14 @@ static void deliver(struct call *c, struct group *g)
 }
 
 /* These concern the workload or the network, so single walks would fail too. Any other error may come from one
- * envelope, or from a node that cannot read the chain. */
-static bool is_failure_of_all(int code)
+ * envelope, or from a node that cannot read the chain. A token fails for a single share that does not open. */
+static bool is_failure_of_all(const struct walk *w, int code)
 {
     static const int codes[] = {ERR_EVIDENCE, ERR_BIND,   ERR_DEVICE,    ERR_NETWORK,     ERR_TIME,    ERR_APPROVALS,
                                 ERR_REFUSED,  ERR_HALTED, ERR_STATUS,    ERR_RATE,        ERR_TLS,     ERR_BUSY,
                                 ERR_QUORUM,   ERR_CLOCK,  ERR_CANCELLED, ERR_UNAVAILABLE, ERR_DEADLINE};
+    if (code == ERR_UNAVAILABLE && w != NULL && walk_has_failure(w, ERR_TOKEN))
+        return false;
     for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
         if (codes[i] == code)
             return true;
@@ -261,7 +263,7 @@ static void handle_failure(struct call *c, const struct group *g, int rc, const 
     for (size_t i = 0; i < g->secrets.count; i++) {
         struct err err = *why;
         c->items[g->index[i]].is_alone = true;
-        if (!is_outdated && is_failure_of_all(rc))
+        if (!is_outdated && is_failure_of_all(c->e->walk, rc))
             finish(c, g->index[i], rc, &err, g->secrets.envelopes[i]);
     }
 }

@@ -701,6 +701,14 @@ size_t walk_refused_secret(const struct walk *w)
     return w->rc != 0 ? w->refused_secret : 0;
 }
 
+bool walk_has_failure(const struct walk *w, int code)
+{
+    for (unsigned i = 0; i < w->plan.count; i++)
+        if (w->plan.members[i].code == code)
+            return true;
+    return false;
+}
+
 uint64_t walk_until_ms(const struct walk *w)
 {
     return w->in.until_ms;

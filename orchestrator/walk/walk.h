@@ -75,6 +75,7 @@ const struct walk_session *walk_session(const struct walk *w);
 bool walk_has_other_route(const struct walk *w); /* it failed, and a new walk on the same route may not */
 /* After a failed walk_run: the number (from 1) of the one among several envelopes that was refused, or 0. */
 size_t walk_refused_secret(const struct walk *w);
+bool walk_has_failure(const struct walk *w, int code); /* of a member of the stage that ended the walk */
 /* Returns whether a member that has other documents than this workload may fail with this code. */
 bool walk_may_be_outdated(int code);
 /* Lists the members that failed with such a code in the stage that ended the walk. The names belong to the walk. */

@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 # attack_batch: chains that list envelopes which must not share a walk, at real nodes.
 """The reference client writes the chains. With the mutants' programs, each attack is repeated without the defence that stops it."""
+import contextlib
+import json
 import os
 import unittest
 
 import builds
 import secret_sets
-import world
 from enfilade_ref import chain as chains
 from enfilade_ref import proto
 from enfilade_ref.client import Client, Denied, now_ms
@@ -103,17 +104,31 @@ class Batch(unittest.TestCase):
         with s.connect("n1") as connection:
             self.assert_denied("chain", 0, s.ask_begin, connection, s.report(1, self.first["stages"][0]["members"][0]["commitment"])[0])
 
-    @unittest.skipUnless(os.environ.get("ENFILADE_BUILDS"), "needs the mutants that tests/run builds")
+    @contextlib.contextmanager
+    def mutated(self, mutant, *nodes):
+        if not os.environ.get("ENFILADE_BUILDS"):
+            self.skipTest("needs the mutants that tests/run builds")
+        self.w.localnet("kill", *nodes)
+        try:
+            with builds.running(self.w, mutant, *nodes):
+                self.sets.replicas.await_caught_up(*nodes)
+                yield
+        finally:
+            self.w.localnet("start", *nodes)
+            self.sets.replicas.await_caught_up(*nodes)
+
+    def test_a_member_cannot_hide_a_release_by_omitting_its_entry(self):
+        hidden, = self.sets.store("shop/hidden")
+        with self.mutated("LIE_ENTRIES", "n3"):
+            self.opened(self.first, hidden)
+            rows = json.loads(self.w.enfilade("audit", "report", "--json", "--secret", "shop/hidden").out)
+        walks = [(row["outcome"], [entry["node"] for entry in row["entries"]]) for row in rows if row["outcome"] != "changed"]
+        self.assertEqual(walks, [("granted", ["n1"])])
+
     def test_without_the_defences(self):
-        members = [node for node, _, _ in ROUTE]
-        self.w.localnet("kill", *members)
-        self.addCleanup(self.sets.replicas.await_caught_up)
-        self.addCleanup(self.w.localnet, "start", *members)
         for mutant, opens, stays_closed in (("BATCH_EACH", (self.removed, self.withdrawn), (self.owner, self.policy, self.operation)),
                                             ("BATCH_RULES", (self.first, self.newer), (self.owner, self.unbound))):
-            with self.subTest(mutant), builds.running(self.w, mutant, *members):
-                self.sets.replicas.await_caught_up(*members)
-                world.until(lambda: all(map(self.w.token_is_well, members)), 20, "the tokens work")
+            with self.subTest(mutant), self.mutated(mutant, "n1", "n3"):
                 for envelope in opens:
                     self.assertEqual(len(self.opened(self.first, envelope)), 2)
                 for envelope in stays_closed:  # tokend's own defence

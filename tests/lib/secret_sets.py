@@ -7,7 +7,7 @@ import logins
 import replicas
 import testnet
 import world
-from enfilade_ref import documents, envelope, note, walk
+from enfilade_ref import documents, envelope, note, th, walk
 from testnet import ENROLLED, all_of, gate_and_final
 
 MEMBERS = {"gate": (1, ["n1", "n2"]), "final": (1, ["n3"])}
@@ -47,14 +47,18 @@ class SecretSets:
     def id_of(self, name):
         return walk.secret_name_id(self.w.domain, note.vkey_read(self.w.owner).public, name)
 
-    def seal(self, name, version=1, policy="plain", operation="unlock", members=None, owner="dba", is_bound=True):
-        """Returns the signed note. Another owner's envelope has no name."""
+    def seal(self, name, version=1, policy="plain", operation="unlock", members=None, owner="dba", is_bound=True, padding=0):
+        """Returns the signed note. Another owner's envelope has no name. With padding, the payload is uploaded to the nodes."""
         w, now_ms, frames = self.w, int(time.time()) * 1000, self.frames.setdefault(name, {})
         signer = note.seed_key(note.seed_of(logins.key_of(w, f"owner-{owner}")), f"{w.domain}/owner/{owner}")
         stages = [{"name": stage, "need": need, "members": [self.member(node, slot) for slot, node in enumerate(nodes, 1)]}
                   for stage, (need, nodes) in (members or MEMBERS).items()]
-        made, _ = envelope.make(os.urandom, w.domain, signer, self.policies[policy], operation, self.id_of(name), version, stages,
-                                f"{name} {version}".encode(), now_ms - 1000, now_ms + 1000 * testnet.DAY, is_bound=is_bound, frames=frames)
+        made, payload = envelope.make(os.urandom, w.domain, signer, self.policies[policy], operation, self.id_of(name), version, stages,
+                                f"{name} {version}".encode() + bytes(padding), now_ms - 1000, now_ms + 1000 * testnet.DAY,
+                                      inline=not padding, is_bound=is_bound, frames=frames)
+        for node in w.entries if padding else ():
+            with self.replicas.line(node) as line:
+                line.get("PayloadPut", {"hash": th.sha256(payload), "length": len(payload), "data": payload}, "Payload")
         if owner != "dba":
             return made.decode()
         return self.replicas.sign(note.parse(made)[0].decode().replace("\nissued: ", f"\n# secret-name: {name}\nissued: "))

@@ -38,7 +38,7 @@ static int setup(void **state)
     static struct policy_template only = {.stages = stages};
     policy.policy = (struct policy){.stages = stages, .templates = &only, .template_count = 1};
     policy.policy.stage_count = 2;
-    facts = (struct quota_facts){&policy, &envelope, "", 1, &device, key, LEVEL_STAGE_QUOTAS};
+    facts = (struct quota_facts){&policy, &envelope, "", 1, &device, key, LEVEL_STAGE_QUOTAS, 0};
     return mkdtemp(folder) == NULL || store_open(folder, 64u << 20, false, &store, &err) != 0;
 }
 

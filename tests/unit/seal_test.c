@@ -330,7 +330,7 @@ static int visit(const char *name, unsigned stage, unsigned slot, const uint8_t 
     put_link(&r, i, stage, slot, prevhash);
     put_answer(&r, i, stage, slot, prevhash, previous, previous_count, lie);
     put_entry(&r, i, stage < 2 ? 0 : lie->few_cosigners ? QUORUM - 1 : QUORUM); /* stage 2 is to be confirmed */
-    struct harvest_order o = {&expect,   session_key, chain, envelope, net.policy, net.roster,
+    struct harvest_order o = {&expect,   session_key, chain, envelope, net.policy, net.roster,    NULL,
                               &nodes[i], stage,       slot,  prevhash, previous,   previous_count};
     struct msg_link link = {buf_view(&r.body), buf_view(&r.entry), buf_view(&r.receipt)};
     harvest_init(g);

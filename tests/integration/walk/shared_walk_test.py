@@ -4,6 +4,7 @@
 import collections
 import contextlib
 import json
+import re
 import shutil
 import subprocess
 import unittest
@@ -93,7 +94,8 @@ class SharedWalk(unittest.TestCase):
         a, b, c = names("versions", 3)
         self.sets.store(a, b, c)
         self.sets.store(b, c, version=2)
-        self.assert_opens(["shop/absent", a, f"{b}@1", "shop/absent-too", c, a], 2, ["not-found", f"{a} 1", f"{b} 1", "not-found", f"{c} 2", f"{a} 1"])
+        some = ["shop/absent", a, f"{b}@1", "shop/absent-too", c, a]
+        self.assert_opens(some, 2, ["not-found", f"{a} 1", f"{b} 1", "not-found", f"{c} 2", f"{a} 1"])
 
     def test_a_member_names_a_newer_version(self):
         some = names("newer", 3)
@@ -114,6 +116,19 @@ class SharedWalk(unittest.TestCase):
         some = names("unpublished", 10)
         held = [collections.namedtuple("Held", "note")(self.sets.seal(name).encode()) for name in some]
         self.assert_opens(some, 1, config=self.lagging("unpublished", held))
+
+    def test_large_values_share_a_walk(self):
+        some = names("large", 3)
+        self.sets.store(some[0])
+        self.sets.store(*some[1:], padding=300000)
+        self.assert_opens(some, 1)
+
+    def test_a_share_that_does_not_open_fails_only_its_secret(self):
+        a, b, c = some = names("damaged", 3)
+        self.sets.store(a, c, policy="second")
+        text = self.sets.seal(b, policy="second").partition("\n\n")[0] + "\n"
+        self.sets.publish(self.sets.replicas.sign(re.sub(r"\bsealed: [\w+/]+", "sealed: " + "A" * 96, text)))
+        self.assert_opens(some, 2, [f"{a} 1", "unavailable", f"{c} 1"])
 
     def test_a_spent_quota_costs_the_other_secrets_nothing(self):
         for policy, walks in (("once", 1), ("twice", 2)):

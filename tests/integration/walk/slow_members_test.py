@@ -8,6 +8,7 @@ import unittest
 import books
 import copies
 import metered_token
+import secret_sets
 import testnet
 import world
 from enfilade_ref import proto
@@ -127,6 +128,21 @@ class LateMirrors(NetworkCase):
         done, report = self.w.walk_once("unlock", client(self.w, "hurried", int(world.promised(3))), None, ())
         self.assertEqual((done.code, report["result"]), (4, "quorum"), done.err)
         self.assertRegex(done.err.splitlines()[-1], r"stage gate: 0 of 1 members gave their share within \d+ s: n1: .*too few cosignatures")
+
+
+class SeveralSecrets(unittest.TestCase):
+    def test_a_release_of_32_shares_may_take_longer_than_a_single_one_is_given(self):
+        sets = secret_sets.SecretSets("slow-shares")
+        w, names = self.enterContext(sets.w), [f"shop/{number}" for number in range(32)]
+        sets.store(*names)
+        w.localnet("kill", "n3")
+        meter = metered_token.attach(w, "n3")
+        w.localnet("start", "n3")
+        sets.replicas.await_caught_up("n3")
+        meter.slow_down(metered_token.Model({"UnwrapKey": 130}, False))  # four seconds for all, and a fast token has three
+        self.assertEqual(w.enfilade("open", names[0]).code, 0)
+        lines = world.execute(sets.open_command(*names), w.env, 120).out.splitlines()
+        self.assertEqual([line.split()[2] for line in lines], ["ok"] * (2 + 32), lines)
 
 
 if __name__ == "__main__":
