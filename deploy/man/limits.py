@@ -30,6 +30,7 @@ ROWS = {
     "written chains": "SHELF_CHAINS_MAX",
     "text of a document": "DOCUMENT_MAX; types.h:CHAIN_MAX",
     "a sealed payload": "SEAL_INLINE_MAX",
+    "entries of a file": "entries.h:ENTRIES_MAX; import.c:TEXT_MAX",
     "a secret in memory": "SECRET_MAX",
     "files in a documents directory": "FOLDER_FILES_MAX; SHELF_ENVELOPES_MAX",
     "recovery keys": "RECOVERY_KEYS_MAX; RECOVERY_REQUEST_MAX",
