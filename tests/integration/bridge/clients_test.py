@@ -152,7 +152,8 @@ class Clients(unittest.TestCase):
             self.site.owner.run("secret", "import", prefix, stdin=self.vault("kv", "get", f"-format={form}", path, **real).encode())
             self.assertEqual([row["name"] for row in self.site.secrets(prefix)], [prefix + key for key in sorted(json.loads(DB))])
         self.site.wait_for_secrets("shop/json/secret/db/")
-        for key, value in (("password", "correct horse"), ("client_id", "104567890123456789012")):
+        printed = json.loads(self.vault("kv", "get", "-format=json", "secret/db", **real), parse_int=str, parse_float=str)
+        for key, value in printed["data"]["data"].items():  # Vault itself has rounded the long number
             self.assertEqual(world.execute([world.BIN / "enfilade", "secret", "get", f"shop/json/secret/db/{key}"], self.site.env).out, value)
 
     def test_answers_agree_with_vault(self):

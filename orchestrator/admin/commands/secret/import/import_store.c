@@ -182,7 +182,6 @@ static void mark_stored(struct import *im, struct import_item *item, uint64_t ve
     item->is_stored = true;
     item->version = version;
     im->stored_count++;
-    show_progress(im, "stored", im->stored_count, im->total);
 }
 
 /* `rc` is the result of storing or publishing. */
@@ -231,6 +230,7 @@ static int store_alone(struct import *im, struct import_item *item, struct err *
 {
     struct put p = im->settings;
     int rc = put_alone(im, item, &p, err);
+    show_progress(im, "stored", im->stored_count, im->total);
     put_version_done(&p);
     return rc != 0 ? err_wrap(err, rc, "%s", item->entry->name) : 0;
 }
@@ -280,6 +280,7 @@ static int publish_next(struct import *im, struct group *g, struct put *p, struc
     for (size_t i = 0; p->stored == PUT_STORED_YES && i < count; i++)
         mark_stored(im, items[i], p->version);
     g->published_count += count;
+    show_progress(im, "stored", im->stored_count, im->total);
     return rc;
 }
 
