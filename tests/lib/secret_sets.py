@@ -54,7 +54,7 @@ class SecretSets:
         stages = [{"name": stage, "need": need, "members": [self.member(node, slot) for slot, node in enumerate(nodes, 1)]}
                   for stage, (need, nodes) in (members or MEMBERS).items()]
         made, payload = envelope.make(os.urandom, w.domain, signer, self.policies[policy], operation, self.id_of(name), version, stages,
-                                f"{name} {version}".encode() + bytes(padding), now_ms - 1000, now_ms + 1000 * testnet.DAY,
+                                      f"{name} {version}".encode() + bytes(padding), now_ms - 1000, now_ms + 1000 * testnet.DAY,
                                       inline=not padding, is_bound=is_bound, frames=frames)
         for node in w.entries if padding else ():
             with self.replicas.line(node) as line:
