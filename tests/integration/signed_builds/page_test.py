@@ -92,6 +92,7 @@ class Builds(PageTest):
         (self.machines / "frank/values.yaml").write_text(f'evidence:\n  format: snp\n  id_key_digest: ["{IMAGES[41].hex()}"]\n  min_snp: 3\n')
         incomplete = self.on("frank", "enfilade build sign web 43 --from values.yaml --key ../ci/ci.pem")
         self.assertIn("also requires a value for measurement", incomplete.err)
+        self.assertIn("also requires a value for measurement", self.sign("web 43 --from ../frank/values.yaml").err)
 
 
 class Tools(unittest.TestCase):

@@ -21,6 +21,7 @@ struct signing {
     struct buf lines, note;
     struct user_key own_key;
     struct remote *remote; /* NULL with --network */
+    bool has_policies;
     size_t stored_count;
 };
 
@@ -48,7 +49,6 @@ static int open_network(struct signing *s, struct err *err)
         TRY(remote_open(&(struct remote_source){.config = cli_config(s->config), .key = s->key}, &s->remote, err));
         if (s->remote->key == NULL)
             return err_set(err, ERR_USAGE, "the configuration has no key: give --key");
-        (void)!remote_sync(s->remote, NULL); /* publishing reports each node's failure */
         return 0;
     }
     TRY(secret_setup(err));
@@ -85,7 +85,7 @@ static void warn_if_useless(void *statement, const struct reference *want)
                               "initramfs. Make it read PCRs 12 and 13 too\n");
 }
 
-/* Without a configuration the policies are not known. The output of systemd-measure has no PCR 4. */
+/* The output of systemd-measure has no PCR 4. */
 static void warn_without_policies(const struct build_statement *b)
 {
     if (build_statement_lists(b, "pcrs.11", NULL) && !build_statement_lists(b, "pcrs.4", NULL))
@@ -126,7 +126,7 @@ static int sign(struct signing *s, struct err *err)
 static int sign_and_publish(struct signing *s, struct err *err)
 {
     TRY(sign(s, err));
-    if (s->invitation != NULL || s->network != NULL)
+    if (!s->has_policies)
         warn_without_policies(&s->statement);
     if (s->out != NULL)
         TRY(file_write(s->out, buf_view(&s->note), 0644, err));
@@ -140,6 +140,7 @@ static int sign_build(struct signing *s, struct operands operands, struct err *e
 {
     TRY(describe(s, operands, err));
     TRY(open_network(s, err));
+    s->has_policies = s->remote != NULL && remote_sync(s->remote, NULL) == 0; /* publishing reports each failure */
     int rc = sign_and_publish(s, err);
     return rc != ERR_REFUSED
                ? rc
