@@ -11,6 +11,7 @@
 #define FIRMWARE_PCRS (PCR(8) - 1)
 #define DYNAMIC_LAUNCH_PCRS (PCR(17) | PCR(18))
 #define LOADER_PCRS (PCR(4) | PCR(7) | DYNAMIC_LAUNCH_PCRS) /* the loader, or who signed it */
+#define KERNEL_PCRS (PCR(8) | PCR(9) | PCR(11))             /* GRUB uses the first two, and systemd-stub the last */
 #define RESETTABLE_PCRS (PCR(16) | PCR(23))
 
 /* An unused PCR is all zeros, or all ones if it belongs to a dynamic launch that did not happen. */
@@ -105,6 +106,12 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
         warn(arg, "no-loader-pcr", want->format,
              "neither PCR 4 nor 7 holds a measurement: the same firmware can boot another system "
              "that reproduces these values. Add both");
+    else if ((measured & (LOADER_PCRS | KERNEL_PCRS)) == PCR(7))
+        warn(arg, "only-secure-boot", want->format,
+             "PCR 7 does not identify the system: anything that boots under the same Secure Boot keys and settings "
+             "passes, with any "
+             "initramfs and command line. Add PCR 4, and PCRs 11 to 13 for a unified kernel image or PCRs 8 and 9 with "
+             "GRUB");
 }
 
 /* The customers of AWS and Google can set neither host data nor an ID block. */

@@ -11,6 +11,7 @@ import subprocess
 import unittest
 import zoneinfo
 
+import drafts
 from drafts import A, B, BIN, HEAD, Commands, policy, tpm, vkey, warnings
 from world import LONG_S, TOP
 
@@ -340,11 +341,14 @@ class Lint(Commands):
 
     def test_signers_of_vouchers_are_named(self):
         for count, wanted in ((1, {("voucher", "vera"), ("voucher", "walt")}), (2, {("vouchers", "")})):
-            report = self.said("policy", "lint", self.file(policy(both(vouched(count, "vera", "walt"), tpm(A)))), "--strict")
+            report = self.said("policy", "lint", self.file(policy(both(vouched(count, "vera", "walt"), tpm(A, index=4)))), "--strict")
             found = {(r["code"], r["subject"]) for r in report["remarks"] if r["code"] in ("voucher", "vouchers", "role")}
             self.assertEqual(found, wanted | {("role", "owner"), ("role", "roster")})
 
     def test_each_warning_comes_for_its_cause_alone(self):
+        def tpm(*values, index=4, **more):
+            return drafts.tpm(*values, index=index, **more)
+
         def safe(*values, **more):
             return both(vouched(1, "vera"), tpm(*values, **more))
         roots, snp = f"ak_roots: [{A}], ", f"{{evidence: {{format: snp, measurement: [{M}]%s}}}}"
@@ -363,6 +367,9 @@ class Lint(Commands):
                 (policy(safe(A), second % tpm(A)), {("factors", "unvouched", "")}),
                 (policy(safe(A, index=11)), {("factors", "no-boot-pcr", "tpm2"), ("factors", "no-command-line", "tpm2")}),
                 (policy(safe(A, "00" * 32)), {("factors", "no-boot-pcr", "tpm2")}),
+                (policy(safe(A, index=2)), {("factors", "no-loader-pcr", "tpm2")}),
+                (policy(safe(A, index=7)), {("factors", "only-secure-boot", "tpm2")}),
+                (policy(safe(A, index=13)), {("factors", "no-boot-pcr", "tpm2")}),
                 (policy(safe(A, index=0)), {("factors", "no-loader-pcr", "tpm2")}),
                 (policy(safe(A, index=23)), {("factors", "no-boot-pcr", "tpm2"), ("factors", "resettable-pcr", "23")}),
                 (policy(safe(A, more=f"pcrs_sha384: [{{index: 16, values: [{M}]}}], ")), {("factors", "resettable-pcr", "16")}),
