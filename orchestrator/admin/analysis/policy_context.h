@@ -29,7 +29,8 @@ struct policy_context { /* zero it, and then set the options */
     bool has_assumed_version;    /* that policy was such a draft */
     const struct roster *roster; /* this and the next three are NULL if unknown */
     struct document *root, *inventory, *status;
-    struct envelope_group *groups; /* of this policy's envelopes; the newest generation of each */
+    bool all_policies_allow_repair; /* of the network; false if they are unknown */
+    struct envelope_group *groups;  /* of this policy's envelopes; the newest generation of each */
     size_t group_count, envelope_count;
     size_t unchecked_count; /* envelopes that were skipped because there are too many groups */
 
