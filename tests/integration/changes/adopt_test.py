@@ -39,6 +39,8 @@ class Adopt(unittest.TestCase):
         self.assertEqual(len(yaml.safe_load(self.file.read_text())["workloads"]), 601)
         draft, = (self.planner.home / "policies").iterdir()
         self.assertEqual({"version", "issued", "expires", "zones"} & set(yaml.safe_load(draft.read_text())), set())
+        keys = [holder["key"] for holder in yaml.safe_load(self.file.read_text())["holders"]]
+        self.assertLessEqual(set(yaml.safe_load(draft.read_text())["owners"]), set(keys), "a key has one name and one id")
         self.assertIn("exists", self.planner.run("plan", "--export", "network.yaml", code=2).err)
 
     def test_2_a_configuration_that_is_not_connected_can_export_and_plan(self):

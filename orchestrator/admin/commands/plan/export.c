@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #define POLICIES "policies"
+#define UNQUOTED "abcdefghijklmnopqrstuvwxyz0123456789./-_" /* characters that are safe in YAML */
 #define HOLDERS_MAX (ROOT_OWNERS_MAX + ROOT_AUDITORS_MAX + 16u * ROLE_COUNT)
 
 struct exporting {
@@ -247,7 +248,9 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
     buf_printf(out, "enfilade: " NETWORK_FILE_TYPE "\nnetwork: %s\nholders:\n", e->root->network);
     for (size_t i = 0; i < e->holder_count; i++) {
         struct note_key key = *e->holders[i].key;
-        (void)snprintf(key.name, sizeof(key.name), "%s/%s", e->root->network, e->holders[i].name);
+        const bool is_plain = isalnum((unsigned char)key.name[0]) && key.name[strspn(key.name, UNQUOTED)] == '\0';
+        if (!is_plain) /* `plan` ignores the name within a key */
+            (void)snprintf(key.name, sizeof(key.name), "%s/%s", e->root->network, e->holders[i].name);
         buf_printf(out, "  - {name: %s, key: ", e->holders[i].name);
         note_key_text(&key, out);
         buf_str(out, "}\n");
