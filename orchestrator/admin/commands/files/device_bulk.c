@@ -96,8 +96,10 @@ int device_bulk_write_next(const struct document *old, const char *old_path, str
     struct parts *parts = NULL;
     struct buf text;
     changes.level = status != NULL ? status->status.level : LEVEL_FIRST;
+    /* An inventory that was copied elsewhere may belong to a connected network, so its lifetime is not shortened. */
+    const uint64_t span_ms = current_inventory_span_ms(old, status != NULL ? changes.level : LEVEL_NEWEST);
     document_unref(status);
-    TRY(next_inventory(old, &changes, now_ms(), current_inventory_span_ms(old, changes.level), &text, &parts, err));
+    TRY(next_inventory(old, &changes, now_ms(), span_ms, &text, &parts, err));
     parts_search_near(parts, old_path);
     int rc = document_files_save_parts(parts, out, err);
     if (rc == 0)
