@@ -114,7 +114,7 @@ static int list_peers(struct sync *s, const struct document *roster, const struc
     size_t count = 0;
     int rc = peers != NULL ? 0 : ERR_NOMEM;
     s->is_member = me != NULL && !is_revoked(status, me->name);
-    for (size_t i = 1; me != NULL && s->is_member && i < r->count && rc == 0; i++) {
+    for (size_t i = 1; me != NULL && i < r->count && rc == 0; i++) {
         const struct roster_node *node = &r->nodes[((size_t)(me - r->nodes) + i) % r->count];
         if (is_revoked(status, node->name))
             continue;
@@ -124,7 +124,7 @@ static int list_peers(struct sync *s, const struct document *roster, const struc
             break;
         }
         peers[count++] = p;
-        p->is_followed = is_followed(r, node, count);
+        p->is_followed = s->is_member && is_followed(r, node, count);
     }
     free_peers(s);
     s->peers = peers;
@@ -339,7 +339,7 @@ int sync_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), void
 static void tick_followers(struct sync *s)
 {
     uint64_t now_ms = clock_monotonic_ms(&s->node->clock);
-    bool is_active = !is_below_level(s);
+    bool is_active = s->is_member && !is_below_level(s);
     size_t visits = 0;
     for (size_t i = 0; i < s->peer_count; i++) {
         struct peer *p = s->peers[i];
@@ -389,7 +389,8 @@ void sync_free(struct sync *s)
 /* ---- requests */
 
 /* A member's first request on a connection does not wait, and shows that the member is up. Only a member at level 3
- * sends requests that wait. A node below that level then follows it back, because it has missed the raise. */
+ * sends requests that wait. A node below that level then follows it back, because it has missed the raise. So does a
+ * revoked node, because the member may have a status that lifts the revocation. */
 static void notice_member(struct sync *s, const char *name, const struct msg_feed_get *request)
 {
     for (size_t i = 0; i < s->peer_count; i++) {

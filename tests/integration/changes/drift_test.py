@@ -10,6 +10,7 @@ import yaml
 
 from changes import VALUE, Case
 from founded import Founded
+from world import promised, within
 
 
 class Drift(Case):
@@ -121,6 +122,25 @@ class Drift(Case):
         self.w.on("c1", "revoke", "n4")
         for text in ("policy paula is halted", "node n3 is halted", "node n4 is revoked"):
             self.assert_named(text)
+
+    def test_7_a_node_serves_soon_after_its_revocation_is_lifted(self):
+        """The signer sends nothing to a revoked node, and that node's own polls are about a minute apart."""
+        w = self.w
+
+        def knows_revocation():
+            return "revoked" in w.on("n4", "network", "status", "--local", code=None).out
+        self.assertTrue(knows_revocation())
+        self.apply(w.on("alice", "plan", "--lift-revocation", "n4", "--sign", "--json"), "bob")
+        within(lambda: not knows_revocation(), promised(10), "n4 has the status that lifts its revocation")
+
+    def test_8_a_copied_inventory_keeps_its_lifetime(self):
+        w, home = self.w, self.w.home("erin")
+        w.on("erin", "device", "list")
+        shutil.copy(next(home.rglob("inventory.note")), home / "copy.note")
+        (home / "table").write_text(f"extra {'ab' * 32}\n")
+        w.on("erin", "device", "enroll", "many", "table", "--inventory", "copy.note", "--out", "next.yaml")
+        following = yaml.safe_load((home / "next.yaml").read_text())
+        self.assertEqual((following["expires"] - following["issued"]).days, 425)
 
 
 if __name__ == "__main__":
