@@ -9,12 +9,14 @@
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/join_workload.h"
 #include "orchestrator/admin/join/tpm_proof.h"
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define ANSWER_WAIT_MS 30000u
 #define BATCH_MAX 64u
 #define POLL_US 300000u
+#define UNCERTIFIED_MS (UINT64_C(90) * 24 * 3600 * 1000) /* the longest lifetime of an item */
 #define CERTIFICATE_MS (10 * ENROLL_CERTIFICATE_MS)
 
 /* ---- the device's keys */
@@ -206,5 +208,34 @@ int join_device_certify(struct remote *r, const struct document *root, const cha
                   "enfilade: no certificate was issued for %s, because %s. Once the change is in force, the holder of "
                   "a device CA runs `enfilade device certify %s`\n",
                   d->id, why.text, d->id);
+    join_device_mark_uncertified(r, d);
     return 0;
+}
+
+/* ---- devices that were left without one */
+
+void join_device_mark_uncertified(struct remote *r, const struct device *d)
+{
+    (void)!join_items_put(r, join_items_topic(d->key_hash, "uncertified"), bytes_str(d->id), UNCERTIFIED_MS,
+                          &(struct err){0});
+}
+
+static int compare_topic(const void *topic, const void *item)
+{
+    return strcmp(topic, ((const struct remote_item *)item)->topic);
+}
+
+static bool has_item(const struct remote_items *requests, const struct device *d, const char *part)
+{
+    const struct join_topic topic = join_items_topic(d->key_hash, part);
+    return requests->count > 0 &&
+           bsearch(topic.text, requests->at, requests->count, sizeof(*requests->at), compare_topic) != NULL;
+}
+
+/* The mark outlives the certificate's item, so it counts only beside the keys, which a workload posts while it waits.
+ */
+bool join_device_lacks_certificate(const struct remote_items *requests, const struct device *d)
+{
+    return has_item(requests, d, "uncertified") && has_item(requests, d, "keys") &&
+           !has_item(requests, d, "certificate");
 }

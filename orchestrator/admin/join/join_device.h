@@ -9,6 +9,7 @@
 #include "orchestrator/cli/cli.h"
 
 struct remote;
+struct remote_items;
 
 struct join_device_options {
     struct cli_list ek_roots;
@@ -52,5 +53,14 @@ MUST_CHECK int join_device_certify(struct remote *r, const struct document *root
 /* The same, but it is ERR_KEYS if the holder has no such CA, and ERR_NOT_FOUND without the keys. */
 MUST_CHECK int join_device_issue(struct remote *r, const struct document *root, const char *config,
                                  const struct device *d, const struct join_device_options *o, struct err *err);
+
+/* Tells the other administrators that this signer issues no certificate for the device. A failure is ignored. */
+void join_device_mark_uncertified(struct remote *r, const struct device *d);
+/* Is the device marked like that, and still without a certificate? `requests` lists the items under request/. The
+ * answer is false once the device's keys have expired there, until `enfilade enroll` posts them again. */
+bool join_device_lacks_certificate(const struct remote_items *requests, const struct device *d);
+#define JOIN_DEVICE_UNCERTIFIED_FORMAT                                                                                 \
+    "workload %s has no certificate; run `enfilade enroll` on it, and then `enfilade device certify %s` as the "       \
+    "holder of a device CA"
 
 #endif

@@ -5,6 +5,7 @@
  *   request/DEVICE/challenge     a credential for its TPM, from the inventory's holder
  *   request/DEVICE/answer        join_workload_answer of the secret in that credential
  *   request/DEVICE/certificate   its certificate, in DER
+ *   request/DEVICE/uncertified   its name, from a signer who has issued no certificate; it only causes a warning
  *
  * Anybody can add an item to any of these topics, so readers look for one that verifies and ignore the others. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_JOIN_JOIN_ITEMS_H

@@ -2,6 +2,7 @@
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/join/join_workload.h"
 #include "orchestrator/admin/publish/next_inventory.h"
 #include "orchestrator/admin/remote/remote_items.h"
@@ -79,6 +80,8 @@ static int add_workload(struct building *b, const struct file_member *wanted, st
                          wanted->name, p->options->path, wanted->name);
         return 0;
     }
+    if (is_listed && join_device_lacks_certificate(&b->requests, &listed))
+        plan_not_applied(p, JOIN_DEVICE_UNCERTIFIED_FORMAT, listed.id, listed.id);
     if (is_listed && !is_posted(b, wanted->fingerprint)) {
         check_expired_fingerprint(p, &listed, wanted->fingerprint);
         return 0;

@@ -164,6 +164,8 @@ static int certify_device(void *arg, const struct device *before, const struct d
                           "enfilade: warning: %s. It gets no certificate from you now. When it is back and the change "
                           "is in force, run `enfilade device certify %s`\n",
                           e->proofs[i].why.text, next->id);
+            if (has_new_key(before, next))
+                join_device_mark_uncertified(r, next);
             return 0;
         }
     if (!has_new_key(before, next))
