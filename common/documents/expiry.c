@@ -1,6 +1,7 @@
 /* expiry: computes how urgent an expiry is, and writes the warning for it. */
 #include "common/documents/expiry.h"
 #include "common/base/clock.h"
+#include "common/documents/policy_end.h"
 #include "common/documents/shelf_records.h"
 #include <stdio.h>
 #include <string.h>
@@ -36,8 +37,9 @@ static bool is_in_use(const struct shelf *s, const struct document *d)
 {
     if (d->type == DOCUMENT_ENVELOPE)
         return shelf_is_current(s, d);
-    if (d->type == DOCUMENT_POLICY)
-        return shelf_policy_in_force(s, bytes_str(d->name)) == d;
+    if (d->type == DOCUMENT_POLICY) /* a removed policy stays in the status as a halted one */
+        return shelf_policy_in_force(s, bytes_str(d->name)) == d &&
+               !status_halts(shelf_last_status(s), BYTES_NONE, bytes_str(d->name));
     return d->type != DOCUMENT_CHAIN && shelf_find(s, d->type, BYTES_NONE) == d;
 }
 
@@ -57,6 +59,12 @@ void expiry_each(const struct shelf *s, uint64_t now_ms,
 }
 
 /* ---- messages */
+
+struct expiry_item expiry_item_of(const struct document *d)
+{
+    const char *type = policy_end_ms(d) != 0 ? EXPIRY_POLICY_END : document_type_name(d->type);
+    return (struct expiry_item){type, d->name, d->version, d->expires_ms};
+}
 
 struct wording {
     const char *type, *what; /* "the WHAT[ NAME][, version N], expires" */
@@ -129,6 +137,14 @@ static void write_message(const struct expiry_item *i, uint64_t now_ms, const ch
     bool has_expired = now_ms >= i->expires_ms;
     char at[CLOCK_TEXT_LEN + 1], version[32] = "", what_to_do[EXPIRY_REMEDY_MAX + 20] = "";
     clock_text(i->expires_ms, at);
+    if (strcmp(i->type, EXPIRY_POLICY_END) == 0) {
+        (void)snprintf(
+            ret, EXPIRY_MESSAGE_MAX,
+            "policy %.64s %s its end date at %s, after which its secrets do not open: change `expires` in its "
+            "file, or remove the policy, and run `enfilade plan`",
+            i->name, has_expired ? "reached" : "reaches", at);
+        return;
+    }
     if (strcmp(i->type, EXPIRY_COLLATERAL_MISSING) == 0) {
         (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
                        "a policy asks for %.64s evidence, but there is no valid collateral for it here: add it with "

@@ -13,7 +13,7 @@ enum expiry_step { EXPIRY_FAR, EXPIRY_DAYS_14, EXPIRY_DAYS_3, EXPIRY_DAY_1, EXPI
 enum expiry_step expiry_step(uint64_t issued_ms, uint64_t expires_ms, uint64_t now_ms);
 
 /* Calls `expiring` for every document that is in use and past EXPIRY_FAR: the root, roster, inventory, status, current
- * policies, and the newest generation of each envelope unless it is withdrawn. d is borrowed. */
+ * policies that are not halted, and the newest generation of each envelope unless it is withdrawn. d is borrowed. */
 void expiry_each(const struct shelf *s, uint64_t now_ms,
                  void (*expiring)(void *arg, const struct document *d, enum expiry_step step), void *arg);
 
@@ -23,12 +23,14 @@ struct expiry_item {
     const char *type, *name;
     uint64_t version, expires_ms;
 };
+#define EXPIRY_POLICY_END "policy-end"       /* a policy with an end date, which no renewal postpones */
 #define EXPIRY_ENVELOPE_MORE "envelope-more" /* summarises further envelopes; `version` is their number */
 #define EXPIRY_COLLATERAL "collateral"       /* for the collateral types, see common/collateral */
 #define EXPIRY_COLLATERAL_MORE "collateral-more"
 #define EXPIRY_COLLATERAL_MISSING "collateral-missing"
 #define EXPIRY_REMEDY_MAX 160
 #define EXPIRY_MESSAGE_MAX 480
+struct expiry_item expiry_item_of(const struct document *d);                  /* borrows from d */
 void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX]); /* the command that renews it, if any */
 /* Writes a warning such as "the status document, version 3, expires at 2026-11-24T19:00:00Z: renew it with `…`". */
 void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX]);

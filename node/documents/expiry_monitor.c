@@ -23,7 +23,7 @@ struct expiry_check {
 static void on_document(void *arg, const struct document *d, enum expiry_step step)
 {
     const struct expiry_check *l = arg;
-    struct expiry_item i = {document_type_name(d->type), d->name, d->version, d->expires_ms};
+    const struct expiry_item i = expiry_item_of(d);
     if (d->type != DOCUMENT_ENVELOPE || !l->uses_summary)
         l->expiring(l->arg, &i, step);
 }

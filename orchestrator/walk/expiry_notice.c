@@ -1,6 +1,7 @@
 /* expiry_notice: turns approaching expiry dates into notices. */
 #include "orchestrator/walk/expiry_notice.h"
 #include "common/documents/expiry.h"
+#include <string.h>
 
 static const int severities[] = {[EXPIRY_DAYS_14] = ENF_NOTE,
                                  [EXPIRY_DAYS_3] = ENF_WARNING,
@@ -13,9 +14,10 @@ static void notify(struct notices *n, const struct expiry_item *i, uint64_t from
     char text[EXPIRY_MESSAGE_MAX];
     if (step == EXPIRY_FAR)
         return;
+    const char *what = strcmp(i->type, EXPIRY_POLICY_END) == 0 ? "policy" : i->type;
     expiry_message(i, now_ms, text);
     notices_add(n, &(struct enf_notice){.severity = severities[step],
-                                        .what = i->type,
+                                        .what = what,
                                         .name = i->name,
                                         .when_s = (int64_t)(i->expires_ms / 1000),
                                         .text = text});
@@ -25,7 +27,7 @@ void expiry_notice_document(struct notices *n, const struct document *d, uint64_
 {
     if (d == NULL)
         return;
-    struct expiry_item i = {document_type_name(d->type), d->name, d->version, d->expires_ms};
+    const struct expiry_item i = expiry_item_of(d);
     notify(n, &i, d->issued_ms, now_ms);
 }
 

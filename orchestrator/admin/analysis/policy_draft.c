@@ -3,8 +3,8 @@
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "common/documents/diagnose.h"
+#include "common/documents/policy_end.h"
 #include "orchestrator/admin/analysis/policy_body.h"
-#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include <inttypes.h>
 #include <string.h>

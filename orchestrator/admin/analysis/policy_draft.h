@@ -11,7 +11,7 @@
 struct policy_draft {
     struct draft body;       /* see policy_body.h */
     name_text network, name; /* "" if the key is missing */
-    /* The value of `expires` if it stands alone, or is marked as an end date (base/policy_end.h). */
+    /* The value of `expires` if it stands alone, or is marked as an end date (policy_end.h). */
     char end[64];
     bool has_end;
     bool has_ignored_expiry; /* it has `expires`, but that is no end date */

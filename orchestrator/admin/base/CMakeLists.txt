@@ -8,7 +8,6 @@ target_sources(enf_admin PRIVATE
   network_precheck.c
   path.c
   platform.c
-  policy_end.c
   policy_location.c
   precheck.c
   spec.c

@@ -1,9 +1,9 @@
 /* change_draft: collects the phases, and puts the base before them at the end. */
 #include "orchestrator/admin/change/change_draft.h"
 #include "common/base/clock.h"
+#include "common/documents/policy_end.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
-#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/publish/next_version.h"
 #include <string.h>
 

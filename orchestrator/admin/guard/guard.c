@@ -1,6 +1,7 @@
 /* guard: works out the network's state at each phase, and checks every version in each of them. */
 #include "orchestrator/admin/guard/guard.h"
 #include "common/documents/audit_levels.h"
+#include "common/documents/policy_end.h"
 #include "common/documents/repair.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
@@ -202,8 +203,16 @@ static bool halts_policy(const struct document *status, const char *name)
     return false;
 }
 
+/* Unlike an expiry, an end date is no accident, so halting that policy takes nothing from its owners. */
+static bool has_ended(struct checking *k, const struct envelope *e)
+{
+    const struct compared_policy *p = find_policy(k, e);
+    const uint64_t end_ms = p != NULL && p->versions[0] != NULL ? policy_end_ms(p->versions[0]) : 0;
+    return end_ms != 0 && end_ms <= now_ms();
+}
+
 /* `p` is NULL if the policy is not to be considered. `repaired` is the envelope as it will be from the repairs on. */
-static enum impact_effect worst_effect(const struct checking *k, const struct compared_policy *p,
+static enum impact_effect worst_effect(struct checking *k, const struct compared_policy *p,
                                        const struct document *envelope, const struct document *repaired,
                                        struct err *ret_why)
 {
@@ -219,7 +228,8 @@ static enum impact_effect worst_effect(const struct checking *k, const struct co
             policies = (struct impact_policies){q->seal == NULL ? p->versions[0] : NULL, p->versions[phases]};
         enum impact_effect effect = impact_on_secret(&k->settled[is_repaired ? q->repair_phase : 0], &k->during[phases],
                                                      policies, is_repaired ? repaired : envelope, &why);
-        if (halts_policy(k->during[phases].status, name) && !halts_policy(k->during[0].status, name)) {
+        if (halts_policy(k->during[phases].status, name) && !halts_policy(k->during[0].status, name) &&
+            !has_ended(k, &envelope->envelope)) {
             effect = IMPACT_CLOSED;
             (void)err_set(&why, ERR_HALTED, "its policy %s is halted", name);
         }

@@ -1,9 +1,9 @@
 /* next_version: edits a document's text line by line, so that its signers see only three changed lines. */
 #include "orchestrator/admin/publish/next_version.h"
 #include "common/base/clock.h"
+#include "common/documents/policy_end.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/secret_kind.h"
-#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include <inttypes.h>
 #include <stdio.h>

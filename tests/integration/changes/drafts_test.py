@@ -49,7 +49,9 @@ class Drafts(changes.Case):
     def test_1_the_policy_commands_take_what_plan_wrote_and_the_name_of_a_policy(self):
         cases = self.write(".cases.yaml", CASES)
         self.assertIn("policy frank, draft: ", self.policy("lint", "policies/frank.yaml").out)
-        self.assertIn("policy frank, version 1: ", self.policy("lint", "frank").out)
+        linted = self.policy("lint", "frank").out
+        self.assertRegex(linted, "(?s)policy frank, version 1: .*repair is allowed")
+        self.assertNotIn("releases 0.1 and 0.2", linted, "no workload of those releases can use this network")
         for given in ("policies/frank.yaml", "frank"):
             self.assertIn("2 cases, 0 failed", self.policy("test", given, cases).out)
         self.assertIn("version 1 to 2: not weaker", self.policy("diff", "frank", "policies/frank.yaml").out)
@@ -146,6 +148,10 @@ class Drafts(changes.Case):
             report = w.on("alice", "network", "status", code=None).out
             self.assertIn(f"policy frank {verb} its end date at {self.end}", report)
             self.assertNotIn("--renew", report)
+            self.assertEqual(report.count("its end date"), 1)
+            local = w.on("n1", "network", "status", "--local", code=None).out
+            self.assertIn(f"policy frank {verb} its end date at {self.end}", local)
+            self.assertNotIn("document renew", local)
         refusal = w.on("web-1", "secret", "get", "shop/db", code=3).err
         self.assertRegex(refusal, "policy.*has expired")
         self.assertNotIn("is missing", refusal)
@@ -158,12 +164,15 @@ class Drafts(changes.Case):
         w.change(*SIGNERS)
         self.assert_opens()
 
-    def test_9_a_halt_ends_the_warning_about_an_end_date(self):
+    def test_9_an_ended_policy_is_removed_and_that_ends_the_warning(self):
         w = self.w
+        (self.directory / "frank.yaml").unlink()
+        self.assertIn("secrets would close", w.plan("c1", code=2).err)
         w.jump(8 * HOUR)
         self.assertIn("its end date", w.on("alice", "network", "status", code=4).out)
-        w.on("c1", "halt", "policy/frank")
+        w.change("grace")
         self.assertNotIn("its end date", w.on("alice", "network", "status", code=None).out)
+        self.assertNotIn("policy frank", w.on("n1", "network", "status", "--local", code=None).out)
         self.assertIn("because policy frank is halted", w.on("frank", "secret", "show", "shop/db").out)
 
 

@@ -2,6 +2,7 @@
 # fleet_test: any two administrators add workloads, one that is absent holds back no other, and a refusal says its true cause.
 import concurrent.futures
 import json
+import re
 import unittest
 
 import founded
@@ -29,10 +30,14 @@ class Fleet(unittest.TestCase):
             self.assertIn("device certify web-3", done.err)
             self.assertNotIn("certificate of web-3", done.err)
         self.assertEqual(w.finish("web-2")["state"], "enrolled")
+        for said in (w.plan("c1", "--check", code=3).err, w.on("alice", "network", "status", code=None).out):
+            self.assertEqual(re.findall(r"workload (\S+) has no certificate", said), ["web-3"])
 
         self.assertEqual(w.enroll("web-3")["state"], "pending", "its TPM is not proven, so it has no certificate")
         self.assertIn("the TPM of web-3 holds its attestation key", w.on("alice", "device", "certify", "web-3").err)
         self.assertEqual(w.finish("web-3")["state"], "enrolled")
+        w.plan("c1", "--check")
+        self.assertNotIn("no certificate", w.on("alice", "network", "status", code=None).out)
 
     def test_2_a_workload_that_the_policy_does_not_name_is_told_so(self):
         refused = self.w.on("web-2", "secret", "get", "shop/db", code=3)

@@ -4,7 +4,7 @@
  * follow in the next phase. */
 #include "orchestrator/admin/commands/plan/plan.h"
 #include "common/base/file.h"
-#include "orchestrator/admin/base/policy_end.h"
+#include "common/documents/policy_end.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"

@@ -1,7 +1,7 @@
 /* plan_command: `enfilade plan` makes a change, shows it, and posts it or writes it to a file. */
+#include "common/documents/policy_end.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_impact.h"

@@ -1,6 +1,6 @@
 /* plan_unapplied: looks for halts, revoked nodes, documents that are not in force, and unused holders. */
 #include "orchestrator/admin/commands/plan/plan_unapplied.h"
-#include "orchestrator/admin/base/policy_end.h"
+#include "common/documents/policy_end.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include <inttypes.h>

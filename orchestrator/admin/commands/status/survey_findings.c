@@ -2,17 +2,21 @@
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "common/admission/holders.h"
 #include "common/base/clock.h"
+#include "common/documents/devices.h"
 #include "common/documents/former_nodes.h"
+#include "common/documents/policy_end.h"
 #include "common/documents/repair_record.h"
+#include "common/documents/revoked.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include "orchestrator/admin/base/policy_end.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
+#include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/publish/capacity.h"
+#include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -256,16 +260,9 @@ static void write_expiry(const struct survey *s, const struct expiry_item *item,
 {
     const bool is_policy = strcmp(item->type, "policy") == 0;
     const struct document *policy = is_policy ? shelf_policy_in_force(s->remote->shelf, bytes_str(item->name)) : NULL;
-    char at[CLOCK_TEXT_LEN + 1];
-    if (policy == NULL || policy_end_ms(policy) != item->expires_ms) {
-        expiry_connected_message(item, s->now_ms, ret);
-        return;
-    }
-    clock_text(item->expires_ms, at);
-    (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
-                   "policy %.64s %s its end date at %s, after which its secrets do not open: change `expires` in its "
-                   "file, or remove the policy, and run `enfilade plan`",
-                   item->name, item->expires_ms <= s->now_ms ? "reached" : "reaches", at);
+    const bool is_end = policy != NULL && policy_end_ms(policy) == item->expires_ms;
+    const struct expiry_item worded = is_end ? expiry_item_of(policy) : *item;
+    expiry_connected_message(&worded, s->now_ms, ret);
 }
 
 /* A removed policy stays in the status as a halted one, and nobody needs to renew it. */
@@ -331,6 +328,31 @@ static void find_policy_gaps(struct survey *s)
         if (gap != NULL)
             add(s, SURVEY_WARNING, NULL, "policy %s: %s", e->name, gap);
     }
+}
+
+struct certificate_search {
+    struct survey *survey;
+    struct remote_items requests;
+};
+
+static int check_certificate(void *arg, const struct device *d)
+{
+    struct certificate_search *c = arg;
+    if (join_device_lacks_certificate(&c->requests, d) &&
+        revoked_check_device(c->survey->status, bytes_str(d->id), NULL) == 0)
+        add(c->survey, SURVEY_WARNING, NULL, JOIN_DEVICE_UNCERTIFIED_FORMAT, d->id, d->id);
+    return 0;
+}
+
+/* Other findings report nodes that do not answer. */
+static void find_missing_certificates(struct survey *s)
+{
+    struct certificate_search c = {.survey = s};
+    const struct document *inventory = shelf_find(s->remote->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    if (s->changes_error.code == 0 && s->status != NULL && inventory != NULL &&
+        remote_items_list(s->remote, "request/", false, &c.requests, &(struct err){0}) == 0 && c.requests.count > 0)
+        (void)!devices_each(inventory, check_certificate, &c, NULL);
+    remote_items_done(&c.requests);
 }
 
 static void find_change_faults(struct survey *s)
@@ -399,6 +421,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     for (size_t i = 0; i < s->node_count; i++)
         find_link_faults(s, &s->nodes[i]);
     find_policy_gaps(s);
+    find_missing_certificates(s);
     find_change_faults(s);
     find_low_capacity(s);
     find_waiting_repairs(s);

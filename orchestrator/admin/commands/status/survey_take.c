@@ -34,6 +34,8 @@ static void add_document(struct survey *s, const struct document *d)
 static void add_ending(struct survey *s, const struct msg_ending *m)
 {
     struct survey_expiry e = {.version = m->version, .expires_ms = m->expires_ms};
+    if (bytes_is(m->type, EXPIRY_POLICY_END)) /* it is listed already, as a policy */
+        return;
     e.step = m->expires_ms <= s->now_ms ? EXPIRY_OVER : EXPIRY_DAYS_14;
     (void)snprintf(e.type, sizeof(e.type), "%.*s", (int)m->type.len, m->type.len > 0 ? (const char *)m->type.p : "");
     (void)snprintf(e.name, sizeof(e.name), "%.*s", (int)m->name.len, m->name.len > 0 ? (const char *)m->name.p : "");

@@ -1,5 +1,5 @@
 /* policy_end: looks for the marked line. */
-#include "orchestrator/admin/base/policy_end.h"
+#include "common/documents/policy_end.h"
 #include <string.h>
 
 bool policy_end_is_marked(struct bytes text)

@@ -2,8 +2,8 @@
  *
  * The signed text marks an end date with a comment after the value of `expires`. Nodes of every release ignore the
  * comment, and stop using the policy at that time. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_BASE_POLICY_END_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_BASE_POLICY_END_H
+#ifndef ENFILADE_DOCUMENTS_POLICY_END_H
+#define ENFILADE_DOCUMENTS_POLICY_END_H
 
 #include "common/documents/document.h"
 
