@@ -60,6 +60,15 @@ static void set_up(void)
     (void)rmdir(directory);
 }
 
+static bool share_a_secret(const struct reservation *a, const struct reservation *b)
+{
+    for (size_t i = 0; i < a->secret_count; i++)
+        for (size_t k = 0; k < b->secret_count; k++)
+            if (memcmp(a->secrets[i].id, b->secrets[k].id, ENVELOPE_ID_LEN) == 0)
+                return true;
+    return false;
+}
+
 static void reserve(struct run *r, const struct caller *who, const struct msg_reserve *m)
 {
     struct reservation asked;
@@ -70,7 +79,7 @@ static void reserve(struct run *r, const struct caller *who, const struct msg_re
         abort();
     for (size_t i = 0; i < r->grant_count; i++) {
         const struct reservation *g = &r->grants[i];
-        bool is_same = g->kind == asked.kind && memcmp(g->id, asked.id, sizeof(g->id)) == 0;
+        bool is_same = g->kind == asked.kind && (g->kind != RESERVATION_SECRET || share_a_secret(g, &asked));
         bool is_repeated = g->version == asked.version && memcmp(g->attempt, asked.attempt, HASH_LEN) == 0;
         if (is_same && g->version >= asked.version && !is_repeated)
             abort();

@@ -46,7 +46,12 @@ static void set_up(size_t node_count, unsigned first_need, unsigned second_need)
 
 static int choose(uint8_t number, size_t weakest)
 {
-    const struct members_request request = {&policy, &roster, &status, weakest, is_up, NULL, is_attested};
+    const struct members_request request = {.policy = &policy,
+                                            .roster = &roster,
+                                            .status = &status,
+                                            .weakest = weakest,
+                                            .is_up = is_up,
+                                            .is_attested = is_attested};
     (void)snprintf(policy.policy.name, sizeof(policy.policy.name), "p%u", number);
     return members_choose(&request, stages, &stage_count, &err);
 }
