@@ -84,6 +84,7 @@ LOCAL = {
     "quota-place": STORE,
     "quota-copied": STORE,
     "join-state": CACHE,
+    "list-cache": "chooses the file in which a list of secrets is cached",
     "enroll-answer": "answers a TPM credential challenge; enfilade computes it at both ends, and devices.py takes enrolment as given",
     "collateral-record": "a checksum in the node's own store",
     "issuer-keys-item": "the name under which nodes store a signer's issuer keys; the note itself is verified at each use",
