@@ -96,7 +96,7 @@ static int evaluate_approvals(const void *terms, const struct appraise_facts *fa
         count += has_approved(facts, who) && !approver_is_requester(t->set, who, device);
     }
     explanation_expected(ret, "%u of %s, not counting the requester", t->count, t->of);
-    explanation_actual(ret, facts->all_approve ? "%u may approve for this device" : "%u approved", count);
+    explanation_actual(ret, facts->all_approve ? "%u may approve for this workload" : "%u approved", count);
     return count >= t->count ? 0 : ERR_APPROVALS;
 }
 

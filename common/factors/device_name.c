@@ -105,7 +105,7 @@ static int evaluate_name(const void *terms, const struct appraise_facts *facts, 
     if (f->spiffe_count > 0)
         return evaluate_spiffe(f, facts->spiffe_id, ret);
     for (const struct device_pattern *p = f->patterns; p < f->patterns + f->count; p++)
-        explanation_expected(ret, "%s %s%s%s", p == f->patterns ? "a device enrolled as" : " or", p->head,
+        explanation_expected(ret, "%s %s%s%s", p == f->patterns ? "a workload enrolled as" : " or", p->head,
                              p->has_star ? "*" : "", p->tail);
     explanation_actual(ret, "%s", facts->device != NULL ? facts->device->id : "not enrolled");
     return facts->device != NULL && device_name_holds(f, facts->device->id) ? 0 : ERR_DEVICE;

@@ -73,7 +73,7 @@ static int refuse_chip(const struct appraise_evidence *e, const struct device *d
     struct device named = {.chip_id_len = 0};
     char hex[2 * sizeof(d->chip_id) + 1];
     hex_encode(BYTES(d->chip_id, d->chip_id_len), hex);
-    explanation_expected(ret, "the chip that the inventory lists for this device, %s", hex);
+    explanation_expected(ret, "the chip that the inventory lists for this workload, %s", hex);
     bool has_chip = chip_take(e->format, &e->claims, &named);
     hex_encode(BYTES(named.chip_id, named.chip_id_len), hex);
     explanation_actual(ret, "%s%s", has_chip ? "the chip " : "evidence that names no chip", hex);
@@ -97,8 +97,8 @@ static int evaluate_piece(const struct reference *want, const struct appraise_ev
     if (e->code != 0)
         return explain_failure(want, e->code, e->why, ret);
     if (overrides.enrolled && !is_enrolled_key(&e->claims, d)) {
-        explanation_expected(ret, "the attestation key that the inventory lists for this device");
-        explanation_actual(ret, "another attestation key, or the device is not enrolled with one");
+        explanation_expected(ret, "the attestation key that the inventory lists for this workload");
+        explanation_actual(ret, "another attestation key, or the workload is not enrolled with one");
         return ERR_DEVICE;
     }
     if (is_of_another_chip(e, facts))

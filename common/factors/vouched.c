@@ -53,11 +53,11 @@ static int evaluate_vouched(const void *terms, const struct appraise_facts *fact
 {
     const struct vouched_terms *t = terms;
     const struct vouchers *v = facts->vouchers;
-    explanation_expected(ret, "a device vouched for by %u of", t->count);
+    explanation_expected(ret, "a workload vouched for by %u of", t->count);
     for (size_t i = 0; i < t->signer_count; i++)
         explanation_expected(ret, "%s %s", i > 0 ? "," : "", t->signers[i].name);
     if (facts->device == NULL) {
-        explanation_actual(ret, "a device that is not enrolled");
+        explanation_actual(ret, "a workload that is not enrolled");
         return ERR_DEVICE;
     }
     explanation_actual(ret, "%u vouched for %s", count_signers(t, v), facts->device->id);

@@ -131,7 +131,7 @@ static int check_halts(struct visit *v)
     for (size_t i = 0; i < v->secret_count; i++)
         if (v->envelopes[i]->expires_ms <= v->now_ms)
             return visit_secret_blame(v, i,
-                                      err_set(&v->err, ERR_EXPIRED, "the envelope has expired: seal the secret again"));
+                                      err_set(&v->err, ERR_EXPIRED, "the envelope has expired: put the secret again"));
     return 0;
 }
 
@@ -168,7 +168,7 @@ static int check_device_revoked(struct visit *v)
 {
     TRY(find_device(v));
     if (v->device != NULL && status_revokes(v->status, REVOKED_DEVICE, bytes_str(v->device->id)))
-        return err_set(&v->err, ERR_REVOKED, "device %s is revoked by the status document", v->device->id);
+        return err_set(&v->err, ERR_REVOKED, "workload %s is revoked by the status document", v->device->id);
     return v->device == NULL && v->peer.needs_inventory ? err_set(&v->err, ERR_DEVICE, PEER_NOT_ENROLLED) : 0;
 }
 
@@ -176,7 +176,7 @@ static int check_device_revoked(struct visit *v)
 static int check_in_force(struct visit *v)
 {
     if (v->peer.not_after_ms <= v->now_ms)
-        return err_set(&v->err, ERR_TLS, "the device's certificate has expired");
+        return err_set(&v->err, ERR_TLS, "the workload's certificate has expired");
     TRY(rules_policy_in_force(v->status, v->policy, &v->err));
     if (v->policy->expires_ms <= v->now_ms)
         return err_set(&v->err, ERR_EXPIRED, "policy %s has expired: issue a new version", v->policy->name);
@@ -270,7 +270,7 @@ int judge_today(struct visit *v)
         return err_set(&v->err, ERR_POLICY, "policy %s is not signed by the policy keys of the current root",
                        v->policy->name);
     if (was_enrolled && v->device == NULL)
-        return err_set(&v->err, ERR_DEVICE, "the device is no longer enrolled");
+        return err_set(&v->err, ERR_DEVICE, "the workload is no longer enrolled");
     if (v->chain->expires_ms <= v->now_ms)
         return err_set(&v->err, ERR_EXPIRED, "the chain's not_after has passed");
     for (size_t i = 0; i < v->secret_count; i++)

@@ -17,7 +17,7 @@ static const char *refusal_text(const struct appraise_verdict *verdict, const st
     for (size_t i = 0; i < verdict->count; i++)
         if (verdict->leaf[i].code == ERR_DEVICE && strcmp(verdict->leaf[i].name, "device_name") != 0)
             lacks_only_name = false;
-    return lacks_only_name ? "the policy does not name this device" : err_advice_text(verdict->code);
+    return lacks_only_name ? "the policy does not name this workload" : err_advice_text(verdict->code);
 }
 
 static struct bind_fields own_fields(const struct visit *v)

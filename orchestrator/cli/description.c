@@ -92,9 +92,9 @@ void description_add_situation(struct description *p, struct hypothetical *s, co
     char text[2 * HASH_LEN + 1];
     const char *id = s->device.id;
     if (id[0] == '\0' || strcmp(id, "*") == 0)
-        description_add(p, ", ", "%s", id[0] == '\0' ? "a device that is not enrolled" : "an enrolled device");
+        description_add(p, ", ", "%s", id[0] == '\0' ? "a workload that is not enrolled" : "an enrolled workload");
     else
-        description_add(p, ", ", "%s %s", strchr(id, '*') != NULL ? "a device like" : "device", id);
+        description_add(p, ", ", "%s %s", strchr(id, '*') != NULL ? "a workload like" : "workload", id);
     if (s->spiffe_id[0] != '\0')
         description_add(p, ", ", "with a certificate for %s", s->spiffe_id);
     hex_encode(BYTES_OF(s->ca), text);

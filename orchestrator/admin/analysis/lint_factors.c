@@ -264,7 +264,7 @@ void lint_factors(const struct policy_context *s, struct diagnostics *r)
         if (t > p->templates && (own.nodes < before.nodes || own.effort < before.effort))
             diagnostics_warn(
                 r, TOPIC_WEAKEST, "order", t[-1].name,
-                "it %s than %s, which is listed before it: secrets sealed for that template also open under this one",
+                "it %s than %s, which is listed before it: secrets put for that template also open under this one",
                 own.nodes < before.nodes ? "needs fewer nodes" : "seems to ask for less", t[-1].name);
         before = own;
         report_gaps(s, t, r);

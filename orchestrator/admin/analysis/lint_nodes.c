@@ -205,8 +205,7 @@ static bool report_alone(struct question q, struct diagnostics *r)
                          t.which[ANSWER_YES].text);
     else if (t.count[ANSWER_YES] > 0)
         diagnostics_warn(r, TOPIC_ALONE, kind, name,
-                         "%s %s could hold enough shares of every stage, depending on how a secret is sealed", kind,
-                         name);
+                         "%s %s could hold enough shares of every stage, depending on a secret's members", kind, name);
     else if (t.count[ANSWER_UNKNOWN] > 0)
         diagnostics_warn(r, TOPIC_ALONE, "unknown", name, "cannot tell for %s %s: there are too many combinations",
                          kind, name);
@@ -251,7 +250,7 @@ static void report_lost_nodes(const struct description groups[3], bool is_sealed
                          groups[1].text);
     if (groups[2].text[0] != '\0')
         diagnostics_note(r, TOPIC_LOST, "spare", "", "%s: other members take over%s", groups[2].text,
-                         is_sealed ? "" : ", if the secret is sealed with spare members");
+                         is_sealed ? "" : ", if the secret has spare members");
 }
 
 static void report_template(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
@@ -351,6 +350,6 @@ void lint_nodes(const struct policy_context *s, struct diagnostics *r)
         tolerance_add_policy(&l, s->policy, &(struct document){.roster = *s->roster});
         if (l.bears == 0)
             diagnostics_warn(r, TOPIC_LOST, "no-spare", "",
-                             "however a secret is sealed, the loss of one node can block it: %s", l.why);
+                             "whichever members a secret has, the loss of one node can block it: %s", l.why);
     }
 }

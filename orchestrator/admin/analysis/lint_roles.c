@@ -40,11 +40,12 @@ static void report_signers(const struct access *a, const struct policy_template 
 static void report_enrolment(const struct access *a, const struct policy_template *t, struct diagnostics *r)
 {
     if (access_passes(a, t, (struct access_powers){.has_ca = true, .has_inventory = true}))
-        report_role(a, ROLE_INVENTORY, "inventory",
-                    "anyone who signs the inventory and has the key of a device CA or of any device: they can enrol a "
-                    "machine of their own, and set its TPM's PCRs. Name only enrolled workloads with a TPM, or add the "
-                    "factor `vouched`",
-                    r);
+        report_role(
+            a, ROLE_INVENTORY, "inventory",
+            "anyone who signs the inventory and has the key of a device CA or of any workload: they can enrol a "
+            "machine of their own, and set its TPM's PCRs. Name only enrolled workloads with a TPM, or add the "
+            "factor `vouched`",
+            r);
     else
         report_signers(a, t, r);
     if (access_passes(a, t, (struct access_powers){.has_ca = true, .has_root = true}))
@@ -95,8 +96,8 @@ static void report_other_roles(struct diagnostics *r)
     diagnostics_note(r, TOPIC_ALONE, "role", "owner",
                      "an owner knows what they put, and together with the policy's signers can change its rules");
     diagnostics_note(r, TOPIC_ALONE, "role", "roster",
-                     "the signers of the roster or the root can add nodes of their own, and open what is later sealed "
-                     "or resealed to those nodes, but not what is already sealed");
+                     "the signers of the roster or the root can add nodes of their own, and open what is later put "
+                     "or resealed with those nodes as members, but no earlier version");
 }
 
 /* These are notes, because other checks warn about most of them, and because --strict must keep its exit code. */

@@ -61,7 +61,7 @@ void recovery_findings_diff(const struct policy *was, const struct policy *now, 
                              a->keys[i].name);
     if (a->count == 0 && b->count > 0)
         diagnostics_note(r, TOPIC_CHANGED, "recovery", "",
-                         "existing secrets can be recovered only after their owners store or reseal them, and nodes "
+                         "existing secrets can be recovered only after their owners put or reseal them, and nodes "
                          "and workloads need release 0.3 to read this policy");
 }
 

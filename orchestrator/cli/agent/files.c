@@ -205,7 +205,7 @@ const struct command command_agent_files = {
     .description = "The initramfs hooks read this list. Each line is `folder PATH`, `file PATH`, `program PATH` "
                    "(including the libraries that ldd shows), `module NAME` (a kernel module, if the kernel has it) or "
                    "`host PATH` (a directory on a FAT partition that the initramfs must mount). "
-                   "The documents and the device key are checked first. After an error, nothing is listed.",
+                   "The documents and the workload's key are checked first. After an error, nothing is listed.",
     .example = "enfilade agent files --agent " ACCESS_CONFIG,
     .exit_codes = "0 done, 2 usage or configuration, 5 a document is damaged.",
     .run = run,

@@ -91,7 +91,7 @@ static void deliver(struct caller *c, const struct enf_secret *secret)
         return;
     }
     if (agent_io_send(c->fd, bytes_str(head)) && agent_io_send(c->fd, data))
-        log_info("secret '%s', generation %llu, went to user %u, process %d", c->secret->name,
+        log_info("secret '%s', version %llu, went to user %u, process %d", c->secret->name,
                  (unsigned long long)enf_secret_generation(secret), c->peer.uid, c->peer.pid);
     hang_up(c);
 }

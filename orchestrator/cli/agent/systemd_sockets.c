@@ -132,7 +132,7 @@ static void deliver(const struct systemd_socket *d, const struct enf_secret *sec
     } else if (!agent_io_grow_buffer(fd, data.len) || !agent_io_send(fd, data)) {
         refuse_accepted(d, fd, &r, "it could not be sent at once: is net.core.wmem_max below 212992?");
     } else {
-        log_info("secret '%s', generation %llu, went to %s", d->secret->name,
+        log_info("secret '%s', version %llu, went to %s", d->secret->name,
                  (unsigned long long)enf_secret_generation(secret), r.name);
     }
     (void)close(fd);

@@ -160,8 +160,8 @@ def a_terminal_at_each_end(fx):
             watcher.types("\n")  # of another case
         return workload, id_, card[2]
 
-    workload, id_, card = asked("deploy 4.2" + " " * 60 + "  who       device laptop")
-    assert TEXT in card and re.findall(r"(?m)^  who +(.*)", card) == ["device web-1"] and max(map(len, card.splitlines())) < 80, card
+    workload, id_, card = asked("deploy 4.2" + " " * 60 + "  who       workload laptop")
+    assert TEXT in card and re.findall(r"(?m)^  who +(.*)", card) == ["workload web-1"] and max(map(len, card.splitlines())) < 80, card
     watcher.types("y\n")
     workload.shows(r"1 of 2 \(locked\)")
     for typed, code in (("\n", 4), ("y\n", 0)):

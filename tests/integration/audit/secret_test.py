@@ -103,7 +103,8 @@ class Secret(unittest.TestCase):
             self.assertEqual([row for row in self.history(person, "shop/db") if row[0] != "refused"],
                              [("put", 1, shop), ("granted", 1, "web-1"), ("put", 2, shop), ("granted", 2, "web-2"), ("remove", None, shop)])
         text = self.shop.run("audit", "report", "--secret", "shop/db").out
-        self.assertRegex(text, r"(?s)^TIME .*Z  remove .*Z  refused +2 .*\(device\).*Z  granted +2 +device web-2\n.*Z  put +1 +signed by \S+shop\n$")
+        self.assertRegex(text,
+                         r"(?s)^TIME .*Z  remove .*Z  refused +2 .*\(device\).*Z  granted +2 +workload web-2\n.*Z  put +1 +signed by \S+shop\n$")
 
     def test_2_the_page_and_the_plain_report(self):
         rows = json.loads(self.auditor.run("audit", "report", "--json", "--out", "page.html").out)
@@ -121,7 +122,7 @@ class Secret(unittest.TestCase):
     def test_3_entries_of_level_3(self):
         auditor, owner = self.at_level_3
         self.assertEqual((auditor.code, owner.code), (0, 4))
-        self.assertRegex(auditor.out, r"granted +\? +device web-1\n.* put +1 ")
+        self.assertRegex(auditor.out, r"granted +\? +workload web-1\n.* put +1 ")
         self.assertIn("raised to level 4", auditor.err)
         self.assertIn("raised to level 4", owner.err)
         for person in (self.auditor, self.shop):
@@ -190,7 +191,7 @@ class Secret(unittest.TestCase):
         config["nodes"] = [{"node": node, "control": str(socket)} for node, socket in zip(self.w.nodes, sockets)]
         self.w.config("lied-to").write_text(yaml.safe_dump(config, width=1000))
         done = self.w.enfilade("audit", "report", "--secret", "shop/db", config="lied-to")
-        self.assertEqual((done.code, "web-9" in done.out, "device web-1" in done.out), (5, False, True), done)
+        self.assertEqual((done.code, "web-9" in done.out, "workload web-1" in done.out), (5, False, True), done)
 
     def test_9_erasing_the_salts_removes_the_link(self):
         for node in self.w.nodes:

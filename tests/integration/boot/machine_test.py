@@ -182,7 +182,7 @@ class Machine(unittest.TestCase):
         options = "ip=dhcp systemd.default_timeout_start_sec=600 rd.shell=0"
         self.w.localnet("start")
         self.power_on(options=options)
-        self.see("(?s)secret 'disk', generation 1, went to root.*left over: 0 processes.*the root runs")
+        self.see("(?s)secret 'disk', version 1, went to root.*left over: 0 processes.*the root runs")
         self.power_off()
 
         self.power_on("another tpm", options)

@@ -80,7 +80,7 @@ class Defaults(Case):
         self.assertFalse(self.opens("pay-1", "shop/db"))
         self.assertIn("run `enfilade enroll` again", w.on("web-1", "secret", "get", "pay/card", code=2).err)
         denial = re.search(r"denial ([0-9a-f]{32})", w.on("pay-1", "secret", "get", "shop/db", code=3).err)[1]
-        self.assertIn("the policy does not name this device", w.on("frank", "audit", "explain", denial).out)
+        self.assertIn("the policy does not name this workload", w.on("frank", "audit", "explain", denial).out)
         self.assert_unchanged()
 
     def test_3_a_later_edit_of_for_names_the_line_of_the_policy(self):

@@ -286,13 +286,13 @@ class Diff(Commands):
         self.assertEqual(self.diff(policy(vouched(8, *many)), policy(vouched(9, *many)))["verdict"], "not weaker")
         self.assertEqual(self.diff(policy(ENROLLED), policy(vouched(1, "a")))["verdict"], "not weaker")
         remarks = self.diff(policy(vouched(1, "a")), policy(vouched(1, "a", "b")))["remarks"]
-        self.assertIn("now admits, for example, an enrolled device, vouched for by b", [r["text"] for r in remarks])
+        self.assertIn("now admits, for example, an enrolled workload, vouched for by b", [r["text"] for r in remarks])
 
     def test_it_gives_an_example_or_says_that_it_cannot_tell(self):
         done = self.call("policy", "diff", self.file(policy(NET % "10.0.0.0/16")), self.file(policy(NET % "10.0.0.0/15")), code=3)
-        self.assertIn("stage gate: now admits, for example, an enrolled device, from 10.1.0.0", done.out)
+        self.assertIn("stage gate: now admits, for example, an enrolled workload, from 10.1.0.0", done.out)
         overlap = self.diff(policy(NAMES % '"ab*ba"'), policy(both(NAMES % '"ab*"', NAMES % '"*ba"')))
-        self.assertIn("now admits, for example, device aba", [r["text"] for r in overlap["remarks"]])
+        self.assertIn("now admits, for example, workload aba", [r["text"] for r in overlap["remarks"]])
         self.assertEqual(self.diff(policy(both(tpm(A), tpm(B), word="any")), policy(tpm(A, B)))["verdict"], "cannot tell")
 
 
@@ -393,7 +393,7 @@ class Lint(Commands):
 
     def test_the_weakest_way_and_what_signing_would_refuse(self):
         text = policy(f"{{at_least: {{count: 2, of: [{tpm(A)}, {NET % '10.0.0.0/8'}, {ENROLLED}]}}}}")
-        self.assertIn("stage gate: 1 node asks for an address in 10.0.0.0/8; a device that the inventory lists\n",
+        self.assertIn("stage gate: 1 node asks for an address in 10.0.0.0/8; a workload that the inventory lists\n",
                       self.call("policy", "lint", self.file(text)).out)
         self.assertFalse(self.said("policy", "lint", self.file(policy(both(CA % A, CA % B))), code=2)["signable"])
 

@@ -148,7 +148,7 @@ class Recovery(unittest.TestCase):
     def test_secrets_show_whether_they_can_be_recovered(self):
         self.assertEqual([states["shop/old"] for states in self.states], ["none", "missing", "current"])
         self.assertEqual(self.states[2], dict.fromkeys(VALUES, "current") | {"shop/never": "missing"})
-        self.assertIn("resealed, generation 2", self.resealed)
+        self.assertIn("resealed, version 2", self.resealed)
         self.assertEqual(self.opened.encode(), VALUES["shop/db"])
         self.assertRegex(self.exported, r"^shop/never: .*put or reseal it\n.*: 5\. Recovery keys can open 4 ")
 

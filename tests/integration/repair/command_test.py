@@ -45,7 +45,7 @@ class Repair(unittest.TestCase):
     def test_2_a_living_node_moves_its_shares_after_its_operator_has_consented(self):
         said = self.person.run("repair", "--replace", "n1=n5", code=3).out
         self.assertRegex(said, r"Operator op1 runs on the host of n1:\n    enfilade node consent --replace n1 --successor n5=[0-9a-f]{32}\n")
-        self.assertRegex(said, rf"{self.w.secrets['closed'].id} \(generation 1, owner year.example/owner/dba\), share of n1: .*repair: allowed")
+        self.assertRegex(said, rf"{self.w.secrets['closed'].id} \(version 1, owner year.example/owner/dba\), share of n1: .*repair: allowed")
         asked = self.repair("--replace", "n1=n5", code=3)
         self.assertEqual((asked["repaired"], asked["needs_consent"], asked["impossible"]), (0, MANY + 3, 1))
         shown = self.w.run("node", "consent", "--show", "--dir", self.w.net / "nodes/n5").out

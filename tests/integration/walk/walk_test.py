@@ -123,7 +123,7 @@ class WalkTest(unittest.TestCase):
         self.opens()
 
     def test_03_refused_unenrolled_device(self):
-        self.check_refusal("device", "gate", "device", "a device that the inventory lists", "key [0-9a-f]{64}", config="stranger")
+        self.check_refusal("device", "gate", "device", "a workload that the inventory lists", "key [0-9a-f]{64}", config="stranger")
 
     def test_03_refused_address_outside_cidr(self):
         self.check_refusal("network", "gate", "network", re.escape(f"{self.w.subnet}.0/24"), r"127\.99\.99\.99",

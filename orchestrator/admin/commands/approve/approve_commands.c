@@ -36,7 +36,7 @@ static const struct command_option standing_options[] = {
     OPTION_TEXT(struct approve_run, options.until, "until", "TIME",
                 "A time such as 2027-01-08T17:00:00Z, or a duration such as 4d."),
     OPTION_LIST(struct approve_run, options.devices, "device", "ID",
-                "Limit the approval to this device. Can be repeated."),
+                "Limit the approval to this workload. Can be repeated."),
     OPTION_TEXT(struct approve_run, options.stage, "stage", "NAME",
                 "Select the stage, if several allow standing approvals."),
     OPTION_LIST(struct approve_run, options.nodes, "node", "NAME", "A member that counts the uses. Can be repeated."),
@@ -45,12 +45,12 @@ static const struct command_option standing_options[] = {
 
 static const char about_ids[] =
     "On a terminal, the command shows what you sign and asks you to confirm it, and a prefix of an ID is enough. "
-    "Without a terminal, give the full ID. It is a hash of the session, the device and the reason.";
+    "Without a terminal, give the full ID. It is a hash of the session, the workload and the reason.";
 
 const struct command command_approve = {
     COMMAND_OPTIONS(struct approve_run, list_options),
     .description = "Lists the requests that wait for you with their IDs, and the standing approvals. The client.yaml "
-                   "does not need to name a device or operations.",
+                   "does not need to name a workload or operations.",
     .example = "enfilade approve --watch",
     .locks_memory = true,
     .run = approve_list,

@@ -93,7 +93,7 @@ static void print_request(const struct inbox_item *m)
     const struct approval *a = &m->c.asked;
     print_quote("its key", a->input);
     label("who");
-    (void)printf("%s%s\n", a->device[0] != '\0' ? "device " : "a workload that is not enrolled", a->device);
+    (void)printf("%s%s\n", a->device[0] != '\0' ? "workload " : "a workload that is not enrolled", a->device);
     label("from");
     (void)printf("%s\n", display_source_address(m));
     for (size_t i = 0; i < m->member_count; i++)
@@ -118,7 +118,7 @@ static void print_standing(const struct inbox_item *m)
     const struct approval *a = &m->c.asked;
     label("who");
     for (size_t i = 0; i < a->device_count; i++)
-        (void)printf("%s%s", i == 0 ? "device " : ", ", a->devices[i]);
+        (void)printf("%s%s", i == 0 ? "workload " : ", ", a->devices[i]);
     (void)puts(a->device_count == 0 ? "any workload that meets the policy" : "");
     print_quote("for", a->comment);
     label("uses");

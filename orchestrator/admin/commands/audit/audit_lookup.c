@@ -76,7 +76,7 @@ static void print_walk(const struct walk_history *c, const struct walk_record *p
     char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1];
     clock_text(p->events[0]->time_ms, time);
     hex_encode(BYTES_OF(p->events[0]->walk_id), walk);
-    printf("%s  %s  %s  device %s, operation %s, walk %s, entries", time, walk_history_use_name(p),
+    printf("%s  %s  %s  workload %s, operation %s, walk %s, entries", time, walk_history_use_name(p),
            walk_history_outcome_name(p->outcome), p->device != NULL ? p->device : "not known",
            p->operation != NULL ? p->operation : "not known", walk);
     for (size_t i = 0; i < p->event_count; i++)

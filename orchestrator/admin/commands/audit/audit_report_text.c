@@ -27,7 +27,7 @@ static void print_walk(const struct walk_record *p)
         (void)snprintf(version, sizeof(version), "%" PRIu64, p->version);
     print_start(p->events[0]->time_ms, walk_history_outcome_name(p->outcome), version);
     if (p->device != NULL)
-        printf("  device %s", p->device);
+        printf("  workload %s", p->device);
     if (p->subject != NULL)
         printf("  subject %s", p->subject);
     for (const struct walk_build *b = p->builds; b != NULL; b = b->next) {

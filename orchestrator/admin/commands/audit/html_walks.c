@@ -328,7 +328,7 @@ int html_walks(const struct walk_history *c, struct buf *out, struct err *err)
         buf_str(out, " are listed. For others, use --count, --until or another filter.</p>\n");
     }
     put_choices(&l);
-    buf_str(out, "<div class=\"list\"><table><tr><th>time</th><th>device or "
+    buf_str(out, "<div class=\"list\"><table><tr><th>time</th><th>workload or "
                  "subject</th><th>secret</th><th>operation</th><th>outcome</th>"
                  "<th>details, walk id, and each node's log entry</th></tr></table>\n");
     for (size_t i = 0; i < l.count;)

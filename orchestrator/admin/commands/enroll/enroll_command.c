@@ -326,7 +326,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_TEXT(struct enrolment, options.name, "name", "NAME", "The workload's name in the inventory."),
     OPTION_TEXT(struct enrolment, options.tpm.tcti, "tcti", "TCTI",
-                "Its TPM, such as device:/dev/tpmrm0. Without it, only the device key is enrolled."),
+                "Its TPM, such as device:/dev/tpmrm0. Without it, only the workload's key is enrolled."),
     OPTION_TEXT(struct enrolment, options.pcrs, "pcrs", "LIST",
                 "The PCRs to report. The default is 4 and 7, those of 8, 9 and 11 to 13 that hold a measurement, and "
                 "always 12 and 13 together with 11."),

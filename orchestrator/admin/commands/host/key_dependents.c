@@ -142,7 +142,7 @@ static void print_one(const struct key_dependent *d)
     char id[2 * ENVELOPE_ID_LEN + 1], owner[2 * ED25519_PUBLIC_LEN + 1];
     hex_encode(BYTES_OF(d->id), id);
     hex_encode(BYTES_OF(d->owner), owner);
-    printf("envelope %s (%s, generation %" PRIu64 ", owner %.16s) ", id, d->name[0] != '\0' ? d->name : d->operation,
+    printf("envelope %s (%s, version %" PRIu64 ", owner %.16s) ", id, d->name[0] != '\0' ? d->name : d->operation,
            d->generation, owner);
     if (d->is_removed)
         printf("is removed, and could no longer be restored\n");

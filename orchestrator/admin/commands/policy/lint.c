@@ -13,7 +13,7 @@ static void write_text(const struct policy_context *s, const struct diagnostics 
     if (s->roster == NULL)
         buf_str(out, "; no nodes are known: give --config or --spec for more checks\n");
     else if (s->envelope_count == 0)
-        buf_str(out, "; based on what could be sealed to the roster\n");
+        buf_str(out, "; based on the members that the roster offers\n");
     else
         buf_printf(out, "; based on the members of %zu envelope%s\n", s->envelope_count,
                    description_plural(s->envelope_count));
@@ -79,7 +79,7 @@ const struct command command_policy_lint = {
     .description = "Reports the easiest way to pass the policy, who could open a secret alone, the single points of "
                    "failure, and the effect of losing one node. "
                    "If envelopes of the policy are known, the command analyses their members. Otherwise it analyses "
-                   "what could be sealed to the roster. Warnings are marked with an exclamation mark.",
+                   "the members that a new secret could get. Warnings are marked with an exclamation mark.",
     .notes = POLICY_CONTEXT_HELP,
     .example = "enfilade policy lint shop.yaml --strict",
     .exit_codes = "0 done, 2 usage, or signing would refuse the policy, 3 there is a warning and --strict was given.",

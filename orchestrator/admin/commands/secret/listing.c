@@ -315,7 +315,7 @@ static void write_recovery(const struct listing *l, struct buf *out)
         const enum recovery_state state = l->rows[i].recovery;
         count += state == RECOVERY_CURRENT || state == RECOVERY_OUTDATED;
         if (state == RECOVERY_MISSING || state == RECOVERY_OUTDATED)
-            buf_printf(out, "%s is sealed to %s its policy's recovery keys: store or reseal it.\n", l->rows[i].name,
+            buf_printf(out, "%s is sealed to %s its policy's recovery keys: put or reseal it.\n", l->rows[i].name,
                        state == RECOVERY_MISSING ? "none of" : "others than");
     }
     if (count > 0)
@@ -404,7 +404,8 @@ static const char list_description[] =
     "root gives the name to another owner. The owner can restore a version that is `removed` or `withdrawn`. Only the "
     "root role can restore one that is `blocked` by the status. In JSON, those three are in the array `removed`, with "
     "`restorable_until` if the nodes will delete them. `value_of` is the version in which the value was put, which is "
-    "lower after a reseal.\n"
+    "lower after a reseal. `recovery` says whether the version is encrypted to its policy's recovery keys: `current`, "
+    "`missing`, `outdated` if other keys still open it, or `none` if it needs none.\n"
     "\n"
     "A future quantum computer could open a value whose SEALING is `classical` or `once-classical`. To prevent that, "
     "change the value under a policy with `post_quantum`.";

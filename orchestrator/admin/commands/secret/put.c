@@ -181,7 +181,7 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct put_command, put.choices.operation, "operation", "NAME",
                 "The policy's operation that opens the secret (default: its first)."),
     OPTION_TEXT(struct put_command, put.choices.weakest, "weakest", "TEMPLATE",
-                "Seal only for this template of the policy and the stronger ones (default: for all)."),
+                "Only this template of the policy and the stronger ones open it (default: all)."),
     OPTION_TEXT(struct put_command, expires, "expires", "SPAN", "How long the version can be opened (default: 3650d)."),
     OPTION_TEXT(struct put_command, if_version, "if-version", "N",
                 "Store the value only if N is the current version. With 0, only if the name is new."),

@@ -91,7 +91,7 @@ static int choose_policy(const struct remote *r, const char *name, struct put_pl
         return err_set(err, ERR_POLICY, "policy %s does not list your key as an owner", name);
     if (consent == CONSENT_MISSING)
         return err_set(err, ERR_POLICY,
-                       "you have not signed version %llu of policy %s, so nothing is sealed under it. Review it with "
+                       "you have not signed version %llu of policy %s, so nothing is put under it. Review it with "
                        "`enfilade document show`, and sign it if you agree",
                        (unsigned long long)policy->version, name);
     plan->policy = document_ref(policy);

@@ -95,7 +95,7 @@ static void print_envelope(const struct msg_exposure *m, FILE *out)
 {
     (void)fprintf(out, "envelope ");
     print_hex(m->id, out);
-    (void)fprintf(out, " (%.*s, generation %" PRIu64 ", policy %.*s, owner %.*s", TEXT(m->operation), m->generation,
+    (void)fprintf(out, " (%.*s, version %" PRIu64 ", policy %.*s, owner %.*s", TEXT(m->operation), m->generation,
                   TEXT(m->policy), (int)m->owner_name.len, m->owner_name.len > 0 ? (const char *)m->owner_name.p : "");
     if (m->owner_name.len == 0)
         print_hex(m->owner, out);
@@ -114,7 +114,7 @@ static size_t print_envelopes(const struct exposure_report *x, const struct msg_
             continue;
         print_envelope(m, out);
         if (newest > m->generation)
-            (void)fprintf(out, " is exposed until it is withdrawn; generation %" PRIu64 " replaces it\n", newest);
+            (void)fprintf(out, " is exposed until it is withdrawn; version %" PRIu64 " replaces it\n", newest);
         else
             (void)fprintf(out, " is exposed\n");
         count++;

@@ -133,7 +133,7 @@ static void print_one(const struct msg_margin *m)
 {
     char id[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(m->id, id);
-    printf("envelope %s (%.*s, generation %" PRIu64 ") ", id, (int)m->operation.len, (const char *)m->operation.p,
+    printf("envelope %s (%.*s, version %" PRIu64 ") ", id, (int)m->operation.len, (const char *)m->operation.p,
            m->generation);
     if (m->lacks > 0)
         printf("cannot be opened");

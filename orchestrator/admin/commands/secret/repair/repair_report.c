@@ -156,8 +156,7 @@ static void write_leftovers(const struct repair_report *r, enum repair_outcome o
         if (l->outcome != outcome || (outcome != REPAIR_IMPOSSIBLE && shown == SHOWN_MAX))
             continue;
         shown++;
-        buf_printf(out, "  %s (generation %" PRIu64 ", owner ", l->secret[0] != '\0' ? l->secret : l->id,
-                   l->generation);
+        buf_printf(out, "  %s (version %" PRIu64 ", owner ", l->secret[0] != '\0' ? l->secret : l->id, l->generation);
         if (l->owner_name[0] != '\0')
             buf_printable(out, bytes_str(l->owner_name));
         else

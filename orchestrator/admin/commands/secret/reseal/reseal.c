@@ -216,11 +216,12 @@ static void report(const struct batch *b, const struct document *d, const struct
         put_line(d, s, failure);
         return;
     }
-    printf("%zu/%zu %s %s: ", b->done, b->count, d->name, d->envelope.operation);
+    const struct envelope *e = &d->envelope;
+    printf("%zu/%zu %s %s: ", b->done, b->count, d->name, e->secret_name[0] != '\0' ? e->secret_name : e->operation);
     if (failure != NULL)
         printf("failed: %s\n", failure->text);
     else
-        printf("%s, generation %" PRIu64 "%s%s%s\n", outcomes[s->outcome], s->generation,
+        printf("%s, version %" PRIu64 "%s%s%s\n", outcomes[s->outcome], s->generation,
                s->members.changes[0] != '\0' ? ": " : "", s->members.changes, exposure_text(s));
 }
 
