@@ -5,6 +5,7 @@
 #include "orchestrator/walk/open_many.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/documents/secret_version.h"
 #include "orchestrator/walk/expiry_notice.h"
 #include "orchestrator/walk/open_inside.h"
 #include "orchestrator/walk/walk_group.h"
@@ -17,7 +18,8 @@
 
 struct item {
     struct document *envelope; /* as of the last fetch; NULL before that */
-    bool is_done, is_alone, is_missing;
+    bool is_done, is_alone;
+    bool is_missing; /* the last fetch did not bring its envelope */
     unsigned repeats;
 };
 
@@ -115,6 +117,8 @@ static bool may_join(const struct call *c, const struct group *g, size_t index)
     if (!may_share(c, index) || memcmp(o->wanted.owner.public, first->wanted.owner.public, ED25519_PUBLIC_LEN) != 0 ||
         !have_same_needs(&o->needs, &first->needs))
         return false;
+    if (c->items[index].is_missing && !c->items[g->index[0]].is_missing)
+        return false; /* only a missing first envelope makes the fetch try other servers */
     for (size_t i = 0; i < g->secrets.count; i++)
         if (memcmp(o->wanted.envelope, c->orders[g->index[i]].wanted.envelope, ENVELOPE_ID_LEN) == 0)
             return false;
@@ -151,7 +155,7 @@ static void set_envelope(struct item *item, struct document *envelope)
     document_unref(item->envelope);
     item->envelope = envelope != NULL ? document_ref(envelope) : NULL;
     item->is_missing = envelope == NULL;
-    item->is_alone = envelope == NULL || !walk_group_takes_envelope(envelope);
+    item->is_alone = envelope != NULL && !walk_group_takes_envelope(envelope);
 }
 
 static uint64_t download_len(const struct document *envelope)
@@ -172,7 +176,8 @@ static void select_members(struct call *c, struct group *g)
         const struct client_operation *wanted = &c->orders[index].wanted;
         struct item *item = &c->items[index];
         set_envelope(item, i == 0 ? g->papers.envelope : gather_other(&search, wanted));
-        const bool is_alike = i == 0 || (!item->is_alone && walk_group_are_alike(g->papers.envelope, item->envelope));
+        const bool is_usable = !item->is_missing && !item->is_alone;
+        const bool is_alike = i == 0 || (is_usable && walk_group_are_alike(g->papers.envelope, item->envelope));
         item->is_alone = item->is_alone || (is_alike && (!is_shared || download_len(item->envelope) > DOWNLOAD_MAX));
         c->others[index].is_wanted = i > 0 && is_alike && !item->is_alone && !c->items[g->index[0]].is_alone &&
                                      downloads_len + download_len(item->envelope) <= DOWNLOAD_MAX;
@@ -328,12 +333,20 @@ static void dial_members(struct enf *e, const struct chain *chain)
         }
 }
 
+static bool holds_all_envelopes(const struct call *c, const struct group *g)
+{
+    for (size_t i = 0; i < g->secrets.count; i++)
+        if (secret_version_find(c->e->depot, &c->orders[g->index[i]].wanted) == NULL)
+            return false;
+    return true;
+}
+
 /* Many envelopes take several round trips on a new connection. So the first comes alone, and its members are dialled
  * while the others arrive. */
 static int fetch_group(struct call *c, struct group *g, const struct open_order *o, struct err *err)
 {
     const struct client_operation *first = &o->wanted;
-    if (g->secrets.count > FLIGHT_ENVELOPES &&
+    if (g->secrets.count > FLIGHT_ENVELOPES && !c->items[g->index[0]].is_missing &&
         shelf_find_envelope(depot_shelf(c->e->depot), first->owner.public, first->envelope) == NULL) {
         struct open_order quiet = *o;
         quiet.explanation = NULL;
@@ -345,7 +358,9 @@ static int fetch_group(struct call *c, struct group *g, const struct open_order 
         dial_members(c->e, &g->papers.chain->chain);
         gather_result_done(&g->papers);
     }
-    return open_find_papers(c->e, o, &g->papers, err);
+    struct open_order all = *o;
+    all.needs_answer = !holds_all_envelopes(c, g); /* else the first one's documents could end the search */
+    return open_find_papers(c->e, &all, &g->papers, err);
 }
 
 /* Each round finishes a secret, makes one walk alone, fetches an envelope for the first time, or uses up a repeat. */

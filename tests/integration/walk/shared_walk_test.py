@@ -9,6 +9,8 @@ import shutil
 import subprocess
 import unittest
 
+import logins
+import node_relay
 import repair_records
 import secret_sets
 import testnet
@@ -96,6 +98,12 @@ class SharedWalk(unittest.TestCase):
         self.sets.store(b, c, version=2)
         some = ["shop/absent", a, f"{b}@1", "shop/absent-too", c, a]
         self.assert_opens(some, 2, ["not-found", f"{a} 1", f"{b} 1", "not-found", f"{c} 2", f"{a} 1"])
+
+    def test_a_workload_without_a_configuration_server_gets_all_envelopes_from_a_node(self):
+        some = names("serverless", 10)
+        envelopes = self.sets.store(*some)
+        self.assert_opens(some, 1, config=self.lagging("holds-none", []))
+        self.assert_opens(some[:3], 1, config=self.lagging("holds-first", envelopes[:1]))
 
     def test_a_member_names_a_newer_version(self):
         some = names("newer", 3)
@@ -198,6 +206,24 @@ class SharedWalk(unittest.TestCase):
         some = names("standing", 2)
         self.sets.store(*some, policy="standing")
         self.assertEqual(self.open(*some, mode="groups").groups, [1, 2])
+
+
+class LaggingServer(unittest.TestCase):
+    def test_secrets_that_the_server_lacks_still_share_a_walk(self):
+        sets = secret_sets.SecretSets("shared-lagging")
+        w, some = self.enterContext(sets.w), names("lacking", 8)
+        sets.store(*some[:2])
+        w.localnet("kill", *w.entries)
+        relay = node_relay.NodeRelay(w)
+        w.localnet("start")
+        sets.replicas.await_caught_up()
+        relay.cut_from_nodes(*w.entries)
+        w.config().write_text(w.config().read_text() + f"source: {relay.source}\n")
+        with logins.Line(w, "n1", relay.source) as line:
+            line.log_in(sets.replicas.key)
+            self.assertEqual(set(line.publish(*map(sets.seal, some[2:]))), {"ok"})
+        opened = parse(world.execute(sets.open_command(*some), w.env, world.LONG_S).out)
+        self.assertEqual((opened.results, opened.walks), (values(some), 2), opened.visits)
 
 
 class LowerLevel(unittest.TestCase):
