@@ -4,6 +4,7 @@
 #include <string.h>
 
 #define CONNECT_DEADLINE_MS 30000u /* enough for a login and a self-test on a busy token */
+#define LONG_RELEASE_MS 2000u
 
 static bool is_healthy(struct ask *a)
 {
@@ -89,8 +90,17 @@ void spare_workers_stop(struct spare_workers *s, void (*stopped)(void *arg), voi
         stopped(arg);
 }
 
+/* On a slow token, a few releases of many shares occupy all workers for longer than a workload waits. */
+static bool has_long_release(struct spare_workers *s, uint64_t now_ms)
+{
+    if (token_speed(ask_token(s->main)).batch_ms == 0)
+        s->without_batch_ms = now_ms;
+    return now_ms >= s->without_batch_ms + LONG_RELEASE_MS;
+}
+
 bool spare_workers_tick(struct spare_workers *s, bool is_needed, uint64_t now_ms)
 {
+    is_needed = has_long_release(s, now_ms) || is_needed;
     s->is_needed = is_needed;
     if (is_needed)
         s->needed_ms = now_ms;

@@ -1,8 +1,9 @@
-/* spare_workers: a second connection to tokend, for requests that must not wait behind a flood.
+/* spare_workers: a second connection to tokend, for requests that must not wait behind a flood or a long release.
  *
  * tokend's workers serve requests in order and cannot interrupt one. If all of them are busy, a visit waits for a
  * worker three times: for its share, for the signature of its checkpoint, and at each mirror for the cosignature.
- * tokend therefore offers spare workers on a second socket. The flooding tenant's shares are never sent there.
+ * tokend therefore offers spare workers on a second socket. The flooding tenant's shares are never sent there, and
+ * neither are releases of several shares.
  *
  *   closed ──needed──> connecting ──a worker answers──> open ──failure, or not needed for SPARE_LINGER_MS──> closed
  *
@@ -26,8 +27,9 @@ struct spare_workers {
     const char *path; /* of tokend's main socket; borrowed */
     unsigned peer_uid;
     bool is_open, is_needed;
-    uint64_t needed_ms; /* when they were last needed */
-    uint64_t retry_ms;  /* earliest time of the next connection attempt */
+    uint64_t needed_ms;        /* when they were last needed */
+    uint64_t without_batch_ms; /* when the main connection last had no release of several shares */
+    uint64_t retry_ms;         /* earliest time of the next connection attempt */
 };
 
 void spare_workers_init(struct spare_workers *s, uv_loop_t *loop, struct ask *main, const char *path,

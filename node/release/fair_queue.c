@@ -140,7 +140,7 @@ void fair_queue_wait(struct fair_queue *q, struct queue_ticket *t, enum queue_re
     if (resource == RESOURCE_TOKEN) {
         if (is_token_slow(q) && q->load[RESOURCE_TOKEN].waiting > 0)
             q->spare_wanted_until_ms = now_ms + QUEUE_SPARE_MS;
-        if (may_use_spare_worker(q, t->tenant, now_ms))
+        if (!t->has_several_shares && may_use_spare_worker(q, t->tenant, now_ms))
             resource = RESOURCE_SPARE_WORKER;
     }
     change_state(q, t, TICKET_WAITING, resource, now_ms);

@@ -50,6 +50,7 @@ enum ticket_state {
 struct queue_ticket {
     enum ticket_state state;
     enum queue_resource resource; /* that it waits for or holds */
+    bool has_several_shares;      /* then it would keep a spare worker for too long; the caller sets it */
     struct queue_tenant *tenant;
     uint64_t since_ms;                    /* when it entered this state */
     unsigned concurrency;                 /* slots in use when it got its own, which is included */

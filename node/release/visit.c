@@ -273,6 +273,7 @@ static int await_worker(struct visit *v, enum visit_state state, int (*work)(str
 static int await_token(struct visit *v)
 {
     v->state = ASKING;
+    v->ticket.has_several_shares = v->secret_count > 1;
     fair_queue_wait(&v->visits->queue, &v->ticket, RESOURCE_TOKEN, clock_monotonic_ms(&v->node->clock));
     return 0;
 }

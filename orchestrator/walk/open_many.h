@@ -8,7 +8,7 @@
 
 #include "orchestrator/walk/open.h"
 
-#define OPEN_MANY_DEADLINES 3
+#define OPEN_MANY_DEADLINES 5
 #define OPEN_MANY_SPLIT 1
 
 /* Reports the result for orders[index], right after its walk and in no fixed order. With err->code 0, its sink has

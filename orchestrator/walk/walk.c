@@ -450,6 +450,13 @@ static void start_deadline(struct walk *w)
     uv_timer_start(&w->deadline, on_deadline, w->in.until_ms > now ? w->in.until_ms - now : 0, 0);
 }
 
+/* A member needs time for each share. Asking its alternate too early would double the load on slow tokens. */
+static void set_patience(struct walk *w, uint64_t now)
+{
+    w->plan.credit_ms *= w->in.secrets.count;
+    plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
+}
+
 /* Their time does not count against the deadline. Documents may have been renewed meanwhile. */
 static void on_approval_wait_done(void *arg, const struct err *err)
 {
@@ -467,7 +474,7 @@ static void on_approval_wait_done(void *arg, const struct err *err)
         w->attempts[i].asked = false;
     start_deadline(w);
     plan_resume(&w->plan, now);
-    plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
+    set_patience(w, now);
     walk_step(w);
 }
 
@@ -496,7 +503,7 @@ static void stage_begin(struct walk *w)
         w->plan.hedge_ms = w->in.hedge_ms;
     walk_members_plan(w);
     walk_backoff_plan(w);
-    plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
+    set_patience(w, now);
     for (unsigned i = 0; i < s->count; i++)
         w->attempts[i] = (struct attempt){.walk = w, .member = i};
     context_prevhash((const uint8_t(*)[HASH_LEN])w->link_hashes, w->link_count, w->prevhash);

@@ -131,18 +131,39 @@ class LateMirrors(NetworkCase):
 
 
 class SeveralSecrets(unittest.TestCase):
-    def test_a_release_of_32_shares_may_take_longer_than_a_single_one_is_given(self):
-        sets = secret_sets.SecretSets("slow-shares")
-        w, names = self.enterContext(sets.w), [f"shop/{number}" for number in range(32)]
-        sets.store(*names)
-        w.localnet("kill", "n3")
-        meter = metered_token.attach(w, "n3")
-        w.localnet("start", "n3")
-        sets.replicas.await_caught_up("n3")
-        meter.slow_down(metered_token.Model({"UnwrapKey": 130}, False))  # four seconds for all, and a fast token has three
-        self.assertEqual(w.enfilade("open", names[0]).code, 0)
-        lines = world.execute(sets.open_command(*names), w.env, 120).out.splitlines()
-        self.assertEqual([line.split()[2] for line in lines], ["ok"] * (2 + 32), lines)
+    """The token of n1 is slow, and n2 is its alternate."""
+
+    NAMES = [f"shop/{number}" for number in range(32)]
+
+    @classmethod
+    def setUpClass(cls):
+        cls.sets = secret_sets.SecretSets("slow-shares")
+        w = cls.w = cls.enterClassContext(cls.sets.w)
+        cls.sets.store(*cls.NAMES)
+        cls.sets.store("shop/single", members={"gate": (1, ["n1"]), "final": (1, ["n3"])})
+        w.localnet("kill", "n1")
+        cls.meter = metered_token.attach(w, "n1")
+        w.localnet("start", "n1")
+        cls.sets.replicas.await_caught_up("n1")
+        cls.meter.slow_down(metered_token.Model({"UnwrapKey": 800}, False))  # 26 s for all, which is more than PLAN_CREDIT_MAX_MS
+
+    def start_walk(self):
+        command = self.sets.open_command(*self.NAMES, config=client(self.w, "usual", 30))
+        walk = self.enterContext(subprocess.Popen(command, env=self.w.env, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(walk.kill)
+        return walk
+
+    def test_long_releases_are_waited_for_and_hold_up_no_other_workload(self):
+        for _ in range(2):  # n1 measures its token
+            self.assertEqual(self.w.enfilade("open", "shop/single").code, 0)
+        walks = [self.start_walk() for _ in range(2)]  # one for each of tokend's workers
+        until(lambda: "its spare workers serve" in self.w.log("n1"), 20, "n1 uses its spare workers")
+        self.assertEqual(self.w.enfilade("open", "shop/single").out, "shop/single 1")
+        self.assertEqual([walk.poll() for walk in walks], [None, None])
+        for walk in walks:
+            lines = walk.communicate(timeout=150)[0].splitlines()
+            self.assertEqual([line.split()[2] for line in lines], ["ok"] * (2 + 32), lines)
+        self.assertEqual(counter(self.w, "begins", "n2"), 0)
 
 
 if __name__ == "__main__":
