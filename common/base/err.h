@@ -62,7 +62,7 @@ enum exit_code {
     X(NONCE, 32, NEVER, DENIED, "the challenge has expired or belongs to another connection")                          \
     X(BIND, 33, NEVER, DENIED, "the evidence is not bound to this session and connection")                             \
     X(EVIDENCE, 34, NEVER, DENIED, "the evidence does not meet the policy")                                            \
-    X(DEVICE, 35, NEVER, DENIED, "the device is not enrolled, or its keys, chip or vouchers do not match")             \
+    X(DEVICE, 35, NEVER, DENIED, "the workload is not enrolled, or its keys, chip or vouchers do not match")           \
     X(NETWORK, 36, NEVER, DENIED, "the network location is not allowed")                                               \
     X(TIME, 37, HERE, DENIED, "outside the time window")                                                               \
     X(APPROVALS, 38, NEVER, DENIED, "too few approvals")                                                               \

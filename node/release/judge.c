@@ -13,6 +13,7 @@
 #include "node/release/peer.h"
 #include "node/release/visit_inside.h"
 #include "proto/level.h"
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -106,11 +107,13 @@ static int take_documents(struct visit *v, struct wants *w)
         return 0;
     if (policy == NULL) /* loading the envelopes has evicted it */
         return ERR_BUSY;
-    v->secrets = calloc(chain_envelope_count(c), sizeof(*v->secrets));
-    v->entries = calloc(chain_envelope_count(c), sizeof(*v->entries));
+    const size_t count = chain_envelope_count(c);
+    assert(count > 0);
+    v->secrets = calloc(count, sizeof(*v->secrets));
+    v->entries = calloc(count, sizeof(*v->entries));
     if (v->secrets == NULL || v->entries == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
-    v->secret_count = chain_envelope_count(c);
+    v->secret_count = count;
     v->policy = document_ref(policy);
     v->root = hold(n, DOCUMENT_ROOT);
     v->roster = hold(n, DOCUMENT_ROSTER);

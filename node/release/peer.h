@@ -4,7 +4,7 @@
 
 #include "node/release/visit.h"
 
-#define PEER_NOT_ENROLLED "the certificate is only for an enrolled device, and the inventory does not list its key"
+#define PEER_NOT_ENROLLED "the certificate is only for an enrolled workload, and the inventory does not list its key"
 
 /* Returns true if the peer is an unrevoked node of the roster. */
 bool peer_is_member(const struct shelf *shelf, const struct visit_peer *peer);

@@ -141,10 +141,12 @@ static void prefetch(const struct execution *t, struct open_order order, struct 
 static bool fetch_documents(const struct execution *t, const struct open_order *order)
 {
     struct err why = {0};
-    if (t->r->items == NULL)
+    const struct request_item *items = t->r->items;
+    if (items == NULL)
         prefetch(t, *order, &why);
-    for (size_t i = 0; i < t->r->item_count && !loop_is_cancelled(t->e->loop); i++)
-        prefetch(t, order_for(order, &t->r->items[i]), &why);
+    else
+        for (size_t i = 0; i < t->r->item_count && !loop_is_cancelled(t->e->loop); i++)
+            prefetch(t, order_for(order, &items[i]), &why);
     if (loop_is_cancelled(t->e->loop))
         return false;
     notify_waiting(t, &why);
@@ -405,7 +407,7 @@ static void drop_unfinished(const struct missing *m)
 
 static int open_missing(struct missing *m, const struct execution *t)
 {
-    size_t groups[ENF_NAMES_MAX];
+    size_t groups[ENF_NAMES_MAX] = {0};
     if (m->count > 1)
         queue_renew_deadline(t->engine, OPEN_MANY_DEADLINES * m->orders[0].deadline_ms);
     int rc = open_many(t->e, m->orders, m->count, on_item_done, m, t->r->may_split ? groups : NULL);

@@ -200,16 +200,16 @@ GROUP("device", TOPIC_FILES, "Enrol, list and describe devices")
 GROUP("device enroll", TOPIC_FILES, "Enrol devices by exchanging files")
 ADMIN(command_device_enroll_local, "device enroll local", TOPIC_FILES, HIDDEN, "Enrol this machine in one step")
 ADMIN(command_device_enroll_request, "device enroll request", TOPIC_FILES, HIDDEN,
-    "Step 1, on the device: create its key and a request")
+    "Step 1, on the workload: create its key and a request")
 ADMIN(command_device_enroll_challenge, "device enroll challenge", TOPIC_FILES, HIDDEN,
     "Step 2, by the operator: challenge the request")
 ADMIN(command_device_enroll_answer, "device enroll answer", TOPIC_FILES, HIDDEN,
-    "Step 3, on the device: answer the challenge")
+    "Step 3, on the workload: answer the challenge")
 ADMIN(command_device_enroll_accept, "device enroll accept", TOPIC_FILES, HIDDEN,
-    "Step 4, by the operator: check the answer and certify the device")
+    "Step 4, by the operator: check the answer and certify the workload")
 ADMIN(command_device_enroll_many, "device enroll many", TOPIC_FILES, HIDDEN,
     "Add devices whose keys are known to the inventory")
-ADMIN(command_device_renew, "device renew", TOPIC_FILES, HIDDEN, "Renew a device's certificate")
+ADMIN(command_device_renew, "device renew", TOPIC_FILES, HIDDEN, "Renew a workload's certificate")
 ADMIN(command_device_list, "device list", TOPIC_FILES, HIDDEN, "List the enrolled devices")
 ADMIN(command_device_compact, "device compact", TOPIC_FILES, HIDDEN,
     "Remove revoked devices whose certificates have expired")

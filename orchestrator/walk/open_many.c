@@ -160,7 +160,7 @@ static void set_envelope(struct item *item, struct document *envelope)
 
 static uint64_t download_len(const struct document *envelope)
 {
-    return payload_is_on_nodes(&envelope->envelope) ? envelope->envelope.payload_len : 0;
+    return envelope != NULL && payload_is_on_nodes(&envelope->envelope) ? envelope->envelope.payload_len : 0;
 }
 
 /* Keeps the candidates whose envelopes are like the first one's. */

@@ -172,7 +172,7 @@ def revoked_approver(fx):
         assert s.visit("n2", s.yes("carol"), s.yes("dave")) == "Release"
         fx.revoke("--revoke-approver", "dave")
     is_not_enough(s, s.yes("dave"))
-    assert "your approver key, or the device in your client.yaml, is revoked" in fx.approve("dave", code=3).err
+    assert "your approver key, or the workload in your client.yaml, is revoked" in fx.approve("dave", code=3).err
 
 
 @case("REFUSAL")

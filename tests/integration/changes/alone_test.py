@@ -247,7 +247,7 @@ class Alone(unittest.TestCase):
         self.assertRegex(party.admit_every_workload(), needs("policy"))
         for attempt in (party.free_the_name_of_the_workload, party.take_the_name_of_the_workload):
             self.assertRegex(attempt(), f"{int(is_admin)} of the 2 signatures that role inventory needs")
-        self.assertRegex(party.read_under_that_name(), "refused: the device is not enrolled, or its keys")
+        self.assertRegex(party.read_under_that_name(), "refused: the workload is not enrolled, or its keys")
         self.assertRegex(party.plan_a_node(), needs("roster"))
         self.assertRegex(party.admit_a_node(), roster)
         self.assertRegex(party.plan_without_a_member(), needs("roster"))

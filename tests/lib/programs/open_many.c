@@ -37,7 +37,7 @@ static int on_done(void *arg, size_t index, const struct err *err, const struct 
 static int run(struct enf *e, char **names, size_t count, bool wants_groups, struct err *err)
 {
     static struct open_order orders[NAMES_MAX];
-    size_t groups[NAMES_MAX];
+    size_t groups[NAMES_MAX] = {0};
     for (size_t i = 0; i < count; i++) {
         char *version = strchr(names[i], '@');
         if (version != NULL)

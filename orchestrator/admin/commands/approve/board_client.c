@@ -86,7 +86,7 @@ static void on_deny(struct board_node *s, int code)
     struct err why = {0};
     err_set(&why, code, "%s",
             code == ERR_APPROVALS ? "no active policy lists your key as an approver"
-            : code == ERR_REVOKED ? "your approver key, or the device in your client.yaml, is revoked"
+            : code == ERR_REVOKED ? "your approver key, or the workload in your client.yaml, is revoked"
             : code == ERR_EXPIRED ? "its clock differs too much from this host's"
                                   : err_advice_text(code));
     on_close(s, &why);

@@ -154,13 +154,11 @@ static int list_secrets(const struct shelf *shelf, const struct chain *chain,
         ret_envelopes[i] = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(chain, i));
         if (ret_envelopes[i] == NULL)
             return err_set(err, ERR_DOCUMENTS, "one of its envelopes is not available");
+        copy_name(shelf, ret_envelopes[i], i == 0 ? m->secret_name : m->others[i - 1].name);
+        if (i > 0)
+            memcpy(m->others[i - 1].id, ret_envelopes[i]->envelope.id, ENVELOPE_ID_LEN);
     }
-    copy_name(shelf, ret_envelopes[0], m->secret_name);
-    for (m->other_count = 0; m->other_count < chain->other_count; m->other_count++) {
-        const struct document *envelope = ret_envelopes[m->other_count + 1];
-        memcpy(m->others[m->other_count].id, envelope->envelope.id, ENVELOPE_ID_LEN);
-        copy_name(shelf, envelope, m->others[m->other_count].name);
-    }
+    m->other_count = chain->other_count;
     return 0;
 }
 
