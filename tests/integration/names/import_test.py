@@ -29,7 +29,9 @@ BAD = {
     f"a: {VALUE}\nb:\n": r"line 2 \(bad/b\) has no value",
     f"A=1\nP = #{VALUE}\n": "line 2.*begins with '#'",
     f"A=1\n{VALUE}\n": "line 2 is not KEY=VALUE",
-    f"A=1\n_{VALUE}=1\n": "line 2 .*character 5 is '_'",
+    f"A=1\n__={VALUE}\n": "line 2 .*character 5 is '_'",
+    f"A=1\n{VALUE * 20}=1\n": "line 2 .*it has 144 characters",
+    f"A=1\n_A={VALUE}\n": "lines 1 and 2 both give the name bad/a",
     f'{{"a": 1, "db password": "{VALUE}"}}': r"\(bad/db password\).*character 7 is a space",
     f'{{"a": "{VALUE}",}}': "not valid JSON.*line 1",
     f'["{VALUE}"]': "keys with values",
@@ -85,6 +87,10 @@ class Import(unittest.TestCase):
         self.assert_values("kube", KUBERNETES + "data:\n  tls.key: |\n    AP8A\n    Cg==\nstringData: {user: YQ==}\n",
                            {"tls.key": b"\0\xff\0\n", "user": b"YQ=="})
 
+    def test_a_key_may_begin_with_a_dot(self):
+        self.assert_values("registry", KUBERNETES + "type: kubernetes.io/dockerconfigjson\ndata:\n  .dockerconfigjson: eyJhdXRocyI6e319\n",
+                           {"dockerconfigjson": b'{"auths":{}}'})
+
     def test_sops(self):
         home = self.owner.home
         world.execute([AGE_KEYGEN, "-o", home / "age.key"], self.w.env)
@@ -98,6 +104,12 @@ class Import(unittest.TestCase):
             sops("-e", "-i", "--age", recipient, f"s.{kind}")
             self.assertIn("`sops -d`", self.owner.run("secret", "import", "sops/", f"s.{kind}", code=2).err)
             self.assert_values(f"sops-{kind}", sops("-d", f"s.{kind}"), {"password" if kind == "env" else "db/password": VALUE.encode()})
+        (home / "lines.env").write_text("KEY=a\\nb #c\n")
+        sops("-e", "-i", "--age", recipient, "lines.env")
+        refused = self.owner.run("secret", "import", "lines/", stdin=sops("-d", "lines.env").encode(), code=2)
+        self.assertRegex(refused.err, "line 1 has .n outside quotes.*--output-type json")
+        self.assert_values("lines", sops("-d", "--output-type", "json", "lines.env"), {"key": b"a\nb #c"})
+        self.assert_values("quoted", "KEY='a\\nb'\n", {"key": b"a\\nb"})
 
     def test_a_bad_entry_stops_it_before_anything_is_stored(self):
         for text, message in BAD.items():

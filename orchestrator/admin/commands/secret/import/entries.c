@@ -58,6 +58,13 @@ int entries_value(const struct entry *e, struct secret **ret_value, size_t *ret_
                    e->line, e->name);
 }
 
+/* SOPS writes a newline this way, and the other readers of dotenv files keep both characters. */
+static bool has_unquoted_newline_escape(const struct entry *e)
+{
+    return e->kind == FIELD_DOTENV && e->raw.len > 0 && e->raw.p[0] != '"' && e->raw.p[0] != '\'' &&
+           memmem(e->raw.p, e->raw.len, "\\n", 2) != NULL;
+}
+
 static int check_value(const struct collector *c, struct entry *e, struct err *err)
 {
     const size_t marker_len = strlen(SOPS_CIPHERTEXT);
@@ -72,6 +79,11 @@ static int check_value(const struct collector *c, struct entry *e, struct err *e
                      place_of(c, e).text);
     else if (rc == 0 && len >= marker_len && memcmp(secret_borrow(value).p, SOPS_CIPHERTEXT, marker_len) == 0)
         rc = err_set(err, ERR_CONFIG, "%s is still encrypted: pipe the file through `sops -d`", place_of(c, e).text);
+    else if (rc == 0 && has_unquoted_newline_escape(e))
+        rc = err_set(err, ERR_CONFIG,
+                     "%s has \\n outside quotes: put the value in double quotes if that is a newline, and in single "
+                     "quotes if not. For a file of SOPS, use `sops -d --output-type json`",
+                     place_of(c, e).text);
     e->is_empty = len == 0;
     secret_free(value);
     return rc;
@@ -101,7 +113,8 @@ static int make_name(const struct collector *c, const char *parent, const struct
     char name[SECRET_NAME_MAX + 2 + FIELD_KEY_MAX + 1];
     if (f->is_key_unusable)
         return err_set(err, ERR_CONFIG, "the key on line %zu is too long, or has a zero byte", f->line);
-    (void)snprintf(name, sizeof(name), "%.*s%s", SECRET_NAME_MAX + 1, parent, f->key);
+    const char *key = f->key + strspn(f->key, "._-"); /* as in .dockerconfigjson; no part of a name begins with these */
+    (void)snprintf(name, sizeof(name), "%.*s%s", SECRET_NAME_MAX + 1, parent, key[0] != '\0' ? key : f->key);
     for (char *p = name; *p != '\0'; p++)
         if (*p >= 'A' && *p <= 'Z')
             *p = (char)(*p - 'A' + 'a');

@@ -1,7 +1,8 @@
 /* entries: finds the names and values of the secrets in a dotenv, JSON or YAML text. It does no I/O.
  *
- * A name is the prefix and the key in lower case. Nested keys and the indexes of lists are joined with slashes. Of the
- * output of `vault kv get` and `kubectl get secret`, only the data is taken. No message quotes a value. */
+ * A name is the prefix and the key in lower case, without any leading '.', '_' or '-'. Nested keys and the indexes of
+ * lists are joined with slashes. Of the output of `vault kv get` and `kubectl get secret`, only the data is taken. No
+ * message quotes a value. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_ENTRIES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_ENTRIES_H
 

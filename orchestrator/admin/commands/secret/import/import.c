@@ -54,7 +54,7 @@ static int read_entries(struct import_command *c, const char *path, struct err *
         .prefix = c->prefix, .value_max = VALUE_INLINE_MAX, .allows_empty = c->skips_empty};
     const bool is_stdin = strcmp(path, "-") == 0;
     if (is_stdin && isatty(STDIN_FILENO) == 1)
-        return err_set(err, ERR_USAGE, "secret import: name a file, or pipe its text in");
+        return err_set(err, ERR_USAGE, "secret import: name a file after the prefix, or pipe its text in");
     const int fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return file_fault(path, errno, "read", err);
@@ -219,15 +219,14 @@ static const struct command_option options[] = {
 };
 
 static const char description[] =
-    "Stores each entry of a dotenv, JSON or YAML file as the secret PREFIX/KEY, with the key in lower case. Without "
-    "FILE, or with -, it reads stdin. Nested keys and the indexes of lists are joined with slashes. Numbers keep their "
+    "Stores each entry of a dotenv, JSON or YAML file as the secret PREFIX/KEY, with the key in lower case and "
+    "without a leading dot, underscore or hyphen. Without FILE, or with -, it reads stdin. Nested keys and the indexes "
+    "of lists are joined with slashes. Numbers keep their "
     "digits, and variables are not expanded. It shows names, and never values.\n"
     "\n"
     "Of the output of `vault kv get -format=json` and `kubectl get secret -o json`, it stores only the data, and "
-    "decodes "
-    "that of Kubernetes from base64. A list of Kubernetes Secrets becomes PREFIX/SECRET/KEY. Decrypt a file of SOPS "
-    "with "
-    "`sops -d` first.\n"
+    "decodes that of Kubernetes from base64. A list of Kubernetes Secrets becomes PREFIX/SECRET/KEY. Decrypt a file "
+    "of SOPS with `sops -d --output-type json` first.\n"
     "\n"
     "A bad entry or two equal names stop the command before it stores anything. A secret that exists is kept, so the "
     "same command finishes an interrupted import. An owner cannot read values, so it is kept even if the file has "

@@ -79,7 +79,8 @@ static const char *fault_of(const struct writer *w, const yaml_event_t *e, bool 
     if (w->depth == 0 && e->type != YAML_MAPPING_START_EVENT)
         return "is neither KEY=VALUE nor `key: value`";
     if (has_marker(e))
-        return "has a YAML tag, anchor or alias: put a value that begins with !, & or * in quotes";
+        return "has a YAML tag, anchor or alias: put a value that begins with !, & or * in quotes. If the file "
+               "uses aliases, write out what they stand for";
     if (is_key && e->type != YAML_SCALAR_EVENT)
         return "has a key that is not text: put a value that begins with { or [ in quotes";
     return w->depth == DEPTH_MAX ? "is nested too deeply" : NULL;
