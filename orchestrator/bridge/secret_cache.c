@@ -181,6 +181,7 @@ static void on_walked(void *arg, struct enf_request *request)
     if (is_pausing) {
         log_info("'%s' is not available yet: %s", n->name, n->failure.text);
         n->state = ENTRY_PAUSING;
+        n->cache->options.on_retrying(n->cache->options.arg);
     } else if (watch_if_key(n)) {
         n->state = ENTRY_CONFIRMING;
     } else {
@@ -276,9 +277,15 @@ static struct bytes peek(void *arg, const char *name)
     return value_of(find(arg, name, true));
 }
 
+static bool is_retrying(void *arg, const char *name)
+{
+    const struct entry *n = find(arg, name, false);
+    return n != NULL && n->value == NULL && n->failure.code != 0;
+}
+
 struct secret_source secret_cache_source(struct secret_cache *c)
 {
-    return (struct secret_source){.get = get, .peek = peek, .arg = c};
+    return (struct secret_source){.get = get, .peek = peek, .is_retrying = is_retrying, .arg = c};
 }
 
 /* ---- the cache */

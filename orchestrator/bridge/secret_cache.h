@@ -19,6 +19,7 @@ struct secret_cache_options {
     /* During this call the source has the walk's result, even if the times above are 0. It is also called when
      * an outdated key has been dropped. */
     void (*on_walk_ended)(void *arg, const char *name);
+    void (*on_retrying)(void *arg); /* a walk has failed, and will be repeated */
     void *arg;
 };
 

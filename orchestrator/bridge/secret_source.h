@@ -14,6 +14,8 @@ struct secret_source {
     int (*get)(void *arg, const char *name, struct bytes *ret_value, struct err *err);
     /* Returns the value if it is in memory, and otherwise an empty one. It opens nothing. */
     struct bytes (*peek)(void *arg, const char *name);
+    /* Whether the secret is still pending although a walk for it has failed. */
+    bool (*is_retrying)(void *arg, const char *name);
     void *arg;
 };
 

@@ -63,6 +63,13 @@ static void on_walk_ended(void *arg, const char *name)
     }
 }
 
+static void on_retrying(void *arg)
+{
+    struct bridge *b = arg;
+    if (!b->options.is_kms)
+        http_server_retry(b->http);
+}
+
 static void on_notice(void *arg, const struct enf_notice *notice)
 {
     (void)arg;
@@ -95,6 +102,7 @@ static int start_server(struct bridge *b, struct err *err)
     const struct http_handlers handlers = {.any = on_request, .content_type = "application/json", .arg = b};
     const struct grpc_service service = {.call = kms_api_call, .arg = &b->kms};
     o->cache.on_walk_ended = on_walk_ended;
+    o->cache.on_retrying = on_retrying;
     o->cache.arg = b;
     if (secret_cache_start(&b->loop, b->e, &o->cache, &b->cache) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");

@@ -55,9 +55,19 @@ static const struct route *find_route(const struct http_message *request, struct
     return NULL;
 }
 
+static bool asks_for_list(const struct http_message *request)
+{
+    for (struct bytes query = request->query; query.len > 0;)
+        if (bytes_is(vault_call_take_until(&query, '&'), "list=true"))
+            return true;
+    return false;
+}
+
 static int dispatch(struct vault_call *c, struct err *err)
 {
     const struct route *route = find_route(c->request, &c->path);
+    if (asks_for_list(c->request))
+        return err_set(err, ERR_USAGE, "enfilade-bridge does not list secrets or keys: use `enfilade secret list`");
     if (route != NULL)
         return route->handle(c, err);
     /* Not 404, which clients take for a secret that does not exist. */

@@ -10,16 +10,19 @@
 
 /* ---- health */
 
-/* Returns 0 or SECRET_PENDING. The reason stays in the log, because the caller may have no token. */
+/* Returns 0 or SECRET_PENDING. The reason stays in the log, because the caller may have no token. It does not
+ * wait for further attempts, because clients give up before --wait ends. */
 static int find_seal(const struct vault_api *api, bool *ret_is_sealed)
 {
     struct wrapping_key_id id;
     struct bytes value;
     struct err why = {0};
-    const int rc = api->keys.count > 0 ? wrapping_key_current(&api->source, api->keys.at[0].name, &id, &why)
-                                       : api->source.get(api->source.arg, api->secrets.at[0].name, &value, &why);
+    const bool has_keys = api->keys.count > 0;
+    const char *name = has_keys ? api->keys.at[0].name : api->secrets.at[0].name;
+    const int rc = has_keys ? wrapping_key_current(&api->source, name, &id, &why)
+                            : api->source.get(api->source.arg, name, &value, &why);
     *ret_is_sealed = rc != 0;
-    return rc == SECRET_PENDING ? rc : 0;
+    return rc == SECRET_PENDING && !api->source.is_retrying(api->source.arg, name) ? rc : 0;
 }
 
 static void begin_status(struct vault_call *c, bool is_sealed)

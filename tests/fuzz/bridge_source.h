@@ -49,4 +49,11 @@ static inline struct bytes fuzz_peek(void *arg, const char *name)
     return strcmp(name, "input") == 0 ? source->input : BYTES_NONE;
 }
 
+static inline bool fuzz_is_retrying(void *arg, const char *name)
+{
+    (void)arg;
+    (void)name;
+    return false;
+}
+
 #endif

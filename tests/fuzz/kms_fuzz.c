@@ -40,7 +40,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const char *const methods[] = {"/v2.KeyManagementService/Encrypt", "/v2.KeyManagementService/Decrypt"};
     const struct bytes input = BYTES(data, size);
     struct fuzz_source source = {.input = input};
-    struct kms_api api = {.key = size % 8 == 7 ? "refused" : "k", .source = {fuzz_get, fuzz_peek, &source}};
+    struct kms_api api = {.key = size % 8 == 7 ? "refused" : "k",
+                          .source = {fuzz_get, fuzz_peek, fuzz_is_retrying, &source}};
     if (size > 0)
         check_connection(&api, &source, input);
     for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {

@@ -51,7 +51,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const char *const names[] = {"k", "input", "refused"};
     const struct bytes input = BYTES(data, size);
     struct fuzz_source source = {.input = input};
-    struct vault_api api = {.version = "1.0.0", .source = {fuzz_get, fuzz_peek, &source}};
+    struct vault_api api = {.version = "1.0.0", .source = {fuzz_get, fuzz_peek, fuzz_is_retrying, &source}};
     struct http_reader *reader = NULL;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         add_path(&api.keys, names[i], names[i]);

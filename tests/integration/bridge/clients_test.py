@@ -174,6 +174,8 @@ class Clients(unittest.TestCase):
         self.assertRegex(self.vault("token", "lookup"), "ttl +0s")
         self.assertIn(TOKEN, self.vault("token", "renew"))
         self.assertRegex(self.vault("secrets", "list"), r"secret/ +kv .*\ntransit/ +transit")
+        status, answer = ask(self.bridge.address, "GET", "secret/metadata/?list=true")  # after 404, `vault kv list` would say that there is none
+        self.assertEqual((status, "does not list" in answer["errors"][0]), (400, True))
         self.assertRegex(self.vault("read", "transit/keys/k"), f"latest_version +{self.id}")
         self.assertRegex(self.vault("kv", "get", "secret/db"), r"client_id +104567890123456789012\n(.*\n)*ratio +0\.1\n")
         ciphertext = self.vault("write", "-field=ciphertext", ENCRYPT, "plaintext=-", stdin=base64.encodebytes(bytes(100)))
@@ -210,6 +212,18 @@ class Clients(unittest.TestCase):
         results = transit.encrypt_data("k", "", batch_input=[{"plaintext": "YQ=="}, {"plaintext": "Yg==\n"}])["data"]["batch_results"]
         results = transit.decrypt_data("k", "", batch_input=[{"ciphertext": item["ciphertext"]} for item in results])["data"]["batch_results"]
         self.assertEqual([item["plaintext"] for item in results], ["YQ==", "Yg=="])
+
+    def test_the_status_does_not_wait_for_the_end_of_an_outage(self):
+        bridge = self.site.start("vault", "--socket", "patient", "--key", "shop/k", "--wait", "10m")
+        self.addCleanup(bridge.stop)
+        self.site.w.localnet("stop", "n1")
+        try:
+            self.assertEqual(bridge.ask("GET", "/v1/sys/health")[0], 503)
+            self.assertRegex(self.vault("status", code=2, VAULT_ADDR=f"unix://{self.site.home}/patient"), "Sealed +true")
+        finally:
+            self.site.w.localnet("start", "n1")
+            self.site.net.wait_until_caught_up()
+        world.until(lambda: bridge.ask("GET", "/v1/sys/health")[0] == 200, 60, "the bridge has opened its key")
 
     def test_a_refused_host_is_sealed(self):
         self.addCleanup(self.bridge.forget)
