@@ -110,6 +110,8 @@ class Import(unittest.TestCase):
         self.assertRegex(refused.err, "line 1 has .n outside quotes.*--output-type json")
         self.assert_values("lines", sops("-d", "--output-type", "json", "lines.env"), {"key": b"a\nb #c"})
         self.assert_values("quoted", "KEY='a\\nb'\n", {"key": b"a\\nb"})
+        commented = self.owner.run("secret", "import", "cut/", "--dry-run", stdin=b"A='a #b' # c\nB=a#b\n# d\nC=a #b\n")
+        self.assertIn("warning: on line 4 ", commented.err)
 
     def test_a_bad_entry_stops_it_before_anything_is_stored(self):
         for text, message in BAD.items():

@@ -11,6 +11,7 @@ struct collector {
     struct entries_rules rules;
     struct buf found; /* an array of struct entry */
     bool is_dotenv;
+    size_t commented_line;
 };
 
 struct place { /* of an entry */
@@ -137,6 +138,15 @@ static bool has_entries(const struct field *f)
     return fields_next(&inside, &(struct field){.line = 0});
 }
 
+/* `rest` begins where the entry's line ends. */
+static bool has_comment_after_unquoted_value(const struct field *f, struct bytes rest)
+{
+    if (f->kind != FIELD_DOTENV || f->raw.len == 0 || f->raw.p[0] == '"' || f->raw.p[0] == '\'')
+        return false;
+    const uint8_t *end = f->raw.p + f->raw.len;
+    return memchr(end, '#', (size_t)(rest.p - end)) != NULL;
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): each level makes the name longer, and its length is limited */
 static int collect(struct collector *c, struct fields all, const char *parent, bool is_base64, struct err *err)
 {
@@ -154,6 +164,8 @@ static int collect(struct collector *c, struct fields all, const char *parent, b
         }
         e.is_empty = is_container(&f) || f.kind == FIELD_NULL;
         TRY(check_value(c, &e, err));
+        if (c->commented_line == 0 && has_comment_after_unquoted_value(&f, all.rest))
+            c->commented_line = f.line;
         buf_put(&c->found, BYTES(&e, sizeof(e)));
         if (!buf_ok(&c->found))
             return err_set(err, ERR_TOO_LONG, "it has more than %u entries: split it", ENTRIES_MAX);
@@ -293,6 +305,7 @@ int entries_read(struct bytes text, struct entries_rules rules, struct entries *
     buf_init(&c.found, ENTRIES_MAX * sizeof(struct entry));
     int rc = collect_any(&c, all, &ret->source, err);
     ret->at = (struct entry *)(void *)c.found.p;
+    ret->commented_line = c.commented_line;
     ret->count = c.found.len / sizeof(*ret->at);
     return rc == 0 ? sort_and_check(ret, err) : rc;
 }

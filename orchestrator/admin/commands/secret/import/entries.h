@@ -28,7 +28,8 @@ struct entries {
     const char *format; /* "dotenv", "json" or "yaml" */
     const char *source; /* "file", "vault" or "kubernetes" */
 
-    struct secret *json; /* private */
+    size_t commented_line; /* the first on which a comment follows a value without quotes, or 0 */
+    struct secret *json;   /* private */
 };
 
 struct entries_rules {

@@ -185,6 +185,13 @@ static int import_file(struct import_command *c, struct operands operands, struc
     TRY(read_prefix(c, operands.at[0], err));
     TRY(cli_span(c->expires != NULL ? c->expires : PUT_LIFETIME, "expires", &im->settings.lifetime_ms, err));
     TRY(read_entries(c, operands.count > 1 ? operands.at[1] : "-", err));
+    if (c->entries.commented_line > 0) /* SOPS writes values without quotes, and has no such comments */
+        (void)fprintf(
+            stderr,
+            "enfilade: warning: on line %zu and any like it, the text from ' #' on is a comment, and is not stored. If "
+            "it belongs "
+            "to the value, put the value in quotes, or use `sops -d --output-type json`, and import with --replace\n",
+            c->entries.commented_line);
     TRY(named_open(&c->options, &im->settings.remote, err));
     TRY(import_store_check(im, err));
     return c->is_dry_run ? 0 : import_store_all(im, err);
