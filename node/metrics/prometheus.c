@@ -141,7 +141,7 @@ static void write_visits(const struct visits *v, struct buf *out)
     static const int codes[] = {ERR_TABLE(CODE)};
 #undef CODE
     const struct node_counters *c = &v->node->counters;
-    put(counter(out, "releases_total", "Shares released, including reissues."), (double)c->releases);
+    put(counter(out, "releases_total", "Visits answered with shares, including reissues."), (double)c->releases);
     put(counter(out, "reissues_total", "Granted answers that were sent again."), (double)c->reissues);
     put(counter(out, "busy_total", "Visits that were told to retry because the node was busy."), (double)c->busy);
     struct family f = counter(out, "denials_total", "Visits denied, including those without a log entry.");
