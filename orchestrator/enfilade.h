@@ -197,7 +197,7 @@ ENF_API int enf_request_unseal(struct enf *e, const char *name, struct enf_reque
  *
  * The request stops at the first secret that fails, and its result names that secret. Those that it has opened by then
  * can still be taken, and those that it has not tried have ENF_ERR_CANCELLED. With enf_set_wait, it retries only the
- * missing ones. The deadline starts again whenever a secret has been opened, and a shared walk may take up to three
+ * missing ones. The deadline starts again whenever a secret has been opened, and a shared walk may take up to five
  * times as long, because the HSMs need time for each secret. enf_set_chain and enf_set_output do not apply.
  * Since 0.4. */
 ENF_API int enf_request_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_request **ret);

@@ -285,6 +285,7 @@ static void walk_together(struct call *c, struct group *g, struct open_order *o)
         o->deadline_ms += more_ms;
     }
     const uint64_t until_ms = e->until_ms;
+    g->secrets.quorum_retry_ms = usual_ms;
     if (!check_chain(c, g) || !find_payloads(c, g))
         return;
     int rc = open_walk_chains(e, o, &g->papers, &g->secrets, g->keys, &err);

@@ -20,6 +20,7 @@ struct walk_secrets { /* in the chain's order */
     struct document *envelopes[CHAIN_ENVELOPES_MAX];
     bool keeps_generation[CHAIN_ENVELOPES_MAX]; /* a newer generation of that envelope does not end the walk */
     size_t count;
+    uint64_t quorum_retry_ms; /* for how long a missing quorum is retried; 0: until the deadline */
 };
 
 struct walk_inputs { /* borrowed until walk_free */

@@ -38,6 +38,7 @@ static uint64_t pause_ms(const struct walk *w, uint64_t named_ms)
 void walk_backoff_plan(struct walk *w)
 {
     w->sought_other_chain = false;
+    w->no_quorum_ms = 0;
     plan_round_trip(&w->plan, w->round_trip_ms);
     w->plan.patient_until_ms = w->patient_until_ms;
     w->plan.is_overloaded = w->heard_busy && uv_now(w->in.loop) < w->patient_until_ms;
@@ -62,6 +63,14 @@ void walk_backoff_busy(const struct attempt *a, uint64_t named_ms)
     plan_busy(&w->plan, a->member, pause_ms(w, named_ms), uv_now(w->in.loop));
 }
 
+/* A shared walk's deadline is longer for the tokens' sake, which is no reason to wait longer for mirrors. */
+static bool may_await_quorum(struct walk *w, uint64_t now)
+{
+    if (w->no_quorum_ms == 0)
+        w->no_quorum_ms = now;
+    return w->in.secrets.quorum_retry_ms == 0 || now - w->no_quorum_ms < w->in.secrets.quorum_retry_ms;
+}
+
 bool walk_backoff_postpones(const struct attempt *a, int code, bool denied, uint64_t named_ms)
 {
     struct walk *w = a->walk;
@@ -70,7 +79,7 @@ bool walk_backoff_postpones(const struct attempt *a, int code, bool denied, uint
         be_patient(w);
     if (denied)
         plan_answered(&w->plan, a->member);
-    bool is_slow = code == ERR_DEADLINE || (code == ERR_QUORUM && denied);
+    bool is_slow = code == ERR_DEADLINE || (code == ERR_QUORUM && denied && may_await_quorum(w, now));
     bool is_waited_for = w->plan.members[a->member].has_answered || now < w->patient_until_ms;
     if (!a->was_turned_away && !(is_slow && is_waited_for))
         return false;

@@ -53,6 +53,7 @@ struct walk {
     struct secret *secrets[STAGE_MAX];
 
     uint64_t round_trip_ms;    /* as the earlier stages measured it */
+    uint64_t no_quorum_ms;     /* when a member of this stage first lacked its quorum, or 0 */
     uint64_t patient_until_ms; /* walk_backoff.c's, with the next two */
     bool heard_busy;
     bool sought_other_chain; /* in this stage */
