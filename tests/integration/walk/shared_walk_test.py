@@ -226,6 +226,20 @@ class LaggingServer(unittest.TestCase):
         self.assertEqual((opened.results, opened.walks), (values(some), 2), opened.visits)
 
 
+class MissingQuorum(unittest.TestCase):
+    def test_it_is_reported_before_the_longer_deadline_of_a_shared_walk(self):
+        sets, some = secret_sets.SecretSets("shared-quorum", mirrors=True), names("quorum", 32)
+        w = sets.w
+        self.addCleanup(w.close)
+        sets.store(*some)
+        w.config().write_text(re.sub(r"(?m)^deadline_s: .*", "deadline_s: 6", w.config().read_text()))
+        w.localnet("kill", "n2", "n4")
+        done = w.enfilade("run", *(f"--env=V{i}={name}" for i, name in enumerate(some)), "--config", w.config(), "--", "true", config=None)
+        self.assertEqual(done.code, 4)
+        self.assertIn("too few cosignatures", done.err)
+        self.assertNotIn("within", done.err)  # the word with which a walk reports its deadline
+
+
 class LowerLevel(unittest.TestCase):
     def test_each_secret_walks_alone(self):
         with testnet.Network("shared-level-3", mirrors=False, level=3) as w:
