@@ -73,7 +73,7 @@ class LargeInventory(unittest.TestCase):
         self.assertLess(self.inventory.stat().st_size, 1024)
         self.assertLess(sum(file.stat().st_size for file in (self.w.net / f"client/state-{self.ids[0]}").rglob("*")), 32768)
         many_devices.certify(self.w, ["stranger"])
-        self.refused(self.open("stranger"), "device")
+        self.refused(self.open("stranger"), "not enrolled")
 
     def test_02_one_enrolment_changes_one_part_and_opens_at_once(self):
         before = set(parts_of(self.inventory))
