@@ -6,8 +6,8 @@
  * each of these types:
  *
  *   verified ──┬── follows from the one before it ─▶ IN FORCE, and LAST
- *              ├── needs the root role ────────────▶ WAITING ───── a baseline arrives ──▶ judged again
- *              ├── lacks parts ────────────────────▶ INCOMPLETE ── it is offered again ─▶ judged again
+ *              ├── needs the root role ────────────▶ WAITING ───── a baseline arrives ──▶ checked again
+ *              ├── lacks parts ────────────────────▶ INCOMPLETE ── it is offered again ─▶ checked again
  *              └── is older than the one in force, or has expired: refused
  *
  *   in force, older or expired, and signed by the root role too ──▶ BASELINE
@@ -291,7 +291,7 @@ static int check_roster(const struct offer *o, const struct document *held, cons
 }
 
 /* A device's id is not given to another device, since policies name ids. A revoked device stays listed with its key, so
- * that it cannot return under another id. That binds the inventory's new holders too, so it is judged by LAST. */
+ * that it cannot return under another id. That binds the inventory's new holders too, so LAST decides on it. */
 static int check_inventory(const struct shelf *s, const struct document *held, const struct document *last,
                            const struct document *d, struct err *err)
 {
