@@ -22,6 +22,9 @@ endif()
 include(linking/install.cmake)
 
 add_executable(enfilade main.c)
+if(NOT SANITIZE) # The commands only parse and wait, and every boot image carries them. The libraries keep the usual optimisation.
+  target_compile_options(enfilade PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Os>)
+endif()
 add_subdirectory(fields)
 add_subdirectory(cli)
 add_subdirectory(admin)
