@@ -59,9 +59,8 @@ static void on_first_reply(void *arg, const struct message *reply, const struct 
 {
     struct spare_workers *s = arg;
     s->is_open = reply != NULL && s->spare != NULL;
-    if (s->is_open)
-        log_info("the token is overloaded: its spare workers serve signatures and the other owners");
-    else if (s->spare != NULL)
+    s->is_newly_open = s->is_open;
+    if (!s->is_open && s->spare != NULL)
         log_warn("the token is overloaded, and its spare workers do not answer: %s", err->text);
 }
 
@@ -111,5 +110,8 @@ bool spare_workers_tick(struct spare_workers *s, bool is_needed, uint64_t now_ms
         if (ask_figures(s->spare).queue == 0) /* pending requests first finish or time out */
             spare_workers_stop(s, NULL, NULL);
     }
+    if (s->is_newly_open && s->is_open) /* The caller sends visits to the spare workers only from this tick on. */
+        log_info("the token is overloaded: its spare workers serve signatures and the other owners");
+    s->is_newly_open = false;
     return is_in_use(s);
 }

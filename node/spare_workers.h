@@ -27,6 +27,7 @@ struct spare_workers {
     const char *path; /* of tokend's main socket; borrowed */
     unsigned peer_uid;
     bool is_open, is_needed;
+    bool is_newly_open;        /* opened since the last tick */
     uint64_t needed_ms;        /* when they were last needed */
     uint64_t without_batch_ms; /* when the main connection last had no release of several shares */
     uint64_t retry_ms;         /* earliest time of the next connection attempt */
