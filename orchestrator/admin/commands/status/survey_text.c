@@ -7,6 +7,7 @@
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/commands/status/survey_secrets.h"
+#include "proto/level.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -208,7 +209,10 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
 {
     char time[CLOCK_TEXT_LEN + 1];
     clock_text(s->now_ms, time);
-    buf_printf(out, "%s at %s, level %u\n\n", s->remote->network, time, shelf_level(s->remote->shelf));
+    buf_printf(out, "%s at %s", s->remote->network, time);
+    if (shelf_level(s->remote->shelf) < LEVEL_NEWEST) /* The level matters only until an upgrade is complete. */
+        buf_printf(out, ", level %u", shelf_level(s->remote->shelf));
+    buf_str(out, "\n\n");
     put_nodes(s, out);
     buf_str(out, "\nStatus signer: ");
     buf_printable(out, bytes_str(s->signer[0] != '\0' ? s->signer : s->sync_error.code != 0 ? "unknown" : "none"));
