@@ -130,8 +130,7 @@ static int check_withdrawn(const struct judged *j)
     uint64_t least = 0;
     TRY(revoked_least_generation(j->w->status, j->envelope->owner, j->envelope->id, &least, j->err));
     if (j->envelope->generation < least)
-        return err_set(j->err, ERR_REVOKED,
-                       "generation %llu of the envelope is withdrawn; the oldest valid generation is %llu",
+        return err_set(j->err, ERR_REVOKED, "version %llu of the secret is withdrawn; the oldest valid version is %llu",
                        (unsigned long long)j->envelope->generation, (unsigned long long)least);
     return 0;
 }

@@ -31,7 +31,7 @@ static const char *why_closed_to_guests(const struct factor *f, bool is_first)
     if (names_device(f))
         return "has a device factor";
     if (!can_meet(f, true))
-        return "asks for evidence that only an enrolled device has";
+        return "asks for evidence that only an enrolled workload has";
     return is_first && can_meet(f, false) ? "comes first and can be met without evidence" : NULL;
 }
 

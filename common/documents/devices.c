@@ -152,9 +152,9 @@ static int refuse_duplicate(const struct comparison *c, const struct part_row *a
     static const char *const names[DEVICE_COLUMNS] = {"key", "id", "ak", "ek", "chip"};
     struct bytes x = part_row_value(a, DEVICE_ID), y = part_row_value(b, DEVICE_ID);
     if (c->changed.column == DEVICE_ID)
-        return err_set(c->err, ERR_FORMAT, "two devices have the id %.*s; an id cannot be reused", (int)x.len,
+        return err_set(c->err, ERR_FORMAT, "two workloads have the id %.*s; an id cannot be reused", (int)x.len,
                        (const char *)x.p);
-    return err_set(c->err, ERR_FORMAT, "devices %.*s and %.*s have the same %s", (int)x.len, (const char *)x.p,
+    return err_set(c->err, ERR_FORMAT, "workloads %.*s and %.*s have the same %s", (int)x.len, (const char *)x.p,
                    (int)y.len, (const char *)y.p, names[c->changed.column]);
 }
 

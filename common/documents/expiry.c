@@ -80,7 +80,7 @@ static const struct wording wordings[] = {
     {"policy", "policy document", NULL, "", false},
     {"envelope", "envelope document", NULL, "", false},
     {EXPIRY_ENVELOPE_MORE, "", "enfilade renew --keys DIR", "", false},
-    {"device", "certificate of device", "enfilade device renew", "", false},
+    {"device", "certificate of workload", "enfilade device renew", "", false},
     {"device-ca", "device CA", "", "list a new one in the next root document", false},
     {"identity", "identity certificate of node", "", "renew it on that node with `enfilade node rotate identity`",
      false},

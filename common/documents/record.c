@@ -48,7 +48,7 @@ static int read_state(struct reader *r, const struct raw_record *raw, uint64_t n
     TRY(read_optional(r, "undo_removed_below", raw->undo_removed_below, number, &o->undo.removed_below));
     TRY(read_optional(r, "locked_below", raw->locked_below, number, &o->locked_below));
     if (o->locked_below > o->bounds.withdrawn_below && o->locked_below > o->bounds.removed_below)
-        return read_fail(r, ERR_FORMAT, "locked_below", "covers generations that are neither withdrawn nor removed");
+        return read_fail(r, ERR_FORMAT, "locked_below", "covers versions that are neither withdrawn nor removed");
     TRY(read_optional(r, "current", raw->current, number, &o->current));
     TRY(read_optional(r, "as_of", raw->as_of, number, &o->as_of));
     if ((o->current == 0) != (o->as_of == 0) || o->current > o->as_of)

@@ -93,7 +93,7 @@ int revoked_check_device(const struct document *status, struct bytes id, struct 
         if (row == NULL)
             return 0;
     }
-    return err_set(err, ERR_REVOKED, "device %.*s is revoked", (int)id.len, (const char *)id.p);
+    return err_set(err, ERR_REVOKED, "workload %.*s is revoked", (int)id.len, (const char *)id.p);
 }
 
 void revoked_hash_id(enum revoked_kind kind, const uint8_t hash[HASH_LEN], name_text ret)

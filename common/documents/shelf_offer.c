@@ -617,7 +617,7 @@ static int place_envelope(struct offer *o, struct document *d)
     /* Nodes keep a withdrawn envelope, because the root role can lift the withdrawal. */
     const bool is_kept = o->is_replica || is_from_store(o);
     if (!is_kept && is_withdrawn(o->s, d))
-        return err_set(o->err, ERR_STALE, "%s: generation %llu is withdrawn by the status", o->source,
+        return err_set(o->err, ERR_STALE, "%s: version %llu is withdrawn by the status", o->source,
                        (unsigned long long)d->version);
     return add_envelope(o, d);
 }

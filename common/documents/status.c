@@ -151,7 +151,7 @@ static int read_revocation(struct reader *r, const struct raw_revocation *raw, s
         return read_hex(r, "hash", raw->hash, v->hash, HASH_LEN);
     }
     if (raw->hash != NULL)
-        return read_fail(r, ERR_FORMAT, "hash", "a node or device is revoked by its id; remove hash");
+        return read_fail(r, ERR_FORMAT, "hash", "a node or workload is revoked by its id; remove hash");
     return read_name(r, "id", raw->id, v->id);
 }
 

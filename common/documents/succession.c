@@ -90,7 +90,7 @@ static int keeps_device(void *arg, const char *id)
     const struct keeping *k = arg;
     if (revoked_check_device(k->next, bytes_str(id), NULL) != 0)
         return 0;
-    return err_set(k->err, ERR_THRESHOLD, "drops the revocation of device %s: " ONLY_ROOT, id);
+    return err_set(k->err, ERR_THRESHOLD, "drops the revocation of workload %s: " ONLY_ROOT, id);
 }
 
 static int keeps_withdrawal(void *arg, const struct withdrawal *w)
@@ -259,7 +259,7 @@ static int keeps_revoked(void *arg, const struct device *was)
         revoked_check_device(f->status, bytes_str(was->id), NULL) != ERR_REVOKED)
         return 0;
     return err_set(f->err, ERR_THRESHOLD,
-                   "device %s is revoked and must stay in the inventory with its key: it can be removed " ONLY_ROOT,
+                   "workload %s is revoked and must stay in the inventory with its key: it can be removed " ONLY_ROOT,
                    was->id);
 }
 
@@ -277,12 +277,12 @@ static int check_steps(const struct device *was, const struct device *is, struct
     if (is == NULL)
         return err_set(
             err, ERR_THRESHOLD,
-            "device %s is missing; to retire it, revoke it: an id can be removed from the inventory " ONLY_ROOT,
+            "workload %s is missing; to retire it, revoke it: an id can be removed from the inventory " ONLY_ROOT,
             was->id);
     if (!has_hardware(was) && has_hardware(is))
         return err_set(
             err, ERR_THRESHOLD,
-            "device %s had no hardware before; enrol it under a new id: hardware can be added to this id " ONLY_ROOT,
+            "workload %s had no hardware before; enrol it under a new id: hardware can be added to this id " ONLY_ROOT,
             was->id);
     return 0;
 }
@@ -294,7 +294,7 @@ static int follow(void *arg, const struct device *was)
     bool is_there = devices_in_index(f->next, &f->ids, was->id, &is);
     if (is_there && !same_device(was, &is) && !mutant("SAME_DEVICE"))
         return err_set(f->err, ERR_EQUIVOCATION,
-                       "device %s differs from the device with this id in version %llu; an id cannot be reused, so "
+                       "workload %s differs from the one with this id in version %llu; an id cannot be reused, so "
                        "enrol it under a new one",
                        was->id, (unsigned long long)f->last->version);
     if (f->step_rc == 0 && (is_there || f->has_all))

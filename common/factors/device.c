@@ -8,7 +8,7 @@ static int read_device(struct reader *r, const void *raw, void *ret_terms)
     (void)ret_terms;
     if (strcmp(raw, "enrolled") != 0)
         return read_fail(r, ERR_FORMAT, "device",
-                         "must be the word enrolled; device_name and device_ca choose among devices");
+                         "must be the word enrolled; device_name and device_ca choose among workloads");
     return 0;
 }
 

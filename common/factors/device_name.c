@@ -43,7 +43,7 @@ static int read_spiffe_patterns(struct reader *r, const struct raw_names *given,
         if (!spiffe_is_pattern(text))
             return read_fail(r, ERR_FORMAT, key,
                              "must be like spiffe://example.org/web, whose last segment may be *; list the ids of "
-                             "enrolled devices in a factor of their own");
+                             "enrolled workloads in a factor of their own");
         memcpy(f->spiffe_patterns[f->spiffe_count], text, strlen(text) + 1);
     }
     return 0;
@@ -61,7 +61,7 @@ static int read_patterns(struct reader *r, const void *raw, void *ret_terms)
         char key[64];
         (void)snprintf(key, sizeof(key), "device_name.patterns[%zu]", f->count);
         if (!pattern_parse(given->patterns[f->count], &f->patterns[f->count]))
-            return read_fail(r, ERR_FORMAT, key, "must be a device's id with at most one *, like web-1 or \"web-*\"");
+            return read_fail(r, ERR_FORMAT, key, "must be a workload's id with at most one *, like web-1 or \"web-*\"");
     }
     return 0;
 }

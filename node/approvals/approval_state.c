@@ -161,7 +161,7 @@ int request_announce(struct approval_state *b, struct request *r)
     TRY(rc);
     r->is_announced = true;
     approval_short_id(asked, id);
-    log_info("request %s waits for %u of %s: operation %s, device %s", id, r->c.terms->count, r->c.terms->of,
+    log_info("request %s waits for %u of %s: operation %s, workload %s", id, r->c.terms->count, r->c.terms->of,
              asked->operation, asked->device[0] != '\0' ? asked->device : "(not enrolled)");
     return 0;
 }

@@ -54,9 +54,9 @@ static void next_payload(struct payload_upkeep *u)
     char id[2 * ENVELOPE_ID_LEN + 1];
     hex_encode(BYTES_OF(r->secret_id), id);
     if (u->stored == r->id.len)
-        log_info("copied the payload of envelope %s, generation %" PRIu64 ", from another node", id, r->generation);
+        log_info("copied the payload of envelope %s, version %" PRIu64 ", from another node", id, r->generation);
     else if (r->attempt_count == WARN_AT_ATTEMPT)
-        log_warn("the payload of envelope %s, generation %" PRIu64 ", is missing, and cannot be copied yet: %s", id,
+        log_warn("the payload of envelope %s, version %" PRIu64 ", is missing, and cannot be copied yet: %s", id,
                  r->generation, u->err.code != 0 ? u->err.text : "there is no other node");
     u->next_missing++;
     u->next_source = 0;

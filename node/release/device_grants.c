@@ -29,13 +29,13 @@ static int admit(struct store_txn *t, const uint8_t device[HASH_LEN], uint64_t n
         newest = 0;
         int rc = store_get(t, STORE_HOLDERS, BYTES_OF(key), &c.left);
         if (rc != ERR_NOT_FOUND && (rc != 0 || cursor_u64be(&c, &newest) != 0))
-            return err_set(err, ERR_STORAGE, "the table of grants per device cannot be read");
+            return err_set(err, ERR_STORAGE, "the table of grants per workload cannot be read");
         held += newest;
     }
     if (live + held >= GRANT_MAX)
         return err_set(err, ERR_FULL,
-                       "%" PRIu64 " of %u grants are live, and this device has had %" PRIu64
-                       " recently: the rest is reserved for other devices; grants expire within minutes",
+                       "%" PRIu64 " of %u grants are live, and this workload has had %" PRIu64
+                       " recently: the rest is reserved for other workloads; grants expire within minutes",
                        live, GRANT_MAX, held);
     u64be_put(newest + 1, value);
     return take ? store_put(t, STORE_HOLDERS, BYTES_OF(key), BYTES_OF(value), false, err) : 0;

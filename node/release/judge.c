@@ -154,7 +154,7 @@ static int check_guest(struct visit *v)
     int rc = devices_by_key(v->inventory, v->peer.key_hash, &owner, &v->err);
     if (rc == 0)
         return err_set(&v->err, ERR_DEVICE,
-                       "a self-signed certificate for the key of device %s: use the device's own certificate",
+                       "a self-signed certificate for the key of workload %s: use that workload's own certificate",
                        owner.id);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }

@@ -42,7 +42,7 @@ int peer_check_revoked(const struct shelf *shelf, const struct visit_peer *peer,
     if (!is_enrolled && peer->needs_inventory)
         return err_set(err, ERR_DEVICE, PEER_NOT_ENROLLED);
     if (is_enrolled && status_revokes(shelf_last_status(shelf), REVOKED_DEVICE, bytes_str(device.id)))
-        return err_set(err, ERR_REVOKED, "device %s is revoked by the status document", device.id);
+        return err_set(err, ERR_REVOKED, "workload %s is revoked by the status document", device.id);
     return 0;
 }
 

@@ -158,9 +158,9 @@ ADMIN(command_evidence_show, "evidence show", TOPIC_EVIDENCE, HIDDEN,
 ADMIN(command_evidence_verify, "evidence verify", TOPIC_EVIDENCE, HIDDEN, "Verify evidence as a node would")
 WORKLOAD(command_device_evidence, "device evidence", TOPIC_EVIDENCE, HIDDEN, "Write this machine's evidence to files")
 ADMIN(command_device_describe, "device describe", TOPIC_EVIDENCE, HIDDEN,
-    "Print this machine's keys as a row of a table of devices")
+    "Print this machine's keys as a row of a table of workloads")
 ADMIN(command_device_vouch, "device vouch", TOPIC_EVIDENCE, HIDDEN,
-    "Sign devices' keys, for policies that do not trust enrolment alone")
+    "Sign workloads' keys, for policies that do not trust enrolment alone")
 GROUP("build", TOPIC_EVIDENCE, "Admit new builds without a new policy")
 ADMIN(command_build_sign, "build sign", TOPIC_EVIDENCE, HIDDEN, "Sign the measurements of a build, and publish them")
 ADMIN(command_build_check, "build check", TOPIC_EVIDENCE, HIDDEN, "Check that an image is admitted, before it boots")
@@ -196,8 +196,8 @@ ADMIN(command_renew, "renew", TOPIC_FILES, HIDDEN, "Renew the documents that are
 ADMIN(command_seal, "seal", TOPIC_FILES, HIDDEN, "Seal a secret into an envelope file")
 ADMIN(command_node_admit, "node admit", TOPIC_FILES, HIDDEN, "Sign the next roster with a node's entry")
 ADMIN(command_node_remove, "node remove", TOPIC_FILES, HIDDEN, "Revoke a node, and sign the next roster without it")
-GROUP("device", TOPIC_FILES, "Enrol, list and describe devices")
-GROUP("device enroll", TOPIC_FILES, "Enrol devices by exchanging files")
+GROUP("device", TOPIC_FILES, "Enrol, list and describe workloads")
+GROUP("device enroll", TOPIC_FILES, "Enrol workloads by exchanging files")
 ADMIN(command_device_enroll_local, "device enroll local", TOPIC_FILES, HIDDEN, "Enrol this machine in one step")
 ADMIN(command_device_enroll_request, "device enroll request", TOPIC_FILES, HIDDEN,
     "Step 1, on the workload: create its key and a request")
@@ -208,11 +208,11 @@ ADMIN(command_device_enroll_answer, "device enroll answer", TOPIC_FILES, HIDDEN,
 ADMIN(command_device_enroll_accept, "device enroll accept", TOPIC_FILES, HIDDEN,
     "Step 4, by the operator: check the answer and certify the workload")
 ADMIN(command_device_enroll_many, "device enroll many", TOPIC_FILES, HIDDEN,
-    "Add devices whose keys are known to the inventory")
+    "Add workloads whose keys are known to the inventory")
 ADMIN(command_device_renew, "device renew", TOPIC_FILES, HIDDEN, "Renew a workload's certificate")
-ADMIN(command_device_list, "device list", TOPIC_FILES, HIDDEN, "List the enrolled devices")
+ADMIN(command_device_list, "device list", TOPIC_FILES, HIDDEN, "List the enrolled workloads")
 ADMIN(command_device_compact, "device compact", TOPIC_FILES, HIDDEN,
-    "Remove revoked devices whose certificates have expired")
+    "Remove revoked workloads whose certificates have expired")
 GROUP("chain", TOPIC_FILES, "Work with the lists of nodes that a workload visits")
 ADMIN(command_chain_show, "chain show", TOPIC_FILES, HIDDEN, "Print a chain")
 ADMIN(command_chain_check, "chain check", TOPIC_FILES, HIDDEN, "Check a chain against a policy")

@@ -117,7 +117,7 @@ int open_load_sibling(struct enf *e, struct err *err)
 {
     if (e->depot != NULL)
         return 0;
-    e->doing = "reading the documents and the device's files";
+    e->doing = "reading the documents and the workload's files";
     int rc = depot_open_workload(e->config, e->loop, e->shared->notes, &e->depot, err);
     if (rc != 0)
         tell_files(e, err);
@@ -474,7 +474,7 @@ void open_refresh(struct enf *e)
     uint8_t before[HASH_LEN], after[HASH_LEN];
     struct dial_pool *pool = NULL;
     struct err why = {0};
-    e->doing = "reading the documents directory and the device's files";
+    e->doing = "reading the documents directory and the workload's files";
     depot_device_hash(e->depot, before);
     if (depot_refresh(e->depot, &why) != 0)
         tell_files(e, &why);

@@ -231,7 +231,7 @@ def device_id_for_another_tpm(t):
     for ek, ak in ("db", "ad", "de"):
         must(t.offer("n1", inventory(2, ek, ak), ask="inventory") == enrolled, f"a TPM with EK {ek}… and AK {ak}… takes the id over")
     (t.w.net / "nodes/n1/documents/inventory.note").write_bytes(inventory(2, "d", "e"))
-    said = "device web-2 differs from the device with this id in version"
+    said = "workload web-2 differs from the one with this id in version"
     worlds.until(lambda: said in json.dumps(t.w.status()["n1"].get("left_out")), 10, "n1 tells the operator")
     must(said in t.w.log("n1"), "the log does not tell")
     again = t.w.enfilade("device", "enroll", "local", "--id", "web-1", "--out", t.w.tmp / "web-1", "--ca-cert", t.w.net / "ca/device-ca.pem",

@@ -576,7 +576,7 @@ static void statuses_are_strict(void **state)
         {s, "type: inventory\n", "type: inventory\n    name: x\n",
          "t: line 14: documents[2].name: only with type policy"},
         {s, "    name: db-policy\n", "", "t: line 16: documents[3].name: missing"},
-        {s, "id: n9", "hash: " H64("01"), "t: line 22: revocations[0].hash: a node or device is revoked by its id"},
+        {s, "id: n9", "hash: " H64("01"), "t: line 22: revocations[0].hash: a node or workload is revoked by its id"},
         {s, "id: n9", "id: N9", "t: line 22: revocations[0].id: 'N9' is not a name"},
         {s, "kind: chain", "kind: chain\n    id: x", "t: line 26: revocations[2].id: a chain is revoked by its hash"},
         {s, "kind: chain", "kind: policy", "t: line 25: revocations[2].kind: not one of the allowed values"},

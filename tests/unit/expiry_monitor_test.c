@@ -167,8 +167,8 @@ static void certificates_of_devices(void **state)
     char expected[80];
     (void)snprintf(expected, sizeof(expected), "%s %d ", net.inventory->inventory.devices[0].id, EXPIRY_DAYS_14);
     devices_are(expected);
-    assert_int_equal(count(said_from(now_ms, 100), "certificate of device"), 0); /* it was said when it called */
-    assert_int_equal(count(said_from(peer.not_after_ms - DAY_MS, 100), "certificate of device"), 1);
+    assert_int_equal(count(said_from(now_ms, 100), "certificate of workload"), 0); /* it was said when it called */
+    assert_int_equal(count(said_from(peer.not_after_ms - DAY_MS, 100), "certificate of workload"), 1);
     (void)snprintf(expected, sizeof(expected), "%s %d ", net.inventory->inventory.devices[0].id, EXPIRY_DAY_1);
     now_ms = peer.not_after_ms - 1;
     devices_are(expected);

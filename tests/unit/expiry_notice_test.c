@@ -82,7 +82,7 @@ static void a_device_that_ended(void **state)
     expiry_notice_device(&notices, "web-1", T0 - YEAR_MS, T0, T0 - 20 * DAY_MS);
     assert_string_equal(story, "");
     expiry_notice_device(&notices, "web-1", T0 - YEAR_MS, T0, T0 + 1);
-    assert_string_equal(story, "3 device web-1: the certificate of device web-1 has expired at 2027-01-15T08:00:00Z: "
+    assert_string_equal(story, "3 device web-1: the certificate of workload web-1 has expired at 2027-01-15T08:00:00Z: "
                                "renew it with `enfilade device renew`\n");
 }
 

@@ -57,7 +57,8 @@ static void test_words(void **state)
         {{"root", "", 4, DAY}, "enfilade document renew root-4.note --key KEY", NULL},
         {{"device", "web-1", 0, HOUR},
          "enfilade device renew",
-         "the certificate of device web-1 has expired at 1970-01-01T01:00:00Z: renew it with `enfilade device renew`"},
+         "the certificate of workload web-1 has expired at 1970-01-01T01:00:00Z: renew it with `enfilade device "
+         "renew`"},
         {{"identity", "n1", 0, DAY},
          "",
          "the identity certificate of node n1 expires at 1970-01-02T00:00:00Z: renew it on that node with `enfilade "

@@ -313,7 +313,7 @@ static void no_id_is_taken_over_from_another_part(void **state)
     (void)state;
     add_devices_but(COUNT); /* beside the first, whose part stays as it is */
     add_device(d);
-    refused(offer_rows(DOCUMENT_INVENTORY, KEYS_ROOT), ERR_FORMAT, "two devices have the id d1;");
+    refused(offer_rows(DOCUMENT_INVENTORY, KEYS_ROOT), ERR_FORMAT, "two workloads have the id d1;");
     add_devices_but(1); /* in its place */
     add_device(d);
     refused(offer_rows(DOCUMENT_INVENTORY, KEYS_ROOT), ERR_EQUIVOCATION, "d1 differs from the device");
@@ -353,7 +353,7 @@ static void what_parts_revoke_is_sticky(void **state)
 {
     (void)state;
     add_revoked_but(2);
-    refused(offer_rows(DOCUMENT_STATUS, 0), ERR_THRESHOLD, "revocation of device d2:");
+    refused(offer_rows(DOCUMENT_STATUS, 0), ERR_THRESHOLD, "revocation of workload d2:");
     add_revoked_but(3);
     refused(offer_rows(DOCUMENT_STATUS, 0), ERR_THRESHOLD, "withdrawal of envelope 0000000000000003");
     add_revoked_but(3);
@@ -363,7 +363,7 @@ static void what_parts_revoke_is_sticky(void **state)
     add_revoked_but(2);
     for (unsigned i = 0; i < COUNT; i++) /* hidden in a list that is cut anew */
         add_withdrawal(withdrawal(COUNT + i, 2));
-    refused(offer_rows(DOCUMENT_STATUS, 0), ERR_THRESHOLD, "revocation of device d2:");
+    refused(offer_rows(DOCUMENT_STATUS, 0), ERR_THRESHOLD, "revocation of workload d2:");
     add_revoked_but(3);
     add_withdrawal(withdrawal(3, 4));
     assert_int_equal(offer_rows(DOCUMENT_STATUS, 0), 0);

@@ -312,7 +312,7 @@ static void revocations_and_halts_are_sticky(void **state)
         {"  - kind: node\n    id: n9\n", "", "t: drops the revocation of node n9: only with"},
         {"    id: n9\n", "    id: n10\n", "t: drops the revocation of node n9: only with"},
         {"  - kind: device\n    id: web-9\n", "  - kind: node\n    id: web-9\n",
-         "t: drops the revocation of device web-9"},
+         "t: drops the revocation of workload web-9"},
         {"    hash: 7777", "    hash: 7778", "t: drops the revocation of chain 7777"},
         {"  - node: n8\n", "", "t: drops the halt of node n8"},
         {"  - policy: old-policy\n", "  - node: old-policy\n", "t: drops the halt of policy old-policy"},
@@ -594,7 +594,7 @@ static void device_ids_are_never_taken_over(void **state)
     assert_int_equal(offer_changed(two, "    ak: 02", "    ak: 12", key), ERR_EQUIVOCATION);
     assert_int_equal(offer_changed(two, "    chip: 0708", "    chip: 0709", key), ERR_EQUIVOCATION);
     assert_int_equal(offer_changed(two, "    key: 04", "    key: 14", key), ERR_EQUIVOCATION); /* it has nothing else */
-    assert_string_equal(err.text, "t: device web-2 differs from the device with this id in version 1; an id cannot be "
+    assert_string_equal(err.text, "t: workload web-2 differs from the one with this id in version 1; an id cannot be "
                                   "reused, so enrol it under a new one");
     assert_int_equal(offer_changed(two, "    key: 01", "    key: 11", key),
                      0); /* a new certificate for the same hardware */
@@ -613,12 +613,12 @@ static void nor_in_steps(void **state)
     assert_int_equal(offer_changed(two, ak, "", key), ERR_EQUIVOCATION);
     assert_int_equal(offer_changed(two, "    key: 04", "    chip: 0a\n    key: 04", key), ERR_THRESHOLD);
     assert_string_equal(
-        err.text, "t: device web-2 had no hardware before; enrol it under a new id: hardware can be added to this id "
+        err.text, "t: workload web-2 had no hardware before; enrol it under a new id: hardware can be added to this id "
                   "only with the signatures of the root role's threshold");
     assert_int_equal(offer_changed(two, "id: web-2", "id: web-3", key), ERR_THRESHOLD);
-    assert_string_equal(err.text,
-                        "t: device web-2 is missing; to retire it, revoke it: an id can be removed from the inventory "
-                        "only with the signatures of the root role's threshold");
+    assert_string_equal(
+        err.text, "t: workload web-2 is missing; to retire it, revoke it: an id can be removed from the inventory "
+                  "only with the signatures of the root role's threshold");
     assert_int_equal(offer_changed(two, "id: web-2", "id: web-3", key | KEYS_ROOT), 0);
     free(two);
 }
@@ -637,7 +637,7 @@ static void a_revoked_device_stays_in_the_inventory(void **state)
     assert_int_equal(offer_changed(two, "id: web-1", "id: web-3", key), ERR_THRESHOLD);
     assert_int_equal(offer_changed(two, "    key: 01", "    key: 11", key), ERR_THRESHOLD);
     assert_string_equal(
-        err.text, "t: device web-1 is revoked and must stay in the inventory with its key: it can be removed only "
+        err.text, "t: workload web-1 is revoked and must stay in the inventory with its key: it can be removed only "
                   "with the signatures of the root role's threshold");
     assert_int_equal(offer_changed(two, "id: web-1", "id: web-4", key | KEYS_ROOT), 0);
     free(two);

@@ -199,7 +199,7 @@ static int read_case_device(struct reading *g, struct hypothetical *to)
     const char *ca = source_of(g, g->own->ca != NULL)->ca;
     to->has_ca = ca == NULL || ca[0] != '\0';
     if (!to->has_ca && to->device.id[0] != '\0')
-        return read_fail(&g->r, ERR_FORMAT, "ca", "an enrolled device has a CA; for a guest write device: \"\" too");
+        return read_fail(&g->r, ERR_FORMAT, "ca", "an enrolled workload has a CA; for a guest write device: \"\" too");
     return ca != NULL && to->has_ca ? read_hex(&g->r, "ca", ca, to->ca, HASH_LEN) : 0;
 }
 

@@ -144,7 +144,7 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
     if (rc == 0)
         rc = identity_spki(key, &spki);
     if (rc != 0)
-        err_set(err, rc, "cannot generate a device key");
+        err_set(err, rc, "cannot generate the workload's key");
     if (rc == 0)
         rc = identity_key_save(key, out_key, err);
     if (rc == 0) {

@@ -19,7 +19,7 @@ NODES = ("n1", "n2", "n3")
 DEVICES = [f"{kind}-{i}" for kind in ("web", "db", "batch", "ci") for i in range(1, 21)]
 OPERATIONS = ["unlock", "tls-key", "backup-restore"]
 HOSTILE = "<script>document.title='owned'</script><img src=x onerror=\"document.title='owned'\"> & 'so on'"
-DENIALS = [(24, "device {} is revoked by the status document"), (34, "tpm2: PCR 7 is none of the policy's reference values"),
+DENIALS = [(24, "workload {} is revoked by the status document"), (34, "tpm2: PCR 7 is none of the policy's reference values"),
            (37, "outside the window mon-fri 06:00-20:00 Europe/Berlin"), (39, "the quota of 100 a day is used up")]
 START, GRANT, DENY, PRUNE, REFUSED = 1, 2, 4, 9, 52
 DAY_MS = 86400000

@@ -49,7 +49,7 @@ class Keys(Case):
         change = json.loads(w.on("alice", "plan", "--lift-halt", "network", "--sign", "--json").out)
         self.assert_signers(change, root_role=(2, ["alice", "bob", "heidi"]))
         w.on("c1", "document", "status", "--revoke-device", "web-2")
-        self.assertIn("drops the revocation of device web-2", w.on("bob", "change", "sign", change["id"]).out)
+        self.assertIn("drops the revocation of workload web-2", w.on("bob", "change", "sign", change["id"]).out)
         self.assert_opens()
         w.on("c1", "document", "status")  # the next status must not merge the halt back in
         self.assert_opens()

@@ -95,7 +95,7 @@ class Revoked(unittest.TestCase):
             for name, fields in requests:
                 self.assertEqual(self.ask(self.connect(node), name, fields), "revoked", f"{node}: {name}")
             self.assertEqual(self.ask(self.connect(node, "web-1"), "GetDocuments", {"wants": wants[:2]}), 2)
-            self.assertIn("is refused: device lost is revoked", self.world.log(node))
+            self.assertIn("is refused: workload lost is revoked", self.world.log(node))
 
     def test_it_can_read_the_status_but_not_the_inventory(self):
         connection = self.connect("c1")

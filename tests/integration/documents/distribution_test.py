@@ -124,7 +124,7 @@ class SupplyTest(unittest.TestCase):
         self.ending_device()
         self.assertEqual(self.open()[:2], (0, "open sesame"))
         words = (f"the status document, version {self.version}, expires at {soon[1].split()[1]}: renew it with `enfilade document status`",
-                 "the certificate of device web-1 expires at ")
+                 "the certificate of workload web-1 expires at ")
         world.until(lambda: all(one in self.w.log("n3") for one in words), 10, "n3 says both")
         told = self.w.enfilade("network", "status")
         self.assertEqual((told.code, told.out.count(words[0])), (0, 4), told.out)

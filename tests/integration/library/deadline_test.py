@@ -180,7 +180,7 @@ class DeadlineTest(unittest.TestCase):
         short.write_bytes(self.certify_again((self.w.net / "devices/web-1/device.pem").read_bytes(), datetime.timedelta(hours=10)))
         self.configure("ends", "", "../devices/web-1/device.pem", str(short))
         done = self.opens(config="ends")
-        self.assertRegex(done.err, "^enfilade: urgent: the certificate of device web-1 expires at .*`enfilade device renew`\n$")
+        self.assertRegex(done.err, "^enfilade: urgent: the certificate of workload web-1 expires at .*`enfilade device renew`\n$")
 
     def test_6_a_full_disk_prevents_nothing(self):
         state = self.w.dir / "new-state"

@@ -181,7 +181,7 @@ class FromRelease01(Upgrade, mixed_releases.Cases):
         done = world.execute([old, "document", "status", "--config", w.config(), "--key", w.net / "keys/status.pem", "--name", name,
                               "--out", stray], w.env)
         self.assertEqual(done.code, 0, done.err)
-        world.until(lambda: "drops the revocation of device" in w.log("n7"), 20, "n7 refuses the old command's status")
+        world.until(lambda: "drops the revocation of" in w.log("n7"), 20, "n7 refuses the old command's status")
         stray.unlink()
 
     def test_there_and_back_and_on(self):

@@ -120,7 +120,7 @@ class Restart(unittest.TestCase):
         self.r.await_everywhere(theirs, nodes=HSM)
         self.w.localnet("start", "c1")
         self.r.await_caught_up("c1")
-        until(lambda: "drops the revocation of device b" in str(self.w.status()["c1"]), 2, "c1 reports the conflict")
+        until(lambda: "drops the revocation of workload b" in str(self.w.status()["c1"]), 2, "c1 reports the conflict")
         self.r.publish("n1", self.r.envelope(30))
         self.r.await_everywhere(self.r.envelope(30))
 
@@ -160,7 +160,7 @@ class Restart(unittest.TestCase):
         self.r.await_everywhere(newer)
         own = self.r.signed(revoking(base, "e"), "status")
         file.write_text(own)
-        self.assertIn("drops the revocation of device e", self.sign_status_on_c1(code=5).err)
+        self.assertIn("drops the revocation of workload e", self.sign_status_on_c1(code=5).err)
         self.assertEqual(file.read_text(), own)
         file.write_text(newer)
 

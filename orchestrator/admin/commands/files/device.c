@@ -207,7 +207,7 @@ static int make_request(void *arguments, struct operands operands, struct err *e
 
 static const struct command_option request_options[] = {
     ID_ROW,
-    OPTION_TEXT(struct given, key, "key", "FILE", "Where to create the device key, with mode 0600."),
+    OPTION_TEXT(struct given, key, "key", "FILE", "Where to create the workload's key, with mode 0600."),
     OPTION_TEXT(struct given, out, "out", "REQUEST", "Where to write the request."),
     TCTI_ROW,
     TPM_PROOF_ROWS(struct given, tpm),
@@ -383,7 +383,7 @@ const struct command command_device_enroll_accept = {
     .operands_min = 2,
     .operands_max = 2,
     COMMAND_OPTIONS(struct given, accept_options),
-    .description = "The command checks the answer, certifies the device key and writes the next inventory, to sign "
+    .description = "The command checks the answer, certifies the workload's key and writes the next inventory, to sign "
                    "with `enfilade document sign`. All options except --chip are required.",
     .notes = refusal_notes,
     .example = "enfilade device enroll accept request answer --secret expected --ca-cert ca.pem --ca-key ca.key \\\n"

@@ -305,7 +305,7 @@ static const struct command_option options[] = {
     OPTION_LIST(struct given, revoked[REVOKE_NODE], "revoke-node", "NAME", "Revoke a node."),
     OPTION_LIST(struct given, revoked[REVOKE_WORKLOAD], "revoke-device", "ID", "Revoke a workload."),
     OPTION_TEXT(struct given, table, "revoke-devices", "TABLE",
-                "Revoke any number of devices: one id per line, or rows of `enfilade device list`."),
+                "Revoke any number of workloads: one id per line, or rows of `enfilade device list`."),
     OPTION_LIST(struct given, revoked[REVOKE_APPROVER], "revoke-approver", "NAME", "Revoke an approver."),
     OPTION_LIST(struct given, revoked[REVOKE_STANDING], "revoke-standing", "HASH",
                 "Revoke a standing approval. `enfilade approve show` prints the hash."),

@@ -70,7 +70,7 @@ const struct command command_policy_test = {
     .operands_max = OPERANDS_ANY,
     COMMAND_OPTIONS(struct arguments, options),
     .description =
-        "Each case describes a workload's device, address, time, "
+        "Each case describes a workload's name, address, time, "
         "evidence and approvers, and the expected verdict. reference/policy.md in the manual describes the format. The "
         "command "
         "assumes that signatures are valid and quotas are not used up. It also lists the factors that no case fails. "
