@@ -14,7 +14,7 @@ ROWS = {
     "lines `# successor`": "ROSTER_SUCCESSORS_PER_NODE",
     "roots that a program": "SHELF_ROOTS_UNPAGED",
     "roots that change": "SHELF_ROOTS_MAX; SHELF_ROOTS_BYTES_MAX",
-    "devices": "INVENTORY_LISTED_MAX; PARTS_ROWS_MAX",
+    "workloads at": "INVENTORY_LISTED_MAX; PARTS_ROWS_MAX",
     "revocations": "STATUS_LISTED_MAX; PARTS_ROWS_MAX",
     "revoked nodes": "STATUS_LISTED_MAX",
     "rows in one part": "PART_ROWS_MAX",

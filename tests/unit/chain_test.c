@@ -358,7 +358,7 @@ static const struct {
     ROW(chain_revoked, ERR_REVOKED, "the chain is revoked"),
     ROW(member_revoked, ERR_REVOKED, "node n2 is revoked"),
     ROW(alternate_revoked, ERR_REVOKED, "node n5 is revoked"),
-    ROW(generation_withdrawn, ERR_REVOKED, "generation 1"),
+    ROW(generation_withdrawn, ERR_REVOKED, "version 1"),
     ROW(network_halted, ERR_HALTED, "network"),
     ROW(node_halted, ERR_HALTED, "node n1 is halted"),
     ROW(policy_halted, ERR_HALTED, "policy db-policy"),

@@ -316,7 +316,7 @@ static void no_id_is_taken_over_from_another_part(void **state)
     refused(offer_rows(DOCUMENT_INVENTORY, KEYS_ROOT), ERR_FORMAT, "two workloads have the id d1;");
     add_devices_but(1); /* in its place */
     add_device(d);
-    refused(offer_rows(DOCUMENT_INVENTORY, KEYS_ROOT), ERR_EQUIVOCATION, "d1 differs from the device");
+    refused(offer_rows(DOCUMENT_INVENTORY, KEYS_ROOT), ERR_EQUIVOCATION, "d1 differs from the one");
     d = device(COUNT + 1); /* from the text */
     memcpy(d.id, "web-2", sizeof("web-2"));
     add_devices_but(COUNT);
@@ -389,7 +389,7 @@ static void a_node_that_lacks_a_part_refuses_everybody(void **state)
     struct parts *index_alone = NULL;
     assert_int_equal(parts_new(PART_REVOKED, next->hash, &index_alone), 0);
     assert_int_equal(offer_parts(DOCUMENT_STATUS, index_alone, 0), ERR_DOCUMENTS);
-    refused(offer_parts(DOCUMENT_STATUS, next, 0), ERR_THRESHOLD, "device d1:");
+    refused(offer_parts(DOCUMENT_STATUS, next, 0), ERR_THRESHOLD, "workload d1:");
     assert_int_equal(shelf_fresh(shelf, NETWORK_NOW_MS, &err), 0);
 }
 
