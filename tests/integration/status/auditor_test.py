@@ -53,7 +53,7 @@ class Auditor(unittest.TestCase):
         self.assertEqual({row["result"] for row in self.audit("verify")}, {"ok"})
         self.w.localnet("stop", "n4")
         self.addCleanup(self.w.localnet, "start", "n4")
-        self.assertIn("n4", self.auditor.run("audit", "verify", code=4).out)
+        self.assertRegex(self.auditor.run("audit", "verify", code=4).out, r"(?m)^n4: NOT READ: (?!n4: )")
         self.auditor.run("audit", "verify", "--without", "n4")
 
 

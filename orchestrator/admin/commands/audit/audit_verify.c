@@ -39,6 +39,20 @@ static int check_same(struct bytes note, const struct checkpoint *verified, stru
     return 0;
 }
 
+/* Errors from a node's connection begin with the node's name, which the line has already. */
+static void print_failure(FILE *out, const char *node, const struct err *err)
+{
+    const size_t len = strlen(node);
+    const char *result = "BROKEN", *text = err->text;
+    if (err->code == ERR_QUORUM)
+        result = "NOT CONFIRMED";
+    else if (err->code == ERR_UNAVAILABLE)
+        result = "NOT READ";
+    while (strncmp(text, node, len) == 0 && strncmp(text + len, ": ", 2) == 0)
+        text += len + 2;
+    (void)fprintf(out, "%s: %s: %s\n", node, result, text);
+}
+
 static void tell_verdict(struct verifying *v, const char *node, const struct tiles_report *r, const struct err *err)
 {
     char stored[2 * HASH_LEN + 1], recomputed[2 * HASH_LEN + 1];
@@ -73,7 +87,7 @@ static void tell_verdict(struct verifying *v, const char *node, const struct til
                                       : "tree node",
                       d->is_root ? r->checkpoint.size : d->index, stored, recomputed);
     } else {
-        (void)fprintf(v->out, "%s: %s: %s\n", node, err->code == ERR_QUORUM ? "NOT CONFIRMED" : "BROKEN", err->text);
+        print_failure(v->out, node, err);
     }
 }
 
@@ -315,6 +329,6 @@ const struct command command_audit_verify = {
     .notes = audit_notes,
     .example = "enfilade audit verify\n"
                "enfilade audit verify export/n1 --policy n1.policy",
-    .exit_codes = "0 verified, 2 usage, 4 a log is missing, 5 a log was altered.",
+    .exit_codes = "0 verified, 2 usage, 4 a log is missing or a node does not answer, 5 a log was altered.",
     .run = run,
 };
