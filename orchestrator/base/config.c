@@ -449,6 +449,11 @@ int config_load(const char *path, struct client_config **ret, struct err *err)
     buf_init(&text, CONFIG_FILE_MAX);
     struct client_config *c = calloc(1, sizeof(*c));
     int rc = c != NULL ? file_read(path, CONFIG_FILE_MAX, &text, err) : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == ERR_NOT_FOUND)
+        (void)err_set(err, rc,
+                      "%s: no such file; check the path. `enfilade enroll`, `connect` and `dev start` write a "
+                      "client.yaml, and commands find it through --config or $ENFILADE_CONFIG",
+                      path);
     if (rc == 0)
         rc = yaml_load(buf_view(&text), path, &schema, &raw, err);
     if (rc == 0) {

@@ -63,7 +63,8 @@ class Emergency(Case):
     def test_5_success_means_that_every_node_has_it(self):
         w = self.w
         w.kill("n4")
-        self.assertRegex(w.on("c1", "revoke", "web-1", code=4).err, r"missing at: n4.*`enfilade revoke NODE`")
+        self.assertRegex(w.on("c1", "revoke", "web-1", code=4).err, r"missing at: n4.*already enforce it.*`enfilade revoke NODE`")
+        self.assertIn("revoked", w.on("web-1", "secret", "get", "shop/db", code=3).err)
         self.assertIn("--lift-revocation n4", w.on("c1", "revoke", "n4").out)
         result = json.loads(w.on("c1", "revoke", "web-1", "n4", "--json").out)
         self.assertEqual([(each["kind"], each["name"]) for each in result["revoked"]], [("workload", "web-1"), ("node", "n4")])

@@ -75,7 +75,7 @@ class Connect(unittest.TestCase):
         self.assertTrue((elsewhere / "enfilade/client.yaml").is_file())
         self.assertEqual(self.newcomer("xdg", "invite", XDG_CONFIG_HOME=str(elsewhere))[1].out.strip(), self.net.invitation)
         self.assertIn("/nowhere.yaml", self.newcomer("xdg", "invite", code=2, XDG_CONFIG_HOME=str(elsewhere), ENFILADE_CONFIG="/nowhere.yaml")[1].err)
-        self.assertIn("/etc/enfilade/client.yaml", self.net.person("status").run("open", "unlock", code=2).err)
+        self.assertRegex(self.net.person("status").run("open", "unlock", code=2).err, "/etc/enfilade/client.yaml: .*ENFILADE_CONFIG")
 
     def test_f_a_node_host_reads_without_a_key(self):
         person = self.net.person("operator")

@@ -75,8 +75,8 @@ static int publish(struct job *j, struct err *err)
     if (j->result.status == NULL)
         return err_set(err, rc, "%s", why.text);
     return err_set(err, rc,
-                   "%.600s. Run this command again until it succeeds. If a node will not come back, revoke it with "
-                   "`enfilade revoke NODE`",
+                   "%.600s. The nodes that have this status already enforce it. Run this command again until it "
+                   "succeeds. If a node will not come back, revoke it with `enfilade revoke NODE`",
                    why.text);
 }
 

@@ -85,7 +85,10 @@ static int choose_policy(const struct remote *r, const char *name, struct put_pl
         TRY(find_only_policy(r, plan, &name, err));
     struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(name));
     if (policy == NULL)
-        return err_set(err, ERR_USAGE, "there is no active policy '%s'; choose one with --policy", name);
+        return err_set(err, ERR_USAGE,
+                       "there is no active policy '%s'; choose one with --policy. `enfilade change list` shows whether "
+                       "a new one still waits for signatures",
+                       name);
     enum consent consent = consent_of(policy, &plan->secret);
     if (consent == CONSENT_NOT_OWNER)
         return err_set(err, ERR_POLICY, "policy %s does not list your key as an owner", name);

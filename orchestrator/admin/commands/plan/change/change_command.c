@@ -107,7 +107,10 @@ static int choose_only(struct change_session *s, const struct ed25519_signer *ke
     }
     const char *what = key != NULL ? "waiting for your key" : "pending";
     if (count == 0)
-        return err_set(err, ERR_NOT_FOUND, "no change is %s; see `enfilade change list`", what);
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "no change is %s; see `enfilade change list`. For a request to destroy or restore versions, give its id",
+            what);
     if (count > 1)
         return err_set(err, ERR_USAGE, "%zu changes are %s; name one from `enfilade change list`", count, what);
     s->chosen = found;
