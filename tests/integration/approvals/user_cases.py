@@ -331,7 +331,7 @@ def a_device_that_stands_in_a_part(fx):
     for who in ("alice", "bob"):
         fx.approve(who, "yes", workload.id)
     workload.opens()
-    fx.standing("single", 1, "for that one", "--device", device)
+    fx.standing("single", 1, "for that one", "--workload", device)
 
 
 @case()

@@ -171,7 +171,7 @@ class Suggest(unittest.TestCase):
     def test_guests_need_evidence_that_needs_no_enrolment(self):
         words = ["policy", "new", "--defaults", "--network", "net", "--name", "p", "--operations", "open", "--owners", OWNER, "--guests"]
         enrolled = file(f"evidence: {{format: tpm2, pcrs: [{{index: 4, values: [{M[:64]}]}}]}}\n")
-        for more, says in (([], "needs --evidence"), (["--evidence", file(SNP), "--devices", "web-*"], "--devices"),
+        for more, says in (([], "needs --evidence"), (["--evidence", file(SNP), "--devices", "web-*"], "--workloads"),
                            (["--evidence", enrolled], "only an enrolled workload"),
                            (["--evidence", file(SNP), "--vouchers", "owners"], "only an enrolled workload")):
             done = run(*words, *more)

@@ -120,13 +120,13 @@ static int read_devices(const struct cli_list *devices, const struct shelf *shel
 {
     const struct document *inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     if (devices->count > STANDING_DEVICES_MAX)
-        return err_set(err, ERR_USAGE, "--device: at most %u", STANDING_DEVICES_MAX);
+        return err_set(err, ERR_USAGE, "--workload: at most %u", STANDING_DEVICES_MAX);
     for (; a->device_count < devices->count; a->device_count++) {
         const char *id = devices->at[a->device_count];
         struct device device;
         int rc = devices_by_id(inventory, bytes_str(id), &device, err);
         if (rc != 0)
-            return rc == ERR_NOT_FOUND ? err_set(err, rc, "--device: the inventory has no '%.70s'", id) : rc;
+            return rc == ERR_NOT_FOUND ? err_set(err, rc, "--workload: the inventory has no '%.70s'", id) : rc;
         memcpy(a->devices[a->device_count], device.id, sizeof(name_text));
     }
     return 0;

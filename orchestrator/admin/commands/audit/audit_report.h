@@ -10,7 +10,8 @@
     OPTION_TEXT(struct audit_given, since, "since", "TIME",                                                            \
                 "Only walks from this time on: 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago."),          \
         OPTION_TEXT(struct audit_given, until, "until", "TIME", "Only walks up to this time."),                        \
-        OPTION_TEXT(struct audit_given, device, "device", "PATTERN", "Only walks of these workloads."),                \
+        OPTION_TEXT(struct audit_given, device, "workload", "PATTERN", "Only walks of these workloads."),              \
+        OPTION_TEXT(struct audit_given, device, "device", "PATTERN", "Another name for --workload."),                  \
         OPTION_TEXT(struct audit_given, operation, "operation", "PATTERN", "Only walks for these operations."),        \
         OPTION_TEXT(struct audit_given, node, "node", "PATTERN", "Only walks that visited these nodes."),              \
         OPTION_TEXT(struct audit_given, count, "count", "N", "List the newest N walks. Default: 20000."),              \

@@ -58,8 +58,8 @@ static const struct command_option options[] = {
            "owner's prefix."),
     ANSWER(NEEDS, "needs", "LIST",
            "How many nodes must agree in each stage. Default: what fits the roster, or else 1,2"),
-    ANSWER(DEVICES, "devices", "LIST",
-           "Workload ids, or patterns like web-*. With none, every enrolled workload is allowed."),
+    ANSWER(DEVICES, "workloads", "LIST",
+           "Names of workloads, or patterns like web-*. With none, every enrolled workload is allowed."),
     ANSWER(EVIDENCE, "evidence", "FILE", "The output of `policy reference`."),
     ANSWER(NETWORKS, "networks", "LIST", "The allowed source networks, like 10.1.0.0/16."),
     ANSWER(HOURS, "hours", "WINDOW", "The allowed hours, like 08:00-18:00."),
@@ -85,6 +85,7 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct arguments, out, "out", "FILE",
                 "Write the policy to FILE, which must not exist. Default: stdout."),
     OPTION_CONFIG(struct arguments, config),
+    OPTION_TEXT(struct arguments, given[DEVICES], "devices", "LIST", "Another name for --workloads."),
 };
 
 static const struct question {
@@ -389,7 +390,8 @@ static int deliver(const struct answers *a, const char *path, struct err *err)
     if (has_fitted_stages(a))
         policy_shape_warn(&a->network.shape, a->at[NAME]);
     if (a->network.has_several_owners && !has(a, DEVICES) && !has(a, VOUCHERS) && !has(a, EVIDENCE))
-        fprintf(stderr, "enfilade: warning: policy %s admits the workloads of all owners; name yours with --devices\n",
+        fprintf(stderr,
+                "enfilade: warning: policy %s admits the workloads of all owners; name yours with --workloads\n",
                 a->at[NAME]);
     write_policy(a, !a->is_for_plan, &text);
     if (path == NULL)
@@ -410,7 +412,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     if (a->admits_guests) {
         if (given[EVIDENCE] == NULL || strcmp(given[EVIDENCE], "none") == 0 || given[DEVICES] != NULL)
-            return err_set(err, ERR_USAGE, "--guests needs --evidence FILE, and cannot be combined with --devices");
+            return err_set(err, ERR_USAGE, "--guests needs --evidence FILE, and cannot be combined with --workloads");
         given[DEVICES] = "none";
     }
     if (a->out != NULL && stat(a->out, &st) == 0 && S_ISREG(st.st_mode))
@@ -438,6 +440,6 @@ const struct command command_policy_new = {
                    "secret alone and any one node may fail. "
                    "The command warns if the roster is too small for that. The policy is then a file for `enfilade "
                    "plan`. With --network, it also has the version and dates that `enfilade document sign` needs.",
-    .example = "enfilade policy new --defaults --name shop --devices 'web-*' --out shop.yaml",
+    .example = "enfilade policy new --defaults --name shop --workloads 'web-*' --out shop.yaml",
     .run = run,
 };
