@@ -19,7 +19,7 @@ ALL = sorted([*SIGNERS, "device"])
 
 def kinds(text):
     """What is said to end, a kind for each line."""
-    return sorted(a or b for a, b in re.findall(r"(?:the (\w+) document|the certificate of (device) web-1)[^\n]* expires at ", text))
+    return sorted(kind or "device" for kind in re.findall(r"(?:the (\w+) document|the certificate of workload web-1)[^\n]* expires at ", text))
 
 
 class EndingsTest(unittest.TestCase):
