@@ -4,6 +4,7 @@ if(NOT SANITIZE) # leave out the functions that a program never calls
   add_link_options(LINKER:--gc-sections)
 endif()
 add_subdirectory(attest)
+add_subdirectory(fields)
 
 add_library(enf_orchestrator STATIC base/config.c base/loop.c base/notices.c)
 foreach(room documents seal walk)
@@ -13,7 +14,7 @@ target_link_libraries(enf_orchestrator PUBLIC enf_attest enf_admission enf_dial 
                       enf_base PkgConfig::UV PkgConfig::OPENSSL)
 
 add_library(enf_api OBJECT api.c)
-target_link_libraries(enf_api PUBLIC enf_orchestrator)
+target_link_libraries(enf_api PUBLIC enf_fields enf_orchestrator)
 include(api/CMakeLists.txt)
 include(linking/targets.cmake)
 if(SUBPROJECT)
@@ -22,7 +23,6 @@ endif()
 include(linking/install.cmake)
 
 add_executable(enfilade main.c)
-add_subdirectory(fields)
 add_subdirectory(cli)
 add_subdirectory(admin)
 add_subdirectory(evidence)

@@ -3,6 +3,7 @@
 #include "orchestrator/api/engine.h"
 #include "orchestrator/api/process.h"
 #include "orchestrator/api/simple_call.h"
+#include "orchestrator/fields/fields.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -161,6 +162,37 @@ int64_t enf_secret_expires_s(const struct enf_secret *s)
     return s != NULL ? s->expires_s : 0;
 }
 
+_Static_assert(ENF_FIELD_MAX == FIELD_KEY_MAX, "enfilade.h must have the limit of fields");
+
+static int copy_field(const struct enf_secret *s, const char *path, struct secret **ret_value, struct err *err)
+{
+    if (path[0] == '\0' || strlen(path) > FIELD_KEY_MAX)
+        return err_set(err, ERR_USAGE, "the name of a field, of up to %d characters, must follow '#'", FIELD_KEY_MAX);
+
+    struct field field;
+    TRY(fields_look_up(BYTES(enf_secret_data(s), s->used), path, &field, err));
+    return field_copy(&field, ret_value, err);
+}
+
+int enf_secret_field(const struct enf_secret *s, const char *field, struct enf_secret **ret)
+{
+    early = (struct err){0};
+    if (s == NULL || field == NULL || ret == NULL)
+        return err_set(&early, ERR_USAGE, "enf_secret_field: an argument is NULL");
+
+    struct secret *value = NULL;
+    TRY(copy_field(s, field, &value, &early));
+
+    struct enf_secret *copy = malloc(sizeof(*copy));
+    if (copy == NULL) {
+        secret_free(value);
+        return err_set(&early, ERR_NOMEM, "out of memory");
+    }
+    *copy = (struct enf_secret){value, secret_len(value), s->generation, s->expires_s};
+    *ret = copy;
+    return 0;
+}
+
 void enf_secret_free(struct enf_secret *s)
 {
     outcome_free_secret(s);
@@ -181,14 +213,32 @@ int enf_request_unseal(struct enf *e, const char *name, struct enf_request **ret
     return make_request(e, REQUEST_UNSEAL, name, ret);
 }
 
-int enf_request_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_request **ret)
+static int make_request_for_many(struct enf *e, enum request_kind kind, const char *const *names, size_t count,
+                                 struct enf_request **ret)
 {
     early = (struct err){0};
     if (e == NULL || names == NULL || ret == NULL)
         return err_set(&early, ERR_USAGE, "cannot create a request: an argument is NULL");
     if (!is_ours(e))
         return err_set(&early, ERR_USAGE, FORKED);
-    return call_new_many(e, REQUEST_UNSEAL, names, count, ret, &early);
+    return call_new_many(e, kind, names, count, ret, &early);
+}
+
+int enf_request_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_request **ret)
+{
+    return make_request_for_many(e, REQUEST_UNSEAL, names, count, ret);
+}
+
+int enf_request_watch_many(struct enf *e, const char *const *names, const uint64_t *versions, size_t count,
+                           struct enf_request **ret)
+{
+    if (versions == NULL)
+        return err_set(&early, ERR_USAGE, "cannot create a request: an argument is NULL");
+    TRY(make_request_for_many(e, REQUEST_WATCH, names, count, ret));
+
+    for (size_t i = 0; i < count; i++)
+        (*ret)->items[i].generation = versions[i];
+    return 0;
 }
 
 int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret)

@@ -111,7 +111,7 @@ struct enf_secret;
 ENF_API int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret);
 /* Opens 1 to ENF_NAMES_MAX secrets in as few walks as possible, as enf_request_unseal_many does. Blocks. It stores
  * either all `count` secrets in ret_secrets, in the order of the names, or none. enf_error then names the secret that
- * could not be opened. Since 0.4. */
+ * could not be opened, or all that do not exist: it looks the names up first, as with enf_set_all_needed. Since 0.4. */
 #define ENF_NAMES_MAX 1024
 ENF_API int enf_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_secret **ret_secrets);
 ENF_API const void *enf_secret_data(const struct enf_secret *s);
@@ -119,6 +119,11 @@ ENF_API size_t enf_secret_len(const struct enf_secret *s);
 ENF_API uint64_t enf_secret_generation(const struct enf_secret *s); /* increases with each sealing. Since 0.2 */
 /* When its envelope expires, in Unix time. Since 0.2. */
 ENF_API int64_t enf_secret_expires_s(const struct enf_secret *s);
+/* Copies one field of a secret that is JSON or a dotenv file into a new secret, as `enfilade secret get NAME#FIELD`
+ * does. `field` is a key, or for JSON a pointer such as "/db/hosts/0". ENF_ERR_CONFIG: the secret has no such field.
+ * enf_error(NULL) says why it failed. Since 0.5. */
+#define ENF_FIELD_MAX 255 /* the length of `field` */
+ENF_API int enf_secret_field(const struct enf_secret *s, const char *field, struct enf_secret **ret);
 ENF_API void enf_secret_free(struct enf_secret *s); /* wipes it; NULL is fine */
 
 /* ---- Observers
@@ -206,6 +211,13 @@ ENF_API int enf_request_unseal_many(struct enf *e, const char *const *names, siz
  * checks the files every second and asks the configuration servers every minute. It walks no chain and does not
  * delay other requests. It has no deadline unless you set one. */
 ENF_API int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret);
+/* Waits until one of 1 to ENF_NAMES_MAX secrets has another version than the caller holds. It does not depend on what
+ * the handle's other requests have seen. versions[i] is from enf_secret_generation, or 0 if the caller has none.
+ * enf_result_at has each secret's current `generation`, and `changed` is ENF_CHANGED_SECRET if that differs. A rollback
+ * is a change. A removal, a new policy and a new certificate are not. Otherwise it works as enf_request_watch does.
+ * Since 0.5. */
+ENF_API int enf_request_watch_many(struct enf *e, const char *const *names, const uint64_t *versions, size_t count,
+                                   struct enf_request **ret);
 /* Asks the configuration servers and some nodes which version of the secret is current. The result has `generation`
  * and `expires_s`. It walks no chain, so it needs no evidence, quota or approval. ENF_ERR_NOT_FOUND: there is no such
  * secret, or it was removed. Since 0.4. */
@@ -255,6 +267,10 @@ ENF_API int enf_set_reason(struct enf_request *r, const char *text);
 ENF_API int enf_set_approval_wait(struct enf_request *r, uint64_t ms);
 /* Makes a watch keep connections to the chain's members open, so that the next walk needs no TLS handshakes. */
 ENF_API int enf_set_warm(struct enf_request *r);
+/* For enf_request_unseal_many, if the caller has no use for only some of the secrets. The request then looks up all
+ * names before its first visit. If any do not exist, it ends with ENF_ERR_NOT_FOUND and a text that names them all, and
+ * has used no quota and asked no approver. Since 0.5. */
+ENF_API int enf_set_all_needed(struct enf_request *r);
 ENF_API int enf_set_observer(struct enf_request *r, enf_observer observer, void *arg); /* replaces the handle's */
 
 /* Starts the request and blocks until it ends. This is a pthread cancellation point. */
@@ -300,13 +316,14 @@ struct enf_result {
     uint64_t len;             /* of the secret, when code is 0 */
     unsigned changed;         /* ENF_CHANGED_* bits, relative to the handle's last success for this secret */
     const char *name;         /* of the secret; "" if the result is about several. Since 0.4 */
+    int is_missing;           /* not 0: ENF_ERR_NOT_FOUND is about the secret, and not about a file. Since 0.5 */
 };
 ENF_API const struct enf_result *enf_result_of(const struct enf_request *r);
 /* The caller frees the secret. Returns NULL if the request has not succeeded, if it wrote to a descriptor, or if the
  * secret was already taken. */
 ENF_API struct enf_secret *enf_take_secret(struct enf_request *r);
-/* For enf_request_unseal_many: the same for the secret at this index of the names. They return NULL while the request
- * is pending, after the last name, and for other requests. Since 0.4. */
+/* For a request with several names: the same for the secret at this index of the names. They return NULL while the
+ * request is pending, after the last name, and for other requests. Since 0.4. */
 ENF_API const struct enf_result *enf_result_at(const struct enf_request *r, size_t index);
 ENF_API struct enf_secret *enf_take_secret_at(struct enf_request *r, size_t index);
 /* The visits and notices of this request so far, whether or not an observer is set. The index counts from 0, and the
@@ -317,7 +334,7 @@ ENF_API const struct enf_notice *enf_notice_at(const struct enf_request *r, size
 /* ---- Errors */
 
 /* Why the last enf_unseal or enf_unseal_many on e failed. If threads share e, this is the calling thread's last
- * call. With NULL, why this thread's last enf_open, enf_setup or enf_request_* failed. */
+ * call. With NULL, why this thread's last enf_open, enf_setup, enf_secret_field or enf_request_* failed. */
 ENF_API const char *enf_error(const struct enf *e);
 ENF_API const char *enf_error_name(int code); /* "quota" for ENF_ERR_QUOTA */
 ENF_API int enf_exit_code(int code);          /* the programs' exit code, as grouped below */

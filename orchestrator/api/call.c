@@ -54,8 +54,9 @@ static void end_if_due(struct enf_request *r)
 static struct enf_result result_of(struct outcome *o, const char *name)
 {
     const char *explanation = o->explanation.len > 0 ? buf_cstr(&o->explanation) : NULL;
+    const char *missing_text = o->missing_text.len > 0 ? buf_cstr(&o->missing_text) : NULL;
     return (struct enf_result){.code = o->err.code,
-                               .text = o->err.text,
+                               .text = missing_text != NULL ? missing_text : o->err.text,
                                .retry = o->pause_ms > 0,
                                .retry_after_ms = o->pause_ms,
                                .stage = o->failure.stage,
@@ -66,7 +67,8 @@ static struct enf_result result_of(struct outcome *o, const char *name)
                                .expires_s = o->expires_s,
                                .len = o->len,
                                .changed = o->changed,
-                               .name = name};
+                               .name = name,
+                               .is_missing = o->is_missing};
 }
 
 /* A request that was cancelled or came too late has no parts, and its error is that of every item. */
@@ -102,7 +104,8 @@ int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf
         .code = ENF_PENDING, .text = "", .stage = "", .node = "", .denial_id = "", .explanation = "", .name = r->name};
     words_copy(r->name, sizeof(r->name), name);
     queue_lock(r->queue);
-    (void)!open_order_init(e, name, &r->order, &r->outcome.err); /* reported like a setter's failure */
+    int rc = open_order_init(e, name, &r->order, &r->outcome.err); /* reported like a setter's failure */
+    r->outcome.is_missing = rc != 0;
     queue_add(r->queue, r);
     queue_unlock(r->queue);
     *ret = r;
@@ -114,8 +117,10 @@ static void resolve_item(struct enf *e, struct enf_request *r, struct request_it
 {
     struct err why = {0};
     words_copy(item->name, sizeof(item->name), name);
-    if (config_resolve(e->config, name, &item->wanted, &why) != 0 && r->outcome.name == NULL) {
+    item->is_resolved = config_resolve(e->config, name, &item->wanted, &why) == 0;
+    if (!item->is_resolved && r->outcome.name == NULL) {
         r->outcome.err = why;
+        r->outcome.is_missing = true;
         r->outcome.name = item->name;
     }
     item->needs = item->wanted.needs;
@@ -188,9 +193,9 @@ size_t call_group_at(const struct enf_request *r, size_t index)
     return index < r->outcome.part_count ? r->outcome.parts[index].group : 0;
 }
 
-void call_set_generation(struct enf_request *r, size_t index, uint64_t generation)
+void call_set_label(struct enf_request *r, size_t index, const char *label)
 {
-    r->items[index].generation = generation;
+    r->items[index].label = label;
 }
 
 static void enqueue(struct enf_request *r)

@@ -6,8 +6,7 @@
 
 MUST_CHECK int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf_request **ret,
                         struct err *err);
-/* The same for 1 to ENF_NAMES_MAX names. A watch then needs call_set_generation for each, and its results have the
- * current generations. ERR_USAGE. */
+/* The same for 1 to ENF_NAMES_MAX names. ERR_USAGE. */
 MUST_CHECK int call_new_many(struct enf *e, enum request_kind kind, const char *const *names, size_t count,
                              struct enf_request **ret, struct err *err);
 void call_free(struct enf_request *r);
@@ -24,7 +23,9 @@ void call_try_all(struct enf_request *r);
  * in parallel. call_group_at is the same number for secrets that belong into one request, and 0 without a split. */
 void call_allow_split(struct enf_request *r);
 size_t call_group_at(const struct enf_request *r, size_t index);
-void call_set_generation(struct enf_request *r, size_t index, uint64_t generation);
+/* For a name that may be a value which was written in the wrong place. Until a secret with that name has been found,
+ * the request's error and notices have the label in its place. The label must outlive the handle. */
+void call_set_label(struct enf_request *r, size_t index, const char *label);
 int call_start(struct enf_request *r);
 int call_step(struct enf_request *r);
 int call_perform(struct enf_request *r);

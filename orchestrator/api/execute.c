@@ -1,6 +1,7 @@
 /* execute: turns a request into a call of walk/open.h, and stores the result as an outcome. */
 #include "orchestrator/api/execute.h"
 #include "common/dial/keepalive.h"
+#include "orchestrator/api/missing_secrets.h"
 #include "orchestrator/api/output.h"
 #include "orchestrator/api/queue.h"
 #include "orchestrator/base/retry.h"
@@ -16,6 +17,7 @@
 struct execution { /* for one secret */
     struct enf_request *r;
     const char *name;
+    const char *label; /* of its item, or NULL */
     struct engine *engine;
     struct enf *e;
     struct outcome *outcome;
@@ -180,25 +182,37 @@ static uint64_t watch(const struct execution *t, const struct open_order *order)
     return REQUEST_NEVER;
 }
 
+/* A removal is no change, because there is nothing to open. Neither is a version that was replaced by the caller's,
+ * which this handle may not have received yet. A rollback has a number of its own, so it is a change. */
+static void compare_version(const struct execution *t, const struct request_item *item, struct outcome *ret)
+{
+    const struct document *envelope = held_envelope(t, &item->wanted);
+    const struct secret_hashes now = current_hashes(t, envelope);
+    const bool is_outdated = now.generation < item->generation && now.current_since < item->generation;
+
+    ret->generation = item->generation;
+    if (envelope != NULL && !is_outdated)
+        describe(ret, envelope);
+    ret->changed = ret->generation != item->generation ? ENF_CHANGED_SECRET : 0;
+}
+
 /* Secrets that change together should be reported together. Some may have been fetched just before the change, so the
  * first change that it sees starts one more round. */
 static uint64_t watch_items(const struct execution *t, const struct open_order *order)
 {
     struct enf_request *r = t->r;
-    bool has_changed = false;
     open_refresh(t->e);
     if (request_now_ms() >= r->fetch_ms && !fetch_documents(t, order))
         return request_now_ms();
     for (size_t i = 0; i < r->item_count; i++) {
         struct outcome *part = &t->outcome->parts[i];
         depot_catch_up(t->e->depot, &r->items[i].wanted);
-        part->generation = r->items[i].generation; /* a removal is no change */
-        describe(part, held_envelope(t, &r->items[i].wanted));
-        has_changed = has_changed || part->generation != r->items[i].generation;
+        compare_version(t, &r->items[i], part);
+        t->outcome->changed |= part->changed;
     }
-    if (!has_changed)
+    if (t->outcome->changed == 0)
         return request_now_ms() + EXECUTE_STAT_PERIOD_MS;
-    if (r->has_seen_change)
+    if (r->has_seen_change || r->item_count == 1)
         return REQUEST_NEVER;
     r->has_seen_change = true;
     r->fetch_ms = 0;
@@ -306,6 +320,7 @@ static void describe_failure(struct execution *t, int code)
     else if (failure != NULL)
         o->failure = *failure;
     o->err.code = code;
+    o->is_missing = code == ERR_NOT_FOUND && t->e->is_secret_absent;
     o->len = 0;
     outcome_free_secret(o->secret);
     o->secret = NULL;
@@ -359,20 +374,31 @@ struct missing { /* the items that no earlier attempt has opened */
 };
 
 /* The request's outcome is that of its first failure. */
+static void report_failure(struct outcome *whole, const struct execution *t)
+{
+    const struct outcome *part = t->outcome;
+    if (whole->name != NULL)
+        return;
+
+    if (t->label != NULL && part->generation == 0)
+        err_set(&whole->err, part->err.code, "%s: %s", t->label, part->err.text);
+    else
+        err_set(&whole->err, part->err.code, "secret '%s': %s", t->name, part->err.text);
+    whole->name = t->name;
+    whole->failure = part->failure;
+    whole->pause_ms = part->pause_ms;
+    whole->is_missing = part->is_missing;
+}
+
 static int on_item_done(void *arg, size_t index, const struct err *err, const struct document *envelope)
 {
     const struct missing *m = arg;
     struct execution *t = &m->executions[index];
-    const struct outcome *part = t->outcome;
     t->outcome->err = *err;
     finish_unsealing(t, err->code, envelope);
     queue_renew_deadline(t->engine, OPEN_MANY_DEADLINES * m->orders[index].deadline_ms);
-    if (err->code != 0 && m->whole->name == NULL) {
-        err_set(&m->whole->err, err->code, "secret '%s': %s", t->name, part->err.text);
-        m->whole->name = t->name;
-        m->whole->failure = part->failure;
-        m->whole->pause_ms = part->pause_ms;
-    }
+    if (err->code != 0)
+        report_failure(m->whole, t);
     return t->r->tries_all && err->code != ERR_CANCELLED ? 0 : err->code;
 }
 
@@ -380,13 +406,22 @@ static void add_missing(struct missing *m, const struct execution *whole, const 
 {
     const struct request_item *item = &whole->r->items[index];
     struct execution *t = &m->executions[m->count];
-    struct open_order *order = &m->orders[m->count++];
     t->r = whole->r;
     t->engine = whole->engine;
     t->e = whole->e;
     t->name = item->name;
+    t->label = item->label;
     t->outcome = &whole->outcome->parts[index];
     *t->outcome = (struct outcome){0};
+
+    if (!item->is_resolved) {
+        (void)!config_resolve(t->e->config, item->name, &(struct client_operation){0}, &t->outcome->err);
+        t->outcome->is_missing = true;
+        report_failure(m->whole, t);
+        return;
+    }
+
+    struct open_order *order = &m->orders[m->count++];
     err_set(&t->outcome->err, ERR_CANCELLED, "it was not opened, because another secret has failed");
     *order = order_for(common, item);
     connect_order(t, order);
@@ -405,12 +440,19 @@ static void drop_unfinished(const struct missing *m)
     }
 }
 
+static enum open_many_lookup choose_lookup(const struct execution *t)
+{
+    if (t->outcome->is_missing)
+        return OPEN_MANY_LOOK_UP_ONLY;
+    return t->r->needs_all ? OPEN_MANY_LOOK_UP_FIRST : OPEN_MANY_LOOK_UP_EACH;
+}
+
 static int open_missing(struct missing *m, const struct execution *t)
 {
     size_t groups[ENF_NAMES_MAX] = {0};
     if (m->count > 1)
         queue_renew_deadline(t->engine, OPEN_MANY_DEADLINES * m->orders[0].deadline_ms);
-    int rc = open_many(t->e, m->orders, m->count, on_item_done, m, t->r->may_split ? groups : NULL);
+    int rc = open_many(t->e, m->orders, m->count, choose_lookup(t), on_item_done, m, t->r->may_split ? groups : NULL);
     for (size_t i = 0; rc == OPEN_MANY_SPLIT && i < m->count; i++)
         m->executions[i].outcome->group = groups[i] + 1;
     return rc == OPEN_MANY_SPLIT ? 0 : rc;
@@ -438,6 +480,8 @@ static uint64_t unseal_items(struct execution *t, const struct open_order *commo
     free(m.orders);
     if (rc != 0 && t->outcome->name == NULL)
         return fail_for_memory(t->outcome);
+    if (t->outcome->is_missing)
+        missing_secrets_describe(t->r, t->outcome);
     t->name = t->outcome->name;
     return plan_retry(t);
 }

@@ -20,6 +20,7 @@ void outcome_done(struct outcome *o)
     free(o->parts);
     outcome_free_secret(o->secret);
     buf_done(&o->explanation);
+    buf_done(&o->missing_text);
     *o = (struct outcome){0};
 }
 

@@ -40,6 +40,8 @@ struct outcome { /* the result of one attempt; zeroed, it is empty */
     struct err err;
     struct member_failure failure;
     struct buf explanation;
+    struct buf missing_text; /* replaces err.text if it is not empty; see missing_secrets.h */
+    bool is_missing;         /* the secret does not exist, or was removed */
     struct enf_secret *secret;
     uint64_t generation, len, pause_ms; /* pause_ms is the delay before a retry; 0 if a retry is pointless */
     int64_t expires_s;
@@ -62,6 +64,8 @@ struct request_item { /* one of the secrets of a request for several */
     char name[SECRET_NAME_MAX + 1];
     struct client_operation wanted;
     struct needs needs;
+    bool is_resolved;         /* client.yaml has an operation or an owner for the name */
+    const char *label;        /* see call_set_label; may be NULL */
     uint64_t generation;      /* a watch ends when another one is current */
     struct enf_result result; /* owned by the caller's thread */
 };
@@ -77,6 +81,7 @@ struct enf_request {
     size_t item_count;
     bool may_split; /* see call_allow_split */
     bool tries_all; /* an item that fails does not stop the others */
+    bool needs_all; /* see enf_set_all_needed */
     void *input;    /* the input of order.key_operation */
     bool has_deadline, is_blocking, is_warm;
     int given_output;                   /* the caller's number of `output`, or -1 */

@@ -97,6 +97,21 @@ int enf_set_warm(struct enf_request *r)
     return r->kind == REQUEST_WATCH ? 0 : refuse(r, ERR_USAGE, "enf_set_warm: only a watch can keep connections warm");
 }
 
+int enf_set_all_needed(struct enf_request *r)
+{
+    TRY(check(r));
+    if (r->items == NULL || r->kind != REQUEST_UNSEAL)
+        return refuse(r, ERR_USAGE, "enf_set_all_needed: this request does not open several secrets");
+
+    /* A name that client.yaml does not know would end the request at its start. Now it is reported with the others. */
+    queue_lock(r->queue);
+    r->needs_all = true;
+    if (r->outcome.is_missing)
+        outcome_done(&r->outcome);
+    queue_unlock(r->queue);
+    return 0;
+}
+
 int enf_set_observer(struct enf_request *r, enf_observer observer, void *arg)
 {
     TRY(check(r));

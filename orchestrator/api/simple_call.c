@@ -77,6 +77,7 @@ int simple_call_unseal_many(struct enf *e, const char *const *names, size_t coun
     TRY(call_new_many(e, REQUEST_UNSEAL, names, count, &made, err));
     struct enf_request *r __attribute__((cleanup(finish))) = made;
     begin(r);
+    TRY(enf_set_all_needed(r));
     int rc = call_perform(r);
     for (size_t i = 0; i < r->outcome.part_count; i++) {
         struct outcome *part = &r->outcome.parts[i];

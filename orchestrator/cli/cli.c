@@ -28,23 +28,28 @@ int cli_fail(const struct err *err, bool json)
     static const struct err unexplained = {.code = ERR_INTERNAL, .text = "the command failed without saying why"};
     if (err->code == 0) /* a failure never exits with 0 */
         err = &unexplained;
+    return cli_fail_with(err->code, err->text, json);
+}
+
+int cli_fail_with(int code, const char *message, bool json)
+{
     if (!json) {
-        fprintf(stderr, "enfilade: %s\n", err->text);
-        return (int)err_exit(err->code);
+        fprintf(stderr, "enfilade: %s\n", message);
+        return (int)err_exit(code);
     }
     struct buf b;
     struct json j;
-    buf_init(&b, 8192);
+    buf_init(&b, 8192 + 6 * strlen(message));
     json_start(&j, &b);
     json_open(&j, NULL, '{');
-    json_text(&j, "error", err_name(err->code));
-    json_text(&j, "text", err->text);
-    json_number(&j, "exit_code", (uint64_t)err_exit(err->code));
+    json_text(&j, "error", err_name(code));
+    json_text(&j, "text", message);
+    json_number(&j, "exit_code", (uint64_t)err_exit(code));
     json_close(&j, '}');
     const char *text = buf_cstr(&b);
     fprintf(stderr, "%s\n", text != NULL ? text : "{}");
     buf_done(&b);
-    return (int)err_exit(err->code);
+    return (int)err_exit(code);
 }
 
 int cli_print(struct buf *b)

@@ -18,6 +18,7 @@ const char *cli_config(const char *given);
 const char *cli_user_config(void);
 /* Prints "enfilade: text" (or with json an object) on stderr; returns the exit code of the error. */
 int cli_fail(const struct err *err, bool json);
+int cli_fail_with(int code, const char *message, bool json); /* the same for a text of any length */
 int cli_usage(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Prints b to stdout, or its failure. Returns the exit code. */
 int cli_print(struct buf *b);

@@ -25,6 +25,7 @@ struct gather_result { /* references are the caller's */
     bool is_generated;      /* the chain */
     bool is_spread;         /* the order of members is not binding: each walk picks its own */
     bool is_confirmed;      /* a configuration server has answered */
+    bool is_absent;         /* set on failure: the secret does not exist, or was removed */
 };
 
 /* Uses the chain in the file `path`. Without one, it uses the configuration server's chain if that is admissible and

@@ -354,9 +354,10 @@ static int check_policy_expiry(const struct gather_request *s, const struct clie
 }
 
 /* A script may act on the answer that a secret does not exist, so most of the servers must have given it. */
-static int confirm_absence(const struct answers *a, struct err *err)
+static int confirm_absence(const struct answers *a, struct gather_result *ret, struct err *err)
 {
-    if (a->failed == 0 || 2 * a->failed < a->asked)
+    ret->is_absent = a->failed == 0 || 2 * a->failed < a->asked;
+    if (ret->is_absent)
         return ERR_NOT_FOUND;
     return err_set(err, a->fetch_error.code, "cannot find out whether the secret exists: %s", a->fetch_error.text);
 }
@@ -381,7 +382,7 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
     if (rc == 0)
         rc = find_envelope(s, op, hex, &envelope, err);
     if (rc == ERR_NOT_FOUND)
-        return confirm_absence(&answers, err);
+        return confirm_absence(&answers, ret, err);
     if (rc == 0)
         rc = depot_has_parts(s->depot, op->envelope, err);
     if (rc == 0)

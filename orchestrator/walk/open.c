@@ -451,6 +451,7 @@ int open_find_papers(struct enf *e, const struct open_order *o, struct gather_re
     const struct gather_request s = open_search(e, o);
     e->doing = "the search for documents and chain (a server, the state directory or the chain's file)";
     int rc = gather_documents(&s, o->wanted.name, o->chain_path, ret, err);
+    e->is_secret_absent = rc != 0 && ret->is_absent;
     tell_state(e);
     if (rc == 0)
         notify_expiring(e, ret);
@@ -515,6 +516,7 @@ int open_version(struct enf *e, const struct open_order *order, struct document 
     const struct gather_request s = open_search(e, order);
     e->doing = "the search for the current version";
     int rc = gather_version(&s, ret, err);
+    e->is_secret_absent = rc == ERR_NOT_FOUND;
     tell_state(e);
     return rc;
 }
@@ -626,6 +628,7 @@ void open_start(struct enf *e, const struct open_order *order)
     walk_free(e->walk);
     e->walk = NULL;
     remember(e, NULL);
+    e->is_secret_absent = false;
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     open_refresh(e);
     wake_attester(e, order);

@@ -27,6 +27,7 @@ struct enf {
     struct document *chain;    /* its chain */
     struct recheck *recheck;   /* while a walk runs on stored documents */
     struct document *envelope; /* that the last open_unseal found; NULL: it did not come so far */
+    bool is_secret_absent;     /* the last search for documents found that its secret does not exist */
     enf_observer observer;     /* of open_key, and of orders unless they name another */
     void *observer_arg;
     struct notices notices;

@@ -20,6 +20,7 @@ struct item {
     struct document *envelope; /* as of the last fetch; NULL before that */
     bool is_done, is_alone;
     bool is_missing; /* the last fetch did not bring its envelope */
+    size_t group;    /* as in ret_groups */
     unsigned repeats;
 };
 
@@ -31,7 +32,10 @@ struct call {
     size_t count;
     size_t next_group_max; /* if not 0, a quota has room for only so many */
     uint64_t since_ms;     /* when the deadline last started */
-    size_t *groups;        /* if not NULL, the rounds only number the groups */
+    bool is_sorting;       /* the rounds only fetch documents and number the groups */
+    bool needs_all;        /* a secret whose documents are not found while sorting fails at once */
+    bool lacks_secret;     /* so no walk may start */
+    bool is_server_down;   /* one has failed during a lookup */
     open_done done;
     void *arg;
     int stop_code;
@@ -62,8 +66,19 @@ static void finish(struct call *c, size_t index, int rc, struct err *err, const 
 
 static void assign(struct call *c, size_t index, size_t first)
 {
-    c->groups[index] = c->items[index].is_missing ? 0 : first + 1;
+    c->items[index].group = c->items[index].is_missing ? 0 : first + 1;
     c->items[index].is_done = true;
+}
+
+/* The lookup continues after a secret that does not exist, so that one error can name all of them. */
+static void fail_lookup(struct call *c, size_t index, int rc, struct err *err)
+{
+    const bool is_absent = c->e->is_secret_absent;
+    finish(c, index, rc, err, NULL);
+
+    c->lacks_secret = true;
+    if (is_absent)
+        c->stop_code = 0;
 }
 
 static struct open_order order_with_time_left(const struct call *c, size_t index)
@@ -374,7 +389,9 @@ static void open_group(struct call *c, struct group *g, bool has_more)
     int rc = fetch_group(c, g, &o, &err);
     if (rc == ERR_STALE)
         c->items[first].is_alone = true;
-    else if (rc != 0 && c->groups != NULL)
+    else if (rc != 0 && c->is_sorting && c->needs_all)
+        fail_lookup(c, first, rc, &err);
+    else if (rc != 0 && c->is_sorting)
         assign_missing(c, first, rc);
     else if (rc != 0)
         finish(c, first, rc, &err, NULL);
@@ -383,15 +400,48 @@ static void open_group(struct call *c, struct group *g, bool has_more)
     select_members(c, g);
     if (has_more && unknown_count > 0 && g->secrets.count <= CHAIN_ENVELOPES_MAX / 2)
         return; /* another fetch costs less than another walk */
-    if (g->secrets.count == c->count)
-        c->groups = NULL;
+    if (g->secrets.count == c->count && !c->lacks_secret)
+        c->is_sorting = false;
     if (g->secrets.count == 1)
         c->items[first].is_alone = true;
-    else if (c->groups == NULL)
+    else if (!c->is_sorting)
         walk_together(c, g, &o);
     else
         for (size_t i = 0; i < g->secrets.count; i++)
             assign(c, g->index[i], first);
+}
+
+/* Once a server has failed, a stored envelope is enough. Otherwise each secret would wait for that server again. */
+static bool needs_lookup(const struct call *c, size_t index)
+{
+    if (!c->needs_all || c->items[index].envelope != NULL)
+        return false;
+    return !c->is_server_down || secret_version_find(c->e->depot, &c->orders[index].wanted) == NULL;
+}
+
+static int look_up(struct call *c, size_t index, struct gather_result *ret, struct err *err)
+{
+    struct open_order o = order_with_time_left(c, index);
+    o.explanation = NULL;
+    open_start(c->e, &o);
+
+    int rc = open_find_papers(c->e, &o, ret, err);
+    return rc == ERR_STALE ? 0 : rc; /* the secret exists, and open_unseal handles documents that are changing */
+}
+
+static void sort_alone(struct call *c, struct group *g)
+{
+    const size_t index = g->index[0];
+    if (needs_lookup(c, index)) {
+        struct err err = {0};
+        int rc = look_up(c, index, &g->papers, &err);
+        if (rc != 0) {
+            fail_lookup(c, index, rc, &err);
+            return;
+        }
+        c->items[index].is_missing = false;
+    }
+    assign(c, index, index);
 }
 
 static void run_round(struct call *c, size_t first)
@@ -401,10 +451,12 @@ static void run_round(struct call *c, size_t first)
     const bool has_more = list_candidates(c, &g);
     if (g.secrets.count > 1)
         open_group(c, &g, has_more);
-    else if (c->groups != NULL)
-        assign(c, first, first);
+    else if (c->is_sorting)
+        sort_alone(c, &g);
     else
         open_alone(c, first);
+
+    c->is_server_down = c->is_server_down || g.papers.fetch_error.code != 0;
     for (size_t i = first; i < c->count; i++)
         c->others[i].is_wanted = false;
     for (size_t i = 0; i < CHAIN_ENVELOPES_MAX; i++) {
@@ -425,25 +477,41 @@ static void run_rounds(struct call *c)
     }
 }
 
-static int run_call(struct call *c)
+static bool has_several_groups(const struct call *c)
+{
+    for (size_t i = 1; i < c->count; i++)
+        if (c->items[i].group != c->items[0].group)
+            return true;
+    return false;
+}
+
+static int run_call(struct call *c, size_t *ret_groups)
 {
     run_rounds(c);
-    if (c->groups == NULL)
+    if (!c->is_sorting || c->stop_code != 0)
         return c->stop_code;
-    for (size_t i = 1; i < c->count; i++)
-        if (c->groups[i] != c->groups[0])
-            return OPEN_MANY_SPLIT;
-    c->groups = NULL;
+    if (c->lacks_secret)
+        return ERR_NOT_FOUND;
+
+    if (ret_groups != NULL && has_several_groups(c)) {
+        for (size_t i = 0; i < c->count; i++)
+            ret_groups[i] = c->items[i].group;
+        return OPEN_MANY_SPLIT;
+    }
+
+    c->is_sorting = false;
     run_rounds(c);
     return c->stop_code;
 }
 
-int open_many(struct enf *e, const struct open_order *orders, size_t count, open_done done, void *arg,
-              size_t *ret_groups)
+int open_many(struct enf *e, const struct open_order *orders, size_t count, enum open_many_lookup lookup,
+              open_done done, void *arg, size_t *ret_groups)
 {
     struct call c = {.e = e, .orders = orders, .count = count, .done = done, .arg = arg};
     int rc = ERR_NOMEM;
-    c.groups = ret_groups;
+    c.lacks_secret = lookup == OPEN_MANY_LOOK_UP_ONLY;
+    c.needs_all = c.lacks_secret || (lookup == OPEN_MANY_LOOK_UP_FIRST && count > 1);
+    c.is_sorting = c.needs_all || ret_groups != NULL;
     c.since_ms = loop_now_ms(e->loop);
     c.items = calloc(count + 1, sizeof(*c.items));
     c.others = calloc(count + 1, sizeof(*c.others));
@@ -451,7 +519,7 @@ int open_many(struct enf *e, const struct open_order *orders, size_t count, open
         for (size_t i = 0; i < count; i++)
             c.others[i].secret = &orders[i].wanted;
         depot_expect_others(e->depot, c.others, count);
-        rc = run_call(&c);
+        rc = run_call(&c, ret_groups);
         depot_expect_others(e->depot, NULL, 0);
     }
     free(c.items);

@@ -11,6 +11,12 @@
 #define OPEN_MANY_DEADLINES 5
 #define OPEN_MANY_SPLIT 1
 
+enum open_many_lookup {
+    OPEN_MANY_LOOK_UP_EACH,  /* a secret's documents are fetched just before its walk */
+    OPEN_MANY_LOOK_UP_FIRST, /* no walk starts unless the documents of all secrets were found */
+    OPEN_MANY_LOOK_UP_ONLY,  /* no walk starts at all */
+};
+
 /* Reports the result for orders[index], right after its walk and in no fixed order. With err->code 0, its sink has
  * received the whole secret. `envelope` is borrowed, and NULL if none was found. A nonzero result stops the call. */
 typedef int (*open_done)(void *arg, size_t index, const struct err *err, const struct document *envelope);
@@ -25,8 +31,12 @@ typedef int (*open_done)(void *arg, size_t index, const struct err *err, const s
  * result is then OPEN_MANY_SPLIT, and ret_groups has a number from 0 to count for each order. Orders with equal numbers
  * would share a walk, except that 0 is for all whose documents are missing.
  *
+ * A lookup before the walks calls `done` only for failures. It continues after a secret that does not exist, so that
+ * all of these are reported. If nothing is walked for that reason, or because of OPEN_MANY_LOOK_UP_ONLY, the result is
+ * ERR_NOT_FOUND.
+ *
  * Returns 0 once `done` has been called for every order, and otherwise its nonzero result, or ERR_NOMEM. */
-MUST_CHECK int open_many(struct enf *e, const struct open_order *orders, size_t count, open_done done, void *arg,
-                         size_t *ret_groups);
+MUST_CHECK int open_many(struct enf *e, const struct open_order *orders, size_t count, enum open_many_lookup lookup,
+                         open_done done, void *arg, size_t *ret_groups);
 
 #endif

@@ -91,11 +91,12 @@ static void try_fields(struct bytes text)
 static void try_template(struct bytes text)
 {
     struct secret_template_piece piece;
-    for (size_t offset = 0, count = 0; offset < text.len; count++) {
-        size_t before = offset;
-        if (secret_template_next(text, &offset, &piece, &(struct err){0}) != 0)
+    struct secret_template_position at = {0};
+    for (size_t count = 0; at.offset < text.len; count++) {
+        size_t before = at.offset;
+        if (secret_template_next(text, &at, &piece, &(struct err){0}) != 0)
             return;
-        if (offset <= before || offset > text.len || piece.text.len > offset - before)
+        if (at.offset <= before || at.offset > text.len || piece.text.len > at.offset - before)
             abort();
         if (piece.field[0] != '\0' && count < 4)
             try_field(text, piece.field);

@@ -1,5 +1,5 @@
 # secret_sets: a network of level 4 with one policy for each rule about shared walks, in which a test stores as many secrets as it likes.
-"""The reference implementation seals them, so storing one costs no command. A secret's value is "NAME VERSION"."""
+"""The reference implementation seals them, so storing one costs no command. A secret's value is "NAME VERSION" by default."""
 import os
 import time
 
@@ -47,14 +47,14 @@ class SecretSets:
     def id_of(self, name):
         return walk.secret_name_id(self.w.domain, note.vkey_read(self.w.owner).public, name)
 
-    def seal(self, name, version=1, policy="plain", operation="unlock", members=None, owner="dba", is_bound=True, padding=0):
+    def seal(self, name, version=1, policy="plain", operation="unlock", members=None, owner="dba", is_bound=True, padding=0, value=None):
         """Returns the signed note. Another owner's envelope has no name. With padding, the payload is uploaded to the nodes."""
         w, now_ms, frames = self.w, int(time.time()) * 1000, self.frames.setdefault(name, {})
         signer = note.seed_key(note.seed_of(logins.key_of(w, f"owner-{owner}")), f"{w.domain}/owner/{owner}")
         stages = [{"name": stage, "need": need, "members": [self.member(node, slot) for slot, node in enumerate(nodes, 1)]}
                   for stage, (need, nodes) in (members or MEMBERS).items()]
         made, payload = envelope.make(os.urandom, w.domain, signer, self.policies[policy], operation, self.id_of(name), version, stages,
-                                      f"{name} {version}".encode() + bytes(padding), now_ms - 1000, now_ms + 1000 * testnet.DAY,
+                                      value or f"{name} {version}".encode() + bytes(padding), now_ms - 1000, now_ms + 1000 * testnet.DAY,
                                       inline=not padding, is_bound=is_bound, frames=frames)
         for node in w.entries if padding else ():
             with self.replicas.line(node) as line:

@@ -81,7 +81,7 @@ static int convert_secret(const struct raw_secret *s, access_unknown unknown, st
     (void)snprintf(name, sizeof(name), "secrets[%zu].name", a->count);
     (void)snprintf(wait, sizeof(wait), "secrets[%zu].wait_s", a->count);
     if (!secret_name_is_valid(s->name))
-        return err_set(err, ERR_FORMAT, "%s: '%.70s' is not a name: %s", name, s->name,
+        return err_set(err, ERR_FORMAT, "%s: that is not the name of a secret: %s", name,
                        secret_name_fault(s->name).text);
     if (access_find(a, s->name) != NULL)
         return err_set(err, ERR_CONFIG, "%s: '%s' is listed twice", name, s->name);

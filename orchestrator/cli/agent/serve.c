@@ -130,8 +130,8 @@ static int open_client(struct agent *a, const char *config, struct err *err)
         const char *wanted = a->access->secrets[i].name;
         struct client_operation known;
         if (config_resolve(a->e->config, wanted, &known, NULL) != 0)
-            return err_set(err, ERR_CONFIG, "%s: secrets[%zu].name: %s has no secret '%s'", config, i,
-                           a->access->client, wanted);
+            return err_set(err, ERR_CONFIG, "%s: secrets[%zu].name: %s has no secret or owner for that name", config, i,
+                           a->access->client);
         a->watches[i].name = wanted;
     }
     enf_observe_notices(a->e, on_notice, NULL);

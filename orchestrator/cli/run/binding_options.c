@@ -28,7 +28,15 @@ static int add(const struct context *c, enum binding_kind kind, const char *opti
 static int read_reference(const struct context *c, struct binding *b, struct bytes text)
 {
     TRY(secret_template_reference(text, &b->reference, c->err));
-    return sources_add(c->sources, b->reference.name, c->err);
+    return sources_add(c->sources, b->reference.name, "", c->err);
+}
+
+static int add_source_from_file(const struct context *c, const char *variable,
+                                const struct secret_template_piece *reference, const char *path)
+{
+    char label[SOURCES_LABEL_MAX + 1];
+    (void)snprintf(label, sizeof(label), "%s (line %zu of %s)", variable, reference->line, path);
+    return sources_add(c->sources, reference->name, label, c->err);
 }
 
 /* ---- --env, --file and --template */
@@ -40,11 +48,11 @@ static int read_template(const struct context *c, struct binding *b, const char 
     if (file_read(path, (size_t)SECRET_MAX, &b->template, c->err) != 0)
         return c->err->code = ERR_USAGE;
     struct bytes text = buf_view(&b->template);
-    for (size_t offset = 0; offset < text.len;) {
-        if (secret_template_next(text, &offset, &piece, c->err) != 0)
+    for (struct secret_template_position at = {0}; at.offset < text.len;) {
+        if (secret_template_next(text, &at, &piece, c->err) != 0)
             return err_wrap(c->err, ERR_USAGE, "%s", path);
         if (piece.name[0] != '\0')
-            TRY(sources_add(c->sources, piece.name, c->err));
+            TRY(add_source_from_file(c, b->variable, &piece, path));
         references += piece.name[0] != '\0';
     }
     return references > 0
@@ -118,33 +126,45 @@ static void append(void *arg, struct bytes piece)
     buf_put(arg, piece);
 }
 
-static int read_line(const struct context *c, enum binding_kind kind, const struct field *line)
+/* A value on a line of its own looks like a variable if it ends with the padding of base64. */
+static bool may_be_base64(const struct field *line)
+{
+    return line->raw.len == 0 || line->raw.p[0] == '=';
+}
+
+static int read_line(const struct context *c, enum binding_kind kind, const struct field *line, const char *path)
 {
     struct binding *b = NULL;
     struct buf text;
     variable_name variable;
     if (!variable_name_join(BYTES_NONE, bytes_str(line->key), variable))
         return err_set(c->err, ERR_USAGE, VARIABLE_NAME_RULE);
-    TRY(add(c, kind, "--env-file", variable, &b));
+
+    struct secret_template_piece reference;
     buf_init(&text, (size_t)SECRET_MAX);
     bool is_valid = field_write(line, append, &text, NULL) == 0 && buf_ok(&text) &&
-                    secret_template_reference(buf_view(&text), &b->reference, NULL) == 0;
+                    secret_template_reference(buf_view(&text), &reference, NULL) == 0;
     buf_done(&text);
     if (!is_valid)
         return err_set(c->err, ERR_USAGE,
-                       "write VARIABLE=NAME or VARIABLE=NAME#FIELD, where NAME is a secret's name and not its value "
-                       "(`enfilade secret import` stores a file of values); " SECRET_NAME_RULE);
-    return sources_add(c->sources, b->reference.name, c->err);
+                       "write %s=NAME, or NAME#FIELD for a field, where NAME is a secret's name and not its value "
+                       "(`enfilade secret import` stores a file of values); " SECRET_NAME_RULE,
+                       may_be_base64(line) ? "VARIABLE" : variable);
+
+    TRY(add(c, kind, "--env-file", variable, &b));
+    b->reference = reference;
+    b->reference.line = line->line;
+    return add_source_from_file(c, variable, &b->reference, path);
 }
 
-static int read_lines(const struct context *c, enum binding_kind kind, struct bytes text)
+static int read_lines(const struct context *c, enum binding_kind kind, struct bytes text, const char *path)
 {
     struct fields lines;
     struct field line;
     size_t count = 0;
     TRY(fields_init(&lines, text, c->err));
     for (; fields_next(&lines, &line); count++)
-        if (read_line(c, kind, &line) != 0)
+        if (read_line(c, kind, &line, path) != 0)
             return err_wrap(c->err, ERR_USAGE, "line %zu", line.line);
     return count > 0 ? 0 : err_set(c->err, ERR_USAGE, "it names no secret: write lines such as PASSWORD=shop/db");
 }
@@ -154,7 +174,7 @@ static int read_env_file(const struct context *c, enum binding_kind kind, const 
     struct buf text;
     if (file_read(path, (size_t)SECRET_MAX, &text, c->err) != 0)
         return err_wrap(c->err, ERR_USAGE, "--env-file");
-    int rc = read_lines(c, kind, buf_view(&text));
+    int rc = read_lines(c, kind, buf_view(&text), path);
     buf_done(&text);
     return rc != 0 ? err_wrap(c->err, ERR_USAGE, "--env-file %s", path) : 0;
 }

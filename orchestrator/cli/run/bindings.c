@@ -40,6 +40,20 @@ static void put_escaped(void *arg, struct bytes piece)
     secret_template_escape(((struct writer *)arg)->filter, piece, put, arg);
 }
 
+/* What follows a '#' in a file may be the rest of a value that was written there by mistake, so it is not repeated. */
+static int find_field(struct bytes secret, const struct secret_template_piece *piece, struct field *ret,
+                      struct err *err)
+{
+    struct fields all;
+    TRY(fields_init(&all, secret, err));
+
+    int rc = fields_find(all, piece->field, ret, err);
+    if (rc == 0 || piece->line == 0)
+        return rc;
+    return err_set(err, rc, "it lacks the field that line %zu of the file asks for, or sets that field twice",
+                   piece->line);
+}
+
 static int put_piece(struct writer *w, const struct secret_template_piece *piece, const struct sources *sources,
                      struct err *err)
 {
@@ -50,8 +64,9 @@ static int put_piece(struct writer *w, const struct secret_template_piece *piece
         put_escaped(w, secret);
         return 0;
     }
+
     struct field f;
-    int rc = fields_look_up(secret, piece->field, &f, err);
+    int rc = find_field(secret, piece, &f, err);
     if (rc == 0)
         rc = field_write(&f, put_escaped, w, err);
     return rc != 0 ? err_wrap(err, rc, "secret '%s'", piece->name) : 0;
@@ -111,8 +126,8 @@ static int put_value(struct writer *w, const struct binding *b, const struct sou
         int rc = put_fields(w, b, sources_value(sources, b->reference.name), err);
         return rc != 0 ? err_wrap(err, rc, "secret '%s'", b->reference.name) : 0;
     }
-    for (size_t offset = 0; offset < b->template.len && w->len <= SECRET_MAX;) {
-        TRY(secret_template_next(buf_view(&b->template), &offset, &piece, err));
+    for (struct secret_template_position at = {0}; at.offset < b->template.len && w->len <= SECRET_MAX;) {
+        TRY(secret_template_next(buf_view(&b->template), &at, &piece, err));
         TRY(put_piece(w, &piece, sources, err));
     }
     return 0;

@@ -104,7 +104,8 @@ const struct command command_run = {
     .operands_max = OPERANDS_ANY,
     COMMAND_OPTIONS(struct arguments, options),
     .description =
-        "All secrets are opened first. If one fails, the command is not started. SECRET is a name, or NAME#FIELD for "
+        "All names are looked up, and then all secrets are opened. If one fails, the command is not started. SECRET is "
+        "a name, or NAME#FIELD for "
         "one field of a JSON or dotenv secret. A following |json or |url escapes the value. A secret may have up to "
         "256 KiB, and a variable up to 128 KiB and no "
         "zero byte.\n"

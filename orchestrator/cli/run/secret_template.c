@@ -57,12 +57,10 @@ int secret_template_reference(struct bytes text, struct secret_template_piece *r
     return 0;
 }
 
-static size_t line_at(struct bytes text, size_t offset)
+static void advance(struct bytes text, struct secret_template_position *at, size_t offset)
 {
-    size_t line = 1;
-    for (size_t i = 0; i < offset; i++)
-        line += text.p[i] == '\n';
-    return line;
+    for (; at->offset < offset; at->offset++)
+        at->line_ends += text.p[at->offset] == '\n';
 }
 
 /* Returns text.len if the mark does not follow. */
@@ -72,22 +70,33 @@ static size_t find(struct bytes text, size_t from, const char *mark)
     return at != NULL ? (size_t)(at - text.p) : text.len;
 }
 
-int secret_template_next(struct bytes text, size_t *offset, struct secret_template_piece *ret, struct err *err)
+static int read_reference(struct bytes text, size_t open, size_t close, struct secret_template_piece *ret,
+                          struct err *err)
 {
-    size_t start = *offset, open = find(text, start, "{{");
-    bool is_escape = text.len - open >= 4 && memcmp(text.p + open, "{{{{", 4) == 0;
+    if (close == text.len)
+        return err_set(err, ERR_USAGE, "'}}' is missing");
+    return secret_template_reference(BYTES(text.p + open + 2, close - open - 2), ret, err);
+}
+
+int secret_template_next(struct bytes text, struct secret_template_position *at, struct secret_template_piece *ret,
+                         struct err *err)
+{
+    const size_t start = at->offset, open = find(text, start, "{{");
+    const bool is_escape = text.len - open >= 4 && memcmp(text.p + open, "{{{{", 4) == 0;
+    advance(text, at, open);
     if (open == text.len || is_escape) {
         *ret = (struct secret_template_piece){.text = BYTES(text.p + start, open - start + (is_escape ? 2 : 0))};
-        *offset = open + (is_escape ? 4 : 0);
+        at->offset += is_escape ? 4 : 0;
         return 0;
     }
-    size_t close = find(text, open + 2, "}}");
-    int rc = close == text.len ? err_set(err, ERR_USAGE, "'}}' is missing")
-                               : secret_template_reference(BYTES(text.p + open + 2, close - open - 2), ret, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "line %zu, after '{{' (write '{{{{' if you mean the two braces)", line_at(text, open));
+
+    const size_t close = find(text, open + 2, "}}"), line = at->line_ends + 1;
+    if (read_reference(text, open, close, ret, err) != 0)
+        return err_wrap(err, ERR_USAGE, "line %zu, after '{{' (write '{{{{' if you mean the two braces)", line);
+
     ret->text = BYTES(text.p + start, open - start);
-    *offset = close + 2;
+    ret->line = line;
+    advance(text, at, close + 2);
     return 0;
 }
 

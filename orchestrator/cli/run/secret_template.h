@@ -15,14 +15,18 @@ struct secret_template_piece {
     char name[SECRET_NAME_MAX + 1]; /* of the secret that follows the text; "": none */
     char field[FIELD_KEY_MAX + 1];
     enum secret_template_filter filter;
+    size_t line; /* of the file in which the reference begins, from 1; 0 on the command line */
 };
 
 /* Errors: ERR_USAGE. */
 MUST_CHECK int secret_template_reference(struct bytes text, struct secret_template_piece *ret, struct err *err);
-/* Parses the piece at *offset, which is less than text.len, and advances the offset. Errors: ERR_USAGE, with the line's
- * number. */
-MUST_CHECK int secret_template_next(struct bytes text, size_t *offset, struct secret_template_piece *ret,
-                                    struct err *err);
+struct secret_template_position { /* zeroed, it is the start */
+    size_t offset, line_ends;
+};
+/* Parses the piece at the position, whose offset is less than text.len, and advances the position. Errors: ERR_USAGE,
+ * with the line's number. */
+MUST_CHECK int secret_template_next(struct bytes text, struct secret_template_position *at,
+                                    struct secret_template_piece *ret, struct err *err);
 /* Passes a part of a value to the sink, escaped for the inside of a JSON string or for a component of a URL. */
 void secret_template_escape(enum secret_template_filter filter, struct bytes value, field_sink sink, void *arg);
 

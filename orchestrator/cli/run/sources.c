@@ -18,13 +18,16 @@ static const struct source *find(const struct sources *all, const char *name)
     return NULL;
 }
 
-int sources_add(struct sources *all, const char *name, struct err *err)
+int sources_add(struct sources *all, const char *name, const char *label, struct err *err)
 {
     if (find(all, name) != NULL)
         return 0;
     if (all->count == SOURCES_MAX)
         return err_set(err, ERR_USAGE, "more than %d secrets: store several values as fields of one", SOURCES_MAX);
-    words_copy(all->at[all->count++].name, sizeof(all->at[0].name), name);
+
+    struct source *s = &all->at[all->count++];
+    words_copy(s->name, sizeof(s->name), name);
+    words_copy(s->label, sizeof(s->label), label);
     return 0;
 }
 
@@ -60,8 +63,6 @@ int sources_open(struct sources *all, const struct walk_call *call, uint64_t che
     int rc = enf_open(cli_workload_config(call->config), &all->e);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
-    for (size_t i = 0; i < all->count; i++)
-        TRY(open_order_init(all->e, all->at[i].name, &order, err));
     if (!call->json)
         enf_observe_notices(all->e, on_notice, NULL);
     return 0;
@@ -78,6 +79,15 @@ static void set_needs(const struct walk_call *call, struct enf_request *r)
         (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(need, "="), need);
         (void)enf_set_need(r, key, need + strlen(key) + 1);
     }
+}
+
+/* The first request has all sources. */
+static void set_lookup(const struct sources *all, struct enf_request *r)
+{
+    (void)enf_set_all_needed(r);
+    for (size_t i = 0; i < all->count; i++)
+        if (all->at[i].label[0] != '\0')
+            call_set_label(r, i, all->at[i].label);
 }
 
 static bool is_due(const struct source *s, uint64_t now)
@@ -104,6 +114,8 @@ static int start_opening(struct sources *all, uint64_t now, struct enf_request *
             s->group = 0;
             s->due_ms = NOT_DUE;
         }
+    if (all->group_count == 0)
+        set_lookup(all, r);
     set_needs(all->call, r);
     call_wait_in_queue(r); /* so that any number of groups open, however slow the attester is */
     call_allow_split(r);
@@ -121,13 +133,18 @@ static int start_opening(struct sources *all, uint64_t now, struct enf_request *
 static int start_watch(struct sources *all, struct err *err)
 {
     const char *names[SOURCES_MAX];
+    uint64_t versions[SOURCES_MAX];
     if (all->watch != NULL || all->check_ms == 0 || all->count == 0 || !sources_are_open(all))
         return 0;
-    for (size_t i = 0; i < all->count; i++)
+
+    for (size_t i = 0; i < all->count; i++) {
         names[i] = all->at[i].name;
-    TRY(call_new_many(all->e, REQUEST_WATCH, names, all->count, &all->watch, err));
-    for (size_t i = 0; i < all->count; i++)
-        call_set_generation(all->watch, i, all->at[i].generation);
+        versions[i] = all->at[i].generation;
+    }
+    int rc = enf_request_watch_many(all->e, names, versions, all->count, &all->watch);
+    if (rc != 0)
+        return err_set(err, rc, "%s", enf_error(NULL));
+
     set_needs(all->call, all->watch);
     call_set_fetch_period(all->watch, all->check_ms);
     (void)enf_start(all->watch);
@@ -202,6 +219,9 @@ static int finish_opening(struct sources *all, struct enf_request *r, struct err
     all->group_count += index + 1; /* no group of this request has a higher number */
     if (result->code == 0)
         return 0;
+
+    if (result->is_missing && !sources_are_open(all))
+        all->missing_text = strdup(result->text);
     bool adds_id = result->denial_id[0] != '\0' && strstr(result->text, result->denial_id) == NULL;
     return err_set(err, result->code, "%s%s%s", result->text, adds_id ? ", denial " : "",
                    adds_id ? result->denial_id : "");

@@ -3,8 +3,9 @@
  * One request opens all sources that are due, so that they share a walk. If they need several walks, that request only
  * sorts them into groups, which are then opened in parallel.
  *
- * At the start every source is due, and a failure ends the run. Later a source becomes due when the watch reports a new
- * version, or after a failure, for which it pauses twice as long each time. */
+ * At the start every source is due, all names are looked up before the first walk, and a failure ends the run. Later a
+ * source becomes due when the watch reports a new version, or after a failure, for which it pauses twice as long each
+ * time. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_RUN_SOURCES_H
 #define ENFILADE_ORCHESTRATOR_CLI_RUN_SOURCES_H
 
@@ -13,17 +14,19 @@
 
 #define SOURCES_MAX ENF_NAMES_MAX
 #define SOURCES_OPENINGS_MAX 64 /* requests at once, including those that wait for approvers */
+#define SOURCES_LABEL_MAX 255
 #define SOURCES_FDS (SOURCES_OPENINGS_MAX + 1)
 
 struct source {
     char name[SECRET_NAME_MAX + 1];
-    struct enf_secret *secret;   /* NULL before it has been opened */
-    struct enf_secret *fresh;    /* a version that has just been opened, which the caller takes over; or NULL */
-    struct enf_request *opening; /* the request that is opening it, or NULL */
-    size_t group;                /* it is opened with the due sources that have the same number */
-    uint64_t generation;         /* the current one, as far as we know */
-    uint64_t due_ms;             /* when to open it, on the monotonic clock; UINT64_MAX: not now */
-    uint64_t pause_ms;           /* not 0 if the current version could not be opened */
+    char label[SOURCES_LABEL_MAX + 1]; /* see sources_add */
+    struct enf_secret *secret;         /* NULL before it has been opened */
+    struct enf_secret *fresh;          /* a version that has just been opened, which the caller takes over; or NULL */
+    struct enf_request *opening;       /* the request that is opening it, or NULL */
+    size_t group;                      /* it is opened with the due sources that have the same number */
+    uint64_t generation;               /* the current one, as far as we know */
+    uint64_t due_ms;                   /* when to open it, on the monotonic clock; UINT64_MAX: not now */
+    uint64_t pause_ms;                 /* not 0 if the current version could not be opened */
 };
 
 struct sources { /* zeroed, it is empty */
@@ -34,9 +37,15 @@ struct sources { /* zeroed, it is empty */
     const struct walk_call *call;
     uint64_t wait_ms, approval_wait_ms;
     uint64_t check_ms; /* how often the servers are asked for new versions; 0 if the secrets are not watched */
+    /* If the start has failed because secrets are missing, this is the whole text of that error, which may not fit a
+     * `struct err`. Otherwise it is NULL. The caller frees it. */
+    char *missing_text;
 };
 
-MUST_CHECK int sources_add(struct sources *all, const char *name, struct err *err); /* once for each name; ERR_USAGE */
+/* Adds each name once. A name from a file may be a value by mistake, so it has a label that says where it was written.
+ * Messages have the label in place of the name until the secret has been found. Otherwise the label is "". ERR_USAGE.
+ */
+MUST_CHECK int sources_add(struct sources *all, const char *name, const char *label, struct err *err);
 struct bytes sources_value(const struct sources *all, const char *name);
 bool sources_are_open(const struct sources *all);
 /* Checks the options and reads client.yaml. It starts no walk. `call` is borrowed. */

@@ -2,6 +2,7 @@
 #include "orchestrator/cli/run/supervisor.h"
 #include "orchestrator/cli/run/memory_directory.h"
 #include "orchestrator/cli/run/program.h"
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -258,9 +259,17 @@ int supervisor_run(const struct supervisor_options *o, const struct walk_call *c
     s.options = o;
     s.json = call->json;
     int rc = supervise(&s, call, command, &err);
+
     memory_directory_close(&s.directory);
     sources_close(&s.sources);
     bindings_done(&s.bindings);
     job_close(&s.job);
-    return rc == 0 ? s.job.exit_code : cli_fail(&err, call->json);
+
+    int exit_code = s.job.exit_code;
+    if (s.sources.missing_text != NULL)
+        exit_code = cli_fail_with(rc, s.sources.missing_text, call->json);
+    else if (rc != 0)
+        exit_code = cli_fail(&err, call->json);
+    free(s.sources.missing_text);
+    return exit_code;
 }

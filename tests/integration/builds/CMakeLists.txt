@@ -4,7 +4,7 @@ list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/orchestrator/ REGEX "^[^/]"
 add_library(typed_library SHARED ${sources})
 enf_shared(typed_library)
 target_compile_options(typed_library PRIVATE -g -O0)
-target_link_libraries(typed_library PRIVATE enf_orchestrator)
+target_link_libraries(typed_library PRIVATE enf_fields enf_orchestrator)
 
 set(env ${SHIFT} ENFILADE_TYPE=${CMAKE_BUILD_TYPE} ENFILADE_LONG=${LONG} ENFILADE_TYPED_LIBRARY=$<TARGET_FILE:typed_library>)
 enf_test(builds.linking PYTHON linking_test.py LABELS embedding TIMEOUT 400 ENV ${env})

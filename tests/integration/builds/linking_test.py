@@ -30,7 +30,7 @@ class Linking(installation.Installed):
         shown = defined(self.lib / "libenfilade.so", "-D")
         self.assertEqual({name.partition("@")[0] for name in shown}, DECLARED)
         earlier = [set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", must(*installation.GIT, "show", f"{release}:orchestrator/enfilade.h")))
-                   for release in (RELEASE, "96fef51", "33929de")]
+                   for release in (RELEASE, "96fef51", "33929de", "cf5ff40")]
         self.assertEqual(shown, {f"{name}@@ENFILADE_0.{1 + sum(name not in names for names in earlier)}" for name in DECLARED})
 
     def test_programs_and_library_are_hardened(self):

@@ -48,7 +48,7 @@ static int run(struct enf *e, char **names, size_t count, bool wants_groups, str
         orders[i].sink = keep_start;
         orders[i].arg = values[i];
     }
-    int rc = open_many(e, orders, count, on_done, NULL, wants_groups ? groups : NULL);
+    int rc = open_many(e, orders, count, OPEN_MANY_LOOK_UP_EACH, on_done, NULL, wants_groups ? groups : NULL);
     for (size_t i = 0; rc == OPEN_MANY_SPLIT && i < count; i++)
         printf("group %zu %zu\n", i, groups[i]);
     return rc == OPEN_MANY_SPLIT ? 0 : rc;
