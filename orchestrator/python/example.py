@@ -12,7 +12,7 @@ def main(config: str, name: str) -> int:
     options = enfilade.Options(deadline=10, on_visit=print_visit, on_notice=lambda notice: print(notice.text, file=sys.stderr))
     try:
         with enfilade.Client(config) as client, client.unseal(name, options) as secret:
-            print(f"opened {len(secret.data)} bytes, generation {secret.result.generation}")  # use secret.data here
+            print(f"opened {len(secret.data)} bytes, version {secret.version}")  # use secret.data here
     except enfilade.Error as error:
         print(f"{error.name}: {error}", file=sys.stderr)
         if error.retry:

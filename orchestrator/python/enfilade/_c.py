@@ -30,7 +30,8 @@ class enf_notice(ctypes.Structure):
 class enf_result(ctypes.Structure):
     _fields_ = [("code", c_int), ("text", c_char_p), ("retry", c_int), ("retry_after_ms", c_uint64), ("stage", c_char_p),
                 ("node", c_char_p), ("denial_id", c_char_p), ("explanation", c_char_p), ("generation", c_uint64),
-                ("expires_s", c_int64), ("len", c_uint64), ("changed", c_uint), ("name", c_char_p)]
+                ("expires_s", c_int64), ("len", c_uint64), ("changed", c_uint), ("name", c_char_p),
+                ("is_missing", c_int)]
 
 
 # name: (what it returns, its arguments…)
@@ -42,10 +43,12 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "enf_certificate_path": (c_char_p, c_void_p, c_size_t),
     "enf_secret_data": (c_void_p, c_void_p),
     "enf_secret_len": (c_size_t, c_void_p),
+    "enf_secret_field": (c_int, c_void_p, c_char_p, POINTER(c_void_p)),
     "enf_secret_free": (None, c_void_p),
     "enf_request_unseal": (c_int, c_void_p, c_char_p, POINTER(c_void_p)),
     "enf_request_unseal_many": (c_int, c_void_p, POINTER(c_char_p), c_size_t, POINTER(c_void_p)),
     "enf_request_watch": (c_int, c_void_p, c_char_p, POINTER(c_void_p)),
+    "enf_request_watch_many": (c_int, c_void_p, POINTER(c_char_p), POINTER(c_uint64), c_size_t, POINTER(c_void_p)),
     "enf_request_sign": (c_int, c_void_p, c_char_p, c_char_p, c_size_t, POINTER(c_void_p)),
     "enf_request_sign_pss": (c_int, c_void_p, c_char_p, c_char_p, c_size_t, POINTER(c_void_p)),
     "enf_request_decrypt": (c_int, c_void_p, c_char_p, c_char_p, c_size_t, POINTER(c_void_p)),
@@ -59,6 +62,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "enf_set_reason": (c_int, c_void_p, c_char_p),
     "enf_set_approval_wait": (c_int, c_void_p, c_uint64),
     "enf_set_warm": (c_int, c_void_p),
+    "enf_set_all_needed": (c_int, c_void_p),
     "enf_start": (c_int, c_void_p),
     "enf_fd": (c_int, c_void_p),
     "enf_step": (c_int, c_void_p),
@@ -93,7 +97,7 @@ def find() -> ctypes.CDLL:
 def load() -> ctypes.CDLL:
     library = find()
     if not all(hasattr(library, name) for name in FUNCTIONS):
-        raise ImportError(f"{SONAME} is from an older release than this package: install 0.4 or later")
+        raise ImportError(f"{SONAME} is from an older release than this package: install 0.5 or later")
     for name, (returned, *arguments) in FUNCTIONS.items():
         function = getattr(library, name)
         function.restype, function.argtypes = returned, arguments

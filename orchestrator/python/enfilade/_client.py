@@ -4,12 +4,13 @@ import ctypes
 import os
 import threading
 import weakref
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import Protocol
 
 from . import _c
 from ._c import lib, string, text
 from ._errors import check, error_of
+from ._references import name_of, take, take_all
 from ._request import Options, Request
 from ._secret import Secret, Secrets
 from ._values import Changed, Key, Result
@@ -48,18 +49,43 @@ class Handle:
             names.append(text(name))
         self.names = tuple(names)  # of the secrets in client.yaml
 
-    def _start(self, request: Request, make: Callable[..., int], name: str | list[str], *more: bytes | int,
+    def _start(self, request: Request, make: Callable[..., int], name: str | bytes | list[bytes], *more: object,
                output: int | File | None = None) -> None:
         if self._pid != os.getpid():  # a thread of the parent may have held the lock during the fork
             raise error_of(_c.ERR_USAGE, "this client belongs to the parent process: create a new one after the fork")
         with self._lock:
             if not self._free.alive:
                 raise error_of(_c.ERR_USAGE, "this client is closed")
-            target = (ctypes.c_char_p * len(name))(*map(string, name)) if isinstance(name, list) else string(name)
+            target = (ctypes.c_char_p * len(name))(*name) if isinstance(name, list) else string(name)
             check(make(self._pointer, target, *more, ctypes.byref(request.pointer)))
             if output is not None:
                 lib.enf_set_output(request.pointer, descriptor(output))
             request.start()
+
+    def _start_many(self, request: Request, references: list[str]) -> None:
+        """Several fields of one secret need it only once."""
+        def make(*arguments: object) -> int:
+            code: int = lib.enf_request_unseal_many(*arguments)
+            return code or lib.enf_set_all_needed(request.pointer)
+
+        names = list(dict.fromkeys(map(name_of, references)))
+        self._start(request, make, names, len(names))
+
+    def _start_watch(self, request: Request, name: str, version: int | None) -> None:
+        if version is None:
+            self._start(request, lib.enf_request_watch, name_of(name))
+        else:
+            self._start_watch_many(request, {name: version})
+
+    def _start_watch_many(self, request: Request, versions: Mapping[str, int]) -> None:
+        if not isinstance(versions, Mapping) or not all(isinstance(version, int) for version in versions.values()):
+            raise TypeError("give a mapping of names to the versions that you hold, such as `secrets.versions`")
+        if not all(0 <= version < 2**64 for version in versions.values()):
+            raise ValueError("a version is a number from 1, or 0 for none")
+
+        request.watched = list(versions)
+        numbers = (ctypes.c_uint64 * len(versions))(*versions.values())
+        self._start(request, lib.enf_request_watch_many, [name_of(name) for name in versions], numbers, len(versions))
 
     def _close(self) -> None:
         if self._pid == os.getpid():
@@ -98,18 +124,20 @@ class Client(Handle):
     usable. After a fork, and with multiprocessing, the child must create its own client."""
 
     def unseal(self, name: str, options: Options | None = None) -> Secret:
-        """Opens the secret with this name, such as "shop/db". It may have up to 256 KiB."""
+        """Opens the secret with this name, such as "shop/db", or one field, such as "shop/db#password". It may have up to 256 KiB."""
         with Request(options) as request:
-            self._start(request, lib.enf_request_unseal, name)
-            return request.secret(request.finish())
+            self._start(request, lib.enf_request_unseal, name_of(name))
+            return take(request.secret(request.finish()), name)
 
     def unseal_many(self, names: Iterable[str], options: Options | None = None) -> Secrets:
-        """Opens 1 to 1024 secrets, of which up to 32 share a walk. It returns all of them, or raises an Error whose `secret` names one."""
+        """Opens 1 to 1024 secrets, of which up to 32 share a walk. It returns all of them, or raises an Error whose `secret` names one.
+
+        A name may end with #FIELD. All names are looked up before the first walk, and NotFound lists all that are missing."""
         wanted = distinct(names)
         with Request(options) as request:
-            self._start(request, lib.enf_request_unseal_many, wanted, len(wanted))
+            self._start_many(request, wanted)
             request.finish()
-            return request.secrets(wanted)
+            return take_all(request.secrets(), wanted)
 
     def unseal_to(self, name: str, output: int | File, options: Options | None = None) -> Result:
         """Writes a secret of any length to a file, pipe or socket. After an exception, part of it may have been written."""
@@ -117,11 +145,21 @@ class Client(Handle):
             self._start(request, lib.enf_request_unseal, name, output=output)
             return request.finish()
 
-    def watch(self, name: str, options: Options | None = None) -> Changed:
-        """Waits until the secret, its policy or the device's certificate has changed since the last call for this secret."""
+    def watch(self, name: str, options: Options | None = None, *, version: int | None = None) -> Changed:
+        """Waits until the secret has another version than this one, which you hold.
+
+        Without a version, it waits until the secret, its policy or the workload's certificate has changed since this client's last call for
+        the secret, in any thread."""
         with Request(options) as request:
-            self._start(request, lib.enf_request_watch, name)
+            self._start_watch(request, name, version)
             return request.finish().changed
+
+    def watch_many(self, versions: Mapping[str, int], options: Options | None = None) -> dict[str, int]:
+        """Takes the version that you hold of each secret, or 0 for none. Waits until some have another, and returns theirs."""
+        with Request(options) as request:
+            self._start_watch_many(request, versions)
+            request.finish()
+            return request.new_versions()
 
     def sign(self, name: str, digest: bytes, options: Options | None = None, *, pss: bool = False) -> bytes:
         """Signs a digest, or with Ed25519 a message, in the last stage's HSM. ECDSA returns r and s. RSA uses PKCS#1 v1.5 or PSS."""
@@ -157,25 +195,31 @@ class AsyncClient(Handle):
 
     async def unseal(self, name: str, options: Options | None = None) -> Secret:
         with Request(options) as request:
-            self._start(request, lib.enf_request_unseal, name)
-            return request.secret(await request.finish_async())
+            self._start(request, lib.enf_request_unseal, name_of(name))
+            return take(request.secret(await request.finish_async()), name)
 
     async def unseal_many(self, names: Iterable[str], options: Options | None = None) -> Secrets:
         wanted = distinct(names)
         with Request(options) as request:
-            self._start(request, lib.enf_request_unseal_many, wanted, len(wanted))
+            self._start_many(request, wanted)
             await request.finish_async()
-            return request.secrets(wanted)
+            return take_all(request.secrets(), wanted)
 
     async def unseal_to(self, name: str, output: int | File, options: Options | None = None) -> Result:
         with Request(options) as request:
             self._start(request, lib.enf_request_unseal, name, output=output)
             return await request.finish_async()
 
-    async def watch(self, name: str, options: Options | None = None) -> Changed:
+    async def watch(self, name: str, options: Options | None = None, *, version: int | None = None) -> Changed:
         with Request(options) as request:
-            self._start(request, lib.enf_request_watch, name)
+            self._start_watch(request, name, version)
             return (await request.finish_async()).changed
+
+    async def watch_many(self, versions: Mapping[str, int], options: Options | None = None) -> dict[str, int]:
+        with Request(options) as request:
+            self._start_watch_many(request, versions)
+            await request.finish_async()
+            return request.new_versions()
 
     async def sign(self, name: str, digest: bytes, options: Options | None = None, *, pss: bool = False) -> bytes:
         with Request(options) as request:

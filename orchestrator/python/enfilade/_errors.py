@@ -23,6 +23,11 @@ class UsageError(Error):
     """A call or the configuration is wrong."""
 
 
+class NotFound(UsageError):
+    """A secret does not exist, or was removed."""
+    secrets: tuple[str, ...] = ()  # the names of all that are missing
+
+
 class Denied(Error):
     """The policy or a node refused the request."""
 
@@ -42,15 +47,16 @@ class IntegrityError(Error):
 BY_EXIT_CODE = {2: UsageError, 3: Denied, 4: Unavailable, 5: IntegrityError}
 
 
-def error_of(code: int, message: str) -> Error:
+def error_of(code: int, message: str, is_missing: bool = False) -> Error:
     exit_code = lib.enf_exit_code(code)
-    error = (Cancelled if code == _c.ERR_CANCELLED else BY_EXIT_CODE.get(exit_code, InternalError))(message)
+    kind = Cancelled if code == _c.ERR_CANCELLED else BY_EXIT_CODE.get(exit_code, InternalError)
+    error = NotFound(message) if is_missing else kind(message)
     error.name, error.exit_code = text(lib.enf_error_name(code)), exit_code
     return error
 
 
 def error_from(r: _c.enf_result) -> Error:
-    error = error_of(r.code, text(r.text))
+    error = error_of(r.code, text(r.text), bool(r.is_missing))
     error.retry, error.retry_after = bool(r.retry), r.retry_after_ms / 1000
     error.secret = text(r.name)
     error.stage, error.node, error.denial_id = text(r.stage), text(r.node), text(r.denial_id)

@@ -3,16 +3,17 @@ Signals are therefore handled normally, and exceptions from callbacks propagate 
 import asyncio
 import ctypes
 import dataclasses
+import itertools
 import math
 import os
 import select
 import threading
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from . import _c
-from ._c import lib, string
-from ._errors import error_from
-from ._secret import Secret, Secrets
+from ._c import lib, string, text
+from ._errors import NotFound, error_from
+from ._secret import Secret
 from ._values import Notice, Result, Visit, notice_from, result_from, visit_from
 
 
@@ -70,6 +71,7 @@ class Request:
         self.pointer = ctypes.c_void_p()
         self.options = options or Options()
         self.visits = self.notices = 0  # delivered so far
+        self.watched: list[str] = []  # the names of a watch for several, as the caller wrote them
 
     def __enter__(self) -> "Request":
         return self
@@ -131,16 +133,30 @@ class Request:
 
     def result(self) -> Result:
         result = lib.enf_result_of(self.pointer).contents
-        if result.code != 0:
-            raise error_from(result)
-        return result_from(result)
+        if result.code == 0:
+            return result_from(result)
+
+        error = error_from(result)
+        if isinstance(error, NotFound):
+            error.secrets = tuple(text(part.name) for part in self.parts() if part.is_missing) or (error.secret,)
+        raise error
+
+    def parts(self) -> Iterator[_c.enf_result]:
+        """The result for each name of a request for several."""
+        for index in itertools.count():
+            part = lib.enf_result_at(self.pointer, index)
+            if not part:
+                return
+            yield part.contents
+
+    def new_versions(self) -> dict[str, int]:
+        return {name: part.generation for name, part in zip(self.watched, self.parts()) if part.changed}
 
     def secret(self, result: Result) -> Secret:
         return Secret(lib.enf_take_secret(self.pointer), result)
 
-    def secrets(self, names: Sequence[str]) -> Secrets:
-        return Secrets({name: Secret(lib.enf_take_secret_at(self.pointer, i), result_from(lib.enf_result_at(self.pointer, i).contents))
-                        for i, name in enumerate(names)})
+    def secrets(self) -> dict[bytes, Secret]:
+        return {part.name: Secret(lib.enf_take_secret_at(self.pointer, i), result_from(part)) for i, part in enumerate(self.parts())}
 
     def public(self, result: Result) -> bytes:
         with self.secret(result) as secret:

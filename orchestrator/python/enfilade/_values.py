@@ -63,6 +63,11 @@ class Result:
     changed: Changed  # since this client last opened it
     explanation: str  # why this chain was chosen
 
+    @property
+    def version(self) -> int:
+        """The secret's version, as the commands show it. `generation` is another name for it."""
+        return self.generation
+
 
 def moment(seconds: int) -> datetime.datetime | None:
     return datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc) if seconds else None

@@ -124,6 +124,18 @@ class Installed(unittest.TestCase):
         return cls.w.config("keys"), publics
 
     @classmethod
+    def with_secrets(cls, **values):
+        """Stores these secrets, and returns a client.yaml that knows them too."""
+        text, config = cls.w.config().read_text(), cls.w.config("-".join(values))
+        owner = re.search(r"owner: (\S+)", text)[1]
+        for name, value in values.items():
+            id_ = os.urandom(16).hex()
+            cls.w.seal(secret=value, id_=id_, out=cls.w.net / f"client/documents/envelope-{id_}.note")
+            text = re.sub(r"(?m)^operations:.*\n", rf"\g<0>  - {{name: {name}, operation: unlock, envelope: '{id_}', owner: {owner}}}\n", text)
+        config.write_text(text)
+        return config
+
+    @classmethod
     def next_generation(cls):
         """-> (an envelope that nobody has seen yet, where the workload would find it)"""
         first, = cls.w.net.glob("config/envelope-*.note")

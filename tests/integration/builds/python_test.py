@@ -23,11 +23,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, padding, utils
+from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 import installation
 from installation import must, world
 
-SECRET = b"open sesame"
+SECRET, KEY = b"open sesame", bytes(range(1, 33))
 enfilade = None  # once it is installed
 
 
@@ -66,7 +68,7 @@ class Python(installation.Installed):
 
     def test_the_example(self):
         self.assertRegex(must(sys.executable, self.sources / "example.py", self.w.config(), "unlock", env=self.env),
-                         r"stage final, node n3: released its share\nopened 11 bytes, generation \d\n")
+                         r"stage final, node n3: released its share\nopened 11 bytes, version \d\n")
         done = world.execute([sys.executable, self.sources / "example.py", self.tmp / "none.yaml", "unlock"], self.env)
         self.assertEqual((done.code, "none.yaml" in done.err, "Traceback" in done.err), (2, True, False), done)
 
@@ -115,7 +117,7 @@ class Python(installation.Installed):
             with secrets:
                 view = secrets["unlock"].data
                 self.assertEqual((list(secrets), view, secrets["unlock"].result.length), (["unlock"], SECRET, 11))
-            self.assertEqual(view, bytes(11))
+            self.assertRaises(ValueError, lambda: secrets["unlock"].data)
         self.assertRaises(TypeError, self.client.unseal_many, "unlock")
 
     def test_a_notice(self):
@@ -132,8 +134,24 @@ class Python(installation.Installed):
             self.assertRaises(TypeError, way, secret)
         secret.close()
         secret.close()
-        self.assertEqual(view, bytes(11))
         self.assertRaises(ValueError, lambda: secret.data)
+
+    def test_a_cipher_that_outlives_its_secret_has_the_true_key(self):
+        nonce = bytes(16)
+        with enfilade.Client(self.with_secrets(key=KEY)) as client, client.unseal("key") as secret:
+            gcm, ctr = AESGCM(secret.data), Cipher(algorithms.AES(secret.data), modes.CTR(nonce))
+        self.assertEqual(gcm.encrypt(nonce, b"card", None), AESGCM(KEY).encrypt(nonce, b"card", None))
+        self.assertEqual(ctr.encryptor().update(b"card"), Cipher(algorithms.AES(KEY), modes.CTR(nonce)).encryptor().update(b"card"))
+
+    def test_a_closed_secret_is_wiped_with_its_last_view(self):
+        for count in (0, 2):
+            with self.subTest(views=count):
+                with self.unseal() as secret:
+                    address, views = ctypes.addressof(secret.data.obj), [secret.data[1:] for _ in range(count)]
+                while views:
+                    self.assertEqual(ctypes.string_at(address, len(SECRET)), SECRET)
+                    views.pop()
+                self.assertNotIn(b"sesame", ctypes.string_at(address, len(SECRET)))  # the library's heap stays mapped
 
     def test_a_view_keeps_its_secret_and_no_longer(self):
         view = self.unseal().data[5:]
@@ -175,7 +193,7 @@ class Python(installation.Installed):
         self.assertRaises(enfilade.Unavailable, self.client.watch, "unlock", enfilade.Options(deadline=0.1))
         os.rename(*self.next_generation())
         self.assertEqual(self.client.watch("unlock", enfilade.Options(deadline=world.LONG_S, warm=True)), enfilade.Changed.SECRET)
-        self.assertEqual(self.unseal().result.generation, 2)
+        self.assertEqual((self.unseal().result.generation, self.unseal().version), (2, 2))
 
     # ---- errors
 
