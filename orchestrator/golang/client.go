@@ -20,8 +20,8 @@ package enfilade
 #cgo pkg-config: enfilade
 #include <enfilade.h>
 #include <stdlib.h>
-#ifndef ENF_NAMES_MAX
-#error "this package needs libenfilade 0.4 or later"
+#ifndef ENF_FIELD_MAX
+#error "this package needs libenfilade 0.5 or later"
 #endif
 */
 import "C"
@@ -59,7 +59,11 @@ func Setup(p Process) error {
 	if p.AllowSwap {
 		allow |= C.ENF_ALLOW_SWAP
 	}
-	return onOneThread(func() C.int { return C.enf_setup(allow, C.size_t(p.LockedBytes)) })
+	if err := onOneThread(func() C.int { return C.enf_setup(allow, C.size_t(p.LockedBytes)) }); err != nil {
+		return err
+	}
+	allowSwap(p.AllowSwap)
+	return nil
 }
 
 // A Client opens secrets, and caches documents and connections for later calls. Goroutines may share it. Its walks run in parallel.
@@ -104,47 +108,48 @@ func (c *Client) Names() []string {
 	return append([]string(nil), c.names...)
 }
 
-// Unseal opens the secret with this name, such as "shop/db". The secret may have up to 256 KiB.
+// Unseal opens the secret with this name, such as "shop/db", or one field of a JSON or dotenv secret, such as "shop/db#password". The
+// secret may have up to 256 KiB.
 func (c *Client) Unseal(ctx context.Context, name string, options ...Option) (*Secret, error) {
-	return c.secret(ctx, name, options, makeUnseal)
+	return c.secret(ctx, parseReference(name), options, makeUnseal)
 }
 
-// UnsealMany opens 1 to 1024 secrets, of which up to 32 share a walk. It returns all of them, or an Error whose Secret names one.
+// UnsealMany opens 1 to 1024 secrets, of which up to 32 share a walk. It returns all of them, or an Error whose Secret names one. A name
+// may end with #FIELD. All names are looked up before the first walk, and the error's Missing lists all that do not exist.
 func (c *Client) UnsealMany(ctx context.Context, names []string, options ...Option) (Secrets, error) {
-	var strings cStrings
-	defer strings.free()
-	var distinct []string
-	secrets := Secrets{}
-	for _, name := range names {
-		if _, isListed := secrets[name]; !isListed {
-			secrets[name] = nil
-			distinct = append(distinct, name)
-			strings.of(name)
+	var distinct cStrings
+	defer distinct.free()
+	indexOf := map[string]int{}
+	for _, text := range names {
+		name := parseReference(text).name
+		if _, isListed := indexOf[name]; !isListed {
+			indexOf[name] = len(indexOf)
+			distinct.of(name)
 		}
 	}
-	if strings.err != nil {
-		return nil, strings.err
-	}
-	if len(distinct) == 0 {
-		return nil, newError(C.ENF_ERR_USAGE, "UnsealMany needs at least one name")
-	}
-	create := func(handle *C.struct_enf, _ *C.char, made **C.struct_enf_request) C.int {
-		return C.enf_request_unseal_many(handle, &strings.made[0], C.size_t(len(distinct)), made)
-	}
-	err := c.perform(ctx, "", options, create, func(r *request) {
-		for i, name := range distinct {
-			secrets[name] = takeSecretAt(r, i)
-		}
-	})
-	if err != nil {
+	if err := distinct.checkList(); err != nil {
 		return nil, err
 	}
-	return secrets, nil
+
+	create := func(handle *C.struct_enf, _ *C.char, made **C.struct_enf_request) C.int {
+		return C.enf_request_unseal_many(handle, &distinct.made[0], C.size_t(len(distinct.made)), made)
+	}
+	var secrets Secrets
+	err := c.perform(ctx, "", append([]Option{allNeeded}, options...), create, func(r *request) (err error) {
+		secrets, err = takeSecrets(r, names, indexOf)
+		return err
+	})
+	return secrets, err
 }
 
-func (c *Client) secret(ctx context.Context, name string, options []Option, create maker) (*Secret, error) {
+func (c *Client) secret(ctx context.Context, wanted reference, options []Option, create maker) (*Secret, error) {
 	var secret *Secret
-	err := c.perform(ctx, name, options, create, func(r *request) { secret = takeSecret(r) })
+	err := c.perform(ctx, wanted.name, options, create, func(r *request) (err error) {
+		whole := C.enf_take_secret(r.pointer)
+		defer C.enf_secret_free(whole)
+		secret, err = wanted.selectFrom(whole, r.result())
+		return err
+	})
 	return secret, err
 }
 
@@ -153,14 +158,52 @@ func (c *Client) secret(ctx context.Context, name string, options []Option, crea
 func (c *Client) UnsealTo(ctx context.Context, name string, output syscall.Conn, options ...Option) (Result, error) {
 	var result Result
 	options = append([]Option{withOutput(output)}, options...)
-	err := c.perform(ctx, name, options, makeUnseal, func(r *request) { result = r.result() })
+	err := c.perform(ctx, name, options, makeUnseal, func(r *request) error { result = r.result(); return nil })
 	return result, err
 }
 
-// Watch waits until the secret, its policy or the device's certificate has changed since the last call for this secret.
+// Watch waits until the secret, its policy or the workload's certificate has changed since this client's last call for the secret, in
+// any goroutine. To wait for a version other than the one that you hold, use WatchFrom.
 func (c *Client) Watch(ctx context.Context, name string, options ...Option) (Changed, error) {
 	var changed Changed
-	err := c.perform(ctx, name, options, makeWatch, func(r *request) { changed = r.result().Changed })
+	err := c.perform(ctx, parseReference(name).name, options, makeWatch, func(r *request) error { changed = r.result().Changed; return nil })
+	return changed, err
+}
+
+// WatchFrom waits until the secret has another version than the one that you hold, and returns that version.
+func (c *Client) WatchFrom(ctx context.Context, name string, version uint64, options ...Option) (uint64, error) {
+	changed, err := c.WatchMany(ctx, map[string]uint64{name: version}, options...)
+	return changed[name], err
+}
+
+// WatchMany takes the version that you hold of each secret, or 0 for none. It waits until some have another, and returns theirs.
+func (c *Client) WatchMany(ctx context.Context, held map[string]uint64, options ...Option) (map[string]uint64, error) {
+	var keys []string
+	var names cStrings
+	var versions []C.uint64_t
+	defer names.free()
+	for key, version := range held {
+		keys = append(keys, key)
+		names.of(parseReference(key).name)
+		versions = append(versions, C.uint64_t(version))
+	}
+	if err := names.checkList(); err != nil {
+		return nil, err
+	}
+
+	create := func(handle *C.struct_enf, _ *C.char, made **C.struct_enf_request) C.int {
+		return C.enf_request_watch_many(handle, &names.made[0], &versions[0], C.size_t(len(keys)), made)
+	}
+	var changed map[string]uint64
+	err := c.perform(ctx, "", options, create, func(r *request) error {
+		changed = map[string]uint64{}
+		for i, key := range keys {
+			if part := C.enf_result_at(r.pointer, C.size_t(i)); part.changed != 0 {
+				changed[key] = uint64(part.generation)
+			}
+		}
+		return nil
+	})
 	return changed, err
 }
 

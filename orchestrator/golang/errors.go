@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// The kinds of Error, for errors.Is: one for each exit code of the programs. ErrCancelled is also ErrUnavailable.
+// The kinds of Error, for errors.Is: one for each exit code of the programs. ErrCancelled is also ErrUnavailable, and ErrNotFound is
+// also ErrUsage.
 var (
 	ErrInternal    = errors.New("something failed on this host")
 	ErrUsage       = errors.New("a call or the configuration is wrong")
@@ -19,6 +20,7 @@ var (
 	ErrUnavailable = errors.New("a node, server or attester did not answer")
 	ErrIntegrity   = errors.New("something was altered")
 	ErrCancelled   = errors.New("the context has ended, or the client was closed")
+	ErrNotFound    = errors.New("a secret does not exist, or was removed")
 )
 
 var byExitCode = map[int]error{1: ErrInternal, 2: ErrUsage, 3: ErrDenied, 4: ErrUnavailable, 5: ErrIntegrity}
@@ -34,8 +36,9 @@ type Error struct {
 	Stage, Node string        // the member that refused or failed; "" if no node did
 	DenialID    string        // for `enfilade audit explain`
 
-	code  C.int
-	cause error
+	code    C.int
+	missing *[]string // a pointer, so that errors stay comparable
+	cause   error
 }
 
 func (e *Error) Error() string { return "enfilade: " + e.Name + ": " + e.Text }
@@ -44,7 +47,21 @@ func (e *Error) Unwrap() error { return e.cause }
 
 // Is reports whether e is of this kind.
 func (e *Error) Is(kind error) bool {
-	return kind == byExitCode[e.ExitCode] || kind == ErrCancelled && e.code == C.ENF_ERR_CANCELLED
+	switch kind {
+	case ErrCancelled:
+		return e.code == C.ENF_ERR_CANCELLED
+	case ErrNotFound:
+		return e.missing != nil
+	}
+	return kind == byExitCode[e.ExitCode]
+}
+
+// Missing returns the names of all secrets that were not found, if e is ErrNotFound.
+func (e *Error) Missing() []string {
+	if e.missing == nil {
+		return nil
+	}
+	return append([]string(nil), *e.missing...)
 }
 
 func newError(code C.int, text string) *Error {

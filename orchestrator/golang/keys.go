@@ -53,7 +53,7 @@ func (s *signer) sign(ctx context.Context, digest []byte, pss bool) ([]byte, err
 
 // Decrypt decrypts a compact JWE with a key in an HSM.
 func (c *Client) Decrypt(ctx context.Context, name string, jwe []byte, options ...Option) (*Secret, error) {
-	return c.secret(ctx, name, options, func(handle *C.struct_enf, name *C.char, made **C.struct_enf_request) C.int {
+	return c.secret(ctx, reference{name: name}, options, func(handle *C.struct_enf, name *C.char, made **C.struct_enf_request) C.int {
 		return C.enf_request_decrypt(handle, name, first(jwe), C.size_t(len(jwe)), made)
 	})
 }
@@ -113,12 +113,12 @@ func (s *signer) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]byt
 
 // public performs a request whose result is not secret, and returns a copy of the result.
 func (c *Client) public(ctx context.Context, name string, options []Option, create maker) (result []byte, err error) {
-	secret, err := c.secret(ctx, name, options, create)
-	if err != nil {
-		return nil, err
-	}
-	defer secret.Close()
-	err = secret.Use(func(data []byte) error { result = append(result, data...); return nil })
+	err = c.perform(ctx, name, options, create, func(r *request) error {
+		taken := C.enf_take_secret(r.pointer)
+		defer C.enf_secret_free(taken)
+		result = append(result, bytesOf(taken)...)
+		return nil
+	})
 	return result, err
 }
 

@@ -83,6 +83,11 @@ func OnNotice(f func(Notice)) Option {
 	}
 }
 
+func allNeeded(r *request) error {
+	C.enf_set_all_needed(r.pointer)
+	return nil
+}
+
 // withOutput avoids File.Fd, which would put the file into blocking mode.
 func withOutput(output syscall.Conn) Option {
 	return func(r *request) error {

@@ -40,6 +40,14 @@ func (s *cStrings) of(value string) *C.char {
 	return s.made[len(s.made)-1]
 }
 
+// checkList returns an error unless the strings can be passed as a list of names.
+func (s *cStrings) checkList() error {
+	if len(s.made) == 0 {
+		return newError(C.ENF_ERR_USAGE, "give at least one name")
+	}
+	return s.err
+}
+
 func (s *cStrings) free() {
 	for _, made := range s.made {
 		C.free(unsafe.Pointer(made))
@@ -50,6 +58,7 @@ type request struct {
 	pointer         *C.struct_enf_request
 	strings         cStrings
 	waits           bool // it retries, so the library's deadline covers only one attempt
+	hasDeadline     bool // the library has the context's deadline
 	onVisit         func(Visit)
 	onNotice        func(Notice)
 	visits, notices C.size_t // delivered so far
@@ -58,7 +67,7 @@ type request struct {
 type maker func(handle *C.struct_enf, name *C.char, made **C.struct_enf_request) C.int
 
 // perform calls take when the request has succeeded, before it is freed.
-func (c *Client) perform(ctx context.Context, name string, options []Option, create maker, take func(*request)) error {
+func (c *Client) perform(ctx context.Context, name string, options []Option, create maker, take func(*request) error) error {
 	if err := ctx.Err(); err != nil {
 		return because(newError(C.ENF_ERR_CANCELLED, err.Error()), err)
 	}
@@ -72,11 +81,40 @@ func (c *Client) perform(ctx context.Context, name string, options []Option, cre
 	if err := r.finish(); err != nil {
 		return err
 	}
-	if result := C.enf_result_of(r.pointer); result.code != 0 {
-		return because(errorFrom(result), endOf(ctx))
+	if C.enf_result_of(r.pointer).code != 0 {
+		return r.failure(ctx)
 	}
-	take(r)
-	return nil
+	return take(r)
+}
+
+func (r *request) failure(ctx context.Context) error {
+	result := C.enf_result_of(r.pointer)
+	e := errorFrom(result)
+	if result.is_missing != 0 {
+		missing := r.missing()
+		e.missing = &missing
+	}
+
+	// The library has its own timer for the context's deadline. It may fire first, or give up when too little time is left.
+	cause := endOf(ctx)
+	if cause == nil && r.hasDeadline && result.code == C.ENF_ERR_DEADLINE {
+		cause = context.DeadlineExceeded
+	}
+	return because(e, cause)
+}
+
+func (r *request) missing() []string {
+	if C.enf_result_at(r.pointer, 0) == nil {
+		return []string{C.GoString(C.enf_result_of(r.pointer).name)}
+	}
+
+	var names []string
+	for i := C.size_t(0); C.enf_result_at(r.pointer, i) != nil; i++ {
+		if part := C.enf_result_at(r.pointer, i); part.is_missing != 0 {
+			names = append(names, C.GoString(part.name))
+		}
+	}
+	return names
 }
 
 func (c *Client) start(ctx context.Context, r *request, name string, options []Option, create maker) error {
@@ -99,6 +137,7 @@ func (c *Client) start(ctx context.Context, r *request, name string, options []O
 		return r.strings.err
 	}
 	if deadline, ok := ctx.Deadline(); ok && !r.waits {
+		r.hasDeadline = true
 		C.enf_set_deadline(r.pointer, milliseconds(time.Until(deadline))+1)
 	}
 	C.enf_start(r.pointer)

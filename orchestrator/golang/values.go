@@ -53,10 +53,11 @@ const (
 // A Result describes a secret that was opened.
 type Result struct {
 	Length      uint64
-	Generation  uint64 // increases with each sealing
+	Generation  uint64 // another name for Version
 	Expires     time.Time
 	Changed     Changed // since this client last opened it
 	Explanation string  // why this chain was chosen
+	Version     uint64  // as the commands show it
 }
 
 func moment(seconds C.int64_t) time.Time {
@@ -83,5 +84,5 @@ func noticeFrom(n *C.struct_enf_notice) Notice {
 }
 
 func resultFrom(r *C.struct_enf_result) Result {
-	return Result{uint64(r.len), uint64(r.generation), moment(r.expires_s), Changed(r.changed), C.GoString(r.explanation)}
+	return Result{uint64(r.len), uint64(r.generation), moment(r.expires_s), Changed(r.changed), C.GoString(r.explanation), uint64(r.generation)}
 }

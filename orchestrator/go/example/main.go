@@ -37,7 +37,7 @@ func run(config, name string) error {
 	}
 	defer secret.Close()
 	return secret.Use(func(data []byte) error { // use data here
-		_, err := fmt.Printf("opened %d bytes, generation %d\n", len(data), secret.Generation)
+		_, err := fmt.Printf("opened %d bytes, version %d\n", len(data), secret.Version)
 		return err
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"os"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"runtime/pprof"
 	"strconv"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"syscall"
 	"testing"
 	"time"
+	"unsafe"
 
 	"enfilade"
 )
@@ -129,6 +131,116 @@ func TestASecretOutlivesItsClientButNotClose(t *testing.T) {
 	is(t, err, enfilade.ErrUsage)
 }
 
+func memoryAt(t *testing.T, address uintptr, length int) string {
+	t.Helper()
+	memory, err := os.Open("/proc/self/mem")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer memory.Close()
+	got := make([]byte, length)
+	if _, err := memory.ReadAt(got, int64(address)); err != nil {
+		t.Fatal(err)
+	}
+	return string(got)
+}
+
+// isProtected reports whether the kernel has the page locked and leaves it out of core dumps.
+func isProtected(address uintptr) bool {
+	maps, _ := os.ReadFile("/proc/self/smaps")
+	for _, found := range regexp.MustCompile(`(?ms)^([0-9a-f]+)-([0-9a-f]+) .*?^VmFlags:([^\n]*)`).FindAllStringSubmatch(string(maps), -1) {
+		start, _ := strconv.ParseUint(found[1], 16, 64)
+		end, _ := strconv.ParseUint(found[2], 16, 64)
+		if start <= uint64(address) && uint64(address) < end {
+			return strings.Contains(found[3], " lo ") && strings.Contains(found[3], " dd ")
+		}
+	}
+	return false
+}
+
+func closedSlice(t *testing.T, client *enfilade.Client) (kept []byte) {
+	t.Helper()
+	secret, err := client.Unseal(background, "unlock", patiently)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer secret.Close()
+	secret.Use(func(data []byte) error { kept = data; return nil })
+	return kept
+}
+
+func TestASliceThatOutlivesItsSecretHasTheTrueValue(t *testing.T) {
+	client := open(t, "CONFIG")
+	kept := closedSlice(t, client)[5:]
+	dropped := uintptr(unsafe.Pointer(&closedSlice(t, client)[5]))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // so only the collections that Close asks for run
+	isWiped := func(address uintptr) func() bool {
+		return func() bool { return memoryAt(t, address, 6) != "sesame" }
+	}
+
+	until(t, "a secret without a slice is wiped", isWiped(dropped))
+	address := uintptr(unsafe.Pointer(&kept[0]))
+	if !isProtected(address) || string(kept) != "sesame" {
+		t.Fatalf("the slice has %q, or is not locked", kept)
+	}
+
+	runtime.GC()
+	until(t, "it is wiped after its last slice", isWiped(address))
+}
+
+// go_test.py repeats this with 64 KiB of locked memory.
+func TestClosedSecretsMakeRoom(t *testing.T) {
+	client := open(t, "MORE")
+	for i := 0; i < 12; i++ {
+		secrets, err := client.UnsealMany(background, []string{"long", "settings#user", "unlock"}, patiently)
+		if err != nil || secrets["long"].Length != 8192 {
+			t.Fatal(i, err)
+		}
+		secrets.Close()
+	}
+}
+
+func TestFields(t *testing.T) {
+	client, visits := open(t, "MORE"), 0
+	valueOf := func(s *enfilade.Secret) string {
+		return s.Use(func(data []byte) error { return errors.New(string(data)) }).Error()
+	}
+	user, err := client.Unseal(background, "settings#user", patiently)
+	if err != nil || valueOf(user) != "shop" || user.Length != 4 || user.Version != 1 {
+		t.Fatal(user, err)
+	}
+
+	count := enfilade.OnVisit(func(v enfilade.Visit) {
+		if v.Stage == "final" && v.Result == "ok" {
+			visits++
+		}
+	})
+	both, err := client.UnsealMany(background, []string{"settings#user", "settings#/db/port"}, count, patiently)
+	if err != nil || valueOf(both["settings#user"])+valueOf(both["settings#/db/port"]) != "shop5432" || visits != 1 {
+		t.Fatal(both, visits, err)
+	}
+
+	_, err = client.UnsealMany(background, []string{"unlock", "settings#host"}, patiently)
+	if is(t, err, enfilade.ErrUsage).Secret != "settings" || errors.Is(err, enfilade.ErrNotFound) {
+		t.Fatal(err)
+	}
+}
+
+func TestMissingSecretsHaveTheirOwnError(t *testing.T) {
+	client := open(t, "CONFIG")
+	_, err := client.UnsealMany(background, []string{"first", "unlock", "second#x"}, enfilade.OnVisit(func(v enfilade.Visit) { t.Error(v.Node) }))
+	if got := fmt.Sprint(is(t, err, enfilade.ErrNotFound, enfilade.ErrUsage).Missing()); got != "[first second]" {
+		t.Fatal(got)
+	}
+	_, err = client.Unseal(background, "first")
+	if got := fmt.Sprint(is(t, err, enfilade.ErrNotFound).Missing()); got != "[first]" {
+		t.Fatal(got)
+	}
+	if _, err = client.Unseal(background, "unlock", enfilade.Chain("/nonexistent")); err == nil || errors.Is(err, enfilade.ErrNotFound) {
+		t.Fatal(err)
+	}
+}
+
 func TestANotice(t *testing.T) {
 	notices := map[string]enfilade.Notice{}
 	opens(t, open(t, "FORGETFUL"), enfilade.OnNotice(func(n enfilade.Notice) { notices[n.What] = n }))
@@ -230,6 +342,13 @@ func TestADeadlineNamesWhoHangs(t *testing.T) {
 	if ctx.Err() != nil {
 		is(t, err, context.DeadlineExceeded)
 	}
+	for i := 0; i < 150; i++ { // the library's timer sometimes fires before the context's
+		ctx, cancel = context.WithTimeout(background, 20*time.Millisecond+time.Duration(i)*7*time.Microsecond)
+		if _, err = client.Unseal(ctx, "unlock"); is(t, err).Name == "deadline" {
+			is(t, err, context.DeadlineExceeded)
+		}
+		cancel()
+	}
 	ctx, cancel = context.WithTimeout(background, 100*time.Millisecond)
 	defer cancel()
 	_, err = client.Unseal(ctx, "unlock", enfilade.Wait(enfilade.Forever))
@@ -301,6 +420,15 @@ func TestANewGenerationIsAnnounced(t *testing.T) { // the last one: it changes t
 	ctx, cancel := context.WithTimeout(background, time.Minute)
 	defer cancel()
 	if changed, err := client.Watch(ctx, "unlock", enfilade.Warm()); changed != enfilade.ChangedSecret || opens(t, client).Generation != 2 {
+		t.Fatal(changed, err)
+	}
+
+	// The client has seen version 2 by now, but a caller that holds version 1 has not.
+	if version, err := client.WatchFrom(ctx, "unlock", 1); version != 2 {
+		t.Fatal(version, err)
+	}
+	changed, err := open(t, "MORE").WatchMany(ctx, map[string]uint64{"unlock": 1, "settings#user": 1, "long": 0})
+	if fmt.Sprint(changed) != "map[long:1 unlock:2]" {
 		t.Fatal(changed, err)
 	}
 }

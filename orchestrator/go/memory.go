@@ -1,0 +1,1 @@
+../golang/memory.go
