@@ -114,14 +114,22 @@ static enum field_kind json_kind(struct bytes value)
     }
 }
 
-/* Returns false at a closing bracket. */
+bool field_is_container(const struct field *f)
+{
+    return f->kind == FIELD_OBJECT || f->kind == FIELD_ARRAY;
+}
+
+/* Returns false at a closing bracket. An opening one stays in *rest. */
 static bool take_json(struct bytes *rest, struct bytes *ret)
 {
     scan_while(rest, ",:" SCAN_SPACES);
-    struct bytes start = *rest;
+    *ret = *rest;
+    if (scan_begins_with_one_of(*rest, "{["))
+        return true;
+
     if (!json_text_take(rest))
         return false;
-    *ret = scan_before(start, *rest);
+    *ret = scan_before(*ret, *rest);
     return true;
 }
 
@@ -135,21 +143,50 @@ static bool next_in_json(struct bytes *rest, bool has_keys, struct output *key, 
     return true;
 }
 
-bool fields_next(struct fields *all, struct field *ret)
+bool fields_next_open(struct fields *all, struct field *ret)
 {
     struct field f = {.key = ""};
     struct output key = {.p = (uint8_t *)f.key, .max = FIELD_KEY_MAX};
-    struct bytes start = all->rest;
-    bool is_found = all->kind == FIELD_DOTENV ? next_in_dotenv(&all->rest, &key, &f)
-                                              : next_in_json(&all->rest, all->kind == FIELD_OBJECT, &key, &f);
+    struct bytes rest = all->rest;
+    bool is_found = all->kind == FIELD_DOTENV ? next_in_dotenv(&rest, &key, &f)
+                                              : next_in_json(&rest, all->kind == FIELD_OBJECT, &key, &f);
     if (!is_found)
         return false;
+
     f.is_key_unusable = strlen(f.key) != key.len;
     if (f.is_key_unusable)
         f.key[0] = '\0';
-    f.line = all->line + scan_line_ends(BYTES(start.p, (size_t)(f.raw.p - start.p)));
-    all->line = f.line + scan_line_ends(f.raw);
+    f.line = all->line + scan_line_ends(BYTES(all->rest.p, (size_t)(f.raw.p - all->rest.p)));
+
+    all->line = field_is_container(&f) ? f.line : f.line + scan_line_ends(f.raw);
+    all->rest = rest;
     *ret = f;
+    return true;
+}
+
+void fields_leave(struct fields *all, struct fields inside)
+{
+    all->line = inside.line + scan_line_ends(scan_while(&inside.rest, SCAN_SPACES));
+    scan_take(&inside.rest, 1);
+    all->rest = inside.rest;
+}
+
+/* After fields_next_open: moves past the field if it is a container, and ends its `raw` there. */
+static void pass_over(struct fields *all, struct field *f)
+{
+    if (!field_is_container(f))
+        return;
+
+    (void)json_text_take(&all->rest);
+    f->raw = scan_before(f->raw, all->rest);
+    all->line += scan_line_ends(f->raw);
+}
+
+bool fields_next(struct fields *all, struct field *ret)
+{
+    if (!fields_next_open(all, ret))
+        return false;
+    pass_over(all, ret);
     return true;
 }
 
@@ -169,17 +206,37 @@ static const char *take_segment(const char *pointer, char ret[FIELD_KEY_MAX + 1]
     return pointer;
 }
 
-/* Returns how often the key occurs, up to 2. *ret is the last of these. */
-static size_t find_key(struct fields all, const char *key, struct field *ret)
+/* Finds the key, and in its value what the pointer `below` names, which may be empty. Returns 2 if one of these keys is
+ * repeated, with the repetition in *ret. Otherwise it returns the number of matches, and *all is at its end. */
+/* NOLINTNEXTLINE(misc-no-recursion): at most JSON_TEXT_DEPTH_MAX levels, and one for each segment of the pointer */
+static size_t find_key(struct fields *all, const char *key, const char *below, struct field *ret)
 {
     struct field f;
     size_t count = 0;
-    for (size_t index = 0; count < 2 && fields_next(&all, &f); index++) {
-        if (all.kind == FIELD_ARRAY)
+    bool has_seen_key = false;
+    for (size_t index = 0; count < 2 && fields_next_open(all, &f); index++) {
+        if (all->kind == FIELD_ARRAY)
             (void)snprintf(f.key, sizeof(f.key), "%zu", index);
-        if (!f.is_key_unusable && strcmp(f.key, key) == 0) {
+        const bool is_match = !f.is_key_unusable && strcmp(f.key, key) == 0;
+        if (is_match && has_seen_key) {
             *ret = f;
-            count++;
+            return 2;
+        }
+        has_seen_key = has_seen_key || is_match;
+
+        if (is_match && below[0] == '/' && field_is_container(&f)) {
+            char inner_key[FIELD_KEY_MAX + 1];
+            const char *further = take_segment(below, inner_key);
+            struct fields inside = fields_inside(&f);
+            count = find_key(&inside, inner_key, further, ret);
+            fields_leave(all, inside);
+            continue;
+        }
+
+        pass_over(all, &f);
+        if (is_match && below[0] == '\0') {
+            *ret = f;
+            count = 1;
         }
     }
     return count;
@@ -187,22 +244,16 @@ static size_t find_key(struct fields all, const char *key, struct field *ret)
 
 static size_t follow_pointer(struct fields all, const char *pointer, struct field *ret)
 {
-    for (;; all = fields_inside(ret)) {
-        char key[FIELD_KEY_MAX + 1];
-        pointer = take_segment(pointer, key);
-        size_t count = find_key(all, key, ret);
-        if (count != 1 || *pointer == '\0')
-            return count;
-        if (*pointer != '/' || (ret->kind != FIELD_OBJECT && ret->kind != FIELD_ARRAY))
-            return 0;
-    }
+    char key[FIELD_KEY_MAX + 1];
+    const char *below = take_segment(pointer, key);
+    return find_key(&all, key, below, ret);
 }
 
 int fields_find(struct fields all, const char *path, struct field *ret, struct err *err)
 {
     bool is_json = all.kind != FIELD_DOTENV, is_pointer = is_json && path[0] == '/';
     struct field f = {.line = 0};
-    size_t count = is_pointer ? follow_pointer(all, path, &f) : find_key(all, path, &f);
+    size_t count = is_pointer ? follow_pointer(all, path, &f) : find_key(&all, path, "", &f);
     if (count > 1)
         return err_set(err, ERR_CONFIG, "line %zu sets '%s' for the second time", f.line, f.key);
     if (count == 0 && !is_json)

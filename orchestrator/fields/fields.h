@@ -57,6 +57,12 @@ MUST_CHECK int fields_init(struct fields *all, struct bytes text, struct err *er
 struct fields fields_inside(const struct field *parent);
 /* Returns false after the last entry. */
 bool fields_next(struct fields *all, struct field *ret);
+/* For a caller that descends: fields_next would read a nested value once more for each level above it. This function
+ * stops at the opening bracket of an object or array, whose `raw` then reaches to the end of the text. Read the entries
+ * of fields_inside to their end, and give that position to fields_leave. */
+bool fields_next_open(struct fields *all, struct field *ret);
+void fields_leave(struct fields *all, struct fields inside);
+bool field_is_container(const struct field *f); /* an object or an array */
 /* `path` is a key or an index, or for JSON a pointer (RFC 6901) if it begins with '/'. Errors: ERR_CONFIG if
  * the field is missing or its key is repeated. The message quotes `path`. */
 MUST_CHECK int fields_find(struct fields all, const char *path, struct field *ret, struct err *err);

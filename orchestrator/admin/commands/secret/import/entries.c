@@ -127,15 +127,11 @@ static int make_name(const struct collector *c, const char *parent, const struct
 
 /* ---- collecting */
 
-static bool is_container(const struct field *f)
-{
-    return f->kind == FIELD_OBJECT || f->kind == FIELD_ARRAY;
-}
-
+/* For a field from fields_next_open. */
 static bool has_entries(const struct field *f)
 {
     struct fields inside = fields_inside(f);
-    return fields_next(&inside, &(struct field){.line = 0});
+    return field_is_container(f) && fields_next_open(&inside, &(struct field){.line = 0});
 }
 
 /* `rest` begins where the entry's line ends. */
@@ -147,30 +143,42 @@ static bool has_comment_after_unquoted_value(const struct field *f, struct bytes
     return memchr(end, '#', (size_t)(rest.p - end)) != NULL;
 }
 
+/* Reads *all to its end. */
 /* NOLINTNEXTLINE(misc-no-recursion): each level makes the name longer, and its length is limited */
-static int collect(struct collector *c, struct fields all, const char *parent, bool is_base64, struct err *err)
+static int collect_to_end(struct collector *c, struct fields *all, const char *parent, bool is_base64, struct err *err)
 {
     struct field f;
-    for (size_t index = 0; fields_next(&all, &f); index++) {
+    for (size_t index = 0; fields_next_open(all, &f); index++) {
         struct entry e = {.line = f.line, .kind = f.kind, .raw = f.raw, .is_base64 = is_base64};
-        if (all.kind == FIELD_ARRAY)
+        if (all->kind == FIELD_ARRAY)
             (void)snprintf(f.key, sizeof(f.key), "%zu", index);
         TRY(make_name(c, parent, &f, e.name, err));
-        if (is_container(&f) && has_entries(&f)) {
+
+        if (field_is_container(&f)) {
             char folder[SECRET_NAME_MAX + 2];
             (void)snprintf(folder, sizeof(folder), "%s/", e.name);
-            TRY(collect(c, fields_inside(&f), folder, is_base64, err));
-            continue;
+            struct fields inside = fields_inside(&f);
+            TRY(collect_to_end(c, &inside, folder, is_base64, err));
+            fields_leave(all, inside);
         }
-        e.is_empty = is_container(&f) || f.kind == FIELD_NULL;
+        if (has_entries(&f))
+            continue;
+
+        e.is_empty = field_is_container(&f) || f.kind == FIELD_NULL;
         TRY(check_value(c, &e, err));
-        if (c->commented_line == 0 && has_comment_after_unquoted_value(&f, all.rest))
+        if (c->commented_line == 0 && has_comment_after_unquoted_value(&f, all->rest))
             c->commented_line = f.line;
+
         buf_put(&c->found, BYTES(&e, sizeof(e)));
         if (!buf_ok(&c->found))
             return err_set(err, ERR_TOO_LONG, "it has more than %u entries: split it", ENTRIES_MAX);
     }
     return 0;
+}
+
+static int collect(struct collector *c, struct fields all, const char *parent, bool is_base64, struct err *err)
+{
+    return collect_to_end(c, &all, parent, is_base64, err);
 }
 
 /* ---- the output of other programs */
