@@ -3,6 +3,7 @@
 #include "orchestrator/fields/dotenv.h"
 #include "orchestrator/fields/json_text.h"
 #include "orchestrator/fields/scan.h"
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -28,12 +29,30 @@ static size_t line_of(struct bytes text, struct bytes rest)
     return 1 + scan_line_ends(scan_before(text, rest));
 }
 
+/* Does the text begin with a line such as [database]? Call it only for a text that is not valid. */
+static bool begins_with_section(struct bytes text)
+{
+    struct bytes line = scan_until(&text, "\r\n");
+    const bool has_bracket = scan_while(&line, "[").len > 0;
+    const bool has_word = line.len > 0 && isalpha(line.p[0]);
+    scan_until(&line, ",]");
+    return has_bracket && has_word && scan_word(&line, "]");
+}
+
+static int refuse_section(size_t line, struct err *err)
+{
+    return err_set(err, ERR_CONFIG,
+                   "line %zu begins a section of an INI or TOML file: convert the file to JSON, or use it whole", line);
+}
+
 static int check_dotenv(struct bytes text, struct err *err)
 {
     for (struct bytes rest = text; dotenv_skip(&rest);) {
         struct dotenv_entry entry;
         struct bytes start = rest;
         const char *fault = dotenv_take(&rest, &entry);
+        if (fault != NULL && begins_with_section(start))
+            return refuse_section(line_of(text, start), err);
         if (fault != NULL)
             return err_set(err, ERR_CONFIG, "it is neither JSON nor a dotenv file: line %zu %s", line_of(text, start),
                            fault);
@@ -49,6 +68,12 @@ static int check_json(struct bytes text, struct err *err)
         scan_while(&rest, SCAN_SPACES);
     if (is_complete && rest.len == 0)
         return 0;
+
+    struct bytes start = text;
+    scan_while(&start, SCAN_SPACES);
+    if (begins_with_section(start))
+        return refuse_section(line_of(text, start), err);
+
     size_t offset = text.len - rest.len, column = 1;
     for (; offset > 0 && !scan_is_one_of(text.p[offset - 1], "\r\n"); offset--)
         column += (text.p[offset - 1] & 0xc0) != 0x80; /* not for the further bytes of a character */
