@@ -6,11 +6,14 @@
 #include <string.h>
 
 #define SOPS_CIPHERTEXT "ENC[AES256_GCM,"
+#define LOWER_CASE "abcdefghijklmnopqrstuvwxyz"
+#define UPPER_CASE "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define BASE64_LINE_MIN 60u /* encoders wrap after 60, 64 or 76 characters */
 
 struct collector {
     struct entries_rules rules;
-    struct buf found; /* an array of struct entry */
-    bool is_dotenv;
+    struct buf found;      /* an array of struct entry */
+    bool has_certain_keys; /* only in JSON */
     size_t commented_line;
 };
 
@@ -18,11 +21,12 @@ struct place { /* of an entry */
     char text[SECRET_NAME_MAX + 32];
 };
 
-/* In a damaged dotenv file, what looks like a key may be part of a value, so only its line is named. */
+/* In a damaged dotenv file, or after `password: {` in YAML, what looks like a key may be part of a value. Only its line
+ * is named then. */
 static struct place place_of(const struct collector *c, const struct entry *e)
 {
     struct place p;
-    if (c->is_dotenv)
+    if (!c->has_certain_keys)
         (void)snprintf(p.text, sizeof(p.text), "line %zu", e->line);
     else
         (void)snprintf(p.text, sizeof(p.text), "line %zu (%s)", e->line, e->name);
@@ -55,8 +59,7 @@ int entries_value(const struct entry *e, struct secret **ret_value, size_t *ret_
     secret_free(value);
     if (rc == ERR_NOMEM)
         return err_set(err, rc, "out of memory");
-    return err_set(err, ERR_CONFIG, "line %zu (%s) is not base64, as the `data` of a Kubernetes Secret must be",
-                   e->line, e->name);
+    return err_set(err, ERR_CONFIG, "line %zu is not base64, as the `data` of a Kubernetes Secret must be", e->line);
 }
 
 /* SOPS writes a newline this way, and the other readers of dotenv files keep both characters. */
@@ -95,7 +98,7 @@ static int check_value(const struct collector *c, struct entry *e, struct err *e
 static int refuse_name(const struct collector *c, const struct field *f, const char *name, struct err *err)
 {
     struct buf shown;
-    if (c->is_dotenv)
+    if (!c->has_certain_keys)
         return err_set(err, ERR_CONFIG, "the key on line %zu gives no valid name. With the prefix, %s", f->line,
                        secret_name_fault(name).text);
     buf_init(&shown, (size_t)4 * SECRET_NAME_MAX + 1);
@@ -125,6 +128,33 @@ static int make_name(const struct collector *c, const char *parent, const struct
     return 0;
 }
 
+/* ---- base64 that was wrapped without quotes */
+
+static size_t base64_len_at_end(struct bytes text)
+{
+    size_t len = 0;
+    while (len < text.len && strchr(LOWER_CASE UPPER_CASE "0123456789+/", text.p[text.len - 1 - len]) != NULL)
+        len++;
+    return len;
+}
+
+/* The last line of such a value looks like KEY= or KEY==, and would put a part of the value into a public name. */
+static bool is_end_of_base64(const struct collector *c, const struct field *f)
+{
+    const size_t len = strlen(f->key);
+    const bool has_both_cases = strpbrk(f->key, LOWER_CASE) != NULL && strpbrk(f->key, UPPER_CASE) != NULL;
+    if (f->kind != FIELD_DOTENV || !has_both_cases || base64_len_at_end(bytes_str(f->key)) != len)
+        return false;
+    if (len % 4 == 2)
+        return bytes_is(f->raw, "=");
+    if (len % 4 != 3 || f->raw.len > 0 || c->found.len == 0)
+        return false;
+
+    /* An empty variable looks the same, so the line above decides. */
+    const struct entry *above = (const struct entry *)(const void *)(c->found.p + c->found.len) - 1;
+    return above->line + 1 == f->line && base64_len_at_end(above->raw) >= BASE64_LINE_MIN;
+}
+
 /* ---- collecting */
 
 /* For a field from fields_next_open. */
@@ -152,6 +182,11 @@ static int collect_to_end(struct collector *c, struct fields *all, const char *p
         struct entry e = {.line = f.line, .kind = f.kind, .raw = f.raw, .is_base64 = is_base64};
         if (all->kind == FIELD_ARRAY)
             (void)snprintf(f.key, sizeof(f.key), "%zu", index);
+        if (is_end_of_base64(c, &f))
+            return err_set(err, ERR_CONFIG,
+                           "line %zu looks like the end of a value in base64 that begins above it: join the lines of "
+                           "that value, or put it in quotes",
+                           f.line);
         TRY(make_name(c, parent, &f, e.name, err));
 
         if (field_is_container(&f)) {
@@ -286,21 +321,27 @@ static int compare_entries(const void *x, const void *y)
     return order != 0 ? order : (a->line > b->line) - (a->line < b->line);
 }
 
-static int sort_and_check(struct entries *all, struct err *err)
+static int refuse_twins(const struct collector *c, const struct entry *first, const struct entry *second,
+                        struct err *err)
+{
+    return err_set(err, ERR_CONFIG, "lines %zu and %zu both give %s%s: rename or remove one", first->line, second->line,
+                   c->has_certain_keys ? "the name " : "the same name", c->has_certain_keys ? first->name : "");
+}
+
+static int sort_and_check(const struct collector *c, struct entries *all, struct err *err)
 {
     if (all->count == 0)
         return err_set(err, ERR_CONFIG, "it has no entries");
     qsort(all->at, all->count, sizeof(*all->at), compare_entries);
     for (const struct entry *e = all->at + 1; e < all->at + all->count; e++)
         if (strcmp(e[-1].name, e->name) == 0)
-            return err_set(err, ERR_CONFIG, "lines %zu and %zu both give the name %s: rename or remove one", e[-1].line,
-                           e->line, e->name);
+            return refuse_twins(c, e - 1, e, err);
     return 0;
 }
 
 int entries_read(struct bytes text, struct entries_rules rules, struct entries *ret, struct err *err)
 {
-    struct collector c = {.rules = rules};
+    struct collector c = {.rules = rules, .has_certain_keys = fields_is_json(text)};
     struct fields all;
     *ret = (struct entries){.format = fields_is_json(text) ? "json" : "dotenv"};
     if (is_yaml(text)) {
@@ -309,13 +350,12 @@ int entries_read(struct bytes text, struct entries_rules rules, struct entries *
         text = secret_borrow(ret->json);
     }
     TRY(fields_init(&all, text, err));
-    c.is_dotenv = all.kind == FIELD_DOTENV;
     buf_init(&c.found, ENTRIES_MAX * sizeof(struct entry));
     int rc = collect_any(&c, all, &ret->source, err);
     ret->at = (struct entry *)(void *)c.found.p;
     ret->commented_line = c.commented_line;
     ret->count = c.found.len / sizeof(*ret->at);
-    return rc == 0 ? sort_and_check(ret, err) : rc;
+    return rc == 0 ? sort_and_check(&c, ret, err) : rc;
 }
 
 void entries_done(struct entries *all)

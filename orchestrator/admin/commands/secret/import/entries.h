@@ -2,7 +2,7 @@
  *
  * A name is the prefix and the key in lower case, without any leading '.', '_' or '-'. Nested keys and the indexes of
  * lists are joined with slashes. Of the output of `vault kv get` and `kubectl get secret`, only the data is taken. No
- * message quotes a value. */
+ * message quotes a value, or a key that may be part of one. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_ENTRIES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_ENTRIES_H
 
@@ -13,10 +13,10 @@
 
 struct entry {
     char name[SECRET_NAME_MAX + 1];
+    size_t line;
     bool is_empty;
 
     /* Private. */
-    size_t line;
     enum field_kind kind;
     struct bytes raw;
     bool is_base64;

@@ -56,6 +56,8 @@ static int read_entries(struct import_command *c, const char *path, struct err *
     if (is_stdin && isatty(STDIN_FILENO) == 1)
         return err_set(err, ERR_USAGE, "secret import: name a file after the prefix, or pipe its text in");
     const int fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && strpbrk(path, "=:{\n") != NULL)
+        return err_set(err, ERR_CONFIG, "what follows the prefix is no file that can be read: pipe a text in instead");
     if (fd < 0)
         return file_fault(path, errno, "read", err);
     int rc = read_text(c, fd, err);
@@ -121,18 +123,29 @@ static void write_json(const struct import_command *c, struct buf *out)
     buf_str(out, "\n");
 }
 
+static void write_item(const struct import_command *c, const struct import_item *item, struct buf *out)
+{
+    const struct action_words *words = &action_words[item->action];
+    buf_printf(out, "%-8s  ", c->is_dry_run ? words->planned : words->done);
+
+    /* Outside JSON, a key without a value may itself be a value, or the last line of one. */
+    if (item->action == IMPORT_SKIP && strcmp(c->entries.format, "json") != 0)
+        buf_printf(out, "line %zu", item->entry->line);
+    else
+        buf_str(out, item->entry->name);
+
+    if (item->version > 0)
+        buf_printf(out, ", version %" PRIu64, item->version);
+    buf_str(out, item->action == IMPORT_SKIP ? ", which is empty\n" : "\n");
+}
+
 static void write_text(const struct import_command *c, struct buf *out)
 {
     const struct import *im = &c->import;
     const size_t kept = count_of(im, IMPORT_KEEP), count = c->entries.count;
     const int failures = im->tolerance.nodes.bears;
-    for (const struct import_item *item = im->items; item < im->items + count; item++) {
-        const struct action_words *words = &action_words[item->action];
-        buf_printf(out, "%-8s  %s", c->is_dry_run ? words->planned : words->done, item->entry->name);
-        if (item->version > 0)
-            buf_printf(out, ", version %" PRIu64, item->version);
-        buf_str(out, item->action == IMPORT_SKIP ? ", which is empty\n" : "\n");
-    }
+    for (const struct import_item *item = im->items; item < im->items + count; item++)
+        write_item(c, item, out);
     if (c->is_dry_run)
         buf_printf(out, "This was a dry run. %zu of %zu entries would be stored.\n",
                    count_of(im, IMPORT_CREATE) + count_of(im, IMPORT_REPLACE), count);
