@@ -186,7 +186,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct put_command, if_version, "if-version", "N",
                 "Store the value only if N is the current version. With 0, only if the name is new."),
     OPTION_FLAG(struct put_command, if_absent, "if-absent",
-                "Like --if-version 0, but succeed without storing anything if the secret exists."),
+                "Like --if-version 0, but succeed without storing anything if the secret exists. It must then have the "
+                "--policy, --operation and --weakest that you give."),
     NAMED_ROWS(struct put_command, options),
 };
 
@@ -207,8 +208,8 @@ static const char description[] =
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =
     "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, or "
-    "--if-version does not match, 4 "
-    "too few nodes answer, 5 integrity. 6 stored, but too few nodes are up to open it, or a change removes nodes that "
+    "--if-version or --if-absent does not match, 4 too few nodes answer, 5 integrity. 6 stored, but too few nodes are "
+    "up to open it, or a change removes nodes that "
     "it needs. 7 unknown: too few nodes confirmed it, but it may take effect.";
 
 const struct command command_secret_put = {

@@ -206,6 +206,21 @@ static bool has_same_choices(const struct envelope *a, const struct envelope *b)
            strcmp(a->sharings[0].template, b->sharings[0].template) == 0;
 }
 
+static int check_choice(const char *option, const char *chosen, const char *actual, struct err *err)
+{
+    if (chosen == NULL || strcmp(chosen, actual) == 0)
+        return 0;
+    return err_set(err, ERR_STALE, "the secret exists with --%s '%s', and only a new version can have '%s'", option,
+                   actual, chosen);
+}
+
+int put_plan_check_kept(const struct put_choices *choices, const struct envelope *kept, struct err *err)
+{
+    TRY(check_choice("policy", choices->policy, kept->policy_name, err));
+    TRY(check_choice("operation", choices->operation, kept->operation, err));
+    return check_choice("weakest", choices->weakest, kept->sharings[0].template, err);
+}
+
 /* A removed version counts too, as long as the nodes have it. */
 static int inherit(const struct remote *r, struct put_plan *plan, struct put_choices *c, struct err *err)
 {
@@ -219,6 +234,9 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
                        "`enfilade seal --replaces`, or remove it first");
     if (loses_protection)
         plan->warning = "the removed version was pinned to a measurement or referred to a token key, unlike this one";
+    if (held->current != NULL && put_plan_check_kept(c, &held->current->envelope, NULL) != 0)
+        plan->warning = "the earlier versions keep their own rules, and open under them until you run `enfilade secret "
+                        "withdraw`";
     if (c->policy != NULL && strcmp(c->policy, previous->policy_name) != 0)
         return 0;
     if (held->current == NULL && consent_of(policy, &plan->secret) == CONSENT_NOT_OWNER) {

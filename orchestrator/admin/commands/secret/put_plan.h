@@ -18,7 +18,7 @@ struct put_plan { /* a zeroed one is empty */
     bool *is_up, *has_failed_token; /* for each node of the roster; a node that was slow to answer has neither */
     bool *is_leaving;               /* likewise: a signed change removes it */
     struct remote_secret held;      /* from remote_secret_get_latest */
-    const char *warning;            /* why the new version may have weaker rules than an earlier one; or NULL */
+    const char *warning;            /* how the rules of the new version and of an earlier one differ; or NULL */
     name_text operation;
     struct seal_stage stages[STAGES_ALL_MAX];
     size_t stage_count;
@@ -34,6 +34,9 @@ MUST_CHECK int put_plan_check_name(const struct remote *r, const struct named *n
  * ERR_USAGE if a choice is wrong or needed. Also those of members_choose and of the remote. */
 MUST_CHECK int put_plan_make(struct remote *r, const char *name, const struct put_choices *choices,
                              struct put_plan *plan, struct err *err);
+/* For a command that keeps this version of a secret. ERR_STALE if it has another policy, operation or weakest template
+ * than one that the choices name. */
+MUST_CHECK int put_plan_check_kept(const struct put_choices *choices, const struct envelope *kept, struct err *err);
 void put_plan_done(struct put_plan *plan);
 
 #endif

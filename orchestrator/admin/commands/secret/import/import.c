@@ -250,13 +250,15 @@ static const char description[] =
     "\n"
     "A bad entry or two equal names stop the command before it stores anything. A secret that exists is kept, so the "
     "same command finishes an interrupted import. An owner cannot read values, so it is kept even if the file has "
-    "another value. With --replace, every run stores every entry.\n"
+    "another value. If it has another --policy, --operation or --weakest than you give, the command fails. With "
+    "--replace, every run stores every entry.\n"
     "\n"
     "The JSON has dry_run, format, source, stored (a count) and secrets. Each of those has name, action (create, "
     "replace, keep or skip) and, if there is one, version. In an error, stored is `no` or `some`.";
 static const char exit_codes[] =
     "0 every entry is stored, kept or skipped. Nothing was stored: 1 internal, 2 usage or a bad entry, 3 a name or the "
-    "policy is not yours, or a secret was removed, 4 too few nodes answer, 5 integrity. 6 it stopped after it may have "
+    "policy is not yours, or a secret was removed or has other rules, 4 too few nodes answer, 5 integrity. 6 it "
+    "stopped after it may have "
     "stored some entries.";
 
 const struct command command_secret_import = {

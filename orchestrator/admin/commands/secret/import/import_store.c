@@ -73,6 +73,8 @@ static int keep_if_current(void *search, struct document *d, struct err *err)
     if (item == NULL || item->action == IMPORT_SKIP || !is_at_majority(im->settings.remote, s->list, d) ||
         !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
         return 0;
+    if (put_plan_check_kept(&im->settings.choices, &d->envelope, NULL) != 0)
+        item->may_differ = true;
     item->action = IMPORT_KEEP;
     item->version = d->version > item->version ? d->version : item->version;
     return 0;
@@ -113,6 +115,8 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
     TRY(load(p, item, err));
     TRY(put_version_plan(p, err));
     if (held->current != NULL && !im->replaces) {
+        if (put_plan_check_kept(&p->choices, &held->current->envelope, err) != 0)
+            return err_wrap(err, ERR_STALE, "it needs --replace, which stores all the file's values");
         item->action = IMPORT_KEEP;
         item->version = held->current->version;
         item->is_scarce = !is_at_majority(p->remote, &held->list, held->current);
@@ -166,7 +170,7 @@ int import_store_check(struct import *im, struct err *err)
     TRY(make_items(im, err));
     TRY(find_used_names(im, err));
     for (size_t i = 0; rc == 0 && i < im->entries->count; i++) {
-        if (im->items[i].action == IMPORT_CREATE)
+        if (im->items[i].action == IMPORT_CREATE || im->items[i].may_differ)
             rc = check_item(im, &im->items[i], &shared, err);
         im->total += is_to_store(&im->items[i]);
         show_progress(im, "checked", i + 1, im->entries->count);

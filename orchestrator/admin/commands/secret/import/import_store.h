@@ -15,8 +15,9 @@ struct import_item {
 
     /* Private. */
     uint8_t id[ENVELOPE_ID_LEN];
-    bool is_alone;  /* the name has been used, so it is stored like a single `put` */
-    bool is_scarce; /* it is kept, but no majority has it yet */
+    bool is_alone;   /* the name has been used, so it is stored like a single `put` */
+    bool is_scarce;  /* it is kept, but no majority has it yet */
+    bool may_differ; /* one of its versions has other rules than the options name */
 };
 
 struct import {
@@ -38,8 +39,8 @@ struct import {
 };
 
 /* Syncs the remote, sets each item's action, and checks that it can be carried out. It stores nothing. Errors:
- * ERR_STALE if a secret is removed and `replaces` is not set, and those of put_version_plan and
- * put_version_check_value. */
+ * ERR_STALE unless `replaces` is set, if a secret is removed or has other rules than the choices name; and those of
+ * put_version_plan and put_version_check_value. */
 MUST_CHECK int import_store_check(struct import *im, struct err *err);
 /* Carries out the actions. An item that another command has created meanwhile becomes IMPORT_KEEP. */
 MUST_CHECK int import_store_all(struct import *im, struct err *err);
