@@ -1,4 +1,5 @@
 target_sources(enfilade-admin PRIVATE
+  dialects.c
   entries.c
   import.c
   import_store.c

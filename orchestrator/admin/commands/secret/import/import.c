@@ -2,6 +2,7 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/secret_long.h"
+#include "orchestrator/admin/commands/secret/import/dialects.h"
 #include "orchestrator/admin/commands/secret/import/import_store.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -158,6 +159,30 @@ static void write_text(const struct import_command *c, struct buf *out)
                 "A secret that exists is kept, even if the file has another value. --replace stores the file's.\n");
 }
 
+static void warn_of_line(size_t line, const char *difference)
+{
+    (void)fprintf(stderr, "enfilade: warning: line %zu %s\n", line, difference);
+}
+
+/* Says where a program may not get what it had. A command that fails does not, because its stderr may be JSON. */
+static void warn_of_differences(const struct import_command *c)
+{
+    if (strcmp(c->entries.source, "vault") == 0)
+        (void)fputs(
+            "enfilade: note: each field becomes a secret of its own. Vault's clients expect one secret with all "
+            "fields, so for enfilade-bridge run `vault kv get -format=json -field=data PATH | enfilade secret "
+            "put NAME` instead\n",
+            stderr);
+    if (strcmp(c->entries.format, "dotenv") != 0)
+        return;
+
+    const size_t count = dialects_compare(BYTES(secret_borrow(c->text).p, c->text_len), warn_of_line);
+    if (count > 0)
+        (void)fputs("enfilade: note: if your program needs another value from such a line, write that value in single "
+                    "quotes, and import with --replace\n",
+                    stderr);
+}
+
 static int print_result(const struct import_command *c)
 {
     const struct import *im = &c->import;
@@ -171,6 +196,7 @@ static int print_result(const struct import_command *c)
                       im->tolerance.nodes.why);
     const int exit_code = cli_print(&out);
     buf_done(&out);
+    warn_of_differences(c);
     return exit_code != EXIT_DONE && im->may_have_stored ? EXIT_INCOMPLETE : exit_code;
 }
 
@@ -242,7 +268,8 @@ static const char description[] =
     "Stores each entry of a dotenv, JSON or YAML file as the secret PREFIX/KEY, with the key in lower case and "
     "without a leading dot, underscore or hyphen. Without FILE, or with -, it reads stdin. Nested keys and the indexes "
     "of lists are joined with slashes. Numbers keep their "
-    "digits, and variables are not expanded. It shows names, and never values.\n"
+    "digits, and variables are not expanded. It shows names, and never values. It warns of each line of a dotenv file "
+    "from which Docker Compose, python-dotenv or npm's dotenv would give a program something else.\n"
     "\n"
     "Of the output of `vault kv get -format=json` and `kubectl get secret -o json`, it stores only the data, and "
     "decodes that of Kubernetes from base64. A list of Kubernetes Secrets becomes PREFIX/SECRET/KEY. Decrypt a file "
