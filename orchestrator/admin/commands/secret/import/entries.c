@@ -200,6 +200,8 @@ static int collect_to_end(struct collector *c, struct fields *all, const char *p
             continue;
 
         e.is_empty = field_is_container(&f) || f.kind == FIELD_NULL;
+        e.is_nested = strcmp(parent, c->rules.prefix) != 0;
+        memcpy(e.key, f.key, sizeof(e.key));
         TRY(check_value(c, &e, err));
         if (c->commented_line == 0 && has_comment_after_unquoted_value(&f, all->rest))
             c->commented_line = f.line;

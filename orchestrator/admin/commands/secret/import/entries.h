@@ -13,8 +13,9 @@
 
 struct entry {
     char name[SECRET_NAME_MAX + 1];
+    char key[FIELD_KEY_MAX + 1]; /* as the file has it; the innermost one, or an index, if it is nested */
     size_t line;
-    bool is_empty;
+    bool is_empty, is_nested;
 
     /* Private. */
     enum field_kind kind;

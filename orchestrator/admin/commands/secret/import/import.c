@@ -3,6 +3,7 @@
 #include "common/base/io.h"
 #include "common/base/secret_long.h"
 #include "orchestrator/admin/commands/secret/import/dialects.h"
+#include "orchestrator/admin/commands/secret/import/env_file.h"
 #include "orchestrator/admin/commands/secret/import/import_store.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +19,7 @@ enum { EXIT_INCOMPLETE = 6 };
 
 struct import_command {
     struct named_options options;
-    const char *expires;
+    const char *expires, *env_file;
     bool is_dry_run, skips_empty;
     char prefix[SECRET_NAME_MAX + 1];
     struct secret *text;
@@ -114,6 +115,9 @@ static void write_json(const struct import_command *c, struct buf *out)
     for (const struct import_item *item = im->items; item < im->items + c->entries.count; item++) {
         json_open(&j, NULL, '{');
         json_text(&j, "name", item->entry->name);
+        if (item->action != IMPORT_SKIP)
+            json_text(&j, "key", item->entry->key);
+        json_number(&j, "line", item->entry->line);
         json_text(&j, "action", action_words[item->action].planned);
         if (item->version > 0)
             json_number(&j, "version", item->version);
@@ -154,6 +158,8 @@ static void write_text(const struct import_command *c, struct buf *out)
         buf_printf(out, "Stored %zu of %zu entries.\n", im->stored_count, count);
     if (im->stored_count > 0 && failures > 0)
         buf_printf(out, "Each tolerates at least %d node failure%s.\n", failures, failures == 1 ? "" : "s");
+    if (c->env_file != NULL && !c->is_dry_run)
+        buf_printf(out, "Wrote %s for `enfilade run --env-file`.\n", c->env_file);
     if (kept > 0)
         buf_str(out,
                 "A secret that exists is kept, even if the file has another value. --replace stores the file's.\n");
@@ -231,9 +237,18 @@ static int import_file(struct import_command *c, struct operands operands, struc
             "it belongs "
             "to the value, put the value in quotes, or use `sops -d --output-type json`, and import with --replace\n",
             c->entries.commented_line);
+    if (c->env_file != NULL && env_file_check(c->env_file, &c->entries, err) != 0)
+        return err_wrap(err, err->code, "--write-env-file");
+
     TRY(named_open(&c->options, &im->settings.remote, err));
     TRY(import_store_check(im, err));
-    return c->is_dry_run ? 0 : import_store_all(im, err);
+    if (c->is_dry_run)
+        return 0;
+
+    TRY(import_store_all(im, err));
+    if (c->env_file != NULL && env_file_write(c->env_file, &c->entries, err) != 0)
+        return err_wrap(err, err->code, "--write-env-file");
+    return 0;
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
@@ -253,6 +268,9 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct import_command, import.replaces, "replace",
                 "Store a new version of each secret that exists or was removed."),
     OPTION_FLAG(struct import_command, skips_empty, "skip-empty", "Leave out entries that are empty or null."),
+    OPTION_TEXT(struct import_command, env_file, "write-env-file", "FILE",
+                "Write the file with which `enfilade run --env-file` gives a program the entries as variables, under "
+                "their original names. It replaces only a file that this option has written."),
     OPTION_TEXT(struct import_command, import.settings.choices.policy, "policy", "NAME",
                 "The policy that protects the secrets. It is needed only if you have several."),
     OPTION_TEXT(struct import_command, import.settings.choices.operation, "operation", "NAME",
@@ -280,8 +298,10 @@ static const char description[] =
     "another value. If it has another --policy, --operation or --weakest than you give, the command fails. With "
     "--replace, every run stores every entry.\n"
     "\n"
-    "The JSON has dry_run, format, source, stored (a count) and secrets. Each of those has name, action (create, "
-    "replace, keep or skip) and, if there is one, version. In an error, stored is `no` or `some`.";
+    "The JSON has dry_run, format, source, stored (a count) and secrets. Each of those has name, line, action (create, "
+    "replace, keep or skip) and, if there is one, version. Unless it is skipped, it also has key, which is its "
+    "innermost "
+    "key as the file spells it. In an error, stored is `no` or `some`.";
 static const char exit_codes[] =
     "0 every entry is stored, kept or skipped. Nothing was stored: 1 internal, 2 usage or a bad entry, 3 a name or the "
     "policy is not yours, or a secret was removed or has other rules, 4 too few nodes answer, 5 integrity. 6 it "

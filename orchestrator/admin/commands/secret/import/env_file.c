@@ -1,0 +1,113 @@
+/* env_file: marks its files with a first line, so that it never replaces a file of values. */
+#include "orchestrator/admin/commands/secret/import/env_file.h"
+#include "common/base/file.h"
+#include "common/base/io.h"
+#include "common/base/yaml.h"
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define HEADER "# Written by `enfilade secret import` for `enfilade run --env-file`."
+
+/* The limits of `enfilade run`. */
+#define VARIABLES_MAX 1024u
+#define VARIABLE_LEN_MAX 128u
+#define TEXT_MAX ((size_t)SECRET_MAX)
+
+static bool is_variable(const struct entry *e)
+{
+    const size_t len = strlen(e->key);
+    if (e->is_nested || len > VARIABLE_LEN_MAX || isdigit((unsigned char)e->key[0]))
+        return false;
+
+    for (size_t i = 0; i < len; i++)
+        if (!isalnum((unsigned char)e->key[i]) && e->key[i] != '_')
+            return false;
+    return true;
+}
+
+static int check_variables(const struct entries *entries, struct err *err)
+{
+    size_t count = 0;
+    for (const struct entry *e = entries->at; e < entries->at + entries->count; e++) {
+        if (e->is_empty)
+            continue;
+        if (!is_variable(e))
+            return err_set(err, ERR_CONFIG,
+                           "the key on line %zu cannot be a variable, which is not nested, has up to %u letters, "
+                           "digits and _, and does not begin with a digit: rename it, or import it without this option",
+                           e->line, VARIABLE_LEN_MAX);
+        count++;
+    }
+
+    if (count == 0 || count > VARIABLES_MAX)
+        return err_set(err, ERR_CONFIG, "%zu entries have a value, and `enfilade run` takes 1 to %u variables", count,
+                       VARIABLES_MAX);
+    return 0;
+}
+
+/* The file may hold values, so only as much as the header is read, and then wiped. */
+static int check_replaceable(const char *path, struct err *err)
+{
+    struct stat st;
+    if (stat(path, &st) != 0)
+        return errno == ENOENT ? 0 : file_fault(path, errno, "written", err);
+    if (S_ISDIR(st.st_mode))
+        return file_fault(path, EISDIR, "written", err);
+    if (!S_ISREG(st.st_mode) || st.st_size == 0)
+        return 0;
+
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return file_fault(path, errno, "read", err);
+
+    uint8_t head[sizeof(HEADER) - 1];
+    size_t len = 0;
+    const int rc = io_read_full(fd, head, sizeof(head), &len);
+    const bool has_header = rc == 0 && bytes_is(BYTES(head, len), HEADER);
+    wipe(head, sizeof(head));
+    (void)close(fd);
+
+    if (!has_header)
+        return err_set(err, ERR_CONFIG, "%s exists, and this command did not write it: name another file", path);
+    return 0;
+}
+
+/* Call buf_done also after an error. */
+static int compose(const struct entries *entries, struct buf *ret, struct err *err)
+{
+    buf_init(ret, TEXT_MAX);
+    buf_str(ret, HEADER "\n");
+    for (const struct entry *e = entries->at; e < entries->at + entries->count; e++)
+        if (!e->is_empty)
+            buf_printf(ret, "%s=%s\n", e->key, e->name);
+
+    if (!buf_ok(ret))
+        return err_set(err, ERR_CONFIG, "the file would have more than 256 KiB: use a shorter prefix");
+    return 0;
+}
+
+int env_file_check(const char *path, const struct entries *entries, struct err *err)
+{
+    TRY(check_variables(entries, err));
+    TRY(check_replaceable(path, err));
+
+    struct buf text;
+    const int rc = compose(entries, &text, err);
+    buf_done(&text);
+    return rc;
+}
+
+int env_file_write(const char *path, const struct entries *entries, struct err *err)
+{
+    struct buf text;
+    int rc = compose(entries, &text, err);
+    if (rc == 0)
+        rc = file_write(path, buf_view(&text), 0644, err);
+
+    buf_done(&text);
+    return rc;
+}

@@ -1,0 +1,13 @@
+/* env_file: writes the file for `enfilade run --env-file`, which gives each imported secret the name that its key had.
+ */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_ENV_FILE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_ENV_FILE_H
+
+#include "orchestrator/admin/commands/secret/import/entries.h"
+
+/* Returns ERR_CONFIG if `run` would refuse the file, or if the path holds a file that env_file_write did not write. */
+MUST_CHECK int env_file_check(const char *path, const struct entries *entries, struct err *err);
+/* Leaves out the empty entries. Errors: those of file_write. */
+MUST_CHECK int env_file_write(const char *path, const struct entries *entries, struct err *err);
+
+#endif
