@@ -1,30 +1,62 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
 #include "common/base/clock.h"
 #include "orchestrator/admin/commands/secret/put_version.h"
+#include "proto/level.h"
 #include <inttypes.h>
 
 #define PLAN_FRESH_MS 2000 /* after a longer wait for the value, the documents are fetched again */
+#define RANDOM_MIN 16u
+#define RANDOM_MAX 4096u
 #define OUTPUT_MAX ((size_t)256 * 1024)
 
 enum { EXIT_STORED = 6, EXIT_UNKNOWN = 7 };
 
 struct put_command {
     struct named_options options;
-    const char *from, *expires, *if_version, *key_reference;
-    bool if_absent;
+    const char *from, *expires, *if_version, *key_reference, *random;
+    bool if_absent, is_text;
+    uint64_t random_len;        /* from random */
     struct token_key token_key; /* from key_reference */
     struct put put;
 };
+
+/* A script that runs twice must not replace a key in silence, so --random replaces only a version that is named. */
+static int require_new_name(struct put *p, struct err *err)
+{
+    const struct remote_secret *held = &p->plan.held;
+    if (held->current != NULL)
+        return err_set(
+            err, ERR_STALE,
+            "'%s' exists, so nothing was stored. To replace it with a random value, add --if-version %" PRIu64
+            "; to keep it, add --if-absent",
+            p->name, held->current->version);
+
+    if (held->count == 0 && shelf_level(p->remote->shelf) >= LEVEL_OWNER_RECORDS)
+        p->condition = PUT_IF_VERSION; /* with 0, so that only one of two such commands succeeds */
+    return 0;
+}
+
+/* This happens once, so every attempt of put_version_store seals the same value. */
+static int get_value(struct put_command *c, struct err *err)
+{
+    struct put *p = &c->put;
+    if (c->key_reference != NULL)
+        return token_key_value(&c->token_key, &p->value, err);
+    if (c->random != NULL)
+        return value_generate((size_t)c->random_len, c->is_text, &p->value, err);
+    return value_open(p->name, c->from, &p->value, err);
+}
 
 static int store(struct put_command *c, struct err *err)
 {
     struct put *p = &c->put;
     TRY(named_open(&c->options, &p->remote, err));
     TRY(put_version_plan(p, err)); /* before anybody types a value */
+    if (c->random != NULL && p->condition == PUT_ALWAYS)
+        TRY(require_new_name(p, err));
     TRY(put_version_check_condition(p, err));
     uint64_t planned_ms = clock_system_monotonic_ms();
-    TRY(c->key_reference != NULL ? token_key_value(&c->token_key, &p->value, err)
-                                 : value_open(p->name, c->from, &p->value, err));
+    TRY(get_value(c, err));
     if (clock_system_monotonic_ms() - planned_ms > PLAN_FRESH_MS)
         TRY(put_version_plan(p, err));
     return put_version_store(p, err);
@@ -96,8 +128,9 @@ static int fail(const struct put *p, bool is_json, struct err *err)
     return named_fail(err, is_json, EXIT_UNKNOWN, "stored", "unknown");
 }
 
-static void warn_after_success(const struct put *p)
+static void warn_after_success(const struct put_command *c)
 {
+    const struct put *p = &c->put;
     if (p->choices.token_key != NULL)
         return;
     if (p->tolerance.nodes.bears == 0)
@@ -105,7 +138,8 @@ static void warn_after_success(const struct put *p)
                       "enfilade: warning: the failure of one node can close %s: %s. `enfilade network status` shows "
                       "whether nodes are down; otherwise add nodes or change the policy, and store it again\n",
                       p->name, p->tolerance.nodes.why);
-    value_warn(&p->value);
+    if (c->random == NULL)
+        value_warn(&p->value);
 }
 
 /* ---- the command */
@@ -121,6 +155,15 @@ static int read_token_key(struct put_command *c, struct err *err)
     return 0;
 }
 
+static int read_random(struct put_command *c, struct err *err)
+{
+    if (c->random == NULL)
+        return c->is_text ? err_set(err, ERR_USAGE, "secret put: --text needs --random") : 0;
+    if (c->from != NULL || c->key_reference != NULL)
+        return err_set(err, ERR_USAGE, "secret put: give only one of --random, --from and --token-key");
+    return cli_value(text_u64(c->random, "--random", RANDOM_MIN, RANDOM_MAX, &c->random_len, err), err);
+}
+
 /* An extra operand is usually the value, so this counts the operands and says where the value belongs. */
 static int read_arguments(struct put_command *c, struct operands operands, struct err *err)
 {
@@ -132,6 +175,7 @@ static int read_arguments(struct put_command *c, struct operands operands, struc
     p->is_quiet = c->options.json;
     p->is_lifetime_chosen = c->expires != NULL;
     TRY(named_check_name(p->name, err));
+    TRY(read_random(c, err));
     if (c->key_reference != NULL)
         TRY(read_token_key(c, err));
     TRY(cli_span(c->expires != NULL ? c->expires : PUT_LIFETIME, "expires", &p->lifetime_ms, err));
@@ -155,7 +199,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     int rc = store(c, err);
     if (rc == 0) {
         (c->options.json ? write_json : write_text)(p, &out);
-        warn_after_success(p);
+        if (c->random != NULL && !c->is_text && !c->options.json)
+            buf_str(&out, "The value is binary, as for a key. A password or a variable needs --text.\n");
+        warn_after_success(c);
     }
     if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)
         (void)fprintf(stderr, "enfilade: warning: %s\n", p->plan.warning);
@@ -174,6 +220,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_TEXT(struct put_command, from, "from", "PATH",
                 "Read the value from this file, or store this directory. `secret get --to` unpacks it."),
+    OPTION_TEXT(
+        struct put_command, random, "random", "BYTES",
+        "Store 16 to 4096 random bytes, which are never shown, and do not read stdin. If the secret exists, this "
+        "needs --if-version or --if-absent."),
+    OPTION_FLAG(struct put_command, is_text, "text", "With --random, use only letters and digits, as for a password."),
     OPTION_TEXT(struct put_command, key_reference, "token-key", "LINE",
                 "In place of a value, store the reference to a key in an HSM that `enfilade node key` printed."),
     OPTION_TEXT(struct put_command, put.choices.policy, "policy", "NAME",
@@ -208,7 +259,8 @@ static const char description[] =
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =
     "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, or "
-    "--if-version or --if-absent does not match, 4 too few nodes answer, 5 integrity. 6 stored, but too few nodes are "
+    "the secret is not as --if-version, --if-absent or --random requires, 4 too few nodes answer, 5 integrity. 6 "
+    "stored, but too few nodes are "
     "up to open it, or a change removes nodes that "
     "it needs. 7 unknown: too few nodes confirmed it, but it may take effect.";
 

@@ -66,7 +66,7 @@ int token_key_value(const struct token_key *k, struct value *ret, struct err *er
 {
     *ret = (struct value){.fd = STDIN_FILENO};
     if (secret_new(KEY_TYPE_SPKI_MAX, &ret->head) != 0)
-        return err_set(err, ERR_NOMEM, "out of locked memory");
+        return secret_fault(KEY_TYPE_SPKI_MAX, err);
     ret->len = key_type_to_spki(k->key.type, k->key.public, secret_write(ret->head));
     return 0;
 }

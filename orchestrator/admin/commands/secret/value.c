@@ -55,11 +55,45 @@ int value_open(const char *name, const char *path, struct value *ret, struct err
     else if (isatty(STDIN_FILENO) == 1)
         return prompt(name, ret, err);
     if (secret_new(SECRET_MAX, &ret->head) != 0)
-        return err_set(err, ERR_NOMEM, "out of locked memory");
+        return secret_fault((size_t)SECRET_MAX, err);
     TRY(read_more(ret, secret_write(ret->head), SECRET_MAX, &ret->len, err));
     if (ret->len == 0) /* usually the command before the pipe has failed */
         return err_set(err, ERR_USAGE, "%s is empty, so nothing was stored", path != NULL ? path : "stdin");
     return ret->len > VALUE_INLINE_MAX ? payload_temporary_file(NULL, &ret->payload, err) : 0;
+}
+
+static int draw(size_t len, struct secret **ret, struct err *err)
+{
+    const int rc = secret_random(len, ret);
+    if (rc == ERR_NOMEM)
+        return secret_fault(len, err);
+    return rc != 0 ? err_set(err, rc, "the random generator has failed, so nothing was stored") : 0;
+}
+
+/* Bytes from the last multiple of the alphabet's length on are dropped, so that all characters are equally likely. */
+static int fill_with_text(struct secret *text, struct err *err)
+{
+    static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    const size_t count = sizeof(alphabet) - 1, limit = 256 - 256 % count, len = secret_len(text);
+
+    for (size_t filled = 0; filled < len;) {
+        struct secret *pool = NULL;
+        TRY(draw(len - filled, &pool, err));
+
+        const struct bytes drawn = secret_borrow(pool);
+        for (size_t i = 0; i < drawn.len; i++)
+            if (drawn.p[i] < limit)
+                secret_write(text)[filled++] = (uint8_t)alphabet[drawn.p[i] % count];
+        secret_free(pool);
+    }
+    return 0;
+}
+
+int value_generate(size_t len, bool is_printable, struct value *ret, struct err *err)
+{
+    *ret = (struct value){.fd = STDIN_FILENO, .len = len};
+    TRY(draw(len, &ret->head, err));
+    return is_printable ? fill_with_text(ret->head, err) : 0;
 }
 
 int value_read(void *arg, struct secret *room, size_t *ret_len, struct err *err)

@@ -1,5 +1,5 @@
 /* value: reads the value for `secret put` from a file, a directory or stdin, or from a prompt if stdin is a terminal.
- */
+ * It can also generate a random one. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_VALUE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_VALUE_H
 
@@ -21,6 +21,8 @@ struct value {
 /* Reads the head. path is NULL for stdin. ERR_USAGE if the value is empty, ERR_IO, ERR_NOMEM. Call value_close also
  * after an error. */
 MUST_CHECK int value_open(const char *name, const char *path, struct value *ret, struct err *err);
+/* Makes a value of `len` random bytes, or letters and digits, in place of value_open. ERR_NOMEM, ERR_INTERNAL. */
+MUST_CHECK int value_generate(size_t len, bool is_printable, struct value *ret, struct err *err);
 /* For seal_order.read; arg is the value. It continues after the head. */
 MUST_CHECK int value_read(void *arg, struct secret *room, size_t *ret_len, struct err *err);
 /* For seal_order.write, if the value has a payload file. */
