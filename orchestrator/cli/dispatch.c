@@ -13,7 +13,7 @@ struct parsed {
     void *arguments;
     const char **operands;
     size_t operand_count;
-    bool wants_help, wants_json;
+    bool wants_help, wants_json, allows_swap;
 };
 
 static void parsed_done(struct parsed *p)
@@ -53,14 +53,15 @@ static int parse(const struct command *command, int argc, char **argv, struct pa
     if (p->arguments == NULL || p->operands == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
 
-    struct cli_option table[COMMAND_OPTIONS_MAX + 1];
+    struct cli_option table[COMMAND_OPTIONS_MAX + 2];
     ABORT_UNLESS(command->option_count <= COMMAND_OPTIONS_MAX);
     for (size_t i = 0; i < command->option_count; i++)
         table[i] = bind_option(&command->options[i], p->arguments);
     table[command->option_count] = (struct cli_option){"help", .flag = &p->wants_help, .letter = 'h'};
+    table[command->option_count + 1] = (struct cli_option){"allow-swap", .flag = &p->allows_swap};
 
     const int own = command->keeps_dashes ? count_before_dashes(argc, argv) : argc;
-    struct options parser = {.argc = own, .argv = argv, .table = table, .count = command->option_count + 1};
+    struct options parser = {.argc = own, .argv = argv, .table = table, .count = command->option_count + 2};
     while (!p->wants_help) {
         const int rc = options_next(&parser, err);
         if (rc < 0)
@@ -86,8 +87,10 @@ static int check_and_run(const struct command_row *row, const struct command *co
         return err_set(err, ERR_USAGE, "%s: %s; the usage is `enfilade %s%s%s` (see --help)", row->path,
                        has_too_many ? "too many arguments" : "an argument is missing", row->path,
                        command->operands != NULL ? " " : "", command->operands != NULL ? command->operands : "");
-    if (command->locks_memory)
-        TRY(secret_setup(err));
+    if (p->allows_swap)
+        secret_allow_swap();
+    if (command->locks_memory && secret_setup(err) != 0)
+        return err_wrap(err, err->code, "unless --allow-swap lets secrets be swapped out, this needs locked memory");
     return command->run(p->arguments, (struct operands){p->operands, p->operand_count}, err);
 }
 

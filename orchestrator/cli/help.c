@@ -7,6 +7,7 @@
 #define SHORT_COLUMN 20  /* where summaries begin in the short help */
 #define LONG_COLUMN 27   /* and in the other lists, which have longer paths */
 #define OPTION_COLUMN 26 /* where the descriptions of options begin */
+#define ALLOW_SWAP_HELP "Continue if memory cannot be locked. Secrets may then be written to swap."
 #define USUAL_EXIT_CODES "0 done, 1 internal, 2 usage or configuration, 3 denied, 4 unavailable, 5 integrity."
 
 static const struct {
@@ -37,6 +38,8 @@ static const char common_options[] =
     "  ~/.config/enfilade/client.yaml  which `connect` writes; $XDG_CONFIG_HOME replaces ~/.config\n"
     "  /etc/enfilade/client.yaml       which `enroll` writes\n"
     "  /etc/enfilade/operator.yaml     on a node's host\n"
+    "\n"
+    "Every command accepts --allow-swap, and then continues if memory cannot be locked.\n"
     "\n"
     "A KEY that signs is an Ed25519 key in a PEM file, an SSH key file, ssh-agent (give the .pub file) or a PKCS#11 "
     "token. Passphrases and PINs are read from the terminal. Whoever can use your ssh-agent can sign, so do not "
@@ -216,10 +219,12 @@ void help_command(FILE *out, const struct command_row *row, const struct command
     static const char exit_heading[] = "Exit codes: ";
     print_usage_line(out, row, command->operands);
     print_paragraphs(out, command->description);
-    if (command->option_count > 0)
+    if (command->option_count > 0 || command->locks_memory)
         (void)fputs("\nOptions:\n", out);
     for (size_t i = 0; i < command->option_count; i++)
         print_option(out, &command->options[i]);
+    if (command->locks_memory)
+        print_option(out, &(struct command_option){.name = "allow-swap", .help = ALLOW_SWAP_HELP});
     print_paragraphs(out, command->notes);
     print_commands_below(out, row);
     print_example(out, command->example);
