@@ -118,7 +118,7 @@ void secret_template_escape(enum secret_template_filter filter, struct bytes val
         uint8_t c = value.p[i];
         if (filter == SECRET_TEMPLATE_URL)
             (void)snprintf(escaped, sizeof(escaped), is_unreserved(c) ? "%c" : "%%%02X", c);
-        else if (c < ' ')
+        else if (c < ' ' || c == 0x7f)
             (void)snprintf(escaped, sizeof(escaped), "\\u%04x", c);
         else
             (void)snprintf(escaped, sizeof(escaped), c == '"' || c == '\\' ? "\\%c" : "%c", c);
