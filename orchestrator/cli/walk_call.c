@@ -90,6 +90,16 @@ static int write_reports(const struct walk_call *c, const struct walk_report *r,
     return c->needs_report ? err->code : rc;
 }
 
+/* The value of such a secret is only the public key, in DER. */
+static void explain_token_key(const struct walk_call *c, const struct enf *e)
+{
+    const enum key_use use = e->envelope != NULL ? e->envelope->envelope.key.use : KEY_USE_NONE;
+    if (use == KEY_USE_NONE || c->key_operation.use != KEY_USE_NONE || c->json)
+        return;
+    fprintf(stderr, "enfilade: note: this key stays in an HSM, and that was its public key in DER. Use `enfilade %s`\n",
+            use == KEY_USE_SIGN ? "sign" : "decrypt");
+}
+
 int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_sink sink, void *arg)
 {
     static struct walk_report report; /* large */
@@ -124,8 +134,10 @@ int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_
         rc = write_reports(c, &report, operation[0] != '\0' ? operation : name, rc, &err);
     }
     int exit_code = rc != 0 ? walk_report_fail(&report, &err, c->json) : EXIT_DONE;
-    if (rc == 0)
+    if (rc == 0) {
+        explain_token_key(c, e);
         walk_report_pass(&report, c->json);
+    }
     open_free(e);
     buf_done(&report.explanation);
     if (quiet)
