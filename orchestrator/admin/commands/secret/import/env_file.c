@@ -6,6 +6,9 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,6 +18,7 @@
 /* The limits of `enfilade run`. */
 #define VARIABLES_MAX 1024u
 #define VARIABLE_LEN_MAX 128u
+#define ASSIGNMENT_MAX ((size_t)128 * 1024) /* VARIABLE=value, with its final zero byte */
 #define TEXT_MAX ((size_t)SECRET_MAX)
 
 static bool is_variable(const struct entry *e)
@@ -29,6 +33,23 @@ static bool is_variable(const struct entry *e)
     return true;
 }
 
+static int check_value(const struct entry *e, struct err *err)
+{
+    struct secret *value = NULL;
+    size_t len = 0;
+    TRY(entries_value(e, &value, &len, err));
+    const bool has_zero = memchr(secret_borrow(value).p, '\0', len) != NULL;
+    secret_free(value);
+
+    if (has_zero || strlen(e->key) + len + 2 > ASSIGNMENT_MAX)
+        return err_set(
+            err, ERR_CONFIG,
+            "the value on line %zu has a zero byte or 128 KiB, which no variable can hold: import it without "
+            "this option, and use `enfilade run --file`",
+            e->line);
+    return 0;
+}
+
 static int check_variables(const struct entries *entries, struct err *err)
 {
     size_t count = 0;
@@ -40,6 +61,7 @@ static int check_variables(const struct entries *entries, struct err *err)
                            "the key on line %zu cannot be a variable, which is not nested, has up to %u letters, "
                            "digits and _, and does not begin with a digit: rename it, or import it without this option",
                            e->line, VARIABLE_LEN_MAX);
+        TRY(check_value(e, err));
         count++;
     }
 
@@ -49,12 +71,19 @@ static int check_variables(const struct entries *entries, struct err *err)
     return 0;
 }
 
+static int check_directory(const char *path, struct err *err)
+{
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof(copy), "%s", path);
+    return access(dirname(copy), W_OK) == 0 ? 0 : file_fault(path, errno, "written", err);
+}
+
 /* The file may hold values, so only as much as the header is read, and then wiped. */
 static int check_replaceable(const char *path, struct err *err)
 {
     struct stat st;
     if (stat(path, &st) != 0)
-        return errno == ENOENT ? 0 : file_fault(path, errno, "written", err);
+        return errno == ENOENT ? check_directory(path, err) : file_fault(path, errno, "written", err);
     if (S_ISDIR(st.st_mode))
         return file_fault(path, EISDIR, "written", err);
     if (!S_ISREG(st.st_mode) || st.st_size == 0)
