@@ -1,10 +1,13 @@
 #!/usr/bin/python3
-# import_test: `enfilade secret import`, the warnings of `secret put`, and the messages about wrong names.
+# import_test: `enfilade secret import`, the warnings and random values of `secret put`, and the messages about wrong names.
 import concurrent.futures
 import json
 import os
 import re
+import resource
+import string
 import subprocess
+import tomllib
 import unittest
 
 from cryptography.hazmat.primitives import serialization
@@ -21,17 +24,26 @@ SOPS, AGE_KEYGEN = installed.require("sops"), installed.require("age-keygen")
 VALUE = "hunter2"  # no message may contain it
 KUBERNETES = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\n"
 BAD = {
-    f"A=1\nB={VALUE}\nb=2\n": "lines 2 and 3 both give the name bad/b",
+    f"A=1\nB={VALUE}\nb=2\n": "lines 2 and 3 both give the same name",
     f'{{"a": {{"b": "{VALUE}"}}, "a/b": 2}}': "both give the name bad/a/b",
     f"a: {VALUE}\nb: 1\na: 2\n": "lines 1 and 3 both give",
     f"A={VALUE}\nB=\n": "line 2 has no value.*--skip-empty",
     f"A=1\n{VALUE}=\n": "line 2 has no value",
-    f"a: {VALUE}\nb:\n": r"line 2 \(bad/b\) has no value",
+    f"a: {VALUE}\nb:\n": "line 2 has no value",
     f"A=1\nP = #{VALUE}\n": "line 2.*begins with '#'",
     f"A=1\n{VALUE}\n": "line 2 is not KEY=VALUE",
     f"A=1\n__={VALUE}\n": "line 2 .*character 5 is '_'",
     f"A=1\n{VALUE * 20}=1\n": "line 2 .*it has 144 characters",
-    f"A=1\n_A={VALUE}\n": "lines 1 and 2 both give the name bad/a",
+    f"A=1\n_A={VALUE}\n": "lines 1 and 2 both give the same name",
+    f"{VALUE}=1\n{VALUE}=2\n": "lines 1 and 2 both give",
+    f"password: {{{VALUE}}}\n": "line 1 has no value",
+    f"password: {{{VALUE} x}}\n": "line 1 gives no valid name",
+    f"A=YWJj\n{VALUE}AAQ==\n": "line 2 looks like the end of a value in base64",
+    f"A={'YWJj' * 19}\n{VALUE}AAAQ=\n": "line 2 looks like the end of a value in base64",
+    f'A="one\n{VALUE}=two\n': "line 1 lacks a closing quote",
+    f"\n[database]\npassword = {VALUE}\n": "line 2 begins a section of an INI",
+    f"# settings\nA=1\n[{VALUE}]\nB=2\n": "line 3 begins a section of an INI",
+    f'{{"a": [\n[1\n], {{\n}}\n]\n, "b": 1}}': r"line 3 \(bad/a/1\) has no value",
     f'{{"a": 1, "db password": "{VALUE}"}}': r"\(bad/db password\).*character 7 is a space",
     f'{{"a": "{VALUE}",}}': "not valid JSON.*line 1",
     f'["{VALUE}"]': "keys with values",
@@ -40,7 +52,7 @@ BAD = {
     f"a: 1\nb: '{VALUE}\n": "valid YAML: line 3",
     f"a: 1\n---\nb: {VALUE}\n": "line 3 begins a second YAML document",
     f"A=1\nB={'x' * 262081}\n": "line 2 has a value of about 256 KiB",
-    f"{KUBERNETES}data: {{a: {VALUE}}}\n": r"line 4 \(bad/a\) is not base64",
+    f"{KUBERNETES}data: {{a: {VALUE}}}\n": "line 4 is not base64",
     f"apiVersion: v1\nkind: ConfigMap\ndata: {{a: {VALUE}}}\n": "not a Secret",
     "# nothing\n": "no entries",
     "": "stdin: it is empty",
@@ -50,8 +62,15 @@ BAD = {
 class Import(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.net = connected.Connected("secret-import", 2, level=4, owners=("dba", "shop"), sealed_to=(), mirrors=False,
-                                      rules=testnet.stages(testnet.stage("gate")))
+        gate = testnet.stage("gate")
+        w = testnet.Network("secret-import", 2, level=4, owners=("dba", "shop"), sealed_to=(), mirrors=False, rules=testnet.stages(gate))
+        tiers = testnet.templates(routine=[gate], guarded=[testnet.stage("gate", need=2)])
+        shop = re.search(r"(?m)^# owner-key: (\S+) shop/$", (w.served / "root.note").read_text())[1]  # only this owner has two policies
+        (w.dir / "tiers.policy").write_text(w.policy_text(tiers, "tiers", ("unlock", "restore")).replace(w.owner, shop))
+        w.sign(w.dir / "tiers.policy", "policy", "owner-shop")
+        w.publish(w.dir / "tiers.policy")
+        w.new_status()
+        cls.net = connected.Connected(network=w)
         cls.addClassCleanup(cls.net.close)
         cls.w, cls.owner = cls.net.w, cls.net.person("owner-dba")
         cls.config = named_network.workload(cls.w, "web", owners=[{"owner": cls.w.owner}])
@@ -67,6 +86,9 @@ class Import(unittest.TestCase):
     def get(self, name):
         return subprocess.check_output([world.BIN / "enfilade", "secret", "get", name, "--config", self.config], env=self.w.env)
 
+    def run_program(self, *words):
+        return subprocess.check_output([world.BIN / "enfilade", "run", "--config", self.config, *words], env=self.w.env, text=True)
+
     def assert_values(self, prefix, text, values, *options):
         self.assertEqual(set(self.imported(prefix, text, *options)) & set(self.listed(prefix + "/")), set(values))
         self.assertEqual({key: self.get(f"{prefix}/{key}") for key in values}, values)
@@ -74,6 +96,11 @@ class Import(unittest.TestCase):
     def test_dotenv(self):
         self.assert_values("env", '\ufeff# see: here\r\nexport DB_URL=pg://a:b@c # note\r\nKey="a\\nb $HOME"\r\nUNSET=\r\n',
                            {"db_url": b"pg://a:b@c", "key": b"a\nb $HOME"}, "--skip-empty")
+
+    def test_a_reference_is_stored_as_written_with_a_warning(self):
+        done = self.owner.run("secret", "import", "reference", stdin=f"A=1\nURL={VALUE}${{A}}\n".encode())
+        self.assertEqual((re.findall(r"warning: line (\d+) ", done.err), self.get("reference/url")), (["2"], f"{VALUE}${{A}}".encode()))
+        self.assertNotIn(VALUE, done.err)
 
     def test_json_numbers_keep_their_digits(self):
         self.assert_values("json", '{"ID": 104567890123456789012, "db": {"ratio": 0.10, "hosts": ["\\ud83d\\ude00"]}}',
@@ -142,6 +169,144 @@ class Import(unittest.TestCase):
         self.assertEqual(self.listed("again/"), {"a": 1, "c": 1})
         self.assertEqual(self.imported("again", "A=new\nB=new\n", "--replace"), {"a": ("replace", 2), "b": ("create", 3)})
         self.assertEqual((self.get("again/a"), self.get("again/b")), (b"new", b"new"))
+
+    def test_other_text_that_may_be_a_value_is_not_shown(self):
+        for text in (f"A=1\n{VALUE}=\n", f"a: 1\nb: {{{VALUE}}}\n"):
+            done = self.owner.run("secret", "import", "hidden/", "--skip-empty", "--dry-run", stdin=text.encode())
+            self.assertIn("line 2, which is empty", done.out)
+            self.assertNotIn(VALUE, done.out + done.err)
+        self.assertNotIn(VALUE, self.owner.run("secret", "import", "hidden/", f"PASSWORD={VALUE}", code=2).err)
+
+    def test_variables_that_resemble_base64_are_accepted(self):
+        self.assertEqual(len(self.imported("like", f"A={'ab' * 32}\nVERBOSE=\nB=1\napiHost=\nSEPARATORS==\n", "--skip-empty", "--dry-run")), 5)
+
+    def test_the_json_has_the_original_keys(self):
+        for text, keys in ((b"TF_VAR_region_key=1\n_Old=2\n", {"old": ("_Old", 2), "tf_var_region_key": ("TF_VAR_region_key", 1)}),
+                           (b"DB:\n  User: a\n", {"db/user": ("User", 2)})):
+            rows = json.loads(self.owner.run("secret", "import", "keys", "--dry-run", "--json", stdin=text).out)["secrets"]
+            self.assertEqual({row["name"].removeprefix("keys/"): (row["key"], row["line"]) for row in rows}, keys)
+
+    def test_the_env_file_gives_a_program_the_original_variables(self):
+        names = self.owner.home / "names.env"
+        self.imported("vars", "TF_VAR_region_key=a\n", "--write-env-file", names, "--dry-run")
+        self.assertFalse(names.exists())
+
+        self.imported("vars", "TF_VAR_region_key=a\n", "--write-env-file", names)
+        self.imported("vars", f"TF_VAR_region_key: a\nhttp_proxy: b\n_X: {VALUE}\nNONE:\n", "--write-env-file", names, "--skip-empty")
+        self.assertEqual(self.run_program("--env-file", names, "--", "printenv", "TF_VAR_region_key", "http_proxy", "_X"), f"a\nb\n{VALUE}\n")
+        self.assertNotIn(VALUE, names.read_text())
+
+    def test_the_env_file_replaces_no_other_file_and_is_one_that_run_accepts(self):
+        source = self.owner.home / "values.env"
+        source.write_text("A=1\n")
+        refused = self.owner.run("secret", "import", "unfit", source, "--write-env-file", source, code=2)
+        self.assertIn("did not write it", refused.err)
+        self.assertEqual(source.read_text(), "A=1\n")
+
+        for text, words in (("A=1\na.b=2\n", "line 2"), ("1A=1\n", "line 1"), ("a:\n  b: 1\n", "line 2"), ('{"a": "\\u0000"}', "zero byte"),
+                            ("".join(f"K{i}=1\n" for i in range(1025)), "1024 variables")):
+            self.assertIn(words, self.owner.run("secret", "import", "unfit", "--write-env-file", "unfit.env", stdin=text.encode(), code=2).err)
+        self.owner.run("secret", "import", "unfit", source, "--write-env-file", "missing/names.env", code=2)
+        self.assertEqual(self.listed("unfit/"), {})
+
+    def test_no_secret_is_kept_under_other_rules_than_the_options_name(self):
+        shop, tiers = self.net.person("owner-shop"), ["--policy", "tiers"]
+
+        def policies():
+            return [row["policy"] for row in json.loads(shop.run("secret", "list", "shop/rules/", "--json").out)["secrets"]]
+
+        def assert_refused(*options):
+            for words in (["import", "shop/rules"], ["import", "shop/rules", "--dry-run"], ["put", "shop/rules/b", "--if-absent"]):
+                said = json.loads(shop.run("secret", *words, *options, "--json", stdin=b"A=$x\nB=2\n", code=3).err)
+                self.assertEqual((said["error"], said["stored"]), ("stale", "no"), said)
+                self.assertIn(options[-2], said["text"])
+
+        shop.run("secret", "import", "shop/rules", "--policy", "plain", stdin=b"B=2\n")
+        assert_refused(*tiers)
+        self.assertEqual(policies(), ["plain"])
+
+        moved = shop.run("secret", "import", "shop/rules", *tiers, "--replace", stdin=b"A=1\nB=2\n")
+        self.assertEqual(re.findall(r"warning: (\S+): the earlier versions", moved.err), ["shop/rules/b"])
+        self.assertEqual(policies(), ["tiers", "tiers"])
+        assert_refused(*tiers, "--weakest", "guarded")
+        assert_refused(*tiers, "--operation", "restore")
+        for words in (["import", "shop/rules"], ["put", "shop/rules/b", "--if-absent"]):
+            shop.run("secret", *words, *tiers, "--weakest", "routine", "--operation", "unlock", stdin=b"B=2\n")
+
+    def test_an_answer_of_vault_gets_a_note_on_keeping_it_whole(self):
+        answer = b'{"request_id": "1", "lease_duration": 0, "data": {"user": "a"}}'
+        self.assertIn("-field=data", self.owner.run("secret", "import", "vault", "--dry-run", stdin=answer).err)
+
+    def test_depth_does_not_multiply_the_cost_of_json(self):
+        def cpu_s(action):
+            before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+            action()
+            return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
+
+        def costs(depth):
+            text = b'{"a":' * depth + b'{"pad": "' + b"x" * 240000 + b'", "b": null, "c": 1}' + b"}" * depth
+            self.owner.run("secret", "put", f"deep{depth}", stdin=text)
+            return (cpu_s(lambda: self.assertIn("has no value", self.owner.run("secret", "import", "d", stdin=text, code=2).err)),
+                    cpu_s(lambda: self.assertEqual(self.get(f"deep{depth}#{'/a' * depth}/c"), b"1")))
+
+        for shallow, deep in zip(costs(1), costs(60)):
+            self.assertLess(deep, 3 * shallow)
+
+    def test_the_filter_json_escapes_del(self):
+        self.owner.run("secret", "put", "del", stdin=b"a\x7fb")
+        (self.owner.home / "template").write_text('a = "{{ del | json }}"')
+        written = self.run_program("--template", f"FILE={self.owner.home}/template", "--", "sh", "-c", 'cat "$FILE"')
+        self.assertEqual(tomllib.loads(written), {"a": "a\x7fb"})
+
+    def test_the_remedies_for_little_locked_memory_work(self):
+        def limited(size, *words):
+            unprivileged = ["setpriv", "--bounding-set=-ipc_lock"] if os.geteuid() == 0 else []
+            return world.execute(["prlimit", f"--memlock={size}", *unprivileged, world.BIN / "enfilade", *words], self.owner.env, stdin=b"A=1")
+
+        for words in (["secret", "put", "small/put"], ["secret", "import", "small"], ["secret", "list"], ["change", "list"]):
+            with self.subTest(words):
+                refused = limited(65536, *words)
+                self.assertEqual(refused.code, 1)
+                self.assertRegex(refused.err, "--allow-swap.*ulimit -l.* 8 MiB")
+                self.assertEqual((limited(65536, *words, "--allow-swap").code, limited(8 << 20, *words).code), (0, 0))
+        self.assertEqual(self.get("small/a"), b"1")
+
+    def test_random_keys_and_passwords(self):
+        def generated(name, *options):
+            done = self.owner.run("secret", "put", name, "--random", *options, stdin=b"ignored")
+            return self.get(name), done.out + done.err
+
+        (key, _), (other, _) = generated("random/a", "4096"), generated("random/b", "4096")
+        self.assertEqual(len(key), 4096)
+        self.assertNotEqual(key, other)
+        self.assertGreater(len(set(key)), 240)
+        self.assertEqual(set(generated("random/c", "4096", "--text")[0].decode()), set(string.ascii_letters + string.digits))
+
+        password, said = generated("random/d", "16", "--text")
+        self.assertEqual(len(password), 16)
+        self.assertNotIn(password.decode(), said)
+        self.assertEqual(self.run_program("--env", "P=random/d", "--", "printenv", "P"), password.decode() + "\n")
+
+    def test_random_replaces_only_the_version_that_is_named(self):
+        def put(*options, code=0):
+            return self.owner.run("secret", "put", "rotated", "--random", "32", *options, code=code)
+
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            self.assertEqual(sorted(pool.map(lambda _: put(code=None).code, range(2))), [0, 3])
+        first, version = self.get("rotated"), self.listed("")["rotated"]
+        self.assertIn(f"--if-version {version}", put(code=3).err)
+        put("--if-absent")
+        self.assertEqual(self.get("rotated"), first)
+
+        put("--if-version", version)
+        self.assertNotEqual(self.get("rotated"), first)
+        self.owner.run("secret", "rm", "rotated", "--yes")
+        put()
+
+    def test_random_has_bounds_and_excludes_other_values(self):
+        for options in (["15"], ["4097"], ["-1"], ["many"], ["32", "--from", "file"], ["32", "--token-key", "line"]):
+            self.assertRegex(self.owner.run("secret", "put", "unbounded", "--random", *options, code=2).err, "--random[:,]")
+        self.assertIn("needs --random", self.owner.run("secret", "put", "unbounded", "--text", stdin=b"x", code=2).err)
 
     def reserve(self, node, version, *names):
         key, ids = logins.key_of(self.w, "owner-dba"), [bytes.fromhex(named_network.id_of(self.w, name)) for name in names]
