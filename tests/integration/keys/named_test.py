@@ -50,6 +50,13 @@ class NamedKeys(unittest.TestCase):
         self.assertIn("token key", sh("enfilade secret put again --from message", code=2).err)
         self.assertTrue(signs("again"))
 
+    def test_get_gives_the_public_key_with_a_hint(self):
+        sh(f"enfilade secret put hinted --token-key {generate('hinted')}")
+        got, public = sh("enfilade secret get hinted | openssl pkey -pubin -inform DER"), sh("enfilade sign hinted --public")
+        self.assertEqual(got.out, public.out)
+        self.assertIn("`enfilade sign`", got.err)
+        self.assertNotIn("`enfilade sign`", public.err + sh("enfilade secret get hinted --json").err)
+
     def test_a_line_that_could_never_sign_is_not_stored(self):
         line = generate("mine")
         for wrong, code, words in ((line.replace("mine", "yours", 1), 2, "another name"), (line[:-8], 2, "whole line"), ("''", 2, "whole line"),
