@@ -1,6 +1,7 @@
 /* run_fuzz: the reader of fields agrees with Jansson, a template always advances, and an escaped value stays text. */
 #include "orchestrator/cli/run/secret_template.h"
 #include <jansson.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -62,6 +63,42 @@ static void try_entries(struct fields all, const json_t *expected, unsigned dept
         abort();
 }
 
+/* Descending with fields_next_open, and by a pointer, finds what fields_next finds. `pointer` leads to *all, or is
+ * NULL. */
+/* NOLINTNEXTLINE(misc-no-recursion): `depth` limits it */
+static void try_descending(struct fields top, struct fields *all, const char *pointer, unsigned depth)
+{
+    struct fields plain = *all;
+    struct field expected, f;
+    for (size_t index = 0; fields_next(&plain, &expected); index++) {
+        char path[(DEPTH_MAX + 1) * (FIELD_KEY_MAX + 1) + 1];
+        if (all->kind == FIELD_ARRAY)
+            (void)snprintf(expected.key, sizeof(expected.key), "%zu", index);
+        const bool has_path = pointer != NULL && !expected.is_key_unusable && strpbrk(expected.key, "~/") == NULL;
+        (void)snprintf(path, sizeof(path), "%s/%s", has_path ? pointer : "", expected.key);
+
+        if (has_path && index < 4) {
+            const bool is_found = fields_find(top, path, &f, NULL) == 0;
+            if (!is_found || f.raw.p != expected.raw.p || f.raw.len != expected.raw.len || f.line != expected.line)
+                abort();
+        }
+
+        if (depth == DEPTH_MAX) {
+            *all = plain;
+            continue;
+        }
+        if (!fields_next_open(all, &f) || f.raw.p != expected.raw.p || f.line != expected.line)
+            abort();
+        if (field_is_container(&f)) {
+            struct fields inside = fields_inside(&f);
+            try_descending(top, &inside, has_path ? path : NULL, depth + 1);
+            fields_leave(all, inside);
+        }
+        if (all->rest.p != plain.rest.p || all->line != plain.line)
+            abort();
+    }
+}
+
 static bool is_limit_of_jansson(const json_error_t *why)
 {
     enum json_error_code code = json_error_code(why);
@@ -82,8 +119,11 @@ static void try_fields(struct bytes text)
         if (expected != NULL ? !is_valid : is_valid && !is_limit_of_jansson(&why))
             abort();
     }
-    if (is_valid)
+    if (is_valid) {
         try_entries(all, expected, 0);
+        struct fields position = all;
+        try_descending(all, &position, expected != NULL ? "" : NULL, 0); /* Jansson has refused repeated keys */
+    }
     json_decref(expected);
 }
 
