@@ -43,7 +43,7 @@ BAD = {
     f'A="one\n{VALUE}=two\n': "line 1 lacks a closing quote",
     f"\n[database]\npassword = {VALUE}\n": "line 2 begins a section of an INI",
     f"# settings\nA=1\n[{VALUE}]\nB=2\n": "line 3 begins a section of an INI",
-    f'{{"a": [\n[1\n], {{\n}}\n]\n, "b": 1}}': r"line 3 \(bad/a/1\) has no value",
+    '{"a": [\n[1\n], {\n}\n]\n, "b": 1}': r"line 3 \(bad/a/1\) has no value",
     f'{{"a": 1, "db password": "{VALUE}"}}': r"\(bad/db password\).*character 7 is a space",
     f'{{"a": "{VALUE}",}}': "not valid JSON.*line 1",
     f'["{VALUE}"]': "keys with values",
