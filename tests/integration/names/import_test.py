@@ -39,7 +39,7 @@ BAD = {
     f"password: {{{VALUE}}}\n": "line 1 has no value",
     f"password: {{{VALUE} x}}\n": "line 1 gives no valid name",
     f"A=YWJj\n{VALUE}AAQ==\n": "line 2 looks like the end of a value in base64",
-    f"A={'YWJj' * 19}\n{VALUE}AAAQ=\n": "line 2 looks like the end of a value in base64",
+    f"A={'YWJj' * 19}\n{VALUE}AAAQ=\n": "line 2 has no value",
     f'A="one\n{VALUE}=two\n': "line 1 lacks a closing quote",
     f"\n[database]\npassword = {VALUE}\n": "line 2 begins a section of an INI",
     f"# settings\nA=1\n[{VALUE}]\nB=2\n": "line 3 begins a section of an INI",
@@ -216,10 +216,11 @@ class Import(unittest.TestCase):
             return [row["policy"] for row in json.loads(shop.run("secret", "list", "shop/rules/", "--json").out)["secrets"]]
 
         def assert_refused(*options):
-            for words in (["import", "shop/rules"], ["import", "shop/rules", "--dry-run"], ["put", "shop/rules/b", "--if-absent"]):
+            for words in (["import", "shop/rules"], ["import", "shop/rules", "--dry-run"]):
                 said = json.loads(shop.run("secret", *words, *options, "--json", stdin=b"A=$x\nB=2\n", code=3).err)
                 self.assertEqual((said["error"], said["stored"]), ("stale", "no"), said)
                 self.assertIn(options[-2], said["text"])
+            self.assertRegex(shop.run("secret", "put", "shop/rules/b", "--if-absent", *options, stdin=b"2").err, f"warning: .*{options[-2]}")
 
         shop.run("secret", "import", "shop/rules", "--policy", "plain", stdin=b"B=2\n")
         assert_refused(*tiers)

@@ -206,6 +206,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)
         (void)fprintf(stderr, "enfilade: warning: %s\n", p->plan.warning);
     const bool is_kept = rc == ERR_STALE && c->if_absent && p->found > 0 && p->stored == PUT_STORED_NO;
+    if (is_kept && p->difference.code != 0)
+        (void)fprintf(stderr, "enfilade: warning: %s\n", p->difference.text);
     if (is_kept)
         write_kept(p, c->options.json, &out);
     int exit_code = rc == 0 || is_kept ? cli_print(&out) : fail(p, c->options.json, err);
@@ -237,8 +239,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct put_command, if_version, "if-version", "N",
                 "Store the value only if N is the current version. With 0, only if the name is new."),
     OPTION_FLAG(struct put_command, if_absent, "if-absent",
-                "Like --if-version 0, but succeed without storing anything if the secret exists. It must then have the "
-                "--policy, --operation and --weakest that you give."),
+                "Like --if-version 0, but succeed without storing anything if the secret exists. It warns if that has "
+                "another --policy, --operation or --weakest than you give."),
     NAMED_ROWS(struct put_command, options),
 };
 

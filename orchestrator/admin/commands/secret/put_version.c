@@ -37,7 +37,7 @@ static int check_condition(struct put *p, const struct remote_secret *held, stru
     if (p->expected == 0 && held->count == 0)
         return 0;
     if (p->condition == PUT_IF_ABSENT && current > 0)
-        TRY(put_plan_check_kept(&p->choices, &held->current->envelope, err));
+        (void)!put_plan_check_kept(&p->choices, &held->current->envelope, &p->difference);
     p->found = current;
     if (current > 0)
         return err_set(err, ERR_STALE, "--if-version %" PRIu64 ": the current version of '%s' is %" PRIu64, p->expected,

@@ -28,8 +28,9 @@ struct put {
     struct put_plan plan;
     uint64_t version;
     enum put_stored stored;
-    uint64_t found;       /* the current version, if the condition has failed because of it */
-    uint64_t unconfirmed; /* the last version of an earlier attempt that some nodes may have stored */
+    uint64_t found;        /* the current version, if the condition has failed because of it */
+    struct err difference; /* with PUT_IF_ABSENT: how that version's rules differ from the choices; or code 0 */
+    uint64_t unconfirmed;  /* the last version of an earlier attempt that some nodes may have stored */
     struct secret_tolerance tolerance;
     struct buf note;
 

@@ -8,7 +8,6 @@
 #define SOPS_CIPHERTEXT "ENC[AES256_GCM,"
 #define LOWER_CASE "abcdefghijklmnopqrstuvwxyz"
 #define UPPER_CASE "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-#define BASE64_LINE_MIN 60u /* encoders wrap after 60, 64 or 76 characters */
 
 struct collector {
     struct entries_rules rules;
@@ -130,29 +129,16 @@ static int make_name(const struct collector *c, const char *parent, const struct
 
 /* ---- base64 that was wrapped without quotes */
 
-static size_t base64_len_at_end(struct bytes text)
+/* The last line of such a value can look like KEY==, which would put a part of the value into a public name. A last
+ * line that looks like KEY= is an empty entry, which is never stored. */
+static bool is_end_of_base64(const struct field *f)
 {
-    size_t len = 0;
-    while (len < text.len && strchr(LOWER_CASE UPPER_CASE "0123456789+/", text.p[text.len - 1 - len]) != NULL)
-        len++;
-    return len;
-}
+    if (f->kind != FIELD_DOTENV || !bytes_is(f->raw, "="))
+        return false;
 
-/* The last line of such a value looks like KEY= or KEY==, and would put a part of the value into a public name. */
-static bool is_end_of_base64(const struct collector *c, const struct field *f)
-{
     const size_t len = strlen(f->key);
     const bool has_both_cases = strpbrk(f->key, LOWER_CASE) != NULL && strpbrk(f->key, UPPER_CASE) != NULL;
-    if (f->kind != FIELD_DOTENV || !has_both_cases || base64_len_at_end(bytes_str(f->key)) != len)
-        return false;
-    if (len % 4 == 2)
-        return bytes_is(f->raw, "=");
-    if (len % 4 != 3 || f->raw.len > 0 || c->found.len == 0)
-        return false;
-
-    /* An empty variable looks the same, so the line above decides. */
-    const struct entry *above = (const struct entry *)(const void *)(c->found.p + c->found.len) - 1;
-    return above->line + 1 == f->line && base64_len_at_end(above->raw) >= BASE64_LINE_MIN;
+    return has_both_cases && len % 4 == 2 && strspn(f->key, LOWER_CASE UPPER_CASE "0123456789") == len;
 }
 
 /* ---- collecting */
@@ -182,7 +168,7 @@ static int collect_to_end(struct collector *c, struct fields *all, const char *p
         struct entry e = {.line = f.line, .kind = f.kind, .raw = f.raw, .is_base64 = is_base64};
         if (all->kind == FIELD_ARRAY)
             (void)snprintf(f.key, sizeof(f.key), "%zu", index);
-        if (is_end_of_base64(c, &f))
+        if (is_end_of_base64(&f))
             return err_set(err, ERR_CONFIG,
                            "line %zu looks like the end of a value in base64 that begins above it: join the lines of "
                            "that value, or put it in quotes",

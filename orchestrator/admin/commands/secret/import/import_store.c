@@ -224,6 +224,8 @@ static int put_alone(struct import *im, struct import_item *item, struct put *p,
         (void)fprintf(stderr, "enfilade: warning: %s: %s\n", p->name, p->plan.warning);
     if (rc != ERR_STALE || p->found == 0 || p->stored == PUT_STORED_YES)
         return rc;
+    if (p->difference.code != 0)
+        return err_set(err, ERR_STALE, "%s", p->difference.text);
     *err = (struct err){0};
     item->action = IMPORT_KEEP;
     item->version = p->found;
