@@ -162,6 +162,16 @@ int64_t enf_secret_expires_s(const struct enf_secret *s)
     return s != NULL ? s->expires_s : 0;
 }
 
+int64_t enf_secret_issued_s(const struct enf_secret *s)
+{
+    return s != NULL ? s->issued_s : 0;
+}
+
+uint64_t enf_secret_origin(const struct enf_secret *s)
+{
+    return s != NULL ? s->origin : 0;
+}
+
 _Static_assert(ENF_FIELD_MAX == FIELD_KEY_MAX, "enfilade.h must have the limit of fields");
 
 static int copy_field(const struct enf_secret *s, const char *path, struct secret **ret_value, struct err *err)
@@ -188,7 +198,9 @@ int enf_secret_field(const struct enf_secret *s, const char *field, struct enf_s
         secret_free(value);
         return err_set(&early, ERR_NOMEM, "out of memory");
     }
-    *copy = (struct enf_secret){value, secret_len(value), s->generation, s->expires_s};
+    *copy = *s;
+    copy->secret = value;
+    copy->used = secret_len(value);
     *ret = copy;
     return 0;
 }

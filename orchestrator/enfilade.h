@@ -119,6 +119,10 @@ ENF_API size_t enf_secret_len(const struct enf_secret *s);
 ENF_API uint64_t enf_secret_generation(const struct enf_secret *s); /* increases with each sealing. Since 0.2 */
 /* When its envelope expires, in Unix time. Since 0.2. */
 ENF_API int64_t enf_secret_expires_s(const struct enf_secret *s);
+/* When its envelope was issued, in Unix time. Since 0.5. */
+ENF_API int64_t enf_secret_issued_s(const struct enf_secret *s);
+/* The version in which its value was put. It is lower than enf_secret_generation after a reseal. Since 0.5. */
+ENF_API uint64_t enf_secret_origin(const struct enf_secret *s);
 /* Copies one field of a secret that is JSON or a dotenv file into a new secret, as `enfilade secret get NAME#FIELD`
  * does. `field` is a key, or for JSON a pointer such as "/db/hosts/0". ENF_ERR_CONFIG: the secret has no such field.
  * enf_error(NULL) says why it failed. Since 0.5. */

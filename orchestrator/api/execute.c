@@ -306,6 +306,10 @@ static void succeed(const struct execution *t, const struct document *envelope)
         o->secret->generation = o->generation;
         o->secret->expires_s = o->expires_s;
     }
+    if (o->secret != NULL && envelope != NULL) {
+        o->secret->origin = envelope->envelope.origin;
+        o->secret->issued_s = (int64_t)(envelope->issued_ms / 1000);
+    }
 }
 
 /* Completes the outcome of a failed attempt. */

@@ -25,8 +25,8 @@ enum request_state { REQUEST_NEW, REQUEST_QUEUED, REQUEST_RUNNING, REQUEST_ENDED
 struct enf_secret {
     struct secret *secret;
     size_t used;
-    uint64_t generation;
-    int64_t expires_s;
+    uint64_t generation, origin;
+    int64_t issued_s, expires_s;
 };
 
 struct member_failure { /* a member that refused or failed */
