@@ -6,6 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
+#define LIST_START "LIST "
+
 struct http_reader {
     llhttp_t parser;
     size_t allowed_len; /* how many more bytes the message may have */
@@ -14,6 +16,8 @@ struct http_reader {
     int error;
     bool is_in_body, is_complete;
     uint8_t last_byte;
+    bool may_be_list; /* all of the request so far is the beginning of LIST_START */
+    size_t list_len;  /* how many bytes of LIST_START it begins with */
     struct http_message message;
 };
 
@@ -93,7 +97,7 @@ static int on_complete(llhttp_t *parser)
     if (parser->type == HTTP_RESPONSE) {
         r->message.status = parser->status_code;
     } else {
-        r->message.method = method_of(parser);
+        r->message.method = r->list_len == strlen(LIST_START) ? HTTP_METHOD_LIST : method_of(parser);
         split_target(BYTES(r->target.p, r->target.len), &r->message);
     }
     r->message.headers = BYTES(r->headers.p, r->headers.len);
@@ -119,6 +123,7 @@ int http_reader_new(enum http_message_kind kind, size_t max_len, struct http_rea
     llhttp_init(&r->parser, kind == HTTP_KIND_REQUEST ? HTTP_REQUEST : HTTP_RESPONSE, &settings);
     r->parser.data = r;
     r->allowed_len = max_len;
+    r->may_be_list = kind == HTTP_KIND_REQUEST;
     *ret = r;
     return 0;
 }
@@ -157,13 +162,34 @@ static bool parse_lines(struct http_reader *r, struct bytes text)
     return parse(r, c.left);
 }
 
+/* llhttp refuses methods that it does not know, so it gets GET in place of LIST. This takes the first bytes of a
+ * request from the text, and holds them back until the method is known to be LIST or not. */
+static bool parse_list_method(struct http_reader *r, struct bytes *text)
+{
+    if (!r->may_be_list)
+        return true;
+
+    const struct bytes start = bytes_str(LIST_START);
+    while (r->list_len < start.len && text->len > 0 && text->p[0] == start.p[r->list_len]) {
+        r->list_len++;
+        *text = BYTES(text->p + 1, text->len - 1);
+    }
+    const bool is_list = r->list_len == start.len;
+    if (!is_list && text->len == 0)
+        return true;
+
+    r->may_be_list = false;
+    return parse(r, is_list ? bytes_str("GET ") : BYTES(start.p, r->list_len));
+}
+
 int http_reader_feed(struct http_reader *r, struct bytes piece)
 {
     if (r->error != 0 || r->is_complete || piece.len == 0)
         return r->error;
     size_t len = piece.len < r->allowed_len ? piece.len : r->allowed_len;
     r->allowed_len -= len;
-    bool is_parsed = parse_lines(r, BYTES(piece.p, len));
+    struct bytes text = BYTES(piece.p, len);
+    bool is_parsed = parse_list_method(r, &text) && parse_lines(r, text);
     if (r->error != 0 || r->is_complete)
         return r->error;
     if (!is_parsed)

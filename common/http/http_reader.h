@@ -9,7 +9,14 @@
 #include "common/base/bytes.h"
 
 enum http_message_kind { HTTP_KIND_REQUEST, HTTP_KIND_RESPONSE };
-enum http_method { HTTP_METHOD_OTHER, HTTP_METHOD_GET, HTTP_METHOD_HEAD, HTTP_METHOD_POST, HTTP_METHOD_PUT };
+enum http_method {
+    HTTP_METHOD_OTHER,
+    HTTP_METHOD_GET,
+    HTTP_METHOD_HEAD,
+    HTTP_METHOD_POST,
+    HTTP_METHOD_PUT,
+    HTTP_METHOD_LIST, /* not in any standard, but Vault's clients send it */
+};
 
 struct http_message {
     enum http_method method; /* requests only */

@@ -4,9 +4,11 @@
 #include "common/http/wiped_heap.h"
 #include "common/net/address.h"
 #include "common/net/socket_path.h"
+#include <stdio.h>
 #include <uv.h>
 
 #define RESPONSE_HEADERS_MAX 256u
+#define REFUSAL_MAX 256u
 #define ADDRESS_IN_USE "another program listens there; stop it or choose another address"
 
 union endpoint {
@@ -127,6 +129,17 @@ static void respond(struct client *c, enum http_code code, const char *content_t
         close_client(c);
 }
 
+static void refuse(struct client *c, enum http_code code, const char *why)
+{
+    const struct http_handlers *h = &c->server->handlers;
+    const char *before = h->before_refusal != NULL ? h->before_refusal : "";
+    const char *after = h->after_refusal != NULL ? h->after_refusal : "";
+
+    char body[REFUSAL_MAX];
+    (void)snprintf(body, sizeof(body), "%s%s%s\n", before, why, after);
+    respond(c, code, NULL, bytes_str(body));
+}
+
 void http_server_respond(struct http_server *s, uint64_t request_id, enum http_code code, const char *content_type,
                          struct bytes body)
 {
@@ -190,7 +203,7 @@ static void serve(struct client *c, const struct http_message *request)
     else if (request->method == HTTP_METHOD_POST && h->post != NULL)
         h->post(h->arg, c->id, request->path, request->body);
     else
-        respond(c, HTTP_NOT_ALLOWED, NULL, bytes_str("this method is not allowed; use GET\n"));
+        refuse(c, HTTP_NOT_ALLOWED, "this method is not allowed; use GET");
 }
 
 static void on_alloc(uv_handle_t *handle, size_t suggested_len, uv_buf_t *ret)
@@ -216,11 +229,11 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
     if (request != NULL)
         serve(c, request);
     else if (rc == ERR_TOO_LONG)
-        respond(c, HTTP_BAD_REQUEST, NULL, bytes_str("the request is too long\n"));
+        refuse(c, HTTP_BAD_REQUEST, "the request is too long");
     else if (rc == ERR_FORMAT)
-        respond(c, HTTP_BAD_REQUEST, NULL, bytes_str("the request is not valid HTTP\n"));
+        refuse(c, HTTP_BAD_REQUEST, "the request is not valid HTTP");
     else
-        respond(c, HTTP_UNAVAILABLE, NULL, bytes_str("there is no memory for the request; try again later\n"));
+        refuse(c, HTTP_UNAVAILABLE, "there is no memory for the request; try again later");
 }
 
 /* ---- listening */

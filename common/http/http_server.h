@@ -40,6 +40,8 @@ struct http_handlers {
      * a unix socket, or HTTP_NO_UID. */
     void (*any)(void *arg, uint64_t request_id, const struct http_message *request, uint32_t uid);
     const char *content_type;
+    /* If set, these surround the text with which the server itself refuses a request. It needs no escaping in JSON. */
+    const char *before_refusal, *after_refusal;
     void *arg;
 };
 

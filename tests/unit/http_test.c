@@ -49,6 +49,8 @@ static void messages_are_parsed_whole_and_byte_by_byte(void **state)
         {"POST /a HTTP/1.1\nContent-Length: 3\n\n\na\n", "/a", "\na\n", HTTP_METHOD_POST, 0},
         {"POST /a HTTP/1.1\r\n" CHUNKED, "/a", "abc", HTTP_METHOD_POST, 0},
         {"PUT /a HTTP/1.1\r\n\r\n", "/a", "", HTTP_METHOD_PUT, 0},
+        {"LIST /a HTTP/1.1\r\n\r\n", "/a", "", HTTP_METHOD_LIST, 0},
+        {"LINK /a HTTP/1.1\r\n\r\n", "/a", "", HTTP_METHOD_OTHER, 0},
         {"DELETE /a HTTP/1.1\r\n\r\n", "/a", "", HTTP_METHOD_OTHER, 0},
         {"HTTP/1.1 409 Conflict\r\nContent-Length: 2\r\n\r\n7\n", "", "7\n", HTTP_METHOD_OTHER, 409},
         {"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n" CHUNKED, "", "abc", HTTP_METHOD_OTHER, 200},
@@ -76,6 +78,9 @@ static void malformed_and_truncated_input_gives_no_message(void **state)
         int rc;
     } cases[] = {
         {"\x16\x03\x01", HTTP_KIND_REQUEST, ERR_FORMAT},
+        {"LISTEN / HTTP/1.1\r\n\r\n", HTTP_KIND_REQUEST, ERR_FORMAT},
+        {"LISGET / HTTP/1.1\r\n\r\n", HTTP_KIND_REQUEST, ERR_FORMAT},
+        {"LIST", HTTP_KIND_REQUEST, 0},
         {"HTTP/1.1 200 OK\r\n\r\n", HTTP_KIND_REQUEST, ERR_FORMAT},
         {"POST / HTTP/1.1\r\nContent-Length: -1\r\n\r\n", HTTP_KIND_REQUEST, ERR_FORMAT},
         {"POST / HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab", HTTP_KIND_REQUEST, ERR_FORMAT},
