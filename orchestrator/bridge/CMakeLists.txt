@@ -17,7 +17,8 @@ if(FUZZ)
   target_compile_options(enf_bridge PRIVATE -fsanitize=fuzzer-no-link)
 endif()
 
-add_executable(enfilade-bridge callers.c grpc_server.c key_command.c key_watch.c main.c polled_request.c secret_cache.c serve.c serve_options.c)
+add_executable(enfilade-bridge callers.c grpc_server.c key_command.c main.c polled_request.c secret_cache.c serve.c serve_options.c
+                               version_watch.c)
 target_link_libraries(enfilade-bridge PRIVATE enf_bridge libenfilade)
 set_property(SOURCE main.c serve.c APPEND PROPERTY COMPILE_DEFINITIONS ENFILADE_VERSION="${PROJECT_VERSION}")
 file(RELATIVE_PATH libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})

@@ -2,17 +2,15 @@
  *
  *                       ┌──key that encrypts──► confirming ──┐
  *                       │                                    ▼
- *     free ──get──► walking ──other value, or final failure──► ended ──its time is over, or its key is outdated──► free
- *                    ▲   │ temporary failure
- *                    │   ▼
- *                   pausing
+ *     free ──get──► walking ──other value, or final failure──► ended ──its time is over, or its value is outdated──►
+ * free ▲   │ temporary failure │   ▼ pausing
  *
  * Times come from a clock that runs while the machine is suspended. */
 #include "orchestrator/bridge/secret_cache.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/documents/secret_kind.h"
-#include "orchestrator/bridge/key_watch.h"
+#include "orchestrator/bridge/version_watch.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +28,7 @@ struct entry {
     uint64_t began_ms, until_ms; /* until_ms ends the states pausing and ended */
     uint64_t refresh_ms;         /* from then on, using the value starts another walk */
     struct polled_request *walk;
-    struct key_watch watch; /* zeroed unless the value is a key */
+    struct version_watch watch; /* zeroed unless there is a value */
     struct enf_secret *value;
     struct err failure;
 };
@@ -47,14 +45,20 @@ struct secret_cache {
 static void entry_clear(struct entry *n)
 {
     polled_request_close(n->walk);
-    key_watch_stop(&n->watch);
+    version_watch_stop(&n->watch);
     enf_secret_free(n->value);
     *n = (struct entry){.cache = n->cache};
 }
 
-static struct bytes value_of(const struct entry *n)
+static struct secret_value value_of(const struct entry *n)
 {
-    return n != NULL && n->value != NULL ? BYTES(enf_secret_data(n->value), enf_secret_len(n->value)) : BYTES_NONE;
+    if (n == NULL || n->value == NULL)
+        return (struct secret_value){0};
+
+    return (struct secret_value){.data = BYTES(enf_secret_data(n->value), enf_secret_len(n->value)),
+                                 .version = enf_secret_generation(n->value),
+                                 .origin = enf_secret_origin(n->value),
+                                 .issued_s = enf_secret_issued_s(n->value)};
 }
 
 static uint64_t hold_ms(const struct entry *n)
@@ -144,25 +148,26 @@ static void on_watched(void *arg)
 }
 
 /* Returns true if the value is a key that must be confirmed before its first use. */
-static bool watch_if_key(struct entry *n)
+static bool start_watch(struct entry *n)
 {
+    n->watch = (struct version_watch){.loop = n->cache->timer.loop,
+                                      .e = n->cache->e,
+                                      .name = n->name,
+                                      .version = enf_secret_generation(n->value),
+                                      .on_round_ended = on_watched,
+                                      .arg = n};
+
     char full_name[SECRET_NAME_MAX + 1];
-    if (!secret_kind_read_value(value_of(n), full_name))
-        return false;
-    n->watch = (struct key_watch){.loop = n->cache->timer.loop,
-                                  .e = n->cache->e,
-                                  .name = n->name,
-                                  .version = enf_secret_generation(n->value),
-                                  .on_round_ended = on_watched,
-                                  .arg = n};
-    if (strcmp(full_name, n->name) != 0)
+    const bool is_key = secret_kind_read_value(value_of(n).data, full_name);
+    if (is_key && strcmp(full_name, n->name) != 0)
         memcpy(n->watch.decrypting_name, full_name, sizeof(full_name));
+
     const struct entry *held = find(n->cache, n->name, true);
-    if (held != NULL && bytes_equal(value_of(held), value_of(n))) { /* what is known about this key still holds */
+    if (held != NULL && bytes_equal(value_of(held).data, value_of(n).data)) { /* what is known of a key still holds */
         n->watch.has_seen_copy = held->watch.has_seen_copy;
         n->watch.refusal = held->watch.refusal;
     }
-    return key_watch_start(&n->watch);
+    return version_watch_start(&n->watch);
 }
 
 static void on_walked(void *arg, struct enf_request *request)
@@ -182,11 +187,14 @@ static void on_walked(void *arg, struct enf_request *request)
         log_info("'%s' is not available yet: %s", n->name, n->failure.text);
         n->state = ENTRY_PAUSING;
         n->cache->options.on_retrying(n->cache->options.arg);
-    } else if (watch_if_key(n)) {
-        n->state = ENTRY_CONFIRMING;
-    } else {
-        finish(n);
+        return;
     }
+
+    const bool needs_confirming = n->value != NULL && start_watch(n);
+    if (needs_confirming)
+        n->state = ENTRY_CONFIRMING;
+    else
+        finish(n);
 }
 
 /* After an error, the entry has it as its failure. */
@@ -212,7 +220,7 @@ static void on_tick(uv_timer_t *timer)
         if (n->state == ENTRY_ENDED && now_ms >= n->until_ms)
             entry_clear(n);
         else if (n->state == ENTRY_ENDED)
-            key_watch_tick(&n->watch);
+            version_watch_tick(&n->watch);
         else if (n->state == ENTRY_PAUSING && now_ms >= n->until_ms && start_walk(n) != 0)
             finish(n);
 }
@@ -257,7 +265,7 @@ static int open_into(struct entry *n, const char *name, struct err *err)
     return start_walk(n) == 0 ? SECRET_PENDING : err_set(err, n->failure.code, "%s", n->failure.text);
 }
 
-static int get(void *arg, const char *name, struct bytes *ret_value, struct err *err)
+static int get(void *arg, const char *name, struct secret_value *ret_value, struct err *err)
 {
     struct entry *n = find(arg, name, true);
     if (n == NULL)
@@ -272,7 +280,7 @@ static int get(void *arg, const char *name, struct bytes *ret_value, struct err 
     return 0;
 }
 
-static struct bytes peek(void *arg, const char *name)
+static struct secret_value peek(void *arg, const char *name)
 {
     return value_of(find(arg, name, true));
 }

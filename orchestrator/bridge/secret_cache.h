@@ -1,7 +1,8 @@
 /* secret_cache: opens secrets with libenfilade when they are first needed, and keeps each result for a bounded time.
  *
  * Everything runs on the thread of a libuv loop. However many callers want a secret, one walk runs for it. A
- * key is dropped early if key_watch finds it outdated, and `get` refuses it while its copy that decrypts is missing. */
+ * value is dropped early if version_watch finds it outdated. `get` refuses a key while its copy that decrypts is
+ * missing. */
 #ifndef ENFILADE_BRIDGE_SECRET_CACHE_H
 #define ENFILADE_BRIDGE_SECRET_CACHE_H
 
@@ -17,7 +18,7 @@ struct secret_cache_options {
     uint64_t wait_ms;        /* how long walks are repeated while the nodes are unavailable */
     const char *reason;      /* for approvers; may be NULL */
     /* During this call the source has the walk's result, even if the times above are 0. It is also called when
-     * an outdated key has been dropped. */
+     * an outdated value has been dropped. */
     void (*on_walk_ended)(void *arg, const char *name);
     void (*on_retrying)(void *arg); /* a walk has failed, and will be repeated */
     void *arg;

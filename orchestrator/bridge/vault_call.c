@@ -28,19 +28,19 @@ struct bytes vault_call_take_until(struct bytes *text, char separator)
     return BYTES(all.p, len);
 }
 
-int vault_call_number(struct bytes digits, const char *what, unsigned *ret, struct err *err)
+int vault_call_number(struct bytes digits, const char *what, uint64_t *ret, struct err *err)
 {
-    unsigned number = 0;
+    uint64_t number = 0;
     for (size_t i = 0; i < digits.len; i++) {
-        if (digits.p[i] < '0' || digits.p[i] > '9' || i >= 9)
-            return err_set(err, ERR_USAGE, "the %s must be a number of up to 9 digits", what);
-        number = number * 10 + (unsigned)(digits.p[i] - '0');
+        if (digits.p[i] < '0' || digits.p[i] > '9' || i >= 19)
+            return err_set(err, ERR_USAGE, "the %s must be a number of up to 19 digits", what);
+        number = number * 10 + (uint64_t)(digits.p[i] - '0');
     }
     *ret = number;
     return 0;
 }
 
-int vault_call_query(const struct vault_call *c, const char *name, unsigned *value, struct err *err)
+int vault_call_query(const struct vault_call *c, const char *name, uint64_t *value, struct err *err)
 {
     for (struct bytes query = c->request->query; query.len > 0;) {
         struct bytes parameter = vault_call_take_until(&query, '&');
@@ -50,7 +50,7 @@ int vault_call_query(const struct vault_call *c, const char *name, unsigned *val
     return 0;
 }
 
-int vault_call_check_status(unsigned status, struct err *err)
+int vault_call_check_status(uint64_t status, struct err *err)
 {
     return status >= 200 && status <= 599 ? 0 : err_set(err, ERR_USAGE, "a status code must be from 200 to 599");
 }

@@ -19,7 +19,7 @@
     "null,"
 #define VAULT_BEFORE_DATA VAULT_COMMON_MEMBERS "\"auth\":null,\"data\":"
 
-/* The paths under which clients ask for secrets. Entries with the same path are its versions, counted from 1. */
+/* The paths under which clients ask for secrets. A secret's path may be repeated; see vault_kv.h. */
 struct vault_paths {
     struct vault_path {
         struct bytes path;
@@ -50,12 +50,12 @@ struct vault_call {
 bool vault_call_take_prefix(struct bytes *text, const char *prefix);
 /* Takes the text before the separator, or all of it. The separator is dropped. */
 struct bytes vault_call_take_until(struct bytes *text, char separator);
-/* Reads up to 9 digits. ERR_USAGE, with a text that names `what`. */
-MUST_CHECK int vault_call_number(struct bytes digits, const char *what, unsigned *ret, struct err *err);
+/* Reads up to 19 digits. ERR_USAGE, with a text that names `what`. */
+MUST_CHECK int vault_call_number(struct bytes digits, const char *what, uint64_t *ret, struct err *err);
 /* Reads a number from the URL's query. If the parameter is absent, *value stays as it is. ERR_USAGE. */
-MUST_CHECK int vault_call_query(const struct vault_call *c, const char *name, unsigned *value, struct err *err);
+MUST_CHECK int vault_call_query(const struct vault_call *c, const char *name, uint64_t *value, struct err *err);
 /* ERR_USAGE unless the caller may ask for an answer with this HTTP status. */
-MUST_CHECK int vault_call_check_status(unsigned status, struct err *err);
+MUST_CHECK int vault_call_check_status(uint64_t status, struct err *err);
 bool vault_call_is_utf8(struct bytes text);
 
 /* ---- writing */

@@ -15,7 +15,7 @@
 static int find_seal(const struct vault_api *api, bool *ret_is_sealed)
 {
     struct wrapping_key_id id;
-    struct bytes value;
+    struct secret_value value;
     struct err why = {0};
     const bool has_keys = api->keys.count > 0;
     const char *name = has_keys ? api->keys.at[0].name : api->secrets.at[0].name;
@@ -33,7 +33,7 @@ static void begin_status(struct vault_call *c, bool is_sealed)
 
 int vault_system_health(struct vault_call *c, struct err *err)
 {
-    unsigned active_code = HTTP_OK, sealed_code = HTTP_UNAVAILABLE;
+    uint64_t active_code = HTTP_OK, sealed_code = HTTP_UNAVAILABLE;
     bool is_sealed = true;
     TRY(vault_call_query(c, "activecode", &active_code, err));
     TRY(vault_call_query(c, "sealedcode", &sealed_code, err));

@@ -203,7 +203,7 @@ static int answer_item(struct transit *t, const struct field *item, struct progr
     return 0;
 }
 
-static int check_batch(const struct parameters *p, unsigned *ret_partial_code, struct err *err)
+static int check_batch(const struct parameters *p, uint64_t *ret_partial_code, struct err *err)
 {
     struct field item;
     size_t count = 0;
@@ -221,7 +221,7 @@ static int answer_batch(struct transit *t, const struct parameters *p, struct er
     struct fields items = fields_inside(&p->batch);
     struct progress progress;
     struct field item;
-    unsigned partial_code = 0;
+    uint64_t partial_code = 0;
     TRY(check_batch(p, &partial_code, err));
     begin_or_resume(c, &progress);
     for (size_t i = 0; !c->is_out_of_memory && fields_next(&items, &item); i++)

@@ -103,9 +103,9 @@ static int parse(struct bytes value, const char *name, struct key *ret)
 
 static int get_current(const struct secret_source *source, const char *name, struct key *ret, struct err *err)
 {
-    struct bytes value;
+    struct secret_value value;
     TRY(source->get(source->arg, name, &value, err));
-    if (parse(value, name, ret) != 0)
+    if (parse(value.data, name, ret) != 0)
         return err_set(err, ERR_CONFIG, "the secret '%s' is not a key that `enfilade-bridge key %s` has made", name,
                        name);
     return 0;
@@ -120,12 +120,12 @@ static int get_by_id(const struct secret_source *source, const char *name, const
                      struct key *ret, struct err *err)
 {
     char full_name[SECRET_NAME_MAX + 1];
-    struct bytes value;
-    if (parse_with_id(source->peek(source->arg, name), name, id, ret)) /* saves a walk */
+    struct secret_value value;
+    if (parse_with_id(source->peek(source->arg, name).data, name, id, ret)) /* saves a walk */
         return 0;
     wrapping_key_full_name(name, id, full_name);
     TRY(source->get(source->arg, full_name, &value, err));
-    if (!parse_with_id(value, name, id, ret))
+    if (!parse_with_id(value.data, name, id, ret))
         return err_set(err, ERR_CONFIG,
                        "the key '%s' was overwritten: its owner can make the first version current again with "
                        "`enfilade secret rollback %s 1`",

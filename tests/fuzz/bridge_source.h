@@ -29,24 +29,25 @@ static inline void require_no_key(struct bytes answer, struct bytes input)
             memmem(input.p, input.len, FUZZ_KEY_HEX, 6) != NULL);
 }
 
-static inline int fuzz_get(void *arg, const char *name, struct bytes *ret_value, struct err *err)
+static inline int fuzz_get(void *arg, const char *name, struct secret_value *ret_value, struct err *err)
 {
     const struct fuzz_source *source = arg;
     if (source->is_pending)
         return SECRET_PENDING;
+    *ret_value = (struct secret_value){.version = 3, .origin = 2, .issued_s = 1798563863};
     if (strcmp(name, "input") == 0)
-        *ret_value = source->input;
+        ret_value->data = source->input;
     else if (strcmp(name, "k") == 0 || strcmp(name, "k/" FUZZ_KEY_ID) == 0)
-        *ret_value = bytes_str(FUZZ_KEY);
+        ret_value->data = bytes_str(FUZZ_KEY);
     else
         return err_set(err, ERR_EVIDENCE, "refused\n\xff 100%% ");
     return 0;
 }
 
-static inline struct bytes fuzz_peek(void *arg, const char *name)
+static inline struct secret_value fuzz_peek(void *arg, const char *name)
 {
     const struct fuzz_source *source = arg;
-    return strcmp(name, "input") == 0 ? source->input : BYTES_NONE;
+    return (struct secret_value){.data = strcmp(name, "input") == 0 ? source->input : BYTES_NONE};
 }
 
 static inline bool fuzz_is_retrying(void *arg, const char *name)

@@ -1,31 +1,31 @@
-/* key_watch: runs the requests of a round one after the other.
+/* version_watch: runs the requests of a round one after the other.
  *
  *     pausing ──► version of the secret ──same, or no answer──► version of NAME/ID ──► pausing
  *                          └──other, or removed──► outdated */
-#include "orchestrator/bridge/key_watch.h"
+#include "orchestrator/bridge/version_watch.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
 #define FIRST_ANSWER_PAUSE_MS 1000u
 
-static int ask(struct key_watch *w, const char *name, void (*done)(void *arg, struct enf_request *request),
+static int ask(struct version_watch *w, const char *name, void (*done)(void *arg, struct enf_request *request),
                struct err *err)
 {
     struct enf_request *request = NULL;
     int rc = enf_request_version(w->e, name, &request);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
-    (void)enf_set_deadline(request, KEY_WATCH_DEADLINE_MS);
+    (void)enf_set_deadline(request, VERSION_WATCH_DEADLINE_MS);
     return polled_request_start(w->loop, request, done, w, &w->request, err);
 }
 
-static void schedule(struct key_watch *w)
+static void schedule(struct version_watch *w)
 {
     bool lacks_answer = w->refusal.code == ERR_UNAVAILABLE;
-    w->due_ms = clock_system_monotonic_ms() + (lacks_answer ? FIRST_ANSWER_PAUSE_MS : KEY_WATCH_PAUSE_MS);
+    w->due_ms = clock_system_monotonic_ms() + (lacks_answer ? FIRST_ANSWER_PAUSE_MS : VERSION_WATCH_PAUSE_MS);
 }
 
-static void end_round(struct key_watch *w)
+static void end_round(struct version_watch *w)
 {
     schedule(w);
     w->on_round_ended(w->arg);
@@ -33,7 +33,7 @@ static void end_round(struct key_watch *w)
 
 /* ---- the copy that decrypts */
 
-static void judge_copy(struct key_watch *w, int code, const char *why)
+static void judge_copy(struct version_watch *w, int code, const char *why)
 {
     const int before = w->refusal.code;
     w->has_seen_copy = w->has_seen_copy || code == 0;
@@ -54,14 +54,14 @@ static void judge_copy(struct key_watch *w, int code, const char *why)
 
 static void on_copy(void *arg, struct enf_request *request)
 {
-    struct key_watch *w = arg;
+    struct version_watch *w = arg;
     judge_copy(w, enf_result_of(request)->code, enf_result_of(request)->text);
-    key_watch_stop(w);
+    version_watch_stop(w);
     end_round(w);
 }
 
 /* Returns true if a request has started. */
-static bool ask_for_copy(struct key_watch *w)
+static bool ask_for_copy(struct version_watch *w)
 {
     struct err why = {0};
     if (w->decrypting_name[0] == '\0')
@@ -77,28 +77,30 @@ static bool ask_for_copy(struct key_watch *w)
 /* A rollback makes a lower version current. After an error, the result may still name a newer one that is unusable. */
 static void on_version(void *arg, struct enf_request *request)
 {
-    struct key_watch *w = arg;
+    struct version_watch *w = arg;
     const struct enf_result *result = enf_result_of(request);
+    const bool is_gone = result->code == ERR_NOT_FOUND || result->code == ERR_REVOKED; /* the latter for `operations` */
     if (result->code == 0)
         w->is_outdated = result->generation != w->version;
     else
-        w->is_outdated = result->code == ERR_NOT_FOUND || result->generation > w->version;
+        w->is_outdated = is_gone || result->generation > w->version;
     if (w->is_outdated)
         log_info("dropped '%s' from memory, because %s", w->name,
-                 result->code == ERR_NOT_FOUND ? "it was removed" : "another version is current");
-    key_watch_stop(w);
+                 is_gone ? "it was removed or withdrawn" : "another version is current");
+
+    version_watch_stop(w);
     if (w->is_outdated || !ask_for_copy(w))
         end_round(w);
 }
 
-bool key_watch_start(struct key_watch *w)
+bool version_watch_start(struct version_watch *w)
 {
     bool is_asking = ask_for_copy(w);
     schedule(w);
     return is_asking;
 }
 
-void key_watch_tick(struct key_watch *w)
+void version_watch_tick(struct version_watch *w)
 {
     struct err why = {0};
     if (w->name == NULL || w->request != NULL || clock_system_monotonic_ms() < w->due_ms)
@@ -109,7 +111,7 @@ void key_watch_tick(struct key_watch *w)
     schedule(w);
 }
 
-void key_watch_stop(struct key_watch *w)
+void version_watch_stop(struct version_watch *w)
 {
     polled_request_close(w->request);
     w->request = NULL;
