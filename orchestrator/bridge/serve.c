@@ -99,7 +99,11 @@ static void on_watchdog(uv_timer_t *timer)
 static int start_server(struct bridge *b, struct err *err)
 {
     struct serve_options *o = &b->options;
-    const struct http_handlers handlers = {.any = on_request, .content_type = "application/json", .arg = b};
+    const struct http_handlers handlers = {.any = on_request,
+                                           .content_type = "application/json",
+                                           .before_refusal = "{\"errors\":[\"",
+                                           .after_refusal = "\"]}",
+                                           .arg = b};
     const struct grpc_service service = {.call = kms_api_call, .arg = &b->kms};
     o->cache.on_walk_ended = on_walk_ended;
     o->cache.on_retrying = on_retrying;

@@ -4,6 +4,8 @@
 #include "orchestrator/bridge/vault_system.h"
 #include "orchestrator/bridge/vault_transit.h"
 
+#define PURPOSE "enfilade-bridge only encrypts, decrypts and reads secrets"
+
 enum path_kind {
     PATH_PUBLIC, /* the whole path after /v1/, for which Vault needs no token */
     PATH_WHOLE,
@@ -23,22 +25,23 @@ static const struct route {
     {"sys/leader", PATH_PUBLIC, false, vault_system_leader},
     {"auth/token/lookup-self", PATH_WHOLE, false, vault_system_look_up_token},
     {"auth/token/renew-self", PATH_WHOLE, true, vault_system_renew_token},
+    {"auth/token/create", PATH_WHOLE, true, vault_system_create_token},
     {"sys/mounts", PATH_WHOLE, false, vault_system_list_mounts},
     {"sys/mounts/", PATH_PREFIX, false, vault_system_describe_mount},
+    {"sys/internal/ui/mounts", PATH_WHOLE, false, vault_system_list_ui_mounts},
     {"sys/internal/ui/mounts/", PATH_PREFIX, false, vault_system_describe_mount},
     {"encrypt/", PATH_IN_MOUNT, true, vault_transit_encrypt},
     {"decrypt/", PATH_IN_MOUNT, true, vault_transit_decrypt},
+    {"rewrap/", PATH_IN_MOUNT, true, vault_transit_rewrap},
     {"keys/", PATH_IN_MOUNT, false, vault_transit_describe_key},
     {"data/", PATH_IN_MOUNT, false, vault_kv_read},
     {"metadata/", PATH_IN_MOUNT, false, vault_kv_describe},
 };
 
-static bool matches(const struct route *r, const struct http_message *request, struct bytes *ret_rest)
+static bool has_path(const struct route *r, const struct http_message *request, struct bytes *ret_rest)
 {
-    const bool is_read = request->method == HTTP_METHOD_GET || request->method == HTTP_METHOD_HEAD;
-    const bool is_write = request->method == HTTP_METHOD_PUT || request->method == HTTP_METHOD_POST;
     *ret_rest = request->path;
-    if (!(r->is_write ? is_write : is_read) || !vault_call_take_prefix(ret_rest, "/v1/"))
+    if (!vault_call_take_prefix(ret_rest, "/v1/"))
         return false;
     if (r->kind == PATH_PUBLIC || r->kind == PATH_WHOLE)
         return bytes_is(*ret_rest, r->path);
@@ -47,32 +50,51 @@ static bool matches(const struct route *r, const struct http_message *request, s
     return vault_call_take_prefix(ret_rest, r->path);
 }
 
+static bool has_method(const struct route *r, const struct http_message *request)
+{
+    if (r->is_write)
+        return request->method == HTTP_METHOD_PUT || request->method == HTTP_METHOD_POST;
+    return request->method == HTTP_METHOD_GET || request->method == HTTP_METHOD_HEAD;
+}
+
+/* No two routes have the same path. */
 static const struct route *find_route(const struct http_message *request, struct bytes *ret_rest)
 {
     for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++)
-        if (matches(&routes[i], request, ret_rest))
+        if (has_path(&routes[i], request, ret_rest))
             return &routes[i];
     return NULL;
 }
 
 static bool asks_for_list(const struct http_message *request)
 {
-    for (struct bytes query = request->query; query.len > 0;)
-        if (bytes_is(vault_call_take_until(&query, '&'), "list=true"))
-            return true;
-    return false;
+    static const char *const spellings[] = {"list=true", "list=True", "list=TRUE", "list=t", "list=T", "list=1"};
+    for (struct bytes query = request->query; query.len > 0;) {
+        const struct bytes parameter = vault_call_take_until(&query, '&');
+        for (size_t i = 0; i < sizeof(spellings) / sizeof(spellings[0]); i++)
+            if (bytes_is(parameter, spellings[i]))
+                return true;
+    }
+    return request->method == HTTP_METHOD_LIST;
 }
 
+/* The refusals begin with Vault's words. Their status is not 404, which clients take for a secret that does not exist.
+ */
 static int dispatch(struct vault_call *c, struct err *err)
 {
-    const struct route *route = find_route(c->request, &c->path);
     if (asks_for_list(c->request))
-        return err_set(err, ERR_USAGE, "enfilade-bridge does not list secrets or keys: use `enfilade secret list`");
-    if (route != NULL)
-        return route->handle(c, err);
-    /* Not 404, which clients take for a secret that does not exist. */
-    return err_set(err, ERR_USAGE, "enfilade-bridge only encrypts, decrypts and reads secrets, and does not serve %.*s",
-                   VAULT_SHOWN(c->request->path));
+        return err_set(
+            err, ERR_USAGE,
+            "unsupported operation: enfilade-bridge does not list secrets or keys: use `enfilade secret list`");
+
+    const struct route *route = find_route(c->request, &c->path);
+    if (route == NULL)
+        return err_set(err, ERR_USAGE, "unsupported path: " PURPOSE ", and does not serve %.*s",
+                       VAULT_SHOWN(c->request->path));
+    if (!has_method(route, c->request))
+        return err_set(err, ERR_USAGE, "unsupported operation: " PURPOSE ", and does not serve this method for %.*s",
+                       VAULT_SHOWN(c->request->path));
+    return route->handle(c, err);
 }
 
 struct vault_answer vault_api_error(const struct err *err)
@@ -108,7 +130,7 @@ bool vault_api_is_public(const struct http_message *request)
 {
     struct bytes rest;
     const struct route *route = find_route(request, &rest);
-    return route != NULL && route->kind == PATH_PUBLIC;
+    return route != NULL && route->kind == PATH_PUBLIC && has_method(route, request);
 }
 
 struct bytes vault_api_token(const struct http_message *request)

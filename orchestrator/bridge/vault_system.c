@@ -108,6 +108,15 @@ int vault_system_renew_token(struct vault_call *c, struct err *err)
     return 0;
 }
 
+/* A child token promises a shorter life or fewer rights, and the bridge has only one token. */
+int vault_system_create_token(struct vault_call *c, struct err *err)
+{
+    (void)c;
+    return err_set(err, ERR_USAGE,
+                   "unsupported path: enfilade-bridge makes no tokens. In the Vault provider of OpenTofu or Terraform, "
+                   "set `skip_child_token = true`");
+}
+
 /* ---- mounts. Vault repeats the members of "data" beside it, and clients read either. */
 
 static void put_mounts(struct vault_call *c)
@@ -128,6 +137,15 @@ int vault_system_list_mounts(struct vault_call *c, struct err *err)
     vault_call_printf(c, "," VAULT_BEFORE_DATA "{");
     put_mounts(c);
     vault_call_printf(c, "}}");
+    return 0;
+}
+
+int vault_system_list_ui_mounts(struct vault_call *c, struct err *err)
+{
+    (void)err;
+    vault_call_printf(c, "{" VAULT_BEFORE_DATA "{\"auth\":{},\"secret\":{");
+    put_mounts(c);
+    vault_call_printf(c, "}}}");
     return 0;
 }
 

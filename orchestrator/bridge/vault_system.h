@@ -12,8 +12,11 @@ MUST_CHECK int vault_system_leader(struct vault_call *c, struct err *err);
 
 MUST_CHECK int vault_system_look_up_token(struct vault_call *c, struct err *err);
 MUST_CHECK int vault_system_renew_token(struct vault_call *c, struct err *err);
+/* Always refuses, with advice. */
+MUST_CHECK int vault_system_create_token(struct vault_call *c, struct err *err);
 
 MUST_CHECK int vault_system_list_mounts(struct vault_call *c, struct err *err);
+MUST_CHECK int vault_system_list_ui_mounts(struct vault_call *c, struct err *err);
 /* c->path begins with the name of the mount. */
 MUST_CHECK int vault_system_describe_mount(struct vault_call *c, struct err *err);
 

@@ -5,11 +5,19 @@
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define CIPHERTEXT_PREFIX "vault:v"
 #define KEY_TYPE "aes256-gcm96"
+
+/* A batch or a rewrap may need several keys, which need not be in memory at the same time. So while a request waits for
+ * a walk, it saves its results so far, then the plaintext if there is one, and then this struct. */
+struct progress {
+    size_t done_count, failed_count;
+    enum http_code failure; /* the highest status of an item */
+    bool is_decrypted;      /* a rewrap has its plaintext, and waits for the current key */
+    size_t plain_len;
+};
 
 struct transit {
     struct vault_call *call;
@@ -19,6 +27,7 @@ struct transit {
     const char *key;                /* the name of the secret */
     uint8_t *text, *plain, *cipher; /* each has room for the request's body and the overhead */
     size_t text_len;
+    struct progress progress;
 };
 
 /* The members of a request, or of an item in a batch. `raw` is empty for one that is absent. */
@@ -34,16 +43,19 @@ static const char *find_key(const struct vault_call *c)
     return NULL;
 }
 
-/* Vault's clients expect a number where the bridge has an id. */
+/* Vault's clients keep a key's version in 32 bits, so it cannot be the id. */
 static uint64_t version_of(const struct wrapping_key_id *id)
 {
-    return strtoull(id->text, NULL, 10);
+    return id->version < INT32_MAX ? id->version : INT32_MAX;
 }
 
 /* ---- parameters */
 
+/* node-vault puts all arguments of its call into the body. Vault ignores these two, and takes the name from the URL. */
 static bool has_no_effect(const struct field *f)
 {
+    if (strcmp(f->key, "name") == 0 || strcmp(f->key, "requestOptions") == 0)
+        return true;
     if (strcmp(f->key, "type") == 0 && bytes_is(f->raw, "\"" KEY_TYPE "\""))
         return true;
     return f->kind == FIELD_NULL || bytes_is(f->raw, "false") || bytes_is(f->raw, "\"\"") || bytes_is(f->raw, "0");
@@ -114,22 +126,18 @@ static int decode_plaintext(struct transit *t, size_t *ret_len)
     return bytes_equal(BYTES(t->cipher, (size_t)again_len), text) ? 0 : ERR_FORMAT;
 }
 
-static int encrypt_text(struct transit *t, struct err *err)
+static int encrypt_plain(struct transit *t, size_t len, struct err *err)
 {
     struct wrapping_key_id id;
-    size_t len = 0;
-    if (decode_plaintext(t, &len) != 0)
-        return err_set(err, ERR_USAGE, "the plaintext must be base64, with padding");
-    if (len > VAULT_PLAINTEXT_MAX)
-        return err_set(err, ERR_USAGE, "the plaintext may have up to %zu bytes", VAULT_PLAINTEXT_MAX);
     TRY(wrapping_key_encrypt(&t->call->api->source, t->key, BYTES(t->plain, len), &id, t->cipher, err));
+
     vault_call_printf(t->call, "\"ciphertext\":\"" CIPHERTEXT_PREFIX "%s:", id.text);
     vault_call_base64(t->call, BYTES(t->cipher, len + WRAPPING_KEY_OVERHEAD));
     vault_call_printf(t->call, "\",\"key_version\":%" PRIu64, version_of(&id));
     return 0;
 }
 
-static int decrypt_text(struct transit *t, struct err *err)
+static int decrypt_to_plain(struct transit *t, size_t *ret_len, struct err *err)
 {
     struct bytes text = BYTES(t->text, t->text_len);
     struct wrapping_key_id id;
@@ -138,46 +146,86 @@ static int decrypt_text(struct transit *t, struct err *err)
         wrapping_key_parse_id(vault_call_take_until(&text, ':'), &id) != 0 ||
         base64_decode(text, t->cipher, text.len, &len) != 0)
         return err_set(err, ERR_USAGE, "the ciphertext was not made by enfilade-bridge");
+
     TRY(wrapping_key_decrypt(&t->call->api->source, t->key, &id, BYTES(t->cipher, len), t->plain, err));
+    *ret_len = len - WRAPPING_KEY_OVERHEAD;
+    return 0;
+}
+
+static int encrypt_text(struct transit *t, struct err *err)
+{
+    size_t len = 0;
+    if (decode_plaintext(t, &len) != 0)
+        return err_set(err, ERR_USAGE, "the plaintext must be base64, with padding");
+    if (len > VAULT_PLAINTEXT_MAX)
+        return err_set(err, ERR_USAGE, "the plaintext may have up to %zu bytes", VAULT_PLAINTEXT_MAX);
+    return encrypt_plain(t, len, err);
+}
+
+static int decrypt_text(struct transit *t, struct err *err)
+{
+    size_t len = 0;
+    TRY(decrypt_to_plain(t, &len, err));
+
     vault_call_printf(t->call, "\"plaintext\":\"");
-    vault_call_base64(t->call, BYTES(t->plain, len - WRAPPING_KEY_OVERHEAD));
+    vault_call_base64(t->call, BYTES(t->plain, len));
     vault_call_printf(t->call, "\"");
     return 0;
 }
 
-/* ---- batches */
-
-/* A batch may need several keys, which need not be in memory at the same time. So while it waits for a walk, the
- * results so far are saved, with this struct after them. */
-struct progress {
-    size_t done_count, failed_count;
-    enum http_code failure; /* the highest status of an item */
-};
-
-static void save(struct vault_call *c, const struct progress *p)
+static int rewrap_text(struct transit *t, struct err *err)
 {
-    vault_call_put(c, BYTES(p, sizeof(*p)));
+    struct progress *p = &t->progress;
+    if (!p->is_decrypted)
+        TRY(decrypt_to_plain(t, &p->plain_len, err));
+
+    const int rc = encrypt_plain(t, p->plain_len, err);
+    p->is_decrypted = rc == SECRET_PENDING;
+    return rc;
+}
+
+/* ---- waiting for a walk */
+
+static void save(struct transit *t)
+{
+    struct vault_call *c = t->call;
+    if (t->progress.is_decrypted)
+        vault_call_put(c, BYTES(t->plain, t->progress.plain_len));
+    vault_call_put(c, BYTES(&t->progress, sizeof(t->progress)));
+
     *c->saved = c->out;
     c->out = (struct wiped_buf){0};
 }
 
-static void begin_or_resume(struct vault_call *c, struct progress *ret)
+static void take_from_end(struct wiped_buf *from, void *to, size_t len)
 {
-    if (c->saved->len == 0) {
-        *ret = (struct progress){.failure = HTTP_BAD_REQUEST};
-        vault_call_printf(c, "{" VAULT_BEFORE_DATA "{\"batch_results\":[");
-        return;
-    }
-    c->out = *c->saved;
-    *c->saved = (struct wiped_buf){0};
-    c->out.len -= sizeof(*ret);
-    memcpy(ret, c->out.p + c->out.len, sizeof(*ret));
+    from->len -= len;
+    memcpy(to, from->p + from->len, len);
 }
 
-/* Writes the item's result or error. Returns 0, or SECRET_PENDING without having written anything. */
-static int answer_item(struct transit *t, const struct field *item, struct progress *progress)
+static void begin_or_resume(struct transit *t, const char *beginning)
 {
     struct vault_call *c = t->call;
+    if (c->saved->len == 0) {
+        t->progress = (struct progress){.failure = HTTP_BAD_REQUEST};
+        vault_call_printf(c, "%s", beginning);
+        return;
+    }
+
+    c->out = *c->saved;
+    *c->saved = (struct wiped_buf){0};
+    take_from_end(&c->out, &t->progress, sizeof(t->progress));
+    if (t->progress.is_decrypted)
+        take_from_end(&c->out, t->plain, t->progress.plain_len);
+}
+
+/* ---- batches */
+
+/* Writes the item's result or error. Returns 0, or SECRET_PENDING without having written anything. */
+static int answer_item(struct transit *t, const struct field *item)
+{
+    struct vault_call *c = t->call;
+    struct progress *progress = &t->progress;
     const size_t len_before = c->out.len;
     struct parameters p = {0};
     struct err err = {0};
@@ -219,20 +267,20 @@ static int answer_batch(struct transit *t, const struct parameters *p, struct er
 {
     struct vault_call *c = t->call;
     struct fields items = fields_inside(&p->batch);
-    struct progress progress;
+    const struct progress *progress = &t->progress;
     struct field item;
     uint64_t partial_code = 0;
     TRY(check_batch(p, &partial_code, err));
-    begin_or_resume(c, &progress);
+
+    begin_or_resume(t, "{" VAULT_BEFORE_DATA "{\"batch_results\":[");
     for (size_t i = 0; !c->is_out_of_memory && fields_next(&items, &item); i++)
-        if (i == progress.done_count && answer_item(t, &item, &progress) == SECRET_PENDING) {
-            save(c, &progress);
-            return SECRET_PENDING;
-        }
+        if (i == progress->done_count)
+            TRY(answer_item(t, &item));
     vault_call_printf(c, "]}}");
-    const bool is_partial = partial_code != 0 && progress.failed_count < progress.done_count;
-    if (progress.failed_count > 0)
-        c->code = is_partial ? (enum http_code)partial_code : progress.failure;
+
+    const bool is_partial = partial_code != 0 && progress->failed_count < progress->done_count;
+    if (progress->failed_count > 0)
+        c->code = is_partial ? (enum http_code)partial_code : progress->failure;
     return 0;
 }
 
@@ -258,26 +306,34 @@ static int answer(struct transit *t, struct err *err)
     t->cipher = t->plain + room;
     if (p.batch.raw.len > 0)
         return answer_batch(t, &p, err);
-    vault_call_printf(c, "{" VAULT_BEFORE_DATA "{");
+    begin_or_resume(t, "{" VAULT_BEFORE_DATA "{");
     TRY(convert(t, &p.input, err));
     vault_call_printf(c, "}}");
     return 0;
 }
 
-int vault_transit_encrypt(struct vault_call *c, struct err *err)
+static int answer_or_save(struct transit t, struct err *err)
 {
-    struct transit t = {.call = c, .parameter = "plaintext", .convert = encrypt_text};
-    int rc = answer(&t, err);
+    const int rc = answer(&t, err);
+    if (rc == SECRET_PENDING)
+        save(&t);
     wiped_heap_free(t.text);
     return rc;
 }
 
+int vault_transit_encrypt(struct vault_call *c, struct err *err)
+{
+    return answer_or_save((struct transit){.call = c, .parameter = "plaintext", .convert = encrypt_text}, err);
+}
+
 int vault_transit_decrypt(struct vault_call *c, struct err *err)
 {
-    struct transit t = {.call = c, .parameter = "ciphertext", .convert = decrypt_text};
-    int rc = answer(&t, err);
-    wiped_heap_free(t.text);
-    return rc;
+    return answer_or_save((struct transit){.call = c, .parameter = "ciphertext", .convert = decrypt_text}, err);
+}
+
+int vault_transit_rewrap(struct vault_call *c, struct err *err)
+{
+    return answer_or_save((struct transit){.call = c, .parameter = "ciphertext", .convert = rewrap_text}, err);
 }
 
 /* An id begins with the day on which its key was made. Returns 0 if it does not. */
@@ -300,12 +356,12 @@ int vault_transit_describe_key(struct vault_call *c, struct err *err)
     vault_call_printf(c, "{" VAULT_BEFORE_DATA "{\"name\":");
     vault_call_string(c, c->path);
     vault_call_printf(c,
-                      ",\"type\":\"" KEY_TYPE "\",\"latest_version\":%" PRIu64 ",\"keys\":{\"%" PRIu64 "\":%" PRIu64
-                      "},"
+                      ",\"type\":\"" KEY_TYPE "\",\"key_id\":\"%s\","
+                      "\"latest_version\":%" PRIu64 ",\"keys\":{\"%" PRIu64 "\":%" PRIu64 "},"
                       "\"min_available_version\":0,\"min_decryption_version\":1,\"min_encryption_version\":0,"
                       "\"supports_encryption\":true,\"supports_decryption\":true,\"supports_derivation\":false,"
                       "\"supports_signing\":false,\"derived\":false,\"exportable\":false,\"imported_key\":false,"
                       "\"allow_plaintext_backup\":false,\"deletion_allowed\":false,\"auto_rotate_period\":0}}",
-                      version_of(&id), version_of(&id), created_s(&id));
+                      id.text, version_of(&id), version_of(&id), created_s(&id));
     return 0;
 }

@@ -9,6 +9,7 @@
 
 MUST_CHECK int vault_transit_encrypt(struct vault_call *c, struct err *err);
 MUST_CHECK int vault_transit_decrypt(struct vault_call *c, struct err *err);
+MUST_CHECK int vault_transit_rewrap(struct vault_call *c, struct err *err);
 MUST_CHECK int vault_transit_describe_key(struct vault_call *c, struct err *err);
 
 #endif

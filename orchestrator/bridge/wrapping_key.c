@@ -108,6 +108,7 @@ static int get_current(const struct secret_source *source, const char *name, str
     if (parse(value.data, name, ret) != 0)
         return err_set(err, ERR_CONFIG, "the secret '%s' is not a key that `enfilade-bridge key %s` has made", name,
                        name);
+    ret->id.version = value.version;
     return 0;
 }
 

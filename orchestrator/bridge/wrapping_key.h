@@ -18,6 +18,7 @@
 
 struct wrapping_key_id {
     char text[WRAPPING_KEY_ID_LEN + 1];
+    uint64_t version; /* of the secret NAME; set only by wrapping_key_current and wrapping_key_encrypt */
 };
 
 /* ERR_USAGE, with the rule, unless a key may have this name. */
