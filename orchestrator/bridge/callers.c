@@ -83,8 +83,8 @@ static int read_token(struct callers *c, int fd, const char *path, struct err *e
 int callers_set_token(struct callers *c, const char *path, struct err *err)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return file_fault(path, errno, "read", err);
+    if (fd < 0) /* the user may have given the token itself */
+        return file_fault("the file that --token-file names", errno, "read", err);
     int rc = read_token(c, fd, path, err);
     (void)close(fd);
     return rc;

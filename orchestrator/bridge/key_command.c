@@ -30,9 +30,14 @@ struct words {
 
 /* ---- running `enfilade` */
 
+static bool is_given(const char *value)
+{
+    return value != NULL && value[0] != '\0';
+}
+
 static void add_option(struct words *w, const char *option, const char *value)
 {
-    if (value == NULL || value[0] == '\0')
+    if (!is_given(value))
         return;
     w->at[w->count++] = option;
     w->at[w->count++] = value;
@@ -97,12 +102,12 @@ static int inherit(struct command *c, const json_t *previous, struct err *err)
 {
     if (json_object_get(previous, "weakest") == NULL)
         return err_set(err, ERR_CONFIG, "`enfilade` is older than enfilade-bridge: install the same release of both");
-    if (c->policy != NULL && strcmp(c->policy, text_of(previous, "policy")) != 0)
+    if (is_given(c->policy) && strcmp(c->policy, text_of(previous, "policy")) != 0)
         return 0;
     c->policy = text_of(previous, "policy");
-    if (c->operation == NULL)
+    if (!is_given(c->operation))
         c->operation = text_of(previous, "operation");
-    if (c->weakest == NULL)
+    if (!is_given(c->weakest))
         c->weakest = text_of(previous, "weakest");
     return 0;
 }

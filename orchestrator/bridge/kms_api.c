@@ -101,8 +101,7 @@ static int unwrap(struct kms_api *api, const Kms__DecryptRequest *request, struc
     uint8_t plain[PLAINTEXT_MAX];
     struct wrapping_key_id id;
     if (wrapping_key_parse_full_name(view(request->key_id), api->key, &id) != 0)
-        return err_set(err, ERR_USAGE, "the data was not encrypted with '%s', which is the --key of this bridge",
-                       api->key);
+        return err_set(err, ERR_USAGE, "the data was not encrypted with the --key of this bridge");
     if (request->ciphertext.len > KMS_CIPHERTEXT_MAX)
         return err_set(err, ERR_USAGE, "the ciphertext may have up to %u bytes", KMS_CIPHERTEXT_MAX);
     TRY(wrapping_key_decrypt(&api->source, api->key, &id, view(request->ciphertext), plain, err));

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/bridge/version_watch.h"
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,6 +32,7 @@ struct entry {
     struct version_watch watch; /* zeroed unless there is a value */
     struct enf_secret *value;
     struct err failure;
+    char label[SECRET_NAME_MAX + 1]; /* stands for the name in messages about the failure */
 };
 
 struct secret_cache {
@@ -39,6 +41,43 @@ struct secret_cache {
     struct secret_cache_options options;
     struct entry entries[SECRET_CACHE_MAX];
 };
+
+/* ---- failures */
+
+static bool is_name_character(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || c == '-' || c == '/';
+}
+
+/* Appends the text, with the label wherever the name is a whole word. */
+static void put_with_label(const struct entry *n, const char *text, struct buf *out)
+{
+    const size_t name_len = strlen(n->name);
+    for (const char *at = text; *at != '\0';) {
+        const bool begins_word = at == text || !is_name_character(at[-1]);
+        const bool is_name = begins_word && strncmp(at, n->name, name_len) == 0 && !is_name_character(at[name_len]);
+        buf_put(out, is_name ? bytes_str(n->label) : BYTES(at, 1));
+        at += is_name ? name_len : 1;
+    }
+}
+
+/* Returns the code. Only an envelope shows that the name is not a value which the user gave by mistake. */
+static int set_failure(struct entry *n, int code, const char *text, bool has_envelope)
+{
+    const struct secret_cache_options *o = &n->cache->options;
+    if (has_envelope)
+        memcpy(n->label, n->name, sizeof(n->label));
+    else
+        o->label(o->arg, n->name, n->label);
+
+    struct buf shown;
+    buf_init(&shown, (size_t)4 * ERR_TEXT_MAX);
+    put_with_label(n, text, &shown);
+    const char *labelled = buf_cstr(&shown);
+    (void)err_set(&n->failure, code, "%s", labelled != NULL ? labelled : err_name(code));
+    buf_done(&shown);
+    return code;
+}
 
 /* ---- walks */
 
@@ -109,7 +148,7 @@ static void finish(struct entry *n)
     if (n->value != NULL)
         log_info("opened '%s', version %" PRIu64, n->name, enf_secret_generation(n->value));
     else
-        log_warn("could not open '%s': %s", n->name, n->failure.text);
+        log_warn("could not open '%s': %s", n->label, n->failure.text);
     n->state = ENTRY_ENDED;
     n->until_ms = UINT64_MAX;
     n->refresh_ms = n->value != NULL && o->refresh_ms > 0 ? clock_system_monotonic_ms() + o->refresh_ms : UINT64_MAX;
@@ -177,14 +216,14 @@ static void on_walked(void *arg, struct enf_request *request)
     const int rc = result->code;
     n->value = enf_take_secret(request);
     if (rc != 0)
-        (void)err_set(&n->failure, rc, "%s", result->text);
+        set_failure(n, rc, result->text, result->generation > 0);
     if (rc != 0 && result->denial_id[0] != '\0')
         (void)err_wrap(&n->failure, rc, "denial %s at %s", result->denial_id, result->node);
     bool is_pausing = rc != 0 && should_pause(n, result);
     polled_request_close(n->walk);
     n->walk = NULL;
     if (is_pausing) {
-        log_info("'%s' is not available yet: %s", n->name, n->failure.text);
+        log_info("'%s' is not available yet: %s", n->label, n->failure.text);
         n->state = ENTRY_PAUSING;
         n->cache->options.on_retrying(n->cache->options.arg);
         return;
@@ -204,10 +243,14 @@ static int start_walk(struct entry *n)
     struct enf_request *request = NULL;
     int rc = enf_request_unseal(n->cache->e, n->name, &request);
     if (rc != 0)
-        return err_set(&n->failure, rc, "%s", enf_error(NULL));
+        return set_failure(n, rc, enf_error(NULL), false);
     if (reason != NULL)
         (void)enf_set_reason(request, reason);
-    TRY(polled_request_start(n->cache->timer.loop, request, on_walked, n, &n->walk, &n->failure));
+
+    struct err why = {0};
+    rc = polled_request_start(n->cache->timer.loop, request, on_walked, n, &n->walk, &why);
+    if (rc != 0)
+        return set_failure(n, rc, why.text, false);
     n->state = ENTRY_WALKING;
     return 0;
 }

@@ -6,6 +6,7 @@
 #ifndef ENFILADE_BRIDGE_SECRET_CACHE_H
 #define ENFILADE_BRIDGE_SECRET_CACHE_H
 
+#include "common/documents/secret_name.h"
 #include "orchestrator/bridge/polled_request.h"
 #include "orchestrator/bridge/secret_source.h"
 
@@ -21,6 +22,8 @@ struct secret_cache_options {
      * an outdated value has been dropped. */
     void (*on_walk_ended)(void *arg, const char *name);
     void (*on_retrying)(void *arg); /* a walk has failed, and will be repeated */
+    /* Writes what the log and errors call a secret whose envelope was not found. */
+    void (*label)(void *arg, const char *name, char ret_label[SECRET_NAME_MAX + 1]);
     void *arg;
 };
 

@@ -70,6 +70,12 @@ static void on_retrying(void *arg)
         http_server_retry(b->http);
 }
 
+static void label_secret(void *arg, const char *name, char ret_label[SECRET_NAME_MAX + 1])
+{
+    const struct bridge *b = arg;
+    serve_options_label(&b->options, name, ret_label);
+}
+
 static void on_notice(void *arg, const struct enf_notice *notice)
 {
     (void)arg;
@@ -107,6 +113,7 @@ static int start_server(struct bridge *b, struct err *err)
     const struct grpc_service service = {.call = kms_api_call, .arg = &b->kms};
     o->cache.on_walk_ended = on_walk_ended;
     o->cache.on_retrying = on_retrying;
+    o->cache.label = label_secret;
     o->cache.arg = b;
     if (secret_cache_start(&b->loop, b->e, &o->cache, &b->cache) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");

@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #define DURATION_MAX_MS 86400000u
+#define KEY_LABEL "--key number %zu"
+#define SECRET_LABEL "--secret number %zu"
 
 struct raw {
     const char *socket, *listen, *token_file, *hold, *refresh, *retry_after, *wait;
@@ -33,41 +35,76 @@ static int read_path(const char *text, struct vault_path *ret, struct err *err)
     size_t len = strcspn(text, "=");
     *ret = (struct vault_path){.path = BYTES(text, len), .name = text[len] == '=' ? text + len + 1 : text};
     if (!secret_name_is_valid(ret->name) && !name_ok(bytes_str(ret->name)))
-        return err_set(err, ERR_USAGE, "'%s' is not the name of a secret: %s", ret->name,
-                       secret_name_fault(ret->name).text);
+        return err_set(err, ERR_USAGE, "this is not the name of a secret: %s", secret_name_fault(ret->name).text);
     if (len == 0 || strspn(text, allowed) != len || text[0] == '/')
-        return err_set(err, ERR_USAGE, "'%s': the path before = may have letters, digits, '.', '_', '-' and inner '/'",
-                       text);
+        return err_set(err, ERR_USAGE, "the path before = may have letters, digits, '.', '_', '-' and inner '/'");
     return 0;
 }
 
-static int read_keys(const struct cli_list *given, struct vault_paths *keys, struct err *err)
+static int add_key(const char *text, struct vault_paths *keys, struct err *err)
 {
-    for (size_t i = 0; i < given->count; i++) {
-        TRY(read_path(given->at[i], &keys->at[i], err));
-        TRY(wrapping_key_check_name(keys->at[i].name, err));
-        for (size_t j = 0; j < i; j++)
-            if (bytes_equal(keys->at[j].path, keys->at[i].path))
-                return err_set(err, ERR_USAGE, "--key %s: an earlier --key has the same path", given->at[i]);
-    }
-    keys->count = given->count;
+    struct vault_path *key = &keys->at[keys->count];
+    TRY(read_path(text, key, err));
+    TRY(wrapping_key_check_name(key->name, err));
+    for (size_t i = 0; i < keys->count; i++)
+        if (bytes_equal(keys->at[i].path, key->path))
+            return err_set(err, ERR_USAGE, "an earlier --key has the same path");
+
+    keys->count++;
     return 0;
+}
+
+/* Is this the key's name, or NAME/ID? */
+static bool belongs_to_key(const char *name, const char *key)
+{
+    struct wrapping_key_id id;
+    return strcmp(name, key) == 0 || wrapping_key_parse_full_name(bytes_str(name), key, &id) == 0;
 }
 
 /* vault_api refuses every key by its value. This reports the obvious cases at the start. */
-static int read_secrets(const struct cli_list *given, struct serve_options *o, struct err *err)
+static int add_secret(const char *text, struct serve_options *o, struct err *err)
 {
-    struct wrapping_key_id id;
-    for (size_t i = 0; i < given->count; i++) {
-        TRY(read_path(given->at[i], &o->secrets.at[i], err));
-        const char *name = o->secrets.at[i].name;
-        for (size_t j = 0; j < o->keys.count; j++)
-            if (strcmp(name, o->keys.at[j].name) == 0 ||
-                wrapping_key_parse_full_name(bytes_str(name), o->keys.at[j].name, &id) == 0)
-                return err_set(err, ERR_USAGE, "--secret: '%s' is a key, and keys are never revealed", name);
-    }
-    o->secrets.count = given->count;
+    struct vault_path *secret = &o->secrets.at[o->secrets.count];
+    TRY(read_path(text, secret, err));
+    for (size_t i = 0; i < o->keys.count; i++)
+        if (belongs_to_key(secret->name, o->keys.at[i].name))
+            return err_set(err, ERR_USAGE, "this is a key, and keys are never revealed");
+
+    o->secrets.count++;
     return 0;
+}
+
+/* An error gives the option's position and not its text, which may be a value in the name's place. */
+static int read_keys_and_secrets(const struct raw *raw, struct serve_options *o, struct err *err)
+{
+    for (size_t i = 0; i < raw->keys.count; i++) {
+        const int rc = add_key(raw->keys.at[i], &o->keys, err);
+        if (rc != 0)
+            return err_wrap(err, rc, KEY_LABEL, i + 1);
+    }
+    for (size_t i = 0; i < raw->secrets.count; i++) {
+        const int rc = add_secret(raw->secrets.at[i], o, err);
+        if (rc != 0)
+            return err_wrap(err, rc, SECRET_LABEL, i + 1);
+    }
+    return 0;
+}
+
+/* Passwords and tokens are often valid names, but then hardly ever have a slash. */
+static bool may_be_value(const char *name)
+{
+    return strchr(name, '/') == NULL;
+}
+
+void serve_options_label(const struct serve_options *o, const char *name, char ret_label[SECRET_NAME_MAX + 1])
+{
+    (void)snprintf(ret_label, SECRET_NAME_MAX + 1, "%s", name);
+    for (size_t i = 0; i < o->keys.count; i++)
+        if (may_be_value(o->keys.at[i].name) && belongs_to_key(name, o->keys.at[i].name))
+            (void)snprintf(ret_label, SECRET_NAME_MAX + 1, "<" KEY_LABEL ">", i + 1);
+    for (size_t i = 0; i < o->secrets.count; i++)
+        if (may_be_value(name) && strcmp(name, o->secrets.at[i].name) == 0)
+            (void)snprintf(ret_label, SECRET_NAME_MAX + 1, "<" SECRET_LABEL ">", i + 1);
 }
 
 /* ---- where it listens, and for whom */
@@ -134,7 +171,7 @@ static int parse(int argc, char **argv, struct raw *raw, struct serve_options *o
     parser.count = sizeof(table) / sizeof(table[0]) - (o->is_kms ? VAULT_ONLY_COUNT : 0);
     TRY(options_parse(&parser, &operands, err));
     if (operands.count > 0)
-        return err_set(err, ERR_USAGE, "unexpected argument '%s'; repeat the option for each value", operands.at[0]);
+        return err_set(err, ERR_USAGE, "unexpected argument without an option; repeat the option for each value");
     return 0;
 }
 
@@ -143,8 +180,7 @@ int serve_options_read(int argc, char **argv, struct serve_options *o, struct er
     struct raw raw = {.socket = NULL};
     TRY(parse(argc, argv, &raw, o, err));
     TRY(check_command(&raw, o->is_kms, err));
-    TRY(read_keys(&raw.keys, &o->keys, err));
-    TRY(read_secrets(&raw.secrets, o, err));
+    TRY(read_keys_and_secrets(&raw, o, err));
     TRY(read_duration(raw.hold != NULL ? raw.hold : "15m", "hold", &o->cache.hold_ms, err));
     TRY(read_duration(raw.refresh != NULL ? raw.refresh : "0", "refresh", &o->cache.refresh_ms, err));
     if (o->cache.refresh_ms > 0 && o->cache.refresh_ms >= o->cache.hold_ms)

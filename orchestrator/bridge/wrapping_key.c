@@ -23,11 +23,11 @@ struct key {
 int wrapping_key_check_name(const char *name, struct err *err)
 {
     if (!secret_name_is_valid(name))
-        return err_set(err, ERR_USAGE, "'%s' is not the name of a secret: %s", name, secret_name_fault(name).text);
+        return err_set(err, ERR_USAGE, "this is not the name of a secret: %s", secret_name_fault(name).text);
     if (strlen(name) > WRAPPING_KEY_NAME_MAX)
         return err_set(err, ERR_USAGE, "the name of a key may have up to %d characters", WRAPPING_KEY_NAME_MAX);
     if (secret_kind_id_in(name) != NULL)
-        return err_set(err, ERR_USAGE, "'%s' ends with the id of a key: leave that out", name);
+        return err_set(err, ERR_USAGE, "the name ends with the id of a key: leave that out");
     return 0;
 }
 
