@@ -17,7 +17,7 @@ def find(name):
 
 def missing(what):
     """Ends the test file because this is not installed. Call it before anything is started."""
-    reason = f"{what} is not installed; see tests/conda-packages and deploy/packages"
+    reason = f"{what} is not installed; see tests/conda-packages, tests/npm and deploy/packages"
     if os.environ.get("ENFILADE_REQUIRE_PROGRAMS") == "1":
         sys.exit(f"failed: {reason}")
     print(f"skipped: {reason}")
