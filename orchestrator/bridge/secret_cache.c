@@ -305,7 +305,13 @@ static int open_into(struct entry *n, const char *name, struct err *err)
         return err_set(err, ERR_BUSY, "too many secrets are being opened: try again");
     (void)snprintf(n->name, sizeof(n->name), "%s", name);
     n->began_ms = clock_system_monotonic_ms();
-    return start_walk(n) == 0 ? SECRET_PENDING : err_set(err, n->failure.code, "%s", n->failure.text);
+    const int rc = start_walk(n);
+    if (rc == 0)
+        return SECRET_PENDING;
+
+    (void)err_set(err, rc, "%s", n->failure.text);
+    entry_clear(n);
+    return rc;
 }
 
 static int get(void *arg, const char *name, struct secret_value *ret_value, struct err *err)
