@@ -9,12 +9,14 @@ import base64
 import contextlib
 import http.client
 import json
+import pathlib
 import re
 import shlex
 import shutil
 import signal
 import socket
 import subprocess
+import tempfile
 import textwrap
 
 import connected
@@ -72,6 +74,16 @@ class Site:
             def has_it(node, row=row):
                 return f"\ngeneration: {row['version']}\n" in (self.net.document(node, "envelope", row["envelope"]) or "")
             world.until(lambda: all(map(has_it, self.net.nodes)), 15, f"every node has {row['name']}")
+
+    def reseal(self, prefix):
+        """Reseals the secrets with this prefix, which gives each a new version with the same value."""
+        directory = pathlib.Path(tempfile.mkdtemp(dir=self.home))
+        (directory / "old").mkdir()
+        for row in self.secrets(prefix):
+            (directory / f"old/{row['envelope']}.note").write_text(self.net.document("c1", "envelope", row["envelope"]))
+        self.w.run("reseal", directory / "old", "--all", "--publish", "--owner-key", self.owner.key, "--out", directory / "new",
+                   "--config", self.config)
+        self.wait_for_secrets(prefix)
 
     def new_status(self, *options):
         self.net.person("status").run("document", "status", *options)
@@ -160,7 +172,7 @@ class Bridge:
 
     @contextlib.contextmanager
     def noticing(self, name):
-        """After the block, waits until the bridge has dropped that key by itself. This stands for the manual's "wait a minute"."""
+        """After the block, waits until the bridge has dropped that key or secret by itself. This stands for the manual's "wait a minute"."""
         before = self.drops(name)
         yield
         world.within(lambda: self.drops(name) > before, world.promised(NOTICE_S), f"the bridge drops {name}")

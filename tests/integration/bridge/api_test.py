@@ -18,6 +18,11 @@ ENCRYPT, DECRYPT = f"/v1/transit/encrypt/{KEY}", f"/v1/transit/decrypt/{KEY}"
 HELLO = {"plaintext": "aGVsbG8="}
 TOKEN = "0123456789abcdef0123"
 NOBODY = 65534
+# A key and a ciphertext that the bridge of release 0.4 has made.
+EARLIER, EARLIER_COPY = "shop/earlier", "shop/earlier/2026122925534266221"
+EARLIER_KEY = f"enfilade-bridge-key/v1\n{EARLIER_COPY}\nf175578116ca7625aa3d48cef01a947bddbe78db57d00ad6d3babacd084b8657\n".encode()
+EARLIER_CIPHERTEXT = "vault:v2026122925534266221:PDvcl4JrAXsY5yhHuw/xF3SySFJpU9KdDa+7ReN3H2cWjob+Rg1K34p0aB2X7ZVXHR0tTA=="
+EARLIER_PLAINTEXT = b"encrypted by release 0.4"
 
 
 class Api(unittest.TestCase):
@@ -53,6 +58,43 @@ class Api(unittest.TestCase):
             self.assertEqual((prefix, version, AESGCM(self.key).decrypt(data[:12], data[12:], KEY.encode())), ("vault", f"v{self.id}", plain))
             self.assertEqual(bridge.decrypt(KEY, f"vault:{version}:{text}"), plain)
         self.assertNotEqual(bridge.encrypt(KEY, b"x"), bridge.encrypt(KEY, b"x"))
+
+    def test_an_earlier_ciphertext_is_decrypted_and_rewrapped(self):
+        for name in (EARLIER_COPY, EARLIER):
+            self.site.put(name, EARLIER_KEY)
+        bridge = self.start("--key", EARLIER, "--hold", "0")  # so the two keys of a rewrap are never in memory together
+        self.assertEqual(bridge.decrypt(EARLIER, EARLIER_CIPHERTEXT), EARLIER_PLAINTEXT)
+
+        new_id, rewrap, item = self.site.new_key(EARLIER), f"/v1/transit/rewrap/{EARLIER}", {"ciphertext": EARLIER_CIPHERTEXT}
+        single = bridge.ask("PUT", rewrap, item)[1]["data"]
+        self.assertEqual((bridge.walks(EARLIER_COPY), bridge.walks(EARLIER)), (2, 1))
+        other = {"ciphertext": bridge.encrypt(EARLIER, b"other")}
+        status, answer = bridge.ask("PUT", rewrap, {"batch_input": [item, {"ciphertext": "vault:v1:AAAA"}, other]})
+        first, failed, last = answer["data"]["batch_results"]
+        self.assertEqual((status, set(failed), set(single)), (400, {"error", "reference"}, {"ciphertext", "key_version"}))
+        for result, plain in ((single, EARLIER_PLAINTEXT), (first, EARLIER_PLAINTEXT), (last, b"other")):
+            self.assertEqual((result["ciphertext"].split(":")[1], bridge.decrypt(EARLIER, result["ciphertext"])), (f"v{new_id}", plain))
+
+    def test_the_version_of_a_key_fits_into_32_bits(self):
+        name = "shop/counted"
+        bridge = self.start("--key", name, "--hold", "0")
+        for version in (1, 2):
+            key_id = self.site.new_key(name)
+            key = bridge.ask("GET", f"/v1/transit/keys/{name}")[1]["data"]
+            encrypted = bridge.ask("PUT", f"/v1/transit/encrypt/{name}", HELLO)[1]["data"]
+            self.assertEqual((key["latest_version"], list(key["keys"]), encrypted["key_version"]), (version, [str(version)], version))
+            self.assertEqual(key["key_id"], key_id)
+
+    def test_what_is_not_served_gets_an_error_like_vaults(self):
+        bridge = self.start("--secret", "shop/db")
+        for method, path, why in (
+                ("LIST", "secret/metadata/", "^unsupported operation.* list"), ("LIST", "transit/keys", "^unsupported operation.* list"),
+                ("GET", "secret/metadata/shop/db?list=1", "^unsupported operation.* list"),
+                ("POST", "auth/token/create", "^unsupported path.*skip_child_token"), ("POST", f"transit/sign/{KEY}", "^unsupported path"),
+                ("POST", "secret/data/shop/db", "^unsupported operation"), ("DELETE", f"transit/keys/{KEY}", "^unsupported operation"),
+                ("SCAN", "secret/metadata/", "not valid HTTP")):
+            with self.subTest(f"{method} {path}"):
+                self.refused(bridge.ask(method, f"/v1/{path}"), 400, why)
 
     def test_bad_requests(self):
         self.site.put("shop/password", b"hunter2")
@@ -246,6 +288,33 @@ class Api(unittest.TestCase):
         for text, mode, why in ((TOKEN, 0o644, "chmod"), ("short\n", 0o600, "one word"), (f"{TOKEN}\n{TOKEN}\n", 0o600, "one word")):
             done = world.execute([bridges.PROGRAM, *listen, "--token-file", self.token_file(text, mode)], self.site.env)
             self.assertEqual((done.code, why in done.err), (2, True), done.err)
+
+    def test_a_repeated_option_is_refused(self):
+        for arguments in (["vault", "--key", KEY, "--socket", "a", "--socket", "b"], ["kms", "--socket", "s", "--key", KEY, "--key", OTHER],
+                          ["key", KEY, "--policy", "a", "--policy", "b"]):
+            done = world.execute([bridges.PROGRAM, *arguments, "--json"], self.site.env, cwd=self.site.home)
+            self.assertEqual((done.code, json.loads(done.err)["error"]), (2, "usage"), arguments)
+
+    def test_a_value_in_the_place_of_a_name_is_not_printed(self):
+        planted, vault = "sk_live_51planted", ["vault", "--socket", "s", "--key", KEY]
+        for arguments, why in (
+                ([*vault, "--secret", "shop/a", "--secret", f"db={planted}!"], "--secret number 2"),
+                ([*vault, "--secret", f"{planted}+=x"], "--secret number 1"), ([*vault, "--key", f"{planted}=="], "--key number 2"),
+                ([*vault, "--secret", "db", planted], "unexpected argument"), ([*vault, "--token-file", planted], "--token-file"),
+                (["key", f"{planted}!"], "not the name")):
+            with self.subTest(why):
+                done = world.execute([bridges.PROGRAM, *arguments], self.site.env, cwd=self.site.home)
+                self.assertEqual((done.code, why in done.err, planted in done.out + done.err), (2, True, False), done.err)
+
+        everything = self.site.config.with_name("everything.yaml")  # the nodes are then asked for the name
+        everything.write_text(self.site.config.read_text().replace("  prefix: shop/\n", ""))
+        for config in (self.site.config, everything):
+            bridge = self.start("--socket", config.stem, "--config", config, "--secret", f"db={planted}", "--key", f"k={planted}.key")
+            errors = [self.refused(bridge.ask("GET", "/v1/secret/data/db"), 404, "--secret number 1"),
+                      self.refused(bridge.ask("PUT", "/v1/transit/encrypt/k", HELLO), 404, "--key number 2"),
+                      self.refused(bridge.ask("PUT", "/v1/transit/decrypt/k", {"ciphertext": EARLIER_CIPHERTEXT}), 404, "--key number 2")]
+            self.assertNotIn(planted, bridge.log() + "".join(errors))
+        self.assertIn("could not open '<--secret number 1>'", bridge.log())
 
     # ---- KMS
 

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
-# clients_test: the bridge answers like a real Vault, and Vault's own clients work with it.
+# clients_test: the bridge answers like a real Vault, and Vault's clients work with it.
 import base64
 import http.client
 import json
+import pathlib
+import shutil
 import socket
 import subprocess
 import unittest
@@ -16,13 +18,18 @@ try:
 except ImportError:
     installed.missing("python3-hvac")
 
-VAULT = installed.require("vault")
+VAULT, TOFU, NODE = installed.require("vault"), installed.require("tofu"), installed.require("node")
+PROVIDERS, NODE_MODULES = installed.CONDA / "plugins", installed.CONDA / "lib/node_modules"
+if not (PROVIDERS / "registry.terraform.io/hashicorp/vault").is_dir():
+    installed.missing("terraform-provider-vault")
+if not (NODE_MODULES / "node-vault").is_dir():
+    installed.missing("node-vault")
 TOKEN = "0123456789abcdef0123"
 DB = '{"password": "correct horse", "client_id": 104567890123456789012, "ratio": 0.1, "limit": 1.50e3}'
-ENCRYPT, DECRYPT = "transit/encrypt/k", "transit/decrypt/k"
+ENCRYPT, DECRYPT, REWRAP = "transit/encrypt/k", "transit/decrypt/k", "transit/rewrap/k"
 # These members name the server, its keys or the time, so only their types must agree.
 OWN_VALUES = {"request_id", "version", "server_time_utc", "accessor", "display_name", "description", "created_time", "updated_time",
-              "ciphertext", "key_version", "latest_version", "error"}
+              "ciphertext", "error"}
 
 
 def ask(address, method, path, body=None, token=TOKEN):
@@ -117,14 +124,15 @@ class Clients(unittest.TestCase):
         repeated = {"description", "local", "seal_wrap", "external_entropy_access", "type", "options"}
         for path in ("secret/db", "transit/keys/k"):
             self.compare("GET", f"sys/internal/ui/mounts/{path}", differs=repeated)
+        self.assertEqual(set(self.compare("GET", "sys/internal/ui/mounts")[0]["data"]["secret"]), {"secret/", "transit/"})
         self.compare("GET", "sys/mounts/secret", differs={"data.path"})
-        key, real_key = self.compare("GET", "transit/keys/k", differs={"data.supports_derivation", f"data.keys.{self.id}"})
-        self.assertEqual((set(key["data"]), key["data"]["latest_version"]), (set(real_key["data"]), int(self.id)))
-        self.assertAlmostEqual(key["data"]["keys"][self.id], real_key["data"]["keys"]["1"], delta=2 * 86400)
+        key, real_key = self.compare("GET", "transit/keys/k", differs={"data.supports_derivation", "data.keys.1", "data.key_id"})
+        self.assertEqual(set(key["data"]), set(real_key["data"]) | {"key_id"})
+        self.assertAlmostEqual(key["data"]["keys"]["1"], real_key["data"]["keys"]["1"], delta=2 * 86400)
         secret = self.compare("GET", "secret/data/db", differs={"data.data.client_id", "data.data.limit"})[0]  # Vault rounds numbers
         self.assertEqual(secret["data"]["data"], json.loads(DB, parse_float=lambda digits: (digits,)))
         self.compare("GET", "secret/metadata/db")
-        for path in ("transit/keys/absent", "secret/data/absent", "secret/metadata/absent"):
+        for path in ("transit/keys/absent", "secret/data/absent", "secret/data/db?version=2", "secret/metadata/absent"):
             self.compare("GET", path)
 
     def compare_transit(self):
@@ -136,11 +144,19 @@ class Clients(unittest.TestCase):
         answers = self.compare("PUT", ENCRYPT, {"plaintext": "aGVs\r\nbG8=\n"})
         ours, theirs = ({"ciphertext": answer["data"]["ciphertext"] + "\n"} for answer in answers)
         self.assertEqual(self.compare("PUT", DECRYPT, ours, real_body=theirs)[0]["data"], {"plaintext": "aGVsbG8="})
+        self.compare("PUT", REWRAP, ours, real_body=theirs)
         ours, theirs = ([{"ciphertext": item["ciphertext"], "reference": item["reference"]} for item in answer["data"]["batch_results"]]
                         for answer in self.compare("PUT", ENCRYPT, {"batch_input": [good, {"plaintext": ""}, {"plaintext": "eA=="}]}))
         for more in ([], [{"ciphertext": "vault:v1:AAAA"}]):
             answers = self.compare("PUT", DECRYPT, {"batch_input": ours + more}, real_body={"batch_input": theirs + more})
             self.assertEqual(*(answer["data"]["batch_results"][:3] for answer in answers))
+        self.compare("PUT", REWRAP, {"batch_input": ours}, real_body={"batch_input": theirs})
+
+    def compare_refusals(self):
+        """The bridge uses Vault's words, but always the status 400."""
+        for method, path, words in (("POST", "transit/absent/k", "unsupported path"), ("DELETE", ENCRYPT, "unsupported operation")):
+            for address in (self.bridge.address, self.real):
+                self.assertIn(words, ask(address, method, path)[1]["errors"][0])
 
     def import_from_vault(self):
         """Tests `enfilade secret import` here, because a real Vault is running."""
@@ -162,6 +178,7 @@ class Clients(unittest.TestCase):
         self.compare_renewal()
         self.compare_mounts_and_metadata()
         self.compare_transit()
+        self.compare_refusals()
         self.import_from_vault()
 
     # ---- clients
@@ -176,7 +193,7 @@ class Clients(unittest.TestCase):
         self.assertRegex(self.vault("secrets", "list"), r"secret/ +kv .*\ntransit/ +transit")
         status, answer = ask(self.bridge.address, "GET", "secret/metadata/?list=true")  # after 404, `vault kv list` would say that there is none
         self.assertEqual((status, "does not list" in answer["errors"][0]), (400, True))
-        self.assertRegex(self.vault("read", "transit/keys/k"), f"latest_version +{self.id}")
+        self.assertRegex(self.vault("read", "transit/keys/k"), rf"key_id +{self.id}\n(.*\n)*latest_version +1\n")
         self.assertRegex(self.vault("kv", "get", "secret/db"), r"client_id +104567890123456789012\n(.*\n)*ratio +0\.1\n")
         ciphertext = self.vault("write", "-field=ciphertext", ENCRYPT, "plaintext=-", stdin=base64.encodebytes(bytes(100)))
         self.assertEqual(base64.b64decode(ask(self.bridge.address, "PUT", DECRYPT, {"ciphertext": ciphertext})[1]["data"]["plaintext"]), bytes(100))
@@ -212,6 +229,33 @@ class Clients(unittest.TestCase):
         results = transit.encrypt_data("k", "", batch_input=[{"plaintext": "YQ=="}, {"plaintext": "Yg==\n"}])["data"]["batch_results"]
         results = transit.decrypt_data("k", "", batch_input=[{"ciphertext": item["ciphertext"]} for item in results])["data"]["batch_results"]
         self.assertEqual([item["plaintext"] for item in results], ["YQ==", "Yg=="])
+
+    def test_node_vault(self):
+        script = pathlib.Path(__file__).with_name("node_vault.js")
+        done = world.execute([NODE, script], self.env | {"VAULT_TOKEN": TOKEN, "NODE_PATH": str(NODE_MODULES)})
+        self.assertEqual(done.code, 0, done.err)
+        results = json.loads(done.out)
+        self.assertEqual([(status, "does not list" in message) for status, message in results.pop("lists")], [(400, True)] * 2)
+        self.assertEqual(results, {"sealed": False, "password": "correct horse", "plaintext": "aGVsbG8=", "versions": [1, 1], "has_latest": True})
+
+    def tofu(self, *arguments, code=0):
+        """Takes the provider from a directory, so that no registry is asked."""
+        config = self.site.home / "tofurc"
+        config.write_text(f'provider_installation {{\n  filesystem_mirror {{ path = "{PROVIDERS}" }}\n}}\n')
+        env = self.env | {"VAULT_TOKEN": TOKEN, "TF_CLI_CONFIG_FILE": str(config)}
+        done = world.execute([TOFU, *arguments, "-no-color"], env, cwd=self.site.home)
+        self.assertEqual(done.code, code, done.out + done.err)
+        return done
+
+    def test_opentofu(self):
+        shutil.copy(pathlib.Path(__file__).with_name("opentofu.tf"), self.site.home)
+        self.tofu("init")
+        self.assertIn("skip_child_token = true", " ".join(self.tofu("plan", "-var", "skips=false", code=1).err.split()))
+
+        self.tofu("apply", "-auto-approve", "-var", "skips=true")
+        outputs = {name: output["value"] for name, output in json.loads(self.tofu("output", "-json").out).items()}
+        self.assertEqual(outputs, {"passwords": ["correct horse"] * 3, "version": 1, "plaintext": "hello",
+                                   "created": self.site.secrets("shop/db")[0]["issued"]})
 
     def test_the_status_does_not_wait_for_the_end_of_an_outage(self):
         bridge = self.site.start("vault", "--socket", "patient", "--key", "shop/k", "--wait", "10m")

@@ -63,12 +63,7 @@ class Keys(unittest.TestCase):
 
     def test_4_reseal_and_withdrawal(self):
         site, before = self.site, self.site.secrets(KEY)
-        (site.home / "old").mkdir()
-        for row in before:
-            (site.home / f"old/{row['envelope']}.note").write_text(site.net.document("c1", "envelope", row["envelope"]))
-        site.w.run("reseal", site.home / "old", "--all", "--publish", "--owner-key", site.owner.key, "--out", site.home / "new",
-                   "--config", site.config)
-        site.wait_for_secrets(KEY)
+        site.reseal(KEY)
         site.new_status("--withdraw-older")
         for row in before:
             history = json.loads(site.owner.run("secret", "history", row["name"], "--json").out)

@@ -49,7 +49,7 @@ class MariaDb(unittest.TestCase):
     def key_version(self):
         return self.sql("SELECT min_key_version FROM information_schema.innodb_tablespaces_encryption WHERE name = 'shop/t'").out.strip()
 
-    def test_restart_rotation_and_refusal(self):
+    def test_restart_reseal_rotation_and_refusal(self):
         self.recipe.run("secret put", self.site.owner.env)
         self.recipe.run("umask", self.env)
         bridge = self.recipe.start_bridge()
@@ -59,6 +59,13 @@ class MariaDb(unittest.TestCase):
         self.assertEqual((done.code, self.key_version()), (0, "1"), done.err)
         self.stop()
         self.assertEqual(world.files_find(self.site.home / "data", {"row": ROW.encode()}), [])
+
+        with bridge.noticing("shop/mariadb-1"):
+            self.site.reseal("shop/mariadb-1")
+        self.assertTrue(self.start(), self.log.read_text())
+        self.assertEqual((self.sql("SELECT v FROM shop.t").out, self.key_version()), (ROW + "\n", "1"))
+        self.assertIn("opened 'shop/mariadb-1', version 2", bridge.log())
+        self.stop()
 
         self.site.put("shop/mariadb-2", os.urandom(32).hex().encode())
         bridge.stop()

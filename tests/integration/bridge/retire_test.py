@@ -73,7 +73,8 @@ class Retire(unittest.TestCase):
         name = "shop/strong"
         first = self.site.new_key(name, "--weakest", "guarded")
         self.owner.run("secret", "rm", f"{name}/{first}", "--yes")
-        second = self.site.new_key(name)
+        second = self.site.new_key(name, "--policy", "", "--weakest", "")  # as from a variable that is not set
+        self.assertEqual([row["weakest"] for row in self.site.secrets(name)], ["guarded"] * 2)
         for target in (name, f"{name}/{second}"):
             self.owner.run("secret", "rm", target, "--yes")
         self.site.new_key(name)
