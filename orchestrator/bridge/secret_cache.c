@@ -2,8 +2,10 @@
  *
  *                       ┌──key that encrypts──► confirming ──┐
  *                       │                                    ▼
- *     free ──get──► walking ──other value, or final failure──► ended ──its time is over, or its value is outdated──►
- * free ▲   │ temporary failure │   ▼ pausing
+ *     free ──get──► walking ──other value, or final failure──► ended ──its time is over, or it is outdated──► free
+ *                    ▲   │ temporary failure
+ *                    │   ▼
+ *                   pausing
  *
  * Times come from a clock that runs while the machine is suspended. */
 #include "orchestrator/bridge/secret_cache.h"
