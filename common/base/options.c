@@ -1,5 +1,6 @@
 /* options: the command-line parser of all our programs. */
 #include "common/base/options.h"
+#include "common/base/abort_unless.h"
 #include <ctype.h>
 #include <string.h>
 
@@ -18,6 +19,16 @@ static int store_flag(const struct options *p, struct err *err)
         return err_set(err, ERR_USAGE, "--%s may be given only once", o->name);
     *o->flag = true;
     return OPTIONS_MORE;
+}
+
+static void mark_overridden(struct options *p)
+{
+    size_t row = 0;
+    while (p->table[row].value != p->option->value)
+        row++;
+
+    ABORT_UNLESS(row < CLI_OPTIONS_MAX);
+    p->overridden |= UINT64_C(1) << row;
 }
 
 /* attached is the value if it was part of the option's own argument, and otherwise NULL. */
@@ -42,6 +53,8 @@ static int store_value(struct options *p, const char *attached, struct err *err)
     }
     if (p->refuses_repeats && *o->value != NULL)
         return err_set(err, ERR_USAGE, "--%s may be given only once", o->name);
+    if (*o->value != NULL && strcmp(*o->value, p->text) != 0)
+        mark_overridden(p);
     *o->value = p->text;
     return OPTIONS_MORE;
 }

@@ -9,14 +9,19 @@
  *   struct cli_list operands = {0};
  *   TRY(options_parse(&parser, &operands, err));
  *
+ * A program either sets `refuses_repeats` or warns with option_repeats.h, so that it drops no value in silence.
+ *
  * It does not use getopt_long, which always accepts abbreviations, keeps global state and prints its own messages. */
 #ifndef ENFILADE_COMMON_BASE_OPTIONS_H
 #define ENFILADE_COMMON_BASE_OPTIONS_H
 
 #include "common/base/err.h"
+#include <stdint.h>
 
+#define CLI_OPTIONS_MAX 64 /* rows of a table */
 #define CLI_LIST_MAX 64
 #define CLI_LONG_LIST_MAX 1024
+#define CLI_LIST_KEYS_MAX 2
 
 struct cli_list {
     const char *at[CLI_LIST_MAX];
@@ -28,7 +33,14 @@ struct cli_long_list {
     size_t count;
 };
 
-/* One option. Set exactly one of value, flag, list and long_list. */
+/* Describes a list of KEY=VALUE, of which the program uses one value for each key. */
+struct cli_keys {
+    bool first_counts;                    /* otherwise the last value counts */
+    const char *lists[CLI_LIST_KEYS_MAX]; /* the keys of which it uses every value */
+};
+
+/* One option. Set exactly one of value, flag, list and long_list. Rows with the same `value`, which must be NULL at the
+ * start, are names of one option. */
 struct cli_option {
     const char *name;      /* without the dashes */
     const char **value;    /* receives the value; if the option is repeated, the last one counts */
@@ -37,6 +49,7 @@ struct cli_option {
     char letter;           /* the short form, as in "-c FILE"; 0 if there is none */
     const char *implied;   /* makes the value optional: "--name" alone means this, and "--name=VALUE" overrides it */
     struct cli_long_list *long_list;
+    const struct cli_keys *keys; /* only with `list`; NULL if the program uses every item */
 };
 
 /* The caller sets the first group of members and leaves the others zero. */
@@ -57,6 +70,7 @@ struct options {
     int next;            /* index into argv */
     const char *letters; /* the rest of a group of short options */
     bool only_operands;  /* "--" was read */
+    uint64_t overridden; /* has the bit 1 << row if that option got a different value later; an alias has no bit */
 };
 
 /* Reads all arguments, stores the options where the table says, and appends the operands to the list.
