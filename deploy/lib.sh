@@ -4,6 +4,11 @@
 say() { printf '%s\n' "$*" >&2; }
 die() { printf 'enfilade: %s\n' "$1" >&2; exit "${2:-1}"; }
 
+# warn_if_repeated OPTION EARLIER NEW: EARLIER is the value that the option was given before, or empty
+warn_if_repeated() {
+    [ -z "$2" ] || [ "$2" = "$3" ] || say "enfilade: warning: $1 is given several times with different values; only the last one counts"
+}
+
 # can_be_root: are we root, or is there sudo to ask?
 can_be_root() { [ "$(id -u)" -eq 0 ] || command -v sudo >/dev/null; }
 

@@ -1,7 +1,7 @@
 /* main: the command line of enfilade-node. */
 #include "common/base/file.h"
 #include "common/base/log.h"
-#include "common/base/options.h"
+#include "common/base/option_repeats.h"
 #include "common/base/secret.h"
 #include "common/base/signals.h"
 #include "node/heap.h"
@@ -70,7 +70,6 @@ static int do_run(const struct arguments *a, struct err *err)
 {
     struct node_config *config = NULL;
     signals_hold_reload();
-    log_setup("enfilade-node", a->json, LOG_LEVEL_INFO);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)umask(077);
     heap_setup();
@@ -159,17 +158,29 @@ static int do_erase(const struct arguments *a, struct err *err)
 
 static const struct {
     const char *name;
-    bool needs_out;
+    bool needs_out, takes_until, takes_below;
     int (*run)(const struct arguments *a, struct err *err);
 } verbs[] = {
-    {"run", false, do_run},
-    {"check", false, do_check},
-    {"init", true, do_init},
-    {"export", true, do_export},
-    {"export-data", false, do_export_data},
-    {"export-salts", false, do_export_salts},
-    {"erase-salts", false, do_erase},
+    {"run", .run = do_run},
+    {"check", .run = do_check},
+    {"init", .needs_out = true, .run = do_init},
+    {"export", .needs_out = true, .takes_until = true, .run = do_export},
+    {"export-data", .run = do_export_data},
+    {"export-salts", .run = do_export_salts},
+    {"erase-salts", .takes_below = true, .run = do_erase},
 };
+
+static void on_repeat(const void *arg, const char *text)
+{
+    (void)arg;
+    log_warn("%s", text);
+}
+
+static void warn_if_unused(const char *option, const char *value, bool is_used)
+{
+    if (value != NULL && !is_used)
+        log_warn("--%s has no effect on this command", option);
+}
 
 /* --help and --version override the command. If both are given, the last one counts. */
 static int parse(int argc, char **argv, struct arguments *a, struct err *err)
@@ -202,6 +213,8 @@ static int parse(int argc, char **argv, struct arguments *a, struct err *err)
     }
     if (rc != 0 || a->verb != NULL)
         return rc;
+    log_setup("enfilade-node", a->json, LOG_LEVEL_INFO);
+    option_repeats_report(&parser, on_repeat, NULL);
     a->verb = operand;
     return operand_count == 1 ? 0 : ERR_USAGE;
 }
@@ -230,6 +243,9 @@ int main(int argc, char **argv)
                           verbs[i].needs_out ? " and --out DIR" : "");
             return EXIT_USAGE;
         }
+        warn_if_unused("out", a.out, verbs[i].needs_out);
+        warn_if_unused("until", a.until, verbs[i].takes_until);
+        warn_if_unused("below", a.below, verbs[i].takes_below);
         if (verbs[i].run(&a, &err) != 0 && err.code == 0)
             (void)err_set(&err, ERR_INTERNAL, "%s failed", a.verb);
         return finish(&err);

@@ -1,7 +1,7 @@
 /* collateral_main: the program enfilade-collateral, the only one that contacts the hardware vendors. */
 #include "common/base/clock.h"
 #include "common/base/file.h"
-#include "common/base/options.h"
+#include "common/base/option_repeats.h"
 #include "common/collateral/collateral_file.h"
 #include "orchestrator/evidence/evidence_file.h"
 #include "orchestrator/evidence/fetch_run.h"
@@ -215,7 +215,7 @@ static bool take_url(struct fetch_run *run, const char *option)
 /* paths has space for all arguments and a final NULL. */
 static int parse_and_fetch(struct command *c, int argc, char **argv, const char **paths)
 {
-    const char *url = NULL;
+    struct cli_list urls = {.count = 0};
     bool wants_help = false, wants_version = false, ok = true;
     const struct cli_option table[] = {
         {"out", .value = &c->out},
@@ -223,7 +223,7 @@ static int parse_and_fetch(struct command *c, int argc, char **argv, const char 
         {"missing", .value = &c->missing},
         {"keep", .value = &c->keep},
         {"manifests", .value = &c->manifests},
-        {"url", .value = &url},
+        {"url", .list = &urls, .keys = &(const struct cli_keys){.first_counts = false}},
         {"json", .flag = &c->run.is_quiet},
         {"help", .flag = &wants_help, .letter = 'h'},
         {"version", .flag = &wants_version},
@@ -240,10 +240,11 @@ static int parse_and_fetch(struct command *c, int argc, char **argv, const char 
             ok = false;
         } else if (parser.option == NULL) {
             paths[path_count++] = parser.text;
-        } else if (parser.option->value == &url) {
-            ok = ok && take_url(&c->run, url);
         }
     }
+    option_repeats_print(&parser, "enfilade-collateral");
+    for (size_t i = 0; ok && i < urls.count; i++)
+        ok = take_url(&c->run, urls.at[i]);
     if (ok && c->out != NULL && (path_count > 0 || c->samples != NULL || c->missing != NULL || c->keep != NULL))
         return fetch_all(c, paths);
     fputs(help, stderr);

@@ -1,7 +1,7 @@
 /* gpu_main: the program enfilade-gpu-evidence, an attester that gets its evidence from NVIDIA's nvattest. */
 #include "common/base/file.h"
 #include "common/base/io.h"
-#include "common/base/options.h"
+#include "common/base/option_repeats.h"
 #include "common/base/subprocess.h"
 #include "orchestrator/evidence/evidence_file.h"
 #include "orchestrator/evidence/nvattest_output.h"
@@ -75,7 +75,7 @@ static int attest(struct verification *q, const char *program, bool with_switche
 
 int main(int argc, char **argv)
 {
-    const char *program = "nvattest";
+    const char *program = NULL;
     bool with_switches = false, wants_help = false, wants_version = false;
     const struct cli_option table[] = {{"nvattest", .value = &program},
                                        {"switches", .flag = &with_switches},
@@ -89,10 +89,11 @@ int main(int argc, char **argv)
     int rc = options_parse(&parser, &words, &err);
     if (wants_help || wants_version)
         return fputs(wants_help ? help : "enfilade-gpu-evidence " ENFILADE_VERSION "\n", stdout) == EOF;
+    option_repeats_print(&parser, "enfilade-gpu-evidence");
     if (rc == 0 && words.count != 2)
         rc = err_set(&err, ERR_USAGE, "give FORMAT and DIR; see --help");
     if (rc == 0 && strcmp(words.at[0], "nvidia") == 0)
-        rc = attest(&q, program, with_switches, words.at[1]);
+        rc = attest(&q, program != NULL ? program : "nvattest", with_switches, words.at[1]);
     verification_release(&q);
     if (rc != 0)
         fprintf(stderr, "enfilade-gpu-evidence: %s\n", err.text);

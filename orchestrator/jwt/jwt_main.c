@@ -1,7 +1,7 @@
 /* jwt_main: the program enfilade-jwt, an attester that obtains signed tokens from the platform that it runs on. */
 #include "common/base/file.h"
 #include "common/base/io.h"
-#include "common/base/options.h"
+#include "common/base/option_repeats.h"
 #include "common/evidence/jwt/jwt.h"
 #include "common/evidence/kit/jws.h"
 #include "orchestrator/jwt/issuers.h"
@@ -92,6 +92,7 @@ int main(int argc, char **argv)
     int rc = options_parse(&parser, &words, &err);
     if (rc == 0 && (wants_help || wants_version))
         return fputs(wants_help ? help : "enfilade-jwt " ENFILADE_VERSION "\n", stdout) == EOF;
+    option_repeats_print(&parser, "enfilade-jwt");
     if (rc == 0)
         rc = run(&words, &o, &err);
     if (rc != 0)
