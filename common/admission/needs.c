@@ -91,3 +91,27 @@ bool needs_are_none(const struct needs *n)
            n->least[TRAIT_REGION] == 0 && n->least[TRAIT_OPERATOR] == 0 && n->least[TRAIT_VENDOR] == 0 &&
            n->latency_ms == 0;
 }
+
+static void report_if_unknown(const char *key, const char *region, const struct roster *roster, needs_warn warn,
+                              void *arg)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        if ((roster->nodes[i].roles & NODE_HSM) != 0 && strcmp(roster->nodes[i].region, region) == 0)
+            return;
+
+    struct err why = {.code = 0};
+    (void)err_set(&why, ERR_NEEDS,
+                  "need %s: the roster has no HSM node in region '%s'; correct the name, or remove it from the need",
+                  key, region);
+    warn(arg, region, why.text);
+}
+
+void needs_report_unknown_regions(const struct needs *n, const struct roster *roster, needs_warn warn, void *arg)
+{
+    if (n->near[0] != '\0')
+        report_if_unknown("near", n->near, roster, warn, arg);
+    for (size_t i = 0; i < n->region_count; i++)
+        report_if_unknown("regions", n->regions[i], roster, warn, arg);
+    for (size_t i = 0; i < n->avoid_region_count; i++)
+        report_if_unknown("avoid_regions", n->avoid_regions[i], roster, warn, arg);
+}

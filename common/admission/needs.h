@@ -31,4 +31,8 @@ bool needs_are_none(const struct needs *n);
 /* Returns whether the needs allow this node's region. */
 bool needs_allow(const struct needs *n, const struct roster_node *node);
 
+/* Calls `warn` for each region that the needs name and in which the roster has no HSM node. The text is one line. */
+typedef void (*needs_warn)(void *arg, const char *region, const char *text);
+void needs_report_unknown_regions(const struct needs *n, const struct roster *roster, needs_warn warn, void *arg);
+
 #endif

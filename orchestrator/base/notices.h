@@ -11,6 +11,8 @@
 #define NOTICES_APPROVALS "approvals"
 #define NOTICES_FILES "files"
 
+#define NOTICES_NEEDS "needs" /* a need names a region that has no node */
+
 struct notice {
     struct enf_notice view; /* its strings point to the next two members */
     char name[256], text[ERR_TEXT_MAX];

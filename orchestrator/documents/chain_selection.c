@@ -165,9 +165,19 @@ static int refresh_hints(const struct gather_request *s, const struct document *
     return s->needs != NULL && s->needs->latency_ms > 0 ? latency_probe_run(&order, s->health, err) : 0;
 }
 
+static void on_unknown_region(void *notices, const char *region, const char *text)
+{
+    notices_add(notices,
+                &(struct enf_notice){.severity = ENF_WARNING, .what = NOTICES_NEEDS, .name = region, .text = text});
+}
+
 int chain_selection_make(const struct gather_request *s, const char *operation, const char *path,
                          struct document *envelope, struct gather_result *ret, struct err *err)
 {
+    const struct document *roster = shelf_find(depot_shelf(s->depot), DOCUMENT_ROSTER, BYTES_NONE);
+    if (s->needs != NULL && roster != NULL)
+        needs_report_unknown_regions(s->needs, &roster->roster, on_unknown_region, s->notices);
+
     TRY(refresh_hints(s, envelope, err));
     if (path != NULL)
         return chain_from_file(s, operation, path, envelope, ret, err);
