@@ -165,8 +165,8 @@ struct enf_notice {
     int severity;
     /* What expires: "root", "roster", "inventory", "status", "policy", "envelope" or "device" (its certificate).
      * Other values are "state" (the state directory cannot be written), "files" (changed files cannot be used),
-     * "waiting" (for something that is not available yet), "approvals" (the progress of a request for approval) and
-     * "repair" (a share that a repair has rebuilt is wrong). */
+     * "waiting" (for something that is not available yet), "approvals" (the progress of a request for approval),
+     * "repair" (a share that a repair has rebuilt is wrong) and "needs" (a need names a region that has no node). */
     const char *what;
     const char *name; /* of the document, device or file; "" when there is only one */
     int64_t when_s;   /* when it expires, in Unix time; 0 if the notice is not about expiry */
