@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/warnings.h"
 #include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -11,6 +12,8 @@
 
 #define HOST_CONFIG "/etc/enfilade/client.yaml"
 #define NODE_HOST_CONFIG "/etc/enfilade/operator.yaml"
+
+const struct cli_keys cli_first_of_each_key = {.first_counts = true}, cli_last_of_each_key = {.first_counts = false};
 
 int cli_usage(const char *format, ...)
 {
@@ -39,12 +42,13 @@ int cli_fail_with(int code, const char *message, bool json)
     }
     struct buf b;
     struct json j;
-    buf_init(&b, 8192 + 6 * strlen(message));
+    buf_init(&b, 8192 + 6 * strlen(message) + WARNINGS_JSON_MAX);
     json_start(&j, &b);
     json_open(&j, NULL, '{');
     json_text(&j, "error", err_name(code));
     json_text(&j, "text", message);
     json_number(&j, "exit_code", (uint64_t)err_exit(code));
+    warnings_take(&j);
     json_close(&j, '}');
     const char *text = buf_cstr(&b);
     fprintf(stderr, "%s\n", text != NULL ? text : "{}");

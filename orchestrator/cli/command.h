@@ -34,15 +34,18 @@ enum option_kind { OPTION_KIND_FLAG, OPTION_KIND_TEXT, OPTION_KIND_LIST, OPTION_
 struct command_option {
     const char *name;  /* without the dashes */
     const char *value; /* what the help calls the value, such as "FILE"; NULL for a flag */
-    const char *help;  /* full sentences; NULL for an option that is only accepted for the sake of older scripts */
+    const char *help;  /* full sentences; NULL for an option that older scripts give, and that has no effect */
     enum option_kind kind;
-    size_t offset;       /* of the member that receives it */
-    char letter;         /* the short form, or 0 */
-    const char *implied; /* see struct cli_option */
+    size_t offset;               /* of the member that receives it */
+    char letter;                 /* the short form, or 0 */
+    const char *implied;         /* see struct cli_option */
+    const struct cli_keys *keys; /* likewise */
 };
 
+extern const struct cli_keys cli_first_of_each_key, cli_last_of_each_key;
+
 /* These do not compile unless the member is a bool, a const char * or a kind of cli_list respectively. After the help
- * text, `.letter = ...` and `.implied = ...` may follow. */
+ * text, `.letter = ...`, `.implied = ...` and `.keys = ...` may follow. */
 /* clang-format off */
 #define OPTION_FLAG(type, member, option, ...) \
     {.name = option, .kind = OPTION_KIND_FLAG, \

@@ -2,14 +2,19 @@
 #include "orchestrator/cli/dispatch.h"
 #include "common/base/abort_unless.h"
 #include "common/base/file.h"
+#include "common/base/option_repeats.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/help.h"
+#include "orchestrator/cli/warnings.h"
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 /* What a command's options make of the arguments after its path. */
 struct parsed {
+    struct cli_option table[COMMAND_OPTIONS_MAX + 2];
+    struct options parser;
+    uint64_t given; /* has the bit 1 << row for each option that was given */
     void *arguments;
     const char **operands;
     size_t operand_count;
@@ -24,7 +29,8 @@ static void parsed_done(struct parsed *p)
 
 static struct cli_option bind_option(const struct command_option *option, void *arguments)
 {
-    struct cli_option bound = {.name = option->name, .letter = option->letter, .implied = option->implied};
+    struct cli_option bound = {
+        .name = option->name, .letter = option->letter, .implied = option->implied, .keys = option->keys};
     void *member = (char *)arguments + option->offset;
     if (option->kind == OPTION_KIND_FLAG)
         bound.flag = member;
@@ -53,7 +59,7 @@ static int parse(const struct command *command, int argc, char **argv, struct pa
     if (p->arguments == NULL || p->operands == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
 
-    struct cli_option table[COMMAND_OPTIONS_MAX + 2];
+    struct cli_option *table = p->table;
     ABORT_UNLESS(command->option_count <= COMMAND_OPTIONS_MAX);
     for (size_t i = 0; i < command->option_count; i++)
         table[i] = bind_option(&command->options[i], p->arguments);
@@ -61,21 +67,44 @@ static int parse(const struct command *command, int argc, char **argv, struct pa
     table[command->option_count + 1] = (struct cli_option){"allow-swap", .flag = &p->allows_swap};
 
     const int own = command->keeps_dashes ? count_before_dashes(argc, argv) : argc;
-    struct options parser = {.argc = own, .argv = argv, .table = table, .count = command->option_count + 2};
+    struct options *parser = &p->parser;
+    *parser = (struct options){.argc = own, .argv = argv, .table = table, .count = command->option_count + 2};
     while (!p->wants_help) {
-        const int rc = options_next(&parser, err);
+        const int rc = options_next(parser, err);
         if (rc < 0)
             return rc;
         if (rc != OPTIONS_MORE)
             break;
-        if (parser.option == NULL)
-            p->operands[p->operand_count++] = parser.text;
-        else if (strcmp(parser.option->name, "json") == 0)
+        if (parser->option == NULL) {
+            p->operands[p->operand_count++] = parser->text;
+            continue;
+        }
+        p->given |= UINT64_C(1) << (parser->option - table);
+        if (strcmp(parser->option->name, "json") == 0)
             p->wants_json = true;
     }
     for (int i = own; i < argc; i++)
         p->operands[p->operand_count++] = argv[i];
     return 0;
+}
+
+static void on_repeat(const void *arg, const char *text)
+{
+    (void)arg;
+    warnings_add("%s", text);
+}
+
+static void warn_of_dropped_values(const struct command *command, const struct parsed *p)
+{
+    if (p->wants_json)
+        warnings_hold();
+
+    option_repeats_report(&p->parser, on_repeat, NULL);
+    for (size_t i = 0; i < command->option_count; i++) {
+        const struct command_option *option = &command->options[i];
+        if ((p->given >> i & 1) != 0 && option->help == NULL && option->value != NULL)
+            warnings_add("--%s has no effect on this command", option->name);
+    }
 }
 
 static int check_and_run(const struct command_row *row, const struct command *command, const struct parsed *p,
@@ -99,6 +128,8 @@ static int run_command(const struct command_row *row, const struct command *comm
     struct parsed p;
     struct err err = {0};
     int result = parse(command, argc, argv, &p, &err);
+    if (result == 0)
+        warn_of_dropped_values(command, &p);
     if (result == ERR_USAGE)
         result = cli_usage("%s", err.text);
     else if (result == 0 && p.wants_help)
@@ -109,6 +140,7 @@ static int run_command(const struct command_row *row, const struct command *comm
         result = cli_fail(&err, p.wants_json);
     if (result != EXIT_DONE && command->is_evaluated && !p.wants_json && !isatty(STDOUT_FILENO))
         (void)puts("false");
+    warnings_flush();
     parsed_done(&p);
     return result;
 }

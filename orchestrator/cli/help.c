@@ -32,6 +32,10 @@ static const char common_options[] =
     "Options and operands may come in any order. Write a value as `--name VALUE` or `--name=VALUE`. Names cannot be "
     "abbreviated. Everything after `--` is an operand.\n"
     "\n"
+    "If an option that takes one value is given several times, the last value counts, and the command warns if the "
+    "values differ. A list such as `--workloads a,b` is one value. An option that can be repeated warns if it gives "
+    "one KEY two values, and says which of them counts.\n"
+    "\n"
     "--config FILE names the client.yaml, which says how to reach a network and whom to trust. The default is "
     "$ENFILADE_CONFIG. If that is not set, a workload's commands use /etc/enfilade/client.yaml. The other commands "
     "use the first of these files that exists:\n"
@@ -56,7 +60,9 @@ static const char common_options[] =
     "--offline, a command uses the documents that it fetched last, and writes its result to a file.\n"
     "\n"
     "--json prints the result as JSON on stdout, unless the result is a secret or a signature. An error becomes an "
-    "object on stderr, with the keys `error`, `text` and `exit_code`.\n"
+    "object on stderr, with the keys `error`, `text` and `exit_code`. Warnings about options are in its list "
+    "`warnings`. "
+    "After a success they are in an object on stderr too.\n"
     "\n"
     "Exit codes: " USUAL_EXIT_CODES " A command's help names any others that it has.";
 

@@ -3,6 +3,7 @@
 #include "common/documents/payload_holders.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/dry_run.h"
+#include "orchestrator/cli/warnings.h"
 #include "orchestrator/seal/payload_file.h"
 #include <string.h>
 #include <unistd.h>
@@ -90,6 +91,7 @@ static void list_one(struct listing *l, const struct client_operation *op)
 static int prepare(struct listing *l, const char *config, struct operands names, struct err *err)
 {
     TRY(open_new(config, &l->e, err));
+    notices_observe(&l->e->notices, warnings_on_notice, NULL);
     for (size_t i = 0; i < names.count; i++)
         TRY(open_order_init(l->e, names.at[i], &(struct open_order){.chain_path = NULL}, err));
     TRY(attesters_new(&l->attesters, err));

@@ -21,7 +21,7 @@ struct walk_call {
                 "server, or else the command generates one that the policy allows."), \
     OPTION_LIST(type, c.needs, "need", "KEY=VALUE", "A requirement for the chain. Can be repeated: class=NAME, " \
                 "regions=A,B, avoid_regions=A,B, near=REGION, min_regions=N, min_operators=N, min_vendors=N, " \
-                "latency_ms=N"), \
+                "latency_ms=N", .keys = &cli_last_of_each_key), \
     OPTION_FLAG(type, c.explain, "explain", "Print on stderr why this chain was chosen."), \
     OPTION_TEXT(type, c.wait, "wait", "SPAN", "Retry while the network, clock, TPM or nodes are not ready, either " \
                 "forever or for a duration such as 90s, 10m or 2h.", .implied = "forever"), \

@@ -2,6 +2,7 @@
 #include "orchestrator/cli/walk_report.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/warnings.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -173,6 +174,7 @@ void walk_report_pass(const struct walk_report *r, bool json)
     json_open(&j, NULL, '{');
     put_explanation(&j, r);
     put_notices(&j, r->e);
+    warnings_take(&j);
     json_close(&j, '}');
     print(&b);
 }
@@ -192,6 +194,7 @@ int walk_report_fail(const struct walk_report *r, const struct err *err, bool js
     put_explanation(&j, r);
     put_failures(&j, r);
     put_notices(&j, r->e);
+    warnings_take(&j);
     json_close(&j, '}');
     print(&b);
     return (int)err_exit(err->code);

@@ -42,7 +42,8 @@ struct policy_context { /* zero it, and then set the options */
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): `member` is a member's name */
 #define POLICY_CONTEXT_SET_ROW(type, member)                                                                           \
-    OPTION_LIST(type, member.set, "set", "NAME=VALUE", "The value for @NAME@ in a draft. Can be repeated.")
+    OPTION_LIST(type, member.set, "set", "NAME=VALUE", "The value for @NAME@ in a draft. Can be repeated.",            \
+                .keys = &cli_first_of_each_key)
 #define POLICY_CONTEXT_ROWS(type, member)                                                                              \
     OPTION_CONFIG(type, member.config),                                                                                \
         OPTION_LIST(type, member.documents, "documents", "PATH",                                                       \

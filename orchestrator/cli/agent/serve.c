@@ -6,6 +6,7 @@
 #include "orchestrator/cli/agent/program_socket.h"
 #include "orchestrator/cli/agent/systemd_sockets.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/warnings.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -221,6 +222,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     if (given->allows_swap)
         secret_allow_swap();
+    warnings_flush();
     log_setup("enfilade", given->json, LOG_LEVEL_INFO);
     struct agent a = {.folder = -1, .signals = -1};
     int rc = agent_open(&a, given->config != NULL ? given->config : ACCESS_CONFIG, err);

@@ -2,6 +2,7 @@
 # walks_test: templates, needs and re-planning with the real programs. The mutant LINEUP is the negative control of the nodes' part.
 import contextlib
 import itertools
+import json
 import os
 import re
 import unittest
@@ -9,6 +10,7 @@ import unittest
 import builds
 import testnet
 import world
+import yaml
 from testnet import SECRET
 from world import execute
 
@@ -90,6 +92,30 @@ class Walks(unittest.TestCase):
             self.assertIn('"needs"', said)
             self.assertIn(words, said)
         self.assertEqual(self.w.enfilade("open", "unlock", "--need", "colour=red").code, 2)
+
+    def test_a_region_without_nodes_gives_a_warning(self):
+        for need in ("near=wset", "avoid_regions=wset", "regions=east,wset"):
+            warning = f"need {need.partition('=')[0]}: the roster has no HSM node in region 'wset'"
+            self.assertEqual(self.opens(need)[1].count(warning), 1)
+            for how in ((), ("--offline",)):
+                self.assertIn(warning, self.w.enfilade("chain", "generate", "--operation", "unlock", "--need", need, *how).err)
+        self.assertNotIn("warning", self.opens("near=east", "avoid_regions=north", "regions=east,west")[1])
+
+        notices = json.loads(self.w.enfilade("open", "unlock", "--json", "--need", "near=wset").err)["notices"]
+        self.assertIn(("needs", "wset"), [(notice["what"], notice["name"]) for notice in notices])
+        run = ("--need", "near=wset", "--env", "A=unlock", "--", "true")  # `run` calls enf_set_need
+        self.assertIn("region 'wset'", self.w.enfilade("run", *run).err)
+        self.assertIn("region 'wset'", json.loads(self.w.enfilade("run", "--json", "--exec", *run).err)["warnings"][0])
+
+        self.w.config("typo").write_text(yaml.safe_dump(yaml.safe_load(self.w.config().read_text()) | {"needs": {"near": "wset"}}, width=1000))
+        for command in ("open", "list"):
+            done = self.w.enfilade(command, "unlock", config="typo")
+            self.assertEqual((done.code, done.err.count("region 'wset'")), (0, 1), done.err)
+
+    def test_the_last_value_of_a_need_counts(self):
+        served, said = self.opens("near=west", "near=east")
+        self.assertEqual(served, ["n2", "n7"])
+        self.assertIn("--need near is given several times", said)
 
     def test_a_latency_budget_looks_who_answers(self):
         with without(self.w, "n1"):

@@ -1,5 +1,6 @@
 enf_test(integration.cli PYTHON cli_test.py LABELS integration quick TIMEOUT 180)
 enf_test(commands.two_programs PYTHON two_programs_test.py LABELS integration quick)
+enf_test(commands.repeats PYTHON repeats_test.py TIMEOUT 600)
 enf_test(integration.config PYTHON config_test.py TIMEOUT 900)
 enf_test(integration.inputs PYTHON inputs_test.py TIMEOUT 180)
 enf_test(start PYTHON start_test.py LABELS machine quick TIMEOUT 300)

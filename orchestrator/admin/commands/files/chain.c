@@ -5,6 +5,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/cli/warnings.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -157,6 +158,21 @@ static int leave_open(const struct client_config *config, const struct chain_req
     return buf_ok(text) ? 0 : ERR_NOMEM;
 }
 
+static void on_unknown_region(void *arg, const char *region, const char *text)
+{
+    (void)arg, (void)region;
+    warnings_add("%s", text);
+}
+
+static void warn_of_unknown_names(const struct needs *needs, const struct cli_list *avoid,
+                                  const struct document *roster)
+{
+    needs_report_unknown_regions(needs, &roster->roster, on_unknown_region, NULL);
+    for (size_t i = 0; i < avoid->count; i++)
+        if (roster_find(roster, bytes_str(avoid->at[i])) == NULL)
+            warnings_add("--avoid: the roster has no node '%s'", avoid->at[i]);
+}
+
 static int generate(struct loader *s, struct request *r, struct buf *text, struct err *err)
 {
     struct chain_hint hints[CLI_LIST_MAX] = {0};
@@ -188,6 +204,7 @@ static int generate(struct loader *s, struct request *r, struct buf *text, struc
     if (w.policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "policy %s is not active, or the version that the status names is missing",
                        policy);
+    warn_of_unknown_names(&needs, avoid, w.roster);
     TRY(chain_choose(&w, &wish, text, err));
     return leave_open(s->config, &wish, text);
 }
@@ -210,6 +227,7 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
     struct open_order order;
     struct node_hints health = {.count = 0};
     TRY(open_new(cli_config(r->config), &e, err));
+    notices_observe(&e->notices, warnings_on_notice, NULL);
     int rc = open_order_init(e, r->operation, &order, err);
     if (rc == 0)
         rc = take_needs(r, &order.wanted, &order.needs, err);
@@ -261,7 +279,8 @@ static const struct command_option generate_options[] = {
     OPTION_TEXT(struct request, lifetime, "lifetime", "SPAN", "Default: 1h. The policy limits it."),
     OPTION_LIST(struct request, avoid, "avoid", "NODE", "Rank this node last. Can be repeated."),
     OPTION_LIST(struct request, needs, "need", "KEY=VALUE",
-                "A requirement of the workload, as for `enfilade open`. Can be repeated."),
+                "A requirement of the workload, as for `enfilade open`. Can be repeated.",
+                .keys = &cli_last_of_each_key),
     OPTION_FLAG(struct request, explain, "explain", "Explain on stderr why this chain was chosen, or why none was."),
     OPTION_TEXT(struct request, out, "out", "FILE", "Write the chain to this file."),
     OPTION_FLAG(struct request, offline, "offline", "Do not ask a configuration server."),

@@ -375,6 +375,8 @@ static const struct command_option accept_options[] = {
     INVENTORY_ROW,
     OPTION_TEXT(struct given, inventory_out, "inventory-out", "TEXT", "Where to write the next inventory."),
     CHIP_OPTION_ROW(struct given, chip),
+    OPTION_LIST(struct given, tpm.roots, "ek-roots", "PATH",
+                "Check the TPM's vendor again, as in step 2. Can be repeated."),
     ACCEPTED_ROWS,
 };
 
@@ -384,7 +386,7 @@ const struct command command_device_enroll_accept = {
     .operands_max = 2,
     COMMAND_OPTIONS(struct given, accept_options),
     .description = "The command checks the answer, certifies the workload's key and writes the next inventory, to sign "
-                   "with `enfilade document sign`. All options except --chip are required.",
+                   "with `enfilade document sign`. All options except --chip and --ek-roots are required.",
     .notes = refusal_notes,
     .example = "enfilade device enroll accept request answer --secret expected --ca-cert ca.pem --ca-key ca.key \\\n"
                "  --certificate device.pem --inventory inventory.note --inventory-out inventory.yaml",

@@ -15,6 +15,7 @@
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/publish/fault_tolerance.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/cli/warnings.h"
 #include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
@@ -237,12 +238,18 @@ static int fill_values(struct init *in, struct values *v, struct err *err)
             return err_set(err, ERR_NOMEM, "out of memory");
         TRY(template_add(&v->list, v->owner_name[i], text, err));
     }
+    const size_t own_count = v->list.count;
     for (size_t i = 0; i < in->set->count; i++) {
+        if (strlen(in->set->at[i]) >= sizeof(v->set[i]))
+            return err_set(err, ERR_USAGE, "--set: NAME=VALUE may have at most %zu bytes", sizeof(v->set[i]) - 1);
         words_copy(v->set[i], sizeof(v->set[i]), in->set->at[i]);
         char *equals = strchr(v->set[i], '=');
         if (equals == NULL)
             return err_set(err, ERR_USAGE, "--set: '%s' is not NAME=VALUE", in->set->at[i]);
         *equals = '\0';
+        for (size_t k = 0; k < own_count; k++)
+            if (strcmp(v->list.at[k].name, v->set[i]) == 0)
+                warnings_add("--set %s has no effect, because the command sets that name itself", v->set[i]);
         TRY(template_add(&v->list, v->set[i], equals + 1, err));
     }
     return 0;
@@ -431,7 +438,8 @@ static const struct command_option options[] = {
                 "The nodes, owners, workloads and policy; enfilade-spec.yaml(5) describes the format. The "
                 "default is four HSM nodes and a configuration server on 127.0.0.10 to 127.0.0.14. Without `policy` in "
                 "the file, only workloads on this machine are admitted."),
-    OPTION_LIST(struct arguments, set, "set", "NAME=VALUE", "The value for @NAME@ in the policy. Can be repeated."),
+    OPTION_LIST(struct arguments, set, "set", "NAME=VALUE", "The value for @NAME@ in the policy. Can be repeated.",
+                .keys = &cli_first_of_each_key),
     OPTION_TEXT(struct arguments, level, "level", "N",
                 "Start below the newest level, so that nodes of an older release can take part. A policy that needs a "
                 "higher level raises it."),

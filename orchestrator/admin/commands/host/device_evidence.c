@@ -265,13 +265,16 @@ static int run(void *arguments, struct operands operands, struct err *err)
     return rc;
 }
 
+static const struct cli_keys setting_keys = {.first_counts = true, .lists = {"command", "formats"}};
+
 static const struct command_option options[] = {
     OPTION_TEXT(struct given, out, "out", "DIR", "The directory for the evidence. Required."),
     OPTION_TEXT(struct given, config, "config", "FILE", "Use the attesters that this file configures."),
     OPTION_TEXT(struct given, kind, "attester", "KIND",
                 "Or use one of auto (the default), tsm, nitro, nitrotpm, gramine, azure, gcp, tpm2 and command."),
     OPTION_LIST(struct given, set, "set", "KEY=VALUE",
-                "A setting of that attester. Can be repeated, also once for each item of a list."),
+                "A setting of that attester. Can be repeated, also once for each item of a list.",
+                .keys = &setting_keys),
     OPTION_LIST(struct given, formats, "format", "FORMAT",
                 "Require evidence of this format. Can be repeated. The default is any format."),
     OPTION_LIST(struct given, pcrs, "pcrs", "BANK:LIST",

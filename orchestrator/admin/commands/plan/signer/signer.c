@@ -9,6 +9,7 @@
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/cli/warnings.h"
 #include <inttypes.h>
 #include <signal.h>
 #include <time.h>
@@ -282,6 +283,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     a->source.config = cli_config(a->source.config);
     a->source.is_quiet = true;
+    warnings_flush();
     log_setup("enfilade-signer", a->json, LOG_LEVEL_INFO);
     int rc = start(&a->signer, &a->source, a->span, err);
     remote_close(a->signer.remote);
