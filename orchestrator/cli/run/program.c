@@ -1,5 +1,6 @@
 /* program: prepares everything before fork, because other threads may hold locks. */
 #include "orchestrator/cli/run/program.h"
+#include "orchestrator/cli/warnings.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -116,6 +117,7 @@ static _Noreturn void become(const struct program *p, const struct job *job, cha
 int program_start(const struct program *p, const struct bindings *bindings, const char *directory, struct job *job,
                   struct err *err)
 {
+    warnings_flush();
     struct environment env = {.count = 0};
     int rc = environment_make(&env, p, bindings, directory) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
     bool is_command = p->exec;

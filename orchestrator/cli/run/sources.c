@@ -4,6 +4,7 @@
 #include "orchestrator/api/call.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/walk_report.h"
+#include "orchestrator/cli/warnings.h"
 #include <string.h>
 
 #define NOT_DUE UINT64_MAX
@@ -63,8 +64,7 @@ int sources_open(struct sources *all, const struct walk_call *call, uint64_t che
     int rc = enf_open(cli_workload_config(call->config), &all->e);
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
-    if (!call->json)
-        enf_observe_notices(all->e, on_notice, NULL);
+    enf_observe_notices(all->e, call->json ? warnings_on_notice : on_notice, NULL);
     return 0;
 }
 
