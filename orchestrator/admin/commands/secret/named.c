@@ -1,6 +1,7 @@
 /* named: what the subcommands of `enfilade secret` share. */
 #include "orchestrator/admin/commands/secret/named.h"
 #include "common/documents/secret_name.h"
+#include "orchestrator/cli/warnings.h"
 #include "proto/level.h"
 #include <signal.h>
 #include <string.h>
@@ -101,13 +102,14 @@ int named_fail(const struct err *err, bool json, int exit_code, const char *key,
         (void)cli_fail(err, false);
         return exit_code;
     }
-    buf_init(&out, (size_t)8 * ERR_TEXT_MAX);
+    buf_init(&out, (size_t)8 * ERR_TEXT_MAX + WARNINGS_JSON_MAX);
     json_start(&j, &out);
     json_open(&j, NULL, '{');
     json_text(&j, "error", err_name(err->code));
     json_text(&j, "text", err->text);
     json_number(&j, "exit_code", (uint64_t)exit_code);
     json_text(&j, key, value);
+    warnings_take(&j);
     json_close(&j, '}');
     const char *text = buf_cstr(&out);
     (void)fprintf(stderr, "%s\n", text != NULL ? text : "{}");

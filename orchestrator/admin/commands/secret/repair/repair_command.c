@@ -252,7 +252,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_LIST(struct invocation, replacements, "replace", "OLD[=NEW]",
                 "Also move the shares of OLD, and with =NEW only to that node. Can be repeated. It is not needed for a "
-                "node that is revoked or removed, or that a signed change is about to remove."),
+                "node that is revoked or removed, or that a signed change is about to remove.",
+                .keys = &cli_first_of_each_key),
     OPTION_FLAG(struct invocation, wishes.is_dry_run, "dry-run",
                 "Only report what would be repaired, and what is missing."),
     OPTION_TEXT(struct invocation, update, "update", "DIR",
