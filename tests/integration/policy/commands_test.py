@@ -413,6 +413,22 @@ class New(Commands):
         self.assertIn("at most 5 in 86400 s per device at each node", self.call("policy", "lint", out).out)
         self.assertIn("exists", self.call("policy", "new", *self.NEEDED, "--defaults", "--out", out, code=2).err)
 
+    def test_several_evidence_files_are_all_required(self):
+        snp = f"{{evidence: {{format: snp, measurement: [{M}]}}}}"
+        first, second = self.file(f"# from an image\n{tpm(A)[1:-1]}"), self.file(snp[1:-1])
+        options = (*self.NEEDED, "--defaults", "--evidence", first, "--evidence", second)
+        done = self.call("policy", "new", *options, "--evidence", first)
+        self.assertEqual((done.out.count("evidence:"), done.err), (4, ""))
+        cases = f"enfilade: cases/v1\nusual: {{device: web-1}}\ncases:\n  - {{name: c, shows: [{tpm(A)}, {snp}], expect: released}}\n"
+        cases += "".join(f"  - {{name: c, shows: [{shown}], expect: refused, reason: evidence}}\n" for shown in (tpm(A), snp, f"{tpm(B)}, {snp}"))
+        self.call("policy", "test", self.file(done.out), self.file(cases))
+
+        done = self.call("policy", "new", *options, "--evidence", "none")
+        self.assertIn("--evidence none has no effect", done.err)
+        self.call("policy", "test", self.file(done.out), self.file(cases))
+        self.assertIn("no workload can meet", self.call("policy", "new", *options, "--evidence", self.file(tpm(B)[1:-1]), code=2).err)
+        self.assertIn("missing.yaml", self.call("policy", "new", *options, "--evidence", self.dir / "missing.yaml", code=2).err)
+
     def test_vouchers_are_asked_for_in_every_stage(self):
         for signers, name in (("owners", "dba"), (f"{vkey('al')},{vkey('bo')}", "bo")):
             text = self.call("policy", "new", *self.NEEDED, "--defaults", "--vouchers", signers).out

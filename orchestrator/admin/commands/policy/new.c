@@ -9,6 +9,7 @@
 #include "orchestrator/admin/commands/policy/new_defaults.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/warnings.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -44,6 +45,7 @@ enum {
 
 struct arguments {
     const char *given[QUESTION_COUNT], *out, *config;
+    struct cli_list evidence_files;
     bool admits_guests, takes_defaults;
 };
 
@@ -60,7 +62,9 @@ static const struct command_option options[] = {
            "How many nodes must agree in each stage. Default: what fits the roster, or else 1,2"),
     ANSWER(DEVICES, "workloads", "LIST",
            "Names of workloads, or patterns like web-*. With none, every enrolled workload is allowed."),
-    ANSWER(EVIDENCE, "evidence", "FILE", "The output of `policy reference`."),
+    [EVIDENCE] =
+        OPTION_LIST(struct arguments, evidence_files, "evidence", "FILE",
+                    "The output of `policy reference`. Can be repeated, and a workload must then meet every file."),
     ANSWER(NETWORKS, "networks", "LIST", "The allowed source networks, like 10.1.0.0/16."),
     ANSWER(HOURS, "hours", "WINDOW", "The allowed hours, like 08:00-18:00."),
     ANSWER(DAYS, "days", "LIST", "With --hours, the allowed days, like mon,tue. Default: Monday to Friday."),
@@ -119,7 +123,8 @@ struct answers {
     char at[QUESTION_COUNT][ANSWER_MAX];
     const char *defaults[QUESTION_COUNT]; /* NULL: it must be answered */
     struct new_defaults network;
-    struct buf evidence; /* the file's text */
+    struct cli_list evidence_files; /* from the options, each once; empty if the question is asked */
+    struct buf evidence;            /* their factors, as items of a stage's list */
     bool admits_guests;
     bool is_for_plan; /* `plan` adds the version and the dates, which `document sign` needs in the text */
 };
@@ -183,7 +188,7 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
         buf_printf(out, "        - vouched: {count: %s, ", a->at[VOUCHES]);
         write_list("by: ", a->at[strcmp(a->at[VOUCHERS], "owners") == 0 ? OWNERS : VOUCHERS], "}", out);
     }
-    write_evidence(buf_view(&a->evidence), out);
+    buf_put(out, buf_view(&a->evidence));
     if (has(a, NETWORKS))
         write_list("        - network: {cidrs: ", a->at[NETWORKS], "}", out);
     if (has(a, HOURS)) {
@@ -266,22 +271,61 @@ static void write_policy(const struct answers *a, bool has_dates, struct buf *ou
 
 /* ---- the answers */
 
+static int add_evidence(const char *path, struct buf *out, struct err *err)
+{
+    struct buf file, text = {.p = NULL};
+    int rc = file_read(path, DOCUMENT_MAX, &file, err);
+    if (rc == 0)
+        rc = cli_value(normalize_text(buf_view(&file), &text, NULL, err), err);
+    if (rc == 0 && (text.len == 0 || memmem(text.p, text.len, "evidence:", 9) == NULL))
+        rc = err_set(err, ERR_USAGE, "%s has no factor `evidence:`; `enfilade policy reference` prints one", path);
+
+    if (rc == 0) {
+        buf_str(&text, "\n");
+        write_evidence(buf_view(&text), out);
+    }
+    if (rc == 0 && !(buf_ok(&text) && buf_ok(out)))
+        rc = err_set(err, ERR_USAGE, "%s makes the policy too long", path);
+
+    buf_done(&file);
+    buf_done(&text);
+    return rc;
+}
+
 static int read_evidence(struct answers *a, struct err *err)
 {
-    struct buf file;
     buf_done(&a->evidence);
-    buf_init(&a->evidence, 0);
+    buf_init(&a->evidence, DOCUMENT_MAX);
     if (!has(a, EVIDENCE))
         return 0;
-    int rc = file_read(a->at[EVIDENCE], DOCUMENT_MAX, &file, err);
-    if (rc == 0)
-        rc = cli_value(normalize_text(buf_view(&file), &a->evidence, NULL, err), err);
-    buf_done(&file);
-    if (rc == 0 && (a->evidence.len == 0 || memmem(a->evidence.p, a->evidence.len, "evidence:", 9) == NULL))
-        return err_set(err, ERR_USAGE, "%s has no factor `evidence:`; `enfilade policy reference` prints one",
-                       a->at[EVIDENCE]);
-    buf_str(&a->evidence, "\n");
-    return rc;
+    if (a->evidence_files.count == 0)
+        return add_evidence(a->at[EVIDENCE], &a->evidence, err);
+
+    for (size_t i = 0; i < a->evidence_files.count; i++)
+        TRY(add_evidence(a->evidence_files.at[i], &a->evidence, err));
+    return 0;
+}
+
+static bool is_listed(const struct cli_list *list, const char *item)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->at[i], item) == 0)
+            return true;
+    return false;
+}
+
+/* Returns the answer to the question EVIDENCE: one of the files, "none", or NULL if no option answers it. */
+static const char *select_evidence_files(const struct cli_list *given, struct cli_list *files)
+{
+    for (size_t i = 0; i < given->count; i++)
+        if (strcmp(given->at[i], "none") != 0 && !is_listed(files, given->at[i]))
+            files->at[files->count++] = given->at[i];
+
+    if (files->count == 0)
+        return given->count > 0 ? "none" : NULL;
+    if (is_listed(given, "none"))
+        warnings_add("--evidence none has no effect beside another --evidence; every file is required");
+    return files->at[0];
 }
 
 /* The user has not seen the policy's text, so this removes the location from "SOURCE: line 3, column 1: KEY: what".
@@ -410,6 +454,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct answers answers = {.admits_guests = a->admits_guests};
     struct stat st;
     (void)operands;
+    given[EVIDENCE] = select_evidence_files(&a->evidence_files, &answers.evidence_files);
     if (a->admits_guests) {
         if (given[EVIDENCE] == NULL || strcmp(given[EVIDENCE], "none") == 0 || given[DEVICES] != NULL)
             return err_set(err, ERR_USAGE, "--guests needs --evidence FILE, and cannot be combined with --workloads");
