@@ -7,6 +7,7 @@
 #include "orchestrator/admin/commands/approve/standing.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/cli/warnings.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -101,11 +102,16 @@ static int do_show(struct approve_run *d, struct err *err)
         return 0;
     }
     answer_draft(m, true, d->options.comment, &a);
-    buf_init(&text, (size_t)2 * APPROVAL_MAX);
+    buf_init(&text, (size_t)2 * APPROVAL_MAX + DISPLAY_NAMES_MAX);
     approval_text(&a, &text);
     hex_encode(BYTES_OF(a.subject), hash);
     if (inbox_item_is_standing(m))
         buf_printf(&text, "\n# hash %s\n", hash);
+    if (m->other_count > 0) {
+        char names[DISPLAY_NAMES_MAX];
+        display_secret_names(m, names);
+        buf_printf(&text, "# the session opens: %s\n", names);
+    }
     put_decoded("text", a.text, &text);
     put_decoded("reason", a.reason, &text);
     put_decoded("comment", a.comment, &text);
@@ -275,6 +281,7 @@ static int do_watch(struct approve_run *d, struct err *err)
 {
     static struct seen seen;
     struct err failure = {0};
+    warnings_flush();
     (void)fputs("enfilade: watching for requests; press Ctrl-C to stop\n", stderr);
     while (failure.code != ERR_APPROVALS && failure.code != ERR_REVOKED && err_exit(failure.code) != EXIT_USAGE) {
         struct inbox_item *m = failure.code == 0 ? next_unseen(&d->inbox, &seen) : NULL;

@@ -171,6 +171,26 @@ void display_print(const struct inbox_item *m)
     }
 }
 
+static void append_name(const char *name, const uint8_t id[ENVELOPE_ID_LEN], char names[DISPLAY_NAMES_MAX])
+{
+    char hex[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES(id, ENVELOPE_ID_LEN), hex);
+
+    const size_t len = strlen(names);
+    (void)snprintf(names + len, DISPLAY_NAMES_MAX - len, "%s%s", len > 0 ? ", " : "", name[0] != '\0' ? name : hex);
+}
+
+void display_secret_names(const struct inbox_item *m, char ret[DISPLAY_NAMES_MAX])
+{
+    ret[0] = '\0';
+    if (m->other_count == 0 && m->secret_name[0] == '\0')
+        return;
+
+    append_name(m->secret_name, m->c.asked.secret, ret);
+    for (size_t i = 0; i < m->other_count; i++)
+        append_name(m->others[i].name, m->others[i].id, ret);
+}
+
 static void json_decoded(struct json *j, const char *key, const char *words)
 {
     unicode_line_text text;
@@ -239,8 +259,10 @@ void display_json(const struct inbox_item *m, struct json *j)
     json_decoded(j, "text", a->text);
     json_text(j, "operation", a->operation);
     json_hex(j, "secret", BYTES_OF(a->secret));
-    if (m->secret_name[0] != '\0')
-        json_text(j, "secret_name", m->secret_name);
+    char names[DISPLAY_NAMES_MAX];
+    display_secret_names(m, names);
+    if (names[0] != '\0')
+        json_text(j, "secret_name", names);
     if (m->other_count > 0)
         json_other_secrets(m, j);
     json_text(j, "policy", a->policy);
