@@ -278,6 +278,8 @@ static void handle_failure(struct call *c, const struct group *g, int rc, const 
         c->items[g->index[refused - 1]].is_alone = true;
         if (rc == ERR_QUOTA && walk_group_has_common_quota(&g->papers))
             c->next_group_max = refused - 1;
+        if (rc == ERR_REVOKED) /* first, so that a call which needs this secret asks no approver about the others */
+            open_alone(c, g->index[refused - 1]);
         return;
     }
     for (size_t i = 0; i < g->secrets.count; i++) {
