@@ -164,6 +164,20 @@ int approval_check(const struct approval_context *c, const struct document *stat
 
 /* ---- counting */
 
+int approval_check_approvers(const struct approval_context *c, const struct document *status, struct err *err)
+{
+    const struct approver_set *set = c->terms->set;
+    unsigned left = 0;
+    for (const struct approver *who = set->people; who < set->people + set->count; who++)
+        left +=
+            !is_revoked(status, REVOKED_APPROVER, who->key.public) && !approver_is_requester(set, who, c->asked.device);
+
+    if (left >= c->terms->count)
+        return 0;
+    return err_set(err, ERR_APPROVALS, "%u of %s must approve, but only %u are neither revoked nor the requester",
+                   c->terms->count, c->terms->of, left);
+}
+
 void approval_tally_add(const struct approval_context *c, const struct document *status, uint64_t now_ms,
                         const struct approval *a, struct approval_tally *tally)
 {

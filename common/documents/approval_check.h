@@ -32,6 +32,9 @@ MUST_CHECK int approval_context_from_request(const struct shelf *shelf, const st
 /* Returns 0 if this approval, refusal or standing approval counts. Otherwise returns ERR_APPROVALS with the reason. */
 MUST_CHECK int approval_check(const struct approval_context *c, const struct document *status, uint64_t now_ms,
                               const struct approval *a, struct err *err);
+/* Returns ERR_APPROVALS, with the reason, if fewer people may approve this session than the stage needs. */
+MUST_CHECK int approval_check_approvers(const struct approval_context *c, const struct document *status,
+                                        struct err *err);
 
 struct approval_tally { /* zero it first; it borrows the approvals that are added */
     const struct approval *yes[APPROVALS_COUNT_MAX], *no;

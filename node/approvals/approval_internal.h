@@ -1,7 +1,7 @@
 /* approval_internal: the state that the files of this directory share.
  *
- * Calls go in one direction: subscriber.c, approval_state.c, subscriber_notify.c, approval_notes.c,
- * approval_table.c. */
+ * Calls go in one direction: subscriber.c, approval_state.c, request_check.c, subscriber_notify.c,
+ * approval_notes.c, approval_table.c. */
 #ifndef ENFILADE_NODE_APPROVALS_APPROVAL_INTERNAL_H
 #define ENFILADE_NODE_APPROVALS_APPROVAL_INTERNAL_H
 
@@ -10,10 +10,13 @@
 
 struct request {
     struct approval_context c;
-    struct document *policy;   /* holds a reference, because c points into it */
-    struct message *record;    /* MESSAGE_REQUEST */
-    struct subscriber *waiter; /* or NULL */
-    uint64_t unattended_ms;    /* monotonic time since which it has had no waiter */
+    struct document *policy;                                 /* holds a reference, because c points into it */
+    struct document *chain, *envelopes[CHAIN_ENVELOPES_MAX]; /* references */
+    uint64_t current_generations[CHAIN_ENVELOPES_MAX];       /* of each envelope's secret when the request was filed */
+    uint64_t certificate_end_ms;                             /* of the workload's last visit; 0 after a restart */
+    struct message *record;                                  /* MESSAGE_REQUEST */
+    struct subscriber *waiter;                               /* or NULL */
+    uint64_t unattended_ms;                                  /* monotonic time since which it has had no waiter */
     bool is_announced;
     bool again; /* a standing approval arrived after the visit, so the workload should visit again */
     struct request *next;
@@ -33,6 +36,7 @@ struct approval_state {
     struct approval_entry *notes; /* the oldest first */
     struct subscriber *subscribers;
     uint64_t status_version; /* of the status against which the subscribers were last checked */
+    size_t next_to_check;    /* the position of the request with which the next tick's checks begin */
     unsigned ticks;
 };
 
@@ -47,6 +51,15 @@ struct request *request_find(const struct approval_state *b, struct bytes sid, u
 MUST_CHECK int request_announce(struct approval_state *b, struct request *r); /* ERR_RATE, ERR_FULL */
 void request_apply_note(struct approval_state *b, const struct approval *a,
                         uint64_t now_ms); /* Call this for a note that was just added. */
+/* Ends a request that can no longer succeed. Its workload visits again, and learns the cause from that visit. */
+void request_end_obsolete(struct approval_state *b, struct request *r, const struct err *why, uint64_t now_ms);
+
+/* ---- request_check.c */
+
+void request_note_versions(const struct approval_state *b, struct request *r); /* sets current_generations */
+/* Returns true, with the cause, if the current documents rule out a grant for this request. Missing or expired
+ * documents of the network rule out nothing, because they may arrive in time. */
+bool request_is_obsolete(const struct approval_state *b, const struct request *r, uint64_t now_ms, struct err *why);
 
 /* ---- approval_notes.c */
 

@@ -1,11 +1,13 @@
 /* approval_state: files, announces and ends requests. */
 #include "common/base/log.h"
 #include "common/base/mutant.h"
+#include "common/documents/shelf_archive.h"
 #include "node/approvals/approval_internal.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define TICKS_PER_SWEEP 600u
+#define ENVELOPES_CHECKED_PER_TICK 256u /* bounds the time that a full list takes from the loop */
 
 static struct row_key key_of(const struct request *r)
 {
@@ -26,8 +28,8 @@ struct request *request_find(const struct approval_state *b, struct bytes sid, u
 }
 
 /* Takes ownership of record, even if it fails. */
-static struct request *request_new(struct approval_state *b, const struct approval_context *c, struct document *policy,
-                                   struct message *record)
+static struct request *request_new(struct approval_state *b, const struct approval_context *c,
+                                   const struct request_documents *documents, struct message *record)
 {
     struct request **end = &b->requests, *r = calloc(1, sizeof(*r));
     if (r == NULL) {
@@ -35,9 +37,14 @@ static struct request *request_new(struct approval_state *b, const struct approv
         return NULL;
     }
     *r = (struct request){.c = *c,
-                          .policy = document_ref(policy),
+                          .policy = document_ref(documents->policy),
+                          .chain = document_ref(documents->chain),
                           .record = record,
+                          .certificate_end_ms = documents->certificate_end_ms,
                           .unattended_ms = clock_monotonic_ms(&b->node->clock)};
+    for (size_t i = 0; i < chain_envelope_count(&r->chain->chain); i++)
+        r->envelopes[i] = document_ref(documents->envelopes[i]);
+    request_note_versions(b, r);
     while (*end != NULL)
         end = &(*end)->next;
     *end = r;
@@ -51,6 +58,9 @@ static void request_free(struct approval_state *b, struct request *r)
         at = &(*at)->next;
     *at = r->next;
     document_unref(r->policy);
+    document_unref(r->chain);
+    for (size_t i = 0; i < CHAIN_ENVELOPES_MAX; i++)
+        document_unref(r->envelopes[i]);
     message_free(r->record);
     free(r);
 }
@@ -96,8 +106,8 @@ static int pack(const struct msg_request *request, struct buf *ret, struct err *
     return message_pack(&m, ret, err);
 }
 
-static int file_new(struct approval_state *b, const struct approval_context *c, struct document *policy,
-                    const struct msg_request *request, struct err *err)
+static int file_new(struct approval_state *b, const struct approval_context *c,
+                    const struct request_documents *documents, const struct msg_request *request, struct err *err)
 {
     struct message *record = NULL;
     struct buf packed;
@@ -108,19 +118,21 @@ static int file_new(struct approval_state *b, const struct approval_context *c, 
     if (rc != 0)
         return err_wrap(err, rc, "cannot create a request for approval");
     drop_oldest_if_full(b);
-    return request_new(b, c, policy, record) != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    return request_new(b, c, documents, record) != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
-int approval_state_add_request(struct approval_state *b, const struct approval_context *c, struct document *policy,
-                               const struct msg_request *request, uint64_t *ret_until_ms, struct err *err)
+int approval_state_add_request(struct approval_state *b, const struct approval_context *c,
+                               const struct request_documents *documents, const struct msg_request *request,
+                               uint64_t *ret_until_ms, struct err *err)
 {
     struct request *r = request_find(b, BYTES_OF(c->asked.subject), request->stage);
     *ret_until_ms = r != NULL ? r->record->request.until_ms : request->until_ms;
     if (r == NULL)
-        return file_new(b, c, policy, request, err);
+        return file_new(b, c, documents, request, err);
     if (strcmp(r->c.asked.reason, c->asked.reason) != 0)
         return err_set(err, ERR_APPROVALS, "this session has already requested approval with a different reason");
     r->again = false;
+    r->certificate_end_ms = documents->certificate_end_ms;
     r->unattended_ms = clock_monotonic_ms(&b->node->clock);
     return 0;
 }
@@ -206,17 +218,55 @@ void approval_state_granted(struct approval_state *b, const struct approval_cont
         request_end(b, r, ERR_NOT_FOUND);
 }
 
-/* Logs a denial only for an unanswered request. A refused one has its entry already, and an approved one is granted
+/* Only an unanswered request ends with a denial. A refused one has its entry already, and an approved one is granted
  * by another member. */
+static bool is_unanswered(const struct request *r, const struct approval_tally *tally)
+{
+    return r->is_announced && !r->again && tally->no == NULL && tally->count < r->c.terms->count;
+}
+
 static void request_expire(struct approval_state *b, struct request *r, uint64_t now_ms, const char *occasion)
 {
     struct approval_tally tally = tally_of(b, r, now_ms);
     struct err why = {.code = 0};
     (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", tally.count, r->c.terms->count,
                   r->c.terms->of, occasion);
-    if (r->is_announced && !r->again && tally.no == NULL && tally.count < r->c.terms->count)
+    if (is_unanswered(r, &tally))
         b->denied(b->arg, &r->record->request, &r->c, r->policy, NULL, &why);
     request_end(b, r, ERR_APPROVALS);
+}
+
+void request_end_obsolete(struct approval_state *b, struct request *r, const struct err *why, uint64_t now_ms)
+{
+    char id[APPROVAL_SHORT_ID_LEN + 1];
+    approval_short_id(&r->c.asked, id);
+    log_info("request %s can no longer be granted: %s", id, err_name(why->code));
+
+    const struct approval_tally tally = tally_of(b, r, now_ms);
+    if (is_unanswered(r, &tally))
+        b->denied(b->arg, &r->record->request, &r->c, r->policy, NULL, why);
+    request_end(b, r, ERR_NOT_FOUND);
+}
+
+/* Continues where the last tick has stopped. */
+static void end_obsolete_requests(struct approval_state *b, uint64_t now_ms)
+{
+    struct request *r = b->requests;
+    for (size_t i = 0; r != NULL && i < b->next_to_check; i++)
+        r = r->next;
+
+    for (size_t checked = 0; r != NULL && checked < ENVELOPES_CHECKED_PER_TICK;) {
+        struct request *next = r->next;
+        struct err why = {.code = 0};
+        checked += r->is_announced ? chain_envelope_count(&r->chain->chain) : 0;
+        if (r->is_announced && request_is_obsolete(b, r, now_ms, &why))
+            request_end_obsolete(b, r, &why, now_ms);
+        else
+            b->next_to_check++;
+        r = next;
+    }
+    if (r == NULL)
+        b->next_to_check = 0;
 }
 
 void approval_state_tick(struct approval_state *b)
@@ -231,6 +281,7 @@ void approval_state_tick(struct approval_state *b)
         else if (r->waiter == NULL && clock_monotonic_ms(&b->node->clock) - r->unattended_ms > APPROVAL_STATE_GRACE_MS)
             request_expire(b, r, now_ms, "the workload disconnected");
     }
+    end_obsolete_requests(b, now_ms);
     approval_notes_expire(b, now_ms);
     if (++b->ticks % TICKS_PER_SWEEP == 0)
         approval_table_sweep(b->node);
@@ -238,27 +289,59 @@ void approval_state_tick(struct approval_state *b)
 
 /* ---- loading and freeing */
 
+/* References each at once, because loading the next one may evict it. Returns false if one is missing. */
+static bool hold_envelopes(const struct shelf *shelf, const struct chain *chain, struct document **envelopes)
+{
+    for (size_t i = 0; i < chain_envelope_count(chain); i++) {
+        shelf_load_archived(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, chain_envelope_hash(chain, i));
+        struct document *envelope = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(chain, i));
+        if (envelope == NULL)
+            return false;
+        envelopes[i] = document_ref(envelope);
+    }
+    return true;
+}
+
+/* Takes ownership of record. */
+static int restore_request(struct approval_state *b, const struct approval_context *c, struct document *chain,
+                           struct message *record)
+{
+    struct document *policy = document_ref(shelf_find_hash(b->node->shelf, DOCUMENT_POLICY, chain->chain.policy_hash));
+    struct document *envelopes[CHAIN_ENVELOPES_MAX] = {NULL};
+    const bool is_complete = hold_envelopes(b->node->shelf, &chain->chain, envelopes);
+
+    struct request *r = NULL;
+    if (is_complete)
+        r = request_new(b, c, &(struct request_documents){chain, policy, envelopes, 0}, record);
+    else
+        message_free(record);
+    if (r != NULL)
+        r->is_announced = true;
+
+    document_unref(policy);
+    for (size_t i = 0; i < CHAIN_ENVELOPES_MAX; i++)
+        document_unref(envelopes[i]);
+    return is_complete && r == NULL ? ERR_NOMEM : 0;
+}
+
 /* A request whose documents are no longer on the shelf cannot be granted, so it is skipped. */
 static int load_request(struct approval_state *b, struct bytes value)
 {
     struct message *record = NULL;
-    struct document *chain = NULL;
-    struct approval_context c;
     if (message_unpack(MESSAGE_REQUEST, value, &record, NULL) != 0)
         return 0;
-    int rc = approval_context_from_request(b->node->shelf, &record->request, &chain, &c);
-    struct document *policy =
-        rc == 0 ? shelf_find_hash(b->node->shelf, DOCUMENT_POLICY, chain->chain.policy_hash) : NULL;
-    document_unref(chain);
-    if (policy == NULL || record->request.address.len != 16) {
+
+    struct document *chain = NULL;
+    struct approval_context c;
+    const int context_rc = approval_context_from_request(b->node->shelf, &record->request, &chain, &c);
+    int rc = 0;
+    if (context_rc == 0 && record->request.address.len == 16)
+        rc = restore_request(b, &c, chain, record);
+    else
         message_free(record);
-        return 0;
-    }
-    struct request *r = request_new(b, &c, policy, record);
-    if (r == NULL)
-        return ERR_NOMEM;
-    r->is_announced = true;
-    return 0;
+
+    document_unref(chain);
+    return rc;
 }
 
 /* The rows of notes sort before those of their uses. A damaged note stops the node from starting, because it may

@@ -1,7 +1,7 @@
 /* approval_state: the requests that are waiting for approval at this node, and the notes that approvers have signed.
  *
- *           a visit meets all           its workload            granted, expired, or its workload
- *           other factors               sends Await             has been away for a minute
+ *           a visit meets all           its workload            granted, expired, obsolete, or its
+ *           other factors               sends Await             workload has been away for a minute
  *   (none) ──────────────────► FILED ───────────────► ANNOUNCED ───────────────────────────────► (gone)
  *                              in memory only         on disk, and shown to approvers
  *
@@ -36,10 +36,15 @@ MUST_CHECK int approval_state_new(struct node *n, approval_denied_callback denie
 void approval_state_free(struct approval_state *b);
 void approval_state_tick(struct approval_state *b); /* about once a second */
 
+struct request_documents { /* of a visit; the request takes its own references */
+    struct document *chain, *policy;
+    struct document *const *envelopes; /* in the chain's order */
+    uint64_t certificate_end_ms;       /* the workload's; 0 if it is not known */
+};
 /* Files a request. One that exists already keeps its deadline. ERR_APPROVALS (it exists with a different reason),
  * ERR_TOO_LONG (the chain), ERR_NOMEM. */
 MUST_CHECK int approval_state_add_request(struct approval_state *b, const struct approval_context *c,
-                                          struct document *policy, const struct msg_request *request,
+                                          const struct request_documents *documents, const struct msg_request *request,
                                           uint64_t *ret_until_ms, struct err *err);
 /* Adds every yes and no for this session to the tally, which is valid until the loop runs again. */
 void approval_state_tally(const struct approval_state *b, const struct approval_context *c, uint64_t now_ms,

@@ -67,6 +67,16 @@ void subscriber_leave(struct subscriber *l)
         subscriber_notify_approvers(b);
 }
 
+bool subscriber_end_request(struct subscriber *l, const struct err *why)
+{
+    uint64_t now_ms = 0;
+    if (l->request == NULL || node_now(l->state->node, &now_ms, NULL) != 0)
+        return false;
+
+    request_end_obsolete(l->state, l->request, why, now_ms);
+    return true;
+}
+
 int subscriber_await(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io, void *arg,
                      const uint8_t tls_key_hash[HASH_LEN], const struct msg_await *await)
 {

@@ -47,6 +47,8 @@ bool subscriber_is_active(const struct subscriber *l);
 bool subscriber_is_approver(const struct subscriber *l);
 bool subscriber_may_post(const struct subscriber *l); /* true for an approver whose last Post has been answered */
 void subscriber_post(struct subscriber *l, struct bytes note);
+/* If l is a waiting workload, ends its request, tells it so, and returns true. */
+bool subscriber_end_request(struct subscriber *l, const struct err *why);
 void subscriber_tick_all(struct approval_state *b); /* about once a second */
 void subscriber_leave(struct subscriber *l);        /* when the connection closes; l may be inactive */
 

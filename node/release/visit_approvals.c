@@ -212,6 +212,10 @@ int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
         explain(v, ERR_APPROVALS, v->err.text);
         return ERR_APPROVALS;
     }
+    if (approval_check_approvers(&p->c, v->status, &v->err) != 0) {
+        explain(v, ERR_APPROVALS, v->err.text);
+        return ERR_APPROVALS;
+    }
     const struct msg_request request = {.chain = v->chain->text,
                                         .stage = b->stage,
                                         .eid = BYTES_OF(v->eid),
@@ -223,5 +227,6 @@ int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
                                         .reason = bytes_str(p->c.asked.reason),
                                         .until_ms = min_u64(v->now_ms + wait_ms, v->links_end_ms),
                                         .is_guest = v->peer.is_guest};
-    return approval_state_add_request(v->visits->approvals, &p->c, v->policy, &request, ret_until_ms, &v->err);
+    const struct request_documents documents = {v->chain, v->policy, v->envelopes, v->peer.not_after_ms};
+    return approval_state_add_request(v->visits->approvals, &p->c, &documents, &request, ret_until_ms, &v->err);
 }

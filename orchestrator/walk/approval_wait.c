@@ -144,6 +144,12 @@ void approval_wait_fill_attest(struct approval_wait *p, struct msg_attest *attes
     attest->wait_ms = time_left_ms(p);
 }
 
+void approval_wait_explain_denial(const struct approval_wait *p, struct err *why)
+{
+    if (p != NULL && approval_check_approvers(&p->c, status_of(p), why) != 0)
+        (void)err_wrap(why, ERR_APPROVALS, "refused");
+}
+
 /* ---- one member */
 
 static void hold_end(struct hold *h, enum hold_state state)
@@ -184,6 +190,12 @@ static void request_revisit(struct hold *h)
     h->approval_wait->wants_revisit = true;
 }
 
+/* A member answers not-found if the request was granted elsewhere or can no longer succeed. A visit finds the cause. */
+static bool is_explained_by_visit(int code)
+{
+    return code == ERR_NOT_FOUND || code == ERR_REVOKED || code == ERR_DEVICE;
+}
+
 static void on_message(void *arg, struct message *m)
 {
     struct hold *h = arg;
@@ -198,7 +210,7 @@ static void on_message(void *arg, struct message *m)
         h->code = m->deny.code <= UINT32_MAX ? err_from_wire((unsigned)m->deny.code) : ERR_INTERNAL;
         hold_end(h, OUT);
     }
-    if (m->type == MESSAGE_PENDING ? m->pending.again != 0 : h->code == ERR_NOT_FOUND)
+    if (m->type == MESSAGE_PENDING ? m->pending.again != 0 : is_explained_by_visit(h->code))
         request_revisit(h);
     message_free(m);
     step_soon(h->approval_wait);

@@ -35,6 +35,8 @@ void approval_wait_free(struct approval_wait *p); /* ends a wait without calling
 /* Adds the reason, the remaining time and the approvals to an Attest message. The views are valid until the loop
  * runs again. p may be NULL. */
 void approval_wait_fill_attest(struct approval_wait *p, struct msg_attest *attest);
+/* For a member's ERR_APPROVALS: replaces the text if too few people may approve. p may be NULL. */
+void approval_wait_explain_denial(const struct approval_wait *p, struct err *why);
 
 /* Called once, from the loop. If err is NULL, visit the members again. Otherwise the walk has failed: with
  * ERR_REFUSED and the approver's comment, with ERR_APPROVALS if the time ran out, or with the reason why no member

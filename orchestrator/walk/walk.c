@@ -334,6 +334,8 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
         note_refused_secret(w, client_denied_secret(a->client), &copy);
     if (denied && copy.code == ERR_LINK)
         dispute(a, ROUTE_LINKS, &copy);
+    if (denied && copy.code == ERR_APPROVALS)
+        approval_wait_explain_denial(w->approval_wait, &copy);
     if (denied && (copy.code == ERR_APPROVALS || copy.code == ERR_TIME))
         explain_ended_link(a, &copy);
     attempt_failed(a, &copy, denied, denial_id);

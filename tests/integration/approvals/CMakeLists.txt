@@ -1,6 +1,7 @@
 enf_test(approvals.network PYTHON approvals_test.py TIMEOUT 600 ENV ${SHIFT} ${LIBRARY})
 enf_test(approvals.links PYTHON links_test.py TIMEOUT 600 ENV ${SHIFT})
 enf_test(approvals.connected PYTHON connected_test.py TIMEOUT 300)
+enf_test(approvals.obsolete PYTHON obsolete_test.py TIMEOUT 600)
 if(BUILDS)
   enf_test(approvals.mutants PYTHON approvals_test.py ARGS --mutants TIMEOUT 600 ENV ENFILADE_BUILDS=${BUILDS} ENFILADE_BIN=${BUILDS}/mutants/bin ${SHIFT} ${LIBRARY})
 endif()
