@@ -711,21 +711,23 @@ void session_accept_again(struct session_host *host, struct tls_context *tls)
         session_accept(host, host->deaf[i], tls); /* who stays deaf moves to a place that was read already */
 }
 
-static int check_peer(const struct session *s, struct err *why)
+/* A workload whose connection is only closed would reconnect until its time runs out. */
+static bool end_request_if_stale(struct session *s)
 {
-    if (is_certificate_stale(s))
-        return err_set(why, ERR_TLS, "the workload's certificate has expired, or its CA was removed");
-    return peer_check_revoked(s->host->visits->node->shelf, &s->peer, why);
+    static const struct err why = {.code = ERR_TLS,
+                                   .text = "the workload's certificate has expired, or its CA was removed"};
+    if (!is_certificate_stale(s))
+        return false;
+    return subscriber_end_request(&s->subscriber, &why);
 }
 
 void session_check_listeners(struct session_host *host)
 {
     for (struct session *s = host->sessions; s != NULL; s = s->next) {
-        struct err why = {.code = 0};
-        if (!subscriber_is_active(&s->subscriber) || check_peer(s, &why) == 0)
+        if (!subscriber_is_active(&s->subscriber))
             continue;
 
-        const bool has_ended_request = subscriber_end_request(&s->subscriber, &why);
+        const bool has_ended_request = end_request_if_stale(s);
         if (!has_ended_request)
             (void)refuse_if_revoked(s, NULL);
     }

@@ -190,7 +190,7 @@ static void request_revisit(struct hold *h)
     h->approval_wait->wants_revisit = true;
 }
 
-/* A member answers not-found if the request was granted elsewhere or can no longer succeed. A visit finds the cause. */
+/* With these codes, the request was granted or can no longer succeed. A visit finds the cause, and newer documents. */
 static bool is_explained_by_visit(int code)
 {
     return code == ERR_NOT_FOUND || code == ERR_REVOKED || code == ERR_DEVICE;
