@@ -93,9 +93,9 @@ class CliTest(unittest.TestCase):
                 (hello, "Not a directory", ("network", "init", hello)),
                 (hello, "Not a directory", ("audit", "export", "n1", hello, *config)),
                 (hello, "does not begin with log", ("audit", "receipt", status, "--entry", status, "--policy", hello)),
-                (key, "P-256 is needed", (*local, tmp / "new", *self.ca, *self.inventory, "--ca-key", key)),
+                (key, "P-256 is needed", (*local, tmp / "new", *self.ca[:2], *self.inventory, "--ca-key", key)),
                 (net / "devices/d1/device.key", "name the CA's key",
-                 (*local, tmp / "other", *self.ca, *self.inventory, "--ca-key", net / "devices/d1/device.key")),
+                 (*local, tmp / "other", *self.ca[:2], *self.inventory, "--ca-key", net / "devices/d1/device.key")),
                 (tmp, "is not a TPM", (*local, tmp / "new", *self.ca, *self.inventory, "--tcti", tmp))):
             with self.subTest(command):
                 done = self.run_cli(2, *command)

@@ -41,8 +41,7 @@ class Table(Programs):
         for path in self.enfilade("help", "--list").out.splitlines():
             section = re.search(r"^Options:\n(.*?)\n\n", self.enfilade(*path.split(), "--help").out, re.M | re.S)
             for option, value in re.findall(r"^  (--[a-z0-9-]+)(?: |\[=)(\S+)", section[1] if section else "", re.M):
-                if f"{option} takes no value" not in self.parse(path, option, FIRST).err:
-                    yield path, option, value
+                yield path, option, value
 
     def test_each_option_is_a_list_or_warns(self):
         kinds = {"one value": 0, "list": 0, "keys": 0}
