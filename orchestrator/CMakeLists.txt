@@ -34,9 +34,9 @@ if(P11KIT_FOUND)
   add_subdirectory(pkcs11)
 endif()
 target_link_libraries(enfilade PRIVATE enf_api enf_cli enf_admin)
-# The commands only parse and wait, and every boot image carries them. libenfilade keeps the usual optimisation.
+# Every boot image carries the client, and these parts only parse and wait. The walk and the cryptography keep the usual optimisation.
 if(NOT SANITIZE)
-  foreach(target enfilade enf_cli enf_fields)
+  foreach(target enfilade enf_api enf_attest enf_cli enf_fields)
     target_compile_options(${target} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Os>)
   endforeach()
 endif()
