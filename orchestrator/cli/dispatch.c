@@ -12,8 +12,6 @@
 
 /* What a command's options make of the arguments after its path. */
 struct parsed {
-    struct cli_option table[COMMAND_OPTIONS_MAX + 2];
-    struct options parser;
     uint64_t given; /* has the bit 1 << row for each option that was given */
     void *arguments;
     const char **operands;
@@ -51,15 +49,34 @@ static int count_before_dashes(int argc, char **argv)
     return count;
 }
 
+static void on_repeat(const void *arg, const char *text)
+{
+    (void)arg;
+    warnings_add("%s", text);
+}
+
+static void warn_of_dropped_values(const struct command *command, const struct options *parser, const struct parsed *p)
+{
+    if (p->wants_json)
+        warnings_hold();
+
+    option_repeats_report(parser, on_repeat, NULL);
+    for (size_t i = 0; i < command->option_count; i++) {
+        const struct command_option *option = &command->options[i];
+        if ((p->given >> i & 1) != 0 && option->help == NULL && option->value != NULL)
+            warnings_add("--%s has no effect on this command", option->name);
+    }
+}
+
 /* Stops at --help. The caller calls parsed_done, also after an error. */
-static int parse(const struct command *command, int argc, char **argv, struct parsed *p, struct err *err)
+static int parse(const struct command *command, int argc, char **argv, bool warns, struct parsed *p, struct err *err)
 {
     *p = (struct parsed){.arguments = calloc(1, command->arguments_size + 1),
                          .operands = calloc((size_t)argc + 1, sizeof(const char *))};
     if (p->arguments == NULL || p->operands == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
 
-    struct cli_option *table = p->table;
+    struct cli_option table[COMMAND_OPTIONS_MAX + 2];
     ABORT_UNLESS(command->option_count <= COMMAND_OPTIONS_MAX);
     for (size_t i = 0; i < command->option_count; i++)
         table[i] = bind_option(&command->options[i], p->arguments);
@@ -67,44 +84,27 @@ static int parse(const struct command *command, int argc, char **argv, struct pa
     table[command->option_count + 1] = (struct cli_option){"allow-swap", .flag = &p->allows_swap};
 
     const int own = command->keeps_dashes ? count_before_dashes(argc, argv) : argc;
-    struct options *parser = &p->parser;
-    *parser = (struct options){.argc = own, .argv = argv, .table = table, .count = command->option_count + 2};
+    struct options parser = {.argc = own, .argv = argv, .table = table, .count = command->option_count + 2};
     while (!p->wants_help) {
-        const int rc = options_next(parser, err);
+        const int rc = options_next(&parser, err);
         if (rc < 0)
             return rc;
         if (rc != OPTIONS_MORE)
             break;
-        if (parser->option == NULL) {
-            p->operands[p->operand_count++] = parser->text;
+        if (parser.option == NULL) {
+            p->operands[p->operand_count++] = parser.text;
             continue;
         }
-        p->given |= UINT64_C(1) << (parser->option - table);
-        if (strcmp(parser->option->name, "json") == 0)
+        p->given |= UINT64_C(1) << (parser.option - table);
+        if (strcmp(parser.option->name, "json") == 0)
             p->wants_json = true;
     }
     for (int i = own; i < argc; i++)
         p->operands[p->operand_count++] = argv[i];
+
+    if (warns)
+        warn_of_dropped_values(command, &parser, p);
     return 0;
-}
-
-static void on_repeat(const void *arg, const char *text)
-{
-    (void)arg;
-    warnings_add("%s", text);
-}
-
-static void warn_of_dropped_values(const struct command *command, const struct parsed *p)
-{
-    if (p->wants_json)
-        warnings_hold();
-
-    option_repeats_report(&p->parser, on_repeat, NULL);
-    for (size_t i = 0; i < command->option_count; i++) {
-        const struct command_option *option = &command->options[i];
-        if ((p->given >> i & 1) != 0 && option->help == NULL && option->value != NULL)
-            warnings_add("--%s has no effect on this command", option->name);
-    }
 }
 
 static int check_and_run(const struct command_row *row, const struct command *command, const struct parsed *p,
@@ -127,9 +127,7 @@ static int run_command(const struct command_row *row, const struct command *comm
 {
     struct parsed p;
     struct err err = {0};
-    int result = parse(command, argc, argv, &p, &err);
-    if (result == 0)
-        warn_of_dropped_values(command, &p);
+    int result = parse(command, argc, argv, true, &p, &err);
     if (result == ERR_USAGE)
         result = cli_usage("%s", err.text);
     else if (result == 0 && p.wants_help)
@@ -153,7 +151,7 @@ static bool take_words(const struct command *command, const char *words, int *ar
     struct parsed p;
     struct err ignored = {0};
     size_t count = 0;
-    (void)parse(command, *argc, argv, &p, &ignored); /* the command reports a wrong option that follows the words */
+    (void)parse(command, *argc, argv, false, &p, &ignored); /* the command itself reports wrong options */
     for (; count < p.operand_count && words[0] != '\0'; count++) {
         const size_t len = strcspn(words, " ");
         if (strlen(p.operands[count]) != len || memcmp(p.operands[count], words, len) != 0)
