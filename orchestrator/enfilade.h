@@ -38,8 +38,8 @@
  * would otherwise write to stderr.
  *
  * fork. Handles and requests belong to the parent. In a child, calls on them return ENF_ERR_USAGE, and closing or
- * freeing them does nothing. The child must call enf_open itself, which fails only if a walk was running during the
- * fork. */
+ * freeing them does nothing. The child must call enf_open itself, which fails only if a walk, or a check of a
+ * watch, was running during the fork. */
 #ifndef ENFILADE_H
 #define ENFILADE_H
 
@@ -218,8 +218,8 @@ ENF_API int enf_request_watch(struct enf *e, const char *name, struct enf_reques
 /* Waits until one of 1 to ENF_NAMES_MAX secrets has another version than the caller holds. It does not depend on what
  * the handle's other requests have seen. versions[i] is from enf_secret_generation, or 0 if the caller has none.
  * enf_result_at has each secret's current `generation`, and `changed` is ENF_CHANGED_SECRET if that differs. A rollback
- * is a change. A removal, a new policy and a new certificate are not. Otherwise it works as enf_request_watch does.
- * Since 0.5. */
+ * is a change, but any other lower version is taken for an outdated server's. A removal, a new policy and a new
+ * certificate are no change. Otherwise it works as enf_request_watch does. Since 0.5. */
 ENF_API int enf_request_watch_many(struct enf *e, const char *const *names, const uint64_t *versions, size_t count,
                                    struct enf_request **ret);
 /* Asks the configuration servers and some nodes which version of the secret is current. The result has `generation`

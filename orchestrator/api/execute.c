@@ -17,7 +17,7 @@
 struct execution { /* for one secret */
     struct enf_request *r;
     const char *name;
-    const char *label; /* of its item, or NULL */
+    struct request_item *item; /* NULL in a request for one secret */
     struct engine *engine;
     struct enf *e;
     struct outcome *outcome;
@@ -384,14 +384,22 @@ static void report_failure(struct outcome *whole, const struct execution *t)
     if (whole->name != NULL)
         return;
 
-    if (t->label != NULL && part->generation == 0)
-        err_set(&whole->err, part->err.code, "%s: %s", t->label, part->err.text);
+    if (t->item->label != NULL)
+        err_set(&whole->err, part->err.code, "%s: %s", t->item->label, part->err.text);
     else
         err_set(&whole->err, part->err.code, "secret '%s': %s", t->name, part->err.text);
     whole->name = t->name;
     whole->failure = part->failure;
     whole->pause_ms = part->pause_ms;
     whole->is_missing = part->is_missing;
+}
+
+/* An envelope or a record shows that an owner has used the name, so it is not a value in a name's place. */
+static bool is_name_in_use(const struct execution *t)
+{
+    const struct client_operation *wanted = &t->item->wanted;
+    const struct document *record = shelf_find_record(depot_shelf(t->e->depot), wanted->owner.public, wanted->envelope);
+    return t->outcome->generation != 0 || record != NULL;
 }
 
 static int on_item_done(void *arg, size_t index, const struct err *err, const struct document *envelope)
@@ -401,6 +409,9 @@ static int on_item_done(void *arg, size_t index, const struct err *err, const st
     t->outcome->err = *err;
     finish_unsealing(t, err->code, envelope);
     queue_renew_deadline(t->engine, OPEN_MANY_DEADLINES * m->orders[index].deadline_ms);
+
+    if (is_name_in_use(t))
+        t->item->label = NULL;
     if (err->code != 0)
         report_failure(m->whole, t);
     return t->r->tries_all && err->code != ERR_CANCELLED ? 0 : err->code;
@@ -408,13 +419,13 @@ static int on_item_done(void *arg, size_t index, const struct err *err, const st
 
 static void add_missing(struct missing *m, const struct execution *whole, const struct open_order *common, size_t index)
 {
-    const struct request_item *item = &whole->r->items[index];
+    struct request_item *item = &whole->r->items[index];
     struct execution *t = &m->executions[m->count];
     t->r = whole->r;
     t->engine = whole->engine;
     t->e = whole->e;
     t->name = item->name;
-    t->label = item->label;
+    t->item = item;
     t->outcome = &whole->outcome->parts[index];
     *t->outcome = (struct outcome){0};
 

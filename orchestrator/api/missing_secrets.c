@@ -33,7 +33,6 @@ void missing_secrets_describe(const struct enf_request *r, struct outcome *whole
     }
 
     if (has_label)
-        buf_str(text,
-                ". The file must have the names of secrets, not their values, which `enfilade secret import` stores");
+        buf_str(text, ". If a line has a value in place of a name, store it with `enfilade secret import`");
     buf_str(text, ". `enfilade secret get NAME` says why a name is not found");
 }

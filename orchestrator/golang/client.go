@@ -170,13 +170,15 @@ func (c *Client) Watch(ctx context.Context, name string, options ...Option) (Cha
 	return changed, err
 }
 
-// WatchFrom waits until the secret has another version than the one that you hold, and returns that version.
+// WatchFrom waits until the secret has a later version than the one that you hold, or was rolled back, and returns the current version.
+// A removal is no change.
 func (c *Client) WatchFrom(ctx context.Context, name string, version uint64, options ...Option) (uint64, error) {
 	changed, err := c.WatchMany(ctx, map[string]uint64{name: version}, options...)
 	return changed[name], err
 }
 
-// WatchMany takes the version that you hold of each secret, or 0 for none. It waits until some have another, and returns theirs.
+// WatchMany takes the version that you hold of each secret, or 0 for none. It waits as WatchFrom does, and returns the versions that
+// differ.
 func (c *Client) WatchMany(ctx context.Context, held map[string]uint64, options ...Option) (map[string]uint64, error) {
 	var keys []string
 	var names cStrings

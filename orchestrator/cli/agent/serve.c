@@ -43,9 +43,23 @@ static void on_unknown(const char *secret, const char *kind, const char *name)
     log_warn("secret '%s': this host has no %s '%s'; restart the agent once it exists", secret, kind, name);
 }
 
+/* A password that was written in place of a name is often a valid name, but then hardly ever has a slash. */
+static bool may_quote_value(const struct enf_notice *n)
+{
+    char quoted[SECRET_NAME_MAX + 3];
+    (void)snprintf(quoted, sizeof(quoted), "'%s'", n->name);
+    return strcmp(n->what, "waiting") == 0 && strchr(n->name, '/') == NULL && strstr(n->text, quoted) != NULL;
+}
+
 static void on_notice(void *arg, const struct enf_notice *n)
 {
-    (void)arg;
+    const struct agent *a = arg;
+    const struct access_secret *listed = access_find(a->access, n->name);
+    if (listed != NULL && may_quote_value(n)) {
+        log_info("secrets[%td].name: no secret with that name is available; trying again", listed - a->access->secrets);
+        return;
+    }
+
     log_line(n->severity == ENF_NOTE      ? LOG_LEVEL_INFO
              : n->severity == ENF_WARNING ? LOG_LEVEL_WARN
                                           : LOG_LEVEL_ERROR,
@@ -135,7 +149,7 @@ static int open_client(struct agent *a, const char *config, struct err *err)
                            a->access->client);
         a->watches[i].name = wanted;
     }
-    enf_observe_notices(a->e, on_notice, NULL);
+    enf_observe_notices(a->e, on_notice, a);
     return 0;
 }
 

@@ -45,6 +45,7 @@ static int read_template(const struct context *c, struct binding *b, const char 
 {
     struct secret_template_piece piece;
     size_t references = 0;
+    b->path = path;
     if (file_read(path, (size_t)SECRET_MAX, &b->template, c->err) != 0)
         return c->err->code = ERR_USAGE;
     struct bytes text = buf_view(&b->template);
@@ -152,6 +153,7 @@ static int read_line(const struct context *c, enum binding_kind kind, const stru
                        may_be_base64(line) ? "VARIABLE" : variable);
 
     TRY(add(c, kind, "--env-file", variable, &b));
+    b->path = path;
     b->reference = reference;
     b->reference.line = line->line;
     return add_source_from_file(c, variable, &b->reference, path);

@@ -179,6 +179,14 @@ static int check_names(const struct bindings *all, struct secret *const values[]
     return 0;
 }
 
+static void name_binding(const struct binding *b, struct err *err)
+{
+    if (b->path != NULL)
+        (void)err_wrap(err, err->code, "%s %s: %s", b->option, b->path, b->variable);
+    else
+        (void)err_wrap(err, err->code, "%s %s", b->option, b->variable);
+}
+
 int bindings_compute(struct bindings *all, const struct sources *sources, struct err *err)
 {
     struct secret *values[BINDINGS_COUNT_MAX] = {NULL};
@@ -186,7 +194,7 @@ int bindings_compute(struct bindings *all, const struct sources *sources, struct
     for (size_t i = 0; rc == 0 && i < all->count; i++) {
         rc = compute(&all->at[i], sources, &values[i], err);
         if (rc != 0)
-            (void)err_wrap(err, rc, "%s %s", all->at[i].option, all->at[i].variable);
+            name_binding(&all->at[i], err);
     }
     if (rc == 0 && check_names(all, values, err) != 0)
         rc = err_wrap(err, ERR_CONFIG, "--env-from");

@@ -18,6 +18,7 @@ enum binding_kind {
 struct binding {
     enum binding_kind kind;
     const char *option;                     /* that has asked for it, for messages */
+    const char *path;                       /* of the file that has its references, or NULL */
     variable_name variable;                 /* for BINDING_FIELDS, the prefix */
     struct secret_template_piece reference; /* unless it is a template */
     struct buf template;

@@ -146,7 +146,7 @@ class Client(Handle):
             return request.finish()
 
     def watch(self, name: str, options: Options | None = None, *, version: int | None = None) -> Changed:
-        """Waits until the secret has another version than this one, which you hold.
+        """Waits until the secret has a later version than this one, which you hold, or was rolled back. A removal is no change.
 
         Without a version, it waits until the secret, its policy or the workload's certificate has changed since this client's last call for
         the secret, in any thread."""
@@ -155,7 +155,7 @@ class Client(Handle):
             return request.finish().changed
 
     def watch_many(self, versions: Mapping[str, int], options: Options | None = None) -> dict[str, int]:
-        """Takes the version that you hold of each secret, or 0 for none. Waits until some have another, and returns theirs."""
+        """Takes the version that you hold of each secret, or 0 for none. Waits as `watch` does, and returns the versions that differ."""
         with Request(options) as request:
             self._start_watch_many(request, versions)
             request.finish()

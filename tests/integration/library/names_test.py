@@ -94,7 +94,7 @@ class Missing(Case):
         self.assertEqual(run(*variables(["shop/0", "shop/removed"])).code, 0)
         sets.publish(sets.record("shop/removed", removed_below=9))
         with self.takes_walks(0):
-            done = run(*variables(["shop/0", "shop/removed"]))
+            done = run("--env-file", file("removed.env", "A=shop/0\nB=shop/removed\n"))
         self.assertEqual((done.code, "removed by its owner" in done.err), (2, True), done.err)
 
     def test_the_calls_that_need_all_secrets(self):
@@ -154,6 +154,13 @@ class ValuesInPlaceOfNames(Case):
         for value in (PLANTED, PLANTED.upper()):
             path = file("agent.yaml", f"enfilade: agent/v1\nclient: {w.config()}\nsockets: {w.tmp}/s\nsecrets: [{{name: {value}, users: [0]}}]\n")
             self.assert_hidden(world.execute([BIN / "enfilade", "agent", "--config", path], w.env), "secrets[0].name")
+
+        path = file("agent.yaml", path.read_text().replace(PLANTED.upper(), PLANTED).replace(str(w.config()), str(w.config("any-name"))))
+        with subprocess.Popen([BIN / "enfilade", "agent", "--config", path], env=w.env, stderr=subprocess.PIPE) as agent:
+            lines = [read_line(agent, errors=True) for _ in range(2)]
+            agent.terminate()
+        self.assertIn("secrets[0].name", "".join(lines))
+        self.assertNotIn(PLANTED, "".join(lines))
 
     def test_while_no_server_answers(self):
         servers = [w.pid(node) for node in w.entries]

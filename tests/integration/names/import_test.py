@@ -196,6 +196,9 @@ class Import(unittest.TestCase):
         self.assertEqual(self.run_program("--env-file", names, "--", "printenv", "TF_VAR_region_key", "http_proxy", "_X"), f"a\nb\n{VALUE}\n")
         self.assertNotIn(VALUE, names.read_text())
 
+        self.imported("more", "http_proxy=c\nLOCAL=d\n", "--write-env-file", names)
+        self.assertEqual(self.run_program("--env-file", names, "--", "printenv", "TF_VAR_region_key", "http_proxy", "LOCAL"), "a\nc\nd\n")
+
     def test_the_env_file_replaces_no_other_file_and_is_one_that_run_accepts(self):
         source = self.owner.home / "values.env"
         source.write_text("A=1\n")

@@ -236,7 +236,7 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
         plan->warning = "the removed version was pinned to a measurement or referred to a token key, unlike this one";
     if (held->current != NULL && put_plan_check_kept(c, &held->current->envelope, NULL) != 0)
         plan->warning = "the earlier versions keep their own rules, and open under them until you run `enfilade secret "
-                        "withdraw`";
+                        "withdraw NAME --before N` with the new version";
     if (c->policy != NULL && strcmp(c->policy, previous->policy_name) != 0)
         return 0;
     if (held->current == NULL && consent_of(policy, &plan->secret) == CONSENT_NOT_OWNER) {

@@ -24,7 +24,7 @@
 static bool is_variable(const struct entry *e)
 {
     const size_t len = strlen(e->key);
-    if (e->is_nested || len > VARIABLE_LEN_MAX || isdigit((unsigned char)e->key[0]))
+    if (len > VARIABLE_LEN_MAX || isdigit((unsigned char)e->key[0]))
         return false;
 
     for (size_t i = 0; i < len; i++)
@@ -56,9 +56,13 @@ static int check_variables(const struct entries *entries, struct err *err)
     for (const struct entry *e = entries->at; e < entries->at + entries->count; e++) {
         if (e->is_empty)
             continue;
+        if (e->is_nested)
+            return err_set(err, ERR_CONFIG,
+                           "the key on line %zu is nested, so it cannot be a variable: import it without this option",
+                           e->line);
         if (!is_variable(e))
             return err_set(err, ERR_CONFIG,
-                           "the key on line %zu cannot be a variable, which is not nested, has up to %u letters, "
+                           "the key on line %zu cannot be a variable, which has up to %u letters, "
                            "digits and _, and does not begin with a digit: rename it, or import it without this option",
                            e->line, VARIABLE_LEN_MAX);
         TRY(check_value(e, err));
@@ -105,11 +109,49 @@ static int check_replaceable(const char *path, struct err *err)
     return 0;
 }
 
+static bool has_key(const struct entries *entries, const char *key)
+{
+    for (const struct entry *e = entries->at; e < entries->at + entries->count; e++)
+        if (strcmp(e->key, key) == 0)
+            return true;
+    return false;
+}
+
+static int copy_other_variables(struct bytes earlier, const struct entries *entries, struct buf *out, struct err *err)
+{
+    struct fields lines;
+    TRY(fields_init(&lines, earlier, err));
+
+    for (struct field f; fields_next(&lines, &f);) {
+        if (has_key(entries, f.key))
+            continue;
+        buf_printf(out, "%s=", f.key);
+        buf_put(out, f.raw);
+        buf_str(out, "\n");
+    }
+    return 0;
+}
+
+/* They come from the import of another file, or were added by hand. A program would start without them otherwise. */
+static int keep_other_variables(const char *path, const struct entries *entries, struct buf *out, struct err *err)
+{
+    struct stat st;
+    if (stat(path, &st) != 0 || !S_ISREG(st.st_mode))
+        return 0;
+
+    struct buf earlier;
+    TRY(file_read(path, TEXT_MAX, &earlier, err));
+    const int rc = copy_other_variables(buf_view(&earlier), entries, out, err);
+    buf_done(&earlier);
+    return rc != 0 ? err_wrap(err, rc, "%s", path) : 0;
+}
+
 /* Call buf_done also after an error. */
-static int compose(const struct entries *entries, struct buf *ret, struct err *err)
+static int compose(const char *path, const struct entries *entries, struct buf *ret, struct err *err)
 {
     buf_init(ret, TEXT_MAX);
     buf_str(ret, HEADER "\n");
+    TRY(keep_other_variables(path, entries, ret, err));
     for (const struct entry *e = entries->at; e < entries->at + entries->count; e++)
         if (!e->is_empty)
             buf_printf(ret, "%s=%s\n", e->key, e->name);
@@ -125,7 +167,7 @@ int env_file_check(const char *path, const struct entries *entries, struct err *
     TRY(check_replaceable(path, err));
 
     struct buf text;
-    const int rc = compose(entries, &text, err);
+    const int rc = compose(path, entries, &text, err);
     buf_done(&text);
     return rc;
 }
@@ -133,7 +175,7 @@ int env_file_check(const char *path, const struct entries *entries, struct err *
 int env_file_write(const char *path, const struct entries *entries, struct err *err)
 {
     struct buf text;
-    int rc = compose(entries, &text, err);
+    int rc = compose(path, entries, &text, err);
     if (rc == 0)
         rc = file_write(path, buf_view(&text), 0644, err);
 

@@ -8,7 +8,7 @@
 /* Returns ERR_CONFIG if `run` would refuse the file, or if the path holds a file that env_file_write did not write.
  * Also ERR_IO, ERR_NOMEM. */
 MUST_CHECK int env_file_check(const char *path, const struct entries *entries, struct err *err);
-/* Leaves out the empty entries. Errors: those of file_write. */
+/* Leaves out the empty entries, and keeps the file's other variables. Errors: those of file_write. */
 MUST_CHECK int env_file_write(const char *path, const struct entries *entries, struct err *err);
 
 #endif

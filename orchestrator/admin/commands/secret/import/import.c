@@ -159,7 +159,8 @@ static void write_text(const struct import_command *c, struct buf *out)
     if (im->stored_count > 0 && failures > 0)
         buf_printf(out, "Each tolerates at least %d node failure%s.\n", failures, failures == 1 ? "" : "s");
     if (c->env_file != NULL && !c->is_dry_run)
-        buf_printf(out, "Wrote %s for `enfilade run --env-file`.\n", c->env_file);
+        buf_printf(out, "Wrote %s for `enfilade run --env-file`.%s\n", c->env_file,
+                   count_of(im, IMPORT_SKIP) > 0 ? " It does not set the variables that are empty." : "");
     if (kept > 0)
         buf_str(out,
                 "A secret that exists is kept, even if the file has another value. --replace stores the file's.\n");
@@ -184,8 +185,8 @@ static void warn_of_differences(const struct import_command *c)
 
     const size_t count = dialects_compare(BYTES(secret_borrow(c->text).p, c->text_len), warn_of_line);
     if (count > 0)
-        (void)fputs("enfilade: note: if your program needs another value from such a line, write that value in single "
-                    "quotes, and import with --replace\n",
+        (void)fputs("enfilade: note: if your program needs another value from such a line, write out that value, and "
+                    "import with --replace\n",
                     stderr);
 }
 
@@ -270,7 +271,8 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct import_command, skips_empty, "skip-empty", "Leave out entries that are empty or null."),
     OPTION_TEXT(struct import_command, env_file, "write-env-file", "FILE",
                 "Write the file with which `enfilade run --env-file` gives a program the entries as variables, under "
-                "their original names. It replaces only a file that this option has written."),
+                "their original names. If this option has written the file before, its other variables stay. Any other "
+                "file is refused."),
     OPTION_TEXT(struct import_command, import.settings.choices.policy, "policy", "NAME",
                 "The policy that protects the secrets. It is needed only if you have several."),
     OPTION_TEXT(struct import_command, import.settings.choices.operation, "operation", "NAME",

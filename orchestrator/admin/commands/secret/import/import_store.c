@@ -115,8 +115,9 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
     TRY(load(p, item, err));
     TRY(put_version_plan(p, err));
     if (held->current != NULL && !im->replaces) {
-        if (put_plan_check_kept(&p->choices, &held->current->envelope, err) != 0)
-            return err_wrap(err, ERR_STALE, "it needs --replace, which stores all the file's values");
+        struct err why = {0};
+        if (put_plan_check_kept(&p->choices, &held->current->envelope, &why) != 0)
+            return err_set(err, ERR_STALE, "%s. Add --replace to store all of the file's values again", why.text);
         item->action = IMPORT_KEEP;
         item->version = held->current->version;
         item->is_scarce = !is_at_majority(p->remote, &held->list, held->current);
