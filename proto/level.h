@@ -39,6 +39,7 @@
  *       versions and log indexes that a restore has raised; a status's device ids that begin with `revoked.`;
  *       the line `alg` of issuer keys;
  *       a chain's `other_envelopes`, Answer.other_shares, Deny.secret, TokenRelease.others, the want `secret`
+ *   5   release 0.5
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -46,7 +47,7 @@
 
 #define LEVEL_FIRST 1u /* assumed for a peer that does not negotiate */
 #define LEVEL_SECOND 2u
-#define LEVEL_NEWEST 4u
+#define LEVEL_NEWEST 5u
 
 /* A START entry names its release. */
 /* The first level that has each feature. LEVEL_COLLATERAL, LEVEL_ONE_FLIGHT and LEVEL_PAYLOAD_LISTS are a
