@@ -39,7 +39,7 @@
  *       versions and log indexes that a restore has raised; a status's device ids that begin with `revoked.`;
  *       the line `alg` of issuer keys;
  *       a chain's `other_envelopes`, Answer.other_shares, Deny.secret, TokenRelease.others, the want `secret`
- *   5   release 0.5
+ *   5   release 0.5: PeerStateGet, PeerState, AuditPeer.no_cosign, Health.no_cosign, .closures and .refusals
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -87,5 +87,7 @@
 #define LEVEL_CLOSES 4u        /* a change lists the secrets that it may close */
 #define LEVEL_BATCH 4u         /* a chain may list several envelopes */
 #define LEVEL_LIFT_DEVICE 4u   /* a change may lift the revocation of one workload */
+
+#define LEVEL_VERDICT 5u /* of a connection: a node says why it would not cosign, and whom it refuses */
 
 #endif

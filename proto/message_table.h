@@ -504,6 +504,13 @@ struct msg_proof {
 struct msg_fork_push {
     struct bytes session, fork;
 };
+struct msg_peer_state_get {
+    struct bytes session, tags;
+};
+struct msg_peer_state {
+    uint64_t fault;
+    struct bytes granted;
+};
 struct msg_gossip_ok {
     uint64_t result;
 };
@@ -528,6 +535,7 @@ struct msg_audit_peer {
     uint64_t size, held, cosigned, seen_ms;
     struct bytes text;
     uint64_t acked;
+    struct bytes no_cosign;
 };
 struct msg_audit_time {
     uint64_t ms, count;
@@ -594,6 +602,15 @@ struct msg_health_peer {
 struct msg_health_line {
     struct bytes text;
 };
+struct msg_closure {
+    struct bytes policy, template_name;
+    uint64_t stage;
+    struct bytes cause;
+};
+struct msg_refusal {
+    struct bytes policy, cause, workload;
+    uint64_t is_unverified;
+};
 struct msg_health {
     uint64_t level, network_level;
     struct {
@@ -607,6 +624,15 @@ struct msg_health {
         struct msg_health_line *at;
         size_t count;
     } left_out, in_host;
+    struct bytes no_cosign;
+    struct {
+        struct msg_closure *at;
+        size_t count;
+    } closures;
+    struct {
+        struct msg_refusal *at;
+        size_t count;
+    } refusals;
 };
 struct msg_margins_get {
     struct {
@@ -1033,7 +1059,7 @@ struct msg_payloads {
     X(ENDINGS_GET, 0x2b, endings_get, 16)                                                                              \
     X(ENDINGS, 0x2c, endings, 512 * 1024)                                                                              \
     X(HEALTH_GET, 0x2d, health_get, 16)                                                                                \
-    X(HEALTH, 0x2e, health, 512 * 1024)                                                                                \
+    X(HEALTH, 0x2e, health, 1024 * 1024)                                                                               \
     X(COLLATERAL_TAKEN, 0x2f, collateral_taken, 128 * 1024)                                                            \
     X(MARGINS_GET, 0x30, margins_get, 16 * 1024)                                                                       \
     X(MARGINS, 0x31, margins, 2 * 1024 * 1024)                                                                         \
@@ -1073,6 +1099,8 @@ struct msg_payloads {
     X(PROOF, 0x5a, proof, 16 * 1024)                                                                                   \
     X(FORK_PUSH, 0x5b, fork_push, 32 * 1024)                                                                           \
     X(GOSSIP_OK, 0x5c, gossip_ok, 64)                                                                                  \
+    X(PEER_STATE_GET, 0x5d, peer_state_get, 8 * 1024)                                                                  \
+    X(PEER_STATE, 0x5e, peer_state, 4 * 1024)                                                                          \
     X(INTRODUCE, 0x60, introduce, 64)                                                                                  \
     X(LOGIN, 0x61, login, 8 * 1024)                                                                                    \
     X(LOGGED_IN, 0x62, logged_in, 64)                                                                                  \

@@ -206,6 +206,8 @@ DEFINE(proof_get, B(proof_get, session, SESSION_MAX), S(proof_get, author, WORD_
        U(proof_get, size))
 DEFINE(proof, B(proof, leaf, HASH_MAX), L(proof, path, hash, 63), B(proof, note, CHECKPOINT_MAX))
 DEFINE(fork_push, B(fork_push, session, SESSION_MAX), B(fork_push, fork, 24 * 1024))
+DEFINE(peer_state_get, B(peer_state_get, session, SESSION_MAX), B(peer_state_get, tags, 256 * 16))
+DEFINE(peer_state, U(peer_state, fault), B(peer_state, granted, 256 * 8))
 DEFINE(gossip_ok, U(gossip_ok, result))
 DEFINE(fork, S(fork, author, WORD_MAX), B(fork, note_a, CHECKPOINT_MAX), B(fork, note_b, CHECKPOINT_MAX),
        U(fork, index), B(fork, leaf_a, HASH_MAX), B(fork, leaf_b, HASH_MAX), L(fork, path_a, hash, 63),
@@ -213,7 +215,7 @@ DEFINE(fork, S(fork, author, WORD_MAX), B(fork, note_a, CHECKPOINT_MAX), B(fork,
 static const struct shape shape_audit_get = {&enfilade__audit_get__descriptor, sizeof(struct msg_audit_get), NULL, 0};
 DEFINE(audit_peer, S(audit_peer, node, WORD_MAX), S(audit_peer, state, WORD_MAX), U(audit_peer, size),
        U(audit_peer, held), U(audit_peer, cosigned), U(audit_peer, seen_ms), S(audit_peer, text, DETAIL_MAX),
-       U(audit_peer, acked))
+       U(audit_peer, acked), SINCE(LEVEL_VERDICT, audit_peer, no_cosign, TEXT, DETAIL_MAX, NULL))
 DEFINE(audit_time, U(audit_time, ms), U(audit_time, count))
 DEFINE(audit, U(audit, size), U(audit, signed_size), U(audit, confirmed_size), U(audit, mirrors), U(audit, quorum),
        S(audit, state, WORD_MAX), L(audit, peers, audit_peer, 1000), U(audit, minimum),
@@ -228,9 +230,13 @@ DEFINE(endings, L(endings, endings, ending, 2048))
 static const struct shape shape_health_get = {&enfilade__health_get__descriptor, sizeof(struct msg_health_get), NULL, 0};
 DEFINE(health_peer, S(health_peer, node, WORD_MAX), U(health_peer, level), S(health_peer, release, RELEASE_MAX))
 DEFINE(health_line, T(health_line, text))
+DEFINE(closure, S(closure, policy, WORD_MAX), S(closure, template_name, WORD_MAX), U(closure, stage), T(closure, cause))
+DEFINE(refusal, S(refusal, policy, WORD_MAX), T(refusal, cause), S(refusal, workload, WORD_MAX), U(refusal, is_unverified))
 DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears), U(health, lacks),
        T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64),
-       L(health, in_host, health_line, 1000))
+       L(health, in_host, health_line, 1000), SINCE(LEVEL_VERDICT, health, no_cosign, TEXT, TEXT_MAX, NULL),
+       SINCE(LEVEL_VERDICT, health, closures, LIST, 1024, &shape_closure),
+       SINCE(LEVEL_VERDICT, health, refusals, LIST, 256, &shape_refusal))
 DEFINE(margins_get, L(margins_get, lost, health_line, 128),
        SINCE(LEVEL_ROTATION, margins_get, seal, BYTES, POINT_MAX, NULL))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
