@@ -40,6 +40,7 @@
  *       the line `alg` of issuer keys;
  *       a chain's `other_envelopes`, Answer.other_shares, Deny.secret, TokenRelease.others, the want `secret`
  *   5   release 0.5: PeerStateGet, PeerState, AuditPeer.no_cosign, Health.no_cosign, .closures and .refusals
+ *       a status's line `# clock-resets`, a change's `reset-clock`, entries of the type CLOCK, a PRUNE entry's count
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -89,5 +90,7 @@
 #define LEVEL_LIFT_DEVICE 4u   /* a change may lift the revocation of one workload */
 
 #define LEVEL_VERDICT 5u /* of a connection: a node says why it would not cosign, and whom it refuses */
+
+#define LEVEL_CLOCK_RESET 5u /* the root role may lower the floor of the nodes' time */
 
 #endif

@@ -139,6 +139,7 @@ enum entry_type {
     ENTRY_EVIDENCE,
     ENTRY_PRUNE,
     ENTRY_REPAIR,
+    ENTRY_CLOCK,
 };
 struct msg_frontier_item {
     struct bytes node;

@@ -60,11 +60,17 @@ void clock_watch_look(struct clock_watch *w, uint64_t now_ms, uint64_t monotonic
 {
     int64_t offset = (int64_t)(now_ms - monotonic_ms);
     if (!w->has_seen)
-        *w = (struct clock_watch){.has_seen = true, .believed_ms = offset, .seen_ms = offset, .since_ms = monotonic_ms};
+        *w = (struct clock_watch){.has_seen = true,
+                                  .believed_ms = offset,
+                                  .seen_ms = offset,
+                                  .since_ms = monotonic_ms,
+                                  .steady_ms = monotonic_ms};
     if (llabs(offset - w->seen_ms) > CLOCK_SKEW_MS) {
         w->seen_ms = offset;
         w->since_ms = monotonic_ms;
     } else if (monotonic_ms - w->since_ms >= CLOCK_SETTLE_MS) {
+        if (llabs(w->seen_ms - w->believed_ms) > CLOCK_SKEW_MS)
+            w->steady_ms = monotonic_ms;
         w->believed_ms = w->seen_ms = offset;
         w->since_ms = monotonic_ms;
     }
@@ -73,6 +79,11 @@ void clock_watch_look(struct clock_watch *w, uint64_t now_ms, uint64_t monotonic
 int64_t clock_watch_moved_ms(const struct clock_watch *w, uint64_t now_ms, uint64_t monotonic_ms)
 {
     return w->has_seen ? (int64_t)(now_ms - monotonic_ms) - w->believed_ms : 0;
+}
+
+bool clock_watch_has_jumped(const struct clock_watch *w, uint64_t now_ms, uint64_t monotonic_ms)
+{
+    return llabs(clock_watch_moved_ms(w, now_ms, monotonic_ms)) > CLOCK_SKEW_MS;
 }
 
 static bool is_leap(unsigned year)

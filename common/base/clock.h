@@ -29,10 +29,12 @@ struct clock_watch {
     bool has_seen;
     int64_t believed_ms, seen_ms; /* wall clock minus monotonic */
     uint64_t since_ms;            /* monotonic: seen_ms has held since then */
+    uint64_t steady_ms;           /* monotonic: the first look, or when the last jump settled */
 };
 void clock_watch_look(struct clock_watch *w, uint64_t now_ms, uint64_t monotonic_ms); /* about once a second */
 /* How far the wall clock is from where it is believed to be; 0 when nothing was seen yet. */
 int64_t clock_watch_moved_ms(const struct clock_watch *w, uint64_t now_ms, uint64_t monotonic_ms);
+bool clock_watch_has_jumped(const struct clock_watch *w, uint64_t now_ms, uint64_t monotonic_ms); /* and not settled */
 
 /* RFC 3339 in UTC with whole seconds, the one spelling of times in documents: "2026-11-24T19:00:00Z". */
 #define CLOCK_TEXT_LEN 20

@@ -130,8 +130,9 @@ struct withdrawal {
     uint8_t envelope[ENVELOPE_ID_LEN];
     uint64_t least_generation;
 };
-struct status {     /* only what the text itself lists; revoked.h also searches the parts */
-    unsigned level; /* the network's level (proto/level.h); may be higher than this release supports */
+struct status {            /* only what the text itself lists; revoked.h also searches the parts */
+    unsigned level;        /* the network's level (proto/level.h); may be higher than this release supports */
+    uint64_t clock_resets; /* how often the root role has lowered the floor of the nodes' time */
     struct status_entry *documents;
     size_t document_count;
     struct revocation *revocations;

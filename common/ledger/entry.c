@@ -46,7 +46,8 @@ static const struct {
     [ENTRY_REISSUE] = {"reissue", "R-RRRRRR-----"},   [ENTRY_DENY] = {"deny", "oRoooo--o----"},
     [ENTRY_DOCUMENT] = {"document", "---------R---"}, [ENTRY_HALT] = {"halt", "---------R---"},
     [ENTRY_FRONTIER] = {"frontier", "----------R--"}, [ENTRY_EVIDENCE] = {"evidence", "---------R---"},
-    [ENTRY_PRUNE] = {"prune", "---------oRRR"},       [ENTRY_REPAIR] = {"repair", "--------R-R--"},
+    [ENTRY_PRUNE] = {"prune", "--------ooRRR"},       [ENTRY_REPAIR] = {"repair", "--------R-R--"},
+    [ENTRY_CLOCK] = {"clock", "--------RR-o-"},
 };
 #define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
 
@@ -172,5 +173,20 @@ int entry_parse(struct bytes bytes, struct message **ret, struct err *err)
         return rc;
     }
     *ret = m;
+    return 0;
+}
+
+int entry_order_add(struct entry_order *order, const struct msg_entry *e)
+{
+    const bool is_reset = e->type == ENTRY_CLOCK;
+    if (is_reset ? e->count <= order->resets : e->time_ms < order->last_ms)
+        return ERR_INTEGRITY;
+
+    order->last_ms = e->time_ms;
+    if (is_reset)
+        order->reset_index = e->index;
+    /* A PRUNE entry repeats the number for copies that begin after the CLOCK entry. */
+    if (is_reset || (e->type == ENTRY_PRUNE && e->count > order->resets))
+        order->resets = e->count;
     return 0;
 }

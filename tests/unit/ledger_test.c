@@ -73,8 +73,8 @@ static void test_entry_types(void **state)
     } rows[] = {
         {ENTRY_START, "", ""},       {ENTRY_GRANT, "wpeuslr", ""}, {ENTRY_REISSUE, "wpeuslr", ""},
         {ENTRY_DENY, "c", "wpeusn"}, {ENTRY_DOCUMENT, "d", ""},    {ENTRY_HALT, "d", ""},
-        {ENTRY_FRONTIER, "t", ""},   {ENTRY_EVIDENCE, "d", ""},    {ENTRY_PRUNE, "tmz", "d"},
-        {ENTRY_REPAIR, "nt", ""},
+        {ENTRY_FRONTIER, "t", ""},   {ENTRY_EVIDENCE, "d", ""},    {ENTRY_PRUNE, "tmz", "dn"},
+        {ENTRY_REPAIR, "nt", ""},    {ENTRY_CLOCK, "nd", "m"},
     };
     const char all[] = "wcpeuslrndtmz";
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -107,7 +107,7 @@ static void test_entry_refusals(void **state)
     struct message *m = NULL;
     struct msg_entry e = entry_with(0, "");
     assert_int_equal(make_and_parse(&e, &err), ERR_FORMAT);
-    e = entry_with(ENTRY_REPAIR + 1, "");
+    e = entry_with(ENTRY_CLOCK + 1, "");
     assert_int_equal(make_and_parse(&e, &err), ERR_FORMAT);
     e = entry_with(UINT64_MAX, "");
     assert_int_equal(make_and_parse(&e, &err), ERR_FORMAT);

@@ -83,7 +83,7 @@ static void randomise(const struct shape *s, void *to)
             *(uint64_t *)field = random_number();
             break;
         case SHAPE_ENUM:
-            *(uint64_t *)field = below(ENTRY_REPAIR + 1);
+            *(uint64_t *)field = below(ENTRY_CLOCK + 1);
             break;
         case SHAPE_MESSAGE:
             randomise(f->sub, field);
@@ -289,7 +289,7 @@ static void packing_keeps_the_limits(void **state)
     assert_int_equal(pack(&m, &err), ERR_TOO_LONG);
     assert_string_equal(err.text, "begin: links[0]: body: 2049 bytes, at most 2048");
     links[0].body = BYTES_NONE;
-    struct message e = {.type = MESSAGE_ENTRY, .entry = {.type = ENTRY_REPAIR + 1}};
+    struct message e = {.type = MESSAGE_ENTRY, .entry = {.type = ENTRY_CLOCK + 1}};
     assert_int_equal(pack(&e, &err), ERR_FORMAT);
     e.entry.type = (uint64_t)1 << 32 | ENTRY_GRANT;
     assert_int_equal(pack(&e, &err), ERR_FORMAT);

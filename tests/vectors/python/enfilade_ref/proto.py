@@ -143,7 +143,7 @@ def lengths_check(message, values, lengths):
 
 
 ENTRY_TYPES = {1: "START", 2: "GRANT", 3: "REISSUE", 4: "DENY", 5: "DOCUMENT", 6: "HALT", 7: "FRONTIER", 8: "EVIDENCE",
-               9: "PRUNE", 10: "REPAIR"}
+               9: "PRUNE", 10: "REPAIR", 11: "CLOCK"}
 ENTRY_MAX = 8192
 FRONTIER_ITEMS_MAX = 64
 LINK_BODY_MAX = 2048
