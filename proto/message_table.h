@@ -607,6 +607,7 @@ struct msg_closure {
     struct bytes policy, template_name;
     uint64_t stage;
     struct bytes cause;
+    uint64_t awaits_enrolment;
 };
 struct msg_refusal {
     struct bytes policy, cause, workload;
@@ -1101,7 +1102,7 @@ struct msg_payloads {
     X(FORK_PUSH, 0x5b, fork_push, 32 * 1024)                                                                           \
     X(GOSSIP_OK, 0x5c, gossip_ok, 64)                                                                                  \
     X(PEER_STATE_GET, 0x5d, peer_state_get, 8 * 1024)                                                                  \
-    X(PEER_STATE, 0x5e, peer_state, 4 * 1024)                                                                          \
+    X(PEER_STATE, 0x5e, peer_state, 8 * 1024)                                                                          \
     X(INTRODUCE, 0x60, introduce, 64)                                                                                  \
     X(LOGIN, 0x61, login, 8 * 1024)                                                                                    \
     X(LOGGED_IN, 0x62, logged_in, 64)                                                                                  \

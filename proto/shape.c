@@ -207,7 +207,7 @@ DEFINE(proof_get, B(proof_get, session, SESSION_MAX), S(proof_get, author, WORD_
 DEFINE(proof, B(proof, leaf, HASH_MAX), L(proof, path, hash, 63), B(proof, note, CHECKPOINT_MAX))
 DEFINE(fork_push, B(fork_push, session, SESSION_MAX), B(fork_push, fork, 24 * 1024))
 DEFINE(peer_state_get, B(peer_state_get, session, SESSION_MAX), B(peer_state_get, tags, 256 * 16))
-DEFINE(peer_state, U(peer_state, fault), B(peer_state, granted, 256 * 8))
+DEFINE(peer_state, U(peer_state, fault), B(peer_state, granted, 256 * 24))
 DEFINE(gossip_ok, U(gossip_ok, result))
 DEFINE(fork, S(fork, author, WORD_MAX), B(fork, note_a, CHECKPOINT_MAX), B(fork, note_b, CHECKPOINT_MAX),
        U(fork, index), B(fork, leaf_a, HASH_MAX), B(fork, leaf_b, HASH_MAX), L(fork, path_a, hash, 63),
@@ -230,7 +230,8 @@ DEFINE(endings, L(endings, endings, ending, 2048))
 static const struct shape shape_health_get = {&enfilade__health_get__descriptor, sizeof(struct msg_health_get), NULL, 0};
 DEFINE(health_peer, S(health_peer, node, WORD_MAX), U(health_peer, level), S(health_peer, release, RELEASE_MAX))
 DEFINE(health_line, T(health_line, text))
-DEFINE(closure, S(closure, policy, WORD_MAX), S(closure, template_name, WORD_MAX), U(closure, stage), T(closure, cause))
+DEFINE(closure, S(closure, policy, WORD_MAX), S(closure, template_name, WORD_MAX), U(closure, stage), T(closure, cause),
+       U(closure, awaits_enrolment))
 DEFINE(refusal, S(refusal, policy, WORD_MAX), T(refusal, cause), S(refusal, workload, WORD_MAX), U(refusal, is_unverified))
 DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears), U(health, lacks),
        T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64),
