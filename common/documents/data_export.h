@@ -14,8 +14,11 @@ enum data_export_kind {
 #define DATA_EXPORT_HEAD_LEN 9u
 #define DATA_EXPORT_ROW_MAX ((size_t)4 * NOTE_MAX)
 
-/* Files in the node's state directory. Each holds one decimal number. */
-#define DATA_EXPORT_BACKUP_FILE "last-backup" /* the time of the last complete backup, in ms since the epoch */
+/* Files in the node's state directory. The first has the keys in the host's last key backup (backup_keys.h). */
+#define DATA_EXPORT_KEYS_FILE "backed-up-keys"
+/* The others hold one decimal number. These two are about the backup of the data, in ms since the epoch. */
+#define DATA_EXPORT_BACKUP_FILE "last-backup" /* the time of the last complete run */
+#define DATA_EXPORT_FAULT_FILE "backup-fault" /* the time of the last run if it left the backup incomplete, or 0 */
 /* The floor of a restore (restore_floor.h). It exists until the backups are imported, and the node serves nobody
  * meanwhile. */
 #define DATA_EXPORT_RESTORE_FILE "restoring"

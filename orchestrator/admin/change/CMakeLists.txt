@@ -1,4 +1,5 @@
 target_sources(enf_admin PRIVATE
+  backup_check.c
   change.c
   change_apply.c
   change_claim.c

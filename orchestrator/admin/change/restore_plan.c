@@ -10,6 +10,7 @@
 #include "common/documents/write.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/network_precheck.h"
+#include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/restore_merge.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -281,6 +282,7 @@ static int plan(struct planning *p, const struct client_config *config, const ch
         return err_set(err, ERR_USAGE,
                        "%s is not connected to the nodes: plan on a holder's machine or a restored host",
                        p->options->config);
+    TRY(backup_check_require(p->options->backups, BACKUP_FOR_PLAN, p->options->allows_incomplete, err));
     TRY(restore_merge(&merge, &p->merged, err));
     if (p->merged.state.status_count == 0 || shelf_find(p->merged.state.shelf, DOCUMENT_INVENTORY, BYTES_NONE) == NULL)
         return err_set(err, ERR_DOCUMENTS, "the backups in %s lack a status or an inventory: add a holder's cache",

@@ -10,6 +10,7 @@ struct restore_plan_options {
     const char *config;      /* a client.yaml, which pins the root */
     struct cli_list without; /* nodes that do not come back, and are removed and revoked */
     const char *status_key;  /* the only status key from now on, as a vkey; or NULL */
+    bool allows_incomplete;  /* the backups may lack files (backup_check.h) */
 };
 
 /* Writes the unsigned change into the directory, and returns its path. It contacts no node. ERR_USAGE if a node has

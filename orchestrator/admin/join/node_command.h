@@ -18,7 +18,7 @@ struct node_command {
     } consent;
     const char *wait;
     uint64_t wait_ms; /* its value, or 0 */
-    bool undo, yes, dry_run, is_data_only;
+    bool undo, yes, dry_run, is_data_only, checks, allow_incomplete;
     bool never_waits;    /* --wait 0 */
     bool waits_for_lock; /* for the host's lock, in place of ERR_BUSY */
     bool existing, post_quantum, status_key, lose_secrets, lose_log, was_removed, allow_outage, is_offline, json;

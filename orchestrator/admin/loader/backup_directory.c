@@ -115,6 +115,53 @@ uint64_t backup_directory_read_time(const char *path)
     return is_time ? time_ms : 0;
 }
 
+/* ---- hashes */
+
+int backup_directory_hash_in_name(const char *path, uint8_t ret[HASH_LEN])
+{
+    const size_t hex_len = (size_t)2 * HASH_LEN;
+    const char *slash = strrchr(path, '/');
+    const char *name = slash != NULL ? slash + 1 : path;
+    if (strlen(name) > hex_len && name[hex_len] == '-') /* a payload's name begins with its owner */
+        name += hex_len + 1;
+
+    if (strlen(name) < hex_len || strstr(name, ".new") != NULL)
+        return ERR_FORMAT;
+    return hex_decode(BYTES(name, hex_len), ret, HASH_LEN);
+}
+
+static bool hash_rest(int fd, EVP_MD_CTX *hashing, uint8_t ret[HASH_LEN])
+{
+    uint8_t chunk[32768];
+    for (size_t len = sizeof(chunk); len == sizeof(chunk);) {
+        if (io_read_full(fd, chunk, sizeof(chunk), &len) != 0)
+            return false;
+        if (EVP_DigestUpdate(hashing, chunk, len) != 1)
+            return false;
+    }
+    return EVP_DigestFinal_ex(hashing, ret, NULL) == 1;
+}
+
+int backup_directory_hash_file(const char *path, uint8_t ret[HASH_LEN])
+{
+    const int fd = path_is_file(path) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    if (fd < 0)
+        return ERR_IO;
+
+    EVP_MD_CTX *hashing = EVP_MD_CTX_new();
+    const bool is_hashed =
+        hashing != NULL && EVP_DigestInit_ex(hashing, EVP_sha256(), NULL) == 1 && hash_rest(fd, hashing, ret);
+    EVP_MD_CTX_free(hashing);
+    (void)close(fd);
+    return is_hashed ? 0 : ERR_IO;
+}
+
+bool backup_directory_file_has_hash(const char *path, const uint8_t hash[HASH_LEN])
+{
+    uint8_t actual[HASH_LEN];
+    return backup_directory_hash_file(path, actual) == 0 && memcmp(actual, hash, HASH_LEN) == 0;
+}
+
 /* ---- payloads */
 
 struct path backup_directory_payload(const struct envelope *e)
@@ -129,9 +176,7 @@ struct path backup_directory_payload(const struct envelope *e)
 
 bool backup_directory_has_payload(const char *directory, const struct envelope *e)
 {
-    struct stat st;
-    return stat(path_in(directory, backup_directory_payload(e).text).text, &st) == 0 && S_ISREG(st.st_mode) &&
-           (uint64_t)st.st_size == e->payload_len;
+    return backup_directory_file_has_hash(path_in(directory, backup_directory_payload(e).text).text, e->payload_hash);
 }
 
 int backup_directory_read_fd(void *fd, uint64_t offset, uint8_t *ret_data, size_t len, struct err *err)

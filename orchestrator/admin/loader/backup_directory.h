@@ -6,8 +6,10 @@
  *   envelopes/HASH.note   envelopes, with their repair records
  *   payloads/OWNER-HASH-LENGTH
  *   collateral/HASH       one packed Pieces message each
- *   deleted/              for each file that the node no longer has, the time at which that was noticed
+ *   deleted/              for each file that the node no longer has, a file with the time at which that was noticed
  *   root-hash             the root that the node pins
+ *   contents              the files that the backup must have (backup_list.h); earlier releases wrote none
+ *   listed-at             the time in `contents`, so that a lost or outdated list is noticed
  *   as-of                 a time up to which the backup is complete; written last
  *
  * A holder's cache has the same layout with fewer files, so it serves as a backup too. The directory may be on storage
@@ -24,6 +26,8 @@
 #define BACKUP_COLLATERAL "collateral"
 #define BACKUP_DELETED "deleted"
 #define BACKUP_ROOT_HASH "root-hash"
+#define BACKUP_LIST "contents"
+#define BACKUP_LISTED "listed-at"
 #define BACKUP_AS_OF "as-of"
 
 /* A result other than 0 ends the iteration, and is returned. */
@@ -43,9 +47,14 @@ MUST_CHECK int backup_directory_write(const char *path, struct bytes data, struc
 MUST_CHECK int backup_directory_write_time(const char *path, uint64_t time_ms, struct err *err);
 uint64_t backup_directory_read_time(const char *path);
 
+/* Gets the hash that a file must have from the last part of its path. ERR_FORMAT for any other or a temporary file. */
+MUST_CHECK int backup_directory_hash_in_name(const char *path, uint8_t ret[HASH_LEN]);
+MUST_CHECK int backup_directory_hash_file(const char *path, uint8_t ret[HASH_LEN]); /* ERR_IO */
+bool backup_directory_file_has_hash(const char *path, const uint8_t hash[HASH_LEN]);
+
 /* Returns "payloads/OWNER-HASH-LENGTH", which is also the payload's path in a node's state directory. */
 struct path backup_directory_payload(const struct envelope *e);
-bool backup_directory_has_payload(const char *directory, const struct envelope *e); /* by its length only */
+bool backup_directory_has_payload(const char *directory, const struct envelope *e); /* reads all of it */
 /* Gets the next `len` bytes of a payload, at most PAYLOAD_TRANSFER_LEN. */
 typedef int (*backup_directory_reader)(void *arg, uint64_t offset, uint8_t *ret_data, size_t len, struct err *err);
 /* A reader for an open file. `fd` points to its descriptor. */

@@ -66,6 +66,11 @@ class AllHosts(unittest.TestCase):
         net.do("frank", "secret rm shop/removed --yes", seconds=90)
         self.follow(timer.replace("# on c1", "# on c1, n1"))
         self.assertRegex(net.do("carol", "network status", code=None).out, r"Last backup: \d+ minutes? ago")
+        [drill] = blocks_of("Test the backups", "nodes")
+        for name, key in self.operator_keys.items():
+            net[name].run("cat >operator.key", stdin=key)
+        self.follow(drill)
+        self.assertRegex(self.said, r"ok: 3 of 3 secrets would come back")
 
         # The workload and the auditor see versions and log entries that no backup has.
         self.assertEqual(self.put_large("shop/newer"), self.get_large("shop/newer"))

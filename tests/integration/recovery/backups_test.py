@@ -51,6 +51,24 @@ class Case(unittest.TestCase):
     def save_data(self, node):
         return json.loads(self.w.node(node, "backup", "--data-only", self.shared, "--json").out)
 
+    def add_large_documents(self):
+        """Adds a build statement, which is collateral, and gives the inventory and the status parts."""
+        w = self.w
+        signer = w.on("grace", "document", "key", "--name", "ci", "ci.pem").out.strip()
+        factor = {"evidence": {"format": "snp", "builds": {"name": "web", "signers": [signer], "threshold": 1, "least_version": 1,
+                                                           "measures": ["measurement"]}}}
+        (w.home("frank") / "factor.yaml").write_text(yaml.safe_dump(factor))
+        policy = w.on("frank", "policy", "new", "--defaults", "--guests", "--evidence", "factor.yaml", "--network", w.domain,
+                      "--owners", w.described["holders"][-1]["key"], "--name", "web", "--operations", "web")
+        (w.home("c1") / "policies/web.yaml").write_text(policy.out)
+        w.change("grace", "frank")
+        w.on("grace", "build", "sign", "web", "7", "--format", "snp", "--value", "measurement=" + "ab" * 48, "--key", "ci.pem")
+        ids = [f"host-{number}" for number in range(4200)]
+        (w.dir / "devices").write_text("".join(f"{name} {os.urandom(96).hex(' ', 32)}\n" for name in ids))
+        (w.dir / "revoked").write_text("\n".join(ids))
+        w.on("erin", "device", "enroll", "many", w.dir / "devices")
+        w.on("c1", "document", "status", "--revoke-devices", w.dir / "revoked")
+
     def lose(self, *nodes):
         for node in nodes:
             self.w.kill(node)
@@ -230,10 +248,18 @@ class Backups(Case):
         for path in (gone, foreign):
             path.write_text("what the node does not have")
         self.save_data("n1")
-        self.w.jump(6 * DAY_S)
+        mark = self.shared / "n1/deleted" / gone.name
+        noticed_s = mark.stat().st_mtime
+        os.utime(mark, (noticed_s - 6 * DAY_S,) * 2)
         self.save_data("n1")
         self.assertTrue(gone.exists())
-        self.w.jump(2 * DAY_S)
+
+        os.utime(mark, (noticed_s,) * 2)  # only this command's clock is ahead
+        ahead = {key: value for key, value in self.w.env_of("n1").items() if key != "ENFILADE_SHIFT_FILE"} | {"ENFILADE_SHIFT_S": str(30 * DAY_S)}
+        world.execute([world.BIN / "enfilade", "node", "backup", "--data-only", self.shared, "--dir", self.w.etc("n1")], ahead)
+        self.assertTrue(gone.exists())
+
+        os.utime(mark, (noticed_s - 8 * DAY_S,) * 2)
         self.save_data("n1")
         self.assertEqual((gone.exists(), foreign.exists()), (False, True))
 
@@ -248,21 +274,8 @@ class LargeDocuments(Case):
     def test_parts_and_build_statements_are_restored(self):
         self.build()
         w = self.w
-        signer = w.on("grace", "document", "key", "--name", "ci", "ci.pem").out.strip()
-        factor = {"evidence": {"format": "snp", "builds": {"name": "web", "signers": [signer], "threshold": 1, "least_version": 1,
-                                                           "measures": ["measurement"]}}}
-        (w.home("frank") / "factor.yaml").write_text(yaml.safe_dump(factor))
-        policy = w.on("frank", "policy", "new", "--defaults", "--guests", "--evidence", "factor.yaml", "--network", w.domain,
-                      "--owners", w.described["holders"][-1]["key"], "--name", "web", "--operations", "web")
-        (w.home("c1") / "policies/web.yaml").write_text(policy.out)
-        w.change("grace", "frank")
-        w.on("grace", "build", "sign", "web", "7", "--format", "snp", "--value", "measurement=" + "ab" * 48, "--key", "ci.pem")
+        self.add_large_documents()
         self.put("shop/db", "one", "--policy", "frank")
-        ids = [f"host-{number}" for number in range(4200)]
-        (w.dir / "devices").write_text("".join(f"{name} {os.urandom(96).hex(' ', 32)}\n" for name in ids))
-        (w.dir / "revoked").write_text("\n".join(ids))
-        w.on("erin", "device", "enroll", "many", w.dir / "devices")
-        w.on("c1", "document", "status", "--revoke-devices", w.dir / "revoked")
         for node in NODES:
             w.node(node, "backup", w.dir / f"keys-{node}")
         self.assertTrue(list((w.dir / "keys-c1/data/parts").iterdir()))

@@ -1,6 +1,7 @@
 target_sources(enfilade-admin PRIVATE
   attest.c
   backup.c
+  backup_drill.c
   certify_command.c
   consent.c
   data_import.c

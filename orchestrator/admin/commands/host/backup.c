@@ -1,8 +1,13 @@
 /* backup: `node backup` and `node move` save everything that another host needs to become this node.
  *
  * Only a move includes the store, because any other copy of it is outdated by the next log entry. */
-#include "orchestrator/admin/commands/host/backup.h"
+#include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/documents/backup_keys.h"
+#include "common/documents/data_export.h"
+#include "orchestrator/admin/change/backup_check.h"
+#include "orchestrator/admin/commands/host/backup_drill.h"
+#include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/commands/host/data_import.h"
 #include "orchestrator/admin/commands/host/data_save.h"
 #include "orchestrator/admin/commands/host/host_command.h"
@@ -10,8 +15,10 @@
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_dev.h"
+#include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/cli/json.h"
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -19,9 +26,9 @@
 
 #define UNFINISHED "unfinished" /* marks the directory as this command's, and is renamed to BACKUP_SUMS */
 
-static const char *const files[] = {"node.yaml",     "identity.pem", "identity.key",  "tokend.yaml",
-                                    "pin",           "log-pin",      "softhsm2.conf", "tokens.tar",
-                                    "documents.tar", "store.tar",    "status.pem",    BACKUP_CONNECTED};
+static const char *const files[] = {"node.yaml",  "identity.pem",   "identity.key", "tokend.yaml",   "pin",
+                                    "log-pin",    "softhsm2.conf",  "tokens.tar",   "documents.tar", "store.tar",
+                                    "status.pem", BACKUP_CONNECTED, BACKUP_KEYS};
 #define FILE_COUNT (sizeof(files) / sizeof(files[0]))
 
 static int begin(const char *to, struct err *err)
@@ -126,6 +133,44 @@ static void save_data(struct host *h, const char *config, const char *to)
         (void)fprintf(stderr, "enfilade: warning: the backup has the keys, but may lack secrets: %s\n", why.text);
 }
 
+/* During a rotation, the token has keys that the roster does not list yet. A node that no roster lists has no entry. */
+static int save_public_keys(struct host *h, const char *to, struct err *err)
+{
+    if (h->loaded.shelf == NULL || host_read_entry(h, &(struct err){0}) != 0)
+        return 0;
+    host_keys_add_next(h);
+
+    struct buf text;
+    buf_init(&text, BACKUP_KEYS_MAX);
+    backup_keys_write(&h->me.node, &text);
+    int rc = file_write(path_in(to, BACKUP_KEYS).text, buf_view(&text), 0600, err);
+    buf_done(&text);
+    return rc;
+}
+
+/* The node reports what these files say. The backup itself is complete without them, so a failure only warns. */
+static void tell_node(const struct host *h, const char *file, struct bytes text)
+{
+    struct err why = {0};
+    if (user_write(&h->node_user, path_in(h->state.text, file).text, text, &why) != 0)
+        (void)fprintf(stderr, "enfilade: warning: the node will not report this backup: %s\n", why.text);
+}
+
+static void tell_node_time(const struct host *h, const char *file, uint64_t time_ms)
+{
+    char digits[24];
+    (void)snprintf(digits, sizeof(digits), "%" PRIu64, time_ms);
+    tell_node(h, file, bytes_str(digits));
+}
+
+static void tell_node_keys(const struct host *h, const char *backup)
+{
+    struct buf text;
+    if (file_read(path_in(backup, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &text, NULL) == 0)
+        tell_node(h, DATA_EXPORT_KEYS_FILE, buf_view(&text));
+    buf_done(&text);
+}
+
 static int save(struct host *h, const char *config, const char *to, struct err *err)
 {
     node_command_progress(h->command, "copying %s to %s", h->name, to);
@@ -133,6 +178,7 @@ static int save(struct host *h, const char *config, const char *to, struct err *
     TRY(path_copy(h->identity.text, path_in(to, "identity.pem").text, err));
     TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
     save_data(h, config, to);
+    TRY(save_public_keys(h, to, err));
     if (h->is_connected)
         TRY(file_write(path_in(to, BACKUP_CONNECTED).text, bytes_str(""), 0600, err));
     if (h->is_connected && host_has(h, HOST_STATUS_KEY))
@@ -154,19 +200,34 @@ static void add_counts(const void *arg, struct json *j)
     json_number(j, "envelopes", saved->envelope_count);
     json_number(j, "large_values", saved->payload_count);
     json_number(j, "files_written", saved->written_count);
+    json_number(j, "files_repaired", saved->repaired_count);
     json_number(j, "files_deleted", saved->deleted_count);
+}
+
+static int save_data_only(struct host *h, const char *to, struct data_saved *ret, struct err *err)
+{
+    TRY(file_make_folder(h->command->word, 0777, err));
+    TRY(host_read_documents(h, err));
+    TRY(data_save(h, "node.yaml", to, ret, err));
+    if (ret->incomplete.code != 0)
+        return err_set(err, ERR_UNAVAILABLE, "%s may lack secrets: %.700s. Run this command again later", to,
+                       ret->incomplete.text);
+    return 0;
 }
 
 static int backup_data_only(struct host *h, struct err *err)
 {
     const struct path to = path_in(h->command->word, h->name);
-    struct data_saved saved;
-    TRY(file_make_folder(h->command->word, 0777, err));
-    TRY(host_read_documents(h, err));
-    TRY(data_save(h, "node.yaml", to.text, &saved, err));
-    if (saved.incomplete.code != 0)
-        return err_set(err, ERR_UNAVAILABLE, "%s may lack secrets: %.700s. Run this command again later", to.text,
-                       saved.incomplete.text);
+    struct data_saved saved = {.envelope_count = 0};
+    const int rc = save_data_only(h, to.text, &saved, err);
+    if (saved.repaired_count > 0)
+        (void)fprintf(stderr, "enfilade: warning: damaged files in %s were replaced: %zu; check that storage\n",
+                      to.text, saved.repaired_count);
+
+    tell_node_time(h, DATA_EXPORT_FAULT_FILE, rc != 0 || saved.lacks_payload ? now_ms() : 0);
+    TRY(rc);
+    tell_node_time(h, DATA_EXPORT_BACKUP_FILE, now_ms());
+
     const struct node_command_result result = {
         .node = h->name, .state = "saved", .file = to.text, .add_json = add_counts, .arg = &saved};
     return node_command_finish(h->command, result, err,
@@ -179,6 +240,7 @@ static int backup_import(struct host *h, struct err *err)
 {
     struct data_imported imported;
     TRY(host_config_read(h, "node.yaml", err));
+    TRY(backup_check_require(h->command->word, BACKUP_FOR_IMPORT, h->command->allow_incomplete, err));
     TRY(data_import(h, h->command->word, &imported, err));
     if (imported.envelope_count == 0)
         return err_set(err, ERR_NOT_FOUND, "%s has no envelope that %s accepts: name the directory of its backups",
@@ -198,6 +260,7 @@ static int backup_run(struct host *h, struct err *err)
         TRY(host_network_import(h, err));
     TRY(save(h, "node.yaml", to, err));
     TRY(finish(to, err));
+    tell_node_keys(h, to);
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
                                err, "encrypt the directory and keep it off this host: it holds the node's secrets%s",
                                hsm_advice(h));
@@ -236,13 +299,25 @@ static int backup_move(struct host *h, struct err *err)
 
 static int run_backup(void *arguments, struct operands operands, struct err *err)
 {
+    const struct node_command *o = arguments;
+    if (o->checks && o->is_data_only)
+        return err_set(err, ERR_USAGE, "--check recognises both kinds of backup, so omit --data-only");
+    if (o->checks)
+        return backup_drill(o, operands.at[0], err);
     return host_command_run(arguments, operands.at[0], HOST_EXISTING, backup_run, err);
 }
 
 static const struct command_option backup_options[] = {
     OPTION_FLAG(struct node_command, is_data_only, "data-only",
                 "Save only the data, and no key or PIN, in DIR/NAME. DIR may be shared with other nodes. Each run adds "
-                "what is new. The exit code is 4 if the backup may lack something."),
+                "what is new, and repairs what is damaged. The exit code is 4 if the backup may lack something."),
+    OPTION_FLAG(
+        struct node_command, checks, "check",
+        "Save nothing, and check DIR, which is a backup of either form or a directory of backups. This works on "
+        "any machine, without root or a network, and changes nothing. It counts the secrets that would come "
+        "back if all nodes had their keys, and names the others. Saved keys are compared with the node's "
+        "present ones, as far as this machine knows them. The exit code is 5 if anything is missing, damaged or "
+        "outdated."),
     HOST_ROWS,
 };
 
@@ -270,11 +345,17 @@ static const struct command_option common_options[] = {
     HOST_ROWS,
 };
 
+static const struct command_option import_options[] = {
+    OPTION_FLAG(struct node_command, allow_incomplete, BACKUP_CHECK_OPTION,
+                "Import a backup that lacks files, although the secrets that it names may get an older value."),
+    HOST_ROWS,
+};
+
 const struct command command_node_import = {
     .operands = "DIR",
     .operands_min = 1,
     .operands_max = 1,
-    HOST_COMMAND(common_options),
+    HOST_COMMAND(import_options),
     .description = "DIR is a backup of either form, or a directory of backups. The node verifies its secrets, large "
                    "values and collateral, and the other nodes copy what they lack from it. An import never undoes a "
                    "removal or replaces a newer version.",

@@ -1,7 +1,8 @@
 /* data_save: writes the files that the backup lacks, and deletes those that the node has lacked for a week.
  *
  * A file's name is the hash of its content, so a run only adds files, and an interrupted run leaves the earlier backup
- * intact. A large value is written before its envelope. */
+ * intact. A large value is written before its envelope. The list of files also names those that could not be written.
+ */
 #include "orchestrator/admin/commands/host/data_save.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -11,10 +12,13 @@
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/loader/backup_directory.h"
+#include "orchestrator/admin/loader/backup_list.h"
 #include "proto/level.h"
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define FILES_MAX ((size_t)1 << 24)
@@ -30,18 +34,25 @@ struct saving {
     const char *to;
     struct data_saved *result;
     struct buf current; /* the SHA-256 of the name of each file whose content the node has */
+    struct buf entries; /* the same files, as lines of the list */
+    struct buf unsaved; /* the ids of the secrets with a file that could not be written */
+    struct err write_error;
     struct remote *remote;
     struct err remote_error;
-    bool is_catching_up;
-    uint64_t status_ms, progress_ms; /* when the newest status was issued; when the next line is due */
+    bool is_catching_up, has_caught_up;
+    uint64_t status_ms, status_end_ms; /* when the newest status was issued, and when it expires */
+    uint64_t progress_ms;              /* when the next line is due */
     unsigned level;
 };
 
-static void mark_current(struct saving *s, const char *name)
+static void mark_current(struct saving *s, const struct backup_entry *entry)
 {
+    const char *slash = strrchr(entry->path, '/');
     uint8_t hash[HASH_LEN];
-    sha256(bytes_str(name), hash);
+    sha256(bytes_str(slash != NULL ? slash + 1 : entry->path), hash);
     buf_put(&s->current, BYTES_OF(hash));
+    backup_entry_write(entry, &s->entries);
+
     if (clock_system_monotonic_ms() < s->progress_ms)
         return;
     node_command_progress(s->host->command, "compared %zu files, and wrote %zu", s->current.len / HASH_LEN,
@@ -49,21 +60,33 @@ static void mark_current(struct saving *s, const char *name)
     s->progress_ms = clock_system_monotonic_ms() + PROGRESS_MS;
 }
 
-/* A file that exists is compared, so that a damaged one is replaced. */
-static int save_file(struct saving *s, const char *subdirectory, const char *suffix, struct bytes data, struct err *err)
+static void count_written(const struct saving *s, bool was_damaged)
+{
+    s->result->written_count++;
+    s->result->repaired_count += was_damaged;
+}
+
+/* A file that exists is read, so that a damaged one is replaced. After a failure the run continues, because only a
+ * run that knows all current files can make room. */
+static void save_file(struct saving *s, const char *prefix, const char *suffix, struct backup_entry entry,
+                      struct bytes data)
 {
     uint8_t hash[HASH_LEN];
-    char hex[HEX_LEN + 1], name[HEX_LEN + 8];
-    struct buf there;
+    char hex[HEX_LEN + 1];
     sha256(data, hash);
     hex_encode(BYTES_OF(hash), hex);
-    (void)snprintf(name, sizeof(name), "%s%s", hex, suffix);
-    mark_current(s, name);
-    const struct path path = path_in(path_in(s->to, subdirectory).text, name);
-    bool is_saved = file_read(path.text, DATA_EXPORT_ROW_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), data);
-    buf_done(&there);
-    s->result->written_count += !is_saved;
-    return is_saved ? 0 : backup_directory_write(path.text, data, err);
+    (void)snprintf(entry.path, sizeof(entry.path), "%s%s%s", prefix, hex, suffix);
+    mark_current(s, &entry);
+
+    const struct path path = path_in(s->to, entry.path);
+    if (backup_directory_file_has_hash(path.text, hash))
+        return;
+
+    const bool is_damaged = path_is_file(path.text);
+    if (backup_directory_write(path.text, data, &s->write_error) == 0)
+        count_written(s, is_damaged);
+    else
+        buf_printf(&s->unsaved, "%s\n", entry.id);
 }
 
 /* ---- large values */
@@ -130,19 +153,35 @@ static int download_payload(struct saving *s, const struct document *envelope, s
     return rc;
 }
 
-static void save_payload(struct saving *s, const struct document *d)
+/* `entry` describes the envelope. */
+static void save_payload(struct saving *s, const struct document *d, struct backup_entry entry)
 {
     const struct envelope *e = &d->envelope;
+    (void)snprintf(entry.path, sizeof(entry.path), "%.*s", (int)sizeof(entry.path) - 1,
+                   backup_directory_payload(e).text);
+    (void)snprintf(entry.type, sizeof(entry.type), BACKUP_TYPE_PAYLOAD);
+    mark_current(s, &entry);
+    if (backup_directory_has_payload(s->to, e)) {
+        s->result->payload_count++;
+        return;
+    }
+
+    const bool is_damaged = path_exists(s->to, entry.path);
     struct err why = {0};
-    mark_current(s, backup_directory_payload(e).text + strlen(BACKUP_PAYLOADS "/"));
-    bool was_saved = backup_directory_has_payload(s->to, e);
-    int rc = was_saved || copy_own_payload(s, e, &why) == 0 ? 0 : download_payload(s, d, &why);
-    s->result->payload_count += rc == 0;
-    s->result->written_count += rc == 0 && !was_saved;
+    int rc = copy_own_payload(s, e, &why);
+    if (rc != 0)
+        rc = download_payload(s, d, &why);
+    if (rc == 0) {
+        s->result->payload_count++;
+        count_written(s, is_damaged);
+        return;
+    }
+
+    s->result->lacks_payload = true;
     if (rc == ERR_NOT_FOUND)
         (void)fprintf(stderr, "enfilade: warning: no node serves the large value of %s, version %" PRIu64 "\n",
                       e->secret_name, d->version);
-    else if (rc != 0)
+    else
         (void)err_set(&s->result->incomplete, ERR_UNAVAILABLE,
                       "the large value of %s, version %" PRIu64 ", could not be copied (%.500s)", e->secret_name,
                       d->version, why.text);
@@ -158,15 +197,15 @@ static struct document *parse(struct bytes note)
 }
 
 /* Searching is much faster than parsing, and nearly all envelopes contain their payload. */
-static int save_envelope(struct saving *s, struct bytes note, struct err *err)
+static void save_envelope(struct saving *s, struct backup_entry entry, struct bytes note)
 {
     static const char inline_key[] = "\npayload: ";
     struct document *d = memmem(note.p, note.len, inline_key, strlen(inline_key)) == NULL ? parse(note) : NULL;
     if (d != NULL && payload_is_on_nodes(&d->envelope))
-        save_payload(s, d);
+        save_payload(s, d, entry);
     document_unref(d);
     s->result->envelope_count++;
-    return save_file(s, BACKUP_ENVELOPES, ".note", note, err);
+    save_file(s, BACKUP_ENVELOPES "/", ".note", entry, note);
 }
 
 static void notice_status(struct saving *s, struct bytes note)
@@ -174,28 +213,37 @@ static void notice_status(struct saving *s, struct bytes note)
     struct document *d = parse(note);
     if (d != NULL && d->issued_ms > s->status_ms) {
         s->status_ms = d->issued_ms;
+        s->status_end_ms = d->expires_ms;
         s->level = d->status.level;
     }
     document_unref(d);
 }
 
-static int save_text(struct saving *s, struct bytes text, struct err *err)
+static void save_text(struct saving *s, struct bytes text)
 {
-    if (parts_is_text(text))
-        return save_file(s, PARTS_DIR, ".part", text, err);
-    if (loader_has_type(text, DOCUMENT_ENVELOPE))
-        return save_envelope(s, text, err);
+    if (parts_is_text(text)) {
+        save_file(s, PARTS_DIR "/", ".part", (struct backup_entry){.type = "part"}, text);
+        return;
+    }
     if (loader_has_type(text, DOCUMENT_STATUS))
         notice_status(s, text);
-    return save_file(s, loader_has_type(text, DOCUMENT_RECORD) ? BACKUP_RECORDS : ".", ".note", text, err);
+
+    struct backup_entry entry = {.type = "document"};
+    backup_entry_describe(&entry, text);
+    if (loader_has_type(text, DOCUMENT_ENVELOPE))
+        save_envelope(s, entry, text);
+    else
+        save_file(s, loader_has_type(text, DOCUMENT_RECORD) ? BACKUP_RECORDS "/" : "", ".note", entry, text);
 }
 
-static int save_row(struct saving *s, uint8_t kind, struct bytes row, struct err *err)
+static void save_row(struct saving *s, uint8_t kind, struct bytes row)
 {
-    s->is_catching_up = s->is_catching_up || kind == DATA_EXPORT_CATCHING_UP;
-    if (kind == DATA_EXPORT_COLLATERAL)
-        return save_file(s, BACKUP_COLLATERAL, "", row, err);
-    return kind == DATA_EXPORT_TEXT ? save_text(s, row, err) : 0;
+    if (kind == DATA_EXPORT_CATCHING_UP)
+        s->is_catching_up = true;
+    else if (kind == DATA_EXPORT_COLLATERAL)
+        save_file(s, BACKUP_COLLATERAL "/", "", (struct backup_entry){.type = BACKUP_TYPE_COLLATERAL}, row);
+    else if (kind == DATA_EXPORT_TEXT)
+        save_text(s, row);
 }
 
 static int save_rows(void *arg, int fd, struct err *err)
@@ -209,8 +257,10 @@ static int save_rows(void *arg, int fd, struct err *err)
             break;
         bool is_whole = head_len == sizeof(head) && cursor_u64be(&length, &len) == 0 && len <= DATA_EXPORT_ROW_MAX &&
                         io_read_full(fd, row, (size_t)len, &row_len) == 0 && row_len == len;
-        rc = is_whole ? save_row(arg, head[0], BYTES(row, row_len), err)
-                      : err_set(err, ERR_IO, "the output of enfilade-node export-data is truncated");
+        if (is_whole)
+            save_row(arg, head[0], BYTES(row, row_len));
+        else
+            rc = err_set(err, ERR_IO, "the output of enfilade-node export-data is truncated");
     }
     free(row);
     return rc;
@@ -233,14 +283,17 @@ static int save_store(struct saving *s, const char *config, struct err *err)
     const struct path path = path_in(h->etc.text, config);
     const struct user_command c = {
         .words = {cli_program("enfilade-node", program), "export-data", "--config", path.text}};
-    const bool has_caught_up = says_caught_up(h);
-    TRY(save_text(s, h->loaded.pinned_root->note, err)); /* the store lacks it */
+    const bool says_so = says_caught_up(h);
+    save_text(s, h->loaded.pinned_root->note); /* the store lacks it */
     if (path_exists(h->state.text, "store/data.mdb"))
         TRY(user_run_reading(&h->node_user, &c, save_rows, s, err));
-    if (s->status_ms == 0 || (s->is_catching_up && !has_caught_up && s->level >= LEVEL_ONLINE))
+
+    s->has_caught_up = s->status_ms > 0 && (!s->is_catching_up || says_so || s->level < LEVEL_ONLINE);
+    if (!s->has_caught_up)
         (void)err_set(&s->result->incomplete, ERR_UNAVAILABLE, "%s has not yet caught up with the other nodes",
                       h->name);
-    return buf_ok(&s->current) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    return buf_ok(&s->current) && buf_ok(&s->entries) && buf_ok(&s->unsaved) ? 0
+                                                                             : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 /* ---- deleting */
@@ -256,23 +309,71 @@ static bool is_named_by_hash(const char *name)
     return strspn(name, "0123456789abcdef") == HEX_LEN;
 }
 
+/* A mark is an empty file with a time of modification, so that it fits on a full disk. */
+static void write_mark(const char *path, uint64_t time_ms)
+{
+    (void)unlink(path);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (fd < 0)
+        return;
+
+    const struct timespec time = {.tv_sec = (time_t)(time_ms / 1000)};
+    (void)futimens(fd, (const struct timespec[]){time, time});
+    (void)close(fd);
+}
+
+/* Returns 0 if there is none. Earlier releases wrote the time into the file. */
+static uint64_t read_mark(const char *path)
+{
+    struct stat st;
+    if (lstat(path, &st) != 0 || !S_ISREG(st.st_mode) || st.st_mtime < 0)
+        return 0;
+    return st.st_size > 0 ? backup_directory_read_time(path) : (uint64_t)st.st_mtime * 1000;
+}
+
+/* After a failed write, an old file may be the only one that the backup has in place of the new one. */
+static bool may_be_only_copy(const struct saving *s, const char *path, const char *name)
+{
+    const bool is_payload = name[HEX_LEN] == '-';
+    if (s->unsaved.len == 0 || is_payload)
+        return false;
+
+    struct backup_entry entry = {.version = 0};
+    struct buf note;
+    if (file_read(path, NOTE_MAX, &note, NULL) == 0 && loader_has_type(buf_view(&note), DOCUMENT_ENVELOPE))
+        backup_entry_describe(&entry, buf_view(&note));
+    buf_done(&note);
+    return entry.id[0] == '\0' || memmem(s->unsaved.p, s->unsaved.len, entry.id, strlen(entry.id)) != NULL;
+}
+
+/* Only times within the validity of the status count, so that a wrong clock cannot make a file due at once. */
 static int delete_if_due(void *arg, const char *path, const char *name, struct err *err)
 {
+    (void)err;
     struct saving *s = arg;
-    uint8_t hash[HASH_LEN];
     if (!is_named_by_hash(name))
         return 0;
+
     const struct path mark = path_in(path_in(s->to, BACKUP_DELETED).text, name);
+    uint8_t hash[HASH_LEN];
     sha256(bytes_str(name), hash);
-    if (bsearch(hash, s->current.p, s->current.len / HASH_LEN, HASH_LEN, compare_hashes) == NULL) {
-        const uint64_t since_ms = backup_directory_read_time(mark.text);
-        if (since_ms == 0)
-            return backup_directory_write_time(mark.text, now_ms(), err);
-        if (now_ms() < since_ms + KEEP_MS)
-            return 0;
-        s->result->deleted_count += unlink(path) == 0;
+    if (bsearch(hash, s->current.p, s->current.len / HASH_LEN, HASH_LEN, compare_hashes) != NULL) {
+        (void)unlink(mark.text);
+        return 0;
     }
-    (void)unlink(mark.text);
+
+    const uint64_t since_ms = read_mark(mark.text);
+    const uint64_t time_ms = now_ms() > s->status_ms ? now_ms() : s->status_ms;
+    if (since_ms == 0 || since_ms > time_ms + KEEP_MS) {
+        write_mark(mark.text, time_ms);
+        return 0;
+    }
+
+    const bool is_due = time_ms >= since_ms + KEEP_MS && s->status_end_ms >= since_ms + KEEP_MS;
+    if (is_due && !may_be_only_copy(s, path, name)) {
+        s->result->deleted_count += unlink(path) == 0;
+        (void)unlink(mark.text);
+    }
     return 0;
 }
 
@@ -286,6 +387,16 @@ static int delete_old_files(struct saving *s, struct err *err)
 
 /* ---- one run */
 
+static bool has_pinned_root(const struct saving *s)
+{
+    uint8_t hash[HASH_LEN];
+    char hex[HEX_LEN + 1], name[HEX_LEN + 8];
+    sha256(s->host->loaded.pinned_root->note, hash);
+    hex_encode(BYTES_OF(hash), hex);
+    (void)snprintf(name, sizeof(name), "%s.note", hex);
+    return path_exists(s->to, name);
+}
+
 /* A new network may have the names of a lost one, and must not delete that one's backup. */
 static int claim_directory(const struct saving *s, struct err *err)
 {
@@ -297,7 +408,7 @@ static int claim_directory(const struct saving *s, struct err *err)
     bool is_ours = rc == 0 && hex_decode(buf_view(&there), hash, HASH_LEN) == 0 &&
                    shelf_find_hash(s->host->loaded.shelf, DOCUMENT_ROOT, hash) != NULL;
     buf_done(&there);
-    if (rc != ERR_NOT_FOUND && !is_ours)
+    if (rc != ERR_NOT_FOUND && !is_ours && !has_pinned_root(s)) /* with that root, the file is merely damaged */
         return err_set(err, ERR_CONFIG, "%s holds the backup of another network: move it away", s->to);
     if (is_ours || s->host->loaded.pinned_root->root.is_founding) /* the first change replaces that root */
         return 0;
@@ -314,15 +425,52 @@ static int prepare(const struct saving *s, struct err *err)
     return backup_directory_make(path_in(s->to, BACKUP_DELETED).text, err);
 }
 
-/* A node that is cut off from the others learns nothing new. Its status shows when it last heard from them. */
-static int complete(struct saving *s, struct err *err)
+/* A node that has not caught up knows less than the backup, and must not replace its list. */
+static int write_list(const struct saving *s, struct err *err)
 {
-    const struct host *h = s->host;
-    char now[24];
-    TRY(backup_directory_write_time(path_in(s->to, BACKUP_AS_OF).text, s->status_ms, err));
-    TRY(delete_old_files(s, err));
-    (void)snprintf(now, sizeof(now), "%" PRIu64, now_ms());
-    return user_write(&h->node_user, path_in(h->state.text, DATA_EXPORT_BACKUP_FILE).text, bytes_str(now), err);
+    if (!s->has_caught_up && (path_exists(s->to, BACKUP_LIST) || path_exists(s->to, BACKUP_AS_OF)))
+        return 0;
+
+    const struct backup_list list = {now_ms(), s->has_caught_up, {buf_view(&s->entries)}};
+    struct buf text;
+    buf_init(&text, BACKUP_LIST_MAX);
+    backup_list_write(&list, &text);
+    int rc = buf_ok(&text) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = backup_directory_write(path_in(s->to, BACKUP_LIST).text, buf_view(&text), err);
+    buf_done(&text);
+    TRY(rc);
+
+    return backup_directory_write_time(path_in(s->to, BACKUP_LISTED).text, list.saved_ms, err);
+}
+
+static int save_once(struct saving *s, const char *config, struct err *err)
+{
+    s->current.len = s->entries.len = s->unsaved.len = 0;
+    s->result->envelope_count = s->result->payload_count = 0;
+    s->result->lacks_payload = false;
+    s->result->incomplete = s->write_error = (struct err){0};
+
+    TRY(save_store(s, config, err));
+    return s->has_caught_up ? delete_old_files(s, err) : 0;
+}
+
+static int save(struct saving *s, const char *config, struct err *err)
+{
+    TRY(prepare(s, err));
+    TRY(save_once(s, config, err));
+    const bool may_have_lacked_room = s->write_error.code != 0 || s->result->incomplete.code != 0;
+    if (may_have_lacked_room && s->result->deleted_count > 0)
+        TRY(save_once(s, config, err));
+
+    TRY(write_list(s, err));
+    if (s->write_error.code != 0)
+        return err_set(err, s->write_error.code, "%s", s->write_error.text);
+    if (s->result->incomplete.code != 0)
+        return 0;
+
+    /* A node that is cut off from the others learns nothing new. Its status shows when it last heard from them. */
+    return backup_directory_write_time(path_in(s->to, BACKUP_AS_OF).text, s->status_ms, err);
 }
 
 int data_save(const struct host *h, const char *config, const char *to, struct data_saved *ret, struct err *err)
@@ -330,12 +478,14 @@ int data_save(const struct host *h, const char *config, const char *to, struct d
     struct saving s = {.host = h, .to = to, .result = ret, .progress_ms = clock_system_monotonic_ms() + PROGRESS_MS};
     *ret = (struct data_saved){.envelope_count = 0};
     buf_init(&s.current, FILES_MAX * HASH_LEN);
-    int rc = prepare(&s, err);
-    if (rc == 0)
-        rc = save_store(&s, config, err);
-    if (rc == 0 && ret->incomplete.code == 0)
-        rc = complete(&s, err);
+    buf_init(&s.entries, BACKUP_LIST_MAX);
+    buf_init(&s.unsaved, BACKUP_LIST_MAX);
+
+    int rc = save(&s, config, err);
+
     remote_close(s.remote);
     buf_done(&s.current);
+    buf_done(&s.entries);
+    buf_done(&s.unsaved);
     return rc;
 }

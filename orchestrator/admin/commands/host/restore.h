@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_RESTORE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_RESTORE_H
 
-#include "orchestrator/admin/commands/host/backup.h"
+#include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/host/host.h"
 
 /* Checks that the backup is intact, and that the host is empty or was restored from it. */

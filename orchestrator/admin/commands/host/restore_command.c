@@ -3,6 +3,7 @@
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/restore_merge.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/restore_host.h"
@@ -146,6 +147,8 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
         TRY(print_entry(h, err));
         TRY(await(r, check_change, err));
     }
+    /* This host's copy of the directory need not be the one from which the change was planned. */
+    TRY(backup_check_require(r->backups.text, BACKUP_FOR_HOST, h->command->allow_incomplete, err));
     TRY(restore_host_apply(h, r->backups.text, &r->signatures, err));
     TRY(print_invitation(h, err));
     TRY(await(r, check_serving, err));
@@ -182,6 +185,8 @@ static const struct command_option options[] = {
     HOST_GOSSIP_ROW,
     OPTION_LIST(struct node_command, down, "down", "NAME",
                 "Continue although something answers at the node's old address."),
+    OPTION_FLAG(struct node_command, allow_incomplete, BACKUP_CHECK_OPTION,
+                "Continue although this host's copy of DIR lacks more than the plan has accepted."),
     HOST_GIVE_UP_ROW,
     HOST_ROWS,
 };

@@ -2,6 +2,7 @@
 #include "common/documents/policy_end.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_impact.h"
@@ -321,9 +322,12 @@ static const char *misuse(const struct invocation *o)
         return "--lift-revocation is a change of its own, without FILE, --renew, --export and --lift-halt";
     if (o->restore.backups != NULL && (o->plan.path != NULL || o->plan.renews || o->exports || o->out != NULL ||
                                        o->plan.is_dry_run || o->lifts.count + o->returning.count > 0))
-        return "--restore is a change of its own, and takes only --without, --status-key and --sign";
+        return "--restore is a change of its own, and takes only --without, --status-key, --allow-incomplete and "
+               "--sign";
     if (o->restore.backups == NULL && (o->restore.without.count > 0 || o->restore.status_key != NULL))
         return "--without and --status-key need --restore";
+    if (o->restore.backups == NULL && o->restore.allows_incomplete)
+        return "--" BACKUP_CHECK_OPTION " needs --restore";
     if (o->reopened.count > 0 &&
         (o->plan.path != NULL || o->plan.renews || o->exports || o->lifts.count + o->returning.count > 0))
         return "--lift-withdrawal is a change of its own, without FILE, --renew, --export and other lifts";
@@ -381,6 +385,8 @@ static const struct command_option options[] = {
                 "Write the change for the hosts that wait in `enfilade network restore DIR`, without a FILE."),
     OPTION_LIST(struct invocation, restore.without, "without", "NODE",
                 "With --restore, remove and revoke a node that does not come back. Can be repeated."),
+    OPTION_FLAG(struct invocation, restore.allows_incomplete, BACKUP_CHECK_OPTION,
+                "With --restore, accept backups that lack files. The secrets that it names may get an older value."),
     OPTION_TEXT(struct invocation, restore.status_key, "status-key", "VKEY",
                 "With --restore, give the status role to this public key, because the old keys are lost."),
     OPTION_FLAG(struct invocation, exports, "export",

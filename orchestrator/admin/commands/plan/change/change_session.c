@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/describe.h"
 #include "orchestrator/cli/diagnostics.h"
@@ -127,6 +128,7 @@ static int open_pinned(struct change_session *s, struct err *err)
 int change_session_open_file(struct change_session *s, const char *path, bool is_offline, struct err *err)
 {
     TRY(read_file(&s->own, path, err));
+    s->file = path;
     const struct change *c = s->own.change;
     TRY(s->root_hash != NULL ? open_pinned(s, err) : change_session_open(s, is_offline, err));
     if (is_offline)
@@ -216,6 +218,8 @@ int change_session_show(struct change_session *s, struct err *err)
     change_words_init(&s->words);
     s->has_words = true;
     TRY(describe_change(p->change, s->loader.remote, &s->words, err));
+    if (p->change->restore_since_ms != 0 && s->file != NULL)
+        backup_check_describe(s->file, &s->words);
     if (change_pending_is_open(p))
         TRY(change_impact(p->change, p->progress.phases_done, &s->loader, &s->words, NULL, err));
     else

@@ -24,6 +24,7 @@ struct change_session { /* zero it, and then set the options */
     struct loader loader;          /* without a remote, its shelf also has the base of a change from a file */
     struct change_pending pending; /* what the nodes hold */
     struct pending_change own;     /* a change from a file, or one that was just planned */
+    const char *file;              /* that `own` was read from, or NULL; borrowed until change_session_show */
     struct pending_change *chosen; /* `own`, or one of `pending` */
     struct change_words words;     /* of `chosen`, after change_session_show */
     bool has_words;

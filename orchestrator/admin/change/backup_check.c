@@ -1,0 +1,331 @@
+/* backup_check: compares the newest version that each secret should have with the one that would open. */
+#include "orchestrator/admin/change/backup_check.h"
+#include "common/admission/impact.h"
+#include "common/base/file.h"
+#include "common/documents/payload_holders.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/change/restore_merge.h"
+#include "orchestrator/admin/loader/backup_directory.h"
+#include "orchestrator/admin/loader/envelope_index.h"
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ACCEPTED_FILE "restore.incomplete"
+#define DESCRIBED_MAX 50u
+
+struct version {
+    char id[2 * ENVELOPE_ID_LEN + 1], name[SECRET_NAME_MAX + 1];
+    uint64_t number;
+    bool opens;
+};
+
+struct checking {
+    struct backup_check *result;
+    struct document *root;
+    struct restore_merged merged;
+    struct buf versions; /* struct version */
+};
+
+/* ---- the documents */
+
+/* Nodes pin the oldest root that is not a founding root. */
+static bool is_better_root(const struct document *d, const struct document *best)
+{
+    if (best == NULL || d->root.is_founding != best->root.is_founding)
+        return best == NULL || best->root.is_founding;
+    return d->version < best->version;
+}
+
+static int consider_root(void *arg, const char *path, const char *name, struct err *err)
+{
+    (void)err;
+    struct checking *c = arg;
+    struct buf note = {0};
+    struct document *d = NULL;
+    if (folder_is_document_name(name) && file_read(path, NOTE_MAX, &note, NULL) == 0 &&
+        loader_has_type(buf_view(&note), DOCUMENT_ROOT))
+        (void)!document_parse_note(buf_view(&note), path, &d, NULL);
+
+    uint8_t hash[HASH_LEN];
+    const bool is_damaged =
+        backup_directory_hash_in_name(name, hash) == 0 && !backup_directory_file_has_hash(path, hash);
+    if (d != NULL && !is_damaged && is_better_root(d, c->root)) {
+        document_unref(c->root);
+        c->root = document_ref(d);
+    }
+    document_unref(d);
+    buf_done(&note);
+    return 0;
+}
+
+static int consider_roots(void *arg, const char *backup, const char *name, struct err *err)
+{
+    (void)name;
+    return backup_directory_each_file(backup, consider_root, arg, err);
+}
+
+static int merge_documents(struct checking *c, const char *directory, const char *scratch, struct err *err)
+{
+    TRY(backup_directory_each_backup(directory, consider_roots, c, err));
+    if (c->root == NULL)
+        return err_set(err, ERR_DOCUMENTS, "there is no root document");
+
+    const struct restore_merge merge = {
+        .backups = directory, .own = scratch, .network = c->root->network, .root_hash = c->root->hash, .out = scratch};
+    TRY(restore_merge(&merge, &c->merged, err));
+
+    const struct remote_state *state = &c->merged.state;
+    if (state->status_count == 0 || shelf_find(state->shelf, DOCUMENT_INVENTORY, BYTES_NONE) == NULL)
+        return err_set(err, ERR_DOCUMENTS, "there is no status or no inventory");
+    return 0;
+}
+
+/* ---- the secrets */
+
+static void add_version(struct checking *c, const struct envelope *e, bool opens)
+{
+    struct version v = {.number = e->generation, .opens = opens};
+    hex_encode(BYTES_OF(e->id), v.id);
+    (void)snprintf(v.name, sizeof(v.name), "%s", e->secret_name[0] != '\0' ? e->secret_name : v.id);
+    buf_put(&c->versions, BYTES(&v, sizeof(v)));
+}
+
+static int add_expected(void *arg, const struct indexed_envelope *found, struct err *err)
+{
+    (void)err;
+    struct checking *c = arg;
+    const struct envelope *e = &found->document->envelope;
+    const struct remote_state *state = &c->merged.state;
+    if (state->status_count == 0 || !revoked_is_withdrawn(state->statuses[0], e->owner, e->id, e->generation))
+        add_version(c, e, false);
+    return 0;
+}
+
+static int add_if_it_opens(void *arg, const struct indexed_envelope *found, struct err *err)
+{
+    (void)err;
+    struct checking *c = arg;
+    const struct envelope *e = &found->document->envelope;
+    if (payload_is_on_nodes(e) && !backup_damage_has_intact(&c->result->damage, e->payload_hash))
+        return 0;
+
+    const struct shelf *shelf = c->merged.state.shelf;
+    const struct impact_state state = {.roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                       .status = shelf_last_status(shelf)};
+    const struct document *policy = shelf_policy_in_force(shelf, bytes_str(e->policy_name));
+    if (policy != NULL && impact_opens(&state, policy, found->document, &(struct err){0}) == 0)
+        add_version(c, e, true);
+    return 0;
+}
+
+/* Without its record, no version of a secret is known to be the current one. */
+static void add_lost_files(struct checking *c)
+{
+    const struct buf *lost = &c->result->damage.lost;
+    const struct backup_entry *entries = (const void *)lost->p;
+    for (size_t i = 0; i < lost->len / sizeof(*entries); i++) {
+        const struct backup_entry *e = &entries[i];
+        const bool is_unknown = strcmp(e->type, "record") == 0 || e->version == 0;
+        struct version v = {.number = is_unknown ? UINT64_MAX : e->version};
+        memcpy(v.id, e->id, sizeof(v.id));
+        memcpy(v.name, e->name, sizeof(v.name));
+        if (e->id[0] != '\0')
+            buf_put(&c->versions, BYTES(&v, sizeof(v)));
+    }
+}
+
+/* Each secret's highest version comes first, and of two equal ones, the one that opens. */
+static int compare_versions(const void *x, const void *y)
+{
+    const struct version *a = x, *b = y;
+    if (strcmp(a->id, b->id) != 0)
+        return strcmp(a->id, b->id);
+    if (a->number != b->number)
+        return a->number > b->number ? -1 : 1;
+    return b->opens - a->opens;
+}
+
+static void count_secrets(const struct checking *c)
+{
+    struct version *versions = (void *)c->versions.p;
+    const size_t count = c->versions.len / sizeof(*versions);
+    if (count > 0)
+        qsort(versions, count, sizeof(*versions), compare_versions);
+
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0 && strcmp(versions[i].id, versions[i - 1].id) == 0)
+            continue;
+        if (versions[i].opens) {
+            c->result->secret_count++;
+        } else {
+            c->result->lost_count++;
+            buf_printf(&c->result->lost, "%s\n", versions[i].name);
+        }
+    }
+}
+
+static int check(struct checking *c, const char *directory, const char *scratch, struct err *err)
+{
+    struct backup_damage *damage = &c->result->damage;
+    const struct path links = path_in(scratch, BACKUP_ENVELOPES);
+    TRY(backup_directory_make(links.text, err));
+    TRY(backup_damage_find(directory, links.text, damage, err));
+    add_lost_files(c);
+
+    struct err why = {0};
+    const bool has_documents = merge_documents(c, directory, scratch, &why) == 0;
+    if (!has_documents)
+        buf_printf(&damage->faults, "the documents cannot be restored from these backups alone: %s\n", why.text);
+
+    /* The first pass verifies nothing, so it also finds the secrets whose policy is lost. */
+    struct envelope_index index = {.is_quiet = true};
+    struct loader files = {.shelf = NULL};
+    (void)snprintf(files.directory, sizeof(files.directory), "%s", scratch);
+    int rc = envelope_index_add(&index, &files, 0, err);
+    if (rc == 0)
+        rc = envelope_index_each(&index, NULL, NULL, add_expected, c, err);
+    if (rc == 0 && has_documents)
+        rc = envelope_index_each(&index, c->merged.state.shelf, NULL, add_if_it_opens, c, err);
+    envelope_index_done(&index);
+    TRY(rc);
+
+    count_secrets(c);
+    return buf_ok(&c->versions) && buf_ok(&c->result->lost) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+int backup_check(const char *directory, struct backup_check *ret, struct err *err)
+{
+    *ret = (struct backup_check){.secret_count = 0};
+    buf_init(&ret->lost, BACKUP_LIST_MAX);
+
+    const char *temporary = getenv("TMPDIR");
+    struct path scratch = path_in(temporary != NULL ? temporary : "/tmp", "enfilade-check-XXXXXX");
+    if (mkdtemp(scratch.text) == NULL)
+        return file_fault(scratch.text, errno, "created", err);
+
+    struct checking c = {.result = ret};
+    buf_init(&c.versions, 2 * BACKUP_LIST_MAX);
+    int rc = check(&c, directory, scratch.text, err);
+
+    buf_done(&c.versions);
+    restore_merge_done(&c.merged);
+    document_unref(c.root);
+    cli_remove_folder(scratch.text);
+    return rc;
+}
+
+void backup_check_done(struct backup_check *c)
+{
+    backup_damage_done(&c->damage);
+    buf_done(&c->lost);
+}
+
+/* ---- reporting */
+
+static void print_lines(const char *lead, const struct buf *lines)
+{
+    struct cursor rest = {buf_view(lines)};
+    for (struct bytes line; cursor_line(&rest, &line) == 0;) {
+        struct buf text;
+        buf_init(&text, 4 * line.len + 1);
+        buf_printable(&text, line);
+        (void)fprintf(stderr, "enfilade: %s%.*s\n", lead, (int)text.len, text.len > 0 ? (const char *)text.p : "");
+        buf_done(&text);
+    }
+}
+
+void backup_check_print(const struct backup_check *c)
+{
+    print_lines("notice: ", &c->damage.notices);
+    print_lines("warning: ", &c->damage.faults);
+    print_lines("warning: this secret would not come back as it was: ", &c->lost);
+}
+
+/* Finding the secrets takes much longer than checking the files, so this does it only if there is a fault. */
+static int print_damage(const char *directory, const struct backup_damage *damage, struct buf *report, struct err *err)
+{
+    if (damage->faults.len == 0) {
+        print_lines("notice: ", &damage->notices);
+        return 0;
+    }
+
+    struct backup_check c;
+    int rc = backup_check(directory, &c, err);
+    if (rc == 0)
+        backup_check_print(&c);
+
+    struct cursor names = {buf_view(&c.lost)};
+    for (struct bytes name; cursor_line(&names, &name) == 0;)
+        buf_printf(report, "%.*s would not come back as it was\n", (int)name.len, (const char *)name.p);
+    buf_put(report, buf_view(&damage->faults));
+    backup_check_done(&c);
+    return rc;
+}
+
+static bool were_accepted(const char *directory, const struct buf *faults)
+{
+    struct buf accepted;
+    bool has_all = file_read(path_in(directory, ACCEPTED_FILE).text, BACKUP_LIST_MAX, &accepted, NULL) == 0;
+
+    struct cursor rest = {buf_view(faults)};
+    for (struct bytes line; has_all && cursor_line(&rest, &line) == 0;)
+        has_all = accepted.len > 0 && memmem(accepted.p, accepted.len, line.p, line.len) != NULL;
+    buf_done(&accepted);
+    return has_all;
+}
+
+static bool is_acceptable(const char *directory, const struct backup_damage *damage, enum backup_use use)
+{
+    if (damage->faults.len == 0)
+        return true;
+    if (use == BACKUP_FOR_IMPORT)
+        return !damage->may_go_back;
+    return use == BACKUP_FOR_HOST && were_accepted(directory, &damage->faults);
+}
+
+int backup_check_require(const char *directory, enum backup_use use, bool is_allowed, struct err *err)
+{
+    struct backup_damage damage;
+    struct buf report;
+    buf_init(&report, BACKUP_LIST_MAX);
+    int rc = backup_damage_find(directory, NULL, &damage, err);
+    if (rc == 0)
+        rc = print_damage(directory, &damage, &report, err);
+
+    if (rc == 0 && !is_allowed && !is_acceptable(directory, &damage, use))
+        rc = err_set(err, ERR_INTEGRITY,
+                     "the backups in %s are incomplete. Copy them again or add another node's backup, and repeat this "
+                     "command. Add --" BACKUP_CHECK_OPTION " to accept the losses that it has listed",
+                     directory);
+
+    const struct path accepted = path_in(directory, ACCEPTED_FILE);
+    if (rc == 0 && use == BACKUP_FOR_PLAN && report.len > 0)
+        rc = backup_directory_write(accepted.text, buf_view(&report), err);
+    else if (rc == 0 && use == BACKUP_FOR_PLAN)
+        (void)remove(accepted.text);
+
+    buf_done(&report);
+    backup_damage_done(&damage);
+    return rc;
+}
+
+void backup_check_describe(const char *change_file, struct change_words *w)
+{
+    const char *slash = strrchr(change_file, '/');
+    const int directory_len = slash != NULL ? (int)(slash + 1 - change_file) : 0;
+    struct path accepted;
+    (void)snprintf(accepted.text, sizeof(accepted.text), "%.*s" ACCEPTED_FILE, directory_len, change_file);
+
+    struct buf report;
+    (void)!file_read(accepted.text, BACKUP_LIST_MAX, &report, NULL);
+    struct cursor rest = {buf_view(&report)};
+    struct bytes line;
+    for (size_t i = 0; i < DESCRIBED_MAX && cursor_line(&rest, &line) == 0; i++)
+        change_words_add(w, WORDS_SECRETS, "The backups are incomplete: %.*s.", (int)line.len, (const char *)line.p);
+    if (rest.left.len > 0)
+        change_words_add(w, WORDS_SECRETS, "%s lists more such losses.", accepted.text);
+    buf_done(&report);
+}

@@ -1,0 +1,34 @@
+/* backup_check: says which secrets would come back from a directory of backups.
+ *
+ * It contacts no node, writes only to a temporary directory, and assumes that all nodes get their keys back. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_BACKUP_CHECK_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_BACKUP_CHECK_H
+
+#include "orchestrator/admin/change/change_words.h"
+#include "orchestrator/admin/loader/backup_damage.h"
+
+#define BACKUP_CHECK_OPTION "allow-incomplete"
+
+struct backup_check {
+    struct backup_damage damage;
+    size_t secret_count; /* that would come back with their current value */
+    size_t lost_count;   /* that would be lost, have an older value, or return after their removal */
+    struct buf lost;     /* a line with the name of each of those */
+};
+
+/* Call backup_check_done also after a failure. Damage is a result, and not an error. */
+MUST_CHECK int backup_check(const char *directory, struct backup_check *ret, struct err *err);
+void backup_check_print(const struct backup_check *c); /* on stderr */
+void backup_check_done(struct backup_check *c);
+
+enum backup_use {
+    BACKUP_FOR_IMPORT, /* lost large values and collateral are accepted, because they bring no older value back */
+    BACKUP_FOR_PLAN,   /* it records in the directory which faults were accepted */
+    BACKUP_FOR_HOST,   /* it accepts those faults */
+};
+/* Prints what the backups lack, with the secrets concerned. ERR_INTEGRITY if they lack anything, unless is_allowed. */
+MUST_CHECK int backup_check_require(const char *directory, enum backup_use use, bool is_allowed, struct err *err);
+/* Tells those who sign a restore what its plan has accepted. */
+void backup_check_describe(const char *change_file, struct change_words *w);
+
+#endif

@@ -1,0 +1,170 @@
+/* backup_drill: checks the files and keys of a key backup here, and leaves all data to change/backup_check. */
+#include "orchestrator/admin/commands/host/backup_drill.h"
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "common/documents/backup_keys.h"
+#include "orchestrator/admin/change/backup_check.h"
+#include "orchestrator/admin/commands/host/backup_names.h"
+#include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/cli/json.h"
+#include <string.h>
+
+/* ---- the keys */
+
+static bool is_key_backup(const char *directory)
+{
+    return path_exists(directory, BACKUP_SUMS) || path_exists(directory, "node.yaml") ||
+           path_exists(directory, "documents.tar") || path_exists(directory, "identity.pem");
+}
+
+static bool is_same_node(const struct host *a, const struct host *b)
+{
+    return strcmp(a->network, b->network) == 0 && strcmp(a->name, b->name) == 0;
+}
+
+/* Only the node's own host knows of keys that are not admitted yet. */
+static int read_entry_on_host(const struct host *saved, struct host *h, struct err *err)
+{
+    TRY(host_locate(saved->command, saved->command->dir, false, h, err));
+    TRY(host_config_read(h, "node.yaml", err));
+    if (!is_same_node(h, saved))
+        return ERR_NOT_FOUND;
+
+    TRY(host_read_documents(h, err));
+    TRY(host_read_entry(h, err));
+    host_keys_add_next(h);
+    return 0;
+}
+
+static const struct roster_node *find_cached_entry(const struct host *saved, struct loader *cache)
+{
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED, .config = cli_config(NULL), .is_offline = true};
+    if (loader_open(&source, cache, &(struct err){0}) != 0)
+        return NULL;
+
+    const struct document *roster = shelf_find(cache->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    const bool is_same_network = roster != NULL && strcmp(roster->network, saved->network) == 0;
+    return is_same_network ? roster_find(roster, bytes_str(saved->name)) : NULL;
+}
+
+static void compare_keys(const struct host *saved, struct bytes keys, struct backup_damage *d)
+{
+    struct host here;
+    struct loader cache = {.shelf = NULL};
+    const struct roster_node *present = &here.me.node;
+    if (read_entry_on_host(saved, &here, &(struct err){0}) != 0) {
+        present = find_cached_entry(saved, &cache);
+        buf_printf(&d->notices, "this is not the host of %s, so its keys were %s\n", saved->name,
+                   present != NULL ? "compared with the roster that this machine fetched last"
+                                   : "not compared with the present ones");
+    }
+
+    if (present != NULL && !backup_keys_cover(keys, present))
+        buf_printf(&d->faults, "the backup lacks keys that %s has now: make a new one\n", saved->name);
+    loader_close(&cache);
+    host_close(&here);
+}
+
+static void check_keys(struct host *saved, const char *directory, struct backup_damage *d)
+{
+    const struct user_command sums = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
+                                      .directory = directory};
+    const bool is_intact = path_exists(directory, BACKUP_SUMS) && user_run(USER_SELF, &sums, NULL) == 0 &&
+                           host_config_identify(saved, path_in(directory, "node.yaml").text, &(struct err){0}) == 0;
+    if (!is_intact) {
+        buf_str(&d->faults, "the keys cannot be restored: `sha256sum --check " BACKUP_SUMS
+                            "` in the backup names the file that is missing or damaged\n");
+        return;
+    }
+    if (saved->is_hsm && !path_exists(directory, "tokens.tar"))
+        buf_str(&d->notices, "the keys are in an HSM, and the vendor's backup of them was not checked\n");
+
+    struct buf keys;
+    if (file_read(path_in(directory, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &keys, NULL) == 0)
+        compare_keys(saved, buf_view(&keys), d);
+    else
+        buf_str(&d->notices, "the backup does not say which keys it holds, so they may be outdated\n");
+    buf_done(&keys);
+}
+
+/* ---- the result */
+
+static void add_lines(struct json *j, const char *key, const struct buf *lines)
+{
+    json_open(j, key, '[');
+    struct cursor rest = {buf_view(lines)};
+    for (struct bytes line; cursor_line(&rest, &line) == 0;) {
+        char text[ERR_TEXT_MAX];
+        (void)snprintf(text, sizeof(text), "%.*s", (int)line.len, (const char *)line.p);
+        json_text(j, NULL, text);
+    }
+    json_close(j, ']');
+}
+
+static void write_json(const struct backup_check *c, const char *state, struct buf *out)
+{
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_text(&j, "state", state);
+    json_number(&j, "saved_ms", c->damage.saved_ms);
+    json_number(&j, "secrets", c->secret_count);
+    add_lines(&j, "lost", &c->lost);
+    add_lines(&j, "faults", &c->damage.faults);
+    add_lines(&j, "notices", &c->damage.notices);
+    json_close(&j, '}');
+    buf_str(out, "\n");
+}
+
+static void write_text(const struct backup_check *c, const char *state, struct buf *out)
+{
+    buf_printf(out, "%s: %zu of %zu secrets would come back", state, c->secret_count, c->secret_count + c->lost_count);
+    if (c->damage.saved_ms > 0) {
+        char saved[CLOCK_TEXT_LEN + 1];
+        clock_text(c->damage.saved_ms, saved);
+        buf_printf(out, ", as they were at %s", saved);
+    }
+    buf_str(out, "\n");
+}
+
+static int report(const struct backup_check *c, bool as_json)
+{
+    const bool is_complete = c->damage.faults.len == 0 && c->lost_count == 0;
+    const char *state = is_complete ? "ok" : "incomplete";
+
+    struct buf out;
+    buf_init(&out, BACKUP_LIST_MAX);
+    if (as_json) {
+        write_json(c, state, &out);
+    } else {
+        backup_check_print(c);
+        write_text(c, state, &out);
+    }
+
+    const int code = cli_print(&out);
+    return code == EXIT_DONE && !is_complete ? EXIT_INTEGRITY : code;
+}
+
+int backup_drill(const struct node_command *o, const char *directory, struct err *err)
+{
+    const bool has_keys = is_key_backup(directory);
+    const struct path data = path_in(directory, BACKUP_DATA);
+
+    struct backup_check c = {.secret_count = 0};
+    int rc = 0;
+    if (has_keys && !path_is_directory(data.text)) {
+        buf_init(&c.damage.faults, ERR_TEXT_MAX);
+        buf_init(&c.damage.notices, ERR_TEXT_MAX);
+        buf_str(&c.damage.notices, "the backup has only keys, and no data\n");
+    } else {
+        rc = backup_check(has_keys ? data.text : directory, &c, err);
+    }
+
+    if (rc == 0 && has_keys)
+        check_keys(&(struct host){.command = o}, directory, &c.damage);
+    if (rc == 0)
+        rc = report(&c, o->json);
+    backup_check_done(&c);
+    return rc;
+}

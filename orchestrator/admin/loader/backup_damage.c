@@ -1,0 +1,276 @@
+/* backup_damage: compares each backup with its own list, and then looks for what it lacks in the others. */
+#include "orchestrator/admin/loader/backup_damage.h"
+#include "common/base/file.h"
+#include "common/documents/folder.h"
+#include "common/documents/parts.h"
+#include "orchestrator/admin/loader/backup_directory.h"
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static const struct subdirectory {
+    const char *prefix, *type;
+    bool has_notes, has_secrets;
+} subdirectories[] = {
+    {"", "document", true, false},
+    {PARTS_DIR "/", "part", false, false},
+    {BACKUP_RECORDS "/", "record", true, true},
+    {BACKUP_ENVELOPES "/", "envelope", true, true},
+    {BACKUP_PAYLOADS "/", BACKUP_TYPE_PAYLOAD, false, false},
+    {BACKUP_COLLATERAL "/", BACKUP_TYPE_COLLATERAL, false, false},
+};
+
+struct search {
+    struct backup_damage *result;
+    const char *links;
+    size_t link_count;
+    bool has_unfinished; /* a backup is from a node that had not caught up */
+    /* These describe the backup that is being read. */
+    const struct subdirectory *subdirectory;
+    bool is_backup;     /* as opposed to a holder's cache, whose files are named differently */
+    struct buf intact;  /* hashes */
+    struct buf damaged; /* a struct backup_entry for each file that does not match its name */
+};
+
+static int compare_hashes(const void *a, const void *b)
+{
+    return memcmp(a, b, HASH_LEN);
+}
+
+static void sort(struct buf *array, size_t size, int (*compare)(const void *a, const void *b))
+{
+    if (array->len > 0)
+        qsort(array->p, array->len / size, size, compare);
+}
+
+static bool has_hash(const struct buf *sorted, const uint8_t hash[HASH_LEN])
+{
+    return sorted->len > 0 && bsearch(hash, sorted->p, sorted->len / HASH_LEN, HASH_LEN, compare_hashes) != NULL;
+}
+
+static bool has_file(const struct buf *sorted, const struct backup_entry *e)
+{
+    uint8_t hash[HASH_LEN];
+    return backup_directory_hash_in_name(e->path, hash) == 0 && has_hash(sorted, hash);
+}
+
+/* ---- one backup */
+
+static void add_damaged(struct search *s, const char *path, const char *name)
+{
+    struct backup_entry e = {.version = 0};
+    (void)snprintf(e.path, sizeof(e.path), "%s%s", s->subdirectory->prefix, name);
+    (void)snprintf(e.type, sizeof(e.type), "%s", s->subdirectory->type);
+
+    struct buf note = {0};
+    if (s->subdirectory->has_notes && file_read(path, NOTE_MAX, &note, NULL) == 0)
+        backup_entry_describe(&e, buf_view(&note));
+    buf_done(&note);
+    buf_put(&s->damaged, BYTES(&e, sizeof(e)));
+}
+
+static int add_link(struct search *s, const char *path, struct err *err)
+{
+    struct path target;
+    if (realpath(path, target.text) == NULL)
+        return file_fault(path, errno, "read", err);
+
+    char name[32];
+    (void)snprintf(name, sizeof(name), "%zu.note", s->link_count++);
+    if (symlink(target.text, path_in(s->links, name).text) != 0)
+        return file_fault(s->links, errno, "written", err);
+    return 0;
+}
+
+static int read_file(void *arg, const char *path, const char *name, struct err *err)
+{
+    struct search *s = arg;
+    uint8_t named[HASH_LEN];
+    const bool is_named_by_hash = backup_directory_hash_in_name(name, named) == 0;
+    const bool is_restored = s->subdirectory->has_notes ? folder_is_document_name(name) : is_named_by_hash;
+    if (!is_restored)
+        return 0;
+
+    uint8_t actual[HASH_LEN];
+    const bool is_read = backup_directory_hash_file(path, actual) == 0;
+    const bool matches = is_read && is_named_by_hash && memcmp(actual, named, HASH_LEN) == 0;
+    if (is_named_by_hash && !matches)
+        add_damaged(s, path, name);
+
+    /* An interrupted copy of a backup may have nothing else. */
+    s->is_backup = s->is_backup || (matches && s->subdirectory->has_secrets);
+    const bool is_named_otherwise = !is_named_by_hash || !s->is_backup;
+    const bool is_usable = matches || (is_read && s->subdirectory->has_notes && is_named_otherwise);
+    if (!is_usable)
+        return 0;
+
+    buf_put(&s->intact, BYTES_OF(actual));
+    return s->links != NULL && s->subdirectory->has_secrets ? add_link(s, path, err) : 0;
+}
+
+static int read_files(struct search *s, const char *backup, struct err *err)
+{
+    s->intact.len = s->damaged.len = 0;
+    s->is_backup = path_exists(backup, BACKUP_DELETED) || path_exists(backup, BACKUP_ROOT_HASH) ||
+                   path_exists(backup, BACKUP_AS_OF) || path_exists(backup, BACKUP_LIST) ||
+                   path_exists(backup, BACKUP_LISTED);
+
+    for (size_t i = 0; i < sizeof(subdirectories) / sizeof(subdirectories[0]); i++) {
+        s->subdirectory = &subdirectories[i];
+        const char *name = s->subdirectory->prefix[0] != '\0' ? s->subdirectory->prefix : ".";
+        TRY(backup_directory_each_file(path_in(backup, name).text, read_file, s, err));
+    }
+
+    sort(&s->intact, HASH_LEN, compare_hashes);
+    buf_put(&s->result->intact, buf_view(&s->intact));
+    return 0;
+}
+
+static void add_time(struct backup_damage *d, uint64_t saved_ms)
+{
+    d->saved_ms = saved_ms > d->saved_ms ? saved_ms : d->saved_ms;
+}
+
+static void compare_with_list(struct search *s, struct backup_list list, const char *name)
+{
+    struct backup_damage *d = s->result;
+    const size_t len_before = d->lost.len;
+    for (struct backup_entry e = {.version = 0}; backup_list_next(&list, &e);)
+        if (!has_file(&s->intact, &e))
+            buf_put(&d->lost, BYTES(&e, sizeof(e)));
+    if (d->lost.len > len_before)
+        buf_printf(&d->notices, "%s lacks an intact copy of %zu of its files\n", name,
+                   (d->lost.len - len_before) / sizeof(struct backup_entry));
+
+    if (list.has_caught_up)
+        add_time(d, list.saved_ms);
+    else
+        s->has_unfinished = true;
+}
+
+static void add_list_fault(struct backup_damage *d, const char *name, const char *fault)
+{
+    buf_printf(&d->faults, "the list of files in %s is %s, so any secret may be lost or have an older value\n", name,
+               fault);
+    d->may_go_back = true;
+}
+
+/* Only the files that are there can be checked. */
+static void check_without_list(struct search *s, const char *backup, const char *name)
+{
+    struct backup_damage *d = s->result;
+    buf_put(&d->lost, buf_view(&s->damaged));
+
+    const bool is_of_earlier_release =
+        path_exists(backup, BACKUP_AS_OF) && !path_exists(backup, BACKUP_LISTED) && !path_exists(backup, BACKUP_LIST);
+    if (is_of_earlier_release) {
+        buf_printf(&d->notices, "%s is from an earlier release, and cannot be checked for missing files\n", name);
+        add_time(d, backup_directory_read_time(path_in(backup, BACKUP_AS_OF).text));
+    } else {
+        add_list_fault(d, name, path_exists(backup, BACKUP_LIST) ? "damaged" : "missing");
+    }
+}
+
+static int check_backup(void *arg, const char *backup, const char *name, struct err *err)
+{
+    struct search *s = arg;
+    TRY(read_files(s, backup, err));
+    if (!s->is_backup)
+        return 0;
+
+    const char *shown = strcmp(name, ".") == 0 ? "the backup" : name;
+    struct buf text;
+    struct backup_list list;
+    if (file_read(path_in(backup, BACKUP_LIST).text, BACKUP_LIST_MAX, &text, NULL) != 0 ||
+        backup_list_parse(buf_view(&text), &list) != 0)
+        check_without_list(s, backup, shown);
+    else if (list.saved_ms < backup_directory_read_time(path_in(backup, BACKUP_LISTED).text))
+        add_list_fault(s->result, shown, "outdated");
+    else
+        compare_with_list(s, list, shown);
+    buf_done(&text);
+    return 0;
+}
+
+/* ---- all backups */
+
+/* Of two entries for one file, the one that names its secret comes first. */
+static int compare_entries(const void *x, const void *y)
+{
+    const struct backup_entry *a = x, *b = y;
+    const int order = strcmp(a->path, b->path);
+    return order != 0 ? order : strcmp(b->id, a->id);
+}
+
+static void add_file_fault(struct backup_damage *d, const struct backup_entry *e)
+{
+    buf_printf(&d->faults, "%s", e->type);
+    if (e->version > 0)
+        buf_printf(&d->faults, " %" PRIu64, e->version);
+    if (e->name[0] != '\0')
+        buf_printf(&d->faults, " of %s", e->name);
+    buf_printf(&d->faults, " is missing or damaged: %s\n", e->path);
+
+    if (strcmp(e->type, BACKUP_TYPE_PAYLOAD) != 0 && strcmp(e->type, BACKUP_TYPE_COLLATERAL) != 0)
+        d->may_go_back = true;
+}
+
+static void keep_files_without_copy(struct backup_damage *d)
+{
+    sort(&d->intact, HASH_LEN, compare_hashes);
+    sort(&d->lost, sizeof(struct backup_entry), compare_entries);
+
+    struct backup_entry *entries = (void *)d->lost.p;
+    size_t count = 0;
+    for (size_t i = 0; i < d->lost.len / sizeof(*entries); i++) {
+        const bool is_repeated = count > 0 && strcmp(entries[count - 1].path, entries[i].path) == 0;
+        if (is_repeated || has_file(&d->intact, &entries[i]))
+            continue;
+        add_file_fault(d, &entries[i]);
+        entries[count++] = entries[i];
+    }
+    d->lost.len = count * sizeof(*entries);
+}
+
+int backup_damage_find(const char *directory, const char *links, struct backup_damage *ret, struct err *err)
+{
+    *ret = (struct backup_damage){.saved_ms = 0};
+    struct search s = {.result = ret, .links = links};
+    struct buf *const buffers[] = {&ret->lost, &ret->faults, &ret->notices, &ret->intact, &s.intact, &s.damaged};
+    for (size_t i = 0; i < sizeof(buffers) / sizeof(buffers[0]); i++)
+        buf_init(buffers[i], 2 * BACKUP_LIST_MAX);
+
+    int rc = backup_directory_each_backup(directory, check_backup, &s, err);
+    keep_files_without_copy(ret);
+
+    if (ret->saved_ms == 0 && s.has_unfinished) {
+        buf_str(&ret->faults, "no backup is from a node that had caught up, so any secret may be lost or have an older "
+                              "value\n");
+        ret->may_go_back = true;
+    }
+    if (ret->saved_ms == 0 && ret->faults.len == 0)
+        buf_str(&ret->notices, "no backup there has a list of its files, so missing ones cannot be noticed\n");
+
+    for (size_t i = 0; rc == 0 && i < sizeof(buffers) / sizeof(buffers[0]); i++)
+        if (!buf_ok(buffers[i]))
+            rc = err_set(err, ERR_NOMEM, "%s has too many files: move old backups away", directory);
+    buf_done(&s.intact);
+    buf_done(&s.damaged);
+    return rc;
+}
+
+bool backup_damage_has_intact(const struct backup_damage *d, const uint8_t hash[HASH_LEN])
+{
+    return has_hash(&d->intact, hash);
+}
+
+void backup_damage_done(struct backup_damage *d)
+{
+    buf_done(&d->lost);
+    buf_done(&d->faults);
+    buf_done(&d->notices);
+    buf_done(&d->intact);
+}

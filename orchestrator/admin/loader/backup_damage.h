@@ -1,0 +1,23 @@
+/* backup_damage: finds the files that a directory of backups should have, and of which it has no intact copy. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_LOADER_BACKUP_DAMAGE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_LOADER_BACKUP_DAMAGE_H
+
+#include "orchestrator/admin/loader/backup_list.h"
+
+struct backup_damage {
+    struct buf lost;    /* a struct backup_entry for each such file, sorted by path */
+    struct buf faults;  /* a line for each of them, and for each backup of which nobody can tell what it lacks */
+    struct buf notices; /* lines about what does not keep anything from being restored */
+    bool may_go_back;   /* a fault concerns more than large values and collateral, so an older value may return */
+    uint64_t saved_ms;  /* of the newest complete backup, or 0 */
+    struct buf intact;  /* private */
+};
+
+/* Reads every file of the directory and of the backups in it. Unless `links` is NULL, that directory gets a symbolic
+ * link to each intact envelope and record. Call backup_damage_done also after a failure. */
+MUST_CHECK int backup_damage_find(const char *directory, const char *links, struct backup_damage *ret, struct err *err);
+/* Does any of the backups have an intact file with this hash? */
+bool backup_damage_has_intact(const struct backup_damage *d, const uint8_t hash[HASH_LEN]);
+void backup_damage_done(struct backup_damage *d);
+
+#endif
