@@ -165,6 +165,8 @@ static void on_tick(uv_timer_t *timer)
     envelope_monitor_tick(&s->envelope_monitor, &s->node, s->visits.mesh);
     expiry_monitor_tick(&s->expiry_monitor, &s->node);
     closed_secrets_tick(&s->closed, &s->node);
+    if (s->node.config->metrics_listen != NULL)
+        backup_monitor_tick(&s->backup_monitor, &s->node);
     updater_tick(s->updater, s->leaf);
     payloads_tick(&s->node, s->leaf);
     collateral_poll_tick(s->collateral_poll, s->leaf);
@@ -397,6 +399,7 @@ static int start_metrics(struct server *s, struct err *err)
                                       .sweep = &s->sweep,
                                       .ask = s->ask,
                                       .token_monitor = &s->token_monitor,
+                                      .backup_monitor = &s->backup_monitor,
                                       .is_listening = &s->listening,
                                       .waits_for = s->told};
     return metrics_start(&s->metrics, &s->loop, &w, err);

@@ -32,6 +32,7 @@ struct server {
     struct control *control;
     struct metrics metrics;
     struct token_monitor token_monitor;
+    struct backup_monitor backup_monitor;
     struct witnessing witnessing;
     uv_tcp_t listener[NODE_LISTEN_MAX]; /* of the configuration's addresses */
     bool serves[NODE_LISTEN_MAX];

@@ -294,6 +294,46 @@ groups:
             `enfilade network status` names it. Renew it as reference/metrics.md#enfiladerenewsoon says.
           runbook: reference/metrics.md#enfiladerenewnow
 
+      - alert: EnfiladeNoRecentBackup
+        expr: >-
+          enfilade_node_info and on (instance) enfilade_keys_backed_up
+          unless on (network) (enfilade_node_info and on (instance) enfilade_backup_age_seconds < 86400)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No host of {{ $labels.network }} has backed up the data within a day"
+          description: >-
+            No node that Prometheus scrapes has completed a backup of the data within a day. A restore would lose everything since the last one.
+          action: >-
+            Run `systemctl status enfilade-backup.timer` and `journalctl -u enfilade-backup` on the hosts that make it, or enable that timer
+            (setup.md#7-schedule-the-backups).
+          runbook: reference/metrics.md#enfiladenorecentbackup
+
+      - alert: EnfiladeBackupDamaged
+        expr: enfilade_backup_fault_age_seconds < 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The data backup of {{ $labels.instance }} is damaged or incomplete"
+          description: >-
+            The last backup of the data on this host could not write or repair a file.
+          action: >-
+            `journalctl -u enfilade-backup` names the cause, such as a full disk. Fix it, and run `systemctl start enfilade-backup`.
+            `enfilade node backup --check` names the secrets concerned.
+          runbook: reference/metrics.md#enfiladebackupdamaged
+
+      - alert: EnfiladeKeysNotBackedUp
+        expr: enfilade_keys_backed_up == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The present keys of {{ $labels.instance }} were never backed up"
+          description: >-
+            The node has no backup of its keys, or its keys or its PIN have changed since the last one.
+          action: >-
+            Back up the keys on that host (nodes.md#back-up).
+          runbook: reference/metrics.md#enfiladekeysnotbackedup
+
       - alert: EnfiladeDocumentsLeftOut
         expr: enfilade_documents_left_out > 0
         for: 15m

@@ -4,6 +4,7 @@
 
 #include "node/documents/expiry_monitor.h"
 #include "node/documents/papers.h"
+#include "node/metrics/backup_monitor.h"
 #include "node/metrics/token_monitor.h"
 #include "node/release/sweep.h"
 #include "node/release/visits.h"
@@ -16,6 +17,7 @@ struct metrics_sources {
     const struct sweep *sweep;
     const struct ask *ask; /* NULL on a configuration server */
     const struct token_monitor *token_monitor;
+    const struct backup_monitor *backup_monitor;
     const bool *is_listening;
     const char *waits_for; /* what the node is waiting for, until it is listening */
 };

@@ -112,6 +112,31 @@ static void write_documents(const struct node *n, const struct msg_health *healt
         coordination_signer(n)[0] != '\0');
 }
 
+/* A time in the future says nothing about the age. */
+static void put_age(struct family f, const struct node *n, uint64_t time_ms)
+{
+    const uint64_t now_ms = clock_now_ms(&n->clock);
+    if (time_ms > 0 && time_ms <= now_ms + CLOCK_SKEW_MS)
+        put(f, time_ms < now_ms ? seconds(now_ms - time_ms) : 0);
+}
+
+static void write_backups(const struct node *n, const struct backup_monitor *m, struct buf *out)
+{
+    struct family f = gauge(out, "backup_age_seconds",
+                            "Time since this host last completed a backup of the data. Absent if it never has.");
+    put_age(f, n, m->state.data_ms);
+
+    f = gauge(out, "backup_fault_age_seconds",
+              "Time since this host's last backup of the data, if that left it damaged or incomplete.");
+    put_age(f, n, m->state.fault_ms);
+
+    f = gauge(out, "keys_backed_up",
+              "1 if the node's present keys were backed up, otherwise 0. Absent until an upgrade is complete.");
+    const enum backup_keys keys = backup_state_keys(&m->state, n);
+    if (m->is_known && keys != BACKUP_KEYS_UNKNOWN)
+        put(f, keys == BACKUP_KEYS_SAVED);
+}
+
 static void count_expiring(void *arg, const struct expiry_item *i, enum expiry_step step)
 {
     uint64_t *count = arg;
@@ -223,6 +248,7 @@ int prometheus_write(const struct metrics_sources *w, struct buf *out)
     health_fill(w->papers, w->visits->mesh, health);
     write_node(w, out);
     write_documents(w->node, &health->message.health, out);
+    write_backups(w->node, w->backup_monitor, out);
     write_endings(w, out);
     if (w->node->config->hsm) {
         write_visits(w->visits, out);

@@ -1,6 +1,6 @@
 /* status_query: tries a write on the store's thread, and then builds the Status message. */
 #include "node/operator/status_query.h"
-#include "node/base/state_file.h"
+#include "node/base/backup_state.h"
 #include "node/coordination/reservation.h"
 #include "node/operator/health.h"
 #include "node/replication/mesh.h"
@@ -46,6 +46,8 @@ static void finish(struct query *q)
     struct node *n = q->visits->node;
     struct mesh *mesh = q->visits->mesh;
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    struct backup_state backups;
+    backup_state_read(n->config, &backups);
     struct msg_counter counters[] = {
 #define NODE_COUNTER(name) {bytes_str(#name), n->counters.name},
         NODE_COUNTERS(NODE_COUNTER)
@@ -53,7 +55,9 @@ static void finish(struct query *q)
             {bytes_str("unverified"), scrub_left(mesh)},
         {bytes_str("closed_secrets"), n->closed_count},
         {bytes_str("owner_names_percent"), 100 * q->most_secrets / RESERVATION_SECRETS_MAX},
-        {bytes_str("backup_time_ms"), state_file_number(n->config, DATA_EXPORT_BACKUP_FILE)},
+        {bytes_str("backup_time_ms"), backups.data_ms},
+        {bytes_str("backup_fault_ms"), backups.fault_ms},
+        {bytes_str("keys_unsaved"), backup_state_keys(&backups, n) == BACKUP_KEYS_UNSAVED},
     };
     uint8_t root[HASH_LEN] = {0};
     char ledger[ERR_TEXT_MAX + 16];

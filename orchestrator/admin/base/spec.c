@@ -166,7 +166,7 @@ int spec_load(const char *path, struct spec *ret, struct err *err)
 void spec_default(struct spec *ret)
 {
     memset(ret, 0, sizeof(*ret));
-    words_copy(ret->network, sizeof(ret->network), "example.test");
+    words_copy(ret->network, sizeof(ret->network), SPEC_DEFAULT_NETWORK);
     words_copy(ret->owners[0], sizeof(ret->owners[0]), "owner");
     words_copy(ret->devices[0], sizeof(ret->devices[0]), "device-1");
     ret->owner_count = ret->device_count = 1;

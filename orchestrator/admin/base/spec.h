@@ -21,6 +21,7 @@
 #include "common/documents/document.h"
 #include <limits.h>
 
+#define SPEC_DEFAULT_NETWORK "example.test"
 #define SPEC_NODES_MAX 64
 #define SPEC_NAMES_MAX 16
 

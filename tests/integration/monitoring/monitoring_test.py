@@ -242,6 +242,22 @@ class Monitoring(unittest.TestCase):
         self.replays.fires(but({"uptime_seconds": "10 70 " * 10 + "10"}), "NodeRestarting")
         self.replays.fires(but({'peers{state="frozen"}': "1x20"}), "Fork")
 
+    def test_k_backups(self):
+        """The network's level is too low for `keys_backed_up`. recovery/damage_test.py reads that series from a real node."""
+        def back_up(target):
+            return self.w.enfilade("node", "backup", "--data-only", target, "--dir", self.w.net / "nodes/n1", config=None).code
+        upgraded = {"keys_backed_up": 1}
+        self.replays.fires(held(self.metrics.settled() | upgraded), "NoRecentBackup")
+
+        self.assertNotEqual(back_up(self.w.node_yaml("n1")), 0)
+        self.replays.fires(held(self.metrics.shows(lambda page: page["backup_fault_age_seconds"] < 600)), "BackupDamaged")
+
+        self.assertEqual(back_up(self.w.tmp / "backups"), 0)
+        page = self.metrics.shows(lambda page: page["backup_age_seconds"] < 600 and "backup_fault_age_seconds" not in page) | upgraded
+        self.replays.is_quiet(held(page))
+        self.replays.fires(held(page | {"backup_age_seconds": DAY + 1}), "NoRecentBackup")
+        self.replays.fires(held(page | {"keys_backed_up": 0}), "KeysNotBackedUp")
+
     def test_l_mirrors_that_cannot_cosign(self):
         self.w.localnet("token-stop", "n3", "n4")
         monitored.publish_status(self.w)  # an entry

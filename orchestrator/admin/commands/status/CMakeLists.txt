@@ -5,6 +5,7 @@ target_sources(enfilade-admin PRIVATE
   network_status.c
   network_watch.c
   survey_access.c
+  survey_backups.c
   survey_command.c
   survey_findings.c
   survey_json.c

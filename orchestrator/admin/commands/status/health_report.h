@@ -42,7 +42,7 @@ uint64_t health_report_counter(const struct msg_status *s, const char *name); /*
 uint64_t health_report_closed_secrets(const struct msg_status *s);
 /* How many of the names that an owner may ever use has the busiest owner used? */
 uint64_t health_report_owner_names_percent(const struct msg_status *s);
-/* Returns the time of the last complete backup on the node's host, or 0. */
+/* Returns the time of the last complete data backup on the node's host, or 0. */
 uint64_t health_report_backup_ms(const struct msg_status *s);
 
 #endif

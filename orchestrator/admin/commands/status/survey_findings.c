@@ -12,6 +12,7 @@
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
+#include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/join/join_device.h"
@@ -424,6 +425,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     find_missing_certificates(s);
     find_change_faults(s);
     find_low_capacity(s);
+    survey_backups_each_warning(s, add_warning, s);
     find_waiting_repairs(s);
     find_exposures(s);
     return 0;

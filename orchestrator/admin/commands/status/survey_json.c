@@ -3,6 +3,7 @@
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
+#include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_secrets.h"
@@ -142,7 +143,7 @@ void survey_json_write(const struct survey *s, struct buf *out)
     json_flag(&j, "has_majority", s->sync_error.code == 0);
     json_text(&j, "signer", s->signer);
     const char *backup_node = NULL;
-    json_number(&j, "last_backup_ms", survey_text_last_backup(s, &backup_node));
+    json_number(&j, "last_backup_ms", survey_backups_newest(s, &backup_node));
     json_text(&j, "last_backup_node", backup_node);
     json_open(&j, "nodes", '[');
     for (size_t i = 0; i < s->node_count; i++)

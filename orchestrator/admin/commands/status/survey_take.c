@@ -1,5 +1,6 @@
 /* survey_take: takes the parts of a survey in order, and collects the expiry dates. */
 #include "orchestrator/admin/commands/status/survey_take.h"
+#include "orchestrator/admin/base/spec.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
@@ -78,10 +79,19 @@ static bool has_answer(const struct survey *s)
     return false;
 }
 
+static bool is_development(const struct survey *s)
+{
+    for (size_t i = 0; i < s->node_count; i++)
+        if (strncmp(s->nodes[i].entry->addresses[0], "127.", strlen("127.")) != 0)
+            return false;
+    return strcmp(s->remote->network, SPEC_DEFAULT_NETWORK) == 0;
+}
+
 int survey_take(struct remote *r, const struct cli_list *without, struct survey *ret, struct err *err)
 {
     *ret = (struct survey){.remote = r};
     TRY(survey_nodes_take(ret, without, err));
+    ret->is_development = is_development(ret);
     if (has_answer(ret)) {
         TRY(survey_secrets_take(ret, err));
         TRY(remote_consents_list(r, &ret->consents, err));

@@ -1,8 +1,8 @@
 /* survey_text: ends with the findings and the verdict, because a terminal shows the last lines. */
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "common/base/clock.h"
-#include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
+#include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
@@ -170,26 +170,12 @@ static void put_expiries(const struct survey *s, struct buf *out)
         buf_printf(out, "  and %zu later\n", omitted);
 }
 
-uint64_t survey_text_last_backup(const struct survey *s, const char **ret_node)
-{
-    uint64_t newest_ms = 0;
-    *ret_node = "";
-    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
-        const uint64_t time_ms = n->status != NULL ? health_report_backup_ms(&n->status->status) : 0;
-        if (time_ms > newest_ms && time_ms <= s->now_ms + CLOCK_SKEW_MS) {
-            newest_ms = time_ms;
-            *ret_node = n->entry->name;
-        }
-    }
-    return newest_ms;
-}
-
 static void put_backup(const struct survey *s, struct buf *out)
 {
     const char *node = NULL;
-    const uint64_t time_ms = survey_text_last_backup(s, &node);
+    const uint64_t time_ms = survey_backups_newest(s, &node);
     if (time_ms == 0) {
-        buf_str(out, "No node reports a backup. Run `enfilade node backup` on each node's host.\n");
+        buf_str(out, "No node reports a backup of the data.\n");
         return;
     }
     buf_str(out, "Last backup: ");

@@ -13,7 +13,4 @@ void survey_text_verdict(const struct survey *s, struct buf *out);              
 void survey_text_margin(int bears, struct buf *out);                               /* "tolerates 1 more node failure" */
 void survey_text_time_left(uint64_t expires_ms, uint64_t now_ms, struct buf *out); /* "in 3 days", "expired" */
 
-/* Returns the time of the newest backup that a node reports, or 0. */
-uint64_t survey_text_last_backup(const struct survey *s, const char **ret_node);
-
 #endif

@@ -1,0 +1,35 @@
+/* backup_state: reads three short files. */
+#include "node/base/backup_state.h"
+#include "common/base/file.h"
+#include "common/base/yaml.h"
+#include "node/base/state_file.h"
+#include <limits.h>
+#include <string.h>
+
+#define RECORDING_LEVEL 5u /* from this level on, all hosts run a release that records its backups */
+
+void backup_state_read(const struct node_config *config, struct backup_state *ret)
+{
+    *ret = (struct backup_state){.data_ms = state_file_number(config, DATA_EXPORT_BACKUP_FILE),
+                                 .fault_ms = state_file_number(config, DATA_EXPORT_FAULT_FILE)};
+
+    char path[PATH_MAX];
+    if (config->state == NULL || file_join(config->state, DATA_EXPORT_KEYS_FILE, path, sizeof(path), NULL) != 0)
+        return;
+
+    struct buf text;
+    if (file_read(path, sizeof(ret->keys), &text, NULL) == 0 && text.len > 0) {
+        memcpy(ret->keys, text.p, text.len);
+        ret->keys_len = text.len;
+    }
+    buf_done(&text);
+}
+
+enum backup_keys backup_state_keys(const struct backup_state *state, const struct node *n)
+{
+    const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct roster_node *listed = roster != NULL ? roster_find(roster, bytes_str(n->config->name)) : NULL;
+    if (listed == NULL || shelf_level(n->shelf) < RECORDING_LEVEL)
+        return BACKUP_KEYS_UNKNOWN;
+    return backup_keys_cover(BYTES(state->keys, state->keys_len), listed) ? BACKUP_KEYS_SAVED : BACKUP_KEYS_UNSAVED;
+}

@@ -1,0 +1,94 @@
+/* survey_backups: relies on what each node reports about the backups of its own host. */
+#include "orchestrator/admin/commands/status/survey_backups.h"
+#include "common/base/clock.h"
+#include "orchestrator/admin/commands/status/health_report.h"
+#include "proto/level.h"
+
+#define DAY_MS UINT64_C(86400000)
+#define NAMES_SHOWN 12u
+#define LINE_MAX_LEN 2048u
+
+uint64_t survey_backups_newest(const struct survey *s, const char **ret_node)
+{
+    uint64_t newest_ms = 0;
+    *ret_node = "";
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        const uint64_t time_ms = n->status != NULL ? health_report_backup_ms(&n->status->status) : 0;
+        if (time_ms > newest_ms && time_ms <= s->now_ms + CLOCK_SKEW_MS) {
+            newest_ms = time_ms;
+            *ret_node = n->entry->name;
+        }
+    }
+    return newest_ms;
+}
+
+/* After a day without a run, the backup counts as old instead. */
+static bool has_recent_fault(const struct survey *s, const struct msg_status *status)
+{
+    const uint64_t fault_ms = health_report_counter(status, "backup_fault_ms");
+    return fault_ms > 0 && fault_ms + DAY_MS > s->now_ms;
+}
+
+static bool has_unsaved_keys(const struct survey *s, const struct msg_status *status)
+{
+    (void)s;
+    return health_report_counter(status, "keys_unsaved") != 0;
+}
+
+static const struct {
+    bool (*applies)(const struct survey *s, const struct msg_status *status);
+    const char *before, *after; /* the names of the nodes */
+} node_warnings[] = {
+    {has_recent_fault, "the data backup of ",
+     " is damaged or incomplete, and the last run could not repair it; read `journalctl -u enfilade-backup` there"},
+    {has_unsaved_keys, "the present keys of ", " were never backed up; run `enfilade node backup` on each such host"},
+};
+
+static size_t write_names(const struct survey *s, size_t warning, struct buf *out)
+{
+    size_t count = 0;
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        if (n->status == NULL || n->state == SURVEY_REVOKED || !node_warnings[warning].applies(s, &n->status->status))
+            continue;
+        if (count < NAMES_SHOWN)
+            buf_printf(out, "%s%s", count > 0 ? ", " : "", n->entry->name);
+        count++;
+    }
+
+    if (count > NAMES_SHOWN)
+        buf_printf(out, " and %zu more", count - NAMES_SHOWN);
+    return count;
+}
+
+/* Below that level, the node with the timer may be of a release that reports no backups. */
+static const char *data_warning(const struct survey *s)
+{
+    const char *node = NULL;
+    const uint64_t time_ms = survey_backups_newest(s, &node);
+    if (time_ms == 0 && shelf_level(s->remote->shelf) >= LEVEL_RESTORE)
+        return "no node that answers has backed up the data; enable enfilade-backup.timer on two hosts";
+    if (time_ms > 0 && time_ms + DAY_MS < s->now_ms)
+        return "the newest data backup is older than a day; check enfilade-backup.timer and its journal";
+    return NULL;
+}
+
+void survey_backups_each_warning(const struct survey *s, void (*warn)(void *arg, const char *text), void *arg)
+{
+    if (s->is_development)
+        return;
+    if (data_warning(s) != NULL)
+        warn(arg, data_warning(s));
+
+    for (size_t i = 0; i < sizeof(node_warnings) / sizeof(node_warnings[0]); i++) {
+        struct buf line;
+        buf_init(&line, LINE_MAX_LEN);
+        buf_str(&line, node_warnings[i].before);
+        const size_t count = write_names(s, i, &line);
+        buf_str(&line, node_warnings[i].after);
+
+        const char *text = buf_cstr(&line);
+        if (count > 0 && text != NULL)
+            warn(arg, text);
+        buf_done(&line);
+    }
+}

@@ -1,0 +1,11 @@
+/* survey_backups: finds the reasons for which a surveyed network could not be restored. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_BACKUPS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_BACKUPS_H
+
+#include "orchestrator/admin/commands/status/survey.h"
+
+/* Returns the time of the newest backup that a node reports, or 0. */
+uint64_t survey_backups_newest(const struct survey *s, const char **ret_node);
+void survey_backups_each_warning(const struct survey *s, void (*warn)(void *arg, const char *text), void *arg);
+
+#endif
