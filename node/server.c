@@ -7,9 +7,11 @@
 #include "common/documents/restore_floor.h"
 #include "node/approvals/subscriber.h"
 #include "node/base/leaf.h"
+#include "node/base/refusals.h"
 #include "node/base/state_file.h"
 #include "node/collateral/collateral_store.h"
 #include "node/coordination/coordination.h"
+#include "node/documents/closures.h"
 #include "node/documents/intake.h"
 #include "node/documents/papers.h"
 #include "node/heap.h"
@@ -167,6 +169,7 @@ static void on_tick(uv_timer_t *timer)
     closed_secrets_tick(&s->closed, &s->node);
     if (s->node.config->metrics_listen != NULL)
         backup_monitor_tick(&s->backup_monitor, &s->node);
+    refusals_tick(&s->node);
     updater_tick(s->updater, s->leaf);
     payloads_tick(&s->node, s->leaf);
     collateral_poll_tick(s->collateral_poll, s->leaf);
@@ -183,8 +186,8 @@ static void on_tick(uv_timer_t *timer)
         approval_state_tick(s->visits.approvals);
     }
     session_set_disk_hung(&s->host, sweep_is_hung(&s->sweep));
-    if (s->node.config->metrics_listen != NULL)
-        token_monitor_tick(&s->token_monitor);
+    token_monitor_tick(&s->token_monitor);
+    state_report_to_peers(s);
     state_report_refusal(s);
     if (s->opened)
         witnessing_tick(&s->witnessing);
@@ -338,7 +341,7 @@ static int prepare(struct server *s, struct err *err)
     past_peers_follow(&s->node.past_peers, shelf_find(s->node.shelf, DOCUMENT_ROSTER, BYTES_NONE));
     TRY(load_collateral(s, err));
     TRY(coordination_open(n, err));
-    if (denials_new(n, &s->visits.denials) != 0)
+    if (denials_new(n, &s->visits.denials) != 0 || refusals_open(n) != 0 || closures_open(n) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     if (c->hsm)
         TRY(approval_state_new(n, denial_of_request, s->visits.denials, &s->visits.approvals, err));
@@ -442,6 +445,8 @@ static void clean_up(struct server *s)
     leaf_free(s->leaf);
     approval_state_free(s->visits.approvals);
     denials_free(s->visits.denials);
+    refusals_close(&s->node);
+    closures_close(&s->node);
     limits_free(s->host.limits);
     limits_free(s->host.guest_limits);
     papers_forget(&s->papers);

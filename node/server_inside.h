@@ -64,6 +64,7 @@ struct server {
 void stopping_begin(struct server *s);
 void stopping_fail(struct server *s, const struct err *err);   /* the node ends with this error */
 void state_report_warning(struct server *s, const char *text); /* a warning, unless it was the last one */
+void state_report_to_peers(struct server *s);                  /* tells them whether this node would cosign */
 void state_report_refusal(
     struct server *s); /* whether it refuses everybody, when that or its reason has changed; role hsm */
 void state_report_notify(struct server *s,

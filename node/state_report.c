@@ -34,6 +34,26 @@ static bool is_same_reason(const char *a, const char *b)
     }
 }
 
+/* These are the conditions on which node/replication/copies.c stores a segment and cosigns it. */
+static int check_cosigning(const struct server *s, struct err *err)
+{
+    uint64_t now_ms = 0;
+    if (!token_monitor_is_healthy(&s->token_monitor))
+        return err_set(err, ERR_TOKEN, "its token does not work: see the log of enfilade-tokend");
+    TRY(node_now_for_others(&s->node, &now_ms, err));
+    if (s->sweep.disk.code != 0)
+        return err_set(err, ERR_STORAGE, "%s", s->sweep.disk.text);
+    return s->sweep.reserve.code != 0 ? err_set(err, ERR_FULL, "%s", s->sweep.reserve.text) : 0;
+}
+
+void state_report_to_peers(struct server *s)
+{
+    struct err fault = {.code = 0};
+    (void)check_cosigning(s, &fault);
+    if (s->visits.mesh != NULL)
+        mesh_set_fault(s->visits.mesh, &fault);
+}
+
 void state_report_refusal(struct server *s)
 {
     const char *token = s->node.token->health(s->node.token);

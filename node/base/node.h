@@ -51,6 +51,8 @@ struct node {
     struct sync *sync;                 /* node/sync; may be NULL */
     struct coordination *coordination; /* node/coordination; may be NULL */
     struct payloads *payloads;         /* node/payloads; may be NULL */
+    struct refusals *refusals;         /* refusals.h; may be NULL */
+    struct closures *closures;         /* node/documents/closures.h; may be NULL */
     bool is_catching_up;               /* it has not yet compared its documents with those of enough other nodes */
     bool is_repairing;                 /* node/repair works on one request at a time */
     struct node_keys keys;

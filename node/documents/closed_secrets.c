@@ -3,6 +3,7 @@
 #include "common/admission/impact.h"
 #include "common/base/log.h"
 #include "common/documents/shelf_records.h"
+#include "node/documents/closures.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -14,10 +15,22 @@ struct portion {
     struct closed_secrets_scan *scan;
     const struct shelf *shelf;
     struct impact_state state;
+    struct closure_list closures;
     uint64_t now_ms;
     size_t checked_count, closed_count;
     bool is_incomplete;
 };
+
+static int check_opens(const struct portion *p, const struct document *policy, const struct document *d,
+                       struct err *err)
+{
+    TRY(impact_opens(&p->state, policy, d, err));
+
+    const struct msg_closure *c = closure_of_envelope(p->closures, &d->envelope);
+    if (c == NULL || c->awaits_enrolment != 0)
+        return 0;
+    return err_set(err, ERR_POLICY, "%.*s", (int)c->cause.len, (const char *)c->cause.p);
+}
 
 /* Returns true if the envelope is a published secret that cannot be opened. */
 static bool check_envelope(struct portion *p, const struct document *d)
@@ -26,8 +39,8 @@ static bool check_envelope(struct portion *p, const struct document *d)
     struct err why = {.code = 0};
     const struct document *policy = shelf_policy_in_force(p->shelf, bytes_str(e->policy_name));
     if (policy == NULL || d->expires_ms <= p->now_ms || !shelf_is_current(p->shelf, d) ||
-        status_halts(p->state.status, BYTES_NONE, bytes_str(e->policy_name)) ||
-        impact_opens(&p->state, policy, d, &why) == 0 || why.code == ERR_NOMEM)
+        status_halts(p->state.status, BYTES_NONE, bytes_str(e->policy_name)) || check_opens(p, policy, d, &why) == 0 ||
+        why.code == ERR_NOMEM)
         return false;
     const struct note_key *owner = impact_owner(policy, e->owner);
     char line[2 * ERR_TEXT_MAX];
@@ -90,12 +103,16 @@ void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
                         .shelf = n->shelf,
                         .state = {.roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE),
                                   .status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE)},
+                        .closures = closures_current(n),
                         .now_ms = clock_now_ms(&n->clock)};
     if (p.state.roster == NULL || p.state.status == NULL)
         return;
     if (!c->is_running) { /* A running scan is never restarted, so it finishes even if the documents keep changing. */
         uint8_t inputs[HASH_LEN] = {(uint8_t)(p.now_ms / RESCAN_MS)};
         shelf_each(n->shelf, add_input, inputs);
+        for (size_t i = 0; i < p.closures.count; i++) /* collateral changes them while the documents stay the same */
+            for (size_t k = 0; k < p.closures.at[i].policy.len; k++)
+                inputs[(i + k) % HASH_LEN] += p.closures.at[i].policy.p[k];
         if (memcmp(inputs, c->inputs, HASH_LEN) != 0) {
             memcpy(c->inputs, inputs, HASH_LEN);
             memset(c->results, 0, sizeof(c->results));

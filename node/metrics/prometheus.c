@@ -106,7 +106,7 @@ static void write_documents(const struct node *n, const struct msg_health *healt
     put(gauge(out, "documents_left_out", "Documents that the node skipped because it could not accept them."),
         (double)health->left_out_count);
     put(gauge(out, "secrets_closed",
-              "Secrets that cannot be opened under the current documents, among the 1024 in memory."),
+              "Secrets that cannot be opened under the current documents and collateral, among the 1024 in memory."),
         (double)n->closed_count);
     put(gauge(out, "signer_active", "Whether a signer service has this node's lease."),
         coordination_signer(n)[0] != '\0');
@@ -135,6 +135,20 @@ static void write_backups(const struct node *n, const struct backup_monitor *m, 
     const enum backup_keys keys = backup_state_keys(&m->state, n);
     if (m->is_known && keys != BACKUP_KEYS_UNKNOWN)
         put(f, keys == BACKUP_KEYS_SAVED);
+}
+
+static void write_refusals(const struct msg_health *health, struct buf *out)
+{
+    size_t unverified = 0;
+    for (size_t i = 0; i < health->refusals.count; i++)
+        unverified += health->refusals.at[i].is_unverified != 0;
+
+    put(gauge(out, "workloads_refused",
+              "Workloads that were granted before and are refused now, once for each policy and stage."),
+        (double)(health->refusals.count - unverified));
+    put(gauge(out, "unknown_issuer_hints",
+              "Stages whose last token had a key that the policy does not trust. Anybody can send such a token."),
+        (double)unverified);
 }
 
 static void count_expiring(void *arg, const struct expiry_item *i, enum expiry_step step)
@@ -224,11 +238,16 @@ static void write_ledger(const struct mesh *m, const struct tolerance *losses, s
     put(gauge(out, "unverified_entries", "Stored entries that have not been verified yet."), (double)scrub_left(m));
     if (losses->why[0] != '\0')
         put(gauge(out, "spare_nodes",
-                  "How many more node failures every secret tolerates; negative if one cannot be opened. A connected "
-                  "node counts as up."),
+                  "How many more node failures every secret tolerates; negative if one cannot be opened. Only mirrors "
+                  "that would cosign count."),
             losses->bears);
+    put(gauge(out, "cosigning", "1 if this node would store and cosign new entries of other nodes, otherwise 0."),
+        mesh_fault(m)->code == 0);
     if (a.mirrors == 0)
         return;
+    size_t able = 0;
+    (void)mesh_cosigners(m, &able);
+    put(gauge(out, "mirrors_cosigning", "Mirrors of this node's log that would cosign now."), (double)able);
     put(gauge(out, "log_unconfirmed_entries",
               "Entries in this node's log that a quorum of mirrors has not cosigned yet."),
         a.signed_size > a.confirmed_size ? (double)(a.signed_size - a.confirmed_size) : 0);
@@ -245,10 +264,11 @@ int prometheus_write(const struct metrics_sources *w, struct buf *out)
     struct health *health = calloc(1, sizeof(*health));
     if (health == NULL)
         return ERR_NOMEM;
-    health_fill(w->papers, w->visits->mesh, health);
+    health_fill(w->papers, w->visits->mesh, NULL, health);
     write_node(w, out);
     write_documents(w->node, &health->message.health, out);
     write_backups(w->node, w->backup_monitor, out);
+    write_refusals(&health->message.health, out);
     write_endings(w, out);
     if (w->node->config->hsm) {
         write_visits(w->visits, out);

@@ -15,12 +15,7 @@ static int check_policy(const struct metrics_sources *w, const struct document *
     if (d->expires_ms <= now_ms)
         return err_set(err, ERR_EXPIRED, "no policy is usable: renew those that have expired");
     enum audit_level weakest = audit_levels_weakest(audit_levels_of_policy(d));
-    if (weakest == AUDIT_LOCAL)
-        return 0;
-    TRY(mesh_may_confirm(w->visits->mesh, weakest, err));
-    if (mesh_is_stalled(w->visits->mesh, weakest))
-        return err_set(err, ERR_QUORUM, "too few mirrors are cosigning: check their tokens and disks");
-    return 0;
+    return weakest != AUDIT_LOCAL ? mesh_would_confirm(w->visits->mesh, weakest, err) : 0;
 }
 
 /* One usable policy is enough. */

@@ -1,9 +1,21 @@
 /* erase: removes the salts of own ledger entries, from the tables and from the file. */
 #include "node/operator/erase.h"
+#include "common/base/file.h"
+#include "node/base/refusals.h"
 #include "node/store/salts.h"
 #include "node/store/store_rewrite.h"
+#include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
+
+/* The file shows when each workload was last granted. */
+static int erase_last_grants(const struct node_config *config, struct err *err)
+{
+    char path[PATH_MAX];
+    TRY(file_join(config->state, REFUSALS_FILE, path, sizeof(path), err));
+    return unlink(path) == 0 || errno == ENOENT ? 0 : file_fault(path, errno, "deleted", err);
+}
 
 int erase_run(const struct node_config *config, uint64_t below, struct err *err)
 {
@@ -23,6 +35,8 @@ int erase_run(const struct node_config *config, uint64_t below, struct err *err)
         rc = salts_erase(store, 0, below, &count, err);
     if (rc == 0)
         rc = store_rewrite(store, text, map_bytes, err);
+    if (rc == 0)
+        rc = erase_last_grants(config, err);
     if (rc == 0)
         (void)printf("erased the salts of %llu entries below %llu\n", (unsigned long long)count,
                      (unsigned long long)below);

@@ -1,6 +1,7 @@
 /* health: works from the current documents and the current gossip connections. */
 #include "node/operator/health.h"
 #include "common/documents/audit_levels.h"
+#include "node/documents/closures.h"
 #include "node/operator/margins.h"
 #include "node/sync/sync.h"
 
@@ -27,16 +28,16 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
     if (broken->code != 0)
         return err_set(err, broken->code, "%s", broken->text);
     enum audit_level weakest = audit_levels_weakest(audit_levels_in_force(n->shelf));
-    return mesh != NULL && weakest != AUDIT_LOCAL ? mesh_may_confirm(mesh, weakest, err) : 0;
+    return mesh != NULL && weakest != AUDIT_LOCAL ? mesh_would_confirm(mesh, weakest, err) : 0;
 }
 
 static void fill_losses(const struct node *n, const struct mesh *mesh, struct health *h)
 {
-    size_t connected = 0, mirrors = mesh_mirrors(mesh, &connected);
+    size_t able = 0, mirrors = mesh_cosigners(mesh, &able);
     enum audit_level strongest = audit_levels_strongest(audit_levels_in_force(n->shelf));
     if (strongest != AUDIT_LOCAL) {
-        tolerance_add_mirrors(&h->losses, strongest, mirrors, connected);
-        (void)!mesh_may_confirm(mesh, strongest, &h->unconfirmed);
+        tolerance_add_mirrors(&h->losses, strongest, mirrors, able);
+        (void)!mesh_would_confirm(mesh, strongest, &h->unconfirmed);
     }
     margins_limit(n, mesh, &h->losses);
     h->message.health.bears = h->losses.bears > 0 ? (uint64_t)h->losses.bears : 0;
@@ -61,7 +62,7 @@ static void add_in_host(const struct document *roster, struct msg_health *m)
     }
 }
 
-void health_fill(const struct papers *p, const struct mesh *mesh, struct health *ret)
+void health_fill(const struct papers *p, const struct mesh *mesh, const struct caller *who, struct health *ret)
 {
     struct msg_health *m = &ret->message.health;
     ret->message.type = MESSAGE_HEALTH;
@@ -74,8 +75,18 @@ void health_fill(const struct papers *p, const struct mesh *mesh, struct health 
     add_skipped(&p->of_store, m);
     add_skipped(&p->of_folder, m);
     add_skipped(&p->of_peers, m);
+
+    const struct closure_list closures = closures_current(p->node);
+    m->closures.at = (struct msg_closure *)closures.at;
+    m->closures.count = closures.count;
+
+    refusals_report(p->node, who, &ret->refusals);
+    m->refusals.at = ret->refusals.at;
+    m->refusals.count = ret->refusals.count;
+
     if (mesh == NULL)
         return;
+    m->no_cosign = bytes_str(mesh_fault(mesh)->text);
     m->peers.count = mesh_levels(mesh, ret->peers, HEALTH_PEERS_MAX);
     fill_losses(p->node, mesh, ret);
 }

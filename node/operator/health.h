@@ -3,6 +3,7 @@
 #define ENFILADE_NODE_HEALTH_H
 
 #include "common/admission/tolerance.h"
+#include "node/base/refusals.h"
 #include "node/documents/papers.h"
 #include "node/replication/mesh.h"
 
@@ -18,7 +19,9 @@ struct health {
     struct msg_health_line left_out[3 * SKIPPED_LISTED], in_host[HEALTH_PEERS_MAX];
     struct tolerance losses;
     struct err unconfirmed;
+    struct refusals_report refusals;
 };
-void health_fill(const struct papers *p, const struct mesh *mesh, struct health *ret); /* zero *ret first */
+/* Zero *ret first. `who` decides which workloads are named, and may be NULL. */
+void health_fill(const struct papers *p, const struct mesh *mesh, const struct caller *who, struct health *ret);
 
 #endif

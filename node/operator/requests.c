@@ -166,7 +166,7 @@ static int on_health(const struct call *c)
     struct health *h = calloc(1, sizeof(*h));
     if (h == NULL)
         return ERR_NOMEM;
-    health_fill(c->context->host->papers, c->mesh, h);
+    health_fill(c->context->host->papers, c->mesh, c->who, h);
     c->reply(c->arg, &h->message, NULL);
     free(h);
     return 0;

@@ -89,6 +89,8 @@ static void try_write(struct worker_job *job)
 {
     struct query *q = (struct query *)job;
     struct store_txn *t = NULL;
+    if (store_check_writes(q->visits->node->store, &q->disk) != 0)
+        return;
     if (store_begin(q->visits->node->store, true, &t, &q->disk) == 0) {
         q->most_secrets = reservation_most_secrets(t);
         (void)!store_put(t, STORE_META, bytes_str("room"), bytes_str("?"), false, &q->disk);

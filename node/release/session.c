@@ -20,6 +20,7 @@
 #include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "node/approvals/subscriber.h"
+#include "node/base/refusals.h"
 #include "node/collateral/collateral_reply.h"
 #include "node/documents/intake.h"
 #include "node/release/nonces.h"
@@ -241,6 +242,7 @@ static bool refuse_if_revoked(struct session *s, const struct message *m)
     if (log_throttle_allows(&s->host->log_throttle, why.text))
         log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
     visit_stats_add_denial(&s->host->visits->stats, why.code);
+    refusals_note_key(s->host->visits->node, s->peer.key_hash, why.code == ERR_REVOKED);
     send_message(s, &(struct message){.type = MESSAGE_DENY, .deny = {.code = err_wire(why.code)}});
     s->closing = true;
     conn_close(s->conn);

@@ -16,9 +16,12 @@ static void sweep_run(struct worker_job *job)
     struct quota_cursor quotas = s->quotas;
     unsigned grants_deleted = 0, quotas_deleted = 0, holders_deleted = 0;
     struct err err;
-    s->found = (struct err){.code = 0};
+    s->found = s->found_reserve = (struct err){.code = 0};
+    if (store_check_writes(s->node->store, &s->found) != 0)
+        return;
     if (store_begin(s->node->store, true, &t, &s->found) != 0)
         return;
+    (void)!store_check_reserve(t, &s->found_reserve);
     int rc = grant_sweep(t, s->now_ms, CLOCK_SKEW_MS, &grants, &grants_deleted);
     if (rc == 0)
         rc = quota_sweep(t, s->now_ms, &quotas, &quotas_deleted);
@@ -41,6 +44,7 @@ static void sweep_done(struct worker_job *job, bool cancelled)
     s->is_running = false;
     s->late_ticks = 0;
     s->disk = s->found;
+    s->reserve = s->found_reserve;
 }
 
 bool sweep_is_hung(const struct sweep *s)

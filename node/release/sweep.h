@@ -14,8 +14,9 @@ struct sweep {
     const struct node *node;
     struct worker_job job;
     bool is_running;
-    unsigned late_ticks;    /* since the running one was begun */
-    struct err disk, found; /* why nothing can be written; code 0: it can. found: the job's */
+    unsigned late_ticks;               /* since the running one was begun */
+    struct err disk, found;            /* why nothing can be written; code 0: it can. found: the job's */
+    struct err reserve, found_reserve; /* likewise, why other nodes' logs cannot be stored */
     uint64_t now_ms;
     struct grant_cursor grants; /* these two are the job's while it is running */
     struct quota_cursor quotas;

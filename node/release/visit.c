@@ -122,6 +122,7 @@ static void refuse(struct visit *v, int code)
     fair_queue_remove(&v->visits->queue, &v->ticket);
     if (v->err.code == 0) /* some checks give a code alone */
         (void)err_set(&v->err, code, "%s", err_advice_text(code));
+    visit_outcome_note_denial(v);
     const size_t position = v->at_fault > 0 ? v->at_fault - 1 : 0;
     struct msg_entry_details details;
     struct denial_facts f = {.why = &v->err,
@@ -168,6 +169,7 @@ static int hand_over(struct visit *v)
     struct message m = {.type = MESSAGE_RELEASE,
                         .release = {.link = {v->grant.link_body, v->entry, v->receipt}, .answer = v->grant.answer}};
     v->node->counters.releases++;
+    visit_outcome_note_grant(v);
     visit_log_grant(v);
     answer(v, &m);
     return 0;

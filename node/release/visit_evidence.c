@@ -109,6 +109,7 @@ static void keep_subjects(struct visit *v, const struct evidence_set *p)
     buf_init(&v->subjects, 4 * (size_t)VISIT_SUBJECT_MAX);
     for (const struct appraise_evidence *e = p->at; e < p->at + p->count; e++) {
         const char *subject = e->code == 0 ? claims_text(&e->claims, TOKEN_CLAIMS ".sub") : NULL;
+        v->has_unknown_signer |= e->format->subject == OF_CALLER && e->claims.failed == CHECK_SIGNATURE;
         if (subject != NULL)
             buf_printf(&v->subjects, "%s%.*s", v->subjects.len > 0 ? ", " : "", VISIT_SUBJECT_MAX, subject);
     }

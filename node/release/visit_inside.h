@@ -81,7 +81,8 @@ struct visit {
         struct msg_document_version named[BUILDS_USED_MAX]; /* views of `used`, for the entry */
     } * builds;                                             /* owned; NULL unless signers admitted the workload */
 
-    struct buf subjects; /* of its verified tokens */
+    struct buf subjects;     /* of its verified tokens */
+    bool has_unknown_signer; /* no trusted key has signed one of its tokens */
 
     struct queue_ticket ticket;
     struct worker_job job;
@@ -133,6 +134,11 @@ MUST_CHECK int visit_report_fill_entry(struct visit *v);
 void visit_log_phase(struct visit *v); /* v->state is over */
 void visit_log_grant(const struct visit *v);
 void visit_log_denial(const struct visit *v, struct bytes denial_id);
+
+/* ---- visit_outcome.c */
+
+void visit_outcome_note_grant(const struct visit *v);
+void visit_outcome_note_denial(const struct visit *v);
 
 /* ---- visit_evidence.c */
 

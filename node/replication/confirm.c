@@ -42,8 +42,6 @@ bool confirm_signed(struct mesh *m, const struct tree_head *head, struct bytes n
     }
     if (round != NULL && head_equal(round, &m->newest))
         confirm_round(m, round, buf_view(&m->newest_note));
-    if (m->newest.size == m->majority.size)
-        m->ahead_since_ms = mesh_now(m);
     buf_done(&m->newest_note);
     m->newest_note = copy;
     m->newest = *head;
@@ -298,7 +296,6 @@ void confirm_majority_reached(struct mesh *m, const struct gossip_action *a)
     buf_done(&m->majority_note);
     m->majority_note = note;
     m->majority = r->head;
-    m->majority_ms = mesh_now(m);
     give_all(m, &m->majority, buf_view(&m->majority_note), AUDIT_MAJORITY);
 }
 

@@ -75,6 +75,10 @@ struct member { /* by the core's number; numbers and names stay */
     uint64_t silent_since_ms;          /* its last answer, or the first of these calls if that is later */
     bool is_probed;                    /* a probe is under way */
     bool is_unresponsive;              /* the last probe got no answer */
+    bool is_state_asked;               /* a PeerStateGet is under way */
+    uint64_t state_asked_ms;           /* when the last one was due */
+    uint64_t fault;                    /* as in its last PeerState */
+    uint64_t owes_since_ms;            /* the first segment of the own log that it has not cosigned; 0: none */
     uint64_t redial_at_ms;             /* its connection is not replaced for that reason again before this time */
     int64_t bytes_left, requests_left; /* in thousandths; below zero: answers were larger than what was left */
     uint64_t earned_ms;                /* until when these two are counted; 0: never yet */
@@ -217,6 +221,7 @@ struct mesh {
     void *stopped_arg;
     bool told; /* ready was called */
     struct err halted;
+    struct err fault; /* by mesh_set_fault */
     uint64_t said_ms;
     char said[ERR_TEXT_MAX];
     char storage_said[ERR_TEXT_MAX]; /* what is wrong with storing others' logs, until it goes well again */
@@ -244,8 +249,6 @@ struct mesh {
     bool is_confirmed_unsaved;   /* the store has an older one */
     uint64_t keep_ms;            /* MESH_KEEP_MS further for each one that it got */
     struct tree_head majority;   /* the newest that only a majority had cosigned; it is not stored */
-    uint64_t majority_ms;        /* as confirmed_ms */
-    uint64_t ahead_since_ms;     /* when the own log last grew beyond it */
     struct buf majority_note;
     struct mesh_wait *waits, *waits_last;
     size_t wait_count;
@@ -322,6 +325,11 @@ void mesh_call_fail_later(struct mesh_call *c); /* it is done without an answer,
 void mesh_call_finish_failed(struct mesh *m);
 struct bytes *mesh_call_session(struct message *m);   /* NULL: this type has none */
 bool mesh_call_is_busy(const struct message *answer); /* "later": the peer lives */
+
+/* ---- peer_state.c */
+void peer_state_ask_if_due(struct mesh *m, uint32_t peer);
+void peer_state_answer(struct mesh *m, struct incoming *in);
+const char *peer_state_obstacle(const struct mesh *m, const struct member *o); /* NULL: it would cosign */
 
 /* ---- probe.c */
 void probe_if_silent(struct mesh *m, uint32_t peer); /* may later set the member's is_unresponsive */

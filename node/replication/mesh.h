@@ -11,7 +11,6 @@
 #define MESH_CONFIRM_MS 2000u     /* how long a release waits for its quorum */
 #define MESH_CONFIRM_MAX_MS 8000u /* the same while enough mirrors are still signing or reconnecting */
 #define MESH_BATCH_MS 2000u
-#define MESH_STALLED_MS 10000u
 #define MESH_TICK_MS 20u
 #define MESH_REST_MS 250u
 
@@ -71,12 +70,17 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret);
 typedef void (*mesh_lag)(void *arg, const char *mirror, uint64_t entry_count);
 void mesh_each_lag(const struct mesh *m, mesh_lag lag, void *arg);
 uint64_t mesh_confirmation_age_ms(const struct mesh *m); /* before the first: the node's age */
-/* Has an entry waited for MESH_STALLED_MS, in which nothing was confirmed? Mirrors without their
- * tokens or disks are connected all the same. */
-bool mesh_is_stalled(const struct mesh *m, enum audit_level level);
+/* Like mesh_may_confirm and mesh_mirrors, but these count only the mirrors that would cosign now. They are for reports.
+ */
+MUST_CHECK int mesh_would_confirm(const struct mesh *m, enum audit_level level, struct err *err);
+size_t mesh_cosigners(const struct mesh *m, size_t *ret_able);
+/* Why this node would not cosign new entries, with code 0 if it would. Its peers learn the code. ERR_FULL tells them
+ * that it still serves workloads. */
+void mesh_set_fault(struct mesh *m, const struct err *fault);
+const struct err *mesh_fault(const struct mesh *m);
 /* The peers that are connected, at most max; how many. Views live until the loop goes on. */
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max);
-bool mesh_is_peer_down(const struct mesh *m, const char *node); /* this node calls it, and is not connected */
+bool mesh_is_peer_down(const struct mesh *m, const char *node); /* it is called in vain, or cannot release */
 const char *mesh_state(const struct mesh *m);                   /* "starting", "recovering", "ready", "halted" */
 /* What it waits for: "waiting for 2 of 4 mirrors: n2 n5; …" (all that have not answered), an address of its own; why it
  * is halted; or "". */

@@ -36,6 +36,8 @@ struct bytes *mesh_call_session(struct message *m)
         return &m->frontier.session;
     case MESSAGE_PROOF_GET:
         return &m->proof_get.session;
+    case MESSAGE_PEER_STATE_GET:
+        return &m->peer_state_get.session;
     case MESSAGE_FORK_PUSH:
         return &m->fork_push.session;
     default:

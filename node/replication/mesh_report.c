@@ -86,6 +86,7 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
         gossip_peer(m->gossip, i, &p);
         if (!o->active && a.held.size == 0)
             continue;
+        const char *obstacle = o->session_state == SESSION_OPEN ? peer_state_obstacle(m, o) : NULL;
         view.at[count++] = (struct msg_audit_peer){.node = bytes_str(o->name),
                                                    .state = bytes_str(peer_state(o, &a, &p)),
                                                    .size = a.claimed > a.held.size ? a.claimed : a.held.size,
@@ -93,7 +94,8 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
                                                    .cosigned = a.cosigned.size,
                                                    .seen_ms = seen_at(m, p.seen_ms),
                                                    .text = bytes_str(o->words),
-                                                   .acked = p.acked};
+                                                   .acked = p.acked,
+                                                   .no_cosign = bytes_str(obstacle != NULL ? obstacle : "")};
     }
     ret->peers.at = view.at;
     ret->peers.count = count;
@@ -120,19 +122,6 @@ uint64_t mesh_confirmation_age_ms(const struct mesh *m)
     return n->clock.monotonic_ms(n->clock.arg) - since_ms;
 }
 
-bool mesh_is_stalled(const struct mesh *m, enum audit_level level)
-{
-    uint8_t root[HASH_LEN];
-    uint64_t size = 0;
-    node_log_head(m->node->log, &size, root);
-    bool has_recent_majority = m->majority_ms != 0 && mesh_now(m) - m->majority_ms <= MESH_STALLED_MS;
-    bool is_signing_recent = mesh_now(m) - m->ahead_since_ms <= MESH_STALLED_MS;
-    if (level == AUDIT_MAJORITY && (size <= m->majority.size || has_recent_majority || is_signing_recent))
-        return false;
-    return size > m->confirmed.size && mesh_confirmation_age_ms(m) > MESH_STALLED_MS &&
-           figures_waiting_ms(&m->figures, mesh_now(m)) > MESH_STALLED_MS;
-}
-
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max)
 {
     size_t count = 0;
@@ -143,11 +132,4 @@ size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max
             ret[count++] = (struct msg_health_peer){bytes_str(o->name), level, bytes_str(o->release)};
     }
     return count;
-}
-
-bool mesh_is_peer_down(const struct mesh *m, const char *node)
-{
-    uint32_t number = gossip_number(m->gossip, bytes_str(node));
-    const struct member *o = number != GOSSIP_NONE && number != MESH_ME ? m->members[number] : NULL;
-    return o != NULL && !bytes_is_zero(BYTES_OF(o->identity)) && o->session_state != SESSION_OPEN;
 }

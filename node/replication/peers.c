@@ -255,6 +255,8 @@ static void on_session(struct mesh_call *c, struct message *answer)
     o->session_state = SESSION_OPEN;
     o->told = 0;
     o->hello_wait_ms = 0;
+    o->fault = o->owes_since_ms = 0;
+    o->state_asked_ms = mesh_now(m);
     gossip_connected(m->gossip, c->peer, mesh_now(m));
 }
 
@@ -331,5 +333,6 @@ void peers_tick(struct mesh *m)
             replace_connection(m, i);
         else
             probe_if_silent(m, i);
+        peer_state_ask_if_due(m, i);
     }
 }

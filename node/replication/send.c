@@ -59,6 +59,10 @@ static void on_segment_answer(struct mesh_call *c, struct message *answer)
     bool cosigned = s->cosignature.len > 0 && c->author == MESH_ME && confirm_take(m, c, s->cosignature);
     if (c->author == MESH_ME && s->result != GOSSIP_STORED) /* it has not read what is confirmed */
         m->members[c->peer]->told = m->members[c->peer]->told_ms = 0;
+    bool is_deferred =
+        c->is_spare && s->size == c->head.size && (s->result == GOSSIP_STORED || s->result == GOSSIP_KNOWN);
+    if (cosigned || is_deferred)
+        m->members[c->peer]->owes_since_ms = 0;
     uint64_t confirmed = gossip_confirmed(m->gossip)->size;
     gossip_answered(m->gossip, c->number, (enum gossip_result)s->result, s->size, cosigned, s->retry_after_ms,
                     mesh_now(m));
@@ -96,6 +100,8 @@ static void send_read(struct mesh_job *j, struct mesh_call *c)
     j->segment.message.segment.confirmed = confirmed_for(m, m->members[c->peer]);
     j->segment.message.segment.is_spare = c->is_spare;
     c->deadline_ms = MESH_SEGMENT_MS;
+    if (m->members[c->peer]->owes_since_ms == 0)
+        m->members[c->peer]->owes_since_ms = mesh_now(m);
     mesh_call_send(c, &j->segment.message);
 }
 

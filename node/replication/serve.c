@@ -139,8 +139,9 @@ static const struct {
     void (*handle)(struct mesh *m, struct incoming *in);
     unsigned cost; /* of MESH_REQUESTS_PER_S: a signature is verified, or a transaction read */
 } handlers[] = {
-    {MESSAGE_SEGMENT, on_segment, 1},     {MESSAGE_SEGMENT_GET, on_segment_get, 1}, {MESSAGE_FRONTIER, on_frontier, 1},
-    {MESSAGE_PROOF_GET, on_proof_get, 1}, {MESSAGE_FORK_PUSH, on_fork_push, 2},
+    {MESSAGE_SEGMENT, on_segment, 1},     {MESSAGE_SEGMENT_GET, on_segment_get, 1},
+    {MESSAGE_FRONTIER, on_frontier, 1},   {MESSAGE_PROOF_GET, on_proof_get, 1},
+    {MESSAGE_FORK_PUSH, on_fork_push, 2}, {MESSAGE_PEER_STATE_GET, peer_state_answer, 1},
 };
 #define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))
 #define NOTES_COST 100u /* a frontier with notes: a transaction for each of up to GOSSIP_PAGE_MAX */

@@ -51,7 +51,8 @@ struct store {
     size_t map_bytes;
     uint64_t version;
     atomic_bool stuck;
-    atomic_int damage; /* why LMDB could not make sense of what it read; 0: it could */
+    atomic_bool has_failed_commit; /* until store_check_writes has succeeded */
+    atomic_int damage;             /* why LMDB could not make sense of what it read; 0: it could */
     char path[];
 };
 
@@ -284,7 +285,24 @@ int store_commit(struct store_txn *t, struct err *err)
     if (rc != 0 && t->parent != NULL)
         t->parent->dead = true;
     free(t);
+    if (rc != 0)
+        atomic_store(&s->has_failed_commit, true);
     return rc == 0 ? 0 : storage_error(s, rc, "commit", err);
+}
+
+int store_check_writes(struct store *s, struct err *err)
+{
+    if (!atomic_load(&s->has_failed_commit))
+        return 0;
+
+    struct store_txn *t = NULL;
+    TRY(store_begin(s, true, &t, err));
+    if (store_put(t, STORE_META, bytes_str("room"), bytes_str("?"), false, err) == 0)
+        (void)!store_delete(t, STORE_META, bytes_str("room")); /* a failure makes the commit fail */
+    TRY(store_commit(t, err));
+
+    atomic_store(&s->has_failed_commit, false);
+    return 0;
 }
 
 void store_abort(struct store_txn *t)

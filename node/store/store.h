@@ -67,7 +67,9 @@ bool store_is_stuck(const struct store *s);
 MUST_CHECK int store_damage(const struct store *s, struct err *err);
 MUST_CHECK int store_begin(struct store *s, bool write, struct store_txn **ret, struct err *err);
 MUST_CHECK int store_commit(struct store_txn *t, struct err *err); /* frees t, also on failure */
-void store_abort(struct store_txn *t);                             /* NULL is fine */
+/* After a failed commit, tries one that changes nothing, to learn whether the disk works again. Otherwise returns 0. */
+MUST_CHECK int store_check_writes(struct store *s, struct err *err);
+void store_abort(struct store_txn *t); /* NULL is fine */
 /* A transaction inside t that can be given up alone; until it ends, t is not touched. A storage error in it kills t
  * too. */
 MUST_CHECK int store_begin_nested(struct store_txn *t, struct store_txn **ret, struct err *err);

@@ -516,6 +516,36 @@ static void a_release_waits_for_mirrors_that_are_still_signing(void **state)
     assert_int_equal(done, 1);
 }
 
+static bool has_caught_up;
+static bool (*usual_reply)(struct mesh_world *, uint32_t, const struct message *, struct buf *, bool *);
+
+/* The mirrors answer every segment, but hold none of the log yet. */
+static bool reply_from_behind(struct mesh_world *world, uint32_t peer, const struct message *asked, struct buf *ret,
+                              bool *ret_silent)
+{
+    static const struct message gap = {.type = MESSAGE_SEGMENT_ANSWER, .segment_answer.result = GOSSIP_GAP};
+    if (asked->type != MESSAGE_SEGMENT || has_caught_up)
+        return usual_reply != NULL && usual_reply(world, peer, asked, ret, ret_silent);
+
+    mesh_world_pack(&gap, ret);
+    return true;
+}
+
+static void connected_mirrors_that_are_behind_do_not_count(void **state)
+{
+    (void)state;
+    usual_reply = w.reply;
+    w.reply = reply_from_behind;
+    world_append(&w.log, 0, 1, 1);
+    mesh_world_pass(&w, MESH_CONFIRM_MAX_MS + 1000);
+    assert_int_equal(mesh_may_confirm(w.mesh, AUDIT_CONFIRMED, NULL), 0);
+    assert_int_equal(mesh_would_confirm(w.mesh, AUDIT_CONFIRMED, NULL), ERR_QUORUM);
+
+    has_caught_up = true;
+    mesh_world_pass(&w, 2 * GOSSIP_RETRY_MAX_MS);
+    assert_int_equal(mesh_would_confirm(w.mesh, AUDIT_CONFIRMED, NULL), 0);
+}
+
 static void an_idle_node_sleeps(void **state)
 {
     (void)state;
@@ -617,6 +647,7 @@ int main(void)
         T(a_slow_token_finishes_its_queue_before_the_checkpoint),
         T(fresh_receipts_need_no_other_thread),
         T(a_release_waits_for_mirrors_that_are_still_signing),
+        T(connected_mirrors_that_are_behind_do_not_count),
         T(an_idle_node_sleeps),
         T(a_mirror_verifies_one_signature_for_a_segment),
         T(segments_that_come_during_a_commit_share_the_next),

@@ -1,0 +1,441 @@
+/* refusals: keeps the grants in an array that is sorted by tag, and the refusals in a short list. */
+#include "node/base/refusals.h"
+#include "common/base/file.h"
+#include "common/base/yaml.h"
+#include "common/documents/devices.h"
+#include "common/factors/device.h"
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SAVE_PERIOD_MS 60000u
+#define ISSUER_LEN 8u
+#define CAUSE_MAX 200u
+
+struct last_grant { /* the file is an array of these, in this host's byte order */
+    uint8_t tag[REFUSALS_TAG_LEN];
+    uint64_t time_ms;
+    uint8_t key_hash[HASH_LEN], issuer[ISSUER_LEN]; /* zero, except under the tag of an enrolled workload's key */
+};
+
+enum refusal_kind {
+    REFUSAL_DENIED,     /* reported once some node is known to have granted the tag */
+    REFUSAL_REVOKED,    /* reported while the workload is revoked */
+    REFUSAL_CA_REMOVED, /* the handshake fails, so this is deduced from the last grant, and does not expire */
+    REFUSAL_UNVERIFIED,
+};
+
+struct refusal {
+    uint8_t tag[REFUSALS_TAG_LEN], key_hash[HASH_LEN], owner[ED25519_PUBLIC_LEN];
+    enum refusal_kind kind;
+    bool was_granted;
+    uint64_t time_ms;
+    name_text policy;
+    char cause[CAUSE_MAX];
+};
+
+struct refusals {
+    struct worker_job save;
+    struct buf saving; /* the job's while is_saving */
+    char path[PATH_MAX];
+    bool is_saving, is_unsaved;
+    uint64_t save_at_ms;                 /* monotonic */
+    uint8_t documents_checked[HASH_LEN]; /* identifies the documents with which the issuers were last compared */
+    size_t count, grant_count;
+    struct refusal at[REFUSALS_MAX];
+    struct last_grant grants[REFUSALS_GRANTS_MAX];
+};
+
+static void make_tag(struct bytes identity, const char *policy, uint64_t stage, uint8_t ret[REFUSALS_TAG_LEN])
+{
+    struct {
+        uint8_t identity[HASH_LEN], policy[HASH_LEN], stage[8];
+    } input;
+    sha256(identity, input.identity);
+    sha256(bytes_str(policy), input.policy);
+    u64be_put(stage, input.stage);
+
+    uint8_t hash[HASH_LEN];
+    sha256(BYTES((const uint8_t *)&input, sizeof(input)), hash);
+    memcpy(ret, hash, REFUSALS_TAG_LEN);
+}
+
+/* ---- grants */
+
+/* Both arguments begin with a tag. */
+static int by_tag(const void *a, const void *b)
+{
+    return memcmp(a, b, REFUSALS_TAG_LEN);
+}
+
+static struct last_grant *find_grant(struct refusals *r, const uint8_t *tag)
+{
+    return bsearch(tag, r->grants, r->grant_count, sizeof(r->grants[0]), by_tag);
+}
+
+static void forget_oldest_grant(struct refusals *r)
+{
+    size_t oldest = 0;
+    for (size_t i = 1; i < r->grant_count; i++)
+        if (r->grants[i].time_ms < r->grants[oldest].time_ms)
+            oldest = i;
+
+    r->grant_count--;
+    memmove(&r->grants[oldest], &r->grants[oldest + 1], (r->grant_count - oldest) * sizeof(r->grants[0]));
+}
+
+static struct last_grant *add_grant(struct refusals *r, const uint8_t *tag)
+{
+    if (r->grant_count == REFUSALS_GRANTS_MAX)
+        forget_oldest_grant(r);
+
+    size_t place = r->grant_count++;
+    for (; place > 0 && by_tag(&r->grants[place - 1], tag) > 0; place--)
+        r->grants[place] = r->grants[place - 1];
+
+    r->grants[place] = (struct last_grant){.time_ms = 0};
+    memcpy(r->grants[place].tag, tag, REFUSALS_TAG_LEN);
+    r->is_unsaved = true;
+    return &r->grants[place];
+}
+
+/* ---- refusals */
+
+static struct refusal *find_refusal(struct refusals *r, const uint8_t *tag)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (by_tag(r->at[i].tag, tag) == 0)
+            return &r->at[i];
+    return NULL;
+}
+
+static void remove_refusal(struct refusals *r, struct refusal *f)
+{
+    *f = r->at[--r->count];
+}
+
+static bool is_confirmed(const struct refusal *f)
+{
+    return f->kind == REFUSAL_DENIED ? f->was_granted : f->kind != REFUSAL_UNVERIFIED;
+}
+
+/* Callers that never had a grant cannot displace those that had one. Returns NULL if there is no room. */
+static struct refusal *find_room(struct refusals *r, const struct refusal *wanted)
+{
+    if (r->count < REFUSALS_MAX)
+        return &r->at[r->count++];
+
+    struct refusal *least = &r->at[0];
+    for (struct refusal *f = r->at; f < r->at + r->count; f++) {
+        const bool is_alike = is_confirmed(f) == is_confirmed(least);
+        if (is_alike ? f->time_ms < least->time_ms : !is_confirmed(f))
+            least = f;
+    }
+    return is_confirmed(least) && !is_confirmed(wanted) ? NULL : least;
+}
+
+static void put_refusal(struct refusals *r, struct refusal f, const char *cause)
+{
+    struct refusal *place = find_refusal(r, f.tag);
+    f.was_granted = find_grant(r, f.tag) != NULL || (place != NULL && place->was_granted);
+    (void)snprintf(f.cause, sizeof(f.cause), "%s", cause);
+
+    if (place == NULL)
+        place = find_room(r, &f);
+    if (place != NULL)
+        *place = f;
+}
+
+/* ---- events */
+
+static struct last_grant *note_tag(const struct node *n, struct bytes identity, const char *policy, uint64_t stage)
+{
+    struct refusals *r = n->refusals;
+    uint8_t tag[REFUSALS_TAG_LEN];
+    make_tag(identity, policy, stage, tag);
+
+    struct refusal *f = find_refusal(r, tag);
+    if (f != NULL)
+        remove_refusal(r, f);
+
+    struct last_grant *g = find_grant(r, tag);
+    if (g == NULL)
+        g = add_grant(r, tag);
+    g->time_ms = clock_now_ms(&n->clock);
+    return g;
+}
+
+void refusals_note_grant(const struct node *n, const struct refusal_party *p)
+{
+    if (n->refusals == NULL || p->identity.len == 0)
+        return;
+
+    (void)note_tag(n, p->identity, p->policy, p->stage);
+    if (p->key_hash == NULL) /* a valid token ends the hint */
+        (void)note_tag(n, BYTES_NONE, p->policy, p->stage);
+    if (p->key_hash == NULL || p->issuer_hash == NULL)
+        return;
+
+    struct last_grant *g = note_tag(n, BYTES(p->key_hash, HASH_LEN), "", 0);
+    n->refusals->is_unsaved |= memcmp(g->issuer, p->issuer_hash, ISSUER_LEN) != 0;
+    memcpy(g->key_hash, p->key_hash, HASH_LEN);
+    memcpy(g->issuer, p->issuer_hash, ISSUER_LEN);
+}
+
+static void note_refusal(const struct node *n, const struct refusal_party *p, enum refusal_kind kind, const char *cause)
+{
+    if (n->refusals == NULL)
+        return;
+
+    struct refusal f = {.kind = kind, .time_ms = clock_now_ms(&n->clock)};
+    make_tag(p->identity, p->policy, p->stage, f.tag);
+    (void)snprintf(f.policy, sizeof(f.policy), "%s", p->policy);
+    if (p->key_hash != NULL)
+        memcpy(f.key_hash, p->key_hash, HASH_LEN);
+    if (p->owner != NULL)
+        memcpy(f.owner, p->owner, sizeof(f.owner));
+
+    put_refusal(n->refusals, f, cause);
+}
+
+void refusals_note_denial(const struct node *n, const struct refusal_party *p, const char *cause)
+{
+    note_refusal(n, p, p->identity.len > 0 ? REFUSAL_DENIED : REFUSAL_UNVERIFIED, cause);
+}
+
+void refusals_note_key(const struct node *n, const uint8_t key_hash[HASH_LEN], bool is_revoked)
+{
+    const struct refusal_party p = {.identity = BYTES(key_hash, HASH_LEN), .key_hash = key_hash, .policy = ""};
+    if (is_revoked)
+        note_refusal(n, &p, REFUSAL_REVOKED, "it is revoked, but still asks for secrets; find out who runs it");
+    else
+        note_refusal(n, &p, REFUSAL_DENIED, "it is no longer enrolled; run `enfilade enroll` on it, or stop it");
+}
+
+/* ---- other nodes */
+
+bool refusals_are_open(const struct node *n)
+{
+    return n->refusals != NULL && n->refusals->count > 0;
+}
+
+void refusals_write_tags(const struct node *n, struct buf *ret_tags)
+{
+    for (size_t i = 0; n->refusals != NULL && i < n->refusals->count; i++)
+        buf_put(ret_tags, BYTES_OF(n->refusals->at[i].tag));
+}
+
+void refusals_write_grants(const struct node *n, struct bytes tags, struct buf *ret_granted)
+{
+    for (size_t at = 0; n->refusals != NULL && at + REFUSALS_TAG_LEN <= tags.len; at += REFUSALS_TAG_LEN) {
+        const struct last_grant *g = find_grant(n->refusals, tags.p + at);
+        if (g == NULL)
+            continue;
+
+        buf_put(ret_granted, BYTES_OF(g->tag));
+        buf_u64be(ret_granted, g->time_ms);
+    }
+}
+
+static void learn_grant(struct refusals *r, const uint8_t *tag, uint64_t time_ms)
+{
+    struct refusal *f = find_refusal(r, tag);
+    if (f == NULL)
+        return;
+
+    f->was_granted = true;
+    if (time_ms <= f->time_ms)
+        return;
+
+    /* The node with the later grant knows the workload's present CA. */
+    struct last_grant *own = find_grant(r, tag);
+    if (own != NULL)
+        memset(own->key_hash, 0, HASH_LEN);
+    remove_refusal(r, f);
+}
+
+void refusals_learn_grants(const struct node *n, struct bytes granted)
+{
+    const size_t row_len = REFUSALS_TAG_LEN + 8;
+    for (size_t at = 0; n->refusals != NULL && at + row_len <= granted.len; at += row_len) {
+        struct cursor c = {.left = BYTES(granted.p + at + REFUSALS_TAG_LEN, 8)};
+        uint64_t time_ms = 0;
+        if (cursor_u64be(&c, &time_ms) == 0)
+            learn_grant(n->refusals, granted.p + at, time_ms);
+    }
+}
+
+/* ---- the documents */
+
+enum standing { NOT_ENROLLED, ENROLLED, REVOKED };
+
+static enum standing find_workload(const struct node *n, const uint8_t key_hash[HASH_LEN], struct device *ret)
+{
+    if (devices_by_key(shelf_last_inventory(n->shelf), key_hash, ret, NULL) != 0)
+        return NOT_ENROLLED;
+    return status_revokes(shelf_last_status(n->shelf), REVOKED_DEVICE, bytes_str(ret->id)) ? REVOKED : ENROLLED;
+}
+
+static void find_removed_issuers(const struct node *n, const struct root *root)
+{
+    struct refusals *r = n->refusals;
+    uint8_t listed[DEVICE_CAS_MAX][HASH_LEN];
+    for (size_t i = 0; i < root->device_ca_count; i++)
+        sha256(BYTES(root->device_cas[i].der, root->device_cas[i].len), listed[i]);
+
+    for (const struct last_grant *g = r->grants; g < r->grants + r->grant_count; g++) {
+        bool is_in_order = bytes_is_zero(BYTES_OF(g->key_hash));
+        for (size_t i = 0; i < root->device_ca_count; i++)
+            is_in_order = is_in_order || memcmp(g->issuer, listed[i], ISSUER_LEN) == 0;
+
+        struct device d;
+        if (is_in_order || find_workload(n, g->key_hash, &d) != ENROLLED)
+            continue;
+
+        struct refusal f = {.kind = REFUSAL_CA_REMOVED, .time_ms = g->time_ms};
+        memcpy(f.tag, g->tag, sizeof(f.tag));
+        memcpy(f.key_hash, g->key_hash, HASH_LEN);
+        put_refusal(r, f, "the root no longer lists the CA of the certificate that it last used; give it a new one");
+    }
+}
+
+static bool is_over(const struct node *n, const struct refusal *f, bool have_documents_changed)
+{
+    struct device d;
+    if (f->kind == REFUSAL_CA_REMOVED)
+        return have_documents_changed;
+    if (f->kind == REFUSAL_REVOKED && have_documents_changed && find_workload(n, f->key_hash, &d) == ENROLLED)
+        return true;
+
+    /* A time in the future comes from a clock that was wrong. */
+    const uint64_t now_ms = clock_now_ms(&n->clock);
+    return now_ms >= f->time_ms + REFUSALS_KEEP_MS || f->time_ms > now_ms + CLOCK_SKEW_MS;
+}
+
+static void follow_documents(const struct node *n)
+{
+    struct refusals *r = n->refusals;
+    const struct document *root = shelf_find(n->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    const struct document *inventory = shelf_last_inventory(n->shelf), *status = shelf_last_status(n->shelf);
+    if (root == NULL || inventory == NULL || status == NULL)
+        return;
+
+    uint8_t documents[HASH_LEN];
+    for (size_t i = 0; i < HASH_LEN; i++)
+        documents[i] = root->hash[i] ^ inventory->hash[i] ^ status->hash[i];
+    const bool have_changed = memcmp(documents, r->documents_checked, HASH_LEN) != 0;
+    memcpy(r->documents_checked, documents, HASH_LEN);
+
+    for (size_t i = r->count; i-- > 0;)
+        if (is_over(n, &r->at[i], have_changed))
+            remove_refusal(r, &r->at[i]);
+    if (have_changed)
+        find_removed_issuers(n, &root->root);
+}
+
+/* ---- the report */
+
+static bool may_see_name(const struct caller *who, const struct refusal *f)
+{
+    if (who == NULL)
+        return false;
+    return (who->rights & LOGIN_AUDIT) != 0 || (who->has_key && memcmp(who->key, f->owner, sizeof(f->owner)) == 0);
+}
+
+void refusals_report(const struct node *n, const struct caller *who, struct refusals_report *ret)
+{
+    ret->count = 0;
+    if (n->refusals == NULL)
+        return;
+
+    follow_documents(n);
+    for (const struct refusal *f = n->refusals->at; f < n->refusals->at + n->refusals->count; f++) {
+        if (f->kind == REFUSAL_DENIED && !f->was_granted)
+            continue;
+
+        struct device d;
+        const bool is_named = may_see_name(who, f) && find_workload(n, f->key_hash, &d) != NOT_ENROLLED;
+        char *name = ret->names[ret->count];
+        (void)snprintf(name, sizeof(name_text), "%s", is_named ? d.id : "");
+        ret->at[ret->count++] = (struct msg_refusal){.policy = bytes_str(f->policy),
+                                                     .cause = bytes_str(f->cause),
+                                                     .workload = bytes_str(name),
+                                                     .is_unverified = f->kind == REFUSAL_UNVERIFIED};
+    }
+}
+
+/* ---- the file */
+
+static void save_run(struct worker_job *job)
+{
+    const struct refusals *r = (struct refusals *)job;
+    (void)!file_write(r->path, buf_view(&r->saving), 0600, &(struct err){0}); /* a bad disk is reported elsewhere */
+}
+
+static void on_saved(struct worker_job *job, bool cancelled)
+{
+    struct refusals *r = (struct refusals *)job;
+    r->is_saving = false;
+    r->is_unsaved |= cancelled;
+    buf_done(&r->saving);
+}
+
+static void prepare_save(struct refusals *r)
+{
+    r->save = (struct worker_job){.run = save_run, .done = on_saved};
+    r->is_unsaved = false;
+    buf_init(&r->saving, sizeof(r->grants));
+    buf_put(&r->saving, BYTES((const uint8_t *)r->grants, r->grant_count * sizeof(r->grants[0])));
+}
+
+void refusals_tick(const struct node *n)
+{
+    struct refusals *r = n->refusals;
+    if (r == NULL)
+        return;
+
+    follow_documents(n);
+
+    const uint64_t now_ms = clock_monotonic_ms(&n->clock);
+    if (!r->is_unsaved || r->is_saving || now_ms < r->save_at_ms)
+        return;
+
+    prepare_save(r);
+    r->save_at_ms = now_ms + SAVE_PERIOD_MS;
+    r->is_saving = buf_ok(&r->saving) && worker_submit(n->store_thread, &r->save) == 0;
+    if (!r->is_saving)
+        on_saved(&r->save, true);
+}
+
+int refusals_open(struct node *n)
+{
+    struct refusals *r = calloc(1, sizeof(*r));
+    if (r == NULL)
+        return ERR_NOMEM;
+    n->refusals = r;
+
+    FILE *file = NULL;
+    if (file_join(n->config->state, REFUSALS_FILE, r->path, sizeof(r->path), NULL) == 0)
+        file = fopen(r->path, "rbe");
+    if (file == NULL)
+        return 0;
+
+    r->grant_count = fread(r->grants, sizeof(r->grants[0]), REFUSALS_GRANTS_MAX, file);
+    (void)fclose(file);
+    qsort(r->grants, r->grant_count, sizeof(r->grants[0]), by_tag);
+    return 0;
+}
+
+void refusals_close(struct node *n)
+{
+    struct refusals *r = n->refusals;
+    if (r != NULL && r->is_unsaved) {
+        prepare_save(r);
+        save_run(&r->save);
+        buf_done(&r->saving);
+    }
+
+    free(r);
+    n->refusals = NULL;
+}

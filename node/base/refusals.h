@@ -1,0 +1,53 @@
+/* refusals: remembers which workloads this node has granted, to report those of them that it now refuses.
+ *
+ * A tag is a hash of a workload's identity, a policy and a stage. A workload asks any member of a stage, so the nodes
+ * ask each other when they last granted the tags that they have refused (PeerStateGet). The times of the grants are
+ * saved in the state directory, and the refusals are kept only in memory. All of it only informs the operator, and
+ * never decides a release. Every function runs on the loop, and does nothing if the node has no table. */
+#ifndef ENFILADE_NODE_BASE_REFUSALS_H
+#define ENFILADE_NODE_BASE_REFUSALS_H
+
+#include "node/base/caller.h"
+#include "node/base/node.h"
+
+#define REFUSALS_MAX 256u          /* as in proto/shape.c; beyond it, the least important one is forgotten */
+#define REFUSALS_GRANTS_MAX 32768u /* tags; beyond it, the oldest one is forgotten */
+#define REFUSALS_TAG_LEN 16u
+#define REFUSALS_KEEP_MS 86400000u
+#define REFUSALS_FILE "last-grants"
+
+struct refusal_party {
+    struct bytes identity;      /* what the workload has proved; empty for a guest without a valid token */
+    const uint8_t *key_hash;    /* [HASH_LEN] of its certificate's key, or NULL for a guest */
+    const uint8_t *issuer_hash; /* [HASH_LEN] of its CA, or NULL unless it is enrolled */
+    const uint8_t *owner;       /* the key of the secret's owner, or NULL */
+    const char *policy;         /* "" if it was refused before it had named one */
+    uint64_t stage;             /* 0 in that case */
+};
+
+/* Sets n->refusals. A missing or damaged file leaves the table empty. Errors: ERR_NOMEM. */
+MUST_CHECK int refusals_open(struct node *n);
+void refusals_close(struct node *n); /* after the store's thread has stopped */
+void refusals_tick(const struct node *n);
+
+void refusals_note_grant(const struct node *n, const struct refusal_party *p);
+/* `cause` must not name the workload. A party without an identity is reported as an unverified hint. */
+void refusals_note_denial(const struct node *n, const struct refusal_party *p, const char *cause);
+/* The certificate is valid, but its workload is revoked or no longer enrolled. */
+void refusals_note_key(const struct node *n, const uint8_t key_hash[HASH_LEN], bool is_revoked);
+
+/* The three steps of a PeerStateGet. proto/enfilade.proto describes `tags` and `granted`. */
+void refusals_write_tags(const struct node *n, struct buf *ret_tags);
+void refusals_write_grants(const struct node *n, struct bytes tags, struct buf *ret_granted);
+void refusals_learn_grants(const struct node *n, struct bytes granted);
+bool refusals_are_open(const struct node *n); /* there is a tag to ask about */
+
+struct refusals_report {
+    struct msg_refusal at[REFUSALS_MAX]; /* views of `names` and of the table */
+    name_text names[REFUSALS_MAX];
+    size_t count;
+};
+/* Names a workload only to an auditor, or to the owner of the secret. `who` may be NULL. */
+void refusals_report(const struct node *n, const struct caller *who, struct refusals_report *ret);
+
+#endif

@@ -1,0 +1,74 @@
+/* visit_outcome: tells node/base/refusals.h whom a visit has granted or refused. */
+#include "node/base/refusals.h"
+#include "node/release/visit_inside.h"
+#include <stdio.h>
+
+/* A certificate with a SPIFFE id gets a new key every few hours, and a guest gets one for every walk. */
+static struct refusal_party party_of(const struct visit *v)
+{
+    struct refusal_party p = {.identity = buf_view(&v->subjects),
+                              .owner = v->envelopes[0]->envelope.owner,
+                              .policy = v->policy->name,
+                              .stage = v->begin->begin.stage};
+    if (v->peer.is_guest)
+        return p;
+
+    p.key_hash = v->peer.key_hash;
+    p.issuer_hash = v->device != NULL ? v->peer.issuer_hash : NULL;
+    p.identity = v->device == NULL && v->peer.uri[0] != '\0' ? bytes_str(v->peer.uri) : BYTES_OF(v->peer.key_hash);
+    return p;
+}
+
+void visit_outcome_note_grant(const struct visit *v)
+{
+    const struct refusal_party p = party_of(v);
+    refusals_note_grant(v->node, &p);
+}
+
+/* The other refusals are faults of this node, are repaired by the workload's next attempt, or are a person's decision.
+ * A halt has a finding of its own. */
+static bool is_lasting(int code)
+{
+    static const int codes[] = {ERR_EVIDENCE, ERR_BIND,    ERR_DEVICE, ERR_NETWORK, ERR_TIME, ERR_QUOTA,
+                                ERR_REVOKED,  ERR_EXPIRED, ERR_POLICY, ERR_CHAIN,   ERR_TLS};
+    for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+        if (codes[i] == code)
+            return true;
+    return false;
+}
+
+static const char *failed_factor(const struct visit *v)
+{
+    for (size_t i = 0; v->verdict != NULL && i < v->verdict->count; i++)
+        if (v->verdict->leaf[i].code == v->err.code)
+            return v->verdict->leaf[i].name;
+    return NULL;
+}
+
+void visit_outcome_note_denial(const struct visit *v)
+{
+    const struct document *status = shelf_last_status(v->node->shelf);
+    if (v->device != NULL && status_revokes(status, REVOKED_DEVICE, bytes_str(v->device->id))) {
+        refusals_note_key(v->node, v->peer.key_hash, true);
+        return;
+    }
+    if (v->policy == NULL || !is_lasting(v->err.code))
+        return;
+
+    const struct refusal_party p = party_of(v);
+    if (p.identity.len == 0) {
+        if (v->has_unknown_signer)
+            refusals_note_denial(v->node, &p, "a token was signed with a key that the policy does not trust");
+        return;
+    }
+
+    /* Everybody with a login reads the cause, so it has only texts that name no workload and no measurement. */
+    char cause[ERR_TEXT_MAX + APPRAISE_NAME_MAX + 16];
+    const char *factor = failed_factor(v);
+    const bool has_public_text = v->err.code == ERR_REVOKED || v->err.code == ERR_EXPIRED || v->err.code == ERR_TLS;
+    if (factor != NULL)
+        (void)snprintf(cause, sizeof(cause), "%s (factor %s)", v->err.text, factor);
+    else
+        (void)snprintf(cause, sizeof(cause), "%s", has_public_text ? v->err.text : err_advice_text(v->err.code));
+    refusals_note_denial(v->node, &p, cause);
+}
