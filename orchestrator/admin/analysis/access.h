@@ -12,8 +12,9 @@
 struct access_network { /* the caller sets the first four members; they are borrowed, and NULL if unknown */
     const struct document *root, *inventory, *status;
     const struct roster *roster;
-    struct row_set ids;   /* of the inventory's parts */
-    bool has_all_devices; /* otherwise a name that is not found counts as free */
+    const struct roster *before_repairs; /* NULL, or the roster with the nodes that a change removes after a repair */
+    struct row_set ids;                  /* of the inventory's parts */
+    bool has_all_devices;                /* otherwise a name that is not found counts as free */
 };
 void access_network_open(struct access_network *n);
 void access_network_close(struct access_network *n);

@@ -23,19 +23,42 @@ struct shares {
     unsigned own, others; /* a member that has left the roster is in neither */
 };
 
+static bool lists_node(const struct roster *roster, const char *name)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        if (strcmp(roster->nodes[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+/* A change removes a running node only after its shares have moved to its successor. */
+static const char *holder_of(const struct access *a, const char *member)
+{
+    const struct roster *before = a->network->before_repairs, *after = a->network->roster;
+    if (before == NULL || !a->policy->repair.is_allowed || !lists_node(before, member) || lists_node(after, member))
+        return member;
+
+    for (size_t i = after->successor_count; i-- > 0;)
+        if (strcmp(after->successors[i].replaced, member) == 0)
+            return after->successors[i].successor;
+    return member;
+}
+
 /* A revoked node serves no walk, but keeps its shares. */
 static struct shares count_shares(const struct access_question *q, const struct envelope_stage *stage)
 {
     const struct roster *roster = q->access->network->roster;
     struct shares count = {0, 0};
-    for (size_t i = 0; roster != NULL && i < roster->count; i++)
-        for (size_t k = 0; k < stage->count; k++) {
-            if (strcmp(stage->members[k].node, roster->nodes[i].name) != 0)
+    for (size_t k = 0; roster != NULL && k < stage->count; k++) {
+        const char *holder = holder_of(q->access, stage->members[k].node);
+        for (size_t i = 0; i < roster->count; i++) {
+            if (strcmp(holder, roster->nodes[i].name) != 0)
                 continue;
             const bool is_own = access_group_has_name(q->group, roster->nodes[i].operator_);
             count.own += is_own;
             count.others += !is_own;
         }
+    }
     return count;
 }
 

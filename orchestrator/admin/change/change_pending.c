@@ -150,6 +150,24 @@ static int read_changes(const struct remote *r, const struct shelf *live, const 
     return rc;
 }
 
+/* A later change replaces the documents that showed an earlier one as applied, but it still has them as its base. */
+static void find_applied(struct change_pending *list, const struct shelf *live)
+{
+    for (size_t i = list->count; i-- > 0;) {
+        struct pending_change *p = &list->at[i];
+        if (p->progress.state != CHANGE_OUTDATED || p->change->restore_since_ms != 0)
+            continue;
+
+        bool was_applied = change_progress_was_applied(&p->signatures, live, live);
+        for (const struct pending_change *later = p + 1; later < list->at + list->count && !was_applied; later++)
+            was_applied = later->progress.state == CHANGE_APPLIED &&
+                          change_progress_was_applied(&p->signatures, live, later->change->base);
+
+        if (was_applied)
+            p->progress = (struct change_progress){.state = CHANGE_APPLIED, .phases_done = p->change->phase_count};
+    }
+}
+
 int change_pending_read(struct remote *r, const struct shelf *live, struct change_pending *ret, struct err *err)
 {
     struct remote_items items = {.count = 0};
@@ -160,6 +178,7 @@ int change_pending_read(struct remote *r, const struct shelf *live, struct chang
     remote_items_done(&items);
     if (ret->count > 0)
         qsort(ret->at, ret->count, sizeof(*ret->at), by_age);
+    find_applied(ret, live);
     return rc;
 }
 

@@ -148,6 +148,22 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
     return p;
 }
 
+bool change_progress_was_applied(const struct change_signatures *s, const struct shelf *live, const struct shelf *proof)
+{
+    const struct change *c = s->change;
+    const struct document *last = NULL;
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next->type != DOCUMENT_STATUS && !is_same(c->documents[i].next, c->documents[i].before))
+            last = c->documents[i].next;
+
+    if (last == NULL || !is_same(last, find_live(proof, last)) || shelf_last_status(live) == NULL)
+        return false;
+    for (size_t i = 0; i < c->phase_count; i++)
+        if (!is_done(&c->phases[i], live))
+            return false;
+    return change_signatures_are_complete(s);
+}
+
 bool change_progress_conflicts(const struct change *a, const struct change *b)
 {
     return a->document_count > 0 && b->document_count > 0 && change_lifts_halts(a) == change_lifts_halts(b);

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/analysis/lint.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/remote/remote_listed.h"
@@ -416,6 +417,7 @@ int describe_access(const struct change *c, struct remote *r, struct change_word
     struct comparison k = {.change = c};
     open_network(c, 0, r, &k.network[BEFORE]);
     open_network(c, c->phase_count, r, &k.network[AFTER]);
+    k.network[AFTER].before_repairs = &change_find(c, change_repair_phase(c), DOCUMENT_ROSTER, "")->roster;
     const int rc = compare(&k, r, w, err);
     while (k.envelope_count > 0)
         document_unref(k.envelopes[--k.envelope_count]);

@@ -42,6 +42,13 @@ class Signing(Case):
         self.assertIn("too late", w.on("dave", "change", "cancel", change["id"], code=3).err)
         self.assertEqual(w.on("alice", "change", "list").out, "No change is pending.\n")
 
+    def test_1_applied_changes_stay_applied(self):
+        applied = []
+        for days in (410, 420, 430):
+            applied.append(self.plan_retention(days)["id"])
+            self.w.sign("dave", change=applied[-1])
+        self.assertEqual([self.states()[one] for one in applied], ["applied"] * 3)
+
     def test_2_nobody_signs_two_conflicting_changes(self):
         w = self.w
         self.edit_policy(lambda draft: draft.update(chain_lifetime_s=3600))

@@ -57,6 +57,8 @@ class EveryNode(unittest.TestCase):
         self.assertEqual((planned["secrets"], planned["outages"]), ([], 0))
         self.assertIn(f"gives to the new nodes: {len(SECRETS)}.", planned["repair"][0])
         self.assertEqual("waits until the repair is done" in planned["repair"][1], how != "dead")
+        if how == "living":  # its successor has the shares before it leaves
+            self.assertNotIn("alone can destroy", " ".join(planned["weaker"]))
         shown = w.on("dave", "change", "show", w.planned).out
         self.assertRegex(shown, rf"Add node {new} .* It is the successor of {old}\.")
         if how == "living":
