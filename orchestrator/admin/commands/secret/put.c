@@ -1,5 +1,6 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
 #include "common/base/clock.h"
+#include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/put_version.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -131,6 +132,10 @@ static int fail(const struct put *p, bool is_json, struct err *err)
 static void warn_after_success(const struct put_command *c)
 {
     const struct put *p = &c->put;
+    struct err why = {.code = 0};
+    if (closed_check(p->remote, p->plan.policy, p->envelope, &why) != 0)
+        (void)fprintf(stderr, "enfilade: warning: no workload can open %s now, because %s\n", p->name, why.text);
+
     if (p->choices.token_key != NULL)
         return;
     if (p->tolerance.nodes.bears == 0)

@@ -33,11 +33,11 @@ struct put {
     uint64_t unconfirmed;  /* the last version of an earlier attempt that some nodes may have stored */
     struct secret_tolerance tolerance;
     struct buf note;
+    struct document *envelope; /* of that note */
 
     /* Private. */
     struct fence fence;
     struct bridge_keys_put bridge_key;
-    struct document *envelope;
     size_t copy_count; /* of a payload outside the envelope; otherwise 0 */
 };
 

@@ -1,10 +1,10 @@
 /* show: writes the members of a secret, the workloads that can open it, and the groups of people who could. */
 #include "orchestrator/admin/commands/secret/show.h"
-#include "common/admission/rules.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/access_findings.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/secret_tolerance.h"
+#include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 
@@ -224,23 +224,11 @@ static bool is_not_revoked(const void *status, const char *node)
     return status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(node));
 }
 
-static void find_closure(struct showing *s, const struct document *status, const struct document *policy)
-{
-    const uint64_t now_ms = cli_now_s_ms();
-    if (status != NULL && rules_not_halted(status, policy->name, &s->closed) != 0)
-        return;
-    if (policy->expires_ms <= now_ms)
-        (void)err_set(&s->closed, ERR_EXPIRED, "policy %s has expired", policy->name);
-    else if (s->envelope->expires_ms <= now_ms)
-        (void)err_set(&s->closed, ERR_EXPIRED, "its envelope has expired");
-}
-
 static int analyse(struct showing *s, const struct access_network *n, const struct document *policy, struct err *err)
 {
     const struct envelope *e = &s->envelope->envelope;
     const struct secret_tolerance_question question = {
         .policy = policy, .roster = s->roster, .envelope = s->envelope, .can_serve = is_not_revoked, .arg = n->status};
-    find_closure(s, n->status, policy);
     TRY(access_open(n, policy, &s->access, err));
     TRY(secret_tolerance_count(&question, &s->tolerance, err));
     for (size_t i = 0; i < policy->policy.stage_count; i++)
@@ -252,8 +240,7 @@ static int analyse(struct showing *s, const struct access_network *n, const stru
     return 0;
 }
 
-int show_write(const struct remote *r, const struct document *envelope, struct json *j, struct buf *out,
-               struct err *err)
+int show_write(struct remote *r, const struct document *envelope, struct json *j, struct buf *out, struct err *err)
 {
     const char *name = envelope->envelope.policy_name;
     const struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(name));
@@ -263,6 +250,7 @@ int show_write(const struct remote *r, const struct document *envelope, struct j
                        "no workload can open it, because its policy %s is not in force; `enfilade secret history` "
                        "lists its versions",
                        name);
+    (void)!closed_check(r, policy, envelope, &s.closed);
     struct access_network n = {.root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE),
                                .inventory = shelf_find(r->shelf, DOCUMENT_INVENTORY, BYTES_NONE),
                                .status = shelf_last_status(r->shelf),

@@ -6,7 +6,7 @@
 #include "orchestrator/cli/json.h"
 
 /* Appends text to `out`, or keys to the open object if j is not NULL. Errors: ERR_DOCUMENTS, ERR_NOMEM, ERR_FULL. */
-MUST_CHECK int show_write(const struct remote *r, const struct document *envelope, struct json *j, struct buf *out,
+MUST_CHECK int show_write(struct remote *r, const struct document *envelope, struct json *j, struct buf *out,
                           struct err *err);
 
 #endif

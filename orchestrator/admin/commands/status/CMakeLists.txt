@@ -16,5 +16,6 @@ target_sources(enfilade-admin PRIVATE
   survey_secrets.c
   survey_take.c
   survey_text.c
+  survey_workloads.c
 )
 enf_assets(enfilade-admin status.css)

@@ -2,7 +2,7 @@
  *
  * A node counts as serving only if its port for workloads answers here and the node itself reports no obstacle. What
  * one node says about another never decides that, because the speaker may be the one that is cut off. Margins are
- * computed here from the signed envelopes. */
+ * computed here from the signed envelopes. The nodes say which mirrors cosign and which stages nobody can pass. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_H
 
@@ -52,8 +52,9 @@ struct survey_node {
     char why[SURVEY_TEXT_MAX]; /* for a state other than SURVEY_SERVING */
     enum survey_documents documents;
     char difference[SURVEY_TEXT_MAX];
-    unsigned mirror_count;   /* of its log */
-    unsigned mirrors_needed; /* the largest quorum of them that a current policy asks for */
+    unsigned mirror_count;      /* of its log */
+    unsigned mirrors_connected; /* impact_node.have counts those of them that would cosign */
+    unsigned mirrors_needed;    /* the largest quorum of them that a current policy asks for */
 };
 
 struct survey_secret {
@@ -81,6 +82,7 @@ struct survey_finding {
     enum survey_state state;
     const char *node; /* or NULL */
     const char *text; /* printable ASCII */
+    const char *line; /* for people: the text, shared with equal findings; NULL if an earlier line includes it */
 };
 
 /* It borrows from the remote, which must not be synchronised while the survey is in use. */
@@ -101,7 +103,7 @@ struct survey {
     struct err secrets_error; /* the list may be incomplete */
 
     struct access_network network;
-    struct access_findings access; /* what single people can do; it does not affect `state` */
+    struct access_findings access; /* what single people can do */
 
     struct remote_consents consents;
     struct change_pending changes;
@@ -109,7 +111,7 @@ struct survey {
     struct survey_expiry *expiries; /* the earliest first */
     size_t expiry_count;
 
-    struct survey_finding *findings; /* the worst first */
+    struct survey_finding *findings; /* the worst first, and among those the causes */
     size_t finding_count;
     enum survey_state state; /* of the worst finding */
     struct arena memory;

@@ -11,5 +11,6 @@ MUST_CHECK int survey_access_take(struct survey *s, struct err *err);
 void survey_access_write(const struct survey *s, struct buf *out);
 void survey_access_write_html(const struct survey *s, struct buf *out);
 void survey_access_write_json(const struct survey *s, struct json *j); /* the key "access" */
+void survey_access_find(struct survey *s);                             /* adds a finding if one person is enough */
 
 #endif

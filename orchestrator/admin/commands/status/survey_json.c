@@ -30,7 +30,8 @@ static void put_node(const struct survey *s, size_t index, struct json *j)
     json_text(j, "documents_difference", n->difference);
     if (n->audit != NULL) {
         json_number(j, "mirrors", n->mirror_count);
-        json_number(j, "mirrors_connected", s->impact[index].have);
+        json_number(j, "mirrors_connected", n->mirrors_connected);
+        json_number(j, "mirrors_cosigning", s->impact[index].have);
         json_number(j, "mirrors_needed", n->mirrors_needed);
     }
     json_close(j, '}');

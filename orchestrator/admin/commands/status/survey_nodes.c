@@ -40,12 +40,37 @@ const struct survey_node *survey_nodes_find(const struct survey *s, const char *
     return entry != NULL ? &s->nodes[entry - s->roster->roster.nodes] : NULL;
 }
 
-struct bytes survey_nodes_link(const struct survey_node *from, const struct survey_node *to)
+static const struct msg_audit_peer *find_peer(const struct survey_node *from, const struct survey_node *to)
 {
     for (size_t i = 0; from->audit != NULL && i < from->audit->audit.peers.count; i++)
         if (bytes_is(from->audit->audit.peers.at[i].node, to->entry->name))
-            return from->audit->audit.peers.at[i].state;
-    return BYTES_NONE;
+            return &from->audit->audit.peers.at[i];
+    return NULL;
+}
+
+struct bytes survey_nodes_link(const struct survey_node *from, const struct survey_node *to)
+{
+    const struct msg_audit_peer *peer = find_peer(from, to);
+    return peer != NULL ? peer->state : BYTES_NONE;
+}
+
+/* A mirror knows of its own fault first. A node of an older release reports only the state of its token. */
+struct bytes survey_nodes_no_cosign(const struct survey_node *author, const struct survey_node *mirror)
+{
+    if (mirror->health != NULL && mirror->health->health.no_cosign.len > 0)
+        return mirror->health->health.no_cosign;
+    if (mirror->status != NULL && bytes_is(mirror->status->status.token, "absent"))
+        return bytes_str("its token does not work");
+
+    const struct msg_audit_peer *peer = find_peer(author, mirror);
+    return peer != NULL ? peer->no_cosign : BYTES_NONE;
+}
+
+struct closure_list survey_nodes_closures(const struct survey_node *n)
+{
+    if (n == NULL || n->health == NULL)
+        return (struct closure_list){.count = 0};
+    return (struct closure_list){n->health->health.closures.at, n->health->health.closures.count};
 }
 
 void survey_nodes_done(struct survey *s)
@@ -238,6 +263,17 @@ static enum survey_node_state reported_state(struct survey_node *n)
     return set_why(n, states[o.refuses], o.what, o.detail);
 }
 
+/* A node that cannot report its state, as with a wrong clock, may still have told its peers of a fault. */
+static enum survey_node_state state_by_peers(const struct survey *s, struct survey_node *n)
+{
+    for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++) {
+        const struct bytes why = survey_nodes_no_cosign(other, n);
+        if (why.len > 0)
+            return set_why(n, SURVEY_REFUSING, "its peers report that ", why);
+    }
+    return SURVEY_UNKNOWN;
+}
+
 static enum survey_node_state state_of(const struct survey *s, struct survey_node *n, const struct cli_list *without)
 {
     struct bytes name = bytes_str(n->entry->name);
@@ -251,13 +287,15 @@ static enum survey_node_state state_of(const struct survey *s, struct survey_nod
         return SURVEY_UNREACHABLE;
     }
     enum survey_node_state state = reported_state(n);
+    if (state == SURVEY_UNKNOWN)
+        state = state_by_peers(s, n);
     /* Workloads avoid a halted node even if that node has not received the status. */
     if (state != SURVEY_REFUSING && s->status != NULL && status_halts(s->status, name, BYTES_NONE))
         return set_why(n, SURVEY_REFUSING, "the status halts it", BYTES_NONE);
     return state;
 }
 
-/* A mirror counts if the node is connected to it, even if its port for workloads does not answer. */
+/* A mirror counts if it is connected and would cosign, even if its port for workloads does not answer. */
 static void count_mirrors(const struct survey *s, struct survey_node *n, struct impact_node *ret)
 {
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
@@ -273,7 +311,11 @@ static void count_mirrors(const struct survey *s, struct survey_node *n, struct 
             is_mirror = is_mirror || strcmp(mirrors[i].name, other->entry->mirror.name) == 0;
         if (!is_mirror || other->state == SURVEY_EXCLUDED)
             continue;
-        ret->have += n->audit != NULL ? bytes_is(survey_nodes_link(n, other), "connected") : other->is_reachable;
+
+        const bool is_connected =
+            n->audit != NULL ? bytes_is(survey_nodes_link(n, other), "connected") : other->is_reachable;
+        n->mirrors_connected += is_connected;
+        ret->have += is_connected && survey_nodes_no_cosign(n, other).len == 0;
     }
 }
 

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_NODES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_NODES_H
 
+#include "common/admission/closure.h"
 #include "orchestrator/admin/commands/status/survey.h"
 
 /* Synchronises the remote, and fills the survey's documents, nodes and signer. The errors are survey_take's. */
@@ -14,5 +15,8 @@ struct bytes survey_nodes_link(const struct survey_node *from, const struct surv
 const char *survey_nodes_state_name(enum survey_node_state state);        /* "serving" */
 const char *survey_nodes_documents_name(enum survey_documents documents); /* "current" */
 const char *survey_nodes_role_name(const struct survey_node *n);          /* "hsm" or "config" */
+/* Why `mirror` would not cosign the log of `author` even when connected, or an empty text. */
+struct bytes survey_nodes_no_cosign(const struct survey_node *author, const struct survey_node *mirror);
+struct closure_list survey_nodes_closures(const struct survey_node *n); /* n may be NULL */
 
 #endif

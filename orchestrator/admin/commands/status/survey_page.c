@@ -31,9 +31,11 @@ static void put_verdict(const struct survey *s, struct buf *out)
     buf_str(out, s->finding_count > 0 ? "</p><ul>\n" : "</p>");
     for (size_t i = 0; i < s->finding_count; i++) {
         const struct survey_finding *f = &s->findings[i];
+        if (f->line == NULL)
+            continue;
         buf_printf(out, "<li><span class=\"badge %s\">%s</span><span>",
                    f->state == SURVEY_WARNING ? "dim" : state_class(f->state), survey_findings_state_name(f->state));
-        html_text(out, f->text);
+        html_text(out, f->line);
         buf_str(out, "</span></li>\n");
     }
     buf_str(out, s->finding_count > 0 ? "</ul></div>\n" : "</div>\n");
@@ -185,6 +187,7 @@ void survey_page_write(const struct survey *s, struct buf *out)
     buf_str(out, "<section><h2>Expiries</h2>\n<table><tr><th>Document</th><th colspan=\"2\">Expires</th>"
                  "<th>Lifetime left</th></tr>\n");
     for (size_t i = 0; i < s->expiry_count; i++)
-        put_expiry(s, &s->expiries[i], out);
+        if (s->expiries[i].expires_ms != 0) /* missing collateral has a finding, and no date */
+            put_expiry(s, &s->expiries[i], out);
     buf_str(out, "</table></section></div>\n</body></html>\n");
 }

@@ -36,6 +36,16 @@ static const char *fault_of(const struct survey *s, const struct policy_stage *r
     return rules != NULL && impact->have < impact_need(impact, rules->audit) ? "lacks mirrors" : NULL;
 }
 
+/* Returns why the member at this position lets nobody pass, or NULL. */
+static const struct msg_closure *closure_at(const struct survey *s, const struct survey_secret *secret, size_t index,
+                                            size_t position)
+{
+    const struct survey_node *n = survey_nodes_find(s, secret->sharing->stages[index].members[position].node);
+    const struct msg_closure *c = closure_of_stage(survey_nodes_closures(n), secret->envelope->envelope.policy_name,
+                                                   secret->sharing->template, index + 1);
+    return c != NULL && c->awaits_enrolment == 0 ? c : NULL;
+}
+
 static int descending(const void *a, const void *b)
 {
     return *(const int *)b - *(const int *)a;
@@ -50,6 +60,11 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
     int spare_mirrors[SLOT_MAX];
     for (size_t i = 0; i < stage->count; i++) {
         result.fault[i] = fault_of(s, rules, &stage->members[i]);
+        const struct msg_closure *closure = result.fault[i] == NULL ? closure_at(s, secret, index, i) : NULL;
+        if (closure != NULL) {
+            result.fault[i] = "admits nobody";
+            result.closure = closure;
+        }
         if (result.fault[i] != NULL)
             continue;
         result.unverified_count += stage->members[i].is_unverified;
@@ -80,7 +95,11 @@ static void evaluate_sharing(const struct survey *s, struct survey_secret *secre
         if (state.bears >= secret->bears)
             continue;
         secret->bears = state.bears;
-        if (state.is_limited_by_mirrors)
+        if (state.bears < 0 && state.closure != NULL)
+            (void)snprintf(secret->why, sizeof(secret->why), "nobody can pass policy %s: %.*s",
+                           secret->envelope->envelope.policy_name, (int)state.closure->cause.len,
+                           state.closure->cause.len > 0 ? (const char *)state.closure->cause.p : "");
+        else if (state.is_limited_by_mirrors)
             (void)snprintf(secret->why, sizeof(secret->why), "the members of stage %s have %d spare mirror%s",
                            stage->name, state.bears, state.bears == 1 ? "" : "s");
         else

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #define EXPIRIES_SHOWN 8u /* and all that are near */
+#define ALIKE_SHOWN 3u    /* more secrets than this with one owner and reason share a line */
 #define MINUTE_MS ((uint64_t)60 * 1000)
 
 void survey_text_margin(int bears, struct buf *out)
@@ -98,9 +99,13 @@ static void put_nodes(const struct survey *s, struct buf *out)
     }
 }
 
-static void put_secret(const struct survey_secret *secret, const char *indent, struct buf *out)
+/* The line stands for this secret and for `other_count` more. */
+static void put_secret(const struct survey_secret *secret, size_t other_count, const char *indent, struct buf *out)
 {
-    buf_printf(out, "%s%s, owned by ", indent, secret->name);
+    if (other_count > 0)
+        buf_printf(out, "%seach of %s and %zu more, owned by ", indent, secret->name, other_count);
+    else
+        buf_printf(out, "%s%s, owned by ", indent, secret->name);
     buf_printable(out, bytes_str(secret->owner));
     buf_str(out, ", ");
     survey_text_margin(secret->bears, out);
@@ -109,17 +114,39 @@ static void put_secret(const struct survey_secret *secret, const char *indent, s
     buf_str(out, "\n");
 }
 
-static void put_secrets_at_risk(const struct survey *s, size_t secret_max, struct buf *out)
+static size_t count_alike(const struct survey *s, const struct survey_secret *like, size_t end)
 {
     size_t count = 0;
+    for (const struct survey_secret *other = s->secrets; other < s->secrets + end; other++)
+        count += other->bears == like->bears && survey_secrets_is_at_risk(other) &&
+                 strcmp(other->owner, like->owner) == 0 && strcmp(other->why, like->why) == 0;
+    return count;
+}
+
+static void put_secrets_at_risk(const struct survey *s, size_t line_max, struct buf *out)
+{
+    size_t count = 0, line_count = 0, shown = 0;
     for (size_t i = 0; i < s->secret_count; i++) {
-        if (!survey_secrets_is_at_risk(&s->secrets[i]) || count++ >= secret_max)
+        const struct survey_secret *secret = &s->secrets[i];
+        if (!survey_secrets_is_at_risk(secret))
             continue;
-        buf_str(out, count == 1 ? "\nSecrets at risk:\n" : "");
-        put_secret(&s->secrets[i], "  ", out);
+        buf_str(out, count == 0 ? "\nSecrets at risk:\n" : "");
+        count++;
+
+        const size_t alike = count_alike(s, secret, s->secret_count);
+        const size_t other_count = alike > ALIKE_SHOWN ? alike - 1 : 0;
+        if (line_count == line_max || (other_count > 0 && count_alike(s, secret, i) > 0))
+            continue;
+
+        put_secret(secret, other_count, "  ", out);
+        line_count++;
+        shown += 1 + other_count;
     }
-    if (count > secret_max)
-        buf_printf(out, "  and %zu more\n", count - secret_max);
+
+    if (count > shown)
+        buf_printf(out, "  and %zu more\n", count - shown);
+    if (count > line_count)
+        buf_str(out, "  `enfilade network status --envelopes` lists them one by one.\n");
     if (count > 0 && s->secret_total > s->secret_count)
         buf_printf(out, "  Only the %zu worst of %zu secrets were examined.\n", s->secret_count, s->secret_total);
 }
@@ -127,7 +154,7 @@ static void put_secrets_at_risk(const struct survey *s, size_t secret_max, struc
 void survey_text_write_secrets(const struct survey *s, struct buf *out)
 {
     for (size_t i = 0; i < s->secret_count; i++)
-        put_secret(&s->secrets[i], "", out);
+        put_secret(&s->secrets[i], 0, "", out);
 }
 
 static void put_changes(const struct survey *s, struct buf *out)
@@ -158,6 +185,8 @@ static void put_expiries(const struct survey *s, struct buf *out)
             omitted++;
             continue;
         }
+        if (e->expires_ms == 0) /* missing collateral has a finding, and no date */
+            continue;
         clock_text(e->expires_ms, time);
         buf_printf(out, "  %s  %s%s%s", time, e->type, e->name[0] != '\0' ? " " : "", e->name);
         if (e->version > 0)
@@ -211,7 +240,8 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     put_secrets_at_risk(s, secret_max, out);
     buf_str(out, s->finding_count > 0 ? "\nFindings:\n" : "");
     for (size_t i = 0; i < s->finding_count; i++)
-        buf_printf(out, "  %-8s  %s\n", survey_findings_state_name(s->findings[i].state), s->findings[i].text);
+        if (s->findings[i].line != NULL)
+            buf_printf(out, "  %-8s  %s\n", survey_findings_state_name(s->findings[i].state), s->findings[i].line);
     buf_printf(out, "\n%s: ", survey_findings_state_name(s->state));
     survey_text_verdict(s, out);
     buf_str(out, "\n");

@@ -1,0 +1,141 @@
+/* survey_workloads: combines what the nodes say in their Health. It evaluates no rule itself. */
+#include "orchestrator/admin/commands/status/survey_workloads.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/commands/status/survey_findings.h"
+#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include <string.h>
+
+#define TEXT(b) (int)(b).len, (b).len > 0 ? (const char *)(b).p : ""
+
+/* ---- closures */
+
+/* A closure that has closed a secret is reported with that secret, and one of an unused policy does not matter. */
+static bool needs_own_finding(const struct survey *s, const struct msg_closure *c)
+{
+    bool is_used = s->secret_total > s->secret_count && c->awaits_enrolment == 0;
+    for (size_t i = 0; i < s->secret_count; i++) {
+        if (!bytes_is(c->policy, s->secrets[i].envelope->envelope.policy_name))
+            continue;
+        if (s->secrets[i].bears < 0)
+            return false;
+        is_used = true;
+    }
+    return is_used && !status_halts(s->status, BYTES_NONE, c->policy);
+}
+
+static void find_closures(struct survey *s, const struct survey_node *n)
+{
+    const struct closure_list all = survey_nodes_closures(n);
+    for (size_t i = 0; i < all.count; i++) {
+        const struct msg_closure *c = &all.at[i];
+        if (needs_own_finding(s, c))
+            survey_findings_add(s, SURVEY_WARNING, n, "%s lets no workload pass %s%.*s%spolicy %.*s: %.*s",
+                                n->entry->name, c->template_name.len > 0 ? "template " : "", TEXT(c->template_name),
+                                c->template_name.len > 0 ? " of " : "", TEXT(c->policy), TEXT(c->cause));
+    }
+}
+
+/* ---- refusals */
+
+struct refusal_list {
+    const struct msg_refusal **at;
+    const struct survey_node **from;
+    size_t count;
+};
+
+static bool is_alike(const struct msg_refusal *a, const struct msg_refusal *b)
+{
+    return bytes_equal(a->policy, b->policy) && bytes_equal(a->cause, b->cause) && a->is_unverified == b->is_unverified;
+}
+
+static bool is_first(const struct refusal_list *l, size_t index, bool compares_names)
+{
+    for (size_t i = 0; i < index; i++)
+        if (is_alike(l->at[i], l->at[index]) &&
+            (!compares_names || bytes_equal(l->at[i]->workload, l->at[index]->workload)))
+            return false;
+    return true;
+}
+
+/* Without names, two nodes may mean the same workloads, so the result is a lower bound. */
+static size_t count_alike(const struct refusal_list *l, size_t first, struct access_names *ret_names)
+{
+    size_t most = 0, at_node = 0;
+    const struct survey_node *node = NULL;
+    for (size_t i = first; i < l->count; i++) {
+        if (!is_alike(l->at[i], l->at[first]))
+            continue;
+
+        at_node = l->from[i] == node ? at_node + 1 : 1;
+        node = l->from[i];
+        most = at_node > most ? at_node : most;
+
+        name_text name;
+        (void)snprintf(name, sizeof(name), "%.*s", TEXT(l->at[i]->workload));
+        if (name[0] != '\0' && is_first(l, i, true))
+            access_names_add(ret_names, name);
+    }
+    return ret_names->count > most ? ret_names->count : most;
+}
+
+static void add_refusal(struct survey *s, const struct refusal_list *l, size_t first)
+{
+    const struct msg_refusal *r = l->at[first];
+    if (r->is_unverified != 0) {
+        survey_findings_add(s, SURVEY_WARNING, NULL,
+                            "unverified, because anybody can send one: under policy %.*s, %.*s. If the issuer has a "
+                            "new key, run `enfilade issuer publish`",
+                            TEXT(r->policy), TEXT(r->cause));
+        return;
+    }
+
+    struct access_names names = {.count = 0};
+    const size_t count = count_alike(l, first, &names);
+    struct description who = {""};
+    description_add(&who, "", "%zu workload%s", count, count == 1 ? "" : "s");
+    if (names.count > 0)
+        description_add(&who, " ", "(%s)", access_names_describe(&names).text);
+
+    const char *verb = count == 1 ? "is" : "are";
+    if (r->policy.len == 0)
+        survey_findings_add(s, SURVEY_WARNING, NULL, "%s %s refused under every policy: %.*s", who.text, verb,
+                            TEXT(r->cause));
+    else
+        survey_findings_add(s, SURVEY_WARNING, NULL,
+                            "%s that passed policy %.*s before %s refused: %.*s. `enfilade audit report` lists the "
+                            "denials",
+                            who.text, TEXT(r->policy), verb, TEXT(r->cause));
+}
+
+static void find_refusals(struct survey *s)
+{
+    size_t total = 0;
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        total += n->health != NULL ? n->health->health.refusals.count : 0;
+
+    struct refusal_list l = {.at = arena_alloc(&s->memory, total + 1, sizeof(void *)),
+                             .from = arena_alloc(&s->memory, total + 1, sizeof(void *))};
+    if (l.at == NULL || l.from == NULL) {
+        survey_findings_add(s, SURVEY_WARNING, NULL, "there is no memory to list the refused workloads");
+        return;
+    }
+
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        for (size_t i = 0; n->health != NULL && i < n->health->health.refusals.count; i++) {
+            l.at[l.count] = &n->health->health.refusals.at[i];
+            l.from[l.count++] = n;
+        }
+    }
+
+    for (size_t i = 0; i < l.count; i++)
+        if (is_first(&l, i, false))
+            add_refusal(s, &l, i);
+}
+
+void survey_workloads_find(struct survey *s)
+{
+    find_refusals(s);
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        if (s->status != NULL && (n->entry->roles & NODE_HSM) != 0)
+            find_closures(s, n);
+}
