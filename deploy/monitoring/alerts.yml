@@ -137,6 +137,33 @@ groups:
             reference/errors.md for the remedy. If a workload should not be asking, run `enfilade revoke NAME`.
           runbook: reference/metrics.md#enfiladedenials
 
+      - alert: EnfiladeWorkloadRefused
+        expr: enfilade_workloads_refused > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses workloads that were granted before"
+          description: >-
+            A workload that opened a secret before is refused, or a revoked one still asks. The alert ends with its next grant, or a day
+            after its last attempt.
+          action: >-
+            `enfilade network status` names the policy and the cause, and shows auditors and owners the workload. See
+            audit.md#why-was-it-refused.
+          runbook: reference/metrics.md#enfiladeworkloadrefused
+
+      - alert: EnfiladeNotCosigning
+        expr: enfilade_cosigning == 0 and enfilade_token_up == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not cosign the logs of other nodes"
+          description: >-
+            The node's disk or store is nearly full, or its clock is wrong, so it no longer counts as a mirror.
+          action: >-
+            `enfilade network status` gives the reason. Check the other nodes too, because equal disks fill at the same time. See
+            monitoring.md#disk-space.
+          runbook: reference/metrics.md#enfiladenotcosigning
+
       - alert: EnfiladeNotConfirmed
         expr: enfilade_log_unconfirmed_entries > 0 and enfilade_confirmation_age_seconds > 60
         for: 2m
@@ -166,13 +193,15 @@ groups:
 
       - alert: EnfiladeNoSpareNode
         expr: |
-          enfilade_spare_nodes == 0 and ignoring (state) enfilade_peers{state=~"lost|unseen"} > 0
+          enfilade_spare_nodes == 0 and (
+            sum without (state) (enfilade_peers{state=~"lost|unseen"}) > 0
+            or enfilade_mirrors_cosigning < count without (mirror) (enfilade_mirror_lag_entries))
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has lost contact with a node; one more node failure would make a secret unavailable"
+          summary: "{{ $labels.instance }} has lost a node or a mirror; one more node failure would make a secret unavailable"
           description: >-
-            A node is down, and one more failure could make a secret unavailable.
+            A node is down or does not cosign, and one more failure could make a secret unavailable.
           action: >-
             Postpone all maintenance and bring the node back. If it is lost for good, replace it while the secrets still open. See nodes.md#replace-a-node.
           runbook: reference/metrics.md#enfiladenosparenode
@@ -182,7 +211,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} is connected to too few nodes for every secret to be opened"
+          summary: "{{ $labels.instance }} reaches too few working nodes for every secret to be opened"
           description: >-
             As this node sees it, a stage or a quorum has too few members.
           action: >-
@@ -198,10 +227,10 @@ groups:
           summary: "{{ $labels.instance }} holds {{ $value }} secrets that cannot be opened"
           description: >-
             The current documents do not let a secret open, even if all nodes are healthy. Usually a policy took effect without the owner's
-            signature, or a member was revoked.
+            signature, collateral or issuer keys have expired, or a member or the last workload was revoked.
           action: >-
-            The node logs the secret and the reason with the words "cannot be opened". Have the owner sign the policy, put the secret again,
-            or withdraw the version if it is outdated.
+            The node logs the secret and the reason with the words "cannot be opened". Do what it says, have the owner sign the policy, put
+            the secret again, or withdraw the version if it is outdated.
           runbook: reference/metrics.md#enfiladesecretclosed
 
       - alert: EnfiladeFork
@@ -257,7 +286,7 @@ groups:
       - alert: EnfiladeNoSigner
         expr: enfilade_signer_active == 0 and max_over_time(enfilade_signer_active[7d]) == 1
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has lost contact with the signer service"
           description: >-
