@@ -11,6 +11,7 @@ LIBRARY = os.environ.get("ENFILADE_FAILIO_LIBRARY")
 HOW = {"EIO": 1, "ENOSPC": 2, "short write": 3, "failed sync": 4, "meta page": 5}
 NO_ROOM = 6  # no call fails, but the disk says that it is full
 HANG = 7  # no call returns until another order comes
+LITTLE_ROOM = 8  # the disk says that it has 99 MiB left, which is enough for the node's own log only
 EVER = 1 << 31
 
 
@@ -43,8 +44,8 @@ def forgetful(world, node):
 class Order:
     """The page that failio.c reads: how, skip, count, and what it counted. failures: {how: [calls that failed, for each story]}."""
 
-    def __init__(self, world):
-        path = world.tmp / "order"
+    def __init__(self, world, name="order"):
+        path = world.tmp / name
         path.write_bytes(bytes(4096))
         with open(path, "r+b") as file:
             self.page = mmap.mmap(file.fileno(), 4096)

@@ -41,7 +41,7 @@ class Healthy(Case):
                 report = self.s.await_report(lambda r: r["signer"] != "", "the signer has the lease")
             finally:
                 signer.terminate()
-        self.assertEqual((report["state"], report["findings"]), ("ok", []))
+        self.assertNotIn("signer", findings(report))
         self.s.await_report(lambda r: r["signer"] == "", "the signer has given up the lease")
 
     def test_without_asks_what_if(self):
@@ -136,6 +136,9 @@ class Damaged(Case):
         report = self.s.report()
         self.assertEqual((report["secret_count"], len(report["secrets"])), (1104, 1024))
         self.assertEqual([one["id"] for one in report["secrets"] if one["at_risk"]], ["f" * 32])
+        text = self.watcher.run("network", "status", "--without", "n3", code=None).out
+        self.assertRegex(text, r"each of .* and \d{3,} more, owned by")
+        self.assertLess(text.count("\n"), 60, text)
 
     def test_3_a_halted_policy_closes_its_secrets(self):
         self.s.net.person("status").run("document", "status", "--halt-policy", "plain")

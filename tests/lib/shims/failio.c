@@ -16,7 +16,7 @@
 
 #define META_END 8192 /* LMDB's two meta pages come first */
 
-enum { OFF, FAIL_EIO, FAIL_ENOSPC, FAIL_SHORT, FAIL_SYNC, FAIL_META, NO_ROOM, HANG };
+enum { OFF, FAIL_EIO, FAIL_ENOSPC, FAIL_SHORT, FAIL_SYNC, FAIL_META, NO_ROOM, HANG, LITTLE_ROOM };
 
 struct order { /* little endian, read and written by the test while the node runs */
     _Atomic uint32_t
@@ -57,7 +57,7 @@ static uint32_t judge(int fd, bool is_sync, off_t at)
     uint32_t how;
     while ((how = atomic_load(&order->how)) == HANG)
         (void)usleep(10000);
-    if (how == OFF || how == NO_ROOM || (how == FAIL_SYNC) != is_sync || (how == FAIL_META && at >= META_END))
+    if (how == OFF || how >= NO_ROOM || (how == FAIL_SYNC) != is_sync || (how == FAIL_META && at >= META_END))
         return OFF;
     if (atomic_load(&order->skip) > 0) {
         atomic_fetch_sub(&order->skip, 1);
@@ -125,5 +125,7 @@ int fstatvfs(int fd, struct statvfs *ret)
     bool is_full = order != NULL && atomic_load(&order->how) == NO_ROOM;
     (void)fd;
     *ret = (struct statvfs){.f_frsize = 4096, .f_bavail = is_full ? 0 : 1u << 20};
+    if (order != NULL && atomic_load(&order->how) == LITTLE_ROOM)
+        ret->f_bavail = 99u * 256u;
     return 0;
 }

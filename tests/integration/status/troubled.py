@@ -1,0 +1,271 @@
+# troubled: a network with two workloads, and every kind of failure as a context manager that injects it and repairs it afterwards.
+"""The enrolled workload web-1 opens db/first with a TPM quote. The guest `pod` opens db/tokens with a signed token, whose policy needs
+issuer keys as collateral. Both policies have two stages with `audit: confirmed`."""
+import concurrent.futures
+import contextlib
+import json
+import os
+import socketserver
+import sys
+import threading
+import time
+import urllib.error
+import urllib.request
+
+from connected import Connected
+import failing
+from fake_evidence import jwt, pki
+from platform_page import ATTESTER, Attesting
+import testnet
+import world
+
+VALUE = "open sesame"
+METRICS_PORT = 7800
+SHIMS = os.environ.get("ENFILADE_SHIMS", world.SHIMS)
+HSM = ("n1", "n2", "n3", "n4")
+SECRETS = {"db/first": "web", "db/tokens": "pod"}
+PROMISED_S = 60
+
+
+class Troubled:
+    def __init__(self, name):
+        quote = testnet.all_of(testnet.ENROLLED, testnet.pcr(14, "00" * 32))
+        self.w = w = testnet.Network(name, len(HSM), level=None, tpm=True, policy="first", devices=("web-1",), sealed_to=(),
+                                     rules=testnet.gate_and_final(quote, audit="confirmed"))
+        self.issuer, self.token_key = pki.Ca("Example"), jwt.KEY
+        self.add_token_policy()
+
+        self.disks = {node: failing.Order(w, f"order-{node}") for node in w.entries}
+        w.cleanups.callback(self.thaw_all)
+        w.localnet("token-start")
+        for node in w.entries:
+            w.configure(node, f"metrics_listen: {w.address(node)}:{METRICS_PORT}\n" if node in ("n1", "n3") else "")
+            w.set_clock(file=w.dir / f"clock-{node}")
+            self.launch(node)
+
+        self.net = Connected(network=w)
+        self.owner, self.auditor, self.status = map(self.net.person, ("owner-dba", "root-a", "status"))
+        self.publish_issuer_keys()
+        for secret in SECRETS:
+            self.owner.run("secret", "put", secret, "--policy", secret.removeprefix("db/"), stdin=VALUE.encode())
+        self.add_workloads()
+        self.await_recovery()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.net.close()
+
+    def add_token_policy(self):
+        keys = json.dumps({"name": "ci", "threshold": 1, "signers": [self.w.owner]})
+        token = f'{{evidence: {{format: jwt, issuer: ["{jwt.ISSUER}"], subject: ["{jwt.SUBJECT}"], issuer_keys: {keys}}}}}'
+        self.w.publish(self.w.sign_policy(testnet.gate_and_final(token, token, audit="confirmed"), "tokens", ("read",)))
+        self.w.new_status()
+
+    def add_workloads(self):
+        w = self.w
+        server = socketserver.UnixStreamServer(str(w.dir / "attester"), Attesting)
+        server.stand_ins = {"pod": {"jwt": lambda bind: jwt.token(self.issuer, bind, key=self.token_key)}}
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        w.cleanups.callback(server.server_close)
+        w.cleanups.callback(server.shutdown)
+        (w.dir / "attest").write_text(ATTESTER)
+        attester = {"kind": "command", "formats": ["jwt"], "command": [sys.executable, "-IS", str(w.dir / "attest"), server.server_address, "pod"]}
+
+        common = w.config().read_text().partition("\noperations:")[0] + f'\nowners:\n  - owner: "{w.owner}"\ndeadline_s: 12\nconfig_servers:\n'
+        common += "".join(f'  - {{node: {node}, address: "{w.address(node)}:{world.PORT}"}}\n' for node in ("c1", *HSM))
+        w.config("web").write_text(common + "device:" + w.config().read_text().partition("\ndevice:")[2])
+        w.config("pod").write_text(common.replace("state: state", "state: pod-state") + f"attester: {json.dumps(attester)}\n")
+        (w.net / "client/pod-state").mkdir()
+
+    def launch(self, node):
+        """Does not wait, because no node becomes ready alone."""
+        w = self.w
+        environment = {"LD_PRELOAD": " ".join(f"{SHIMS}/lib{name}.so" for name in ("unplug", "failio", "shift")), "LOCALNET_SECONDS": "0",
+                       "ENFILADE_UNPLUG": str(w.dir / f"unplug-{node}"), "ENFILADE_SHIFT_FILE": str(w.dir / f"clock-{node}"),
+                       "ENFILADE_FAILIO": str(w.tmp / f"order-{node}"), "ENFILADE_FAILIO_STORE": str(w.state(node) / "store/data.mdb")}
+        with contextlib.suppress(AssertionError):
+            w.localnet("start", node, env=environment)
+
+    def thaw_all(self):
+        for pid in self.w.processes():
+            with contextlib.suppress(ProcessLookupError):
+                self.w.thaw([pid])
+
+    def publish_issuer_keys(self, *options):
+        (self.owner.home / "jwks.json").write_text(jwt.jwks(self.issuer, jwt.KEY))
+        words = ("issuer", "publish", "--name", "ci", "--issuer", jwt.ISSUER, "--jwks", "jwks.json", *options)
+        world.until(lambda: self.owner.run(*words, code=None).code == 0, 30, "all nodes have the issuer keys")  # one may still be starting
+
+    # ---- observing
+
+    def report(self, *options, person=None):
+        done = (person or self.auditor).run("network", "status", "--json", *options, code=None, seconds=120)
+        assert done.out, done.err
+        report = json.loads(done.out)
+        return report | {"code": done.code, "nodes": {row["node"]: row for row in report["nodes"]},
+                         "text": "\n".join(one["text"] for one in report["findings"]),
+                         "open": {one["name"] for one in report["secrets"] if one["lacks"] == 0}}
+
+    def await_report(self, condition, what, *options):
+        reports = []
+        try:
+            world.within(lambda: reports.append(self.report(*options)) or condition(reports[-1]), world.promised(PROMISED_S), what)
+        except world.Late as late:
+            raise AssertionError(f"not so: {what}. The verdict is {reports[-1]['state']}:\n{reports[-1]['text']}") from late
+        return reports[-1]
+
+    def opened(self):
+        """The secrets that their workloads really open now."""
+        def opens(secret):
+            done = self.w.enfilade("secret", "get", secret, config=SECRETS[secret])
+            self.errors[secret] = done.err
+            return done.code == 0 and done.out == VALUE
+
+        self.errors = {}
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            return {secret for secret, is_open in zip(SECRETS, pool.map(opens, SECRETS)) if is_open}
+
+    def http(self, node, path):
+        """-> (status, body), from n1 or n3. The other nodes serve no metrics, as by default."""
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        try:
+            with opener.open(f"http://{self.w.address(node)}:{METRICS_PORT}{path}", timeout=world.LONG_S) as answer:
+                return answer.status, answer.read().decode()
+        except urllib.error.HTTPError as error:
+            return error.code, error.read().decode()
+
+    def metric(self, node, name):
+        return next((float(line.split()[1]) for line in self.http(node, "/metrics")[1].splitlines() if line.startswith(f"enfilade_{name} ")), None)
+
+    def await_recovery(self):
+        def is_well(report):
+            return report["code"] == 0 and all(one["bears"] == 1 for one in report["secrets"]) and "refused" not in report["text"] \
+                and "unverified" not in report["text"]
+
+        try:
+            world.until(lambda: self.opened() == set(SECRETS), 30, "both secrets open")
+        except world.Late as late:
+            raise AssertionError(f"{self.errors}\n{self.report()['text']}") from late
+        self.await_report(is_well, "the network has recovered")
+
+    # ---- failures of one node
+
+    @contextlib.contextmanager
+    def stopped(self, node):
+        self.w.localnet("kill", node)
+        yield
+        self.w.localnet("token-start", node)
+        self.launch(node)
+
+    @contextlib.contextmanager
+    def frozen(self, node):
+        self.w.freeze([self.w.pid(node)])
+        yield
+        self.w.thaw([self.w.pid(node)])
+
+    @contextlib.contextmanager
+    def token_lost(self, node):
+        self.w.localnet("token-stop", node)
+        yield
+        self.w.localnet("token-start", node)
+
+    @contextlib.contextmanager
+    def token_hung(self, node):
+        pids = self.w.token_pids(node)
+        self.w.freeze(pids)
+        yield
+        self.w.thaw(pids[::-1])
+
+    @contextlib.contextmanager
+    def disk(self, node, how):
+        self.disks[node].set(how, count=failing.EVER)
+        yield
+        self.disks[node].set()
+
+    def disk_low(self, node):
+        return self.disk(node, failing.LITTLE_ROOM)
+
+    def disk_full(self, node):
+        return self.disk(node, failing.NO_ROOM)
+
+    def disk_failing(self, node):
+        return self.disk(node, failing.HOW["ENOSPC"])
+
+    def disk_hung(self, node):
+        return self.disk(node, failing.HANG)
+
+    @contextlib.contextmanager
+    def clock_wrong(self, node):
+        self.w.set_clock(wrong_s=-3600, file=self.w.dir / f"clock-{node}")
+        yield
+        self.w.set_clock(file=self.w.dir / f"clock-{node}")
+
+    @contextlib.contextmanager
+    def unplugged(self, node, what):
+        (self.w.dir / f"unplug-{node}").write_text(what)
+        yield
+        (self.w.dir / f"unplug-{node}").unlink()
+
+    def cut_from_peers(self, node):
+        return self.unplugged(node, "peers")
+
+    def cut_from_workloads(self, node):
+        return self.unplugged(node, "workloads")
+
+    # ---- failures of the documents. They ignore the node unless they name it, and need a majority to begin and to end.
+
+    def new_status(self, *options):
+        world.until(lambda: self.status.run("document", "status", *options, code=None).code == 0, 30, f"a status with {options}")
+
+    @contextlib.contextmanager
+    def status_with(self, lift, *options):
+        self.new_status(*options)
+        yield
+        self.new_status(lift, "--root-key", self.w.key_file("root-a"), "--root-key", self.w.key_file("root-b"))
+
+    def node_halted(self, node):
+        return self.status_with("--lift-halts", "--halt-node", node)
+
+    def policy_halted(self, _=None):
+        return self.status_with("--lift-halts", "--halt-policy", "tokens")
+
+    def network_halted(self, _=None):
+        return self.status_with("--lift-halts", "--halt-network")
+
+    def workload_revoked(self, _=None):
+        return self.status_with("--lift-revocations", "--revoke-device", "web-1")
+
+    @contextlib.contextmanager
+    def status_expired(self, _=None):
+        self.new_status("--expires", "3s")
+        self.await_time(3)
+        yield
+        self.new_status()
+
+    @contextlib.contextmanager
+    def issuer_keys_expired(self, _=None):
+        self.publish_issuer_keys("--valid", "3s")
+        self.await_time(3)
+        yield
+        self.publish_issuer_keys()
+
+    @staticmethod
+    def await_time(seconds):
+        end = time.time() + seconds
+        world.until(lambda: time.time() > end, seconds, "the date of expiry has passed")
+
+    # ---- failures that only a refusal reveals
+
+    @contextlib.contextmanager
+    def kernel_updated(self, _=None):
+        self.w.measure("ab" * 32)
+        yield
+        self.w.reset_tpm()
+
+    @contextlib.contextmanager
+    def issuer_rotated(self, _=None):
+        self.token_key = "p256 Next"
+        yield
+        self.token_key = jwt.KEY

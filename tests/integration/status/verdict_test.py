@@ -1,0 +1,85 @@
+# verdict_test: injects failures alone and in pairs, and compares the verdict of `network status` with what workloads really open.
+"""ENFILADE_LONG=ON runs every case, and ENFILADE_SHARD=2/3 a third of them. Otherwise ENFILADE_SEED chooses a sample. Each case prints its name,
+and ENFILADE_CASE=token_lost:n1+stopped:n3 runs that one."""
+import contextlib
+import itertools
+import os
+import random
+import time
+import unittest
+
+from troubled import HSM, PROMISED_S, SECRETS, Troubled
+import world
+
+# A pair begins in this order and ends in the reverse one, so the documents change while all nodes work.
+OF_DOCUMENTS = ("node_halted", "policy_halted", "network_halted", "workload_revoked", "issuer_keys_expired", "status_expired")
+OF_WORKLOADS = {"kernel_updated": "db/first", "issuer_rotated": "db/tokens"}
+OF_NODES = ("token_lost", "token_hung", "disk_low", "disk_full", "disk_failing", "disk_hung", "clock_wrong", "cut_from_peers",
+            "cut_from_workloads", "frozen", "stopped")
+KINDS = (*OF_DOCUMENTS, *OF_WORKLOADS, *OF_NODES)
+SAMPLE_SIZE = 4
+
+
+def all_cases(rng):
+    pairs = [*itertools.combinations(KINDS, 2), *((kind, kind) for kind in OF_NODES)]
+    return [tuple(zip(kinds, rng.sample(HSM, 2))) for kinds in [*((kind,) for kind in KINDS), *pairs]]
+
+
+def chosen_cases():
+    if "ENFILADE_CASE" in os.environ:
+        return [tuple(tuple(one.split(":")) for one in case.split("+")) for case in os.environ["ENFILADE_CASE"].split()]
+    rng = random.Random(int(os.environ.get("ENFILADE_SEED", "1")))
+    cases = all_cases(rng)
+    if os.environ.get("ENFILADE_LONG") != "ON":
+        return rng.sample(cases, SAMPLE_SIZE)
+    shard, count = map(int, os.environ.get("ENFILADE_SHARD", "1/1").split("/"))
+    return cases[shard - 1::count]
+
+
+class Verdict(unittest.TestCase):
+    def compare(self, t, unknowable, has_failure=True):
+        """`unknowable` has the secrets that fail for a reason which the network cannot know. -> the secrets that open"""
+        def agree():
+            report, opened = t.report(), t.opened()
+            self.last = f"opened: {opened}\n{t.errors}\nstatus: {report['state']}, {report['open']}\n{report['text']}"
+            is_exact = report["open"] - unknowable == opened and (report["state"] == "outage") == (report["open"] != set(SECRETS))
+            is_told = all(f"policy {secret.removeprefix('db/')}" in report["text"] for secret in unknowable & report["open"])
+            has_finding = not set(report["text"].splitlines()) <= self.usual_findings  # without a signer, it is never `ok`
+            return is_exact and is_told and (has_finding or not has_failure) and [opened]
+
+        try:
+            return world.within(agree, world.promised(PROMISED_S), "the verdict agrees with the workloads")[0]
+        except world.Late:
+            self.fail(self.last)
+
+    def run_case(self, t, case):
+        unknowable = set()
+        with contextlib.ExitStack() as failures:
+            for kind, node in case:
+                if kind == "stopped":
+                    self.compare(t, unknowable, has_failure=False)
+                    predicted = t.report("--without", node)["open"] - unknowable
+                failures.enter_context(getattr(t, kind)(node))
+                unknowable |= {OF_WORKLOADS[kind]} if kind in OF_WORKLOADS else set()
+                if kind == "stopped":
+                    self.assertEqual(self.compare(t, unknowable), predicted, f"--without {node}\n{self.last}")
+            opened = self.compare(t, unknowable)
+        t.await_recovery()
+        return opened
+
+    def test_the_verdict_agrees_with_real_opens(self):
+        cases = chosen_cases()
+        while cases:  # a case that fails leaves its network broken, so the next one gets a new network
+            with Troubled("verdict") as t:
+                self.usual_findings, is_usable = set(t.report()["text"].splitlines()), True
+                while cases and is_usable:
+                    case, began, is_usable = cases.pop(0), time.monotonic(), False
+                    name = "+".join(map(":".join, case))
+                    with self.subTest(name):
+                        opened = self.run_case(t, case)
+                        is_usable = True
+                    print(f"{name}: {f'{len(opened)} of 2 open' if is_usable else 'FAILED'}, {time.monotonic() - began:.0f} s", flush=True)
+
+
+if __name__ == "__main__":
+    unittest.main()
