@@ -57,7 +57,7 @@ class Verdict(unittest.TestCase):
         with contextlib.ExitStack() as failures:
             for kind, node in case:
                 if kind == "stopped":
-                    self.compare(t, unknowable, has_failure=False)
+                    self.compare(t, unknowable, has_failure=len(case) > 1)
                     predicted = t.report("--without", node)["open"] - unknowable
                 failures.enter_context(getattr(t, kind)(node))
                 unknowable |= {OF_WORKLOADS[kind]} if kind in OF_WORKLOADS else set()
