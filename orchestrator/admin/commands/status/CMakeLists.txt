@@ -1,5 +1,6 @@
 target_sources(enfilade-admin PRIVATE
   exposure_report.c
+  findings.c
   health_report.c
   margin_report.c
   network_status.c

@@ -1,7 +1,7 @@
 /* survey_access: asks the analysis about each policy in force, and about each secret that the survey has examined. */
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/base/html_text.h"
-#include "orchestrator/admin/commands/status/survey_findings.h"
+#include "orchestrator/admin/commands/status/findings.h"
 #include <string.h>
 
 static int take_policy(struct survey *s, const struct document *policy, struct err *err)
@@ -66,8 +66,8 @@ static struct description summary_of(const struct survey *s)
 void survey_access_find(struct survey *s)
 {
     if (s->access.count > 0 && !s->is_development)
-        survey_findings_add(s, SURVEY_WARNING, NULL, "%s. %s%s", access_findings_describe(&s->access.at[0]).text,
-                            s->access.at[0].way->fix, s->access.count > 1 ? ". This report lists more such ways" : "");
+        findings_add(s, SURVEY_WARNING, NULL, "%s. %s%s", access_findings_describe(&s->access.at[0]).text,
+                     s->access.at[0].way->fix, s->access.count > 1 ? ". This report lists more such ways" : "");
 }
 
 void survey_access_write(const struct survey *s, struct buf *out)

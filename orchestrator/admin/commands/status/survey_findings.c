@@ -10,11 +10,11 @@
 #include "common/evidence/boot_pcrs.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
+#include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
-#include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
+#include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/commands/status/survey_workloads.h"
@@ -24,11 +24,9 @@
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "proto/level.h"
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define FINDING_MAX 2048u
 #define CAUSES_MAX 8u /* of closed secrets, each with a line of its own */
 #define TEXT(b) (int)(b).len, (b).len > 0 ? (const char *)(b).p : ""
 
@@ -59,57 +57,6 @@ void survey_findings_write_progress(const struct survey *s, const struct pending
         buf_printf(out, "; the last attempt failed: %s", p->result);
 }
 
-void survey_findings_add(struct survey *s, enum survey_state state, const struct survey_node *n, const char *format,
-                         ...)
-{
-    char line[FINDING_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(line, sizeof(line), format, arguments);
-    va_end(arguments);
-    s->state = state > s->state ? state : s->state;
-    char *text = s->finding_count < SURVEY_FINDINGS_MAX ? arena_alloc(&s->memory, strlen(line) + 1, 1) : NULL;
-    if (text == NULL)
-        return;
-    for (size_t i = 0; line[i] != '\0'; i++)
-        text[i] = (char)(line[i] >= ' ' && line[i] <= '~' ? line[i] : '?');
-    size_t place = s->finding_count++;
-    for (; place > 0 && s->findings[place - 1].state < state; place--)
-        s->findings[place] = s->findings[place - 1];
-    s->findings[place] = (struct survey_finding){state, n != NULL ? n->entry->name : NULL, text, text};
-}
-
-/* Returns the text after the node's name, or NULL if it does not begin with that. */
-static const char *predicate_of(const struct survey_finding *f)
-{
-    const size_t len = f->node != NULL ? strlen(f->node) : 0;
-    return len > 0 && strncmp(f->text, f->node, len) == 0 && f->text[len] == ' ' ? f->text + len : NULL;
-}
-
-static void share_line(struct survey *s, struct survey_finding *first)
-{
-    const char *predicate = predicate_of(first);
-    if (first->line == NULL || predicate == NULL)
-        return;
-
-    struct access_names names = {.count = 0};
-    access_names_add(&names, first->node);
-    for (struct survey_finding *f = first + 1; f < s->findings + s->finding_count; f++) {
-        if (f->state != first->state || predicate_of(f) == NULL || strcmp(predicate_of(f), predicate) != 0)
-            continue;
-        if (f->node != first->node)
-            access_names_add(&names, f->node);
-        f->line = NULL;
-    }
-
-    const size_t size = sizeof(struct description) + FINDING_MAX;
-    char *line = names.count > 1 ? arena_alloc(&s->memory, size, 1) : NULL;
-    if (line == NULL)
-        return;
-    (void)snprintf(line, size, "each of %s%s", access_names_describe(&names).text, predicate);
-    first->line = line;
-}
-
 /* ---- nodes */
 
 /* The nodes' faults are the cause if a secret is closed, and so they are listed as part of the outage. */
@@ -136,8 +83,8 @@ static void find_cosigning_fault(struct survey *s, const struct survey_node *n)
         const struct bytes why =
             author != n && author->mirror_count > 0 ? survey_nodes_no_cosign(author, n) : BYTES_NONE;
         if (why.len > 0) {
-            survey_findings_add(s, state_of_cause(s, n), n, "%s does not cosign the other nodes' logs: %.*s",
-                                n->entry->name, TEXT(why));
+            findings_add(s, state_of_cause(s, n), n, "%s does not cosign the other nodes' logs: %.*s", n->entry->name,
+                         TEXT(why));
             return;
         }
     }
@@ -155,22 +102,21 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
     const bool is_cause = n->state == SURVEY_UNREACHABLE || (n->state == SURVEY_REFUSING && !lacks_only_mirrors(s, n));
     const enum survey_state state = is_cause ? state_of_cause(s, n) : SURVEY_DEGRADED;
     if (n->state != SURVEY_SERVING)
-        survey_findings_add(s, n->state >= SURVEY_REVOKED ? SURVEY_WARNING : state, n, "%s %s: %s", name,
-                            verbs[n->state], n->why);
+        findings_add(s, n->state >= SURVEY_REVOKED ? SURVEY_WARNING : state, n, "%s %s: %s", name, verbs[n->state],
+                     n->why);
     find_cosigning_fault(s, n);
     if (n->documents >= SURVEY_BEHIND)
-        survey_findings_add(s, SURVEY_DEGRADED, n, "%s %s: it has %s", name,
-                            n->documents == SURVEY_BEHIND ? "lags behind" : "disagrees with the other nodes",
-                            n->difference);
+        findings_add(s, SURVEY_DEGRADED, n, "%s %s: it has %s", name,
+                     n->documents == SURVEY_BEHIND ? "lags behind" : "disagrees with the other nodes", n->difference);
     uint64_t time_ms = n->view != NULL ? n->view->view.time_ms : s->now_ms;
     uint64_t skew_ms = time_ms > s->now_ms ? time_ms - s->now_ms : s->now_ms - time_ms;
     if (skew_ms > CLOCK_SKEW_MS)
-        survey_findings_add(s, SURVEY_DEGRADED, n, "the clock of %s is %" PRIu64 " s %s this machine's", name,
-                            skew_ms / 1000, time_ms > s->now_ms ? "ahead of" : "behind");
+        findings_add(s, SURVEY_DEGRADED, n, "the clock of %s is %" PRIu64 " s %s this machine's", name, skew_ms / 1000,
+                     time_ms > s->now_ms ? "ahead of" : "behind");
     const struct msg_health *h = n->health != NULL ? &n->health->health : NULL;
     if (h != NULL && h->left_out.count > 0)
-        survey_findings_add(s, SURVEY_WARNING, n, "%s skipped %" PRIu64 " document%s, such as %.*s", name,
-                            h->left_out_count, h->left_out_count == 1 ? "" : "s", TEXT(h->left_out.at[0].text));
+        findings_add(s, SURVEY_WARNING, n, "%s skipped %" PRIu64 " document%s, such as %.*s", name, h->left_out_count,
+                     h->left_out_count == 1 ? "" : "s", TEXT(h->left_out.at[0].text));
 }
 
 /* A broken connection is worth a line only between two nodes that are otherwise in order. */
@@ -183,14 +129,13 @@ static void find_link_faults(struct survey *s, const struct survey_node *n)
         size_t len = strlen(lost);
         if ((bytes_is(link, "frozen") || bytes_is(link, "damaged")) && other->state != SURVEY_REVOKED &&
             fault_count++ == 0)
-            survey_findings_add(s, SURVEY_DEGRADED, n,
-                                "the copy of the log of %s at %s is %.*s; run `enfilade audit status`",
-                                other->entry->name, n->entry->name, TEXT(link));
+            findings_add(s, SURVEY_DEGRADED, n, "the copy of the log of %s at %s is %.*s; run `enfilade audit status`",
+                         other->entry->name, n->entry->name, TEXT(link));
         if (bytes_is(link, "lost") && n->state == SURVEY_SERVING && other->state == SURVEY_SERVING)
             (void)snprintf(lost + len, sizeof(lost) - len, "%s%s", len > 0 ? ", " : "", other->entry->name);
     }
     if (lost[0] != '\0')
-        survey_findings_add(s, SURVEY_WARNING, n, "%s has lost its connection to %s", n->entry->name, lost);
+        findings_add(s, SURVEY_WARNING, n, "%s has lost its connection to %s", n->entry->name, lost);
 }
 
 static void find_exposures(struct survey *s)
@@ -206,7 +151,7 @@ static void find_exposures(struct survey *s)
     exposure_report_print(&report, out);
     if (fclose(out) == 0)
         for (const char *line = strtok_r(text, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
-            survey_findings_add(s, SURVEY_WARNING, NULL, "%s", line);
+            findings_add(s, SURVEY_WARNING, NULL, "%s", line);
     free(text);
 }
 
@@ -249,14 +194,14 @@ static void find_closed_secrets(struct survey *s, size_t closed)
         if (count == 0)
             continue;
 
-        survey_findings_add(s, SURVEY_OUTAGE, NULL, "%s; %s%zu secret%s cannot be opened", s->secrets[i].why, lead,
-                            count, count == 1 ? "" : "s");
+        findings_add(s, SURVEY_OUTAGE, NULL, "%s; %s%zu secret%s cannot be opened", s->secrets[i].why, lead, count,
+                     count == 1 ? "" : "s");
         line_count++;
         left -= count;
     }
 
     if (left > 0)
-        survey_findings_add(s, SURVEY_OUTAGE, NULL, "%s%zu more cannot be opened for other reasons", lead, left);
+        findings_add(s, SURVEY_OUTAGE, NULL, "%s%zu more cannot be opened for other reasons", lead, left);
 }
 
 static void find_secret_faults(struct survey *s)
@@ -270,29 +215,29 @@ static void find_secret_faults(struct survey *s)
         incomplete += secret->bears > 0 && secret->lost_count > 0;
         unverified += holders_have_unverified(&secret->envelope->envelope);
         if (secret->has_two_values)
-            survey_findings_add(s, SURVEY_DEGRADED, NULL,
-                                "the nodes hold two different values as version %" PRIu64
-                                " of %s; its owner must store the right one again",
-                                secret->envelope->version, secret->name);
+            findings_add(s, SURVEY_DEGRADED, NULL,
+                         "the nodes hold two different values as version %" PRIu64
+                         " of %s; its owner must store the right one again",
+                         secret->envelope->version, secret->name);
     }
     const char *lead = is_cut ? "at least " : "";
     find_closed_secrets(s, closed);
     if (is_cut && closed_at_nodes(s) > closed)
-        survey_findings_add(s, SURVEY_OUTAGE, NULL,
-                            "the current documents close %" PRIu64
-                            " secrets; the nodes' diagnostic logs list them with their owners",
-                            closed_at_nodes(s));
+        findings_add(s, SURVEY_OUTAGE, NULL,
+                     "the current documents close %" PRIu64
+                     " secrets; the nodes' diagnostic logs list them with their owners",
+                     closed_at_nodes(s));
     if (fragile > 0)
-        survey_findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s no further node failure", lead, fragile,
-                            fragile == 1 ? " tolerates" : "s tolerate");
+        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s no further node failure", lead, fragile,
+                     fragile == 1 ? " tolerates" : "s tolerate");
     if (incomplete > 0)
-        survey_findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s lost a member", lead, incomplete,
-                            incomplete == 1 ? " has" : "s have");
+        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s lost a member", lead, incomplete,
+                     incomplete == 1 ? " has" : "s have");
     if (unverified > 0)
-        survey_findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s a rebuilt share that no walk has verified yet",
-                            lead, unverified, unverified == 1 ? " has" : "s have");
+        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s a rebuilt share that no walk has verified yet", lead,
+                     unverified, unverified == 1 ? " has" : "s have");
     if (s->secrets_error.code != 0 && s->sync_error.code == 0)
-        survey_findings_add(s, SURVEY_DEGRADED, NULL, "the list of secrets is incomplete: %s", s->secrets_error.text);
+        findings_add(s, SURVEY_DEGRADED, NULL, "the list of secrets is incomplete: %s", s->secrets_error.text);
 }
 
 /* ---- repairs */
@@ -322,7 +267,7 @@ static void find_waiting_repairs(struct survey *s)
             is_shown = covers_secret(s, c, &s->secrets[k], remote_rosters_past(&rosters, s->remote));
         clock_text(c->given_ms, given);
         if (is_shown)
-            survey_findings_add(
+            findings_add(
                 s, SURVEY_WARNING, NULL,
                 "the operator of %s has consented to give shares of %s to %s, at %s; `enfilade repair --dry-run` shows "
                 "what is left of that repair",
@@ -330,7 +275,7 @@ static void find_waiting_repairs(struct survey *s)
         is_any_shown = is_any_shown || is_shown;
     }
     if (is_any_shown && s->status->status.level < LEVEL_SUCCESSORS)
-        survey_findings_add(
+        findings_add(
             s, SURVEY_WARNING, NULL,
             "below level 4, whoever runs a repair can give one node or operator shares of two stages; raise the level "
             "first");
@@ -341,14 +286,14 @@ static void find_payload_faults(struct survey *s)
 {
     const struct survey_payloads_summary sum = survey_payloads_summarize(s);
     if (sum.lost_count > 0)
-        survey_findings_add(
+        findings_add(
             s, SURVEY_OUTAGE, NULL,
             "%zu large value%s no copy on a reachable node; start the nodes that are down, or restore a backup",
             sum.lost_count, sum.lost_count == 1 ? " has" : "s have");
     if (sum.incomplete_count > 0)
-        survey_findings_add(s, SURVEY_WARNING, NULL,
-                            "%zu large value%s lost a copy; the nodes that should have one fetch it when they run",
-                            sum.incomplete_count, sum.incomplete_count == 1 ? " has" : "s have");
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "%zu large value%s lost a copy; the nodes that should have one fetch it when they run",
+                     sum.incomplete_count, sum.incomplete_count == 1 ? " has" : "s have");
 }
 
 /* ---- documents */
@@ -387,13 +332,13 @@ static void find_common_causes(struct survey *s)
 
     const bool has_expired = s->status != NULL && s->status->expires_ms <= s->now_ms;
     if (s->signer[0] == '\0')
-        survey_findings_add(s, has_expired ? SURVEY_OUTAGE : SURVEY_WARNING, NULL,
-                            "no status signer is active, so %s; start `enfilade signer` on a host with a status key",
-                            has_expired ? "the status has expired" : "changes and withdrawals wait");
+        findings_add(s, has_expired ? SURVEY_OUTAGE : SURVEY_WARNING, NULL,
+                     "no status signer is active, so %s; start `enfilade signer` on a host with a status key",
+                     has_expired ? "the status has expired" : "changes and withdrawals wait");
 
     struct err why = {0};
     if (shelf_fresh(s->remote->shelf, s->now_ms, &why) != 0)
-        survey_findings_add(s, SURVEY_OUTAGE, NULL, "nothing is released: %s", why.text);
+        findings_add(s, SURVEY_OUTAGE, NULL, "nothing is released: %s", why.text);
 }
 
 static void find_document_faults(struct survey *s)
@@ -405,23 +350,23 @@ static void find_document_faults(struct survey *s)
         serving += is_hsm && s->impact[i].serves;
     }
     if (hsm_count > 0 && serving == 0)
-        survey_findings_add(s, SURVEY_OUTAGE, NULL, "no HSM node serves workloads");
+        findings_add(s, SURVEY_OUTAGE, NULL, "no HSM node serves workloads");
     if (s->sync_error.code != 0)
-        survey_findings_add(s, SURVEY_DEGRADED, NULL,
-                            "nothing can be published, and this report may be out of date: %s", s->sync_error.text);
+        findings_add(s, SURVEY_DEGRADED, NULL, "nothing can be published, and this report may be out of date: %s",
+                     s->sync_error.text);
     if (s->remote->status_count > 1)
-        survey_findings_add(s, SURVEY_DEGRADED, NULL,
-                            "the nodes hold %zu statuses that have diverged; the next status merges them",
-                            s->remote->status_count);
+        findings_add(s, SURVEY_DEGRADED, NULL,
+                     "the nodes hold %zu statuses that have diverged; the next status merges them",
+                     s->remote->status_count);
     for (size_t i = 0; i < s->expiry_count; i++) {
         const struct expiry_item item = survey_findings_expiry_item(&s->expiries[i]);
         char words[EXPIRY_MESSAGE_MAX];
         const struct survey_secret *secret = secret_of(s, &item);
         write_expiry(s, &item, words);
         if (secret != NULL)
-            survey_findings_add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s", secret->name, secret->owner, words);
+            findings_add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s", secret->name, secret->owner, words);
         else if (s->expiries[i].step != EXPIRY_FAR && !is_halted_policy(s, &item))
-            survey_findings_add(s, SURVEY_WARNING, NULL, "%s", words);
+            findings_add(s, SURVEY_WARNING, NULL, "%s", words);
     }
 }
 
@@ -444,7 +389,7 @@ static void find_policy_gaps(struct survey *s)
         const struct document *d = shelf_policy_in_force(s->remote->shelf, bytes_str(e->name));
         const char *gap = e->type == DOCUMENT_POLICY && d != NULL ? command_line_gap_of(&d->policy) : NULL;
         if (gap != NULL)
-            survey_findings_add(s, SURVEY_WARNING, NULL, "policy %s: %s", e->name, gap);
+            findings_add(s, SURVEY_WARNING, NULL, "policy %s: %s", e->name, gap);
     }
 }
 
@@ -458,7 +403,7 @@ static int check_certificate(void *arg, const struct device *d)
     struct certificate_search *c = arg;
     if (join_device_lacks_certificate(&c->requests, d) &&
         revoked_check_device(c->survey->status, bytes_str(d->id), NULL) == 0)
-        survey_findings_add(c->survey, SURVEY_WARNING, NULL, JOIN_DEVICE_UNCERTIFIED_FORMAT, d->id, d->id);
+        findings_add(c->survey, SURVEY_WARNING, NULL, JOIN_DEVICE_UNCERTIFIED_FORMAT, d->id, d->id);
     return 0;
 }
 
@@ -476,18 +421,16 @@ static void find_missing_certificates(struct survey *s)
 static void find_change_faults(struct survey *s)
 {
     if (s->changes_error.code != 0 && s->sync_error.code == 0)
-        survey_findings_add(s, SURVEY_WARNING, NULL, "the pending changes could not be read: %s",
-                            s->changes_error.text);
+        findings_add(s, SURVEY_WARNING, NULL, "the pending changes could not be read: %s", s->changes_error.text);
     for (const struct pending_change *p = s->changes.at; p != NULL && p < s->changes.at + s->changes.count; p++) {
         if (!change_pending_is_open(p))
             continue;
         const struct pending_change *other = change_pending_conflict(&s->changes, p);
         if (other != NULL && other < p)
-            survey_findings_add(s, SURVEY_WARNING, NULL, "the changes %s and %s conflict; cancel one of them",
-                                other->change->id, p->change->id);
+            findings_add(s, SURVEY_WARNING, NULL, "the changes %s and %s conflict; cancel one of them",
+                         other->change->id, p->change->id);
         if (p->result[0] != '\0')
-            survey_findings_add(s, SURVEY_WARNING, NULL, "change %s could not be applied: %s", p->change->id,
-                                p->result);
+            findings_add(s, SURVEY_WARNING, NULL, "change %s could not be applied: %s", p->change->id, p->result);
     }
 }
 
@@ -495,7 +438,7 @@ static void find_change_faults(struct survey *s)
 
 static void add_warning(void *survey, const char *text)
 {
-    survey_findings_add(survey, SURVEY_WARNING, NULL, "%s", text);
+    findings_add(survey, SURVEY_WARNING, NULL, "%s", text);
 }
 
 /* A record stops counting when the roster drops the former node that signed it. */
@@ -515,7 +458,7 @@ static void find_low_capacity(struct survey *s)
     for (size_t i = 0; i < s->secret_count; i++)
         worn += has_worn_repairs(s, s->secrets[i].envelope);
     if (worn > 0)
-        survey_findings_add(
+        findings_add(
             s, SURVEY_WARNING, NULL,
             "the repair records of %zu secrets are approaching a limit: their owners should run `enfilade reseal`",
             worn);
@@ -523,11 +466,11 @@ static void find_low_capacity(struct survey *s)
         if (n->status != NULL && health_report_owner_names_percent(&n->status->status) > names_percent)
             names_percent = health_report_owner_names_percent(&n->status->status);
     if (capacity_is_low(names_percent, 100))
-        survey_findings_add(s, SURVEY_WARNING, NULL,
-                            "an owner has used %" PRIu64
-                            " %% of the secret names that one key may ever use: reuse names, or give new "
-                            "secrets a prefix with another owner key",
-                            names_percent);
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "an owner has used %" PRIu64
+                     " %% of the secret names that one key may ever use: reuse names, or give new "
+                     "secrets a prefix with another owner key",
+                     names_percent);
 }
 
 int survey_findings_take(struct survey *s, struct err *err)
@@ -553,7 +496,6 @@ int survey_findings_take(struct survey *s, struct err *err)
     find_exposures(s);
     survey_access_find(s);
 
-    for (size_t i = 0; i < s->finding_count; i++)
-        share_line(s, &s->findings[i]);
+    findings_share_lines(s);
     return 0;
 }

@@ -6,10 +6,6 @@
 
 /* Fills the findings and the state from the rest of the survey. ERR_NOMEM. */
 MUST_CHECK int survey_findings_take(struct survey *s, struct err *err);
-/* Inserts a finding after those that are at least as bad. It raises the state even if there is no room for it. If `n`
- * is given and the text begins with its name, then nodes with equal findings share a line. */
-__attribute__((format(printf, 4, 5))) void survey_findings_add(struct survey *s, enum survey_state state,
-                                                               const struct survey_node *n, const char *format, ...);
 const char *survey_findings_state_name(enum survey_state state); /* "degraded" */
 struct expiry_item survey_findings_expiry_item(const struct survey_expiry *e);
 /* Appends what an open change is waiting for, in printable ASCII. */

@@ -1,7 +1,7 @@
 /* survey_workloads: combines what the nodes say in their Health. It evaluates no rule itself. */
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
-#include "orchestrator/admin/commands/status/survey_findings.h"
+#include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include <string.h>
 
@@ -29,9 +29,9 @@ static void find_closures(struct survey *s, const struct survey_node *n)
     for (size_t i = 0; i < all.count; i++) {
         const struct msg_closure *c = &all.at[i];
         if (needs_own_finding(s, c))
-            survey_findings_add(s, SURVEY_WARNING, n, "%s lets no workload pass %s%.*s%spolicy %.*s: %.*s",
-                                n->entry->name, c->template_name.len > 0 ? "template " : "", TEXT(c->template_name),
-                                c->template_name.len > 0 ? " of " : "", TEXT(c->policy), TEXT(c->cause));
+            findings_add(s, SURVEY_WARNING, n, "%s lets no workload pass %s%.*s%spolicy %.*s: %.*s", n->entry->name,
+                         c->template_name.len > 0 ? "template " : "", TEXT(c->template_name),
+                         c->template_name.len > 0 ? " of " : "", TEXT(c->policy), TEXT(c->cause));
     }
 }
 
@@ -82,10 +82,10 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
 {
     const struct msg_refusal *r = l->at[first];
     if (r->is_unverified != 0) {
-        survey_findings_add(s, SURVEY_WARNING, NULL,
-                            "unverified, because anybody can send one: under policy %.*s, %.*s. If the issuer has a "
-                            "new key, run `enfilade issuer publish`",
-                            TEXT(r->policy), TEXT(r->cause));
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "unverified, because anybody can send one: under policy %.*s, %.*s. If the issuer has a "
+                     "new key, run `enfilade issuer publish`",
+                     TEXT(r->policy), TEXT(r->cause));
         return;
     }
 
@@ -98,13 +98,12 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
 
     const char *verb = count == 1 ? "is" : "are";
     if (r->policy.len == 0)
-        survey_findings_add(s, SURVEY_WARNING, NULL, "%s %s refused under every policy: %.*s", who.text, verb,
-                            TEXT(r->cause));
+        findings_add(s, SURVEY_WARNING, NULL, "%s %s refused under every policy: %.*s", who.text, verb, TEXT(r->cause));
     else
-        survey_findings_add(s, SURVEY_WARNING, NULL,
-                            "%s that passed policy %.*s before %s refused: %.*s. `enfilade audit report` lists the "
-                            "denials",
-                            who.text, TEXT(r->policy), verb, TEXT(r->cause));
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "%s that passed policy %.*s before %s refused: %.*s. `enfilade audit report` lists the "
+                     "denials",
+                     who.text, TEXT(r->policy), verb, TEXT(r->cause));
 }
 
 static void find_refusals(struct survey *s)
@@ -116,7 +115,7 @@ static void find_refusals(struct survey *s)
     struct refusal_list l = {.at = arena_alloc(&s->memory, total + 1, sizeof(void *)),
                              .from = arena_alloc(&s->memory, total + 1, sizeof(void *))};
     if (l.at == NULL || l.from == NULL) {
-        survey_findings_add(s, SURVEY_WARNING, NULL, "there is no memory to list the refused workloads");
+        findings_add(s, SURVEY_WARNING, NULL, "there is no memory to list the refused workloads");
         return;
     }
 
