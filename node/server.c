@@ -118,7 +118,7 @@ static void watch_clock(struct server *s)
 {
     struct err why = {.code = 0};
     uint64_t now_ms = 0;
-    if (s->opened)
+    if (s->opened || s->listening)
         node_watch(&s->node);
     bool is_wrong = node_now(&s->node, &now_ms, &why) == ERR_CLOCK;
     if (is_wrong && !s->is_clock_reported)

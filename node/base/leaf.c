@@ -230,6 +230,8 @@ void leaf_tick(struct leaf *l)
     bool is_good = now_ms >= l->from_ms && now_ms < l->renew_ms; /* the clock may have been ahead, and set back */
     if (l->asking || is_good || n->clock.monotonic_ms(n->clock.arg) < l->retry_ms)
         return;
+    if (l->context != NULL && node_clock_has_jumped(n)) /* hosts with a correct clock still accept the old one */
+        return;
     struct err err = {.code = 0};
     struct buf spki;
     char host[64];

@@ -75,6 +75,18 @@ int node_stamp(const struct node *n, uint64_t *ret_ms, struct err *err)
     return rc;
 }
 
+bool node_clock_has_jumped(const struct node *n)
+{
+    return clock_watch_has_jumped(&n->watch, clock_now_ms(&n->clock), clock_monotonic_ms(&n->clock));
+}
+
+uint64_t node_believed_ms(const struct node *n)
+{
+    const uint64_t now_ms = clock_now_ms(&n->clock), monotonic_ms = clock_monotonic_ms(&n->clock);
+    const bool has_jumped = clock_watch_has_jumped(&n->watch, now_ms, monotonic_ms);
+    return has_jumped ? monotonic_ms + (uint64_t)n->watch.believed_ms : now_ms;
+}
+
 /* A clock that is wrong from the start, and shows it, is not what later ones are measured by. */
 void node_watch(struct node *n)
 {

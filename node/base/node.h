@@ -71,6 +71,10 @@ MUST_CHECK int node_now_for_others(const struct node *n, uint64_t *ret_ms, struc
  * that no entry is dated so far ahead that its node could not go on. ERR_STATUS then, ERR_CLOCK as for node_now;
  * *ret_ms is a time that has passed in that case. */
 MUST_CHECK int node_stamp(const struct node *n, uint64_t *ret_ms, struct err *err);
+bool node_clock_has_jumped(const struct node *n); /* and the jump has not settled */
+/* The system time without a jump that has not settled. It is for what must go on meanwhile, such as accepting a
+ * revocation, and leaves a date behind. */
+uint64_t node_believed_ms(const struct node *n);
 /* About once a second, from when others have taken this node's certificate for one of today. */
 void node_watch(struct node *n);
 

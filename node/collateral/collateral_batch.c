@@ -137,7 +137,7 @@ static void verify_done(struct worker_job *job, bool cancelled)
 static int begin(struct collateral_batch *d)
 {
     const struct node *n = d->queue->node;
-    d->now_ms = clock_now_ms(&n->clock);
+    d->now_ms = node_believed_ms(n);
     d->job = (struct worker_job){.run = verify_run, .done = verify_done};
     return worker_submit(n->workers, &d->job);
 }

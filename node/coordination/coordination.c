@@ -147,7 +147,7 @@ static int submit(const struct job *prepared)
         return ERR_NOMEM;
     *j = *prepared;
     j->job = (struct worker_job){.run = run, .done = on_done};
-    j->now_ms = clock_now_ms(&j->node->clock);
+    j->now_ms = node_believed_ms(j->node);
     j->has_expired_items = c->items.first_expiry_ms <= j->now_ms;
     if (worker_submit(j->node->store_thread, &j->job) != 0) {
         free(j);
@@ -183,7 +183,7 @@ static int start_reservation(struct job *j)
     if (!n->is_catching_up)
         rc = reservation_prepare(n->shelf, j->who, &j->request->reserve, &j->reservation);
     if (rc == 0 && j->reservation.kind == RESERVATION_SECRET && shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS)
-        rc = secret_state_check_number(j->reservation.version, clock_now_ms(&n->clock), NULL);
+        rc = secret_state_check_number(j->reservation.version, node_believed_ms(n), NULL);
     if (rc == 0)
         return submit(j);
     reply_reserved(j->reply, j->arg, rc, 0);

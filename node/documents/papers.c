@@ -222,7 +222,7 @@ static bool is_on_shelf(const struct node *n, const struct document *d)
 static uint64_t not_before_status(const struct node *n)
 {
     const struct document *status = shelf_last_status(n->shelf);
-    uint64_t now_ms = clock_now_ms(&n->clock);
+    uint64_t now_ms = node_believed_ms(n);
     return status != NULL && status->issued_ms > now_ms ? status->issued_ms : now_ms;
 }
 
@@ -359,7 +359,7 @@ static void took_baseline(struct papers *p, enum document_type type, const struc
 static bool is_floor(const struct node *n, const struct document *d, bool is_own)
 {
     const struct document *held = shelf_find(n->shelf, d->type, BYTES_NONE);
-    uint64_t now_ms = n->clock.now_ms(n->clock.arg);
+    uint64_t now_ms = node_believed_ms(n);
     bool replaces = d->type == DOCUMENT_ROSTER || d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS;
     return replaces && d->expires_ms <= now_ms && (is_own || held == NULL || held->expires_ms <= now_ms);
 }
@@ -393,7 +393,7 @@ static int offer_one(struct papers *p, struct bytes note, const char *source, en
     struct document_claim claim = {.type = DOCUMENT_NONE};
     const struct document *baseline =
         document_peek(note, &claim, NULL) == 0 ? shelf_baseline(n->shelf, claim.type) : NULL;
-    uint64_t now_ms = n->clock.now_ms(n->clock.arg);
+    uint64_t now_ms = node_believed_ms(n);
     if (!stored_parts_lend(n, note) && origin == STORED)
         p->damaged_parts |= 1u << claim.type;
     int rc = origin == STORED ? shelf_restore(n->shelf, note, source, &outcome, &d, err)
@@ -416,7 +416,7 @@ unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_
     enum shelf_outcome outcome = SHELF_KNOWN;
     const struct document *mine = NULL, *baseline = shelf_baseline(n->shelf, d->type);
     struct err why = {.code = 0};
-    uint64_t now_ms = n->clock.now_ms(n->clock.arg);
+    uint64_t now_ms = node_believed_ms(n);
     shelf_preload_parts(n->shelf, d->parts); /* in case it is opened again */
     int rc = shelf_offer_opened(n->shelf, d, judges, policy, source, now_ms, &outcome, &mine, &why);
     if (rc == 0 && outcome == SHELF_ACCEPTED)

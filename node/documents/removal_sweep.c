@@ -63,13 +63,12 @@ static bool read_feed_number(const struct node *n, uint64_t *ret)
     return has_marks;
 }
 
-/* A node that is catching up may have missed a restore. One whose status has expired may be cut off, or have a clock
- * that is far ahead. */
+/* A node that is catching up may have missed a restore. One whose status has expired may be cut off. */
 void removal_sweep_tick(struct removal_sweep *s, struct node *n)
 {
-    const uint64_t now_ms = clock_now_ms(&n->clock);
-    uint64_t feed_number = 0;
-    if (s->is_running || n->is_catching_up || shelf_fresh(n->shelf, now_ms, NULL) != 0)
+    uint64_t now_ms = 0, feed_number = 0;
+    if (s->is_running || n->is_catching_up || node_now(n, &now_ms, NULL) != 0 ||
+        shelf_fresh(n->shelf, now_ms, NULL) != 0)
         return;
     if (s->pause_ticks > 0) {
         s->pause_ticks--;

@@ -88,7 +88,7 @@ static int start_scan(struct envelope_monitor *m, const struct mesh *mesh, struc
     r->monitor = m;
     r->is_shelf_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
     r->status = document_ref(status);
-    r->summary.now_ms = clock_now_ms(&n->clock);
+    r->summary.now_ms = node_believed_ms(n);
     int rc = margins_context_new(n, mesh, NULL, NULL, &r->summary.least, &r->margins);
     if (rc == 0)
         rc = envelope_scan_start(&r->scan);

@@ -278,7 +278,7 @@ static int make_id(const struct node *n, uint64_t now_ms, uint8_t ret[DENIAL_ID_
 void denial_write(struct denials *d, const struct denial_facts *f, denial_done done, void *arg)
 {
     struct node *n = d->node;
-    uint64_t now_ms = n->clock.now_ms(n->clock.arg);
+    uint64_t now_ms = node_believed_ms(n);
     n->counters.denials++;
     struct denial *one = own_entry(d, f, now_ms) && n->log != NULL ? new_one(f) : NULL;
     if (one == NULL || make_id(n, now_ms, one->id) != 0) {

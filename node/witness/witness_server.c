@@ -61,6 +61,8 @@ static void on_request_done(struct worker_job *job, bool cancelled)
 
 static int submit(struct witness_server *d, uint64_t request_id, struct bytes body)
 {
+    if (node_clock_has_jumped(d->node))
+        return ERR_CLOCK;
     struct request *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;

@@ -136,6 +136,15 @@ static uint64_t highest_version(const struct attempt *a, const struct document *
     return highest;
 }
 
+int status_publish_check_jump(const struct remote *r, struct err *err)
+{
+    if (!clock_watch_has_jumped(&r->watch, clock_system_now_ms(), clock_system_monotonic_ms()))
+        return 0;
+    return err_set(err, ERR_CLOCK,
+                   "the clock of this host has jumped; correct it, or wait until it has been stable for %u minutes",
+                   CLOCK_SETTLE_MS / 60000u);
+}
+
 static int sign(struct attempt *a, const char *name, const struct document *root, struct err *err)
 {
     static const struct cli_list none;
@@ -162,6 +171,7 @@ static int write_and_sign(struct attempt *a, struct err *err)
     TRY(renew_status(&a->documents, &changes, now_ms(), q->span_ms != 0 ? q->span_ms : STATUS_SPAN_MS, &a->note, err));
     if (q->before_signing != NULL)
         TRY(q->before_signing(q->arg, changes.version, err));
+    TRY(status_publish_check_jump(a->remote, err)); /* only now, because the text has its dates */
     return sign(a, name, root, err);
 }
 

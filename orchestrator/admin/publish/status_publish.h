@@ -37,5 +37,7 @@ struct status_result {
  * renew_status, remote_reserve and remote_publish. */
 MUST_CHECK int status_publish(struct remote *r, const struct status_request *request, struct status_result *ret,
                               struct err *err);
+/* ERR_CLOCK: the remote's watch has seen a jump of the clock that has not settled. No status is signed then. */
+MUST_CHECK int status_publish_check_jump(const struct remote *r, struct err *err);
 
 #endif

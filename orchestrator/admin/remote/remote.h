@@ -8,6 +8,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_H
 
+#include "common/base/clock.h"
 #include "common/documents/login.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/remote/invitation.h"
@@ -62,6 +63,8 @@ struct remote {
     size_t status_count;
     bool is_ahead;         /* at the last sync no node had the first of them, so a new status is needed too */
     uint64_t change_count; /* grows whenever the documents change */
+
+    struct clock_watch watch; /* a service that signs statuses keeps it current; zero otherwise */
 
     struct remote_private *private; /* private to this directory */
 };

@@ -203,10 +203,28 @@ static int check_clock(const struct remote *r, struct err *err)
     return err_set(err, ERR_CLOCK, "the clock of this host differs from that of most nodes; correct it");
 }
 
+static void watch_clock(struct remote *r)
+{
+    clock_watch_look(&r->watch, clock_system_now_ms(), clock_system_monotonic_ms());
+}
+
+/* The watch begins when the nodes first agree, so that a clock which is set right after a boot counts at once. */
+static int sync_by_trusted_clock(struct remote *r, struct err *err)
+{
+    if (r->watch.has_seen)
+        watch_clock(r);
+    TRY(status_publish_check_jump(r, err));
+
+    TRY(remote_sync(r, err));
+    TRY(check_clock(r, err));
+    watch_clock(r);
+    return status_publish_check_jump(r, err);
+}
+
 static void poll_once(struct signer *s)
 {
     struct err err = {.code = 0};
-    if (remote_sync(s->remote, &err) != 0 || check_clock(s->remote, &err) != 0) {
+    if (sync_by_trusted_clock(s->remote, &err) != 0) {
         s->lease.next_request_ms = 0;
         set_state(s, err.code, "not signing: ", err.text);
         return;
@@ -308,8 +326,8 @@ static const char description[] =
     "it.\n"
     "\n"
     "`systemctl status enfilade-signer` shows \"active\", \"standby\", or why the service does not sign: it reaches no "
-    "majority of the nodes, the root lacks its key, or its clock is more than two minutes off. It listens on no port, "
-    "and its key must work without a person.";
+    "majority of the nodes, the root lacks its key, or its clock has jumped or is more than two minutes off. It "
+    "listens on no port, and its key must work without a person.";
 
 const struct command command_signer = {
     COMMAND_OPTIONS(struct arguments, options),
