@@ -283,7 +283,7 @@ void approval_state_tick(struct approval_state *b)
     }
     end_obsolete_requests(b, now_ms);
     approval_notes_expire(b, now_ms);
-    if (++b->ticks % TICKS_PER_SWEEP == 0)
+    if (++b->ticks % TICKS_PER_SWEEP == 0 && node_may_delete(b->node, NODE_STEADY_MS_MAX))
         approval_table_sweep(b->node);
 }
 

@@ -87,6 +87,19 @@ uint64_t node_believed_ms(const struct node *n)
     return has_jumped ? monotonic_ms + (uint64_t)n->watch.believed_ms : now_ms;
 }
 
+uint64_t node_steady_ms(const struct node *n)
+{
+    uint64_t now_ms = 0;
+    if (!n->watch.has_seen || node_now(n, &now_ms, NULL) != 0)
+        return 0;
+    return clock_monotonic_ms(&n->clock) - n->watch.steady_ms;
+}
+
+bool node_may_delete(const struct node *n, uint64_t age_ms)
+{
+    return node_steady_ms(n) >= node_steady_needed_ms(age_ms);
+}
+
 /* A clock that is wrong from the start, and shows it, is not what later ones are measured by. */
 void node_watch(struct node *n)
 {

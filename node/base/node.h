@@ -75,6 +75,17 @@ bool node_clock_has_jumped(const struct node *n); /* and the jump has not settle
 /* The system time without a jump that has not settled. It is for what must go on meanwhile, such as accepting a
  * revocation, and leaves a date behind. */
 uint64_t node_believed_ms(const struct node *n);
+
+/* A node cannot tell a wrong clock from time that has passed while it was off. So before it deletes something for its
+ * age, it must have run for that long, or for NODE_STEADY_MS_MAX, since its start and since its clock last jumped. */
+#define NODE_STEADY_MS_MAX (UINT64_C(3) * 24 * 3600 * 1000)
+uint64_t node_steady_ms(const struct node *n); /* how long it has run like that; 0 while node_now fails */
+static inline uint64_t node_steady_needed_ms(uint64_t age_ms)
+{
+    return age_ms < NODE_STEADY_MS_MAX ? age_ms : NODE_STEADY_MS_MAX;
+}
+bool node_may_delete(const struct node *n, uint64_t age_ms);
+
 /* About once a second, from when others have taken this node's certificate for one of today. */
 void node_watch(struct node *n);
 

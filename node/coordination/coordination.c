@@ -27,6 +27,7 @@ struct job {
     caller_reply reply;
     void *arg;
     uint64_t now_ms;
+    bool may_delete; /* node_may_delete; otherwise an expired item is only hidden */
     struct reservation reservation;
     bool has_expired_items;
 
@@ -51,6 +52,19 @@ static int check_next_root(const struct job *j, struct store_txn *t)
     return account.pool >= ITEM_POOL_ROLES ? 0 : ERR_FULL;
 }
 
+static int put_item(struct job *j, struct store_txn *t)
+{
+    const struct msg_item *item = &j->request->item_put.item;
+    const int rc = item_store_put(t, j->who, item, j->now_ms, &j->err);
+    if (rc != ERR_QUOTA && rc != ERR_FULL)
+        return rc;
+
+    /* Hidden items must not use up the room. */
+    j->err = (struct err){.code = 0};
+    TRY(item_store_delete_expired(t, j->now_ms));
+    return item_store_put(t, j->who, item, j->now_ms, &j->err);
+}
+
 static int execute(struct job *j, struct store_txn *t)
 {
     const struct message *m = j->request;
@@ -58,17 +72,17 @@ static int execute(struct job *j, struct store_txn *t)
         TRY(check_next_root(j, t));
         return reservation_grant(t, &j->reservation, &j->highest, &j->err);
     }
-    if (j->has_expired_items)
+    if (j->has_expired_items && j->may_delete)
         TRY(item_store_delete_expired(t, j->now_ms));
     if (m->type == MESSAGE_ITEMS_GET)
         TRY(item_store_list(t, j->who, &m->items_get, j->now_ms, &j->page, &j->err));
     else if (m->type == MESSAGE_ITEM_PUT)
-        TRY(item_store_put(t, j->who, &m->item_put.item, j->now_ms, &j->err));
+        TRY(put_item(j, t));
     else
         TRY(item_store_delete(t, j->who, &m->item_delete, &j->err));
     if (m->type == MESSAGE_ITEMS_GET && !j->has_expired_items)
         return 0;
-    TRY(item_store_summarize(t, &j->summary));
+    TRY(item_store_summarize(t, j->now_ms, &j->summary));
     j->has_summary = true;
     return 0;
 }
@@ -148,6 +162,7 @@ static int submit(const struct job *prepared)
     *j = *prepared;
     j->job = (struct worker_job){.run = run, .done = on_done};
     j->now_ms = node_believed_ms(j->node);
+    j->may_delete = node_may_delete(j->node, NODE_STEADY_MS_MAX);
     j->has_expired_items = c->items.first_expiry_ms <= j->now_ms;
     if (worker_submit(j->node->store_thread, &j->job) != 0) {
         free(j);
@@ -236,7 +251,7 @@ int coordination_open(struct node *n, struct err *err)
     struct coordination *c = calloc(1, sizeof(*c));
     struct store_txn *t = NULL;
     int rc = c != NULL ? store_begin(n->store, false, &t, err) : err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0 && (rc = item_store_summarize(t, &c->items)) != 0)
+    if (rc == 0 && (rc = item_store_summarize(t, 0, &c->items)) != 0)
         (void)err_set(err, rc, "cannot read the pending items: %s", err_advice_text(rc));
     store_abort(t);
     if (rc == 0)

@@ -264,6 +264,10 @@ int item_store_put(struct store_txn *t, const struct caller *who, const struct m
     sha256(item->body, hash);
     r.key = row_key(item->topic, hash, key);
 
+    struct row old;
+    if (find_row(t, r.key, &old) == 0 && old.expires_ms <= now_ms)
+        TRY(store_delete(t, STORE_ITEMS, r.key));
+
     struct buf readers;
     buf_init(&readers, ROW_MAX);
     if (who->has_key && (who->rights & LOGIN_PUBLISH) != 0) /* guests cannot invite others */
@@ -400,6 +404,7 @@ struct reader_row { /* It has only byte arrays, so it is its own encoding. */
 };
 
 struct summing {
+    uint64_t now_ms;
     struct item_summary summary;
     struct buf keys;
 };
@@ -407,6 +412,8 @@ struct summing {
 static bool add_to_summary(void *arg, const struct row *r)
 {
     struct summing *s = arg;
+    if (r->expires_ms <= s->now_ms)
+        return true;
     buf_put(&s->keys, r->key);
     if (r->expires_ms < s->summary.first_expiry_ms)
         s->summary.first_expiry_ms = r->expires_ms;
@@ -424,9 +431,9 @@ static int compare_readers(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct reader_row));
 }
 
-int item_store_summarize(struct store_txn *t, struct item_summary *ret)
+int item_store_summarize(struct store_txn *t, uint64_t now_ms, struct item_summary *ret)
 {
-    struct summing s = {.summary.first_expiry_ms = UINT64_MAX};
+    struct summing s = {.now_ms = now_ms, .summary.first_expiry_ms = UINT64_MAX};
     struct buf *readers = &s.summary.readers;
     buf_init(&s.keys, SUMMARY_MAX);
     buf_init(readers, SUMMARY_MAX);

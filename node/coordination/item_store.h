@@ -29,8 +29,8 @@ struct item_summary {
     uint64_t first_expiry_ms; /* UINT64_MAX without items */
     struct buf readers; /* sorted rows of key ‖ sender ‖ author ‖ u64be expires; the caller calls buf_done */
 };
-/* Errors: ERR_NOMEM, ERR_STORAGE. */
-MUST_CHECK int item_store_summarize(struct store_txn *t, struct item_summary *ret);
+/* Leaves out the expired items. Errors: ERR_NOMEM, ERR_STORAGE. */
+MUST_CHECK int item_store_summarize(struct store_txn *t, uint64_t now_ms, struct item_summary *ret);
 /* Counts only the items whose sender and author may_invite accepts. */
 bool item_store_has_reader(const struct item_summary *s, const uint8_t key[ED25519_PUBLIC_LEN], uint64_t now_ms,
                            bool (*may_invite)(const void *arg, const uint8_t *key), const void *arg);

@@ -83,6 +83,7 @@ void removal_sweep_tick(struct removal_sweep *s, struct node *n)
     *s = (struct removal_sweep){.job = {.run = delete_portion, .done = on_portion_done},
                                 .node = n,
                                 .pass.now_ms = now_ms,
+                                .pass.steady_since_ms = now_ms - node_steady_ms(n),
                                 .is_running = true,
                                 .feed_number = feed_number};
     memcpy(s->status_hash, status->hash, HASH_LEN);

@@ -1,6 +1,7 @@
 /* removals: keeps one mark for each closed envelope, and the sums of their sizes. */
 #include "node/documents/removals.h"
 #include "common/documents/secret_kind.h"
+#include "node/base/node.h"
 #include "node/documents/feed_store.h"
 #include "node/documents/record_store.h"
 #include <stdio.h>
@@ -260,6 +261,22 @@ struct portion {
     size_t read_count;
 };
 
+/* The window must also have passed by the monotonic clock (node_steady_ms). */
+static uint64_t deletion_ms(const struct removal_pass *pass, const struct mark *m)
+{
+    const uint64_t end_ms = due_ms(&pass->windows, m);
+    if (end_ms == 0 || m->kind != MARK_FOR_WINDOW)
+        return end_ms;
+
+    const uint64_t window_ms = end_ms - m->since_ms;
+    const bool was_dated_ahead = m->since_ms > pass->now_ms + CLOCK_SKEW_MS && pass->steady_since_ms != 0;
+    if (was_dated_ahead) /* it was made before the clock was corrected */
+        return pass->steady_since_ms + window_ms;
+
+    const uint64_t steady_ms = pass->steady_since_ms + node_steady_needed_ms(window_ms);
+    return end_ms > steady_ms ? end_ms : steady_ms;
+}
+
 static bool on_mark(void *arg, struct bytes key, struct bytes value)
 {
     struct portion *p = arg;
@@ -271,7 +288,7 @@ static bool on_mark(void *arg, struct bytes key, struct bytes value)
     pass->is_done = p->read_count++ < REMOVALS_READS_MAX && pass->deleted_count < REMOVALS_DELETES_MAX;
     if (!pass->is_done) /* the next portion begins with this mark */
         return false;
-    uint64_t due = decode_mark(value, &m) == 0 ? due_ms(&pass->windows, &m) : 0;
+    uint64_t due = decode_mark(value, &m) == 0 ? deletion_ms(pass, &m) : 0;
     if (due != 0 && due <= pass->now_ms)
         memcpy(pass->deleted[pass->deleted_count++], pass->after, HASH_LEN);
     else if (due != 0 && (pass->next_due_ms == 0 || due < pass->next_due_ms))

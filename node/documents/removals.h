@@ -33,12 +33,13 @@ MUST_CHECK int removals_apply_envelope(struct store_txn *t, const struct documen
 /* Returns the size of an owner's marked envelopes, or of all if owner is NULL. */
 MUST_CHECK int removals_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret);
 bool removals_is_marked(struct store_txn *t, const uint8_t hash[HASH_LEN]);
-/* Returns when this envelope will be deleted, or 0 if it is kept. */
+/* Returns when this envelope's window ends, after which it will be deleted, or 0 if it is kept. */
 uint64_t removals_delete_ms(struct store_txn *t, const struct removal_windows *windows, const uint8_t hash[HASH_LEN]);
 
-struct removal_pass { /* zero it, and set the first two members */
+struct removal_pass { /* zero it, and set the first three members */
     struct removal_windows windows;
     uint64_t now_ms;
+    uint64_t steady_since_ms; /* now_ms minus node_steady_ms */
 
     bool is_done;
     uint64_t next_due_ms;                            /* of the marks that were kept; 0: none is ever due */

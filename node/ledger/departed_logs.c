@@ -40,7 +40,7 @@ static int remove_rows(struct store_txn *t, enum store_table table, struct bytes
 struct copy {
     char author[AUTHOR_MAX + 1], mark[sizeof(MARK) + AUTHOR_MAX];
     uint64_t prune_to; /* if not 0, the copy is too long for one transaction and is first pruned to here */
-    bool is_removed;
+    bool must_stay, is_removed;
 };
 
 static int remove_copy(struct store_txn *t, struct copy *c, struct err *err)
@@ -77,7 +77,8 @@ static int update_departure(struct store_txn *t, const struct document *roster, 
     u64be_put(now_ms, now);
     if (cursor_u64be(&stored, &since_ms) != 0)
         return store_put(t, STORE_META, bytes_str(c->mark), BYTES_OF(now), false, err);
-    return keep_ms > 0 && now_ms > since_ms && now_ms - since_ms >= keep_ms ? remove_copy(t, c, err) : 0;
+    const bool is_due = keep_ms > 0 && now_ms > since_ms && now_ms - since_ms >= keep_ms;
+    return is_due && !c->must_stay ? remove_copy(t, c, err) : 0;
 }
 
 /* c->author stays empty when there is none. */
@@ -96,7 +97,7 @@ int departed_logs_step(struct store *s, const struct document *roster, uint64_t 
                        struct departed_logs_scan *round, struct err *err)
 {
     struct store_txn *t = NULL;
-    struct copy c = {.prune_to = 0};
+    struct copy c = {.must_stay = round->only_marks};
     int rc = store_begin(s, true, &t, err);
     if (rc == 0)
         rc = find_next(t, round->after, &c);

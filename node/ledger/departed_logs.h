@@ -12,6 +12,7 @@
 #include "node/ledger/mirror_record.h"
 
 struct departed_logs_scan {     /* one pass over all copies; start it with zeros */
+    bool only_marks;            /* set by the caller: departures are noted, but nothing is deleted */
     char after[AUTHOR_MAX + 1]; /* the last author that was processed */
     bool is_removed;            /* the last step deleted that author's copy */
     bool is_over;

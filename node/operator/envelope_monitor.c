@@ -21,6 +21,7 @@ struct run {
     struct envelope_scan scan;
     struct envelope_monitor *monitor;
     bool is_shelf_partial; /* when the scan began */
+    uint64_t steady_ms;    /* likewise: node_steady_ms */
     struct document *status;
     struct margins_context *margins;
     struct envelope_summary summary;
@@ -46,7 +47,9 @@ static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const
     struct run *r = arg;
     if (r->scan.visited_count == 0) /* here, because it reads the disk */
         r->summary.receives_renewals = receives_renewals(r->scan.node->config);
-    if (rank == ENVELOPE_RANK_RENEWED && record->expires_ms <= r->summary.now_ms)
+    const bool has_expired = record->expires_ms <= r->summary.now_ms &&
+                             r->steady_ms >= node_steady_needed_ms(record->expires_ms - record->issued_ms);
+    if (rank == ENVELOPE_RANK_RENEWED && has_expired)
         return ENVELOPE_SCAN_DELETE;
     if (rank != ENVELOPE_RANK_RENEWED && record_store_is_current(t, r->status, record)) {
         envelope_summary_add(&r->summary, record);
@@ -87,6 +90,7 @@ static int start_scan(struct envelope_monitor *m, const struct mesh *mesh, struc
         .node = n, .portion = ENVELOPE_SCAN_PORTION, .visit = on_record, .done = on_scanned, .arg = r};
     r->monitor = m;
     r->is_shelf_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
+    r->steady_ms = node_steady_ms(n);
     r->status = document_ref(status);
     r->summary.now_ms = node_believed_ms(n);
     int rc = margins_context_new(n, mesh, NULL, NULL, &r->summary.least, &r->margins);

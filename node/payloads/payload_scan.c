@@ -10,7 +10,6 @@
 #define PERIOD_MS 60000u
 #define RETRY_MS 2000u /* doubles after each attempt */
 #define RETRY_DOUBLINGS_MAX 8u
-#define UNREFERENCED_MS 86400000u /* an upload waits this long for its envelope */
 
 /* ---- reading the feed */
 
@@ -141,7 +140,7 @@ static bool keeps(void *arg, const struct payload_id *id, uint64_t written_ms)
     const struct payload_scan *s = arg;
     if (s->has_cut[id->owner[0]] || is_listed(s, id, PAYLOAD_USE_OPEN) || is_listed(s, id, PAYLOAD_USE_REMOVED))
         return true;
-    return !is_listed(s, id, PAYLOAD_USE_DELETED) && clock_now_ms(&s->node->clock) < written_ms + UNREFERENCED_MS;
+    return !is_listed(s, id, PAYLOAD_USE_DELETED) && written_ms >= s->abandoned_ms;
 }
 
 static bool is_holder(const struct payload_scan *s, const struct payload_id *id)

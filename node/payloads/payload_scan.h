@@ -27,6 +27,7 @@ struct payload_scan { /* zero it at the start */
     const struct node *node;
     struct payload_files *files;
     struct document *roster, *status;
+    uint64_t abandoned_ms; /* a payload without an envelope is deleted if it was written before this time */
 
     /* The results of the last step. */
     struct payload_reference missing[PAYLOAD_SCAN_MISSING_MAX]; /* this node is a holder of these, and lacks them */

@@ -11,7 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WARN_AT_ATTEMPT 3u /* earlier failures are usual while other nodes start */
+#define UNREFERENCED_MS 86400000u /* an upload waits this long for its envelope */
+#define WARN_AT_ATTEMPT 3u        /* earlier failures are usual while other nodes start */
 
 struct payload_upkeep {
     struct worker_job job;
@@ -168,6 +169,7 @@ void payload_upkeep_tick(struct payload_upkeep *u, const struct leaf *leaf)
     u->leaf = leaf;
     u->scan.roster = document_ref(roster);
     u->scan.status = document_ref(status);
+    u->scan.abandoned_ms = node_may_delete(n, UNREFERENCED_MS) ? node_believed_ms(n) - UNREFERENCED_MS : 0;
     u->job = (struct worker_job){.run = run_scan, .done = on_scanned};
     if (worker_submit(u->thread, &u->job) != 0)
         become_idle(u);

@@ -395,7 +395,8 @@ void denials_tick(struct denials *d)
     if (d->guests.unwritten > 0)
         write_counted(d, &d->guests);
     uint64_t keep = (uint64_t)d->node->config->denial_days * DAY_MS, now = 0;
-    if (d->sweeping || node_now(d->node, &now, NULL) != 0 || shelf_fresh(d->node->shelf, now, NULL) != 0)
+    if (d->sweeping || !node_may_delete(d->node, keep) || node_now(d->node, &now, NULL) != 0 ||
+        shelf_fresh(d->node->shelf, now, NULL) != 0)
         return; /* nothing leaves by a clock that is not believed */
     struct sweep *s = calloc(1, sizeof(*s));
     if (s == NULL)

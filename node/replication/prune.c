@@ -186,7 +186,10 @@ void prune_tick(struct mesh *m)
         m->prune_at = mesh_now(m) + PRUNE_FIRST_MS;
     if (mesh_now(m) < m->prune_at || roster == NULL || (roster->roster.retention_days == 0 && !has_default(m, roster)))
         return; /* no policy, no pruning */
-    if (node_now(m->node, &now_ms, NULL) != 0 || shelf_fresh(m->node->shelf, now_ms, NULL) != 0)
+    const uint64_t keep_days =
+        roster->roster.retention_days != 0 ? roster->roster.retention_days : RETENTION_SHORT_DAYS;
+    if (!node_may_delete(m->node, keep_days * RETENTION_DAY_MS) || node_now(m->node, &now_ms, NULL) != 0 ||
+        shelf_fresh(m->node->shelf, now_ms, NULL) != 0)
         m->prune_at = mesh_now(m) + PRUNE_FIRST_MS; /* nothing leaves by a clock that is not believed */
     else
         start(m, roster, now_ms);

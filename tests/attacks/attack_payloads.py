@@ -167,6 +167,8 @@ class Payloads(unittest.TestCase):
 
     def test_unreferenced_payloads_are_deleted_and_withdrawn_ones_are_not(self):
         w, value = self.w, os.urandom(200000).hex()
+        w.localnet("stop", "c1")
+        w.localnet("start", "c1", env=w.shifted)
         old_hash, old = self.store("shop/withdrawn", os.urandom(300000), nodes=["n4"])
         until(lambda: self.having(old) == {"n4", *self.holders(old)}, 15, "the holders have read the envelope")
         os.utime(self.file("n4", old), (time.time() - 2 * testnet.DAY,) * 2)  # n4 may not have read it yet
@@ -181,7 +183,12 @@ class Payloads(unittest.TestCase):
         text = re.sub(r"(?m)^withdrawn:.*\n", "", many_devices.next_version_text((w.served / "status.note").read_text())) + row
         self.assertEqual(self.line("c1").publish(many_devices.sign(w, "status", text)), ["ok"])
         self.assertEqual(self.device_line("c1").ask("PayloadGet", {"envelope_hash": old_hash, "length": 1})[0], "not-found")
+        os.utime(self.file("c1", recent), (time.time() + testnet.DAY,) * 2)
+        self.assertEqual(self.having(abandoned), {"c1"}, "the server has not run for a day")
+        w.jump(testnet.DAY + 60)
         until(lambda: not self.having(abandoned), 15, "it is deleted")
+        w.localnet("stop", "c1")
+        w.localnet("start", "c1")
         self.assertEqual(self.having(old), {"n4", *self.holders(old)}, "the status key deletes nothing")
         self.assertEqual((self.having(new), self.having(recent)), (set(self.holders(new)), {"c1"}))
         self.assertEqual(self.open("shop/withdrawn").out, value)

@@ -137,7 +137,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             handle(&r, &callers[head.p[0] % (sizeof(callers) / sizeof(callers[0]))], m);
         message_free(m);
     }
-    if (item_store_delete_expired(r.txn, r.now_ms) != 0 || item_store_summarize(r.txn, &summary) != 0 ||
+    if (item_store_delete_expired(r.txn, r.now_ms) != 0 || item_store_summarize(r.txn, 0, &summary) != 0 ||
         summary.first_expiry_ms <= r.now_ms)
         abort();
     (void)item_store_has_reader(&summary, callers[1].key, r.now_ms, is_same_key, callers[2].key);

@@ -504,3 +504,10 @@ enum message_type guest_walk(struct guest *g)
     }
     return g->last;
 }
+
+void visit_world_run_steadily(struct visit_world *w)
+{
+    w->node.watch = (struct clock_watch){.has_seen = false};
+    clock_watch_look(&w->node.watch, w->log.now_ms, w->log.monotonic_ms);
+    w->node.watch.steady_ms -= NODE_STEADY_MS_MAX;
+}

@@ -68,6 +68,8 @@ void visit_world_close(struct visit_world *w);
 void visit_world_restart(struct visit_world *w);
 /* A new version of the status, with these lines instead of the sections' first lines ("revocations:"). */
 void visit_world_status(struct visit_world *w, const char *section, const char *lines);
+/* From now on the node has run for three days without a jump of its clock, so it may delete what is old. */
+void visit_world_run_steadily(struct visit_world *w);
 void visit_world_offer(struct visit_world *w, const char *text, unsigned keys);
 void visit_world_asked(struct visit_world *w);  /* runs the loop until the token is asked for a release that it holds */
 void visit_world_answer(struct visit_world *w); /* the token answers what it held back */

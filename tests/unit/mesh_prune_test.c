@@ -11,18 +11,24 @@
 
 static struct visit_world w;
 
-static bool prunes_at(uint64_t now_ms)
+static bool prunes(void)
 {
     struct member me = {.name = "n1"};
     struct mesh m = {.node = &w.node, .phase = MESH_OPEN, .told = true, .prune_at = 1, .member_count = 1};
     m.members[MESH_ME] = &me;
-    w.log.now_ms = now_ms;
     prune_tick(&m);
-    bool prunes = m.prune_busy;
+    bool is_busy = m.prune_busy;
     while (m.prune_busy)
         uv_run(&w.log.loop, UV_RUN_ONCE);
     prune_done(&m);
-    return prunes;
+    return is_busy;
+}
+
+static bool prunes_at(uint64_t now_ms)
+{
+    w.log.now_ms = now_ms;
+    visit_world_run_steadily(&w);
+    return prunes();
 }
 
 /* A clock that is ahead of all documents would take salts that nobody has again. */
@@ -37,6 +43,12 @@ static void nothing_leaves_by_a_clock_that_is_not_believed(void **state)
     assert_true(prunes_at(NETWORK_NOW_MS));
     assert_false(prunes_at(NETWORK_NOW_MS - DAY_MS));
     assert_false(prunes_at(NETWORK_NOW_MS + DAY_MS));
+
+    assert_true(prunes_at(NETWORK_NOW_MS));
+    w.node.watch.steady_ms = w.log.monotonic_ms - DAY_MS + 1;
+    assert_false(prunes()); /* it has run for less than the retention */
+    w.node.watch.steady_ms--;
+    assert_true(prunes());
     free(next);
     free(text);
     visit_world_close(&w);

@@ -95,6 +95,7 @@ static uint64_t minimum_at(unsigned percent)
     struct store_txn *t = NULL;
     uint64_t minimum = 0;
     fill_to(percent);
+    visit_world_run_steadily(&w);
     me = (struct member){.name = "n1"};
     m = (struct mesh){.node = &w.node, .phase = MESH_OPEN, .told = true, .member_count = 1, .members = {&me}};
     for (unsigned round = 0; round < 2; round++) {

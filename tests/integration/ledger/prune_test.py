@@ -23,7 +23,7 @@ PRUNE = 9
 ENTRIES = 270  # at n1 and n2: a tile and a bit
 AUTHORS = ("n1", "n2")
 FACTORS = ["device: enrolled", "network: {cidrs: [\"127.0.0.0/8\"]}"]
-LATER = {"LD_PRELOAD": os.environ["ENFILADE_SHIFT"], "ENFILADE_SHIFT_S": str(2 * 86400)}
+DAY = 86400
 
 
 def keep_a_day(w):
@@ -79,9 +79,18 @@ class Prune(unittest.TestCase):
         cls.w = world.World("prune", start=False)
         cls.addClassCleanup(cls.w.close)
         keep_a_day(cls.w)
+        cls.clock, cls.passed_s = cls.w.dir / "clock", 0
+        cls.clock.write_bytes(b"0 0".ljust(32))
+        cls.later = {"LD_PRELOAD": os.environ["ENFILADE_SHIFT"], "ENFILADE_SHIFT_FILE": str(cls.clock)}
         load.add_operation(cls.w, FACTORS, audit="local")
         load.raise_limits(cls.w, begins_per_minute=1000000)
         cls.w.localnet("start")
+
+    def let_pass(self, seconds):
+        """Advances all clocks of the programs that were started with `later`."""
+        type(self).passed_s += seconds
+        with open(self.clock, "r+b") as opened:
+            opened.write(f"0 {self.passed_s}".encode().ljust(32))
 
     def holds(self, node, author):
         """Does node hold what the author signed, from where it was pruned on? -> the first entry's index"""
@@ -117,8 +126,8 @@ class Prune(unittest.TestCase):
     def pruned_after_an_entry(self, author):
         """Mirrors hear what is confirmed with the next entry that its author pushes to them. One
         that has fetched this entry from another mirror needs one more."""
-        self.w.localnet("stop", author)
-        self.w.localnet("start", author, env=LATER)
+        new_status(self.w, self.later)
+        self.let_pass(90)  # nodes ask for it about once a minute
         try:
             return world.within(lambda: all(self.minimum(n, author) == 256 for n in world.HSM), 15, "")
         except world.Late:
@@ -127,8 +136,10 @@ class Prune(unittest.TestCase):
     def test_2_two_days_later(self):
         w = self.w
         w.localnet("stop")
-        new_status(w, LATER)
-        w.localnet("start", env=LATER)
+        self.let_pass(2 * DAY)
+        new_status(w, self.later)
+        w.localnet("start", env=self.later)
+        self.let_pass(DAY + 60)  # a node prunes only after it has run for the retention period
         for author in AUTHORS:
             until(lambda a=author: self.minimum(a, a) == 256, 60, f"{author} prunes its log")
             self.assertRegex(w.log(author), f"(?m){author}: entries below 256 are older than the roster's retention and were pruned$")
@@ -150,7 +161,7 @@ class Prune(unittest.TestCase):
     def lose_disk(self, node):
         self.w.localnet("stop", node)
         shutil.rmtree(self.w.state(node) / "store")
-        self.w.localnet("start", node, env=LATER)
+        self.w.localnet("start", node, env=self.later)
 
     def test_4_a_mirror_without_a_disk(self):
         self.lose_disk("n7")
@@ -199,7 +210,7 @@ class Prune(unittest.TestCase):
             self.assertEqual(done.code, 0, done.err)
             self.assertRegex(done.out, rf"^erased the salts of {count} entries below {below}\n$")
         self.assertEqual(self.salts_in_store(salts), 0)
-        w.localnet("start", "n2", env=LATER)
+        w.localnet("start", "n2", env=self.later)
         self.assertEqual(self.holds("n2", "n2"), 256)
         self.assertEqual(w.enfilade("audit", "verify").code, 0)
 

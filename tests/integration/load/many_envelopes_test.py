@@ -201,7 +201,9 @@ class Envelopes(unittest.TestCase):
         self.publish("renewed", renewed)
         for node in FILLED:
             world.until(lambda node=node: self.served(node, name) == [renewed], 20, f"{node} has the renewed one")
-        self.w.jump(testnet.DAY)
+        self.w.jump(2 * testnet.DAY)
+        self.w.new_status()
+        self.w.jump(testnet.DAY)  # a node deletes only after it has run for three days
         self.logged("deleted 1 renewed envelopes", 20)
         self.assertEqual(self.served("c1", name), [renewed])
         world.until(lambda: f"{BRIEF - 5} more envelopes have expired" in self.w.enfilade("network", "status").out, 10, "the others are over")
