@@ -119,16 +119,15 @@ static int explain_refusal(struct tls *t, struct err *err)
     bool has_times = !t->context->server && chain != NULL && sk_X509_num(chain) > 0 &&
                      certificate_times_of(sk_X509_value(chain, 0), &from, &to) == 0;
     clock_text(now, time);
-    if (has_times && now < from)
-        return err_set(err, ERR_CLOCK,
-                       "the node's certificate is not valid yet by this host's clock, which says %s: set the clock",
-                       time);
-    if (has_times && now > to)
+    if (has_times && (now < from || now > to)) {
+        char theirs[CLOCK_TEXT_LEN + 1];
+        clock_text(from, theirs);
         return err_set(
             err, ERR_CLOCK,
-            "the node's certificate has expired by this host's clock, which says %s: nodes renew theirs every "
-            "day, so set the clock",
-            time);
+            "the node's certificate %s by this host's clock, which says %s. The node's clock said %s when it "
+            "last renewed it, as it does every day: set the clock that is wrong",
+            now < from ? "is not valid yet" : "has expired", time, theirs);
+    }
     return err_set(err, ERR_TLS, "we refused the certificate of %s: %s", peer_word(t),
                    X509_verify_cert_error_string(code));
 }

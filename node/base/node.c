@@ -22,19 +22,17 @@ static uint64_t passed_ms(const struct node *n)
     return written > floor ? written : floor;
 }
 
-/* A log's times never fall: what a clock that was ahead has written binds its node until then. */
+/* The node cannot know which of the two times is the wrong one. */
 static int clock_behind_error(const struct node *n, uint64_t newest_ms, struct err *err)
 {
-    char when[CLOCK_TEXT_LEN + 1];
+    char now[CLOCK_TEXT_LEN + 1], when[CLOCK_TEXT_LEN + 1];
+    clock_text(clock_now_ms(&n->clock), now);
     clock_text(newest_ms, when);
-    if (n->log == NULL || node_log_last_time(n->log) < newest_ms)
-        return err_set(err, ERR_CLOCK, "the system clock is behind the newest document, issued %s: correct the clock",
-                       when);
+    const bool is_entry = n->log != NULL && node_log_last_time(n->log) >= newest_ms;
     return err_set(err, ERR_CLOCK,
-                   "the system clock is behind this node's newest ledger entry, dated %s: correct the clock. If it is "
-                   "correct, it was ahead earlier, and this node grants nothing before that time. To serve sooner, "
-                   "replace it with a node that has a new name",
-                   when);
+                   "the system clock is behind %s, dated %s. It says %s on %s: correct it. If it is correct, a clock "
+                   "was ahead earlier: wait until that date",
+                   is_entry ? "this node's newest ledger entry" : "the newest document", when, now, n->config->name);
 }
 
 static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, struct err *err)

@@ -153,8 +153,8 @@ static void warn_if_ahead(const struct mesh *m, struct member *o, uint64_t last_
     uint64_t now = m->node->clock.now_ms(m->node->clock.arg);
     bool is_ahead = last_ms > now + CLOCK_SKEW_MS;
     if (is_ahead && !o->is_ahead_logged)
-        log_warn("%s's log is %" PRIu64 " s ahead of this node's clock: one of the two clocks is wrong. A node grants "
-                 "nothing until its clock reaches the time of its last entry",
+        log_warn("%s's log is %" PRIu64 " s ahead of this node's clock: one of the two clocks is or was wrong. "
+                 "`enfilade network status` says which",
                  o->name, (last_ms - now) / 1000);
     o->is_ahead_logged = is_ahead;
 }

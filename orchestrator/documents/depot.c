@@ -673,9 +673,11 @@ int depot_clock(const struct depot *d, uint64_t at_ms, struct err *err)
         return 0;
     clock_text(at_ms, now);
     clock_text(d->signed_ms, then);
-    return err_set(err, ERR_CLOCK,
-                   "this host's clock is behind: it says %s, but the %s was signed at %s; set the clock", now,
-                   d->signed_name, then);
+    return err_set(
+        err, ERR_CLOCK,
+        "this host's clock is behind, or a signer's was ahead: it says %s here, but the %s was signed at %s; "
+        "set the clock, or if it is right, run `enfilade network status`",
+        now, d->signed_name, then);
 }
 
 struct bytes depot_envelope(const struct depot *d)

@@ -310,6 +310,8 @@ static void on_deny(struct client *c, const struct msg_deny *m)
     if (code == ERR_EVIDENCE && c->unmet[0] != '\0')
         err_set(&err, code, "refused: %s (we sent none of format %s: no configured attester produces it)",
                 err_advice_text(code), c->unmet);
+    else if (code == ERR_CLOCK)
+        err_set(&err, code, "refused: the node's own clock is or was wrong; run `enfilade network status`");
     else
         err_set(&err, code, "refused: %s", err_advice_text(code));
     c->retry_after_ms = m->retry_after_ms;

@@ -107,7 +107,7 @@ class Boot(unittest.TestCase):
     def refuses(self):
         done = self.w.enfilade("open", "unlock")
         self.assertEqual(done.code, 3, done.err)
-        self.assertIn("n1: refused: the clock of this host is wrong", done.err)
+        self.assertIn("n1: refused: the node's own clock is or was wrong", done.err)
 
     def test_1_all_is_late(self):
         w, host = self.w, self.host

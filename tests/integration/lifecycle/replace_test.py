@@ -66,7 +66,7 @@ class Replace(unittest.TestCase):
         w.localnet("start", "n1", env=own)
         done = w.enfilade("open", "unlock")  # by n2, whose entries n1 still confirms
         self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
-        self.assertIn("n1: refused: the clock of this host is wrong", done.err)
+        self.assertIn("n1: refused: the node's own clock is or was wrong", done.err)
 
         self.publish("roster", self.roster() + self.make_node())
         w.localnet("start", "n4")
