@@ -8,7 +8,7 @@ target_sources(enfilade-admin PRIVATE
   survey_access.c
   survey_backups.c
   survey_command.c
-  survey_findings.c
+  survey_clock.c survey_findings.c
   survey_json.c
   survey_nodes.c
   survey_page.c

@@ -15,6 +15,7 @@
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
+#include "orchestrator/admin/commands/status/survey_clock.h"
 #include "orchestrator/admin/commands/status/survey_nodes.h"
 #include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/commands/status/survey_workloads.h"
@@ -108,11 +109,9 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
     if (n->documents >= SURVEY_BEHIND)
         findings_add(s, SURVEY_DEGRADED, n, "%s %s: it has %s", name,
                      n->documents == SURVEY_BEHIND ? "lags behind" : "disagrees with the other nodes", n->difference);
-    uint64_t time_ms = n->view != NULL ? n->view->view.time_ms : s->now_ms;
-    uint64_t skew_ms = time_ms > s->now_ms ? time_ms - s->now_ms : s->now_ms - time_ms;
-    if (skew_ms > CLOCK_SKEW_MS)
-        findings_add(s, SURVEY_DEGRADED, n, "the clock of %s is %" PRIu64 " s %s this machine's", name, skew_ms / 1000,
-                     time_ms > s->now_ms ? "ahead of" : "behind");
+    char clock[SURVEY_CLOCK_TEXT_MAX];
+    if (survey_clock_describe(s, n, clock))
+        findings_add(s, SURVEY_DEGRADED, n, "%s", clock);
     const struct msg_health *h = n->health != NULL ? &n->health->health : NULL;
     if (h != NULL && h->left_out.count > 0)
         findings_add(s, SURVEY_WARNING, n, "%s skipped %" PRIu64 " document%s, such as %.*s", name, h->left_out_count,
