@@ -1,6 +1,6 @@
 /* access: looks up keys in the root, the policies and the pending items.
  *
- * An expired document still gives rights, and the system clock is used without the checks of node_now. Otherwise
+ * An expired document still gives rights, and the time is read without the checks of node_now. Otherwise
  * nobody could log in to find such a fault or to publish the document that repairs it. */
 #include "node/operator/access.h"
 #include "common/collateral/collateral_builds.h"
@@ -88,7 +88,7 @@ static unsigned rights_of_certificate(const struct node *n, const struct visit_p
 {
     if (peer->is_guest)
         return admits_guests ? CALLER_WORKLOAD | CALLER_GUEST : 0;
-    if (peer->not_after_ms <= clock_now_ms(&n->clock))
+    if (peer->not_after_ms <= node_believed_ms(n))
         return 0;
     if (peer_is_member(n->shelf, peer))
         return CALLER_MEMBER;
@@ -105,7 +105,7 @@ unsigned access_rights(const struct node *n, const struct access *a, bool admits
 
 bool access_has_expired(const struct node *n, const struct access *a)
 {
-    return (a->proof == ACCESS_KEY || a->proof == ACCESS_NODE_LEAF) && a->expires_ms <= clock_now_ms(&n->clock);
+    return (a->proof == ACCESS_KEY || a->proof == ACCESS_NODE_LEAF) && a->expires_ms <= node_believed_ms(n);
 }
 
 /* ---- proofs */
@@ -126,7 +126,7 @@ static int verify_node_leaf(const struct node *n, const struct msg_login *login,
     a->proof = ACCESS_NODE_LEAF;
     a->expires_ms = to_ms < a->expires_ms ? to_ms : a->expires_ms;
     sha256(identity, a->id);
-    return from_ms <= clock_now_ms(&n->clock) ? 0 : ERR_EXPIRED;
+    return from_ms <= node_believed_ms(n) ? 0 : ERR_EXPIRED;
 }
 
 static int verify_login(const struct node *n, const struct msg_login *login, struct access *a)
@@ -143,7 +143,7 @@ static int verify_login(const struct node *n, const struct msg_login *login, str
         a->proof = ACCESS_KEY;
         memcpy(a->id, login->key.p, ED25519_PUBLIC_LEN);
     }
-    if (access_has_expired(n, a) || login->expires_ms > clock_now_ms(&n->clock) + LOGIN_LIFETIME_MS_MAX + CLOCK_SKEW_MS)
+    if (access_has_expired(n, a) || login->expires_ms > node_believed_ms(n) + LOGIN_LIFETIME_MS_MAX + CLOCK_SKEW_MS)
         return ERR_EXPIRED;
     return rights_of_login(n, a) != 0 ? 0 : ERR_REFUSED;
 }

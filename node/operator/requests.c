@@ -69,7 +69,7 @@ static int on_login_get(const struct call *c)
         return ERR_FORMAT;
     if (leaf == NULL || leaf_key(leaf) == NULL)
         return ERR_UNAVAILABLE;
-    struct msg_login login = {.expires_ms = clock_now_ms(&c->node->clock) + LOGIN_LIFETIME_MS_MAX,
+    struct msg_login login = {.expires_ms = node_believed_ms(c->node) + LOGIN_LIFETIME_MS_MAX,
                               .signature.p = signature,
                               .leaf = leaf_der(leaf)};
     struct bytes text = login_text(c->node->config->network, key_hash.p, login.expires_ms, storage);
