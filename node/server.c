@@ -189,8 +189,10 @@ static void on_tick(uv_timer_t *timer)
     token_monitor_tick(&s->token_monitor);
     state_report_to_peers(s);
     state_report_refusal(s);
-    if (s->opened)
+    if (s->opened) {
+        clock_reset_tick(&s->clock_reset, &s->node);
         witnessing_tick(&s->witnessing);
+    }
     if (s->ticks % TICKS_PER_MINUTE == 0)
         denials_tick(s->visits.denials);
 }

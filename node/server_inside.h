@@ -5,6 +5,7 @@
 #ifndef ENFILADE_NODE_SERVER_INSIDE_H
 #define ENFILADE_NODE_SERVER_INSIDE_H
 
+#include "node/clock_reset.h"
 #include "node/collateral/collateral_poll.h"
 #include "node/documents/closed_secrets.h"
 #include "node/documents/expiry_monitor.h"
@@ -59,6 +60,7 @@ struct server {
     struct collateral_batch_queue collateral_batches;
     struct collateral_poll *collateral_poll;
     struct log_append start_entry;
+    struct clock_reset clock_reset;
 };
 
 void stopping_begin(struct server *s);

@@ -319,6 +319,11 @@ const struct status_entry *shelf_missing_inventory(const struct shelf *s)
     return NULL;
 }
 
+void shelf_follow_clock_resets(struct shelf *s)
+{
+    s->follows_clock_resets = true;
+}
+
 void shelf_skip_certificate_checks(struct shelf *s)
 {
     s->skips_certificates = true;

@@ -100,6 +100,9 @@ void shelf_each(const struct shelf *s, void (*visit)(void *arg, struct document 
 MUST_CHECK int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err);
 /* For a workload: what is offered from now on is opened by document_open_skipping_certificates. */
 void shelf_skip_certificate_checks(struct shelf *s);
+/* For workloads: a status may reset the clock without a baseline. A workload has no floor to protect, and its cache may
+ * be older than any baseline that the nodes still have. */
+void shelf_follow_clock_resets(struct shelf *s);
 /* For a guest, who is given none: from now on shelf_fresh does not ask for the inventory. */
 void shelf_ignore_inventory(struct shelf *s);
 /* For a workload, which can do without: while this is set, shelf_fresh judges the inventory only if it is not behind

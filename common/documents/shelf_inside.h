@@ -16,7 +16,7 @@ enum { IN_FORCE_ROSTER, IN_FORCE_INVENTORY, IN_FORCE_STATUS, IN_FORCE_COUNT };
 
 struct shelf {
     name_text network;
-    bool pinned, forgoes_inventory, postpones_inventory, skips_certificates;
+    bool pinned, forgoes_inventory, postpones_inventory, skips_certificates, follows_clock_resets;
     uint8_t root_hash[HASH_LEN];
     struct row roots, policies, envelopes, chains, records; /* the last root is the current one */
     struct document *in_force[IN_FORCE_COUNT];

@@ -65,6 +65,15 @@ static bool is_history(const struct offer *o, const struct document *d)
     return newest != NULL && d->version < newest->version;
 }
 
+/* A secret that was stored while the clocks were ahead must still open and replicate after their reset. Nodes go on
+ * refusing such a document when it is published. */
+static bool may_be_dated_ahead(const struct offer *o, const struct document *d)
+{
+    const struct document *status = o->s->last[IN_FORCE_STATUS];
+    const bool was_reset = status != NULL && status->status.clock_resets > 0;
+    return was_reset && d->type != DOCUMENT_STATUS && (o->is_replica || o->s->follows_clock_resets);
+}
+
 /* An expired root is accepted, because the next root is verified with it. shelf_fresh refuses to work under it. */
 static int check_time(const struct offer *o, const struct document *d)
 {
@@ -72,7 +81,7 @@ static int check_time(const struct offer *o, const struct document *d)
         return 0;
     const bool is_from_future = d->issued_ms > o->now_ms && d->issued_ms - o->now_ms > CLOCK_SKEW_MS;
     const bool may_be_expired = d->type == DOCUMENT_ROOT || is_history(o, d);
-    if (is_from_future)
+    if (is_from_future && !may_be_dated_ahead(o, d))
         return err_set(o->err, ERR_EXPIRED, "%s: issued in the future; check the clock of this host and of the issuer",
                        o->source);
     if (d->expires_ms <= o->now_ms && !may_be_expired)
@@ -316,6 +325,8 @@ static int check_succession(const struct offer *o, const struct document *d)
         rc = check_inventory(s, held, last, d, &why);
     else if (last != NULL)
         rc = succession_status(last, d, shelf_root_of(s, last), &shelf_root(s)->root, &why);
+    if (rc == 0 && d->type == DOCUMENT_STATUS && last != NULL && !s->follows_clock_resets)
+        rc = succession_clock(last, d, &why);
     if (rc == ERR_THRESHOLD && is_signed_by_root(s, d))
         return 0;
     return rc != 0 ? err_set(o->err, rc, "%s: %s", o->source, why.text) : 0;

@@ -7,8 +7,10 @@
 #include <string.h>
 
 #define LEVEL_LINE "# network-level: "
+#define RESETS_LINE "# clock-resets: "
 #define REVOKED_LINE "# revoked-"
 #define LEVEL_MAX 9999
+#define RESETS_MAX 9999
 #define ENTRIES_MAX 512
 #define REVOCATIONS_MAX STATUS_LISTED_MAX
 #define WITHDRAWN_MAX STATUS_LISTED_MAX
@@ -257,21 +259,29 @@ static int read_withdrawn(struct reader *r, const struct raw_status *raw, struct
 
 /* To YAML the level is a comment: every workload reads the status, and those of release 0.1 refuse
  * keys that they do not know. It is signed like the rest. */
-static int read_level(struct reader *r, struct status *s)
+static int read_number_line(struct reader *r, const char *head, const char *key, uint64_t max, uint64_t *io_number)
 {
-    const size_t head = strlen(LEVEL_LINE);
+    const size_t len = strlen(head);
     struct cursor c = {r->text};
     struct bytes line;
-    uint64_t level = LEVEL_FIRST;
     while (cursor_line(&c, &line) == 0) {
         char number[24];
-        if (line.len < head || memcmp(line.p, LEVEL_LINE, head) != 0)
+        if (line.len < len || memcmp(line.p, head, len) != 0)
             continue;
-        (void)snprintf(number, sizeof(number), "%.*s", (int)(line.len - head), (const char *)line.p + head);
-        TRY(read_u64(r, "network-level", number, LEVEL_FIRST, LEVEL_MAX, &level));
+        (void)snprintf(number, sizeof(number), "%.*s", (int)(line.len - len), (const char *)line.p + len);
+        TRY(read_u64(r, key, number, 1, max, io_number));
     }
-    s->level = (unsigned)level;
     return 0;
+}
+
+static int read_level(struct reader *r, struct status *s)
+{
+    uint64_t level = LEVEL_FIRST;
+    TRY(read_number_line(r, LEVEL_LINE, "network-level", LEVEL_MAX, &level));
+    s->level = (unsigned)level;
+    if (level < LEVEL_CLOCK_RESET) /* older nodes take the line for a comment, so all must */
+        return 0;
+    return read_number_line(r, RESETS_LINE, "clock-resets", RESETS_MAX, &s->clock_resets);
 }
 
 static int read_status(struct reader *r, const void *raw_, struct document *d)
@@ -353,6 +363,8 @@ static void write_status(const struct document *d, struct buf *out)
     write_time(out, "expires: ", d->expires_ms);
     if (d->status.level > LEVEL_FIRST)
         buf_printf(out, LEVEL_LINE "%u\n", d->status.level);
+    if (d->status.clock_resets > 0)
+        buf_printf(out, RESETS_LINE "%llu\n", (unsigned long long)d->status.clock_resets);
     write_parts(d, out);
     buf_str(out, "documents:\n");
     for (size_t i = 0; i < d->status.document_count; i++) {

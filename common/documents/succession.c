@@ -153,6 +153,13 @@ int succession_status(const struct document *last, const struct document *next, 
     return check_lists(last, next, err);
 }
 
+int succession_clock(const struct document *last, const struct document *next, struct err *err)
+{
+    if (next->status.clock_resets == last->status.clock_resets)
+        return 0;
+    return err_set(err, ERR_THRESHOLD, "resets the clock: " ONLY_ROOT);
+}
+
 /* ---- roster */
 
 static int check_mirrors(const struct document *last, const struct document *next, const char *author,

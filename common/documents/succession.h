@@ -15,6 +15,9 @@ bool succession_binds(const struct root *then, const struct root *now, enum docu
 MUST_CHECK int succession_status(const struct document *last, const struct document *next, const struct root *then,
                                  const struct root *now, struct err *err);
 
+/* Two statuses count the same resets of the clock. ERR_THRESHOLD: only the root threshold may change that number. */
+MUST_CHECK int succession_clock(const struct document *last, const struct document *next, struct err *err);
+
 /* For each author in both: any quorum of its old mirrors shares one with any quorum of the new, else it could have two
  * histories confirmed. ERR_THRESHOLD: names an author; only the root threshold may exchange more at once. */
 MUST_CHECK int succession_roster(const struct document *last, const struct document *next, struct err *err);

@@ -232,6 +232,8 @@ struct check {
     struct tiles_report *report;
     struct err *err;
     int rc;
+    struct entry_order order;
+    uint64_t disorder; /* the first entry that is out of order, or 0 */
     struct {
         struct buf hashes; /* the tile that the walk is in */
         bool is_open;
@@ -309,6 +311,17 @@ static void note_files(const struct check *c, uint64_t index, uint8_t io_files[H
     }
 }
 
+/* The verdict waits for the root, because the hashes say more about an entry that was altered. */
+static void follow_order(struct check *c, struct bytes entry)
+{
+    struct message *m = NULL;
+    if (c->disorder != 0 || entry_parse(entry, &m, NULL) != 0)
+        return;
+    if (entry_order_add(&c->order, &m->entry) != 0)
+        c->disorder = c->at.range.size;
+    message_free(m);
+}
+
 static int check_bundle(struct check *c, uint64_t index)
 {
     struct merkle_range *range = &c->at.range;
@@ -328,6 +341,7 @@ static int check_bundle(struct check *c, uint64_t index)
                 err_set(c->err, ERR_INTEGRITY, "%s/%s is truncated in entry %" PRIu64, c->folder, name, range->size);
             break;
         }
+        follow_order(c, entry);
         merkle_leaf(entry, leaf);
         merkle_range_append(range, leaf, compare_node, c);
         if (c->rc == 0)
@@ -414,6 +428,10 @@ static int check_entries(struct check *c)
     for (uint64_t i = c->at.range.size / TILE_HASHES; i <= (c->size - 1) / TILE_HASHES && c->size > 0; i++)
         TRY(check_bundle(c, i));
     TRY(check_root(c, &c->at.range));
+    if (c->disorder != 0)
+        return err_set(c->err, ERR_INTEGRITY,
+                       "%s: the time goes back at entry %" PRIu64 " without a new reset of the clock", c->folder,
+                       c->disorder);
     return check_said(c);
 }
 

@@ -3,10 +3,15 @@
 #include "common/base/mutant.h"
 #include <stdlib.h>
 
-/* A time that has passed: documents were signed then. */
+/* A time that has passed: documents were signed then. After a reset of the clock, only the status is known to be
+ * younger than the reset. */
 static uint64_t signed_ms(const struct node *n)
 {
     static const enum document_type signed_[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER, DOCUMENT_STATUS};
+    const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    if (status != NULL && status->status.clock_resets > 0)
+        return status->issued_ms;
+
     uint64_t floor = 0;
     for (size_t i = 0; i < sizeof(signed_) / sizeof(signed_[0]); i++) {
         const struct document *d = shelf_find(n->shelf, signed_[i], BYTES_NONE);
@@ -31,7 +36,7 @@ static int clock_behind_error(const struct node *n, uint64_t newest_ms, struct e
     const bool is_entry = n->log != NULL && node_log_last_time(n->log) >= newest_ms;
     return err_set(err, ERR_CLOCK,
                    "the system clock is behind %s, dated %s. It says %s on %s: correct it. If it is correct, a clock "
-                   "was ahead earlier: wait until that date",
+                   "was ahead earlier: wait until that date, or run `enfilade plan --reset-clock --sign`",
                    is_entry ? "this node's newest ledger entry" : "the newest document", when, now, n->config->name);
 }
 
@@ -69,7 +74,7 @@ int node_stamp(const struct node *n, uint64_t *ret_ms, struct err *err)
     int rc = node_now(n, &now, err);
     if (rc == 0 && now >= status->expires_ms)
         rc = err_set(err, ERR_STATUS, "the newest status has expired");
-    *ret_ms = rc == 0 ? now : passed_ms(n);
+    *ret_ms = rc == 0 ? now : signed_ms(n); /* the log itself keeps its times from falling */
     return rc;
 }
 

@@ -69,7 +69,7 @@ static void job_done(struct worker_job *worker, bool cancelled)
     struct list rest = j.covered;
     l->job.in_flight = false;
     l->committed = l->tree.range.size;
-    l->last_ms = l->tree.last_ms;
+    l->order = l->tree.order;
     l->head_unsaved = l->head_unsaved || (j.save && (j.err.code != 0 || cancelled));
     if (j.err.code != 0)
         job_failed(l, &j.err);
@@ -295,7 +295,12 @@ bool node_log_is_idle(const struct node_log *l)
 
 uint64_t node_log_last_time(const struct node_log *l)
 {
-    return l->last_ms;
+    return l->order.last_ms;
+}
+
+struct entry_order node_log_order(const struct node_log *l)
+{
+    return l->order;
 }
 
 const struct err *node_log_broken(const struct node_log *l)
@@ -320,7 +325,7 @@ static void start_done(struct worker_job *worker, bool cancelled)
     l->head = l->job.head;
     l->head_note = l->job.note;
     l->committed = l->tree.range.size;
-    l->last_ms = l->tree.last_ms;
+    l->order = l->tree.order;
     l->started_ms = log_monotonic(l);
     if (cancelled)
         (void)err_set(&err, ERR_CLOSED, "the log is stopping");

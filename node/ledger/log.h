@@ -39,6 +39,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/worker.h"
+#include "common/ledger/entry.h"
 #include "common/ledger/receipt.h"
 #include "node/store/store.h"
 #include "node/token/ask.h"
@@ -55,7 +56,8 @@
 #define LOG_READ_COUNT_MAX 4096u
 
 struct log_append {
-    struct msg_entry entry;            /* index and time_ms are filled in by the log; views must live until done */
+    struct msg_entry
+        entry; /* the log fills in index, and time_ms unless it is a CLOCK entry; views must live until done */
     const struct msg_entry *following; /* these get the next indexes in the same transaction, and no receipts */
     size_t following_count;
     /* On the store thread, inside the transaction, before the entry is written; entry_index is the one it will get. May
@@ -136,6 +138,7 @@ const struct err *node_log_broken(const struct node_log *l);
 void node_log_head(const struct node_log *l, uint64_t *ret_size, uint8_t ret_root[HASH_LEN]); /* newest signed */
 bool node_log_is_idle(const struct node_log *l);       /* nothing is under way, and all that is written is signed */
 uint64_t node_log_last_time(const struct node_log *l); /* ms of the last entry, 0 when there is none */
+struct entry_order node_log_order(const struct node_log *l);
 /* A receipt for an old entry under the newest signed checkpoint; done as for an append (entry_bytes, receipt). An entry
  * that is not signed yet waits for its signature like an append. done with ERR_NOT_FOUND: no such entry. Same errors.
  */

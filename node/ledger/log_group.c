@@ -25,10 +25,18 @@ static int write_following(struct node_log *l, struct item *item, struct store_t
     return rc;
 }
 
-static int write_bytes(struct node_log *l, struct item *item, struct store_txn *txn, uint64_t time_ms)
+static uint64_t time_for(const struct node_log *l, const struct msg_entry *e)
+{
+    if (e->type == ENTRY_CLOCK)
+        return e->time_ms;
+    return l->job.now_ms > l->tree.order.last_ms ? l->job.now_ms : l->tree.order.last_ms;
+}
+
+static int write_bytes(struct node_log *l, struct item *item, struct store_txn *txn)
 {
     struct log_append *a = item->a;
     struct msg_entry e = a->entry;
+    const uint64_t time_ms = time_for(l, &e);
     if (l->job.no_clock.code != 0 && (e.type == ENTRY_GRANT || e.type == ENTRY_REISSUE)) {
         item->err = l->job.no_clock;
         return item->err.code;
@@ -36,31 +44,36 @@ static int write_bytes(struct node_log *l, struct item *item, struct store_txn *
     item->index = l->tree.range.size;
     e.index = item->index;
     e.time_ms = time_ms;
+    if (e.type == ENTRY_PRUNE)
+        e.count = l->tree.order.resets;
     if (a->with != NULL)
         TRY(a->with(a, txn, item->index, time_ms, &item->err));
     TRY(entry_make(&e, &item->entry, &item->err));
+    TRY(tree_follow(&l->tree, txn, &e, &item->err));
     TRY(tree_write(&l->tree, txn, buf_view(&item->entry), &item->err));
     return write_following(l, item, txn, time_ms);
 }
 
 /* In a transaction of its own: a refused append leaves nothing behind. */
-static int write_isolated(struct node_log *l, struct item *item, struct store_txn *group, uint64_t time_ms)
+static int write_isolated(struct node_log *l, struct item *item, struct store_txn *group)
 {
     struct store_txn *txn = NULL;
     struct merkle_range before = l->tree.range;
+    const struct entry_order order = l->tree.order;
     TRY(store_begin_nested(group, &txn, &item->err));
-    int rc = write_bytes(l, item, txn, time_ms);
+    int rc = write_bytes(l, item, txn);
     if (rc == 0)
         rc = store_commit(txn, &item->err);
     else
         store_abort(txn);
-    if (rc != 0)
+    if (rc != 0) {
         l->tree.range = before;
+        l->tree.order = order;
+    }
     return rc;
 }
 
 struct attempt {
-    uint64_t time_ms;
     bool is_isolated; /* each append has a transaction of its own within the group's */
     bool needs_retry; /* otherwise: one was refused, and may have left something behind */
     size_t written;
@@ -76,7 +89,7 @@ static int write_all(struct node_log *l, struct store_txn *txn, struct attempt *
         if (item->receipt_only || item->state == ITEM_FAILED)
             continue;
         item->entry.len = 0;
-        int rc = a->is_isolated ? write_isolated(l, item, txn, a->time_ms) : write_bytes(l, item, txn, a->time_ms);
+        int rc = a->is_isolated ? write_isolated(l, item, txn) : write_bytes(l, item, txn);
         if (rc == 0) {
             item->state = ITEM_WRITTEN;
             a->written++;
@@ -98,16 +111,17 @@ static int attempt_group(struct node_log *l, struct attempt *a, struct err *err)
 {
     struct store_txn *txn = NULL;
     struct merkle_range before = l->tree.range;
+    const struct entry_order order = l->tree.order;
     TRY(store_begin(l->store, true, &txn, err));
     int rc = write_all(l, txn, a, err);
     if (rc == 0 && !a->needs_retry && (a->written > 0 || l->job.save))
         rc = store_commit(txn, err);
     else
         store_abort(txn);
-    if (rc != 0 || a->needs_retry)
+    if (rc != 0 || a->needs_retry) {
         l->tree.range = before;
-    else if (a->written > 0)
-        l->tree.last_ms = a->time_ms;
+        l->tree.order = order;
+    }
     l->reload = l->reload || rc != 0;
     return rc;
 }
@@ -117,8 +131,7 @@ static int attempt_group(struct node_log *l, struct attempt *a, struct err *err)
  * others are written again, apart: none more than twice. */
 static int write_group(struct node_log *l, struct err *err)
 {
-    uint64_t time_ms = l->job.now_ms > l->tree.last_ms ? l->job.now_ms : l->tree.last_ms;
-    struct attempt together = {.time_ms = time_ms}, apart = {.time_ms = time_ms, .is_isolated = true};
+    struct attempt together = {.is_isolated = false}, apart = {.is_isolated = true};
     TRY(attempt_group(l, &together, err));
     return together.needs_retry ? attempt_group(l, &apart, err) : 0;
 }

@@ -81,7 +81,8 @@ struct node_log {
     uint8_t ask_root[HASH_LEN];
     struct err sign_err; /* why the last question failed */
 
-    uint64_t committed, last_ms;
+    uint64_t committed;
+    struct entry_order order; /* of what is committed */
     struct checkpoint head;
     struct buf head_note;
     bool head_unsaved;

@@ -30,13 +30,11 @@ static int restore_one(struct node_log *l, struct store_txn *txn, uint64_t index
     if (index < l->tree.range.size)
         return compare(txn, index, entry, err);
     TRY(entry_parse(entry, &m, err));
-    uint64_t is = m->entry.index, time_ms = m->entry.time_ms;
-    int rc = is != index || time_ms < l->tree.last_ms
-                 ? err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " does not continue the stored log", index)
-                 : lost_put(txn, &m->entry, err);
+    int rc = tree_follow(&l->tree, txn, &m->entry, err);
+    if (rc == 0)
+        rc = lost_put(txn, &m->entry, err);
     message_free(m);
     TRY(rc);
-    l->tree.last_ms = time_ms;
     return tree_write(&l->tree, txn, entry, err);
 }
 
@@ -128,7 +126,7 @@ static int write_back(struct node_log *l, struct err *err)
 {
     struct store_txn *txn = NULL;
     struct merkle_range range = l->tree.range, verified = l->tree.verified;
-    uint64_t last_ms = l->tree.last_ms;
+    const struct entry_order order = l->tree.order;
     TRY(check_segment(l, err));
     TRY(store_begin(l->store, true, &txn, err));
     int rc = restore_all(l, txn, err);
@@ -139,7 +137,7 @@ static int write_back(struct node_log *l, struct err *err)
     if (rc != 0) {
         l->tree.range = range;
         l->tree.verified = verified;
-        l->tree.last_ms = last_ms;
+        l->tree.order = order;
         l->reload = rc == ERR_STORAGE;
         return rc;
     }
@@ -188,7 +186,7 @@ void restore_finish(struct node_log *l, bool cancelled)
     l->restore = (struct restore){.done = NULL};
     l->job.in_flight = false;
     l->committed = l->tree.range.size;
-    l->last_ms = l->tree.last_ms;
+    l->order = l->tree.order;
     if (cancelled)
         (void)err_set(&err, ERR_CLOSED, "the log is stopping");
     if (err.code == 0)

@@ -25,8 +25,9 @@ struct work {
     struct err *err;
     /* of the segment alone */
     struct noted noted; /* its note */
-    uint64_t end, last_ms, first_ms;
+    uint64_t end;
     /* of the store */
+    struct entry_order order; /* after the segment */
     struct held_log log;
     struct mirror_record record;
     bool changed; /* the record is to be written */
@@ -45,12 +46,10 @@ static bool entries_hold(struct work *w)
         bytes += w->s->entries[i].entry.len;
         if (bytes > SEGMENT_BYTES_MAX || entry_parse(w->s->entries[i].entry, &m, &err) != 0)
             return false;
-        uint64_t index = m->entry.index, time_ms = m->entry.time_ms;
+        uint64_t index = m->entry.index;
         message_free(m);
-        if (index != w->s->from + i || time_ms < w->last_ms)
+        if (index != w->s->from + i)
             return false;
-        w->first_ms = i == 0 ? time_ms : w->first_ms;
-        w->last_ms = time_ms;
     }
     return true;
 }
@@ -181,7 +180,7 @@ static int accept(struct work *w)
         TRY(store_check_reserve(w->log.txn, w->err));
         w->touched = true;
         TRY(write_entries(w, &same));
-        r->last_ms = w->last_ms;
+        r->order = w->order;
     }
     if (!same)
         return conflict(w);
@@ -192,6 +191,20 @@ static int accept(struct work *w)
     w->result = GOSSIP_STORED;
     w->changed = true;
     return 0;
+}
+
+static bool is_in_order(struct work *w)
+{
+    w->order = w->record.order;
+    for (uint64_t i = w->record.held.size - w->s->from; i < w->s->count; i++) {
+        struct message *m = NULL;
+        const bool follows =
+            entry_parse(w->s->entries[i].entry, &m, NULL) == 0 && entry_order_add(&w->order, &m->entry) == 0;
+        message_free(m);
+        if (!follows)
+            return false;
+    }
+    return true;
 }
 
 static int judge_new(struct work *w)
@@ -212,7 +225,10 @@ static int judge_new(struct work *w)
     if (!range_leads_to(&range, w->s->proof, w->s->proof_count, &w->noted.head))
         return conflict(w);
     w->result = GOSSIP_BAD; /* a log whose time falls is none */
-    if (w->s->count > 0 && w->s->from == r->held.size && w->first_ms < r->last_ms)
+    if (!is_in_order(w))
+        return 0;
+    w->result = GOSSIP_BUSY; /* the status with that reset may be on its way */
+    if (w->order.resets > r->order.resets && w->order.resets > w->s->clock_resets)
         return 0;
     w->result = GOSSIP_KNOWN;
     if (w->end == r->held.size && r->newest.head.size >= head->size)
@@ -330,7 +346,7 @@ static void fill_state(const struct mirror_record *r, struct mirror_state *ret)
                                  .head = r->newest.head,
                                  .cosigned = r->cosigned.head,
                                  .minimum = r->low.size,
-                                 .last_ms = r->last_ms,
+                                 .last_ms = r->order.last_ms,
                                  .confirmed = r->confirmed.head.size,
                                  .frozen = r->forks > 0};
     merkle_range_root(&r->held, ret->held.root);

@@ -54,6 +54,7 @@ struct mirror_segment {
     size_t proof_count;
     const struct msg_hash *range; /* a snapshot: compact range of [0, from), which its author pruned */
     size_t range_count;           /* 0: none */
+    uint64_t clock_resets;        /* of this node's status; a segment with a later reset gets GOSSIP_BUSY */
 };
 /* One segment for mirror_store_all, which verifies and stores it. result: GOSSIP_STORED, KNOWN, GAP, BAD, CONFLICT (the
  * note is the author's, entries and root agree with each other, but not with what is held; or same size, other root),

@@ -143,8 +143,8 @@ static int compare_last(struct load *l)
     if (size == l->record.low.size)
         return 0; /* nothing, or all pruned */
     int rc = held_entry(&l->log, size - 1, &bytes);
-    if (rc == 0 &&
-        (entry_parse(bytes, &m, l->err) != 0 || m->entry.index != size - 1 || m->entry.time_ms != l->record.last_ms))
+    if (rc == 0 && (entry_parse(bytes, &m, l->err) != 0 || m->entry.index != size - 1 ||
+                    m->entry.time_ms != l->record.order.last_ms))
         rc = ERR_INTEGRITY;
     message_free(m);
     return rc == 0 ? 0

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #define RECORD_VERSION 1u
-#define RECORD_BYTES_MAX (1u + 16u + 2u * (8u + 64u * HASH_LEN) + 4u * (2u + CHECKPOINT_MAX))
+#define RECORD_BYTES_MAX (1u + 32u + 2u * (8u + 64u * HASH_LEN) + 4u * (2u + CHECKPOINT_MAX))
 
 static const uint8_t own_key[1] = {0}; /* not printable, so no name */
 
@@ -64,13 +64,17 @@ static int take_all(struct cursor *c, struct mirror_record *r)
     if (version != RECORD_VERSION)
         return ERR_FORMAT;
     TRY(cursor_u64be(c, &r->forks));
-    TRY(cursor_u64be(c, &r->last_ms));
+    TRY(cursor_u64be(c, &r->order.last_ms));
     TRY(take_range(c, &r->low));
     TRY(take_range(c, &r->held));
     TRY(take_note(c, &r->newest));
     TRY(take_note(c, &r->covered));
     TRY(take_note(c, &r->cosigned));
     TRY(take_note(c, &r->confirmed));
+    if (c->left.len > 0) {
+        TRY(cursor_u64be(c, &r->order.resets));
+        TRY(cursor_u64be(c, &r->order.reset_index));
+    }
     return c->left.len == 0 ? 0 : ERR_FORMAT;
 }
 
@@ -120,12 +124,16 @@ int record_put(struct store_txn *t, struct bytes author, const struct mirror_rec
     buf_init(&b, RECORD_BYTES_MAX);
     buf_u8(&b, RECORD_VERSION);
     buf_u64be(&b, r->forks);
-    buf_u64be(&b, r->last_ms);
+    buf_u64be(&b, r->order.last_ms);
     put_range(&b, &r->low);
     put_range(&b, &r->held);
     for (size_t i = 0; i < 4; i++) {
         buf_u16be(&b, (uint16_t)notes[i]->note.len);
         buf_put(&b, notes[i]->note);
+    }
+    if (r->order.resets > 0) {
+        buf_u64be(&b, r->order.resets);
+        buf_u64be(&b, r->order.reset_index);
     }
     int rc = buf_ok(&b) ? store_put(t, STORE_MIRRORS, record_key(author), buf_view(&b), false, err)
                         : err_set(err, ERR_NOMEM, "no memory for the metadata of a log");

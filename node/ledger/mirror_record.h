@@ -1,10 +1,10 @@
 /* mirror_record: one row of STORE_MIRRORS: all about a log that is neither entry nor node; private to the mirror.
  *
- * Others' logs stand under their author's name; the own one, of which only `low` and `confirmed` are used, under a byte
- * that is no name. Value (integers big endian):
+ * Others' logs stand under their author's name; the own one, of which only `low`, `confirmed` and the resets are used,
+ * under a byte that is no name. Value (integers big endian):
  *
  *   u8 1 ‖ u64 forks ‖ u64 last_ms ‖ range low ‖ range held ‖ note newest ‖ note covered ‖ note cosigned
- *   ‖ note confirmed
+ *   ‖ note confirmed ‖ only after a reset of the clock: u64 resets ‖ u64 reset_index
  *   range = u64 size ‖ 32 bytes for each bit set in size
  *   note  = u16 length ‖ a signed note, or nothing
  *
@@ -14,6 +14,7 @@
 
 #include "common/crypto/merkle.h"
 #include "common/ledger/cosign.h"
+#include "common/ledger/entry.h"
 #include "common/ledger/head.h"
 #include "node/store/store.h"
 
@@ -29,7 +30,8 @@ struct noted {
 struct mirror_record {
     struct buf raw; /* what the views of a record that was read point into */
     bool exists;
-    uint64_t forks, last_ms;
+    uint64_t forks;
+    struct entry_order order;
     struct merkle_range low;  /* of all before the first index that is kept: low.size is the minimum */
     struct merkle_range held; /* of all that is here */
     /* newest: may reach beyond what is held, and then stands until that is held. covered: the newest that does not.

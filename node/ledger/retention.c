@@ -34,7 +34,8 @@ bool retention_allows_snapshot(uint64_t retention_days, const struct msg_segment
     return old_at_ms < now_ms;
 }
 
-/* Times never decrease, so the tiles that are old enough come first: by halves. */
+/* The tiles that are old enough come first: by halves. One that a wrong clock has dated ahead goes with the next that
+ * is old enough. */
 int retention_minimum(uint64_t minimum, uint64_t confirmed, uint64_t keep_ms, uint64_t now_ms, retention_time read,
                       void *arg, uint64_t *ret)
 {

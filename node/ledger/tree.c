@@ -51,6 +51,24 @@ int tree_write(struct tree *t, struct store_txn *txn, struct bytes entry, struct
     return p.rc;
 }
 
+int tree_follow(struct tree *t, struct store_txn *txn, const struct msg_entry *e, struct err *err)
+{
+    const uint64_t resets = t->order.resets;
+    if (e->index != t->range.size || entry_order_add(&t->order, e) != 0)
+        return err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " does not continue the stored log", t->range.size);
+    if (t->order.resets == resets)
+        return 0;
+
+    struct mirror_record r;
+    int rc = record_get(txn, OWN_LOG, &r, err);
+    if (rc == 0) {
+        r.order = t->order;
+        rc = record_put(txn, OWN_LOG, &r, err);
+    }
+    record_done(&r);
+    return rc;
+}
+
 static bool first_key(void *arg, struct bytes key, struct bytes value)
 {
     (void)value;
@@ -111,11 +129,22 @@ static int read_last_time(struct store_txn *txn, uint64_t size, uint64_t *ret_ms
     return rc == 0 ? 0 : err_set(err, rc, "entry %" PRIu64 " cannot be read", size - 1);
 }
 
+static int read_order(struct store_txn *txn, uint64_t size, struct entry_order *ret, struct err *err)
+{
+    struct mirror_record r;
+    const int rc = record_get(txn, OWN_LOG, &r, err);
+    *ret = r.order;
+    record_done(&r);
+    TRY(rc);
+    return read_last_time(txn, size, &ret->last_ms, err);
+}
+
 int tree_reload(struct tree *t, struct err *err)
 {
     struct store_txn *txn = NULL;
     struct merkle_range range;
-    uint64_t size = 0, last_ms = 0;
+    struct entry_order order;
+    uint64_t size = 0;
     TRY(store_begin(t->store, false, &txn, err));
     struct held_log own = {txn, OWN_LOG};
     int rc = tree_size(txn, &size, err);
@@ -125,10 +154,10 @@ int tree_reload(struct tree *t, struct err *err)
     if (rc == 0)
         rc = held_read_range(&own, size, &range, err);
     if (rc == 0)
-        rc = read_last_time(txn, size, &last_ms, err);
+        rc = read_order(txn, size, &order, err);
     if (rc == 0) {
         t->range = range;
-        t->last_ms = last_ms;
+        t->order = order;
         rc = tree_verify(t, txn, err);
     }
     store_abort(txn);
@@ -293,7 +322,7 @@ int tree_load(struct tree *t, struct store *store, const struct note_key *key, s
     if (rc == 0)
         rc = read_head(&l, ret_head, ret_note);
     if (rc == 0)
-        rc = read_last_time(l.txn, t->range.size, &t->last_ms, err);
+        rc = read_order(l.txn, t->range.size, &t->order, err);
     t->verified = t->range;
     store_abort(l.txn);
     if (rc == 0 && is_damaged)

@@ -7,13 +7,14 @@
 
 #include "common/crypto/merkle.h"
 #include "common/ledger/checkpoint.h"
+#include "common/ledger/entry.h"
 #include "node/ledger/lazy_verify.h"
 #include "node/store/store.h"
 
 struct tree {
     struct store *store;
     struct merkle_range range, verified;
-    uint64_t last_ms; /* time of the last entry, 0 without one */
+    struct entry_order order; /* its resets are stored in the log's record */
 };
 
 /* Recomputes the log's tail (lazy_verify.h) from the leaves up: every node and the root of every checkpoint that is
@@ -28,6 +29,9 @@ MUST_CHECK int tree_scrub(struct store *store, const struct note_key *key, uint6
 MUST_CHECK int tree_reload(struct tree *t, struct err *err);
 /* Entry number range.size and the nodes that it completes. On failure the caller puts the old range back. */
 MUST_CHECK int tree_write(struct tree *t, struct store_txn *txn, struct bytes entry, struct err *err);
+/* Advances t->order by the next entry, and stores what must outlast a restart. On failure the caller puts the old order
+ * back. ERR_INTEGRITY: the entry may not follow. */
+MUST_CHECK int tree_follow(struct tree *t, struct store_txn *txn, const struct msg_entry *e, struct err *err);
 /* Reads back what was committed since, and compares. ERR_INTEGRITY, ERR_STORAGE. */
 MUST_CHECK int tree_verify(struct tree *t, struct store_txn *txn, struct err *err);
 /* ERR_PROOF (not in a tree of that size), ERR_STORAGE, ERR_INTEGRITY (also: an old entry was altered). */

@@ -1,5 +1,6 @@
 /* quota: counters of grants. */
 #include "node/release/quota.h"
+#include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/crypto/hash.h"
 #include "common/factors/leaves.h"
@@ -84,7 +85,8 @@ static int decode(struct bytes record, struct counter *ret)
     return 0;
 }
 
-/* The counter of the window that now_ms is in. One that the clock has left behind, being set back, goes on. */
+/* The counter of the window that now_ms is in. One that the clock has left behind, being set back, goes on,
+ * unless it is more than a window ahead. That takes a reset of the clock, and it might then last for years. */
 static int find(struct store_txn *t, const struct quota_terms *q, uint64_t now_ms, struct row *row, struct err *err)
 {
     struct bytes record;
@@ -94,7 +96,7 @@ static int find(struct store_txn *t, const struct quota_terms *q, uint64_t now_m
         rc = decode(record, &row->c);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return err_set(err, rc, "the table of quotas cannot be read");
-    if (rc == ERR_NOT_FOUND || now_ms >= row->c.end_ms)
+    if (rc == ERR_NOT_FOUND || now_ms >= row->c.end_ms || row->c.end_ms - now_ms > 2 * q->window_ms + CLOCK_SKEW_MS)
         row->c = (struct counter){.end_ms = (now_ms / q->window_ms + 1) * q->window_ms};
     return 0;
 }

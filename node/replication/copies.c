@@ -107,6 +107,8 @@ static void prepare_storing(struct mesh_job *j, bool cosign)
                                 .count = s->entries.count,
                                 .proof = s->proof.at,
                                 .proof_count = s->proof.count};
+    const struct document *status = shelf_last_status(m->node->shelf);
+    in.clock_resets = status != NULL ? status->status.clock_resets : 0;
     if (copies_from(m, j->author, s) < s->from) {
         in.range = s->range.at;
         in.range_count = s->range.count;

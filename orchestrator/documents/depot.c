@@ -107,6 +107,8 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
         forget_large_values(d);
     if (doc->type == DOCUMENT_RECORD) /* not saved, because an older release may read the state directory */
         return 0;
+    if (outcome == SHELF_ACCEPTED && doc->type == DOCUMENT_STATUS && doc->status.clock_resets > 0)
+        d->signed_ms = 0; /* an earlier status may have been dated by a wrong clock */
     see_time(d, doc);
     struct err why = {0};
     if (outcome == SHELF_ACCEPTED)
@@ -428,6 +430,8 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
     buf_init(&d->chain, CHAIN_MAX);
     buf_init(&d->envelope, NOTE_MAX);
     int rc = shelf_new(config->network, config->root_hash, &d->shelf);
+    if (rc == 0)
+        shelf_follow_clock_resets(d->shelf);
     if (rc == 0 && postpones) {
         shelf_skip_certificate_checks(d->shelf);
         rc = dial_pool_new(config->proxy, &d->pool);

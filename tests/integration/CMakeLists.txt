@@ -7,7 +7,7 @@ foreach(feature attesters audit bridge changes commands documents evidence inter
   add_subdirectory(${feature})
 endforeach()
 if(NOT SANITIZE)
-  foreach(feature approvals boot builds chains devices history hsm keys library load monitoring packages platforms post_quantum run setup)
+  foreach(feature approvals boot builds chains clock devices history hsm keys library load monitoring packages platforms post_quantum run setup)
     add_subdirectory(${feature})
   endforeach()
 endif()

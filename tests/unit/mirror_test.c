@@ -203,29 +203,60 @@ static void test_log_beyond_its_last_leaf(void **state)
     buf_done(&note);
 }
 
+/* For a log of 20 entries. */
+static void replace_entry(struct made_log *l, struct msg_entry e)
+{
+    buf_done(&l->entry[e.index]);
+    assert_int_equal(entry_make(&e, &l->entry[e.index], &s.err), 0);
+    merkle_leaf(buf_view(&l->entry[e.index]), l->node[0][e.index]);
+    for (unsigned level = 1; level < 5; level++)
+        for (uint64_t i = 0; i < 20u >> level; i++)
+            merkle_node(l->node[level - 1][2 * i], l->node[level - 1][2 * i + 1], l->node[level][i]);
+}
+
+static void put_reset(struct made_log *l, uint64_t index, uint64_t number)
+{
+    static const uint8_t hash[HASH_LEN] = {1};
+    replace_entry(
+        l, (struct msg_entry){
+               .type = ENTRY_CLOCK, .index = index, .time_ms = 1, .count = number, .document_hash = BYTES_OF(hash)});
+}
+
+static enum gossip_result store_after_resets(const struct made_log *l, uint64_t from, uint64_t to, uint64_t resets)
+{
+    struct made_segment m;
+    made_segment(l, from, to, to, &m);
+    m.segment.clock_resets = resets;
+    const enum gossip_result result = logs_take(&s, &m.segment, &l->key, NULL);
+    made_segment_done(&m);
+    return result;
+}
+
+static void test_time_falls_once_for_each_reset(void **state)
+{
+    (void)state;
+    struct made_log l;
+    made_log_new(&l, "n3", 3, 20, NEVER);
+    put_reset(&l, 10, 1);
+    assert_int_equal(store_after_resets(&l, 0, 15, 0), GOSSIP_BUSY);
+    assert_int_equal(store_after_resets(&l, 0, 15, 1), GOSSIP_STORED);
+
+    logs_reopen(&s);
+    put_reset(&l, 17, 1);
+    assert_int_equal(store_after_resets(&l, 15, 20, 2), GOSSIP_BAD);
+    put_reset(&l, 17, 2);
+    assert_int_equal(store_after_resets(&l, 15, 20, 1), GOSSIP_BUSY);
+    assert_int_equal(store_after_resets(&l, 5, 20, 2), GOSSIP_STORED); /* it overlaps the first reset */
+    made_log_done(&l);
+}
+
 /* Who signs a time that falls has broken the log's rule, whatever its tree says. */
 static void test_time_falls(void **state)
 {
     (void)state;
     struct made_log l;
-    struct message *m = NULL;
     made_log_new(&l, "n3", 3, 20, NEVER);
-    assert_int_equal(entry_parse(buf_view(&l.entry[10]), &m, &s.err), 0);
-    m->entry.time_ms = 1;
-    buf_done(&l.entry[10]);
-    assert_int_equal(entry_make(&m->entry, &l.entry[10], &s.err), 0);
-    message_free(m);
-    struct merkle_range range;
-    merkle_range_init(&range);
-    for (uint64_t i = 0; i < 20; i++) {
-        uint8_t leaf[HASH_LEN];
-        merkle_leaf(buf_view(&l.entry[i]), leaf);
-        merkle_range_append(&range, leaf, NULL, NULL);
-        memcpy(l.node[0][i], leaf, HASH_LEN);
-    }
-    for (unsigned level = 1; level < 5; level++)
-        for (uint64_t i = 0; i < 20u >> level; i++)
-            merkle_node(l.node[level - 1][2 * i], l.node[level - 1][2 * i + 1], l.node[level][i]);
+    replace_entry(&l, (struct msg_entry){.type = ENTRY_START, .index = 10, .time_ms = 1});
     assert_int_equal(logs_store(&s, &l, 0, 20, 20), GOSSIP_BAD); /* within the segment */
     assert_int_equal(logs_store(&s, &l, 0, 10, 10), GOSSIP_STORED);
     assert_int_equal(logs_store(&s, &l, 10, 20, 20), GOSSIP_BAD); /* against what is held */
@@ -715,6 +746,7 @@ int main(void)
         T(test_another_key),
         T(test_log_beyond_its_last_leaf),
         T(test_time_falls),
+        T(test_time_falls_once_for_each_reset),
         T(test_conflicts),
         T(test_cut),
         T(test_promise_broken),

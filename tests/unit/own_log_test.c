@@ -174,7 +174,7 @@ static void an_altered_old_entry_gets_no_receipt(void **state)
     const uint64_t size = LAZY_VERIFY_OWN_TAIL + 300;
     struct store_txn *t = NULL;
     unsigned count = 0;
-    struct tree tree = {.last_ms = 0};
+    struct tree tree = {.store = NULL};
     (void)state;
     world_folder(&w.log);
     struct store *s = world_store(&w.log, false);

@@ -94,6 +94,11 @@ static void a_window_ends(void **state)
     assert_int_equal(take(t, &facts, 2 * MINUTE), 0);
     assert_int_equal(take(t, &facts, 1), 0); /* a clock that was set back wins nothing */
     assert_int_equal(take(t, &facts, 1), ERR_QUOTA);
+
+    const uint64_t ahead_ms = 1000 * MINUTE; /* after a reset of the clock, such a counter must not last until then */
+    assert_int_equal(take(t, &facts, ahead_ms), 0);
+    assert_int_equal(take(t, &facts, ahead_ms), 0);
+    assert_int_equal(take(t, &facts, 3 * MINUTE), 0);
 }
 
 static void what_counts_as_the_same(void **state)

@@ -9,6 +9,7 @@
 #include "common/admission/chain.h"
 #include "common/base/clock.h"
 #include "common/documents/shelf.h"
+#include "proto/level.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -337,6 +338,32 @@ static void revocations_and_halts_are_sticky(void **state)
     assert_int_equal(outcome, SHELF_ACCEPTED);
     free(two);
     free(three);
+}
+
+static int offer_clock_resets(uint64_t version, uint64_t resets, unsigned keys)
+{
+    struct document d = *net.status;
+    d.version = version;
+    d.status.level = LEVEL_CLOCK_RESET;
+    d.status.clock_resets = resets;
+    char *text = network_write(&d);
+    const int rc = offer(text, KEY_BIT(KEY_STATUS) | keys);
+    free(text);
+    return rc;
+}
+
+static void only_the_root_role_resets_the_clock(void **state)
+{
+    (void)state;
+    accept_all();
+    assert_int_equal(offer_clock_resets(2, 1, 0), ERR_THRESHOLD);
+    assert_int_equal(offer_clock_resets(2, 1, KEY_BIT(KEY_ROOT_A)), ERR_THRESHOLD);
+    assert_int_equal(offer_clock_resets(2, 1, KEYS_ROOT), 0);
+    assert_int_equal(offer_clock_resets(3, 1, 0), 0);
+    assert_int_equal(offer_clock_resets(4, 0, 0), ERR_THRESHOLD);
+
+    shelf_follow_clock_resets(shelf); /* as a workload does */
+    assert_int_equal(offer_clock_resets(5, 2, 0), 0);
 }
 
 /* The status of that version, which names this version of the document at `entry` (0: not at all); `halted`: a policy.
@@ -978,6 +1005,7 @@ int main(void)
         STORY(an_expired_status_stops_everything),
         STORY(held_documents_must_not_be_older_than_the_status_says),
         STORY(revocations_and_halts_are_sticky),
+        STORY(only_the_root_role_resets_the_clock),
         STORY(what_the_status_names_only_grows),
         STORY(a_policy_leaves_the_status_halted),
         STORY(new_keys_of_a_role_reset_its_floor),

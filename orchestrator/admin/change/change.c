@@ -18,8 +18,9 @@
 #define PHASE_PARTS_MAX (PARTS_MAX + 1u) /* with the index */
 #define ATTESTATIONS_MAX 1000u           /* the nodes of a roster */
 
-static const char *const edit_keys[CHANGE_EDIT_KINDS] = {
-    "revoke-node", "revoke-device", "halt-policy", "lift-halt", "lift-revocation", "lift-withdrawal", "lift-device"};
+static const char *const edit_keys[CHANGE_EDIT_KINDS] = {"revoke-node", "revoke-device",   "halt-policy",
+                                                         "lift-halt",   "lift-revocation", "lift-withdrawal",
+                                                         "lift-device", "reset-clock"};
 
 const char *change_edit_key(enum change_edit_kind kind)
 {

@@ -9,7 +9,8 @@
  *   step: 1
  *   document: LENGTH         the unsigned text of a next root, roster, inventory or policy, in this order
  *   part: LENGTH             an index or part that this phase's inventory or status adds
- *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt, lift-revocation, lift-withdrawal, lift-device
+ *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt, lift-revocation, lift-withdrawal, lift-device,
+ *                            reset-clock
  *   step: 2
  *   …
  *   key-attestation: LENGTH  one for each node that gets a new one
@@ -47,6 +48,7 @@ enum change_edit_kind {
     CHANGE_LIFT_REVOCATION, /* of a node; it is signed and published like a lifted halt */
     CHANGE_LIFT_WITHDRAWAL, /* likewise; the name is an envelope's id */
     CHANGE_LIFT_DEVICE,     /* likewise, the revocation of a workload */
+    CHANGE_RESET_CLOCK,     /* likewise; the name is the number of the reset */
     CHANGE_EDIT_KINDS
 };
 struct change_edit {
@@ -135,6 +137,7 @@ const struct withdrawal *change_find_withdrawal(const struct document *status, c
 
 /* ---- change_lift.c */
 
+struct change_edit change_next_clock_reset(const struct document *status);
 bool change_lifts_device(const struct change_edit *lifts, size_t count);
 /* Returns a reference to the parts of the status below, or NULL. ERR_DOCUMENTS: a device is lifted, which needs all
  * parts of `status`, and one is missing. */

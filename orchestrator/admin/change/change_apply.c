@@ -80,6 +80,8 @@ static int collect_edits(const struct change_phase *phase, struct renew_changes 
 {
     for (size_t i = 0; i < phase->edit_count; i++) {
         const struct change_edit *e = &phase->edits[i];
+        if (e->kind == CHANGE_RESET_CLOCK) /* the next status takes it from the baseline */
+            continue;
         if (e->kind == CHANGE_REVOKE_NODE)
             c->revoke_nodes[c->revoke_node_count++] = e->name;
         else if (e->kind == CHANGE_REVOKE_DEVICE)

@@ -1,4 +1,5 @@
-/* change_lift: writes the status with which the root role lifts halts, revocations or withdrawals. */
+/* change_lift: writes the status with which the root role lifts halts, revocations or withdrawals, or resets the
+ * clock. */
 #include "common/base/clock.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
@@ -6,8 +7,11 @@
 #include "orchestrator/admin/change/change.h"
 #include "proto/level.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define LONG_AGO_MS 2000u /* in the past by every clock, which the dates of the last status need not be */
 
 static bool is_lifted(const struct change_edit *lifts, size_t count, enum change_edit_kind kind, const char *name)
 {
@@ -94,8 +98,32 @@ static void keep_unlifted(const struct status *from, const struct change_edit *l
             to->revocations[to->revocation_count++] = from->revocations[i];
 }
 
+struct change_edit change_next_clock_reset(const struct document *status)
+{
+    struct change_edit edit = {.kind = CHANGE_RESET_CLOCK};
+    (void)snprintf(edit.name, sizeof(edit.name), "%" PRIu64, status->status.clock_resets + 1);
+    return edit;
+}
+
+static int check_clock_reset(const struct document *status, const struct change_edit *edit, struct err *err)
+{
+    if (status->status.level < LEVEL_CLOCK_RESET)
+        return err_set(err, ERR_USAGE,
+                       "resetting the clock needs a network of level %u: upgrade every node and signer service, and "
+                       "run `enfilade document status --level %u`",
+                       LEVEL_CLOCK_RESET, LEVEL_CLOCK_RESET);
+
+    const struct change_edit next = change_next_clock_reset(status);
+    if (strcmp(edit->name, next.name) != 0)
+        return err_set(err, ERR_NOT_FOUND, "the next reset of the clock has the number %s", next.name);
+    return 0;
+}
+
 static int check_liftable(const struct document *status, const struct change_edit *lift, struct err *err)
 {
+    if (lift->kind == CHANGE_RESET_CLOCK)
+        return check_clock_reset(status, lift, err);
+
     const char *what = "halt";
     bool is_there = lift->kind == CHANGE_LIFT_HALT && change_has_halt(status, lift->name);
     if (lift->kind == CHANGE_LIFT_REVOCATION) {
@@ -123,12 +151,17 @@ static int check_liftable(const struct document *status, const struct change_edi
 int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
                           struct buf *ret_text, struct err *err)
 {
+    const struct change_edit reset = change_next_clock_reset(status);
     struct document next = *status;
     for (size_t i = 0; i < count; i++)
         TRY(check_liftable(status, &lifts[i], err));
     TRY(change_lifting_parts(status, lifts, count, &next.parts, err));
     next.version += CHANGE_LIFT_GAP;
     next.expires_ms = status->issued_ms - CLOCK_SKEW_MS;
+    if (is_lifted(lifts, count, CHANGE_RESET_CLOCK, reset.name)) {
+        next.status.clock_resets++;
+        next.expires_ms = LONG_AGO_MS;
+    }
     next.issued_ms = next.expires_ms - 1000;
     next.status.halts = calloc(status->status.halt_count + 1, sizeof(*next.status.halts));
     next.status.revocations = calloc(status->status.revocation_count + 1, sizeof(*next.status.revocations));

@@ -275,7 +275,8 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
                                                          "lift the halt of",
                                                          "lift the revocation of node",
                                                          "lift the withdrawal of envelope",
-                                                         "lift the revocation of workload"};
+                                                         "lift the revocation of workload",
+                                                         "make clock reset"};
     const struct change *c = p->change;
     struct summary s = {.out = out};
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {

@@ -3,6 +3,7 @@
 #include "common/documents/revoked.h"
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 const char *change_state_name(enum change_state state)
@@ -33,6 +34,8 @@ static bool is_published_by(const struct change *c, const struct document *d)
 static bool has_edit(const struct document *status, const struct change_edit *e)
 {
     char halt[sizeof(e->name) + 8];
+    if (e->kind == CHANGE_RESET_CLOCK)
+        return status->status.clock_resets >= strtoull(e->name, NULL, 10);
     if (e->kind == CHANGE_REVOKE_NODE)
         return status_revokes(status, REVOKED_NODE, bytes_str(e->name));
     if (e->kind == CHANGE_LIFT_REVOCATION)

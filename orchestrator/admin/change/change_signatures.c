@@ -127,7 +127,7 @@ static int add_needs_of(struct change_signatures *s, const struct change_phase *
 int change_signatures_init(struct change_signatures *s, const struct change *c, struct err *err)
 {
     static const enum role roles[CHANGE_EDIT_KINDS] = {ROLE_ROSTER, ROLE_INVENTORY, ROLE_POLICY, ROLE_ROOT,
-                                                       ROLE_ROOT,   ROLE_ROOT,      ROLE_ROOT};
+                                                       ROLE_ROOT,   ROLE_ROOT,      ROLE_ROOT,   ROLE_ROOT};
     *s = (struct change_signatures){.change = c};
     s->needs = calloc(NEEDS_MAX, sizeof(*s->needs));
     s->signers = calloc(CHANGE_SIGNERS_MAX, sizeof(*s->signers));

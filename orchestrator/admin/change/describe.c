@@ -229,9 +229,18 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     }
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
         describe_lifted_withdrawal(c, r, e->name, w);
+    clock_text(c->base_status->issued_ms, issued);
+    if (e->kind == CHANGE_RESET_CLOCK) {
+        change_words_add(w, WORDS_CHANGES,
+                         "Reset the clock: void status %" PRIu64
+                         " of %s and all earlier ones, and let each log continue at the present time.",
+                         c->base_status->version, issued);
+        change_words_add(w, WORDS_WEAKER,
+                         "Each node trusts its own clock once, even if that was set back. Whatever has expired since "
+                         "the time that it shows is valid again.");
+    }
     if (e->kind != CHANGE_LIFT_HALT)
         return;
-    clock_text(c->base_status->issued_ms, issued);
     change_words_add(w, WORDS_CHANGES, "Lift the halt of %s, as listed in status %" PRIu64 " of %s.", e->name,
                      c->base_status->version, issued);
     change_words_add(w, WORDS_WEAKER, "Secrets that the halt of %s has closed can be opened again.", e->name);

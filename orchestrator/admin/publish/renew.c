@@ -608,6 +608,15 @@ static int check_room(const struct status *s, const struct status *last, bool ha
     return 0;
 }
 
+/* A reset of the clock arrives as a baseline that is ahead of the last status. */
+static uint64_t clock_resets_after(const struct shelf *s, const struct document *last)
+{
+    const struct document *baseline = shelf_baseline(s, DOCUMENT_STATUS);
+    if (last == NULL)
+        return 0;
+    return (baseline != NULL && baseline->version > last->version ? baseline : last)->status.clock_resets;
+}
+
 int renew_status(const struct loader *l, const struct renew_changes *changes, uint64_t now_ms, uint64_t span_ms,
                  struct buf *ret_text, struct err *err)
 {
@@ -636,6 +645,7 @@ int renew_status(const struct loader *l, const struct renew_changes *changes, ui
     if (rc == 0) {
         apply(&d.status, changes);
         d.status.level = higher(changes->level, shelf_level(s));
+        d.status.clock_resets = clock_resets_after(s, last);
         rc = last != NULL ? keep_named(&f, last, &d, false, err) : 0;
     }
     for (size_t i = 0; rc == 0 && i < changes->merged_count; i++)

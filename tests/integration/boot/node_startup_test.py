@@ -171,7 +171,7 @@ class Boot(unittest.TestCase):
             w.localnet("token-start", "n1")
             w.localnet("start", "n2", "n3", "c1")
             host.says("^READY=1")
-        host.says("it was ahead earlier")
+        host.says("a clock was ahead earlier")
         self.refuses()
         w.jump(DAY)
         host.set_clock(0)

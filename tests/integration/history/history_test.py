@@ -5,6 +5,7 @@ how often each kind of round runs. One node fails at a time, and has caught up b
 import collections
 import concurrent.futures
 import contextlib
+import json
 import os
 import random
 import shutil
@@ -23,7 +24,9 @@ from testnet import stage, stages
 
 SEED, ROUNDS = int(os.environ.get("ENFILADE_SEED", "1")), int(os.environ.get("ENFILADE_ROUNDS", "1"))
 CLIENTS, COMMANDS_PER_CLIENT = 3, 10
-FAULTS = ("killed", "paused", "cut_off", "emptied", "restored")
+FAULTS = ("killed", "paused", "cut_off", "emptied", "restored", "clock_jumped")
+JUMPS_S = (5 * 3600, -5 * 3600, 31 * testnet.DAY, 3650 * testnet.DAY, -3650 * testnet.DAY)
+SETTLED_S = 310
 LIMITS = {"begins_per_minute": 1000000, "connections_per_address": 512}  # all connections come from one address
 
 
@@ -34,11 +37,12 @@ class Run:
         self.random, self.history = random.Random(SEED), History()
         self.w = w = cleanups.enter_context(testnet.Network("history", 4, level=level, mirrors=False, sealed_to=(),
                                                             rules=stages(stage("gate"), stage("final")),
-                                                            limits=LIMITS))
+                                                            limits=LIMITS, fake_clock=level >= 5))
         self.links = FaultyLinks(w)
         self.net = connected.Connected(network=w)
+        self.signer_log = w.dir / "signer.log"
         signer = cleanups.enter_context(subprocess.Popen([world.BIN / "enfilade", "signer"], env=self.net.person("status").env,
-                                                         stderr=subprocess.DEVNULL))
+                                                         stderr=cleanups.enter_context(open(self.signer_log, "wb"))))
         cleanups.callback(signer.kill)
         self.clients = [Client(self.net, number, self.history) for number in range(CLIENTS)]
         self.kinds = ["put"] * 3 + ["get"] * 5 + ["rm", "reseal", "get_version"]
@@ -93,6 +97,20 @@ class Run:
         with self.killed(node):
             shutil.rmtree(store)
             copy.rename(store)
+
+    @contextlib.contextmanager
+    def clock_jumped(self, node):
+        """The node's clock is wrong for less time than it takes to settle."""
+        clock = self.w.dir / "own-clock"
+        self.w.set_clock(passed_s=self.w.ahead_s, file=clock)
+        self.w.localnet("kill", node)
+        self.w.localnet("start", node, env={"ENFILADE_SHIFT_FILE": str(clock)})
+        self.net.wait_until_caught_up(node)
+        self.w.set_clock(self.random.choice(JUMPS_S), self.w.ahead_s, file=clock)
+        yield
+        self.w.set_clock(passed_s=self.w.ahead_s, file=clock)
+        with self.killed(node):  # it returns to the common clock
+            pass
 
     def has_converged(self):
         def secrets(node):
@@ -169,6 +187,31 @@ class Run:
         earlier = self.history.stored(name)[-1]
         self.together(*(lambda client=client: client.put_if(name, earlier) for client in self.clients))
 
+    def settle_clocks(self, wrong_s):
+        """Sets the clocks of all programs, and lets the time pass after which they believe them."""
+        def all_have(words):
+            return all(words in self.w.log(node)[seen[node]:] for node in self.w.entries)
+
+        def signer_believes():
+            self.w.ahead_s += SETTLED_S
+            self.w.set_clock(wrong_s, self.w.ahead_s)
+            with contextlib.suppress(world.Late):
+                return world.within(lambda: "active as" in self.signer_log.read_text()[said:], 3, "")
+        seen, said = {node: len(self.w.log(node)) for node in self.w.entries}, len(self.signer_log.read_text())
+        self.w.set_clock(wrong_s, self.w.ahead_s)
+        world.until(lambda: all_have("clock jumped"), 10, "all nodes see the jump")
+        world.until(signer_believes, 10, "the signer believes its clock")
+
+    def clocks_ahead(self):
+        """All clocks are weeks ahead for so long that the clients work again. The root role then resets them."""
+        self.settle_clocks(20 * testnet.DAY)
+        self.read(self.clients[0], self.names[0])
+        self.mixed_commands("paused")
+        self.settle_clocks(0)
+        planned = self.net.person("root-a").run("plan", "--reset-clock", "--sign", "--yes", "--json")
+        self.net.person("root-b").run("change", "sign", json.loads(planned.out)["id"])
+        world.until(lambda: "5 of 5 nodes serve" in self.net.person("root-a").run("network", "status", code=None).out, 10, "all serve again")
+
     def read(self, client, name, version=0):
         world.until(lambda: client.get(name, version).outcome == checker.OK, 10, f"{name} can be read or is absent")
 
@@ -199,8 +242,8 @@ class Histories(unittest.TestCase):
         self.cleanups = self.enterContext(contextlib.ExitStack())
 
     def test_this_release(self):
-        run = Run(self.cleanups, level=4)
-        violations = run.play([*FAULTS, "racing_reseal", "late_reseal", "interrupted_put", "rival_puts"] * ROUNDS)
+        run = Run(self.cleanups, level=5)
+        violations = run.play([*FAULTS, "racing_reseal", "late_reseal", "interrupted_put", "rival_puts", "clocks_ahead"] * ROUNDS)
         self.assertFalse(violations, run.story(violations))
         done = collections.Counter(one.kind for one in run.history.operations if one.outcome == checker.OK)
         print(f"seed {SEED}: {len(run.history.operations)} commands, of which these succeeded: {dict(done)}")

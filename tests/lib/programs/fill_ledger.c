@@ -45,7 +45,7 @@ static int append(struct tree *tree, struct store_txn *t, const struct given *g,
     commit_to("commit-secret", salt, BYTES_OF(g->owner), BYTES_OF(g->envelope), secret);
     const struct msg_entry e = {.type = ENTRY_GRANT,
                                 .index = tree->range.size,
-                                .time_ms = time_ms > tree->last_ms ? time_ms : tree->last_ms,
+                                .time_ms = time_ms > tree->order.last_ms ? time_ms : tree->order.last_ms,
                                 .walk_id = BYTES(subject, WALK_ID_LEN),
                                 .policy_hash = BYTES_OF(g->policy),
                                 .evidence = BYTES_OF(secret),

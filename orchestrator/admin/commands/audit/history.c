@@ -99,12 +99,19 @@ static int add_stored_rosters(struct history *h, struct err *err)
     return rc;
 }
 
+static bool is_earlier(const struct document *a, const struct document *b)
+{
+    if (a->status.clock_resets != b->status.clock_resets)
+        return a->status.clock_resets < b->status.clock_resets;
+    return a->issued_ms < b->issued_ms;
+}
+
 /* The status is kept off the shelf, which would refuse it if an earlier one had been missed. */
 static void take_status(struct history *h, struct bytes note, const char *source)
 {
     struct document *d = open_any(h, note, DOCUMENT_STATUS);
     (void)source;
-    if (d == NULL || (h->status != NULL && d->issued_ms < h->status->issued_ms)) {
+    if (d == NULL || (h->status != NULL && is_earlier(d, h->status))) {
         document_unref(d);
         return;
     }

@@ -15,6 +15,7 @@
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/diagnostics.h"
 #include "proto/level.h"
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -26,7 +27,7 @@ struct invocation {
     struct cli_list lifts, returning, reopened;
     struct buf not_applied;
     const char *out;
-    bool checks, signs, exports, allows_outage, may_lose_log, is_offline;
+    bool checks, signs, exports, allows_outage, may_lose_log, is_offline, resets_clock;
 };
 
 /* ---- making the change */
@@ -79,14 +80,40 @@ static int add_lifts(const struct cli_list *lifts, enum change_edit_kind kind, s
     return change_draft_lifts(d, edits, lifts->count, err);
 }
 
+/* A node whose clock is still ahead would use the reset up, and then date its log ahead again. */
+static int add_clock_reset(const struct remote *r, struct change_draft *d, struct err *err)
+{
+    const uint64_t now_ms = clock_system_now_ms();
+    for (size_t i = 0; r != NULL && i < r->count; i++) {
+        const struct message *view = r->nodes[i]->view;
+        const int code = r->nodes[i]->err.code; /* of a certificate or a login with other dates */
+        const bool differs = view != NULL ? llabs((int64_t)(view->view.time_ms - now_ms)) > CLOCK_SKEW_MS
+                                          : code == ERR_CLOCK || code == ERR_EXPIRED;
+        if (differs)
+            return err_set(
+                err, ERR_CLOCK,
+                "the clocks of %s and of this machine differ; correct the wrong one, and wait five minutes. `enfilade "
+                "network status` names it",
+                r->nodes[i]->name);
+    }
+
+    const struct document *status = shelf_last_status(d->base);
+    if (status == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
+    const struct change_edit edit = change_next_clock_reset(status);
+    return change_draft_lifts(d, &edit, 1, err);
+}
+
 static int make_change(const struct invocation *o, struct change **ret, struct err *err)
 {
     struct change_draft draft;
-    if (o->lifts.count + o->returning.count + o->reopened.count == 0)
+    if (o->lifts.count + o->returning.count + o->reopened.count == 0 && !o->resets_clock)
         return plan_make(&o->session.loader, &o->plan, ret, err);
     change_draft_init(&draft, o->session.loader.shelf);
     int rc = 0;
-    if (o->lifts.count > 0)
+    if (o->resets_clock)
+        rc = add_clock_reset(o->session.loader.remote, &draft, err);
+    else if (o->lifts.count > 0)
         rc = add_lifts(&o->lifts, CHANGE_LIFT_HALT, &draft, err);
     else if (o->returning.count > 0)
         rc = add_lifts(&o->returning, CHANGE_LIFT_REVOCATION, &draft, err);
@@ -331,6 +358,11 @@ static const char *misuse(const struct invocation *o)
     if (o->reopened.count > 0 &&
         (o->plan.path != NULL || o->plan.renews || o->exports || o->lifts.count + o->returning.count > 0))
         return "--lift-withdrawal is a change of its own, without FILE, --renew, --export and other lifts";
+    const bool has_other_subject = o->plan.path != NULL || o->plan.renews || o->exports || o->checks ||
+                                   o->restore.backups != NULL ||
+                                   o->lifts.count + o->returning.count + o->reopened.count > 0;
+    if (o->resets_clock && has_other_subject)
+        return "--reset-clock is a change of its own, without FILE, --renew, --export, --check, --restore and lifts";
     if (o->plan.is_dry_run && (o->signs || o->out != NULL))
         return "--dry-run neither signs nor writes a change";
     if (o->plan.skips_policies && !o->plan.renews)
@@ -381,6 +413,8 @@ static const struct command_option options[] = {
                 "Let a node come back even though its log may start over or fork."),
     OPTION_LIST(struct invocation, reopened, "lift-withdrawal", "NAME",
                 "Let the versions of a secret that the status withdraws open again. Can be repeated."),
+    OPTION_FLAG(struct invocation, resets_clock, "reset-clock",
+                "Let the nodes serve again after a clock that was ahead has been corrected, without a FILE."),
     OPTION_TEXT(struct invocation, restore.backups, "restore", "DIR",
                 "Write the change for the hosts that wait in `enfilade network restore DIR`, without a FILE."),
     OPTION_LIST(struct invocation, restore.without, "without", "NODE",

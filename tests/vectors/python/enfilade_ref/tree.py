@@ -234,15 +234,19 @@ class Export:
                 need(path in self.seen, "integrity", f"{path}: not a tile of this tree")
 
     def check_entries(self):
-        """Entries are well formed, count up and never go back in time."""
-        self.parsed, time_ms = [], 0
+        """Entries are well formed, count up and go back in time only at a CLOCK entry with a new number."""
+        self.parsed, time_ms, resets = [], 0, 0
         for index, data in enumerate(self.entries):
             try:
                 entry = proto.entry_read(data)
             except Refused as error:
                 raise error.within(f"entry {index}") from error
             need(entry["index"] == index, "integrity", f"entry {index}: says it is {entry['index']}")
-            need(entry["time_ms"] >= time_ms, "integrity", f"entry {index}: time goes back")
+            if proto.ENTRY_TYPES[entry["type"]] == "CLOCK":
+                need(entry["count"] > resets, "integrity", f"entry {index}: repeats a reset of the clock")
+                resets = entry["count"]
+            else:
+                need(entry["time_ms"] >= time_ms, "integrity", f"entry {index}: time goes back")
             time_ms = entry["time_ms"]
             self.parsed.append(entry)
 

@@ -139,7 +139,9 @@ static bool is_proposed(const struct change_pending *pending, uint64_t now_ms)
     for (size_t i = 0; i < pending->count; i++) {
         const struct pending_change *p = &pending->at[i];
         uint64_t created_ms = p->change->created_ms;
-        bool is_recent = created_ms <= now_ms + CLOCK_SKEW_MS && created_ms + CHANGE_DAY_MS > now_ms;
+        if (created_ms > now_ms + CLOCK_SKEW_MS) /* a wrong clock has dated it, so nobody can sign it */
+            continue;
+        bool is_recent = created_ms + CHANGE_DAY_MS > now_ms;
         if (p->is_from_role && renews_everything(p->change) &&
             (change_pending_is_open(p) || (p->progress.state == CHANGE_CANCELLED && is_recent)))
             return true;

@@ -1,0 +1,215 @@
+#!/usr/bin/python3
+# jumps_test: the clocks of some or all hosts jump and are corrected, and no secret is lost.
+import collections
+import contextlib
+import json
+import shutil
+import time
+import unittest
+
+import founded
+from world import Late, until, within
+
+HOUR, DAY = 3600, 86400
+SETTLED_S = 310
+NODES = ("n1", "n2", "n3", "n4")
+SERVERS = ("c1", *NODES)
+EVERYBODY = (*SERVERS, *founded.ADMINS, "frank", "web-1")
+
+
+class Clocks(founded.Administered):
+    """Every host and person has a clock of their own. `jump` lets time pass for all of them."""
+
+    def __init__(self):
+        self.wrong_s = collections.defaultdict(int)
+        super().__init__("clock", fake_clock=True)
+
+    def write_clock(self, who):
+        path = self.dir / f"{who}.clock"
+        path.touch()
+        with open(path, "r+b") as opened:
+            opened.write(f"{self.wrong_s[who]} {self.ahead_s}".encode().ljust(32))
+        return path
+
+    def env_of(self, who):
+        return super().env_of(who) | {"ENFILADE_SHIFT_FILE": str(self.write_clock(who))}
+
+    def jump(self, seconds):
+        self.ahead_s += seconds
+        for who in EVERYBODY:
+            self.write_clock(who)
+
+    def set_wrong(self, hosts, seconds):
+        """Returns when their nodes and the signer have noticed."""
+        programs = [(host, "node") for host in hosts if host in SERVERS] + [("c1", "signer")] * ("c1" in hosts)
+        seen = {program: len(self.log(*program)) for program in programs}
+        for who in hosts:
+            self.wrong_s[who] = seconds
+            self.write_clock(who)
+        for host, program in programs:
+            words = "jumped" if program == "node" else "\n"
+            until(lambda h=host, p=program, w=words: w in self.log(h, p)[seen[h, p]:], 10, f"the {program} of {host} notices")
+
+
+class Jumps(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.w = Clocks()
+        cls.addClassCleanup(cls.w.close)
+        cls.w.on("frank", "secret", "put", "shop/db", stdin=b"open sesame")
+
+    def setUp(self):
+        self.seen = {node: len(self.w.log(node)) for node in SERVERS}
+
+    def get(self, name="shop/db"):
+        return self.w.on("web-1", "secret", "get", name, code=None)
+
+    def assert_opens(self, name="shop/db", value="open sesame"):
+        try:
+            until(lambda: self.get(name).out == value, 10, f"{name} opens")
+        except Late:
+            self.fail(self.get(name).err + self.status().out)
+
+    def status(self, *options):
+        return self.w.on("alice", "network", "status", *options, code=None)
+
+    def assert_all_serve(self):
+        try:
+            until(lambda: "5 of 5 nodes serve" in self.status().out, 10, "all nodes serve")
+        except Late:
+            self.fail(f"{self.status()}\n{self.w.log('c1', 'signer')[-1500:]}\n{self.w.log('n1')[-1500:]}")
+        self.assert_opens()
+
+    def remove(self, name):
+        self.w.on("frank", "secret", "put", name, stdin=b"removed")
+        self.w.on("frank", "secret", "rm", name, "--yes")
+
+    def assert_restorable(self, name):
+        self.w.on("frank", "secret", "restore", name)
+        self.assert_opens(name, "removed")
+
+    def entries(self, node):
+        return json.loads(self.w.on(node, "audit", "show", node, "--from", 0, "--count", 10000, "--json").out)
+
+    def resets(self, node):
+        return [entry for entry in self.entries(node) if entry["type"] == "clock"]
+
+    def settle(self, hosts, seconds):
+        """The signer may have been in the middle of a poll, and begin to count only after the first five minutes."""
+        def signer_is_active():
+            self.w.jump(SETTLED_S)
+            with contextlib.suppress(Late):
+                return "c1" not in hosts or within(lambda: "active as" in self.w.log("c1", "signer")[seen:], 3, "")
+        self.w.set_wrong(hosts, seconds)
+        seen = len(self.w.log("c1", "signer"))
+        until(signer_is_active, 10, "the signer believes its clock")
+
+    def reset_clock(self):
+        self.w.planned = json.loads(self.w.on("alice", "plan", "--reset-clock", "--sign", "--yes", "--json").out)["id"]
+        self.w.sign("bob")
+        self.assert_all_serve()
+
+    def test_a_short_jump_leaves_no_trace(self):
+        w = self.w
+        self.remove("shop/short")
+        for hosts, seconds in ((SERVERS, 31 * DAY), (("c1", "n1", "n2"), 20 * HOUR), (EVERYBODY, 3650 * DAY), (SERVERS, -3650 * DAY)):
+            with self.subTest(hosts=hosts, seconds=seconds):
+                before = w.log("c1", "signer").count("renewed the status")
+                w.set_wrong(hosts, seconds)
+                self.assertNotEqual(self.get().code, 0)
+                w.jump(10)
+                self.status()
+                w.set_wrong(hosts, 0)
+                self.assertEqual(w.log("c1", "signer").count("renewed the status"), before)
+                self.assert_all_serve()
+        self.assert_restorable("shop/short")
+
+    def test_messages_name_the_host_whose_clock_is_wrong(self):
+        w = self.w
+        w.set_wrong(["n2"], 31 * DAY)
+        self.assertRegex(self.status().out, r"clock of n2 is \d+ s ahead of this machine's: most nodes agree with this machine")
+        self.assertIn("the clocks of n2 and of this machine differ", w.on("alice", "plan", "--reset-clock", code=3).err)
+        w.set_wrong(["n2"], 0)
+
+        w.set_wrong(["alice"], 600)
+        self.assertIn("check this machine's clock", self.status().out)
+        w.set_wrong(["alice"], 0)
+
+        w.set_wrong(NODES, 31 * DAY)
+        self.assertIn("the node's own clock", self.get().err)
+        w.set_wrong(NODES, 0)
+        self.assert_all_serve()
+
+    def test_a_day_of_a_wrong_clock_deletes_nothing_and_is_undone(self):
+        w = self.w
+        self.let_pass(4)  # having run for long before the jump must not count
+        self.remove("shop/long")
+        earlier = len(self.resets("n1"))
+        self.settle(EVERYBODY, 31 * DAY)
+        self.assert_all_serve()
+        w.on("frank", "secret", "put", "shop/meanwhile", stdin=b"dated ahead")
+        self.let_pass(1)
+        self.assertEqual([node for node in SERVERS if "owners had removed" in w.log(node)[self.seen[node]:]], [])
+
+        self.settle(EVERYBODY, 0)
+        until(lambda: "plan --reset-clock" in self.status().out, 10, "the status names the remedy")
+        self.assertNotEqual(self.get().code, 0)
+        self.reset_clock()
+        self.assert_restorable("shop/long")
+        self.assert_opens("shop/meanwhile", "dated ahead")
+
+        w.kill("n3")  # it fetches its log from the mirrors, and must know that it has used the reset
+        shutil.rmtree(w.state("n3") / "store")
+        w.node("n3", "start")
+        self.assert_all_serve()
+        for node in NODES:
+            entries = self.entries(node)
+            falls = [entry["type"] for before, entry in zip(entries, entries[1:]) if entry["time_ms"] < before["time_ms"]]
+            self.assertEqual((set(falls), [entry["count"] for entry in self.resets(node)]), ({"clock"}, list(range(1, earlier + 2))))
+        until(lambda: w.on("alice", "audit", "verify", code=None).code == 0, 10, "all copies verify")
+
+    def test_a_reset_counts_once_and_needs_the_root_role(self):
+        w = self.w
+        self.settle(["n1"], 5 * HOUR)
+        self.stamp("n1")
+        self.assertRegex(self.status().out, "the clock of n1 .*correct that node's clock")
+        self.assertIn("the clocks of n1 and", w.on("alice", "plan", "--reset-clock", code=3).err)
+        self.settle(["n1"], 0)
+        self.reset_clock()
+        used = self.resets("n1")
+
+        self.settle(["n1"], 5 * HOUR)
+        self.stamp("n1")
+        self.settle(["n1"], 0)
+        w.node("n1", "stop")
+        w.node("n1", "start")
+        w.on("c1", "document", "status")
+        w.planned = json.loads(w.on("alice", "plan", "--reset-clock", "--sign", "--yes", "--json").out)["id"]
+        until(lambda: "n1 refuses every workload" in self.status().out, 10, "n1 is bound by its log")
+        self.assertEqual(self.resets("n1"), used)
+
+        w.sign("bob")
+        self.assert_all_serve()
+        self.assertEqual(len(self.resets("n1")), len(used) + 1)
+
+    def test_a_removed_secret_is_deleted_after_its_window(self):
+        self.remove("shop/gone")
+        self.w.jump(30 * DAY)
+        self.let_pass(1)
+        for node in SERVERS:
+            until(lambda node=node: "owners had removed" in self.w.log(node)[self.seen[node]:], 10, f"{node} deletes it")
+
+    def stamp(self, node):
+        """Has the node write an entry by its clock, which is ahead."""
+        def is_ahead():
+            self.get()
+            return self.entries(node)[-1]["time_ms"] > (time.time() + self.w.ahead_s + HOUR) * 1000
+        until(is_ahead, 10, f"the log of {node} is ahead")
+
+    def let_pass(self, days):
+        self.w.jump(days * DAY)
+        self.assert_all_serve()
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
