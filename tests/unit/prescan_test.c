@@ -45,7 +45,7 @@ static const struct row rows[] = {
     {"unknown field in an empty message", MESSAGE_VIEW_GET, "0801", ERR_FORMAT, "unknown field 1"},
     {"field 0", MESSAGE_DENY, "0001", ERR_FORMAT, "unknown field 0"},
     {"huge field number", MESSAGE_DENY, "f8ffffffffffffffff0101", ERR_FORMAT, "unknown field"},
-    {"unknown enum value", MESSAGE_ENTRY, "080b", ERR_FORMAT, "type: unknown value 11"},
+    {"unknown enum value", MESSAGE_ENTRY, "080c", ERR_FORMAT, "type: unknown value 12"},
     {"enum of 2^32+1", MESSAGE_ENTRY, "088180808010", ERR_FORMAT, "type: unknown value"},
     {"negative enum", MESSAGE_ENTRY, "08ffffffffffffffffff01", ERR_FORMAT, "type: unknown value"},
     {"bytes where a number belongs", MESSAGE_DENY, "0a0101", ERR_FORMAT, "code: unexpected wire type 2"},

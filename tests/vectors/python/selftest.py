@@ -143,7 +143,7 @@ class Proto(Case):
 
     def test_refusals(self):
         table = {"unknown field": b"\x78\x01", "twice": b"\x08\x02\x08\x02", "order": b"\x10\x01\x08\x02",
-                 "default": b"\x08\x02\x10\x00", "not minimal": b"\x08\x82\x00", "enum": b"\x08\x0b",
+                 "default": b"\x08\x02\x10\x00", "not minimal": b"\x08\x82\x00", "enum": b"\x08\x0c",
                  "wire type": b"\x0a\x01\x02", "truncated": b"\x08\x02\x22\x10abc", "truncated number": b"\x08\x82",
                  "number of 65 bits": b"\x08\x02\x10" + b"\xff" * 9 + b"\x02", "empty bytes": b"\x08\x02\x22\x00",
                  "group": b"\x0b\x0c"}
