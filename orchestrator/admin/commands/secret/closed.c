@@ -2,22 +2,45 @@
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "common/admission/closure.h"
 #include "common/admission/rules.h"
+#include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/cli/cli.h"
 #include "proto/level.h"
+
+static const struct message question = {.type = MESSAGE_HEALTH_GET};
+
+/* Returns NULL if the node cannot tell. */
+static struct message *ask(struct remote *r, struct remote_node *node)
+{
+    struct message *m = NULL;
+    if (node->is_voter && node->view != NULL && node->level >= LEVEL_VERDICT)
+        (void)!remote_ask(r, node, &question, MESSAGE_HEALTH, &m, &(struct err){0});
+    return m;
+}
+
+void closed_ask_early(struct remote *r)
+{
+    remote_early_ask(r, &question, MESSAGE_HEALTH, 1);
+}
+
+bool closed_is_any_policy(struct remote *r)
+{
+    struct message *m = NULL;
+    for (size_t i = 0; i < r->count && m == NULL; i++)
+        m = ask(r, r->nodes[i]);
+
+    const bool is_any = m != NULL && m->health.closures.count > 0;
+    message_free(m);
+    return is_any;
+}
 
 /* One node that reports no closure is enough, because the others may only lack the newest collateral. */
 static int ask_nodes(struct remote *r, const struct envelope *e, struct err *err)
 {
     struct err found = {.code = 0};
     for (size_t i = 0; i < r->count; i++) {
-        struct remote_node *node = r->nodes[i];
-        if (node->view == NULL || node->level < LEVEL_VERDICT || (node->roles & NODE_HSM) == 0)
+        struct message *m = (r->nodes[i]->roles & NODE_HSM) != 0 ? ask(r, r->nodes[i]) : NULL;
+        if (m == NULL)
             continue;
-
-        struct message *m = NULL;
-        if (remote_ask(r, node, &(struct message){.type = MESSAGE_HEALTH_GET}, MESSAGE_HEALTH, &m, &(struct err){0}) !=
-            0)
-            return 0;
 
         const struct closure_list all = {m->health.closures.at, m->health.closures.count};
         const struct msg_closure *c = closure_of_envelope(all, e);
@@ -34,7 +57,8 @@ static int ask_nodes(struct remote *r, const struct envelope *e, struct err *err
     return found.code;
 }
 
-int closed_check(struct remote *r, const struct document *policy, const struct document *envelope, struct err *err)
+int closed_check(struct remote *r, const struct document *policy, const struct document *envelope, bool asks_nodes,
+                 struct err *err)
 {
     const struct document *status = shelf_last_status(r->shelf);
     if (status != NULL)
@@ -48,5 +72,5 @@ int closed_check(struct remote *r, const struct document *policy, const struct d
     if (status != NULL && status->expires_ms <= now_ms)
         return err_set(err, ERR_STATUS, "the network's status has expired; start the signer");
 
-    return ask_nodes(r, &envelope->envelope, err);
+    return asks_nodes ? ask_nodes(r, &envelope->envelope, err) : 0;
 }

@@ -4,9 +4,14 @@
 
 #include "orchestrator/admin/remote/remote.h"
 
-/* Returns 0 if no reason is known. Otherwise the text of the error can follow the word "because". Call it after
- * remote_sync. It usually asks one node. */
+/* These two find out, without a round trip of their own, whether any policy is closed. Call the first before
+ * remote_sync, and the second after it. */
+void closed_ask_early(struct remote *r);
+bool closed_is_any_policy(struct remote *r);
+
+/* Returns 0 if no reason is known. Otherwise the text of the error can follow the word "because". Without `asks_nodes`,
+ * it reads only the documents. */
 MUST_CHECK int closed_check(struct remote *r, const struct document *policy, const struct document *envelope,
-                            struct err *err);
+                            bool asks_nodes, struct err *err);
 
 #endif

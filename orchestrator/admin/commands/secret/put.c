@@ -133,7 +133,7 @@ static void warn_after_success(const struct put_command *c)
 {
     const struct put *p = &c->put;
     struct err why = {.code = 0};
-    if (closed_check(p->remote, p->plan.policy, p->envelope, &why) != 0)
+    if (closed_check(p->remote, p->plan.policy, p->envelope, p->is_any_policy_closed, &why) != 0)
         (void)fprintf(stderr, "enfilade: warning: no workload can open %s now, because %s\n", p->name, why.text);
 
     if (p->choices.token_key != NULL)

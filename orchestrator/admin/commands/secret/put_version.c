@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/put_version.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/change/change_leaving.h"
+#include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_payload.h"
@@ -23,7 +24,9 @@ static int sync_and_plan(struct put *p, struct err *err)
 int put_version_plan(struct put *p, struct err *err)
 {
     put_plan_ask_early(p->remote, p->name);
+    closed_ask_early(p->remote);
     int rc = sync_and_plan(p, err);
+    p->is_any_policy_closed = rc == 0 && closed_is_any_policy(p->remote);
     remote_early_forget(p->remote);
     return rc;
 }

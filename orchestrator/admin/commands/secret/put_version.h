@@ -32,6 +32,7 @@ struct put {
     struct err difference; /* with PUT_IF_ABSENT: how that version's rules differ from the choices; or code 0 */
     uint64_t unconfirmed;  /* the last version of an earlier attempt that some nodes may have stored */
     struct secret_tolerance tolerance;
+    bool is_any_policy_closed;
     struct buf note;
     struct document *envelope; /* of that note */
 

@@ -250,7 +250,7 @@ int show_write(struct remote *r, const struct document *envelope, struct json *j
                        "no workload can open it, because its policy %s is not in force; `enfilade secret history` "
                        "lists its versions",
                        name);
-    (void)!closed_check(r, policy, envelope, &s.closed);
+    (void)!closed_check(r, policy, envelope, true, &s.closed);
     struct access_network n = {.root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE),
                                .inventory = shelf_find(r->shelf, DOCUMENT_INVENTORY, BYTES_NONE),
                                .status = shelf_last_status(r->shelf),
