@@ -21,6 +21,7 @@ REFERENCE = (world.TOP / "deploy/manual/reference/metrics.md").read_text()
 PHASES = "parse judge attest appraise lookup token write confirm".split()
 CLIENTS, REQUEST_BYTES = 64, 8192  # common/http/http_server.h
 CONNECTIONS_PER_ADDRESS = 64
+NOBODY_REFUSED = {"workloads_refused": 0}  # the revoked workload's attempt counts for a day
 
 
 class Monitoring(unittest.TestCase):
@@ -95,7 +96,7 @@ class Monitoring(unittest.TestCase):
         denial = world.until(lambda: world.denial_ids(self.w.enfilade("open", "unlock", config="lost").err), 20, "a denial")[0]
         self.assertRegex(self.w.log("n1"), rf"(?m)^<4>.* decision=deny walk=\w{{32}} .* code=revoked denial={denial}$")
         denied = self.metrics.shows(lambda page: page['denials_total{code="revoked"}'])
-        self.replays.fires(held(denied, granted), "Denials")
+        self.replays.fires(held(denied, granted), "Denials", "WorkloadRefused")
         self.replays.fills_dashboard(held(denied, before))
 
     def test_d_the_page_is_well_formed_and_names_nobody(self):
@@ -220,7 +221,7 @@ class Monitoring(unittest.TestCase):
         self.opens()
 
     def test_k_thresholds(self):
-        well = held(self.metrics.settled())
+        well = held(self.metrics.settled() | NOBODY_REFUSED)
 
         def but(changes):
             self.assertLessEqual(set(changes), set(well))
@@ -233,7 +234,6 @@ class Monitoring(unittest.TestCase):
             "releases_total": "0+500x20", 'denials_total{code="evidence"}': "0+100x20"}))
         self.replays.is_quiet(but({"up": "1 0 1x18", "ready": "1 _ 0 1x17", "uptime_seconds": "900 _ 0+60x18"}))
         self.replays.fires(but({"token_queue": "33x20"}), "TokenQueue")
-        self.replays.fires(but({"workloads_refused": "1x20"}), "WorkloadRefused")
         self.replays.is_quiet(but({"unknown_issuer_hints": "1x20"}))
         self.replays.fires(but({"cosigning": "0x20"}), "NotCosigning")
         self.replays.fires(but({"spare_nodes": "0x20", "mirrors_cosigning": "2x20"}), "NoSpareNode")
@@ -258,7 +258,7 @@ class Monitoring(unittest.TestCase):
 
         self.assertEqual(back_up(self.w.tmp / "backups"), 0)
         page = self.metrics.shows(lambda page: page["backup_age_seconds"] < 600 and "backup_fault_age_seconds" not in page) | upgraded
-        self.replays.is_quiet(held(page))
+        self.replays.is_quiet(held(page | NOBODY_REFUSED))
         self.replays.fires(held(page | {"backup_age_seconds": DAY + 1}), "NoRecentBackup")
         self.replays.fires(held(page | {"keys_backed_up": 0}), "KeysNotBackedUp")
 

@@ -36,6 +36,10 @@ def chosen_cases():
     return cases[shard - 1::count]
 
 
+def knows_every_node(report):
+    return all(row["state"] != "unknown" for row in report["nodes"].values())
+
+
 class Verdict(unittest.TestCase):
     def compare(self, t, unknowable, has_failure=True):
         """`unknowable` has the secrets that fail for a reason which the network cannot know. -> the secrets that open"""
@@ -58,7 +62,7 @@ class Verdict(unittest.TestCase):
             for kind, node in case:
                 if kind == "stopped":
                     self.compare(t, unknowable, has_failure=len(case) > 1)
-                    predicted = t.report("--without", node)["open"] - unknowable
+                    predicted = t.await_report(knows_every_node, "no node's state is unknown", "--without", node)["open"] - unknowable
                 failures.enter_context(getattr(t, kind)(node))
                 unknowable |= {OF_WORKLOADS[kind]} if kind in OF_WORKLOADS else set()
                 if kind == "stopped":
