@@ -21,14 +21,14 @@ struct shelf_archive {
     void (*recall)(void *arg, enum document_type type, struct bytes name, const uint8_t *hash);
     /* Called before a verified envelope is added. It restores the envelope's newest generation and any that it could
      * conflict with. An error refuses the envelope. */
-    int (*admit)(void *arg, const struct document *envelope, struct err *err);
+    int (*admit)(void *arg, const struct document *envelope, bool is_replica, struct err *err);
     /* Copies a stored envelope, policy or past roster into `memory`. Returns an empty view if there is none. May be
      * NULL. */
     struct bytes (*copy)(void *arg, enum document_type type, const uint8_t hash[HASH_LEN], struct arena *memory);
     void *arg;
     /* The following may be NULL. */
-    /* Called before a verified record is added. An error refuses it. */
-    int (*admit_record)(void *arg, const struct document *record, bool is_replica, struct err *err);
+    /* Called before a verified record is added. An error refuses it. It may set is_approved. */
+    int (*admit_record)(void *arg, struct document *record, bool is_replica, struct err *err);
     /* Adds what is stored of a secret to *secret (shelf_records.h). */
     int (*read_secret)(void *arg, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
                        struct shelf_secret *secret);

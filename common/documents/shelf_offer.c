@@ -54,15 +54,11 @@ struct offer {
 
 /* ---- time, room */
 
-/* An envelope or an outdated policy that another node stores. Nodes keep these for owners and auditors. */
+/* An envelope or a policy from another node or a backup. Once expired it opens nothing, but it can be renewed, and a
+ * policy still verifies its envelopes. */
 static bool is_history(const struct offer *o, const struct document *d)
 {
-    if (!o->is_replica)
-        return false;
-    if (d->type != DOCUMENT_POLICY)
-        return d->type == DOCUMENT_ENVELOPE;
-    const struct document *newest = shelf_find(o->s, DOCUMENT_POLICY, bytes_str(d->name));
-    return newest != NULL && d->version < newest->version;
+    return o->is_replica && (d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_POLICY);
 }
 
 /* A secret that was stored while the clocks were ahead must still open and replicate after their reset. Nodes go on
@@ -614,7 +610,7 @@ static int place_envelope(struct offer *o, struct document *d)
 {
     const struct row *r = &o->s->envelopes;
     const struct shelf_archive *a = &o->s->archive;
-    int rc = a->admit != NULL && !o->restore ? a->admit(a->arg, d, o->err) : 0;
+    int rc = a->admit != NULL && !o->restore ? a->admit(a->arg, d, o->is_replica, o->err) : 0;
     if (rc != 0)
         return err_wrap(o->err, rc, "%s", o->source);
     o->known = shelf_find_hash(o->s, DOCUMENT_ENVELOPE, d->hash); /* the archive had it */

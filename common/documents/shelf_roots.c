@@ -60,7 +60,9 @@ void shelf_roots_prune(struct shelf *s)
     for (size_t i = 1; i + SHELF_ROOTS_RECENT < roots->count;) {
         const struct document *before = roots->at[i - 1], *d = roots->at[i];
         const bool is_named = named != NULL && named == &d->root;
-        if (!is_named && has_same_role(before, d, ROLE_ROOT) && has_same_role(before, d, ROLE_ROSTER))
+        const bool keeps_roles = has_same_role(before, d, ROLE_ROOT) && has_same_role(before, d, ROLE_ROSTER) &&
+                                 has_same_role(before, d, ROLE_POLICY);
+        if (!is_named && keeps_roles)
             shelf_row_remove(roots, i);
         else
             i++;

@@ -4,7 +4,8 @@
  * leave the role as it is can be left out of the chain, and every release accepts such a chain. Up to version
  * SHELF_ROOTS_UNPAGED a shelf keeps all roots. After that it keeps
  *   - its first root, which is the pinned one;
- *   - each root that changes the root role, or the roster role, whose past rosters auditors need;
+ *   - each root that changes the root role; the roster role, whose past rosters auditors need; or the policy role,
+ *     whose past destructions must hold after a restore;
  *   - the newest SHELF_ROOTS_RECENT, and the one that the last status names.
  * If those exceed SHELF_ROOTS_MAX or SHELF_ROOTS_BYTES_MAX, it drops the oldest but the first. It never refuses a root
  * for lack of room. */

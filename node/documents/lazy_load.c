@@ -184,12 +184,17 @@ static void load_missing(void *arg, enum document_type type, struct bytes name, 
 
 /* ---- admitting a new envelope */
 
-static int check_new(const struct node *n, struct store_txn *t, const struct document *d, struct err *err)
+/* A node never asks another node for what it has deleted, so such a replica comes from its operator's import. */
+static int check_new(const struct node *n, struct store_txn *t, const struct document *d, bool is_replica,
+                     struct err *err)
 {
     const struct envelope *e = &d->envelope;
     if (envelope_store_has(t, d->hash))
         return 0;
-    if (record_store_was_deleted(t, e->owner, e->id, secret_version_of(d)))
+    const struct secret_version v = secret_version_of(d);
+    const bool stays_deleted = is_replica ? record_store_was_destroyed(t, e->owner, e->id, v)
+                                          : record_store_was_deleted(t, e->owner, e->id, v);
+    if (stays_deleted)
         return err_set(err, ERR_STALE, "envelope %s, version %llu: its owner has removed it, and it was deleted",
                        d->name, (unsigned long long)d->version);
     if (shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS)
@@ -206,14 +211,14 @@ static int load_comparable(const struct node *n, struct store_txn *t, const stru
     return load_next(n, t, envelope_record_of(d), d->version, d->issued_ms);
 }
 
-static int admit(void *arg, const struct document *d, struct err *err)
+static int admit(void *arg, const struct document *d, bool is_replica, struct err *err)
 {
     const struct node *n = arg;
     struct store_txn *t = NULL;
     struct err why = {.code = 0};
     int rc = store_begin(n->store, false, &t, &why);
     if (rc == 0)
-        rc = check_new(n, t, d, &why);
+        rc = check_new(n, t, d, is_replica, &why);
     if (rc == 0 && shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE))
         rc = load_comparable(n, t, d);
     store_abort(t);
@@ -225,7 +230,7 @@ static int admit(void *arg, const struct document *d, struct err *err)
 
 /* ---- records */
 
-static int admit_record(void *arg, const struct document *record, bool is_replica, struct err *err)
+static int admit_record(void *arg, struct document *record, bool is_replica, struct err *err)
 {
     const struct node *n = arg;
     struct store_txn *t = NULL;
@@ -233,6 +238,8 @@ static int admit_record(void *arg, const struct document *record, bool is_replic
     int rc = store_begin(n->store, false, &t, &why);
     if (rc == 0)
         rc = record_admission_check(n, t, record, is_replica, &why);
+    if (rc == 0 && is_replica && record_admission_is_past_destruction(n, t, record))
+        record->record.is_approved = true;
     store_abort(t);
     return rc != 0 ? err_set(err, rc, "%s", why.code != 0 ? why.text : err_advice_text(rc)) : 0;
 }

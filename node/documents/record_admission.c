@@ -1,6 +1,8 @@
 /* record_admission: compares a record with the one before it and with the stored envelopes. */
 #include "node/documents/record_admission.h"
 #include "common/documents/owner_record.h"
+#include "common/documents/schema.h"
+#include "common/documents/shelf_roots.h"
 #include "node/documents/record_store.h"
 #include "node/documents/removals.h"
 #include <inttypes.h>
@@ -166,4 +168,34 @@ int record_admission_check(const struct node *n, struct store_txn *t, const stru
         rc = check_next(n, t, previous != NULL ? previous : stored, record, is_replica, err);
     document_unref(stored);
     return rc;
+}
+
+/* ---- destructions whose approvers have been replaced */
+
+struct closed_search {
+    struct secret_state state;
+    bool is_found;
+};
+
+static bool find_closed(void *arg, const struct envelope_record *c)
+{
+    struct closed_search *s = arg;
+    s->is_found = secret_state_is_closed(&s->state, envelope_record_version(c));
+    return !s->is_found;
+}
+
+bool record_admission_is_past_destruction(const struct node *n, struct store_txn *t, const struct document *record)
+{
+    const struct owner_record *o = &record->record;
+    if (!o->destroys || o->is_approved)
+        return false;
+
+    struct closed_search closed = {.state.bounds = o->bounds};
+    if (envelope_store_each_of(t, o->owner, o->id, find_closed, &closed) != 0 || closed.is_found)
+        return false;
+
+    for (size_t i = 0; i < shelf_roots_count(n->shelf); i++)
+        if (document_check_role(record->note, &shelf_roots_at(n->shelf, i)->root, ROLE_POLICY, NULL) == 0)
+            return true;
+    return false;
 }

@@ -26,5 +26,8 @@ MUST_CHECK int record_admission_check_space(const struct node *n, struct store_t
  * ERR_DOCUMENTS (no policy lists its owner), ERR_FULL, ERR_TOO_LONG, ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int record_admission_check(const struct node *n, struct store_txn *t, const struct document *record,
                                       bool is_replica, struct err *err);
+/* Returns true for a record that destroys with the approval of an earlier root's policy role, if this node holds no
+ * version that it closes. Such a record may keep versions out, but replaced keys must never delete any. */
+bool record_admission_is_past_destruction(const struct node *n, struct store_txn *t, const struct document *record);
 
 #endif

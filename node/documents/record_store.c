@@ -252,11 +252,23 @@ bool record_store_is_current(struct store_txn *t, const struct document *status,
     return shelf_secret_has_current(&secret) && memcmp(secret.hash, c->hash, HASH_LEN) == 0;
 }
 
+static bool is_destroyed(const struct stored_state *s, struct secret_version v)
+{
+    return secret_state_is_closed(&(struct secret_state){.bounds = s->destroyed}, v);
+}
+
 bool record_store_was_deleted(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
                               const uint8_t id[ENVELOPE_ID_LEN], struct secret_version v)
 {
     struct stored_state s;
     if (record_store_state(t, owner, id, &s) != 0 || !secret_state_is_closed(&s.state, v))
         return false;
-    return v.generation < s.deleted_below || secret_state_is_closed(&(struct secret_state){.bounds = s.destroyed}, v);
+    return v.generation < s.deleted_below || is_destroyed(&s, v);
+}
+
+bool record_store_was_destroyed(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                const uint8_t id[ENVELOPE_ID_LEN], struct secret_version v)
+{
+    struct stored_state s;
+    return record_store_state(t, owner, id, &s) == 0 && secret_state_is_closed(&s.state, v) && is_destroyed(&s, v);
 }

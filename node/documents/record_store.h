@@ -15,10 +15,10 @@
 #include "common/documents/shelf_records.h"
 #include "node/documents/envelope_store.h"
 
-struct stored_state {               /* all zero for a secret without a record */
-    struct secret_state state;      /* without the status's withdrawal */
-    uint8_t hash[HASH_LEN];         /* of the newest record */
-    uint64_t deleted_below;         /* this node has deleted closed versions below this, and does not take them again */
+struct stored_state {          /* all zero for a secret without a record */
+    struct secret_state state; /* without the status's withdrawal */
+    uint8_t hash[HASH_LEN];    /* of the newest record */
+    uint64_t deleted_below;    /* this node has deleted closed versions below this, and does not fetch them again */
     struct secret_bounds destroyed; /* what the last destroying record had closed, whether or not this node held it */
 };
 
@@ -46,5 +46,8 @@ bool record_store_is_readable(struct store_txn *t, const struct document *status
 /* Returns true if the record closes this version, and it was destroyed or this node has deleted it or later ones. */
 bool record_store_was_deleted(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
                               const uint8_t id[ENVELOPE_ID_LEN], struct secret_version v);
+/* The same, but only if it was destroyed. */
+bool record_store_was_destroyed(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                const uint8_t id[ENVELOPE_ID_LEN], struct secret_version v);
 
 #endif

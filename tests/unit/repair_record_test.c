@@ -30,10 +30,11 @@ static bool holds_nothing(void *arg, const struct document *d)
     return false;
 }
 
-static int admit_all(void *arg, const struct document *d, struct err *why)
+static int admit_all(void *arg, const struct document *d, bool is_replica, struct err *why)
 {
     (void)arg;
     (void)d;
+    (void)is_replica;
     (void)why;
     return 0;
 }

@@ -168,7 +168,9 @@ int edit_check_effect(const struct edit *e, const struct remote_secret *s, struc
     if (e->kind != EDIT_RESTORE || e->version > 0 || count_closed(s, bounds_after_undo(s)) < closed_count)
         return 0;
     if (s->count == 0 && s->highest > 0)
-        return err_set(err, ERR_NOT_FOUND, "the nodes have deleted all versions of '%s'; only a backup may have them",
+        return err_set(err, ERR_NOT_FOUND,
+                       "the nodes have deleted all versions of '%s'; only a backup may have them. Unless they were "
+                       "destroyed, have an operator run `enfilade node import` with it, and try again",
                        e->name);
     if (s->current == NULL)
         return named_absent(e->name, s, err);
