@@ -356,9 +356,12 @@ const struct command command_node_import = {
     .operands_min = 1,
     .operands_max = 1,
     HOST_COMMAND(import_options),
-    .description = "DIR is a backup of either form, or a directory of backups. The node verifies its secrets, large "
-                   "values and collateral, and the other nodes copy what they lack from it. An import never undoes a "
-                   "removal or replaces a newer version.",
+    .description =
+        "DIR is a backup of either form, or a directory of backups. The node verifies its secrets, large "
+        "values and collateral, and the other nodes copy what they lack from it. An import never undoes a "
+        "removal or replaces a newer version. Versions whose recovery window has passed return as removed, unless "
+        "they were destroyed. It takes no root, roster or policy that is newer than the node's, and "
+        "nothing from a restore that this network has not been through. Each refused file is named.",
     .example = "enfilade node import /mnt/enfilade",
     .run = run_import,
 };

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/documents/data_export.h"
 #include "common/documents/payload_holders.h"
+#include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include <fcntl.h>
@@ -23,6 +24,9 @@ struct importing {
     const char *from, *subdirectory;
     backup_directory_visit import_file;
     bool wants_destructions; /* only the records that destroy something */
+    bool is_restore;         /* the node's store is new, and the signed restore was planned from these backups */
+    struct message *view;    /* the node's current documents */
+    uint64_t foreign_floor;  /* the lowest floor in the present backup that is not this network's, or UINT64_MAX */
     struct data_imported *result;
     struct buf notes[BATCH_COUNT];
     struct path paths[BATCH_COUNT];
@@ -47,6 +51,79 @@ static int ask(const struct importing *m, const struct message *question, enum m
         rc = control_ask(control.text, question, expected, ret, &why);
     }
     return rc == 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s does not take the data: %s", m->host->name, why.text);
+}
+
+/* ---- what an import must not bring
+ *
+ * A restore of a copy of the network yields genuine documents and versions that outrank those of the original. */
+
+/* Returns 0 if the node has no such document. */
+static uint64_t held_version(const struct importing *m, enum document_type type, const char *name)
+{
+    uint64_t newest = 0;
+    for (size_t i = 0; i < m->view->view.documents.count; i++) {
+        const struct msg_document_version *d = &m->view->view.documents.at[i];
+        const bool is_same =
+            document_type_from(d->type) == type && (type != DOCUMENT_POLICY || bytes_is(d->name, name));
+        if (is_same && d->version > newest)
+            newest = d->version;
+    }
+    return newest;
+}
+
+static int ask_for_root(const struct importing *m, struct bytes note, bool *ret_is_known, struct err *err)
+{
+    struct bytes text;
+    uint8_t hash[HASH_LEN];
+    TRY(note_text(note, &text, err));
+    sha256(text, hash);
+
+    struct msg_document_want want = {.type = bytes_str("root"), .hash = BYTES_OF(hash)};
+    const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
+    struct message *answer = NULL;
+    TRY(ask(m, &question, MESSAGE_DOCUMENTS, &answer, err));
+    *ret_is_known = answer->documents.notes.count > 0;
+    message_free(answer);
+    return 0;
+}
+
+/* A node keeps the root of every restore that its network has been through. */
+static int note_foreign_floor(void *arg, const char *path, const char *name, struct err *err)
+{
+    struct importing *m = arg;
+    struct document_claim claim;
+    struct buf note = {0};
+    const bool is_root = folder_is_document_name(name) && file_read(path, NOTE_MAX, &note, NULL) == 0 &&
+                         loader_has_type(buf_view(&note), DOCUMENT_ROOT) &&
+                         document_peek(buf_view(&note), &claim, NULL) == 0;
+    const uint64_t floor = is_root ? restore_floor_of(claim.version) : 0;
+
+    bool is_known = floor <= held_version(m, DOCUMENT_ROOT, "");
+    int rc = 0;
+    if (is_known && floor > 0 && claim.version == floor && !m->is_restore)
+        rc = ask_for_root(m, buf_view(&note), &is_known, err);
+    if (!is_known && floor < m->foreign_floor)
+        m->foreign_floor = floor;
+    buf_done(&note);
+    return rc;
+}
+
+/* Returns why the node must not get this note, or NULL. The node itself reports a note that is damaged. */
+static const char *refusal(const struct importing *m, struct bytes note)
+{
+    struct document_claim claim;
+    if (document_peek(note, &claim, NULL) != 0)
+        return NULL;
+
+    /* A repair leaves an envelope's version as it is, so it may be from either side of the restore. */
+    if (m->foreign_floor != UINT64_MAX && (claim.version >= m->foreign_floor || claim.has_repairs))
+        return "it comes from a restore that this network has not been through";
+
+    const bool needs_change = claim.type == DOCUMENT_ROOT || claim.type == DOCUMENT_ROSTER ||
+                              (claim.type == DOCUMENT_POLICY && !m->is_restore);
+    if (needs_change && claim.version > held_version(m, claim.type, claim.name))
+        return "it is newer than the node's, and only a signed change may bring a root, a roster or a policy";
+    return NULL;
 }
 
 /* ---- large values */
@@ -102,6 +179,17 @@ static int import_payload(const struct importing *m, size_t i, struct err *err)
 
 /* ---- notes */
 
+static void skip_stale_envelope(const struct importing *m, size_t i)
+{
+    struct document *d = NULL;
+    struct err why = {0};
+    if (document_parse_note(buf_view(&m->notes[i]), m->paths[i].text, &d, &why) == 0)
+        (void)err_set(&why, ERR_STALE, "version %" PRIu64 " of %s was destroyed, or the node has a later renewal of it",
+                      d->version, d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name);
+    skip(m, m->paths[i].text, bytes_str(why.text));
+    document_unref(d);
+}
+
 static int take_outcome(const struct importing *m, size_t i, const struct msg_posted *outcome, struct err *err)
 {
     const int code = remote_code(outcome->code);
@@ -112,7 +200,10 @@ static int take_outcome(const struct importing *m, size_t i, const struct msg_po
     const bool is_envelope = loader_has_type(note, DOCUMENT_ENVELOPE);
     /* Backups also have documents whose signers were replaced long ago. An envelope that needs one is reported. */
     const bool is_superseded = code == ERR_THRESHOLD && !is_envelope && !loader_has_type(note, DOCUMENT_RECORD);
-    if (code != 0 && code != ERR_STALE && code != ERR_EXPIRED && !is_superseded)
+    const bool is_outdated = (code == ERR_STALE || code == ERR_EXPIRED) && !is_envelope;
+    if (code == ERR_STALE && is_envelope)
+        skip_stale_envelope(m, i);
+    else if (code != 0 && !is_outdated && !is_superseded)
         skip(m, m->paths[i].text, outcome->text);
     if (code != 0 || !is_envelope)
         return 0;
@@ -172,6 +263,14 @@ static int import_note(void *arg, const char *path, const char *name, struct err
         buf_done(note);
         return 0;
     }
+    const char *reason = refusal(m, buf_view(note));
+    if (reason != NULL) {
+        if (!m->wants_destructions) /* the next pass reads the record again */
+            skip(m, path, bytes_str(reason));
+        buf_done(note);
+        return 0;
+    }
+
     m->len += note->len;
     (void)snprintf(m->paths[m->count].text, sizeof(m->paths[0].text), "%s", path);
     m->count++;
@@ -188,6 +287,11 @@ static int import_collateral(void *arg, const char *path, const char *name, stru
     struct buf wire;
     struct err why = {0};
     (void)name;
+    if (m->foreign_floor != UINT64_MAX) {
+        skip(m, path, bytes_str("it may come from a restore that this network has not been through"));
+        return 0;
+    }
+
     int rc = 0;
     if (file_read(path, DATA_EXPORT_ROW_MAX, &wire, &why) == 0 &&
         message_unpack(MESSAGE_PIECES, buf_view(&wire), &pieces, &why) == 0) {
@@ -209,7 +313,11 @@ static int import_subdirectory(void *arg, const char *backup, const char *name, 
 {
     struct importing *m = arg;
     (void)name;
-    return backup_directory_each_file(path_in(backup, m->subdirectory).text, m->import_file, m, err);
+    m->foreign_floor = UINT64_MAX;
+    TRY(backup_directory_each_file(backup, note_foreign_floor, m, err));
+    const struct path directory = path_in(backup, m->subdirectory);
+    return backup_directory_each_file(strcmp(m->subdirectory, ".") == 0 ? backup : directory.text, m->import_file, m,
+                                      err);
 }
 
 /* Policies verify the records and envelopes. The records come first, so that nothing opens that was removed. A
@@ -223,9 +331,10 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
         return err_set(err, ERR_NOMEM, "out of memory");
     m->host = h;
     m->from = from;
+    m->is_restore = path_exists(h->state.text, DATA_EXPORT_RESTORE_FILE);
     m->result = ret;
     m->progress_ms = clock_system_monotonic_ms() + PROGRESS_MS;
-    int rc = 0;
+    int rc = ask(m, &(struct message){.type = MESSAGE_VIEW_GET}, MESSAGE_VIEW, &m->view, err);
     for (size_t i = 0; rc == 0 && i < sizeof(order) / sizeof(order[0]); i++) {
         m->subdirectory = order[i];
         m->wants_destructions = i == 1;
@@ -235,6 +344,7 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
             rc = publish_batch(m, err);
     }
     empty_batch(m);
+    message_free(m->view);
     free(m);
     return rc;
 }

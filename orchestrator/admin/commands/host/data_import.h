@@ -6,12 +6,13 @@
 
 struct data_imported {
     size_t envelope_count; /* that the node has now; counted once for each backup that has them */
-    size_t skipped_count;  /* files that are damaged or that the node refuses; each is named on stderr */
+    size_t skipped_count;  /* files that are damaged or that are refused; each is named on stderr */
 };
 
 /* `from` is a backup (loader/backup_directory.h), or a directory of backups. The node verifies every file as if
- * another node had sent it, so repeating an import or importing an old backup undoes nothing. It is an error if the
- * node does not answer or has no room. */
+ * another node had sent it, so repeating an import or importing an old backup undoes nothing. A root, roster or
+ * policy that is newer than the node's is skipped, and so is whatever comes from a restore that this network has not
+ * been through. It is an error if the node does not answer or has no room. */
 MUST_CHECK int data_import(const struct host *h, const char *from, struct data_imported *ret, struct err *err);
 
 #endif
