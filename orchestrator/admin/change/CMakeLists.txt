@@ -26,6 +26,7 @@ target_sources(enf_admin PRIVATE
   describe_owners.c
   describe_policy.c
   describe_root.c
+  restore_losses.c
   restore_merge.c
   restore_plan.c
 )

@@ -99,7 +99,7 @@ static void describe_rest(const struct describing *k, const struct guard_report 
         change_words_add(w, WORDS_SECRETS,
                          "The change does not list %zu of the versions that close, so the signer service would wait.",
                          k->unlisted_count);
-    if (report->is_offline)
+    if (report->is_offline && k->change->restore_since_ms == 0) /* restore_losses reads the backups */
         change_words_add(w, WORDS_SECRETS,
                          "Without a connection, only the secrets on this machine were checked, and no HSM.");
     w->outage_count += report->count;

@@ -13,7 +13,6 @@
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/restore_merge.h"
-#include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/publish/renew.h"
@@ -121,45 +120,6 @@ static bool is_revoked(const struct planning *p, const char *name)
     return false;
 }
 
-/* The import reports the files that cannot be read. */
-static int copy_envelope(void *directory, const char *path, const char *name, struct err *err)
-{
-    struct buf note = {0};
-    int rc = 0;
-    if (!path_exists(directory, name) && file_read(path, NOTE_MAX, &note, NULL) == 0)
-        rc = file_write(path_in(directory, name).text, buf_view(&note), 0644, err);
-    buf_done(&note);
-    return rc;
-}
-
-static int copy_envelopes(void *directory, const char *backup, const char *name, struct err *err)
-{
-    (void)name;
-    return backup_directory_each_file(path_in(backup, BACKUP_ENVELOPES).text, copy_envelope, directory, err);
-}
-
-/* This only warns, because the nodes that are left out are lost already. */
-static int warn_of_closed_versions(const struct planning *p, const struct document *roster, struct err *err)
-{
-    struct path envelopes = path_in(p->documents.directory, BACKUP_ENVELOPES);
-    const struct document *status = shelf_last_status(p->documents.shelf);
-    const struct guard_question question = {.documents = &p->documents,
-                                            .before = {.roster = newest(p, DOCUMENT_ROSTER), .status = status},
-                                            .after = &(struct guard_state){.roster = roster, .status = status},
-                                            .phase_count = 1,
-                                            .is_untrusted = true};
-    struct guard_report report;
-    TRY(backup_directory_make(envelopes.text, err));
-    TRY(backup_directory_each_backup(p->options->backups, copy_envelopes, envelopes.text, err));
-    int rc = guard_check(&question, &report, err);
-    if (rc == 0 && report.count > 0) {
-        (void)fprintf(stderr, "enfilade: warning: without those nodes:\n");
-        guard_report_print(&report);
-    }
-    guard_report_done(&report);
-    return rc;
-}
-
 /* Every node that stays has taken part, so none of them keeps a log from before the gap. */
 static int add_roster(struct planning *p, struct err *err)
 {
@@ -179,8 +139,6 @@ static int add_roster(struct planning *p, struct err *err)
         if (!is_left_out(p, n->name) && !is_revoked(p, n->name))
             TRY(read_entry(p, n->name, &next.roster.nodes[next.roster.count++], err));
     TRY(former_nodes_inherit(&before->roster, &next.roster, &p->memory, err));
-    if (without->count > 0)
-        TRY(warn_of_closed_versions(p, &next, err));
     return add_document(p, next, err);
 }
 

@@ -165,8 +165,8 @@ class Backups(Case):
 
         self.begin_restore(lost=("c1", "n1"), survivors=("n3", "n4"))
         self.assertIn("--without n2", w.on("c1", "plan", "--restore", self.shared, code=2).err)
-        closing = w.on("c1", "plan", "--restore", self.shared, *(f"--without=n{n}" for n in (1, 2, 3)), code=None).err
-        self.assertRegex(closing, "version 2 of secret shop/db .* would close")
+        closing = w.on("c1", "plan", "--restore", self.shared, *(f"--without=n{n}" for n in (1, 2, 3))).out
+        self.assertIn("Secret shop/db loses its current version 2", closing)
         self.change.unlink(missing_ok=True)
         self.begin_restore(lost=("n2",))
         for node in ("n1", "n3"):

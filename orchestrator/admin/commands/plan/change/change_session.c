@@ -6,6 +6,7 @@
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/describe.h"
+#include "orchestrator/admin/change/restore_losses.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <stdarg.h>
 #include <string.h>
@@ -218,8 +219,10 @@ int change_session_show(struct change_session *s, struct err *err)
     change_words_init(&s->words);
     s->has_words = true;
     TRY(describe_change(p->change, s->loader.remote, &s->words, err));
-    if (p->change->restore_since_ms != 0 && s->file != NULL)
+    if (p->change->restore_since_ms != 0 && s->file != NULL) {
         backup_check_describe(s->file, &s->words);
+        TRY(restore_losses_describe(p->change, s->file, s->loader.shelf, &s->words, err));
+    }
     if (change_pending_is_open(p))
         TRY(change_impact(p->change, p->progress.phases_done, &s->loader, &s->words, NULL, err));
     else

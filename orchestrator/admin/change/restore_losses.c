@@ -1,0 +1,206 @@
+/* restore_losses: lists all envelopes and records of the backups, and goes through that list secret by secret. */
+#include "orchestrator/admin/change/restore_losses.h"
+#include "common/admission/impact.h"
+#include "common/base/file.h"
+#include "common/documents/parts_files.h"
+#include "common/documents/payload_holders.h"
+#include "common/documents/roster_keys.h"
+#include "common/documents/secret_state.h"
+#include "orchestrator/admin/loader/backup_directory.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ROWS_LEN_MAX ((size_t)2 << 30)
+
+struct row { /* one file */
+    uint8_t secret[ED25519_PUBLIC_LEN + ENVELOPE_ID_LEN];
+    struct secret_version version; /* zero for a record */
+    struct secret_state state;     /* zero for an envelope */
+    const char *name;
+    const char *loss; /* why this copy would not open, or NULL */
+};
+
+struct listing {
+    const struct shelf *policies;
+    struct path backups;
+    struct impact_state before, after;
+    struct buf rows;
+    struct arena memory;
+};
+
+/* ---- reading */
+
+static const char *keep_text(struct listing *l, const char *text)
+{
+    char *copy = arena_alloc(&l->memory, strlen(text) + 1, 1);
+    l->rows.failed |= copy == NULL;
+    return copy != NULL ? memcpy(copy, text, strlen(text) + 1) : NULL;
+}
+
+/* A result of 1 ends the search. */
+static int find_payload(void *envelope, const char *backup, const char *name, struct err *err)
+{
+    (void)name;
+    (void)err;
+    return backup_directory_has_payload(backup, envelope);
+}
+
+static const char *find_loss(struct listing *l, struct document *d)
+{
+    struct err why = {0};
+    if (payload_is_on_nodes(&d->envelope) &&
+        backup_directory_each_backup(l->backups.text, find_payload, &d->envelope, &why) != 1)
+        return "no backup has its large value";
+
+    const struct document *policy = shelf_find(l->policies, DOCUMENT_POLICY, bytes_str(d->envelope.policy_name));
+    if (impact_on_secret(&l->before, &l->after, (struct impact_policies){policy, policy}, d, &why) == IMPACT_CLOSED)
+        return keep_text(l, why.text);
+    return NULL;
+}
+
+static void add_row(struct listing *l, struct document *d)
+{
+    const bool is_record = d->type == DOCUMENT_RECORD;
+    const uint8_t *owner = is_record ? d->record.owner : d->envelope.owner;
+    const uint8_t *id = is_record ? d->record.id : d->envelope.id;
+    const char *name = is_record ? d->record.secret_name : d->envelope.secret_name;
+
+    struct row row = {.name = keep_text(l, name[0] != '\0' ? name : d->name)};
+    memcpy(row.secret, owner, ED25519_PUBLIC_LEN);
+    memcpy(row.secret + ED25519_PUBLIC_LEN, id, ENVELOPE_ID_LEN);
+    if (is_record) {
+        (void)!secret_state_read(NULL, d, row.secret, row.secret + ED25519_PUBLIC_LEN, &row.state, NULL);
+    } else {
+        row.version = secret_version_of(d);
+        row.loss = find_loss(l, d);
+    }
+    buf_put(&l->rows, BYTES(&row, sizeof(row)));
+}
+
+static int add_file(void *listing, const char *path, const char *name, struct err *err)
+{
+    struct buf note = {0};
+    struct document *d = NULL;
+    (void)name;
+    (void)err;
+    if (file_read(path, NOTE_MAX, &note, NULL) == 0 && document_parse_note(buf_view(&note), path, &d, NULL) == 0 &&
+        (d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_RECORD))
+        add_row(listing, d);
+    document_unref(d);
+    buf_done(&note);
+    return 0;
+}
+
+static int add_backup(void *listing, const char *backup, const char *name, struct err *err)
+{
+    (void)name;
+    TRY(backup_directory_each_file(path_in(backup, BACKUP_RECORDS).text, add_file, listing, err));
+    return backup_directory_each_file(path_in(backup, BACKUP_ENVELOPES).text, add_file, listing, err);
+}
+
+/* ---- describing */
+
+/* A secret's newest record comes first, and then its versions from the newest down. The first copy of a version is one
+ * that opens, if there is any. */
+static int compare_rows(const void *x, const void *y)
+{
+    const struct row *a = x, *b = y;
+    const int order = memcmp(a->secret, b->secret, sizeof(a->secret));
+    if (order != 0)
+        return order;
+    if (a->state.number != b->state.number)
+        return a->state.number > b->state.number ? -1 : 1;
+    if (a->version.generation != b->version.generation)
+        return a->version.generation > b->version.generation ? -1 : 1;
+    return (a->loss != NULL) - (b->loss != NULL);
+}
+
+static bool is_readable_version(const struct row *rows, size_t i)
+{
+    const uint64_t generation = rows[i].version.generation;
+    const bool is_copy = i > 0 && rows[i - 1].version.generation == generation;
+    return generation != 0 && !is_copy && !secret_state_is_closed(&rows[0].state, rows[i].version);
+}
+
+static void describe_secret(const struct row *rows, size_t count, struct change_words *w)
+{
+    const struct secret_state *state = &rows[0].state;
+    struct secret_version current = {0};
+    uint64_t newest_intact = 0;
+    for (size_t i = count; i-- > 0;) {
+        if (!is_readable_version(rows, i))
+            continue;
+        if (secret_state_prefers(state, rows[i].version, current))
+            current = rows[i].version;
+        if (rows[i].loss == NULL)
+            newest_intact = rows[i].version.generation;
+    }
+
+    for (size_t i = 0; i < count; i++) {
+        const struct row *r = &rows[i];
+        if (!is_readable_version(rows, i) || r->loss == NULL)
+            continue;
+
+        const bool is_current = r->version.generation == current.generation;
+        change_words_add(w, WORDS_SECRETS, "Secret %s loses its %s version %" PRIu64 ": %s.", r->name,
+                         is_current ? "current" : "other", r->version.generation, r->loss);
+        if (is_current && newest_intact != 0)
+            change_words_add(w, WORDS_SECRETS, "Its owner can roll %s back to version %" PRIu64 ".", r->name,
+                             newest_intact);
+    }
+}
+
+static void describe_secrets(struct listing *l, struct change_words *w)
+{
+    struct row *rows = (struct row *)(void *)l->rows.p;
+    const size_t count = l->rows.len / sizeof(*rows);
+    if (count == 0) {
+        change_words_add(w, WORDS_SECRETS, "No backup in %s has a secret, so none could be checked.", l->backups.text);
+        return;
+    }
+
+    qsort(rows, count, sizeof(*rows), compare_rows);
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && memcmp(rows[first].secret, rows[end].secret, sizeof(rows->secret)) == 0)
+            end++;
+        describe_secret(rows + first, end - first, w);
+    }
+}
+
+static void describe_old_keys(const struct listing *l, struct change_words *w)
+{
+    const struct roster *after = &l->after.roster->roster;
+    for (const struct roster_node *n = after->nodes; n < after->nodes + after->count; n++) {
+        const struct roster_node *was = roster_find(l->before.roster, bytes_str(n->name));
+        if (was != NULL && (n->roles & NODE_HSM) != 0 && !roster_keys_has_seal(n, roster_keys_newest_seal(was)))
+            change_words_add(w, WORDS_WARNINGS,
+                             "The key backup of %s is older than its last `rotate keys`. Look for a newer one. If that "
+                             "turns up later, `enfilade node restore` with it brings back the node's shares.",
+                             n->name);
+    }
+}
+
+int restore_losses_describe(const struct change *c, const char *file, const struct shelf *policies,
+                            struct change_words *w, struct err *err)
+{
+    const struct change_document *roster = &c->documents[CHANGE_RESTORE_ROSTER];
+    const struct bytes directory = parts_dir_of(file);
+    struct listing l = {.policies = policies,
+                        .before = {.roster = roster->before, .status = c->base_status},
+                        .after = {.roster = roster->next, .status = c->documents[CHANGE_RESTORE_STATUS].next}};
+    (void)snprintf(l.backups.text, sizeof(l.backups.text), "%.*s", (int)directory.len, (const char *)directory.p);
+    describe_old_keys(&l, w);
+
+    buf_init(&l.rows, ROWS_LEN_MAX);
+    int rc = backup_directory_each_backup(l.backups.text, add_backup, &l, err);
+    if (rc == 0 && !buf_ok(&l.rows))
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        describe_secrets(&l, w);
+
+    buf_done(&l.rows);
+    arena_done(&l.memory);
+    return rc;
+}
