@@ -79,16 +79,23 @@ static int start_unit(const char *unit, struct err *err)
     return SYSTEMCTL(err, "start", "--no-block", unit);
 }
 
+int host_units_start_signer(const struct host *h, struct err *err)
+{
+    if (!has_signer(h))
+        return 0;
+    if (!host_units_exist(h))
+        return host_background_start(h, HOST_SIGNER, err);
+    TRY(SYSTEMCTL(err, "disable", "--now", "enfilade-renew.timer")); /* the signer replaces it */
+    return start_unit(SIGNER, err);
+}
+
 int host_units_start(struct host *h, bool is_changed, struct err *err)
 {
     if (h->store_lock >= 0)
         (void)flock(h->store_lock, LOCK_UN);
     if (!host_units_exist(h))
         return start_in_background(h, is_changed, err);
-    if (has_signer(h)) {
-        TRY(SYSTEMCTL(err, "disable", "--now", "enfilade-renew.timer")); /* the signer replaces it */
-        TRY(start_unit(SIGNER, err));
-    }
+    TRY(host_units_start_signer(h, err));
     if (h->is_hsm)
         TRY(SYSTEMCTL(err, "enable", "--now", TOKEND));
     TRY(SYSTEMCTL(err, "enable", NODE));

@@ -14,6 +14,8 @@ MUST_CHECK int host_units_stop(struct host *h, struct err *err);
 /* Enables and starts them, and the signer if a connected host has a status key. A running node is restarted if
  * is_changed, else reloaded. Waits until it serves: ERR_DEADLINE, ERR_CONFIG. */
 MUST_CHECK int host_units_start(struct host *h, bool is_changed, struct err *err);
+/* Starts only the signer, if a connected host has a status key. It works without the host's node. */
+MUST_CHECK int host_units_start_signer(const struct host *h, struct err *err);
 /* Starts `enfilade node wait` unless it is running, also after the next boot. */
 MUST_CHECK int host_units_start_waiting(const struct host *h, struct err *err);
 void host_units_end_waiting(const struct host *h);

@@ -3,9 +3,11 @@
  * An HSM node gets a new identity key. The roster has one identity for each name, mirrors accept no other, and a
  * node appends nothing before its mirrors have answered. So only one of all existing copies can continue the log. */
 #include "orchestrator/admin/commands/host/restore.h"
+#include "common/net/certificate.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/commands/host/post_quantum.h"
 #include "orchestrator/admin/commands/host/start.h"
 #include "orchestrator/admin/host/host_config.h"
@@ -15,6 +17,7 @@
 #include <string.h>
 
 #define CONF_MAX 65536u
+#define IDENTITY_LEFT_MS (UINT64_C(90) * 86400000)
 
 static int check_backup(const char *from, struct err *err)
 {
@@ -191,13 +194,25 @@ static int put_token(struct host *h, const char *from, struct err *err)
     TRY(put_pin(h, path_in(from, "log-pin"), token.log_pin.text, err));
     TRY(host_keys_replace(h, "identity", err));
     bool was_retired = !bytes_equal(BYTES_OF(mirror.public), BYTES_OF(h->me.node.mirror.public));
-    return was_retired ? host_keys_replace(h, "mirror", err) : 0;
+    if (was_retired)
+        TRY(host_keys_replace(h, "mirror", err));
+
+    /* A restore from an older backup may have dropped these keys from the roster, although shares depend on them. */
+    host_keys_add_next(h);
+    return 0;
+}
+
+static bool expires_soon(const struct certificate *identity)
+{
+    uint64_t from_ms = 0, to_ms = 0;
+    return certificate_times(BYTES(identity->der, identity->len), &from_ms, &to_ms) != 0 ||
+           to_ms < now_ms() + IDENTITY_LEFT_MS;
 }
 
 /* A configuration server has no log. It keeps its key, by which workloads know it. */
 static int put_server_key(struct host *h, const char *from, struct err *err)
 {
-    if (!has_listed_identity(from, &h->me.node))
+    if (!has_listed_identity(from, &h->me.node) || expires_soon(&h->me.node.identity))
         return host_keys_replace(h, "identity", err);
     TRY(user_copy_secret(USER_SELF, path_in(from, "identity.key").text, &h->node_user, h->identity_key.text, err));
     return path_copy(path_in(from, "identity.pem").text, h->identity.text, err);
@@ -289,6 +304,10 @@ static int restore_node(struct host *h, struct err *err)
     TRY(host_config_write(h, is_in_place ? h->etc.text : from,
                           err)); /* last, because the node can start once this exists */
     post_quantum_check_token(h);
+    if (host_network_is_used(h)) { /* the change that admits this entry may need the signer of this very host */
+        TRY(host_config_write_operator(h, err));
+        TRY(host_units_start_signer(h, err));
+    }
     return start_or_write_entry(h, err);
 }
 
