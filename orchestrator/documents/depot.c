@@ -86,6 +86,19 @@ static void forget_large_values(struct depot *d)
     d->fetched = (struct secret_version){0};
 }
 
+/* An outdated roster counts too, although it is never verified. At worst, a signed address replaces client.yaml's. */
+static void note_listed_servers(struct depot *d, struct bytes note)
+{
+    static const char first[] = "enfilade: roster/";
+    if (note.len < strlen(first) || memcmp(note.p, first, strlen(first)) != 0)
+        return;
+
+    for (size_t i = 0; i < d->config->server_count; i++) {
+        const char *address = d->config->servers[i].address;
+        d->was_listed[i] |= memmem(note.p, note.len, address, strlen(address)) != NULL;
+    }
+}
+
 /* A document counts, whether it can be saved or not. */
 static int accept_note(struct depot *d, struct bytes note, const char *source, uint64_t at_ms, bool save,
                        struct err *err)
@@ -95,6 +108,7 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
     TRY(deferred_policies_load(&d->deferred, note, load_deferred, d, err));
     const struct document *root = shelf_find(d->shelf, DOCUMENT_ROOT, BYTES_NONE);
     const uint64_t floor = root != NULL ? restore_floor_of(root->version) : 0;
+    note_listed_servers(d, note);
     int rc = shelf_offer(d->shelf, note, source, at_ms, &outcome, &doc, err);
     if (rc == ERR_STALE)
         return 0;

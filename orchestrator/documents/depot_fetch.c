@@ -258,6 +258,16 @@ static bool is_configured(const struct depot *d, const char *node)
     return false;
 }
 
+/* An address in client.yaml overrides the roster's, for example behind NAT. One that was copied from an earlier roster
+ * does not. */
+static bool has_moved(const struct depot *d, const struct document *roster, const char *address)
+{
+    for (size_t i = 0; i < d->config->server_count; i++)
+        if (d->was_listed[i] && strcmp(d->config->servers[i].address, address) == 0)
+            return memmem(roster->note.p, roster->note.len, address, strlen(address)) == NULL;
+    return false;
+}
+
 /* A configuration server may have been replaced by one of another name since client.yaml was written. Then any member
  * of the roster may answer at its address; without an address the roster's first configuration server is asked. The
  * target's node is NULL if there is nobody to dial. */
@@ -269,6 +279,8 @@ static struct dial_target find_target(const struct depot_request *r, struct rost
     struct dial_target to = {
         .address = at->address, .source = d->config->source, .pool = d->pool, .proxy = d->config->proxy};
     to.node = roster != NULL ? roster_find(roster, bytes_str(at->node)) : NULL;
+    if (to.node != NULL && has_moved(d, roster, at->address))
+        to.address = "";
     if (to.node == NULL && at->address[0] != '\0') {
         *scratch = (struct roster_node){.address_count = 0};
         memcpy(scratch->name, at->node, sizeof(scratch->name));
@@ -423,14 +435,15 @@ static int ask_for_roster(struct depot_request *r, struct err *err)
 }
 
 /* Is an outdated roster the likely reason that the server's certificate was refused? A valid roster is trusted about
- * every node except the configuration servers, which are the source of newer rosters. */
+ * every node except the configuration servers, which are the source of newer rosters. Without any, every node is. */
 static bool may_be_outdated(const struct depot_request *r)
 {
     const struct depot *d = r->depot;
     const struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (r->has_asked_for_roster || r->asks_for_parts || !fetch_met_stranger(r->fetch))
         return false;
-    return is_configured(d, r->asked.node) || (roster != NULL && roster->expires_ms <= now_ms());
+    const bool is_source = d->config->server_count == 0 || is_configured(d, r->asked.node);
+    return is_source || (roster != NULL && roster->expires_ms <= now_ms());
 }
 
 /* ---- requests and responses */

@@ -57,6 +57,7 @@ struct depot {
     struct dial_pool *pool;               /* only for a workload, which asks the same server repeatedly */
     uint64_t again_ms;                    /* when the last server that answered Busy may be asked again (loop.h) */
     struct err why;                       /* the last document that was refused */
+    bool was_listed[CONFIG_SERVERS_MAX];  /* some roster had the address of this server of client.yaml */
 };
 
 #endif

@@ -230,6 +230,13 @@ static struct answers ask_round(const struct gather_request *s, const struct cli
         memcpy(node.node, roster->roster.nodes[i].name, sizeof(node.node));
         ask(s, op, envelope_hex, &node, &a);
     }
+    /* If those have all moved, the roster's own configuration servers may know where to. */
+    for (size_t i = 0; roster != NULL && i < roster->roster.count && c->server_count == 0; i++) {
+        struct client_server node = {.address = ""};
+        memcpy(node.node, roster->roster.nodes[i].name, sizeof(node.node));
+        if (a.asked > 0 && a.asked == a.failed && (roster->roster.nodes[i].roles & NODE_HSM) == 0)
+            ask(s, op, envelope_hex, &node, &a);
+    }
     document_unref(roster);
     return a;
 }

@@ -309,7 +309,8 @@ static int sync_remote(struct loader *l, struct err *err)
     rc = remote_sync(l->remote, &why);
     if (rc == 0)
         return 0;
-    const bool lacks_nodes = rc == ERR_UNAVAILABLE || rc == ERR_STALE;
+    const bool may_know_too_few = shelf_find(l->remote->shelf, DOCUMENT_ROOT, BYTES_NONE)->root.is_founding;
+    const bool lacks_nodes = (rc == ERR_UNAVAILABLE || rc == ERR_STALE) && !may_know_too_few;
     if (!source->accepts_minority)
         return err_set(err, rc, "%.600s%s%s", why.text, lacks_nodes ? ". Try again when more nodes are up to date" : "",
                        lacks_nodes && source->suggests_offline ? ", or work without them with --offline" : "");

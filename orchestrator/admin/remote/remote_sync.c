@@ -1,4 +1,5 @@
 /* remote_sync: collects the nodes' Views, and decides whether a majority confirms the documents that were fetched. */
+#include "common/documents/restore_floor.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_config.h"
@@ -111,7 +112,19 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
     char what[128];
     (void)snprintf(what, sizeof(what), "%zu of %zu nodes confirm the network's current state, and %zu are needed",
                    confirming, r->voter_count, r->majority);
-    return remote_explain(r, what, err);
+    const int rc = remote_explain(r, what, err);
+    if (err == NULL || confirming > 0 || r->config == NULL)
+        return rc;
+
+    /* Nothing on this machine can tell it of other nodes, so waiting may not help. */
+    const char *remedy = NULL;
+    if (newest_root(r)->root.is_founding)
+        remedy = "This machine knows only the nodes from before the first change. If they are lost, get an invitation "
+                 "from `enfilade invite` on another machine, and run `enfilade connect INVITATION`";
+    else if (restore_floor_of(newest_root(r)->version) > 0)
+        remedy = "If this machine has used a restored copy of the network, run `enfilade connect INVITATION --replace`";
+    const struct err why = *err;
+    return remedy != NULL ? err_set(err, rc, "%.490s. %s", why.text, remedy) : rc;
 }
 
 /* ---- pinning a newer root */

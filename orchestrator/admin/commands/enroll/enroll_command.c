@@ -9,6 +9,7 @@
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/documents/restored_copy.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -291,6 +292,26 @@ static int configure_image(struct enrolment *e, struct err *err)
 
 /* ---- the command */
 
+/* Only an invitation shows that somebody wants this machine to go back behind a restore. */
+static bool may_leave_restore(const struct enrolment *e)
+{
+    return e->invitation != NULL && e->me.config != NULL;
+}
+
+static int open_link(struct enrolment *e, struct invitation invitation, struct err *err)
+{
+    const int rc = join_link_open(&invitation, &e->link, err);
+    if (rc == 0 || e->me.config == NULL)
+        return rc;
+
+    const bool has_earlier_root =
+        may_leave_restore(e) &&
+        restored_copy_find_earlier_root(e->me.documents.text, e->me.config->root_hash, invitation.root_hash);
+    if (has_earlier_root && join_link_open(&invitation, &e->link, &(struct err){0}) == 0)
+        return 0;
+    return err_wrap(err, rc, "with the root that %s pins", e->me.config_path.text);
+}
+
 static int enrol(struct enrolment *e, struct err *err)
 {
     struct invitation invitation;
@@ -298,14 +319,19 @@ static int enrol(struct enrolment *e, struct err *err)
     config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
     TRY(choose_invitation(e, &invitation, err));
     TRY(enrollee_read_keys(&e->me, err));
-    int rc = join_link_open(&invitation, &e->link, err);
-    if (rc != 0)
-        return e->me.config == NULL ? rc : err_wrap(err, rc, "with the root that %s pins", e->me.config_path.text);
+    TRY(open_link(e, invitation, err));
     bool is_enrolled = false;
     TRY(await_enrolment(e, &is_enrolled, err));
     if (!is_enrolled)
         return 0;
     TRY(enrollee_write_config(&e->me, e->link.remote, err));
+
+    bool has_left_copy = false;
+    if (may_leave_restore(e))
+        TRY(restored_copy_forget(e->me.documents.text, e->me.config->state, e->link.remote->shelf, &has_left_copy,
+                                 err));
+    if (has_left_copy)
+        report(e, "this machine has forgotten a restored copy of the network: restart the programs that open secrets");
     return print_result(e, err);
 }
 
@@ -362,7 +388,8 @@ const struct command command_enroll = {
         "\n"
         "The first run needs the INVITATION that `enfilade invite` prints, and --name. On an enrolled machine the "
         "command updates the root, the owners and the servers in client.yaml, and needs no arguments. If client.yaml "
-        "has `host`, it belongs to an image and stays as it is.",
+        "has `host`, it belongs to an image and stays as it is. With an INVITATION, the machine also forgets the "
+        "documents of a restored copy of the network.",
     .notes = "With --json, the request and the result are one line each.",
     .example = "sudo enfilade enroll \"$INVITATION\" --name web1 --tcti device:/dev/tpmrm0",
     .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 the workload is revoked or its TPM is refused, 4 "

@@ -10,6 +10,8 @@
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
 #include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -223,6 +225,18 @@ static bool names_another_key(const struct client_config *existing, const char *
     return setting != NULL && (existing->key == NULL || strcmp(existing->key, setting) != 0);
 }
 
+/* Its documents may outrank the network's, if they come from a restored copy of it. They are kept, because a restore
+ * may need them. */
+static int set_cache_aside(const struct connecting *c, struct err *err)
+{
+    const struct path cache = path_in(c->directory.text, "cache"), aside = path_in(c->directory.text, "cache.replaced");
+    if (!path_is_directory(cache.text))
+        return 0;
+
+    cli_remove_folder(aside.text);
+    return rename(cache.text, aside.text) == 0 ? 0 : file_fault(cache.text, errno, "renamed", err);
+}
+
 static int set_up(struct connecting *c, const char *invitation, struct err *err)
 {
     const struct bytes parent = parts_dir_of(c->config);
@@ -235,6 +249,8 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
     TRY(check_existing(c, err));
     TRY(choose_key(c, &key_setting, err));
     TRY(describe_key(c, err));
+    if (c->replaces)
+        TRY(set_cache_aside(c, err));
     const struct remote_config config = {
         .path = c->config, .shelf = c->remote->shelf, .key = key_setting, .existing = c->existing};
     TRY(remote_config_write(&config, err));
@@ -327,7 +343,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct connecting, config, "config", "FILE",
                 "Where to write (default: $ENFILADE_CONFIG, or else ~/.config/enfilade/client.yaml)."),
     OPTION_FLAG(struct connecting, replaces, "replace",
-                "Overwrite a configuration that belongs to another network or is not connected."),
+                "Overwrite a configuration that is not connected, or belongs to another network or to a restored copy "
+                "of this one. Its cache is renamed to cache.replaced."),
     OPTION_JSON(struct connecting, json),
 };
 
