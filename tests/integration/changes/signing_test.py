@@ -109,7 +109,7 @@ class Signing(Case):
         cases = {"belongs to another change": edited + record,
                  "the signature of example.net/dave is wrong": edited + re.sub(r"change: \w+", f"change: {new_hash}", record),
                  "is wrong or incomplete": text + end + re.sub(r"document: \w+\n", "", record),
-                 "is not the next one": re.sub(r"(step: 1\n.*?version: )\d+", r"\g<1>99", signed, flags=re.S),
+                 "is not the next one": re.sub(r"(step: 1\n.*?version: )\d", r"\g<1>1", signed, flags=re.S),
                  "truncated": text,
                  "this is not a change": "enfilade: network-file/v1\n"}
         for message, content in cases.items():

@@ -16,7 +16,7 @@ from browser import Browser  # noqa: E402  (the path must be set first)
 class Page(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.s = cls.enterClassContext(Surveyed("page"))
+        cls.s = cls.enterClassContext(Surveyed("page", "example.test"))  # a development network is not warned about people or backups
         cls.browser = Browser(cls.s.w.dir / "browser", cls.s.w.env)
         cls.addClassCleanup(cls.browser.close)
         signer = cls.enterClassContext(subprocess.Popen([world.BIN / "enfilade", "signer"], env=cls.s.net.person("status").env,
@@ -58,7 +58,7 @@ class Page(unittest.TestCase):
         self.assertIn("<img src=x>.note", self.browser.text(".verdict"))
         self.assertEqual(self.browser.run("document.images.length"), 0)
         self.assertIn("1 member missing", self.texts(".stage.bad em"))
-        self.assertRegex(self.browser.text(".risks"), r"shop/cards\s+year.example/owner/shop")
+        self.assertRegex(self.browser.text(".risks"), r"shop/cards\s+example.test/owner/shop")
         self.assertEqual(self.texts(".node.bad b"), ["n1", "n2"])
         (pending,) = self.s.report()["changes"]
         self.assertIn(pending["id"], change.out)
