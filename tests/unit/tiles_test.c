@@ -408,6 +408,68 @@ static void test_a_huge_size_is_no_long_work(void **state)
     buf_done(&note);
 }
 
+static int read_listed_entry(void *entries, uint64_t index, struct bytes *ret)
+{
+    *ret = buf_view(&((struct buf *)entries)[index]);
+    return 0;
+}
+
+static int read_listed_leaf(void *entries, unsigned level, uint64_t index, uint8_t ret[HASH_LEN])
+{
+    assert_int_equal(level, 0);
+    merkle_leaf(buf_view(&((struct buf *)entries)[index]), ret);
+    return 0;
+}
+
+/* Exports and verifies a log of two entries, of which the second is dated before the first. */
+static int verify_falling(struct msg_entry second)
+{
+    struct err err = {.code = 0};
+    struct buf entries[2], text, note;
+    struct merkle_range range;
+    second.index = second.time_ms = 1;
+    const struct msg_entry both[] = {{.type = ENTRY_START, .time_ms = 2}, second};
+    merkle_range_init(&range);
+    for (size_t i = 0; i < 2; i++) {
+        uint8_t leaf[HASH_LEN];
+        buf_init(&entries[i], ENTRY_MAX);
+        assert_int_equal(entry_make(&both[i], &entries[i], &err), 0);
+        merkle_leaf(buf_view(&entries[i]), leaf);
+        merkle_range_append(&range, leaf, NULL, NULL);
+    }
+
+    struct checkpoint c = {.size = 2};
+    strcpy(c.origin, key.name);
+    merkle_range_root(&range, c.root);
+    buf_init(&text, CHECKPOINT_MAX);
+    buf_init(&note, CHECKPOINT_MAX);
+    checkpoint_text(&c, &text);
+    assert_int_equal(note_sign(buf_view(&text), key.name, secret_key, &note, &err), 0);
+    const struct tiles_source source = {read_listed_leaf, read_listed_entry, entries, 0};
+    assert_int_equal(tiles_write(folder, &source, 2, buf_view(&note), &err), 0);
+    buf_done(&entries[0]);
+    buf_done(&entries[1]);
+    buf_done(&text);
+    buf_done(&note);
+
+    struct tiles_report report;
+    return tiles_resume(folder, &key, NULL, NULL, NULL, &report, &err);
+}
+
+static void test_time_falls(void **state)
+{
+    (void)state;
+    assert_int_equal(verify_falling((struct msg_entry){.type = ENTRY_START}), ERR_INTEGRITY);
+}
+
+static void test_time_falls_at_a_reset(void **state)
+{
+    (void)state;
+    const uint8_t hash[HASH_LEN] = {1};
+    assert_int_equal(
+        verify_falling((struct msg_entry){.type = ENTRY_CLOCK, .count = 1, .document_hash = BYTES_OF(hash)}), 0);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -418,6 +480,8 @@ int main(void)
         T(test_flipped),
         T(test_whole_tree_forged),
         T(test_missing),
+        T(test_time_falls),
+        T(test_time_falls_at_a_reset),
         T(test_source_fails),
         T(test_pruned),
         T(test_pruned_damaged),
