@@ -6,7 +6,7 @@
  *   envelopes/HASH.note   envelopes, with their repair records
  *   payloads/OWNER-HASH-LENGTH
  *   collateral/HASH       one packed Pieces message each
- *   deleted/              for each file that the node no longer has, a file with the time at which that was noticed
+ *   deleted/              for each file that the node no longer has, the date and the uptime when that was noticed
  *   root-hash             the root that the node pins
  *   contents              the files that the backup must have (backup_list.h); earlier releases wrote none
  *   listed-at             the time in `contents`, so that a lost or outdated list is noticed

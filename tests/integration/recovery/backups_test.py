@@ -51,6 +51,13 @@ class Case(unittest.TestCase):
     def save_data(self, node):
         return json.loads(self.w.node(node, "backup", "--data-only", self.shared, "--json").out)
 
+    def save_data_with_uptime(self, node, days, to):
+        """The command sees the true date, and a monotonic clock that is so many days ahead."""
+        clock = self.w.dir / "clock-of-backup"
+        clock.write_text(f"{-days * DAY_S} {days * DAY_S}".ljust(32))
+        return world.execute([world.BIN / "enfilade", "node", "backup", "--data-only", to, "--dir", self.w.etc(node)],
+                             self.w.env_of(node) | {"ENFILADE_SHIFT_FILE": str(clock)})
+
     def add_large_documents(self):
         """Adds a build statement, which is collateral, and gives the inventory and the status parts."""
         w = self.w
@@ -251,7 +258,7 @@ class Backups(Case):
         mark = self.shared / "n1/deleted" / gone.name
         noticed_s = mark.stat().st_mtime
         os.utime(mark, (noticed_s - 6 * DAY_S,) * 2)
-        self.save_data("n1")
+        self.assertEqual(self.save_data_with_uptime("n1", 6, self.shared).code, 0)
         self.assertTrue(gone.exists())
 
         os.utime(mark, (noticed_s,) * 2)  # only this command's clock is ahead
@@ -259,9 +266,12 @@ class Backups(Case):
         world.execute([world.BIN / "enfilade", "node", "backup", "--data-only", self.shared, "--dir", self.w.etc("n1")], ahead)
         self.assertTrue(gone.exists())
 
-        os.utime(mark, (noticed_s - 8 * DAY_S,) * 2)
-        self.save_data("n1")
-        self.assertEqual((gone.exists(), foreign.exists()), (False, True))
+        os.utime(mark, (noticed_s - 8 * DAY_S,) * 2)  # as if the date were ahead on all hosts
+        self.assertEqual(self.save_data_with_uptime("n1", 2, self.shared).code, 0)
+        self.assertTrue(gone.exists())
+
+        self.assertEqual(self.save_data_with_uptime("n1", 4, self.shared).code, 0)
+        self.assertEqual((gone.exists(), foreign.exists(), list(mark.parent.glob(mark.name + "*"))), (False, True, []))
 
         self.w.kill("n1")  # a node that has lost its disk must not empty the backup
         shutil.rmtree(self.w.state("n1") / "store")

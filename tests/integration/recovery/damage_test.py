@@ -209,10 +209,10 @@ class Damage(Case):
                 mark = target / "c1/deleted" / path.name
                 os.utime(mark, (mark.stat().st_mtime - 8 * DAY_S,) * 2)
             age(superseded)
-            self.assertNotEqual(self.w.node("c1", "backup", "--data-only", target, code=None).code, 0)
+            self.assertNotEqual(self.save_data_with_uptime("c1", 8, target).code, 0)
             self.assertTrue(superseded.exists(), "its successor could not be written")
             age(deleted)
-            self.w.node("c1", "backup", "--data-only", target)
+            self.assertEqual(self.save_data_with_uptime("c1", 8, target).code, 0)
             self.assertEqual((deleted.exists(), superseded.exists(), self.warnings()), (False, False, ""))
 
     def test_7_a_key_backup_is_checked_and_becomes_outdated(self):

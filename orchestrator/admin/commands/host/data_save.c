@@ -16,6 +16,7 @@
 #include "proto/level.h"
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -23,6 +24,8 @@
 
 #define FILES_MAX ((size_t)1 << 24)
 #define KEEP_MS (UINT64_C(86400000) * DATA_SAVE_KEEP_DAYS)
+#define UPTIME_MS (UINT64_C(86400000) * 3) /* so much of KEEP_MS must also have passed by the monotonic clock */
+#define UPTIME_SUFFIX ".uptime"
 #define PROGRESS_MS 1000u
 #define HEX_LEN ((size_t)2 * HASH_LEN)
 
@@ -346,7 +349,29 @@ static bool may_be_only_copy(const struct saving *s, const char *path, const cha
     return entry.id[0] == '\0' || memmem(s->unsaved.p, s->unsaved.len, entry.id, strlen(entry.id)) != NULL;
 }
 
-/* Only times within the validity of the status count, so that a wrong clock cannot make a file due at once. */
+/* Only times within the validity of the status count, so that this host's clock alone cannot make a file due. */
+static bool has_date_passed(const struct saving *s, const char *mark)
+{
+    const uint64_t since_ms = read_mark(mark);
+    const uint64_t time_ms = now_ms() > s->status_ms ? now_ms() : s->status_ms;
+    if (since_ms == 0 || since_ms > time_ms + KEEP_MS) {
+        write_mark(mark, time_ms);
+        return false;
+    }
+    return time_ms >= since_ms + KEEP_MS && s->status_end_ms >= since_ms + KEEP_MS;
+}
+
+/* This holds even if the date is wrong on all hosts. A mark above the uptime is from an earlier boot. */
+static bool has_uptime_passed(const char *mark)
+{
+    const uint64_t since_ms = read_mark(mark), uptime_ms = clock_system_monotonic_ms();
+    if (since_ms == 0 || since_ms > uptime_ms) {
+        write_mark(mark, uptime_ms);
+        return false;
+    }
+    return uptime_ms - since_ms >= UPTIME_MS;
+}
+
 static int delete_if_due(void *arg, const char *path, const char *name, struct err *err)
 {
     (void)err;
@@ -354,26 +379,22 @@ static int delete_if_due(void *arg, const char *path, const char *name, struct e
     if (!is_named_by_hash(name))
         return 0;
 
-    const struct path mark = path_in(path_in(s->to, BACKUP_DELETED).text, name);
+    char uptime_name[NAME_MAX + sizeof(UPTIME_SUFFIX)];
+    (void)snprintf(uptime_name, sizeof(uptime_name), "%s" UPTIME_SUFFIX, name);
+    const struct path marks = path_in(s->to, BACKUP_DELETED);
+    const struct path date = path_in(marks.text, name), uptime = path_in(marks.text, uptime_name);
+
     uint8_t hash[HASH_LEN];
     sha256(bytes_str(name), hash);
-    if (bsearch(hash, s->current.p, s->current.len / HASH_LEN, HASH_LEN, compare_hashes) != NULL) {
-        (void)unlink(mark.text);
-        return 0;
-    }
-
-    const uint64_t since_ms = read_mark(mark.text);
-    const uint64_t time_ms = now_ms() > s->status_ms ? now_ms() : s->status_ms;
-    if (since_ms == 0 || since_ms > time_ms + KEEP_MS) {
-        write_mark(mark.text, time_ms);
-        return 0;
-    }
-
-    const bool is_due = time_ms >= since_ms + KEEP_MS && s->status_end_ms >= since_ms + KEEP_MS;
-    if (is_due && !may_be_only_copy(s, path, name)) {
+    if (bsearch(hash, s->current.p, s->current.len / HASH_LEN, HASH_LEN, compare_hashes) == NULL) {
+        const bool is_due_by_date = has_date_passed(s, date.text), is_due_by_uptime = has_uptime_passed(uptime.text);
+        if (!is_due_by_date || !is_due_by_uptime || may_be_only_copy(s, path, name))
+            return 0;
         s->result->deleted_count += unlink(path) == 0;
-        (void)unlink(mark.text);
     }
+
+    (void)unlink(date.text);
+    (void)unlink(uptime.text);
     return 0;
 }
 
