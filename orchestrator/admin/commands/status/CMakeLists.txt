@@ -7,8 +7,9 @@ target_sources(enfilade-admin PRIVATE
   network_watch.c
   survey_access.c
   survey_backups.c
+  survey_clock.c
   survey_command.c
-  survey_clock.c survey_findings.c
+  survey_findings.c
   survey_json.c
   survey_nodes.c
   survey_page.c
