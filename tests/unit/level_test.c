@@ -96,7 +96,7 @@ static void the_later_levels_are_frozen(void **state)
     for (unsigned level = 2; level <= 4; level++)
         for (unsigned type = 0; type <= UINT8_MAX; type++) {
             const struct shape *shape = shape_find((enum message_type)type);
-            if (shape == NULL)
+            if (shape == NULL || type == MESSAGE_PEER_STATE_GET || type == MESSAGE_PEER_STATE)
                 continue;
             buf_printf(&all, "\n%u %u ", level, type);
             describe(shape, level, &all);

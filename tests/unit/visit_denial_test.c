@@ -41,7 +41,7 @@ static void denials_tick_now(void)
     visit_world_run_steadily(&world);
     denials_tick(world.visits.denials);
     world.node.watch.has_seen = false; /* the test goes on to move the wall clock alone */
-    visit_world_block(&world); /* behind the sweep in the store thread's queue */
+    visit_world_block(&world);         /* behind the sweep in the store thread's queue */
     visit_world_unblock(&world);
 }
 

@@ -164,7 +164,8 @@ class ValuesInPlaceOfNames(Case):
 
     def test_while_no_server_answers(self):
         servers = [w.pid(node) for node in w.entries]
-        w.config("hasty").write_text("".join(line for line in w.config().read_text().splitlines(True) if "deadline_s" not in line) + "deadline_s: 1\n")
+        patient = w.config().read_text().splitlines(True)
+        w.config("hasty").write_text("".join(line for line in patient if "deadline_s" not in line) + "deadline_s: 1\n")
         w.freeze(servers)
         self.addCleanup(w.thaw, servers)
         path = file(".env", f"STRIPE=shop/{PLANTED}\nGOOD=shop/0\n")
