@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define LEVEL_WITH_LISTS 5u /* every release that can run such a network writes a list of files */
+
 static const struct subdirectory {
     const char *prefix, *type;
     bool has_notes, has_secrets;
@@ -31,6 +33,7 @@ struct search {
     /* These describe the backup that is being read. */
     const struct subdirectory *subdirectory;
     bool is_backup;     /* as opposed to a holder's cache, whose files are named differently */
+    unsigned level;     /* the highest of its statuses */
     struct buf intact;  /* hashes */
     struct buf damaged; /* a struct backup_entry for each file that does not match its name */
 };
@@ -85,6 +88,20 @@ static int add_link(struct search *s, const char *path, struct err *err)
     return 0;
 }
 
+static void notice_level(struct search *s, const char *path)
+{
+    struct buf note;
+    struct bytes text;
+    struct document *d = NULL;
+    const bool is_status = file_read(path, NOTE_MAX, &note, NULL) == 0 &&
+                           note_text(buf_view(&note), &text, NULL) == 0 && document_parse(text, path, &d, NULL) == 0 &&
+                           d->type == DOCUMENT_STATUS;
+    if (is_status && d->status.level > s->level)
+        s->level = d->status.level;
+    document_unref(d);
+    buf_done(&note);
+}
+
 static int read_file(void *arg, const char *path, const char *name, struct err *err)
 {
     struct search *s = arg;
@@ -107,6 +124,8 @@ static int read_file(void *arg, const char *path, const char *name, struct err *
     if (!is_usable)
         return 0;
 
+    if (s->subdirectory->prefix[0] == '\0')
+        notice_level(s, path);
     buf_put(&s->intact, BYTES_OF(actual));
     return s->links != NULL && s->subdirectory->has_secrets ? add_link(s, path, err) : 0;
 }
@@ -114,6 +133,7 @@ static int read_file(void *arg, const char *path, const char *name, struct err *
 static int read_files(struct search *s, const char *backup, struct err *err)
 {
     s->intact.len = s->damaged.len = 0;
+    s->level = 0;
     s->is_backup = path_exists(backup, BACKUP_DELETED) || path_exists(backup, BACKUP_ROOT_HASH) ||
                    path_exists(backup, BACKUP_AS_OF) || path_exists(backup, BACKUP_LIST) ||
                    path_exists(backup, BACKUP_LISTED);
@@ -164,8 +184,8 @@ static void check_without_list(struct search *s, const char *backup, const char 
     struct backup_damage *d = s->result;
     buf_put(&d->lost, buf_view(&s->damaged));
 
-    const bool is_of_earlier_release =
-        path_exists(backup, BACKUP_AS_OF) && !path_exists(backup, BACKUP_LISTED) && !path_exists(backup, BACKUP_LIST);
+    const bool is_of_earlier_release = s->level < LEVEL_WITH_LISTS && path_exists(backup, BACKUP_AS_OF) &&
+                                       !path_exists(backup, BACKUP_LISTED) && !path_exists(backup, BACKUP_LIST);
     if (is_of_earlier_release) {
         buf_printf(&d->notices, "%s is from an earlier release, and cannot be checked for missing files\n", name);
         add_time(d, backup_directory_read_time(path_in(backup, BACKUP_AS_OF).text));

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import unittest
 
+import founded
 import releases
 import world
 from backups_test import DAY_S, LARGE, NODES, SIGNERS, Case
@@ -173,18 +174,16 @@ class Damage(Case):
         shutil.copy(self.newest("envelope", "shop/db", self.earlier), copy)
         self.assertIn("list of files in c1 is missing", self.w.node("n1", "import", copy.parents[1], code=INCOMPLETE).err)
 
-    def test_5_the_previous_release_reads_new_backups_and_its_own_are_checked(self):
-        old = releases.programs("cf5ff40") / "enfilade"
-        copy = shutil.copytree(self.shared, self.w.dir / "old-release")
+        copy = shutil.copytree(self.shared, self.w.dir / "without-lists")
         for name in ("contents", "listed-at"):
             (copy / "c1" / name).unlink()
-        found = self.check(copy)
-        self.assertEqual(found["secrets"], len(VALUES))
-        self.assertIn("cannot be checked for missing files", found["notices"][0])
-        for way in ("truncated", "one bit"):
-            with damaged(self.newest("envelope", "shop/db", copy / "c1"), way):
-                self.assertEqual(self.check(copy, INCOMPLETE)["lost"], ["shop/db"])
+        self.assertIn("list of files in c1 is missing", self.check(copy, INCOMPLETE)["faults"][0])
 
+        keys = shutil.copytree(self.w.dir / "keys-n3", self.w.dir / "without-data", ignore=shutil.ignore_patterns("data"))
+        self.assertIn("has no data", self.check(keys, INCOMPLETE)["faults"][0])
+
+    def test_5_the_previous_release_reads_new_backups(self):
+        old = releases.programs("cf5ff40") / "enfilade"
         done = world.execute([old, "node", "import", self.shared, "--dir", self.w.etc("n1")], self.w.env_of("n1"))
         self.assertEqual(done.code, 0, done.err)
         self.assertIn("skipped files: 0", done.out)
@@ -284,6 +283,28 @@ class Damage(Case):
         self.begin_restore(lost=NODES)
         self.finish_restore(())
         self.assertEqual({name: self.get(name) for name in (*VALUES, "shop/removed")}, VALUES | {"shop/other": "", "shop/removed": ""})
+
+
+class Release04(Case):
+    def test_its_backups_are_checked_without_a_list(self):
+        founded.BIN = releases.programs("cf5ff40")
+        try:
+            self.build()
+            self.put("shop/db", "one")
+            until(lambda: self.save_data("c1")["envelopes"] == 1, 10, "c1 has the envelope")
+        finally:
+            founded.BIN = world.BIN
+
+        def check(code):
+            return json.loads(self.w.on("auditor", "node", "backup", "--check", self.shared, "--json", code=code).out)
+
+        found = check(0)
+        self.assertEqual(found["secrets"], 1)
+        self.assertIn("cannot be checked for missing files", found["notices"][0])
+        envelope, = self.shared.glob("c1/envelopes/*")
+        for way in ("truncated", "one bit"):
+            with damaged(envelope, way):
+                self.assertEqual(check(INCOMPLETE)["lost"], ["shop/db"])
 
 
 if __name__ == "__main__":

@@ -316,8 +316,8 @@ static const struct command_option backup_options[] = {
         "Save nothing, and check DIR, which is a backup of either form or a directory of backups. This works on "
         "any machine, without root or a network, and changes nothing. It counts the secrets that would come "
         "back if all nodes had their keys, and names the others. Saved keys are compared with the node's "
-        "present ones, as far as this machine knows them. The exit code is 5 if anything is missing, damaged or "
-        "outdated."),
+        "present ones, as far as this machine knows them. The exit code is 5 if the keys are outdated, or if no backup "
+        "in DIR has an intact copy of some file."),
     HOST_ROWS,
 };
 

@@ -156,7 +156,10 @@ int backup_drill(const struct node_command *o, const char *directory, struct err
     if (has_keys && !path_is_directory(data.text)) {
         buf_init(&c.damage.faults, ERR_TEXT_MAX);
         buf_init(&c.damage.notices, ERR_TEXT_MAX);
-        buf_str(&c.damage.notices, "the backup has only keys, and no data\n");
+        if (path_exists(directory, BACKUP_KEYS))
+            buf_str(&c.damage.faults, "the backup has no data: its directory " BACKUP_DATA " is missing\n");
+        else /* release 0.3 saved none */
+            buf_str(&c.damage.notices, "the backup has only keys, and no data\n");
     } else {
         rc = backup_check(has_keys ? data.text : directory, &c, err);
     }
