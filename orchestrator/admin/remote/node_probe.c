@@ -35,8 +35,9 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
 
 static void on_close(void *arg, const struct err *why)
 {
-    (void)why;
-    disconnect(arg);
+    struct asked *a = arg;
+    a->result->clocks_differ = why != NULL && why->code == ERR_CLOCK;
+    disconnect(a);
 }
 
 /* No message arrives, because the connection is closed as soon as it is ready. */
@@ -70,6 +71,7 @@ int node_probe_run(const struct client_config *config, struct node_probe *nodes,
     for (size_t i = 0; i < count; i++) {
         all[i] = (struct asked){.probes = &probes, .result = &nodes[i]};
         nodes[i].level = 0;
+        nodes[i].clocks_differ = false;
         if (nodes[i].node != NULL)
             ask(loop, config != NULL ? config->proxy : environment, &all[i]);
     }

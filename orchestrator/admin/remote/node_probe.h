@@ -7,6 +7,7 @@
 struct node_probe {
     const struct roster_node *node; /* NULL: not asked */
     unsigned level;                 /* the result; 0: no answer with the roster's identity */
+    bool clocks_differ;             /* its certificate is not valid at this host's time */
 };
 
 /* Makes one TLS handshake with each node, in parallel. `config` names the proxy; if it is NULL, the environment does.

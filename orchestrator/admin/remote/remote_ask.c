@@ -83,7 +83,7 @@ static void list_reason(const struct remote *r, size_t first, struct buf *out)
     for (size_t i = first + 1; i < r->count; i++)
         if (has_same_reason(n, r->nodes[i]))
             buf_printf(out, ", %s", r->nodes[i]->name);
-    buf_printf(out, ": %.160s", n->err.text);
+    buf_printf(out, ": %.300s", n->err.text);
 }
 
 /* One node alone does not decide the exit code, unless the network is so small that it is needed for a majority. */

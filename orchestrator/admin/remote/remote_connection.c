@@ -159,7 +159,7 @@ static const char *denial_text(int code, bool is_greeting, bool has_login)
     if (code == ERR_VERSION)
         return "its network is below level 3: " RAISE_LEVEL;
     if (code == ERR_EXPIRED)
-        return "its clock differs too much from this host's";
+        return "its clock differs too much from this host's, or has jumped in the last five minutes";
     if (code == ERR_REFUSED && is_greeting)
         return "your key has no role in the network yet, and no pending change names it";
     if (code == ERR_REFUSED)

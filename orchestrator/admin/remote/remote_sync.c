@@ -113,7 +113,7 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
     (void)snprintf(what, sizeof(what), "%zu of %zu nodes confirm the network's current state, and %zu are needed",
                    confirming, r->voter_count, r->majority);
     const int rc = remote_explain(r, what, err);
-    if (err == NULL || confirming > 0 || r->config == NULL)
+    if (err == NULL || confirming > 0 || r->config == NULL || rc == ERR_CLOCK || rc == ERR_EXPIRED)
         return rc;
 
     /* Nothing on this machine can tell it of other nodes, so waiting may not help. */

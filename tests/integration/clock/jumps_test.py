@@ -140,6 +140,24 @@ class Jumps(unittest.TestCase):
         w.set_wrong(NODES, 0)
         self.assert_all_serve()
 
+        w.set_wrong(EVERYBODY, 20 * HOUR)
+        self.assertIn("has jumped in the last five minutes", self.status().err)
+        w.set_wrong(EVERYBODY, 0)
+        self.assert_all_serve()
+
+    def test_messages_name_the_clock_when_a_majority_has_believed_it(self):
+        majority = ("c1", "n1", "n2")
+        self.settle(majority, 31 * DAY)
+        until(lambda: "when it last renewed it" in self.w.on("alice", "change", "list", code=None).err, 10, "their certificates are dated ahead")
+        self.assertIn("set the clock that is wrong, and wait five minutes", self.w.on("alice", "change", "list", code=3).err)
+        status = self.status().out
+        self.assertRegex(status, r"n1.* its clock differs from this machine's")
+        self.assertNotIn("firewall", status)
+
+        self.settle(majority, 0)
+        until(lambda: self.w.on("alice", "change", "list", code=None).code == 0, 10, "their certificates are valid")
+        self.reset_clock()
+
     def test_a_day_of_a_wrong_clock_deletes_nothing_and_is_undone(self):
         w = self.w
         self.let_pass(4)  # having run for long before the jump must not count

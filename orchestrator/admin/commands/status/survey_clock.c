@@ -23,7 +23,7 @@ static bool is_shown_by_most(const struct survey *s, uint64_t time_ms)
 static bool describe_silent(const struct survey *s, const struct survey_node *n, char ret_text[SURVEY_CLOCK_TEXT_MAX])
 {
     const int code = s->remote->nodes[n - s->nodes]->err.code;
-    if ((code != ERR_CLOCK && code != ERR_EXPIRED) || !is_shown_by_most(s, s->now_ms))
+    if ((!n->clocks_differ && code != ERR_CLOCK && code != ERR_EXPIRED) || !is_shown_by_most(s, s->now_ms))
         return false;
 
     (void)snprintf(ret_text, SURVEY_CLOCK_TEXT_MAX, "the clock of %s differs from this machine's: %s", n->entry->name,

@@ -101,8 +101,10 @@ static int probe(struct survey *s, struct err *err)
         if (s->remote->nodes[i]->is_voter && s->remote->nodes[i]->view == NULL)
             probes[i].node = s->nodes[i].entry;
     int rc = node_probe_run(s->remote->config, probes, s->node_count, PROBE_MS, err);
-    for (size_t i = 0; i < s->node_count; i++)
+    for (size_t i = 0; i < s->node_count; i++) {
         s->nodes[i].is_reachable = s->remote->nodes[i]->view != NULL || probes[i].level > 0;
+        s->nodes[i].clocks_differ = probes[i].clocks_differ;
+    }
     free(probes);
     return rc;
 }
@@ -231,6 +233,13 @@ static int take_settled_views(struct survey *s, struct err *err)
 
 static void explain_silence(const struct survey *s, struct survey_node *n)
 {
+    if (n->clocks_differ) {
+        (void)snprintf(n->why, sizeof(n->why),
+                       "its clock differs from this machine's, as its certificate shows; correct the wrong one, and "
+                       "wait five minutes");
+        return;
+    }
+
     size_t peer_count = 0;
     for (size_t i = 0; i < s->node_count; i++)
         peer_count += bytes_is(survey_nodes_link(&s->nodes[i], n), "connected");
