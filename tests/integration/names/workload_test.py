@@ -103,7 +103,7 @@ class Workload(unittest.TestCase):
             self.assertEqual(line.makefile("rb").read(), b"shop/db 3")
 
     def test_the_agent_refuses_names_that_it_cannot_serve(self):
-        for names, said in ((["mail/db"], "has no secret 'mail/db'"), (["shop/db", "shop/db/old"], "cannot both have a socket")):
+        for names, said in ((["mail/db"], "has no secret or owner"), (["shop/db", "shop/db/old"], "cannot both have a socket")):
             self.assertIn(said, self.w.run("agent", "--config", self.write_agent_config(*names), code=2).err)
 
     def test_a_name_must_give_the_id(self):
