@@ -218,6 +218,11 @@ static void evaluate_template(struct evaluation *e, const struct document *inven
     if (!is_open || may_pass(e, NULL))
         return;
 
+    if (e->root->root.device_ca_count == 0) { /* the handshake accepts no workload's certificate */
+        add_closure(e, 0, "it admits only enrolled workloads, and the root lists no device CA; add one", false);
+        return;
+    }
+
     e->admits_revoked = false;
     if (devices_each(inventory, try_workload, e, NULL) != 0)
         return;
