@@ -168,11 +168,12 @@ static struct last_grant *note_tag(const struct node *n, struct bytes identity, 
 
 void refusals_note_grant(const struct node *n, const struct refusal_party *p)
 {
-    if (n->refusals == NULL || p->identity.len == 0)
+    if (n->refusals == NULL)
         return;
 
-    (void)note_tag(n, p->identity, p->policy, p->stage);
-    if (p->key_hash == NULL) /* a valid token ends the hint */
+    if (p->identity.len > 0)
+        (void)note_tag(n, p->identity, p->policy, p->stage);
+    if (p->key_hash == NULL) /* a guest that passes ends the hint */
         (void)note_tag(n, BYTES_NONE, p->policy, p->stage);
     if (p->key_hash == NULL || p->issuer_hash == NULL)
         return;

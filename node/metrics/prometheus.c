@@ -147,7 +147,8 @@ static void write_refusals(const struct msg_health *health, struct buf *out)
               "Workloads that were granted before and are refused now, once for each policy and stage."),
         (double)(health->refusals.count - unverified));
     put(gauge(out, "unknown_issuer_hints",
-              "Stages whose last token had a key that the policy does not trust. Anybody can send such a token."),
+              "Stages whose last guest had a token with an untrusted key, or evidence that lacks collateral. Anybody "
+              "can send those."),
         (double)unverified);
 }
 

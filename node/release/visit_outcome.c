@@ -58,7 +58,13 @@ void visit_outcome_note_denial(const struct visit *v)
     const struct refusal_party p = party_of(v);
     if (p.identity.len == 0) {
         if (v->has_unknown_signer)
-            refusals_note_denial(v->node, &p, "a token was signed with a key that the policy does not trust");
+            refusals_note_denial(v->node, &p,
+                                 "a token was signed with a key that the policy does not trust. If the issuer has a "
+                                 "new key, run `enfilade issuer publish`");
+        else if (v->missing.count > 0)
+            refusals_note_denial(v->node, &p,
+                                 "a guest's evidence needs collateral that is missing or expired. `enfilade collateral "
+                                 "missing` lists it");
         return;
     }
 

@@ -82,9 +82,7 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
 {
     const struct msg_refusal *r = l->at[first];
     if (r->is_unverified != 0) {
-        findings_add(s, SURVEY_WARNING, NULL,
-                     "unverified, because anybody can send one: under policy %.*s, %.*s. If the issuer has a "
-                     "new key, run `enfilade issuer publish`",
+        findings_add(s, SURVEY_WARNING, NULL, "unverified, because anybody can send one: under policy %.*s, %.*s",
                      TEXT(r->policy), TEXT(r->cause));
         return;
     }
