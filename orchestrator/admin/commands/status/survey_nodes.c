@@ -54,6 +54,24 @@ struct bytes survey_nodes_link(const struct survey_node *from, const struct surv
     return peer != NULL ? peer->state : BYTES_NONE;
 }
 
+static bool has_unusable_copy(const struct survey_node *holder, const struct survey_node *author)
+{
+    const struct bytes link = survey_nodes_link(holder, author);
+    return bytes_is(link, "frozen") || bytes_is(link, "damaged");
+}
+
+/* The state of an unusable copy hides that of the connection, which Health has too. */
+static bool is_connected_to(const struct survey_node *from, const struct survey_node *to)
+{
+    if (!has_unusable_copy(from, to))
+        return bytes_is(survey_nodes_link(from, to), "connected");
+
+    for (size_t i = 0; from->health != NULL && i < from->health->health.peers.count; i++)
+        if (bytes_is(from->health->health.peers.at[i].node, to->entry->name))
+            return true;
+    return false;
+}
+
 /* A mirror knows of its own fault first. A node of an older release reports only the state of its token. */
 struct bytes survey_nodes_no_cosign(const struct survey_node *author, const struct survey_node *mirror)
 {
@@ -321,10 +339,9 @@ static void count_mirrors(const struct survey *s, struct survey_node *n, struct 
         if (!is_mirror || other->state == SURVEY_EXCLUDED)
             continue;
 
-        const bool is_connected =
-            n->audit != NULL ? bytes_is(survey_nodes_link(n, other), "connected") : other->is_reachable;
+        const bool is_connected = n->audit != NULL ? is_connected_to(n, other) : other->is_reachable;
         n->mirrors_connected += is_connected;
-        ret->have += is_connected && survey_nodes_no_cosign(n, other).len == 0;
+        ret->have += is_connected && !has_unusable_copy(other, n) && survey_nodes_no_cosign(n, other).len == 0;
     }
 }
 
