@@ -12,6 +12,7 @@ HOW = {"EIO": 1, "ENOSPC": 2, "short write": 3, "failed sync": 4, "meta page": 5
 NO_ROOM = 6  # no call fails, but the disk says that it is full
 HANG = 7  # no call returns until another order comes
 LITTLE_ROOM = 8  # the disk says that it has 99 MiB left, which is enough for the node's own log only
+SLOW = 9  # each sync takes half a second
 EVER = 1 << 31
 
 

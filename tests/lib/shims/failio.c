@@ -16,7 +16,7 @@
 
 #define META_END 8192 /* LMDB's two meta pages come first */
 
-enum { OFF, FAIL_EIO, FAIL_ENOSPC, FAIL_SHORT, FAIL_SYNC, FAIL_META, NO_ROOM, HANG, LITTLE_ROOM };
+enum { OFF, FAIL_EIO, FAIL_ENOSPC, FAIL_SHORT, FAIL_SYNC, FAIL_META, NO_ROOM, HANG, LITTLE_ROOM, SLOW };
 
 struct order { /* little endian, read and written by the test while the node runs */
     _Atomic uint32_t
@@ -57,6 +57,8 @@ static uint32_t judge(int fd, bool is_sync, off_t at)
     uint32_t how;
     while ((how = atomic_load(&order->how)) == HANG)
         (void)usleep(10000);
+    if (how == SLOW && is_sync)
+        (void)usleep(500000);
     if (how == OFF || how >= NO_ROOM || (how == FAIL_SYNC) != is_sync || (how == FAIL_META && at >= META_END))
         return OFF;
     if (atomic_load(&order->skip) > 0) {
