@@ -1,16 +1,27 @@
 # causes_test: `network status`, `/readyz`, the metrics, `secret show` and `secret put` name the cause of a failure, also in an idle network.
 import contextlib
+import hashlib
 import json
+import os
+import ssl
 import unittest
 
-import yaml
-
-from troubled import HSM, SECRETS, VALUE, Troubled
+from connected import Connected
+from enfilade_ref import note
+from fake_evidence import every
+import testnet
+from troubled import HSM, SECRETS, VALUES, Troubled
 import world
+
+GUESTS = {"db/tokens", "db/snp"}
 
 
 def finding_lines(text):
     return [line.strip() for line in text.partition("\nFindings:\n")[2].splitlines() if line.startswith("  ")]
+
+
+def new_key(name):
+    return note.vkey_text(note.seed_key(os.urandom(32), name)[1])
 
 
 class Causes(unittest.TestCase):
@@ -42,7 +53,7 @@ class Causes(unittest.TestCase):
         self.assertEqual((report["code"], report["open"]), (4, set(SECRETS) - {secret}))
         self.assertIn(cause, report["findings"][0]["text"])
         self.assertIn(cause, json.dumps(json.loads(t.owner.run("secret", "show", secret, "--json").out)))
-        self.assertIn(cause, t.owner.run("secret", "put", secret, stdin=VALUE.encode()).err)
+        self.assertIn(cause, t.owner.run("secret", "put", secret, stdin=VALUES[secret].encode()).err)
         self.await_metric("n1", "secrets_closed", 1)
         self.assertEqual(t.opened(), report["open"])
 
@@ -77,6 +88,10 @@ class Causes(unittest.TestCase):
             self.assert_closed("db/tokens", "enfilade issuer publish")
             self.assertNotIn("1970", self.t.auditor.run("network", "status", code=4).out)
 
+    def test_expired_vendor_collateral_closes_its_secrets(self):
+        with self.failure(self.t.collateral_expired()):
+            self.assert_closed("db/snp", "the collateral for snp evidence is missing or expired")
+
     def test_revoking_the_only_workload_closes_its_secrets(self):
         with self.failure(self.t.workload_revoked()):
             self.assert_closed("db/first", "every workload that it admits is revoked")
@@ -85,7 +100,7 @@ class Causes(unittest.TestCase):
     def test_a_refusal_is_reported_until_the_next_grant(self):
         t, told = self.t, "1 workload (web-1) that passed policy first before is refused"
         with self.failure(t.kernel_updated()):
-            self.assertEqual(t.opened(), {"db/tokens"})
+            self.assertEqual(t.opened(), GUESTS)
             report = t.await_report(lambda r: told in r["text"], "the refusal is reported")
             self.assertEqual(report["state"], "warning")
             self.assertIn("evidence:tpm2", report["text"])
@@ -97,27 +112,32 @@ class Causes(unittest.TestCase):
     def test_a_refusal_and_its_end_may_happen_at_different_nodes(self):
         t = self.t
         with self.failure(t.kernel_updated(), t.cut_from_workloads("n1")):
-            self.assertEqual(t.opened(), {"db/tokens"})
+            self.assertEqual(t.opened(), GUESTS)
             t.await_report(lambda r: "policy first before is refused" in r["text"], "another member of the stage reports it")
 
     def test_earlier_grants_outlast_a_restart_of_all_nodes(self):
         t = self.t
         with self.failure(t.kernel_updated()):
             t.w.localnet("stop")
-            t.w.localnet("token-start")
             for node in t.w.entries:
                 t.launch(node)
-            world.until(lambda: t.opened() == {"db/tokens"}, 30, "the nodes serve")
+            world.until(lambda: t.opened() == GUESTS, 30, "the nodes serve")
             t.await_report(lambda r: t.opened() and "policy first before is refused" in r["text"], "the refusal is reported")
 
     def test_an_unknown_issuer_key_is_one_unverified_hint(self):
         t = self.t
         with self.failure(t.issuer_rotated()):
             for _ in range(3):
-                self.assertEqual(t.opened(), {"db/first"})
+                self.assertEqual(t.opened(), {"db/first", "db/snp"})
             report = t.await_report(lambda r: "unverified" in r["text"], "there is a hint")
             self.assertEqual((report["state"], report["text"].count("unverified")), ("warning", 1))
             self.assertEqual((t.metric("n1", "unknown_issuer_hints"), t.metric("n1", "workloads_refused")), (1, 0))
+
+    def test_a_guest_whose_cpu_has_no_collateral_is_an_unverified_hint(self):
+        t = self.t
+        with self.failure(t.collateral_missing()):
+            self.assertEqual(t.opened(), {"db/first", "db/tokens"})
+            t.await_report(lambda r: "policy snp, a guest's evidence needs collateral" in r["text"], "there is a hint")
 
     def test_a_dead_signer_is_the_first_finding(self):
         with self.failure(self.t.status_expired()):
@@ -132,17 +152,71 @@ class Causes(unittest.TestCase):
 
 class RemovedCa(unittest.TestCase):
     def test_workloads_that_cannot_connect_any_more_are_reported(self):
-        with Troubled("removed-ca") as t:
-            file = t.auditor.home / "network.yaml"
-            t.auditor.run("plan", "--export", file)
-            file.write_text(yaml.safe_dump(yaml.safe_load(file.read_text()) | {"device_cas": []}))
-            change = json.loads(t.auditor.run("plan", file, "--allow-removals", "--allow-outage", "--json").out)["id"]
-            for holder in ("root-a", "root-b"):
-                t.net.person(holder).run("change", "sign", change, "--yes", "--wait", "1s", code=None)
-            t.status.run("change", "apply", change)
-
+        with Troubled("removed-ca") as t, t.device_ca_removed():
             t.await_report(lambda r: "(web-1) is refused under every policy: the root no longer lists the CA" in r["text"], "it is told")
-            self.assertEqual(t.opened(), {"db/tokens"})
+            report = t.await_report(lambda r: r["state"] == "outage", "db/first is closed")
+            self.assertIn("the root lists no device CA", report["findings"][0]["text"])
+            self.assertEqual((report["open"], t.opened()), (GUESTS, GUESTS))
+
+
+class Closures(unittest.TestCase):
+    """Each case has a policy and a secret of its own, which stays closed."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.net = cls.enterClassContext(Connected("closures", level=None, sealed_to=()))
+        cls.w, cls.owner, cls.status = cls.net.w, cls.net.person("owner-dba"), cls.net.person("status")
+
+    def put(self, name, factor, head=""):
+        self.owner.run("network", "publish", self.w.sign_policy(head + testnet.gate_and_final(final=factor), name, ("read",)))
+        self.status.run("document", "status")
+        self.owner.run("secret", "put", f"db/{name}", "--policy", name, stdin=b"value")
+
+    def revoke(self, option, key):
+        self.status.run("document", "status", option, key)
+
+    def report(self, name):
+        report = json.loads(self.owner.run("network", "status", "--json", code=None).out)
+        return report, next(row["lacks"] == 0 for row in report["secrets"] if row["name"] == f"db/{name}")
+
+    def assert_open(self, name):
+        self.assertTrue(self.report(name)[1])
+
+    def assert_closed(self, name, cause):
+        world.within(lambda: not self.report(name)[1], world.promised(60), f"db/{name} is closed")
+        self.assertIn(f"nobody can pass policy {name}: {cause}", "\n".join(
+            one["text"] for one in self.report(name)[0]["findings"] if one["state"] == "outage"))
+        self.assertIn(cause, self.owner.run("secret", "show", f"db/{name}", "--json").out)
+        self.assertIn(cause, self.owner.run("secret", "put", f"db/{name}", stdin=b"value").err)
+
+    def test_too_many_revoked_approvers(self):
+        people = ", ".join(f'{{key: "{new_key(name)}"}}' for name in ("ann", "ben", "cat"))
+        self.put("approved", "{approvals: {count: 2, of: on-call, text: Opens it, within_s: 60}}",
+                 f"approvers: [{{name: on-call, people: [{people}]}}]\n")
+        self.revoke("--revoke-approver", "ann")
+        self.assert_open("approved")
+        self.revoke("--revoke-approver", "ben")
+        self.assert_closed("approved", "too many of the approvers on-call are revoked")
+
+    def test_too_many_revoked_build_signers(self):
+        keys = [new_key(name) for name in ("ci-1", "ci-2", "ci-3")]
+        builds = {"name": "web", "signers": keys, "threshold": 2, "least_version": 1, "measures": ["pcrs.4"]}
+        self.put("built", json.dumps({"evidence": {"format": "tpm2", "builds": builds}}))
+        self.revoke("--revoke-build-signer", keys[0])
+        self.assert_open("built")
+        self.revoke("--revoke-build-signer", keys[1])
+        self.assert_closed("built", "too many signers of the build web are revoked")
+
+    def test_a_device_ca_that_the_root_does_not_list(self):
+        listed = hashlib.sha256(ssl.PEM_cert_to_DER_cert((self.w.net / "ca/device-ca.pem").read_text())).hexdigest()
+        self.put("listed", f"{{device_ca: {{sha256: [{'ab' * 32}, {listed}]}}}}")
+        self.put("unlisted", f"{{device_ca: {{sha256: [{'ab' * 32}]}}}}")
+        self.assert_open("listed")
+        self.assert_closed("unlisted", "the root lists none of the CAs of its `device_ca`")
+
+    def test_vendor_collateral_that_was_never_imported(self):
+        self.put("tdx", f"{{evidence: {{format: tdx, mrtd: [{every.MEASUREMENT.hex()}]}}}}")
+        self.assert_closed("tdx", "the collateral for tdx evidence is missing or expired")
 
 
 if __name__ == "__main__":

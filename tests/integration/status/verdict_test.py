@@ -12,10 +12,11 @@ from troubled import HSM, PROMISED_S, SECRETS, Troubled
 import world
 
 # A pair begins in this order and ends in the reverse one, so the documents change while all nodes work.
-OF_DOCUMENTS = ("node_halted", "policy_halted", "network_halted", "workload_revoked", "issuer_keys_expired", "status_expired")
-OF_WORKLOADS = {"kernel_updated": "db/first", "issuer_rotated": "db/tokens"}
-OF_NODES = ("token_lost", "token_hung", "disk_low", "disk_full", "disk_failing", "disk_hung", "clock_wrong", "cut_from_peers",
-            "cut_from_workloads", "frozen", "stopped")
+OF_DOCUMENTS = ("large_value_lost", "device_ca_removed", "node_halted", "policy_halted", "network_halted", "workload_revoked",
+                "issuer_keys_expired", "collateral_expired", "policy_expired", "node_revoked", "roster_expired", "root_expired", "status_expired")
+OF_WORKLOADS = {"kernel_updated": "db/first", "issuer_rotated": "db/tokens", "collateral_missing": "db/snp"}
+OF_NODES = ("mirror_behind", "log_forked", "copies_damaged", "log_damaged", "store_damaged", "token_lost", "token_hung", "disk_low", "disk_full",
+            "disk_failing", "disk_hung", "clock_wrong", "cut_from_peers", "cut_from_workloads", "frozen", "stopped")
 KINDS = (*OF_DOCUMENTS, *OF_WORKLOADS, *OF_NODES)
 SAMPLE_SIZE = 4
 
@@ -68,21 +69,24 @@ class Verdict(unittest.TestCase):
                 if kind == "stopped":
                     self.assertEqual(self.compare(t, unknowable), predicted, f"--without {node}\n{self.last}")
             opened = self.compare(t, unknowable)
+            if t.is_spent:
+                failures.pop_all()
+                return opened
         t.await_recovery()
         return opened
 
     def test_the_verdict_agrees_with_real_opens(self):
         cases = chosen_cases()
-        while cases:  # a case that fails leaves its network broken, so the next one gets a new network
+        while cases:  # a case that fails or cannot be repaired leaves its network broken, so the next one gets a new network
             with Troubled("verdict") as t:
                 self.usual_findings, is_usable = set(t.report()["text"].splitlines()), True
-                while cases and is_usable:
+                while cases and is_usable and not t.is_spent:
                     case, began, is_usable = cases.pop(0), time.monotonic(), False
                     name = "+".join(map(":".join, case))
                     with self.subTest(name):
                         opened = self.run_case(t, case)
                         is_usable = True
-                    print(f"{name}: {f'{len(opened)} of 2 open' if is_usable else 'FAILED'}, {time.monotonic() - began:.0f} s", flush=True)
+                    print(f"{name}: {f'{len(opened)} of {len(SECRETS)} open' if is_usable else 'FAILED'}, {time.monotonic() - began:.0f} s", flush=True)
 
 
 if __name__ == "__main__":
