@@ -27,6 +27,9 @@ static void sweep_run(struct worker_job *job)
         rc = quota_sweep(t, s->now_ms, &quotas, &quotas_deleted);
     if (rc == 0)
         rc = device_grants_sweep(t, s->now_ms, &holders_deleted);
+    if (store_is_dead(t))
+        (void)err_set(&s->found, ERR_STORAGE, "%s/store: it is damaged or full: check the disk, and restart the node",
+                      s->node->config->state);
     if (rc != 0 || grants_deleted + quotas_deleted + holders_deleted == 0)
         store_abort(t);
     else

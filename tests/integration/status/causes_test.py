@@ -83,6 +83,12 @@ class Causes(unittest.TestCase):
             report = t.await_report(lambda r: r["nodes"]["n1"].get("mirrors_cosigning") == 2, "n4 is behind")
             self.assertEqual({one["bears"] for one in report["secrets"]}, {0})
 
+    def test_an_idle_mirror_with_a_damaged_store_does_not_count(self):
+        t = self.t
+        with self.failure(t.store_damaged("n2")):
+            t.await_report(lambda r: r["nodes"]["n1"].get("mirrors_cosigning") == 2, "n2 does not count")
+            self.assertEqual(t.report("--without", "n1")["open"], set())
+
     def test_expired_issuer_keys_close_their_secrets(self):
         with self.failure(self.t.issuer_keys_expired()):
             self.assert_closed("db/tokens", "enfilade issuer publish")
