@@ -1,7 +1,7 @@
 # troubled: a network with three workloads, and every kind of failure as a context manager that injects it and repairs it afterwards.
 """The enrolled workload web-1 opens db/first with a TPM quote. The guest `pod` opens db/tokens with a signed token, whose policy needs
 issuer keys as collateral. The guest `vm` opens db/snp, a large value, with an SEV-SNP report, which needs AMD's collateral. All policies have
-two stages with `audit: confirmed`. A failure that cannot be repaired sets `is_spent`."""
+two stages with `audit: confirmed`. A failure that is not repaired sets `is_spent`."""
 import concurrent.futures
 import contextlib
 import json
@@ -39,7 +39,7 @@ class Troubled:
                                      rules=testnet.gate_and_final(quote, audit="confirmed"))
         self.issuer, self.token_key = pki.Ca("Example"), jwt.KEY
         self.vendor, self.cpu, self.crl_date = pki.Ca(every.ORGANISATION), "Genoa", pki.ALWAYS[0]
-        self.is_spent, self.laggards = False, set()
+        self.is_spent, self.laggards = False, set()  # laggards: the nodes that will not catch up with the others' logs
         self.add_guest_policies()
 
         self.disks = {node: failing.Order(w, f"order-{node}") for node in w.entries}

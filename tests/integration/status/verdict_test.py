@@ -18,7 +18,8 @@ OF_WORKLOADS = {"kernel_updated": "db/first", "issuer_rotated": "db/tokens", "co
 OF_NODES = ("mirror_behind", "log_forked", "copies_damaged", "log_damaged", "store_damaged", "token_lost", "token_hung", "disk_low", "disk_full",
             "disk_failing", "disk_hung", "clock_wrong", "cut_from_peers", "cut_from_workloads", "frozen", "stopped")
 KINDS = (*OF_DOCUMENTS, *OF_WORKLOADS, *OF_NODES)
-SAMPLE_SIZE = 4
+SAMPLE_SIZE = 3
+COSTLY = "mirror_behind"  # it is left out of the sample
 
 
 def all_cases(rng):
@@ -32,7 +33,7 @@ def chosen_cases():
     rng = random.Random(int(os.environ.get("ENFILADE_SEED", "1")))
     cases = all_cases(rng)
     if os.environ.get("ENFILADE_LONG") != "ON":
-        return rng.sample(cases, SAMPLE_SIZE)
+        return rng.sample([case for case in cases if COSTLY not in dict(case)], SAMPLE_SIZE)
     shard, count = map(int, os.environ.get("ENFILADE_SHARD", "1/1").split("/"))
     return cases[shard - 1::count]
 
@@ -86,7 +87,8 @@ class Verdict(unittest.TestCase):
                     with self.subTest(name):
                         opened = self.run_case(t, case)
                         is_usable = True
-                    print(f"{name}: {f'{len(opened)} of {len(SECRETS)} open' if is_usable else 'FAILED'}, {time.monotonic() - began:.0f} s", flush=True)
+                    result = f"{len(opened)} of {len(SECRETS)} open" if is_usable else "FAILED"
+                    print(f"{name}: {result}, {time.monotonic() - began:.0f} s", flush=True)
 
 
 if __name__ == "__main__":
