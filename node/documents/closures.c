@@ -218,16 +218,14 @@ static void evaluate_template(struct evaluation *e, const struct document *inven
     if (!is_open || may_pass(e, NULL))
         return;
 
-    if (e->root->root.device_ca_count == 0) { /* the handshake accepts no workload's certificate */
-        add_closure(e, 0, "it admits only enrolled workloads, and the root lists no device CA; add one", false);
-        return;
-    }
-
     e->admits_revoked = false;
-    if (devices_each(inventory, try_workload, e, NULL) != 0)
+    const bool admits_workload = devices_each(inventory, try_workload, e, NULL) != 0;
+    if (admits_workload && e->root->root.device_ca_count > 0)
         return;
 
-    if (e->admits_revoked)
+    if (admits_workload) /* but the handshake accepts no certificate */
+        add_closure(e, 0, "it admits only enrolled workloads, and the root lists no device CA; add one", false);
+    else if (e->admits_revoked)
         add_closure(e, 0, "every workload that it admits is revoked; enrol another one, or lift a revocation", false);
     else
         add_closure(e, 0, "it admits no enrolled workload; run `enfilade enroll` on one", true);
