@@ -167,7 +167,7 @@ class Agent(unittest.TestCase):
         self.start()
         wrong = self.etc / "wrong.yaml"
         for old, new, words in (("", "", "another agent"), ("name: big", "name: db", r"line 5.*twice"),
-                                ("name: big", "name: gone", "no secret 'gone'"),
+                                ("name: big", "name: gone", r"secrets\[1\].name: .* has no secret or owner"),
                                 ("units: [db.service], users", "unit: [db.service], users", "line 5.*unit"),
                                 ("[db.service, ", "[db, ", r"line 4.*'db.service'"),
                                 ("disks: [root], units: [db.service], ", "", "no one has access"),

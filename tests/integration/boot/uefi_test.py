@@ -75,6 +75,7 @@ if __name__ == "__main__":
     if "ENFILADE_ISOLATED" not in os.environ:
         for program in ("qemu-system-x86_64", "swtpm_setup", "mkfs.vfat", "mcopy", "cpio"):
             installed.require(program)
+        small_image.unpacked()  # downloads, which it cannot do once it is isolated
         os.execvpe("unshare", ["unshare", "--net", *["--map-root-user"] * (os.geteuid() != 0), sys.executable, *sys.argv],
                    os.environ | {"ENFILADE_ISOLATED": "1"})
     if (PACKAGES := small_image.unpacked()) is None:

@@ -97,7 +97,7 @@ class Image(unittest.TestCase):
         env = self.w.env | {"PYTHONPATH": str(python), "LD_LIBRARY_PATH": os.path.dirname(os.environ["ENFILADE_LIBRARY"])}
         for documents in (("root",), ("*",)):
             done = execute([sys.executable, "-B", python / "example.py", self.image(documents), "unlock"], env)
-            self.assertIn("opened 11 bytes, generation 2", done.out, done.err)
+            self.assertIn("opened 11 bytes, version 2", done.out, done.err)
 
     def test_a_server_of_another_root_is_not_believed(self):
         """The server's roots and roster are consistent in themselves, but the image's root did not sign them."""

@@ -21,10 +21,10 @@ class Init(unittest.TestCase):
 
     def test_a_new_network_has_the_newest_level_and_accepts_scripts_of_earlier_releases(self):
         self.init("new")
-        self.assertEqual(self.level("new"), 4)
-        for level in (2, 3):
+        self.assertEqual(self.level("new"), 5)
+        for level in (2, 3, 4):
             self.w.run("document", "status", "--network", "new", "--level", level)
-            self.assertEqual(self.level("new"), 4)
+            self.assertEqual(self.level("new"), 5)
         self.assertIn("cannot be lowered", self.w.run("document", "status", "--network", "new", "--level", 1, code=2).err)
 
     def test_the_root_names_each_owner_with_a_prefix(self):
@@ -38,7 +38,7 @@ class Init(unittest.TestCase):
         self.assertEqual((self.level("spec"), self.level("option")), (2, 1))
 
     def test_an_unknown_level_is_refused(self):
-        self.assertIn("--level", self.init("high", "--level", 5, code=2).err)
+        self.assertIn("--level", self.init("high", "--level", 6, code=2).err)
         self.assertIn("level", self.init("low", more="level: 0\n", code=2).err)
 
 
