@@ -380,6 +380,7 @@ static void start_handles(struct server *s)
     (void)uv_signal_start(&s->on_int, on_signal, SIGINT);
     (void)uv_signal_start(&s->on_hup, on_reload, SIGHUP);
     signals_allow_reload();
+    detect_clock_jump(s); /* so that a jump before the first tick is noticed */
     (void)uv_timer_start(&s->tick, on_tick, TICK_MS, TICK_MS);
     (void)uv_timer_start(&s->log_tick, on_log_tick, LOG_TICK_MS, LOG_TICK_MS);
     (void)uv_prepare_start(&s->turn, on_turn);
