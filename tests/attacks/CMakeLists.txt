@@ -10,7 +10,7 @@ if(BUILDS) # these need the mutants that tests/run builds
 endif()
 enf_test(attack.access PYTHON attack_access.py LABELS attack integration TIMEOUT 300)
 enf_test(attack.batch PYTHON attack_batch.py LABELS attack integration TIMEOUT 300 ENV ${env})
-enf_test(attack.payloads PYTHON attack_payloads.py LABELS attack integration TIMEOUT 300)
+enf_test(attack.payloads PYTHON attack_payloads.py LABELS attack integration TIMEOUT 300 ENV ${SHIFT})
 enf_test(attack.repair PYTHON attack_repair.py LABELS attack integration TIMEOUT 300)
 enf_test(attack.changes PYTHON attack_changes.py LABELS attack integration TIMEOUT 300)
 enf_test(attack.coordination PYTHON attack_coordination.py LABELS attack integration TIMEOUT 300)

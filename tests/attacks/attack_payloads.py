@@ -188,6 +188,7 @@ class Payloads(unittest.TestCase):
         w.jump(testnet.DAY + 60)
         until(lambda: not self.having(abandoned), 15, "it is deleted")
         w.localnet("stop", "c1")
+        w.jump(-w.ahead_s)
         w.localnet("start", "c1")
         self.assertEqual(self.having(old), {"n4", *self.holders(old)}, "the status key deletes nothing")
         self.assertEqual((self.having(new), self.having(recent)), (set(self.holders(new)), {"c1"}))
