@@ -22,7 +22,7 @@ struct sweep {
     struct quota_cursor quotas;
 };
 /* About every second, on the loop: one piece, on the store thread; nothing while the last one is under way. Records are
- * judged by the time of the ledger's newest entry, which only a reset of the clock lowers. */
+ * compared with the time of the ledger's newest entry, which only a reset of the clock lowers. */
 void sweep_tick(struct sweep *s);
 bool sweep_is_hung(const struct sweep *s);
 
