@@ -28,7 +28,7 @@ function(enf_test name)
   set_tests_properties(${name} PROPERTIES LABELS "${test_LABELS}" ENVIRONMENT "${test_ENV}" ${test_PROPERTIES})
 endfunction()
 
-# Values for ENV. Builds with a sanitizer do not have these shims.
+# Values for ENV. Builds with a sanitizer do not have the shim failio.
 set(SHIFT ENFILADE_SHIFT=$<TARGET_FILE:shift>)
 set(FAILIO ENFILADE_FAILIO_LIBRARY=$<TARGET_FILE:failio>)
 set(LIBRARY ENFILADE_LIBRARY=$<TARGET_FILE:libenfilade>)
