@@ -11,11 +11,8 @@ target_sources(enfilade-admin PRIVATE
   survey_command.c
   survey_findings.c
   survey_json.c
-  survey_nodes.c
   survey_page.c
-  survey_payloads.c
   survey_picture.c
-  survey_secrets.c
   survey_take.c
   survey_text.c
   survey_workloads.c

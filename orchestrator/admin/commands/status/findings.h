@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_FINDINGS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_FINDINGS_H
 
-#include "orchestrator/admin/commands/status/survey.h"
+#include "orchestrator/admin/survey/survey.h"
 
 #define FINDING_MAX 2048u /* bytes of text */
 

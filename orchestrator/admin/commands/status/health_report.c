@@ -109,22 +109,6 @@ uint64_t health_report_backup_ms(const struct msg_status *s)
     return health_report_counter(s, "backup_time_ms");
 }
 
-struct health_obstacle health_report_obstacle(const struct msg_status *s, const struct msg_health *h)
-{
-    const struct health_obstacle none = {OBSTACLE_NONE, "", BYTES_NONE};
-    if (bytes_is(s->role, "config"))
-        return none;
-    if (s->refuses.len > 0)
-        return (struct health_obstacle){OBSTACLE_ALL, "", s->refuses};
-    if (!bytes_is(s->token, "ok"))
-        return (struct health_obstacle){OBSTACLE_ALL, "its token is not available: ", s->token};
-    if (s->ledger.len > 0 && !bytes_is(s->ledger, "ready"))
-        return (struct health_obstacle){OBSTACLE_ALL, "its ledger is ", s->ledger};
-    if (h != NULL && h->unconfirmed.len > 0)
-        return (struct health_obstacle){OBSTACLE_SOME, "", h->unconfirmed};
-    return none;
-}
-
 void health_report_print_node(const struct msg_status *s, const struct msg_health *h)
 {
     if (health_report_closed_secrets(s) > 0)

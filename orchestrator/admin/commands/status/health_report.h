@@ -3,6 +3,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_HEALTH_REPORT_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_HEALTH_REPORT_H
 
+#include "orchestrator/admin/survey/obstacle.h"
 #include "orchestrator/cli/json.h"
 #include "proto/message.h"
 
@@ -20,15 +21,6 @@ void health_report_add(struct health_report *sum, struct bytes node, const struc
 bool health_report_is_ok(const struct health_report *sum); /* no node is below the network's level */
 void health_report_print(const struct health_report *sum);
 void health_report_done(struct health_report *sum);
-
-/* What keeps a node from serving, in the one wording that all forms of the report use: `what`, and then `detail`. */
-struct health_obstacle {
-    enum { OBSTACLE_NONE, OBSTACLE_SOME, OBSTACLE_ALL } refuses; /* which workloads */
-    const char *what;
-    struct bytes detail; /* the node's own words */
-};
-/* h may be NULL. A configuration server has no obstacle. */
-struct health_obstacle health_report_obstacle(const struct msg_status *s, const struct msg_health *h);
 
 /* These report one node, as lines below its row or as members of its JSON object. */
 void health_report_print_node(const struct msg_status *s, const struct msg_health *h);

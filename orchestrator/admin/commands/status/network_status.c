@@ -59,7 +59,7 @@ static int ask_node(const struct client_node *n, const struct exposure_report *e
     struct message *more = control_get(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, NULL);
     const struct msg_health *health = more != NULL ? &more->health : NULL;
     health_report_add(sum, s->node, health);
-    bool well = health_report_obstacle(s, health).refuses == OBSTACLE_NONE && health_report_closed_secrets(s) == 0;
+    bool well = obstacle_find(s, health).refuses == OBSTACLE_NONE && health_report_closed_secrets(s) == 0;
     if (j != NULL) {
         json_open(j, NULL, '{');
         health_report_status_json(j, s, endings != NULL ? &endings->endings : NULL, health);

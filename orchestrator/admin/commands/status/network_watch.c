@@ -38,7 +38,7 @@ static void print_counter(const struct node_snapshot *s, const char *name)
 static void print_state(const struct node_snapshot *s)
 {
     const struct msg_status *status = &s->status->status;
-    const struct health_obstacle o = health_report_obstacle(status, s->health != NULL ? &s->health->health : NULL);
+    const struct obstacle o = obstacle_find(status, s->health != NULL ? &s->health->health : NULL);
     if (o.refuses != OBSTACLE_NONE)
         printf("refuses %s: %s%.*s\n", o.refuses == OBSTACLE_ALL ? "all" : "some", o.what, TEXT(o.detail));
     else if (health_report_closed_secrets(status) > 0)

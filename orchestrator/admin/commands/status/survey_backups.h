@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_BACKUPS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_BACKUPS_H
 
-#include "orchestrator/admin/commands/status/survey.h"
+#include "orchestrator/admin/survey/survey.h"
 
 /* Returns the time of the newest backup that a node reports, or 0. */
 uint64_t survey_backups_newest(const struct survey *s, const char **ret_node);

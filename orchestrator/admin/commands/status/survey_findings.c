@@ -16,13 +16,13 @@
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_clock.h"
-#include "orchestrator/admin/commands/status/survey_nodes.h"
-#include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
+#include "orchestrator/admin/survey/survey_payloads.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdlib.h>

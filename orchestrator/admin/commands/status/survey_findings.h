@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_FINDINGS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_FINDINGS_H
 
-#include "orchestrator/admin/commands/status/survey.h"
+#include "orchestrator/admin/survey/survey.h"
 
 /* Fills the findings and the state from the rest of the survey. ERR_NOMEM. */
 MUST_CHECK int survey_findings_take(struct survey *s, struct err *err);

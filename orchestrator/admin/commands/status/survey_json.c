@@ -5,9 +5,9 @@
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
-#include "orchestrator/admin/commands/status/survey_nodes.h"
-#include "orchestrator/admin/commands/status/survey_secrets.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
 
 #define WORDS_MAX ((size_t)1024 * 1024)
 

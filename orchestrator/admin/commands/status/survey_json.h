@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_JSON_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_JSON_H
 
-#include "orchestrator/admin/commands/status/survey.h"
+#include "orchestrator/admin/survey/survey.h"
 
 void survey_json_write(const struct survey *s, struct buf *out);         /* one object */
 void survey_json_write_secrets(const struct survey *s, struct buf *out); /* only its array `secrets` */

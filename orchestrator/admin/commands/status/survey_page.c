@@ -4,10 +4,10 @@
 #include "orchestrator/admin/commands/status/assets.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
-#include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/commands/status/survey_picture.h"
-#include "orchestrator/admin/commands/status/survey_secrets.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
+#include "orchestrator/admin/survey/survey_payloads.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
 #include <inttypes.h>
 
 #define WORDS_MAX ((size_t)1024 * 1024)

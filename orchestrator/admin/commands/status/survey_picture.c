@@ -3,9 +3,9 @@
 #include "orchestrator/admin/commands/status/survey_picture.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/html_text.h"
-#include "orchestrator/admin/commands/status/survey_nodes.h"
-#include "orchestrator/admin/commands/status/survey_secrets.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
 #include <string.h>
 
 #define POLICIES_SHOWN 64u

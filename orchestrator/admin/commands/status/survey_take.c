@@ -3,8 +3,8 @@
 #include "orchestrator/admin/base/spec.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
-#include "orchestrator/admin/commands/status/survey_nodes.h"
-#include "orchestrator/admin/commands/status/survey_secrets.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>

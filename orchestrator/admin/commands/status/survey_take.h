@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_TAKE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_TAKE_H
 
-#include "orchestrator/admin/commands/status/survey.h"
+#include "orchestrator/admin/survey/survey.h"
 
 /* Blocks, and succeeds also if no majority answers. `without` names nodes to treat as lost. Call survey_take_done also
  * after a failure. Errors: ERR_NOMEM, ERR_USAGE for an unknown node, and those of remote_sync if no node lets this user

@@ -4,9 +4,9 @@
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
-#include "orchestrator/admin/commands/status/survey_nodes.h"
-#include "orchestrator/admin/commands/status/survey_payloads.h"
-#include "orchestrator/admin/commands/status/survey_secrets.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
+#include "orchestrator/admin/survey/survey_payloads.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/commands/status/findings.h"
-#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
 #include <string.h>
 
 #define TEXT(b) (int)(b).len, (b).len > 0 ? (const char *)(b).p : ""

@@ -1,11 +1,11 @@
 /* survey_secrets: fetches the envelopes, and evaluates their stages against the nodes that serve. */
-#include "orchestrator/admin/commands/status/survey_secrets.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
 #include "common/admission/holders.h"
 #include "common/admission/rules.h"
 #include "common/admission/tolerance.h"
-#include "orchestrator/admin/commands/status/survey_nodes.h"
-#include "orchestrator/admin/commands/status/survey_payloads.h"
 #include "orchestrator/admin/remote/remote_listed.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
+#include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/base/words.h"
 #include <limits.h>
 #include <stdlib.h>

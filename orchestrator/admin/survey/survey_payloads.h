@@ -1,8 +1,8 @@
 /* survey_payloads: counts the copies of large values on the nodes that workloads can reach. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_PAYLOADS_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_PAYLOADS_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_PAYLOADS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_PAYLOADS_H
 
-#include "orchestrator/admin/commands/status/survey.h"
+#include "orchestrator/admin/survey/survey.h"
 
 /* Asks the nodes which large values they have. survey_nodes_done frees the answers. ERR_NOMEM. */
 MUST_CHECK int survey_payloads_take(struct survey *s);

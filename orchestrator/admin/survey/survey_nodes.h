@@ -1,9 +1,9 @@
 /* survey_nodes: asks all nodes for their state, and decides which of them serve workloads. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_NODES_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_NODES_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_NODES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_NODES_H
 
 #include "common/admission/closure.h"
-#include "orchestrator/admin/commands/status/survey.h"
+#include "orchestrator/admin/survey/survey.h"
 
 /* Synchronises the remote, and fills the survey's documents, nodes and signer. The errors are survey_take's. */
 MUST_CHECK int survey_nodes_take(struct survey *s, const struct cli_list *without, struct err *err);

@@ -1,8 +1,8 @@
 /* survey_secrets: works out how many more node failures each secret tolerates. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_SECRETS_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_SECRETS_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_SECRETS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_SECRETS_H
 
-#include "orchestrator/admin/commands/status/survey.h"
+#include "orchestrator/admin/survey/survey.h"
 
 /* Call it after survey_nodes_take. The nodes' failures go into s->secrets_error. ERR_NOMEM. */
 MUST_CHECK int survey_secrets_take(struct survey *s, struct err *err);

@@ -1,7 +1,7 @@
 /* survey_payloads: searches the nodes' lists, and asks for one byte of a value where a list says nothing. */
-#include "orchestrator/admin/commands/status/survey_payloads.h"
+#include "orchestrator/admin/survey/survey_payloads.h"
 #include "common/documents/payload_holders.h"
-#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
 #include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>

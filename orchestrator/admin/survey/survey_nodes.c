@@ -1,9 +1,9 @@
 /* survey_nodes: probes the nodes first, so that a silent one delays only one round of requests. */
-#include "orchestrator/admin/commands/status/survey_nodes.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
 #include "common/base/clock.h"
 #include "common/documents/audit_levels.h"
-#include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/remote/node_probe.h"
+#include "orchestrator/admin/survey/obstacle.h"
 #include "orchestrator/base/words.h"
 #include <inttypes.h>
 #include <stddef.h>
@@ -285,8 +285,7 @@ static enum survey_node_state reported_state(struct survey_node *n)
         return SURVEY_UNKNOWN; /* `why` has the error of the request */
     static const enum survey_node_state states[] = {
         [OBSTACLE_NONE] = SURVEY_SERVING, [OBSTACLE_SOME] = SURVEY_UNCONFIRMED, [OBSTACLE_ALL] = SURVEY_REFUSING};
-    const struct health_obstacle o =
-        health_report_obstacle(&n->status->status, n->health != NULL ? &n->health->health : NULL);
+    const struct obstacle o = obstacle_find(&n->status->status, n->health != NULL ? &n->health->health : NULL);
     return set_why(n, states[o.refuses], o.what, o.detail);
 }
 

@@ -3,8 +3,8 @@
  * A node counts as serving only if its port for workloads answers here and the node itself reports no obstacle. What
  * one node says about another never decides that, because the speaker may be the one that is cut off. Margins are
  * computed here from the signed envelopes. The nodes say which mirrors cosign and which stages nobody can pass. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_H
 
 #include "common/admission/impact.h"
 #include "common/documents/expiry.h"
