@@ -25,6 +25,7 @@
 #define UPLOAD_IDLE_MS 120000u
 #define SYNC_LEN (UINT64_C(16) << 20)        /* an upload is flushed this often, so that no flush takes long */
 #define DISK_RESERVE_LEN (UINT64_C(4) << 30) /* left free for the log, or a twentieth of a smaller disk */
+#define VERIFY_LEN ((size_t)1 << 20)
 #define PART ".part"
 #define HEX_LEN ((size_t)2 * HASH_LEN)
 
@@ -39,6 +40,8 @@ struct payload_files {
     const void *arg;
     const struct node *node;
     struct upload uploads[UPLOADS_MAX];
+    EVP_MD_CTX *verifying;
+    uint8_t portion[VERIFY_LEN];
 };
 
 struct path {
@@ -215,11 +218,16 @@ static int append(const struct payload_files *f, struct upload *u, struct bytes 
     return rc;
 }
 
+static bool has_hash_of(EVP_MD_CTX *hashing, const struct payload_id *id)
+{
+    uint8_t hash[HASH_LEN];
+    return EVP_DigestFinal_ex(hashing, hash, NULL) == 1 && memcmp(hash, id->hash, HASH_LEN) == 0;
+}
+
 static int complete(const struct payload_files *f, const struct upload *u, struct err *err)
 {
     const struct path path = path_of(f, &u->id, "");
-    uint8_t hash[HASH_LEN];
-    if (EVP_DigestFinal_ex(u->hash, hash, NULL) != 1 || memcmp(hash, u->id.hash, HASH_LEN) != 0)
+    if (!has_hash_of(u->hash, &u->id))
         return err_set(err, ERR_PAYLOAD, "the payload does not have the expected hash");
     if (rename(path_of(f, &u->id, PART).text, path.text) != 0 || file_sync_folder(path.text, NULL) != 0)
         return storage_error(&path, err);
@@ -227,12 +235,14 @@ static int complete(const struct payload_files *f, const struct upload *u, struc
 }
 
 int payload_files_write(struct payload_files *f, const struct payload_id *id, uint64_t offset, struct bytes data,
-                        uint64_t *ret_stored, struct err *err)
+                        bool replaces, uint64_t *ret_stored, struct err *err)
 {
     struct upload *u = find_upload(f, id);
     if (data.len == 0 || offset > id->len || data.len > id->len - offset)
         return err_set(err, ERR_FORMAT, "the chunk is empty or lies outside the payload");
-    *ret_stored = u != NULL ? u->stored : payload_files_has(f, id) ? id->len : 0;
+
+    const bool is_stored = !replaces && payload_files_stamp(f, id) != 0;
+    *ret_stored = u != NULL ? u->stored : is_stored ? id->len : 0;
     if (offset != *ret_stored)
         return 0;
     if (u == NULL)
@@ -248,10 +258,12 @@ int payload_files_write(struct payload_files *f, const struct payload_id *id, ui
 
 /* ---- complete payloads */
 
-bool payload_files_has(const struct payload_files *f, const struct payload_id *id)
+uint64_t payload_files_stamp(const struct payload_files *f, const struct payload_id *id)
 {
     struct stat st;
-    return stat(path_of(f, id, "").text, &st) == 0 && (uint64_t)st.st_size == id->len;
+    if (stat(path_of(f, id, "").text, &st) != 0 || (uint64_t)st.st_size != id->len)
+        return 0;
+    return ((uint64_t)st.st_ctim.tv_sec * 1000000000u + (uint64_t)st.st_ctim.tv_nsec + st.st_ino) | 1u;
 }
 
 int payload_files_read(const struct payload_files *f, const struct payload_id *id, uint64_t offset, uint8_t *ret_data,
@@ -267,6 +279,22 @@ int payload_files_read(const struct payload_files *f, const struct payload_id *i
     int rc = is_read ? 0 : storage_error(&path, err);
     (void)close(fd);
     return rc == 0 && read_len < len ? err_set(err, ERR_STORAGE, "%s is too short", path.text) : rc;
+}
+
+int payload_files_verify(struct payload_files *f, const struct payload_id *id, uint64_t *offset, struct err *err)
+{
+    const size_t len = id->len - *offset < VERIFY_LEN ? (size_t)(id->len - *offset) : VERIFY_LEN;
+    TRY(payload_files_read(f, id, *offset, f->portion, len, err));
+
+    if (*offset == 0 && EVP_DigestInit_ex(f->verifying, EVP_sha256(), NULL) != 1)
+        return err_set(err, ERR_INTERNAL, "cannot hash a payload");
+    if (EVP_DigestUpdate(f->verifying, f->portion, len) != 1)
+        return err_set(err, ERR_INTERNAL, "cannot hash a payload");
+
+    *offset += len;
+    if (*offset == id->len && !has_hash_of(f->verifying, id))
+        return err_set(err, ERR_PAYLOAD, "%s has the wrong hash", path_of(f, id, "").text);
+    return 0;
 }
 
 size_t payload_files_prune(struct payload_files *f,
@@ -295,15 +323,26 @@ int payload_files_new(const struct node *n, struct payload_files **ret)
     struct payload_files *f = calloc(1, sizeof(*f));
     if (f == NULL)
         return ERR_NOMEM;
+
     f->node = n;
+    f->verifying = EVP_MD_CTX_new();
+    if (f->verifying == NULL) {
+        free(f);
+        return ERR_NOMEM;
+    }
+
     *ret = f;
     return 0;
 }
 
 void payload_files_free(struct payload_files *f)
 {
-    for (size_t i = 0; f != NULL && i < UPLOADS_MAX; i++)
+    if (f == NULL)
+        return;
+
+    for (size_t i = 0; i < UPLOADS_MAX; i++)
         if (f->uploads[i].hash != NULL)
             end_upload(f, &f->uploads[i]);
+    EVP_MD_CTX_free(f->verifying);
     free(f);
 }

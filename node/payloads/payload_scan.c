@@ -10,6 +10,9 @@
 #define PERIOD_MS 60000u
 #define RETRY_MS 2000u /* doubles after each attempt */
 #define RETRY_DOUBLINGS_MAX 8u
+#define VERIFY_PORTIONS 16u /* in one step */
+#define VERIFY_PERIOD_MS 86400000u
+#define VERIFY_AGAIN_MS 30000u /* for a copy that is asked for, or could not be read */
 
 /* ---- reading the feed */
 
@@ -113,7 +116,7 @@ static bool read_feed(struct payload_scan *s, struct store_txn *t)
            feed_store_head(t, &head) == 0 && head.number == s->position.number;
 }
 
-/* ---- comparing */
+/* ---- finding a payload */
 
 static int compare_references(const void *a, const void *b)
 {
@@ -122,12 +125,117 @@ static int compare_references(const void *a, const void *b)
     return order != 0 ? order : (int)x->use - (int)y->use;
 }
 
-static bool is_listed(const struct payload_scan *s, const struct payload_id *id, enum payload_use use)
+static struct payload_reference *find(const struct payload_scan *s, const struct payload_id *id, enum payload_use use)
 {
     const struct payload_reference key = {.id = *id, .use = use};
-    return s->sorted_count > 0 &&
-           bsearch(&key, s->references, s->sorted_count, sizeof(key), compare_references) != NULL;
+    return s->sorted_count > 0 ? bsearch(&key, s->references, s->sorted_count, sizeof(key), compare_references) : NULL;
 }
+
+static struct payload_reference *find_kept(const struct payload_scan *s, const struct payload_id *id)
+{
+    struct payload_reference *r = find(s, id, PAYLOAD_USE_OPEN);
+    return r != NULL ? r : find(s, id, PAYLOAD_USE_REMOVED);
+}
+
+static bool is_listed(const struct payload_scan *s, const struct payload_id *id, enum payload_use use)
+{
+    return find(s, id, use) != NULL;
+}
+
+/* ---- verifying */
+
+/* A file that has changed is verified before all others, and a new one takes its turn. */
+static void look_at_file(const struct payload_scan *s, struct payload_reference *r)
+{
+    const uint64_t stamp = payload_files_stamp(s->files, &r->id);
+    if (stamp == r->stamp)
+        return;
+
+    r->verify_ms = r->stamp != 0 ? 0 : clock_monotonic_ms(&s->node->clock);
+    r->stamp = stamp;
+    r->is_damaged = false;
+}
+
+static bool is_held(const struct payload_reference *r)
+{
+    return r->stamp != 0 && !r->is_damaged;
+}
+
+static void choose_due_copy(struct payload_scan *s, uint64_t now_ms)
+{
+    const struct payload_reference *first = NULL;
+    for (size_t i = 0; i < s->count; i++) {
+        const struct payload_reference *r = &s->references[i];
+        if (r->stamp != 0 && (first == NULL || r->verify_ms < first->verify_ms))
+            first = r;
+    }
+
+    if (first != NULL && first->verify_ms <= now_ms)
+        s->verifying = *first;
+    s->verified_len = 0;
+}
+
+/* The result holds for all envelopes that name the payload, unless its file has changed in the meantime. */
+static void record_result(struct payload_scan *s, const struct err *result, uint64_t now_ms)
+{
+    const bool was_read = result->code == 0 || result->code == ERR_PAYLOAD;
+    for (size_t i = 0; i < s->count; i++) {
+        struct payload_reference *r = &s->references[i];
+        if (payload_id_compare(&r->id, &s->verifying.id) != 0)
+            continue;
+
+        look_at_file(s, r);
+        if (r->stamp != s->verifying.stamp)
+            continue;
+
+        if (result->code != 0 && !r->is_damaged) {
+            s->damage = *result;
+            s->due_ms = 0;
+        }
+        r->is_damaged = result->code != 0;
+        r->verified_ms = now_ms;
+        r->verify_ms = now_ms + (was_read ? VERIFY_PERIOD_MS : VERIFY_AGAIN_MS);
+    }
+    s->verifying.stamp = 0;
+}
+
+/* It stops at a damaged copy, so that each one is reported. */
+static void verify_due_copies(struct payload_scan *s, uint64_t now_ms)
+{
+    for (unsigned i = 0; i < VERIFY_PORTIONS && s->damage.code == 0; i++) {
+        if (s->verifying.stamp == 0)
+            choose_due_copy(s, now_ms);
+        if (s->verifying.stamp == 0)
+            return;
+
+        struct err result = {.code = 0};
+        const int rc = payload_files_verify(s->files, &s->verifying.id, &s->verified_len, &result);
+        if (rc != 0 || s->verified_len == s->verifying.id.len)
+            record_result(s, &result, now_ms);
+    }
+}
+
+void payload_scan_note_read(struct payload_scan *s, const struct payload_id *id)
+{
+    struct payload_reference *r = find_kept(s, id);
+    if (r == NULL)
+        return;
+
+    look_at_file(s, r);
+    if (r->verify_ms > r->verified_ms + VERIFY_AGAIN_MS)
+        r->verify_ms = r->verified_ms + VERIFY_AGAIN_MS;
+}
+
+int payload_scan_write(struct payload_scan *s, const struct payload_id *id, uint64_t offset, struct bytes data,
+                       uint64_t *ret_stored, struct err *err)
+{
+    struct payload_reference *r = find_kept(s, id);
+    if (r != NULL)
+        look_at_file(s, r);
+    return payload_files_write(s->files, id, offset, data, r != NULL && r->is_damaged, ret_stored, err);
+}
+
+/* ---- comparing */
 
 bool payload_scan_is_removed(const void *scan, const struct payload_id *id)
 {
@@ -138,7 +246,7 @@ bool payload_scan_is_removed(const void *scan, const struct payload_id *id)
 static bool keeps(void *arg, const struct payload_id *id, uint64_t written_ms)
 {
     const struct payload_scan *s = arg;
-    if (s->has_cut[id->owner[0]] || is_listed(s, id, PAYLOAD_USE_OPEN) || is_listed(s, id, PAYLOAD_USE_REMOVED))
+    if (s->has_cut[id->owner[0]] || find_kept(s, id) != NULL)
         return true;
     return !is_listed(s, id, PAYLOAD_USE_DELETED) && written_ms >= s->abandoned_ms;
 }
@@ -164,7 +272,8 @@ static bool has_room_for_missing(const struct payload_scan *s, const struct payl
 
 static void check_present(struct payload_scan *s, struct payload_reference *r, uint64_t now_ms)
 {
-    if (payload_files_has(s->files, &r->id) || !is_holder(s, &r->id)) {
+    look_at_file(s, r);
+    if (is_held(r) || !is_holder(s, &r->id)) {
         r->attempt_count = 0;
         return;
     }
@@ -212,6 +321,10 @@ static void read_uses(struct payload_scan *s, struct store_txn *t)
 void payload_scan_step(struct payload_scan *s)
 {
     uint64_t now_ms = clock_monotonic_ms(&s->node->clock);
+    s->damage.code = 0;
+    if (!s->has_more)
+        verify_due_copies(s, now_ms);
+
     struct store_txn *t = NULL;
     uint64_t removed_bytes = 0;
     s->missing_count = s->deleted_count = 0;
@@ -230,11 +343,12 @@ void payload_scan_step(struct payload_scan *s)
     compare(s, now_ms);
 }
 
-void payload_scan_list(const struct payload_scan *s, struct buf *held, struct buf *lacking)
+void payload_scan_list(struct payload_scan *s, struct buf *held, struct buf *lacking)
 {
     for (size_t i = 0; i < s->count; i++) {
-        const struct payload_reference *r = &s->references[i];
-        buf_put(payload_files_has(s->files, &r->id) ? held : lacking, BYTES(r->envelope_hash, PAYLOAD_LISTED_LEN));
+        struct payload_reference *r = &s->references[i];
+        look_at_file(s, r);
+        buf_put(is_held(r) ? held : lacking, BYTES(r->envelope_hash, PAYLOAD_LISTED_LEN));
     }
 }
 

@@ -20,6 +20,10 @@ struct payload_reference {
     uint64_t retry_ms;      /* monotonic; it is not reported as missing again before then */
     unsigned attempt_count; /* how often it has been reported as missing */
     enum payload_use { PAYLOAD_USE_OPEN, PAYLOAD_USE_REMOVED, PAYLOAD_USE_DELETED } use; /* of its envelope */
+
+    uint64_t stamp;                  /* of its file, when the scan last looked */
+    uint64_t verified_ms, verify_ms; /* monotonic: when that file was last verified, and when it is due */
+    bool is_damaged;                 /* that file had the wrong hash, or could not be read */
 };
 
 struct payload_scan { /* zero it at the start */
@@ -30,12 +34,15 @@ struct payload_scan { /* zero it at the start */
     uint64_t abandoned_ms; /* a payload without an envelope is deleted if it was written before this time */
 
     /* The results of the last step. */
-    struct payload_reference missing[PAYLOAD_SCAN_MISSING_MAX]; /* this node is a holder of these, and lacks them */
+    struct payload_reference missing[PAYLOAD_SCAN_MISSING_MAX]; /* this holder has no intact copy of these */
     size_t missing_count, deleted_count;
     bool has_more;       /* the next step should follow at once */
     bool has_overflowed; /* too many envelopes refer to payloads, so some owners' payloads are no longer deleted */
+    struct err damage;   /* the damaged copy that it has found, or code 0 */
 
     /* Private. */
+    struct payload_reference verifying; /* its stamp is 0 if no copy is being verified */
+    uint64_t verified_len;
     struct feed_position position;
     struct payload_reference *references;
     size_t count, size, sorted_count;
@@ -46,12 +53,18 @@ struct payload_scan { /* zero it at the start */
     uint64_t due_ms;                                      /* of the next comparison */
 };
 
-/* Reads a portion of the feed. At its end, if anything has changed or a minute has passed, it deletes the payloads
- * whose envelopes were deleted or never came, and lists those that are missing. */
+/* Verifies up to 16 MiB of the copies that are due, and reads a portion of the feed. At its end, if anything has
+ * changed or a minute has passed, it deletes the payloads whose envelopes were deleted or never came, and lists those
+ * that are missing or damaged. */
 void payload_scan_step(struct payload_scan *s);
-/* Appends PAYLOAD_LISTED_LEN bytes of each known envelope's hash to `held` if its payload is stored, and otherwise to
- * `lacking`. */
-void payload_scan_list(const struct payload_scan *s, struct buf *held, struct buf *lacking);
+/* Appends PAYLOAD_LISTED_LEN bytes of each known envelope's hash to `held` if its payload is stored and not known to be
+ * damaged, and otherwise to `lacking`. */
+void payload_scan_list(struct payload_scan *s, struct buf *held, struct buf *lacking);
+/* Makes a copy due that somebody has asked for, because a workload does not report a wrong hash. */
+void payload_scan_note_read(struct payload_scan *s, const struct payload_id *id);
+/* As payload_files_write, but it also replaces a damaged copy. */
+MUST_CHECK int payload_scan_write(struct payload_scan *s, const struct payload_id *id, uint64_t offset,
+                                  struct bytes data, uint64_t *ret_stored, struct err *err);
 /* Returns true if only removed envelopes refer to this payload. `scan` is a struct payload_scan. */
 bool payload_scan_is_removed(const void *scan, const struct payload_id *id);
 void payload_scan_done(struct payload_scan *s);

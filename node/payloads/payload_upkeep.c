@@ -57,8 +57,8 @@ static void next_payload(struct payload_upkeep *u)
     if (u->stored == r->id.len)
         log_info("copied the payload of envelope %s, version %" PRIu64 ", from another node", id, r->generation);
     else if (r->attempt_count == WARN_AT_ATTEMPT)
-        log_warn("the payload of envelope %s, version %" PRIu64 ", is missing, and cannot be copied yet: %s", id,
-                 r->generation, u->err.code != 0 ? u->err.text : "there is no other node");
+        log_warn("the payload of envelope %s, version %" PRIu64 ", is missing or damaged, and cannot be copied yet: %s",
+                 id, r->generation, u->err.code != 0 ? u->err.text : "there is no other node");
     u->next_missing++;
     u->next_source = 0;
     u->stored = 0;
@@ -71,8 +71,7 @@ static void try_next_source(struct payload_upkeep *u);
 static void write_chunk(struct worker_job *job)
 {
     struct payload_upkeep *u = (struct payload_upkeep *)job;
-    u->err.code =
-        payload_files_write(u->scan.files, &current(u)->id, u->offset, buf_view(&u->chunk), &u->stored, &u->err);
+    u->err.code = payload_scan_write(&u->scan, &current(u)->id, u->offset, buf_view(&u->chunk), &u->stored, &u->err);
 }
 
 /* The file may be ahead of this source, because an earlier source failed midway or the owner is uploading it too. */
@@ -148,6 +147,8 @@ static void on_scanned(struct worker_job *job, bool cancelled)
     struct payload_upkeep *u = (struct payload_upkeep *)job;
     if (!cancelled && u->scan.deleted_count > 0)
         log_info("deleted %zu payloads that have no envelope", u->scan.deleted_count);
+    if (!cancelled && u->scan.damage.code != 0)
+        log_warn("a copy of a large value is damaged; check the disk: %s", u->scan.damage.text);
     if (u->scan.has_overflowed && !u->has_reported_overflow)
         log_warn("too many envelopes have large payloads, so some are not copied or deleted: withdraw old "
                  "versions, and restart this node after their recovery window");
@@ -191,7 +192,7 @@ int payload_upkeep_new(const struct node *n, uv_loop_t *loop, struct worker_pool
     return 0;
 }
 
-const struct payload_scan *payload_upkeep_scan(const struct payload_upkeep *u)
+struct payload_scan *payload_upkeep_scan(struct payload_upkeep *u)
 {
     return &u->scan;
 }

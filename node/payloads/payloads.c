@@ -38,12 +38,15 @@ struct transfer {
 static void run_put(struct worker_job *job)
 {
     struct transfer *t = (struct transfer *)job;
-    t->err.code = payload_files_write(t->payloads->files, &t->id, t->offset, t->upload, &t->stored, &t->err);
+    t->err.code =
+        payload_scan_write(payload_upkeep_scan(t->payloads->upkeep), &t->id, t->offset, t->upload, &t->stored, &t->err);
 }
 
 static void run_get(struct worker_job *job)
 {
     struct transfer *t = (struct transfer *)job;
+    payload_scan_note_read(payload_upkeep_scan(t->payloads->upkeep), &t->id);
+
     t->stored = t->id.len;
     t->download = malloc(t->download_len + 1);
     t->err.code = t->download != NULL
@@ -122,7 +125,7 @@ int payloads_get(struct node *n, const struct caller *who, const struct message 
 
 struct listing {
     struct worker_job job;
-    const struct payload_scan *scan;
+    struct payload_scan *scan;
     struct buf held, lacking;
     caller_reply reply;
     void *arg;

@@ -150,10 +150,14 @@ class Payloads(unittest.TestCase):
         for node in first:
             self.file(node, payload).write_bytes(payload[:-1] + bytes([payload[-1] ^ 1]))
         self.assertEqual(self.open("shop/damaged").out, value)
-        self.file(last, payload).write_bytes(bytes(len(payload)))
+        until(lambda: all(self.file(node, payload).read_bytes() == payload for node in first), 60, "the holders have replaced their copies")
+        for node in (*first, last):
+            self.file(node, payload).write_bytes(bytes(len(payload)))
         done = self.open("shop/damaged", code=4)
         self.assertEqual(done.out, "")
         self.assertIn("its copy does not have the hash", done.err)
+        until(lambda: self.upload(last, payload) and self.file(last, payload).read_bytes() == payload, 60, "an upload replaces a damaged copy")
+        self.assertEqual(self.open("shop/damaged").out, value)
 
     def test_holders_copy_what_they_lack(self):
         _, payload = self.store("shop/copied", os.urandom(3 * CHUNK), nodes=["n4"])

@@ -48,6 +48,22 @@ class Large(unittest.TestCase):
         self.assertEqual((secret["copies"], secret["bears"], secret["reason"]), (1, 0, "its large value has 1 copy"))
         self.assertTrue(any("1 large value has lost a copy" in finding["text"] for finding in report["findings"]))
 
+    def test_2_damaged_copies_do_not_count_and_are_replaced_from_an_intact_one(self):
+        copies = self.copies()
+        intact = copies["c1"].read_bytes()
+        damaged = intact[:-1] + bytes([intact[-1] ^ 1])
+        for path in copies.values():
+            with open(path, "r+b") as file:
+                file.write(damaged)
+        until(lambda: self.report()[1]["copies"] == 0, 10, "no copy counts")
+        self.assertEqual(self.report()[0]["state"], "outage")
+        self.assertEqual([path.read_bytes() == damaged for path in copies.values()], [True] * 3, "nothing is deleted")
+        self.assertIn("a copy of a large value is damaged", self.w.log("c1"))
+
+        copies["c1"].write_bytes(intact)
+        until(lambda: all(path.read_bytes() == intact for path in copies.values()), 20, "the others have fetched it")
+        self.assertEqual(self.report()[1]["copies"], 3)
+
     def test_3_without_a_copy_the_secret_is_closed(self):
         def delete_all():
             for path in self.copies().values():

@@ -323,6 +323,14 @@ class Troubled:
         yield
         self.owner.run("secret", "put", "db/snp", stdin=VALUES["db/snp"].encode())
 
+    @contextlib.contextmanager
+    def large_value_damaged(self, _=None):
+        for path in [path for node in self.w.entries for path in (self.w.state(node) / "payloads").glob("*")]:
+            with contextlib.suppress(FileNotFoundError), open(path, "r+b") as file:
+                file.write(bytes(16))
+        yield
+        self.owner.run("secret", "put", "db/snp", stdin=VALUES["db/snp"].encode())
+
     # ---- failures of the documents. They ignore the node unless they name it, and need a majority to begin and to end.
 
     def new_status(self, *options):

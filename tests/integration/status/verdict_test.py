@@ -12,8 +12,9 @@ from troubled import HSM, PROMISED_S, SECRETS, Troubled
 import world
 
 # A pair begins in this order and ends in the reverse one, so the documents change while all nodes work.
-OF_DOCUMENTS = ("large_value_lost", "device_ca_removed", "node_halted", "policy_halted", "network_halted", "workload_revoked",
-                "issuer_keys_expired", "collateral_expired", "policy_expired", "node_revoked", "roster_expired", "root_expired", "status_expired")
+OF_DOCUMENTS = ("large_value_lost", "large_value_damaged", "device_ca_removed", "node_halted", "policy_halted", "network_halted",
+                "workload_revoked", "issuer_keys_expired", "collateral_expired", "policy_expired", "node_revoked", "roster_expired", "root_expired",
+                "status_expired")
 OF_WORKLOADS = {"kernel_updated": "db/first", "issuer_rotated": "db/tokens", "collateral_missing": "db/snp"}
 OF_NODES = ("mirror_behind", "log_forked", "copies_damaged", "log_damaged", "store_damaged", "token_lost", "token_hung", "disk_low", "disk_full",
             "disk_failing", "disk_hung", "clock_wrong", "cut_from_peers", "cut_from_workloads", "frozen", "stopped")
