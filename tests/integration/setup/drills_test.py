@@ -143,6 +143,9 @@ class Drills(unittest.TestCase):
             self.check_replacement()
 
     def test_lost_signer(self):
+        warning = self.net.do("alice", "network status --envelopes --without c1").err
+        self.assertRegex(warning, r"c1 runs the only status signer.* all secrets close when the status expires at \d{4}-")
+        self.assertNotIn("signer", self.net.do("alice", "network status --envelopes --without n1").err)
         self.join("c2", 20, "--role config --status-key")
         described = self.add_row("nodes", "c2").replace("holders:\n", f"holders:\n{self.net.rows['c2', 'key']}\n")
         self.net.write(described)
@@ -150,6 +153,8 @@ class Drills(unittest.TestCase):
             self.net.do("c1", "plan network.yaml")
             self.net.sign("alice", "bob")
             until(lambda: "c2" in self.statuses(), 20, "c2 serves")
+            self.assertIn("c1 runs the active status signer", self.net.do("alice", "network status --without c1", code=None).out)
+            self.assertIn("c1 runs the only status signer", self.net.do("alice", "network status --without c1 --without c2", code=None).out)
             self.net["c1"].power_off()
             self.net.do("frank", "secret put shop/old", stdin=b"old")
             self.net.do("frank", "secret rm shop/old --yes", seconds=60)  # this needs an active signer

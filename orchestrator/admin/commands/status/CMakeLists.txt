@@ -13,6 +13,7 @@ target_sources(enfilade-admin PRIVATE
   survey_json.c
   survey_page.c
   survey_picture.c
+  survey_signer.c
   survey_take.c
   survey_text.c
   survey_workloads.c

@@ -160,7 +160,7 @@ static const struct command_option options[] = {
                 "List only the secrets, each with the number of further node failures that it tolerates. The exit code "
                 "is 4 if one cannot be opened."),
     OPTION_LIST(struct survey_options, without, "without", "NODE",
-                "For the secrets, treat this node as lost too. Can be repeated."),
+                "For the secrets and the status signer, treat this node as lost too. Can be repeated."),
     OPTION_CONFIG(struct survey_options, config),
     OPTION_JSON(struct survey_options, json),
 };

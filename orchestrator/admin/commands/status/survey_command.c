@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/status/network_watch.h"
 #include "orchestrator/admin/commands/status/survey_json.h"
 #include "orchestrator/admin/commands/status/survey_page.h"
+#include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_take.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "orchestrator/admin/loader/loader.h"
@@ -91,6 +92,11 @@ static int print_secrets(const struct survey *s, bool json, struct err *err)
         (void)fprintf(stderr, "enfilade: the list may be incomplete: %s\n", s->secrets_error.text);
     if (s->secret_total > s->secret_count)
         (void)fprintf(stderr, "enfilade: these are the %zu worst of %zu secrets\n", s->secret_count, s->secret_total);
+
+    char loss[SURVEY_TEXT_MAX];
+    if (survey_signer_describe_loss(s, loss))
+        (void)fprintf(stderr, "enfilade: warning: %s\n", loss);
+
     bool is_failure = s->secrets_error.code != 0 || (s->secret_count > 0 && s->secrets[0].bears < 0);
     return exit_code == EXIT_DONE && is_failure ? EXIT_UNAVAILABLE : exit_code;
 }

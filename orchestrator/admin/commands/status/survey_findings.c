@@ -16,6 +16,7 @@
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_clock.h"
+#include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/publish/capacity.h"
@@ -334,6 +335,10 @@ static void find_common_causes(struct survey *s)
         findings_add(s, has_expired ? SURVEY_OUTAGE : SURVEY_WARNING, NULL,
                      "no status signer is active, so %s; start `enfilade signer` on a host with a status key",
                      has_expired ? "the status has expired" : "changes and withdrawals wait");
+
+    char loss[SURVEY_TEXT_MAX];
+    if (survey_signer_describe_loss(s, loss))
+        findings_add(s, SURVEY_WARNING, NULL, "%s", loss);
 
     struct err why = {0};
     if (shelf_fresh(s->remote->shelf, s->now_ms, &why) != 0)
