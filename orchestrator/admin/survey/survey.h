@@ -92,6 +92,7 @@ struct survey {
     uint64_t now_ms;
     const struct document *roster, *status; /* status may be NULL */
     struct err sync_error;
+    bool is_brief;       /* taken by survey_nodes_take_brief */
     bool is_development; /* made by `enfilade dev`, so it is not warned about people or backups */
 
     struct survey_node *nodes;  /* in the roster's order */

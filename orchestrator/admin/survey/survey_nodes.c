@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/documents/audit_levels.h"
 #include "orchestrator/admin/remote/node_probe.h"
+#include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/survey/obstacle.h"
 #include "orchestrator/base/words.h"
 #include <inttypes.h>
@@ -127,19 +128,35 @@ static int probe(struct survey *s, struct err *err)
     return rc;
 }
 
-/* Stores each answer in the member of survey_node at `offset`. Only the View is requested from a node without one. */
-static int ask(struct survey *s, enum message_type type, enum message_type expected, size_t offset, struct err *err)
+static struct message question_of(enum message_type type)
 {
     struct message question = {.type = type};
     if (type == MESSAGE_STATUS_GET)
         question.status_get.without_secrets = 1;
+    return question;
+}
+
+static bool is_asked(const struct survey *s, size_t index, enum message_type type)
+{
+    const struct survey_node *n = &s->nodes[index];
+    if (!s->is_brief)
+        return type == MESSAGE_VIEW_GET ? n->is_reachable : n->view != NULL;
+    if (type == MESSAGE_AUDIT_GET) /* a node without a ledger has refused the early question */
+        return n->status != NULL && n->status->status.ledger.len > 0;
+    return s->remote->nodes[index]->view != NULL;
+}
+
+/* Stores each answer in the member of survey_node at `offset`. Only the View is requested from a node without one. */
+static int ask(struct survey *s, enum message_type type, enum message_type expected, size_t offset, struct err *err)
+{
+    const struct message question = question_of(type);
     const struct message **questions = (const struct message **)calloc(s->node_count + 1, sizeof(void *));
     if (questions == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (size_t i = 0; i < s->node_count; i++)
-        if (type == MESSAGE_VIEW_GET ? s->nodes[i].is_reachable : s->nodes[i].view != NULL)
+        if (is_asked(s, i, type))
             questions[i] = &question;
-    (void)remote_ask_each(s->remote, questions, expected, REMOTE_WAIT_ALL);
+    (void)remote_ask_each(s->remote, questions, expected, s->is_brief ? REMOTE_WAIT_MAJORITY : REMOTE_WAIT_ALL);
     for (size_t i = 0; i < s->node_count; i++) {
         struct remote_node *asked = s->remote->nodes[i];
         struct survey_node *n = &s->nodes[i];
@@ -204,12 +221,9 @@ static void compare_documents(const struct survey *s, struct survey_node *n)
     }
 }
 
-static int take_views(struct survey *s, bool *ret_agree, struct err *err)
+static int list_nodes(struct survey *s, struct err *err)
 {
-    struct remote *r = s->remote;
-    survey_nodes_done(s);
-    s->sync_error = (struct err){0};
-    (void)!remote_sync(r, &s->sync_error);
+    const struct remote *r = s->remote;
     s->roster = shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     s->status = r->status_count > 0 ? r->statuses[0] : NULL;
     s->nodes = calloc(r->count + 1, sizeof(*s->nodes));
@@ -220,6 +234,16 @@ static int take_views(struct survey *s, bool *ret_agree, struct err *err)
         return err_set(err, ERR_DOCUMENTS, "there is no valid roster. %s", s->sync_error.text);
     for (; s->node_count < r->count; s->node_count++)
         s->nodes[s->node_count].entry = &s->roster->roster.nodes[s->node_count];
+    return 0;
+}
+
+static int take_views(struct survey *s, bool *ret_agree, struct err *err)
+{
+    survey_nodes_done(s);
+    s->sync_error = (struct err){0};
+    (void)!remote_sync(s->remote, &s->sync_error);
+    TRY(list_nodes(s, err));
+
     TRY(probe(s, err));
     TRY(ask(s, MESSAGE_VIEW_GET, MESSAGE_VIEW, offsetof(struct survey_node, view), err));
     s->now_ms = clock_system_now_ms();
@@ -372,19 +396,60 @@ static int check_access(const struct survey *s, const struct cli_list *without, 
     return err_set(err, s->sync_error.code, "%s", s->sync_error.text);
 }
 
-int survey_nodes_take(struct survey *s, const struct cli_list *without, struct err *err)
+static int take_states(struct survey *s, const struct cli_list *without, struct err *err)
 {
-    TRY(take_settled_views(s, err));
-    TRY(check_access(s, without, err));
     TRY(ask(s, MESSAGE_STATUS_GET, MESSAGE_STATUS, offsetof(struct survey_node, status), err));
     TRY(ask(s, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, offsetof(struct survey_node, health), err));
     TRY(ask(s, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, offsetof(struct survey_node, audit), err));
-    TRY(ask(s, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS, offsetof(struct survey_node, endings), err));
-    TRY(ask(s, MESSAGE_EXPOSURES_GET, MESSAGE_EXPOSURES, offsetof(struct survey_node, exposures), err));
+
     for (size_t i = 0; i < s->node_count; i++)
         s->nodes[i].state = state_of(s, &s->nodes[i], without);
     for (size_t i = 0; i < s->node_count; i++)
         count_mirrors(s, &s->nodes[i], &s->impact[i]);
+    return 0;
+}
+
+int survey_nodes_take(struct survey *s, const struct cli_list *without, struct err *err)
+{
+    TRY(take_settled_views(s, err));
+    TRY(check_access(s, without, err));
+    TRY(take_states(s, without, err));
+
+    TRY(ask(s, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS, offsetof(struct survey_node, endings), err));
+    TRY(ask(s, MESSAGE_EXPOSURES_GET, MESSAGE_EXPOSURES, offsetof(struct survey_node, exposures), err));
     find_signer(s);
     return 0;
+}
+
+static void ask_early(struct remote *r, enum message_type type, enum message_type expected)
+{
+    const struct message question = question_of(type);
+    remote_early_ask(r, &question, expected, r->count);
+}
+
+void survey_nodes_ask_early(struct remote *r)
+{
+    ask_early(r, MESSAGE_STATUS_GET, MESSAGE_STATUS);
+    ask_early(r, MESSAGE_HEALTH_GET, MESSAGE_HEALTH);
+    ask_early(r, MESSAGE_AUDIT_GET, MESSAGE_AUDIT);
+}
+
+int survey_nodes_take_brief(struct survey *s, struct err *err)
+{
+    s->is_brief = true;
+    s->now_ms = clock_system_now_ms();
+    TRY(list_nodes(s, err));
+
+    struct err *errors = arena_alloc(&s->memory, s->node_count, sizeof(*errors));
+    if (errors == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < s->node_count; i++) {
+        errors[i] = s->remote->nodes[i]->err;
+        s->nodes[i].is_reachable = true;
+    }
+
+    const int rc = take_states(s, &(struct cli_list){.count = 0}, err);
+    for (size_t i = 0; i < s->node_count; i++)
+        s->remote->nodes[i]->err = errors[i];
+    return rc;
 }

@@ -7,6 +7,12 @@
 
 /* Synchronises the remote, and fills the survey's documents, nodes and signer. The errors are survey_take's. */
 MUST_CHECK int survey_nodes_take(struct survey *s, const struct cli_list *without, struct err *err);
+/* For a command that has just synchronised the remote, and must not wait. It fills only the documents and the nodes'
+ * states. A node that was silent or is slow counts as serving unless its peers know of a fault. It costs no round trip
+ * if survey_nodes_ask_early was called before that remote_sync, and it leaves each remote_node.err as it was.
+ * ERR_NOMEM, ERR_DOCUMENTS. */
+MUST_CHECK int survey_nodes_take_brief(struct survey *s, struct err *err);
+void survey_nodes_ask_early(struct remote *r);
 void survey_nodes_done(struct survey *s);
 
 const struct survey_node *survey_nodes_find(const struct survey *s, const char *name); /* NULL */

@@ -157,6 +157,16 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
     words_copy(secret->why, sizeof(secret->why), why.text);
 }
 
+int survey_secrets_examine(struct survey *s, struct survey_secret *secret, struct err *err)
+{
+    if (!s->is_brief && survey_payloads_count(s, secret) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    evaluate(s, secret);
+    evaluate_copies(secret);
+    return 0;
+}
+
 static void set_names(const struct survey *s, struct survey_secret *secret)
 {
     const struct envelope *e = &secret->envelope->envelope;
@@ -332,10 +342,7 @@ int survey_secrets_take(struct survey *s, struct err *err)
         return err_set(err, ERR_NOMEM, "out of memory");
     fetch(s);
     for (size_t i = 0; i < s->secret_count; i++) {
-        if (survey_payloads_count(s, &s->secrets[i]) != 0)
-            return err_set(err, ERR_NOMEM, "out of memory");
-        evaluate(s, &s->secrets[i]);
-        evaluate_copies(&s->secrets[i]);
+        TRY(survey_secrets_examine(s, &s->secrets[i], err));
         set_names(s, &s->secrets[i]);
     }
     qsort(s->secrets, s->secret_count, sizeof(*s->secrets), worst_first);

@@ -155,8 +155,8 @@ class Drafts(changes.Case):
         refusal = w.on("web-1", "secret", "get", "shop/db", code=3).err
         self.assertRegex(refusal, "policy.*has expired")
         self.assertNotIn("is missing", refusal)
-        self.assertIn("No workload can open it now, because policy frank has expired", w.on("frank", "secret", "show", "shop/db").out)
-        self.assertEqual(json.loads(w.on("frank", "secret", "show", "shop/db", "--json").out)["closed"], "policy frank has expired")
+        self.assertIn("No workload can open it now, because its policy frank has expired", w.on("frank", "secret", "show", "shop/db").out)
+        self.assertEqual(json.loads(w.on("frank", "secret", "show", "shop/db", "--json").out)["closed"], "its policy frank has expired")
         self.assertIn("policy frank has ended", w.plan("c1", "--check", code=3).err)
         w.on("c1", "document", "status")
         self.assertTrue(w.is_settled("c1"))

@@ -57,6 +57,15 @@ class Causes(unittest.TestCase):
         self.await_metric("n1", "secrets_closed", 1)
         self.assertEqual(t.opened(), report["open"])
 
+    def assert_owner_is_told(self, bears, stores=True):
+        """`bears` is None for a closed secret."""
+        t = self.t
+        shown = json.loads(t.owner.run("secret", "show", "db/first", "--json").out)
+        self.assertEqual((shown["tolerated_failures"], "closed" in shown), (bears or 0, bears is None))
+        if stores:
+            put = t.owner.run("secret", "put", "db/first", "--json", stdin=VALUES["db/first"].encode())
+            self.assertEqual((json.loads(put.out)["tolerated_failures"], "no workload can open" in put.err), (bears or 0, bears is None))
+
     def test_disks_that_are_nearly_full_are_an_outage(self):
         t = self.t
         with self.failure(*map(t.disk_low, HSM)):
@@ -65,15 +74,26 @@ class Causes(unittest.TestCase):
             self.assertEqual([report["nodes"]["n1"][key] for key in ("mirrors_connected", "mirrors_cosigning")], [3, 0])
             self.await_metric("n1", "spare_nodes", -2)
             self.assertEqual((t.http("n1", "/readyz")[0], t.metric("n1", "cosigning"), t.opened()), (503, 0, set()))
+            self.assert_owner_is_told(None, stores=False)
+
+    def test_the_owner_is_told_when_all_nodes_refuse_for_their_clocks(self):
+        t = self.t
+        self.assert_owner_is_told(1)
+        with self.failure(*map(t.clock_wrong, HSM)):
+            t.await_report(lambda r: r["open"] == set(), "the nodes refuse")
+            self.assert_owner_is_told(None)
+            self.assertEqual(t.opened(), set())
 
     def test_a_mirror_without_its_token_does_not_count(self):
         t = self.t
         with self.failure(t.token_lost("n3")):
             t.await_report(lambda r: r["open"] == set(), "n1 cannot be spared", "--without", "n1")
             self.assertEqual(t.opened(), set(SECRETS))
+            self.assert_owner_is_told(0, stores=False)
         with self.failure(t.token_lost("n1"), t.token_lost("n3")):
             t.await_report(lambda r: r["state"] == "outage", "two tokens are too many")
             self.assertRegex(self.lines()[0], "^outage +each of n1 and n3 refuses every workload: its token")
+            self.assert_owner_is_told(None, stores=False)
             self.assertEqual(t.opened(), set())
 
     def test_a_mirror_whose_writes_fail_does_not_count(self):

@@ -1,17 +1,17 @@
-/* closed: says why no workload can open a version now, however many nodes serve. */
+/* closed: says whether workloads can open a version now, from the same facts as `network status`. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_CLOSED_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_CLOSED_H
 
-#include "orchestrator/admin/remote/remote.h"
+#include "common/admission/tolerance.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
 
-/* These two find out, without a round trip of their own, whether any policy is closed. Call the first before
- * remote_sync, and the second after it. */
-void closed_ask_early(struct remote *r);
-bool closed_is_any_policy(struct remote *r);
+struct closed {
+    struct tolerance now;
+    char why[SURVEY_TEXT_MAX]; /* empty if a workload can open it; otherwise it can follow the word "because" */
+};
 
-/* Returns 0 if no reason is known. Otherwise the text of the error can follow the word "because". Without `asks_nodes`,
- * it reads only the documents. */
-MUST_CHECK int closed_check(struct remote *r, const struct document *policy, const struct document *envelope,
-                            bool asks_nodes, struct err *err);
+/* The survey's nodes must have been taken. ERR_NOMEM. */
+MUST_CHECK int closed_check(struct survey *s, struct document *envelope, struct closed *ret, struct err *err);
+void closed_release_survey(struct survey *s);
 
 #endif

@@ -459,14 +459,15 @@ static int run_show(void *arguments, struct operands operands, struct err *err)
 static const char show_description[] =
     "Lists the secret's versions. For the current one it prints the nodes that hold its shares, the failures that it "
     "tolerates, the workloads and builds that its policy admits, and the smallest groups of people who could read or "
-    "destroy it without any workload. The answer comes from the signed documents. `enfilade network status` shows "
-    "which nodes serve now. Workloads are compared by their names and by whether they have a TPM, but not by their "
+    "destroy it without any workload. The failures are counted as by `enfilade network status`, from the nodes that "
+    "serve now. The rest comes from the signed documents. Workloads are compared by their names and by whether they "
+    "have a TPM, but not by their "
     "measurements.\n"
     "\n"
     "The JSON has the keys of `secret history`, and version, policy, stages, tolerated_failures, critical_regions, "
     "critical_operators, workloads (the first 4,096), workload_count, workloads_complete, admits_unenrolled, builds "
     "and groups. `groups` has the arrays read, read_later, destroy and halt, each with up to 32 groups of `people` and "
-    "their `way`. If a halt or an expiry keeps the secret closed, `closed` has the reason.";
+    "their `way`. If no workload can open the secret now, `closed` has the reason.";
 
 const struct command command_secret_show = {
     .operands = "NAME",

@@ -1,4 +1,5 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/put_version.h"
@@ -19,6 +20,7 @@ struct put_command {
     uint64_t random_len;        /* from random */
     struct token_key token_key; /* from key_reference */
     struct put put;
+    struct closed closed;
 };
 
 /* A script that runs twice must not replace a key in silence, so --random replaces only a version that is named. */
@@ -48,6 +50,21 @@ static int get_value(struct put_command *c, struct err *err)
     return value_open(p->name, c->from, &p->value, err);
 }
 
+/* The version is stored, so a survey that fails only leaves the count of the nodes that took it. */
+static void ask_whether_it_opens(struct put_command *c)
+{
+    struct put *p = &c->put;
+    struct err ignored = {.code = 0};
+    CLEANUP(closed_release_survey) struct survey survey = {.remote = p->remote};
+    if (survey_nodes_take_brief(&survey, &ignored) != 0)
+        return;
+    if (closed_check(&survey, p->envelope, &c->closed, &ignored) != 0)
+        return;
+
+    if (c->closed.now.bears < p->tolerance.nodes.bears)
+        p->tolerance.nodes = c->closed.now;
+}
+
 static int store(struct put_command *c, struct err *err)
 {
     struct put *p = &c->put;
@@ -60,7 +77,11 @@ static int store(struct put_command *c, struct err *err)
     TRY(get_value(c, err));
     if (clock_system_monotonic_ms() - planned_ms > PLAN_FRESH_MS)
         TRY(put_version_plan(p, err));
-    return put_version_store(p, err);
+
+    p->is_surveyed = true;
+    TRY(put_version_store(p, err));
+    ask_whether_it_opens(c);
+    return 0;
 }
 
 /* ---- the result */
@@ -132,9 +153,10 @@ static int fail(const struct put *p, bool is_json, struct err *err)
 static void warn_after_success(const struct put_command *c)
 {
     const struct put *p = &c->put;
-    struct err why = {.code = 0};
-    if (closed_check(p->remote, p->plan.policy, p->envelope, p->is_any_policy_closed, &why) != 0)
-        (void)fprintf(stderr, "enfilade: warning: no workload can open %s now, because %s\n", p->name, why.text);
+    if (c->closed.why[0] != '\0')
+        (void)fprintf(stderr,
+                      "enfilade: warning: no workload can open %s now, because %s. See `enfilade network status`\n",
+                      p->name, c->closed.why);
 
     if (p->choices.token_key != NULL)
         return;
@@ -258,7 +280,8 @@ static const char description[] =
     "operation and weakest template of the previous one, unless you give others.\n"
     "\n"
     "Two commands that run at once get different version numbers, and the higher one is current. A policy is used only "
-    "if you have signed its current version. The JSON has tolerated_failures, which counts only the nodes that are up, "
+    "if you have signed its current version. The JSON has tolerated_failures, which counts only the nodes that serve "
+    "now, "
     "and the critical_regions and critical_operators without which the secret does not open. In an error, `stored` is "
     "no, yes or unknown.\n"
     "\n"

@@ -2,11 +2,11 @@
 #include "orchestrator/admin/commands/secret/put_version.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/change/change_leaving.h"
-#include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_payload.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/cli/transfer_progress.h"
 #include <inttypes.h>
 #include <string.h>
@@ -24,9 +24,7 @@ static int sync_and_plan(struct put *p, struct err *err)
 int put_version_plan(struct put *p, struct err *err)
 {
     put_plan_ask_early(p->remote, p->name);
-    closed_ask_early(p->remote);
     int rc = sync_and_plan(p, err);
-    p->is_any_policy_closed = rc == 0 && closed_is_any_policy(p->remote);
     remote_early_forget(p->remote);
     return rc;
 }
@@ -176,6 +174,9 @@ int put_version_publish(struct put *p, const struct bytes *notes, size_t count, 
         return err_set(err, ERR_UNAVAILABLE,
                        "version %" PRIu64 " is stored, but cannot be opened until more nodes are up: %s", p->version,
                        p->tolerance.nodes.why);
+
+    if (p->is_surveyed)
+        survey_nodes_ask_early(p->remote);
     return change_leaving_check(p->remote, p->plan.roster, p->envelope, err);
 }
 

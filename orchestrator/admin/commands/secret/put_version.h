@@ -22,6 +22,7 @@ struct put {
     enum put_condition condition;
     uint64_t expected; /* the version that must be current, or 0 */
     bool is_quiet;
+    bool is_surveyed;   /* survey_nodes_take_brief follows, so its questions go out with the last round */
     struct value value; /* it may be opened after put_version_plan */
 
     /* The results. */
@@ -32,7 +33,6 @@ struct put {
     struct err difference; /* with PUT_IF_ABSENT: how that version's rules differ from the choices; or code 0 */
     uint64_t unconfirmed;  /* the last version of an earlier attempt that some nodes may have stored */
     struct secret_tolerance tolerance;
-    bool is_any_policy_closed;
     struct buf note;
     struct document *envelope; /* of that note */
 

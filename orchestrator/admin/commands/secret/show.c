@@ -1,10 +1,13 @@
 /* show: writes the members of a secret, the workloads that can open it, and the groups of people who could. */
 #include "orchestrator/admin/commands/secret/show.h"
+#include "common/base/cleanup.h"
+#include "common/documents/payload_holders.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/access_findings.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/secret_tolerance.h"
 #include "orchestrator/admin/commands/secret/closed.h"
+#include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 
@@ -13,7 +16,8 @@
 
 struct showing {
     const struct document *envelope, *roster;
-    struct err closed; /* why no workload can open it now, or zero */
+    const struct survey *survey;
+    struct closed closed;
     struct access access;
     struct secret_tolerance tolerance;
     const struct build_terms *builds[BUILDS_MAX];
@@ -62,6 +66,9 @@ static void write_members(const struct showing *s, struct buf *out)
         }
         buf_str(out, "\n");
     }
+    if (s->tolerance.nodes.bears < 0) /* write_text has said why */
+        return;
+
     buf_str(out, "\n");
     secret_tolerance_write(&s->tolerance, out);
 }
@@ -113,9 +120,11 @@ static void write_text(const struct showing *s, struct buf *out)
 {
     static const char *const headings[ACCESS_EFFECTS] = {"read it", "read the versions that are stored later",
                                                          "destroy it", "halt it"};
-    if (s->closed.code != 0)
-        buf_printf(out, "\nNo workload can open it now, because %s. The rest applies once that is resolved.\n",
-                   s->closed.text);
+    if (s->closed.why[0] != '\0') {
+        buf_str(out, "\nNo workload can open it now, because ");
+        buf_printable(out, bytes_str(s->closed.why));
+        buf_str(out, ". See `enfilade network status`. The rest applies once that is resolved.\n");
+    }
     write_members(s, out);
     write_workloads(s, out);
     for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
@@ -200,8 +209,8 @@ static void write_json(const struct showing *s, struct json *j)
 {
     json_number(j, "version", s->envelope->version);
     json_text(j, "policy", s->access.policy->name);
-    if (s->closed.code != 0)
-        json_text(j, "closed", s->closed.text);
+    if (s->closed.why[0] != '\0')
+        json_text(j, "closed", s->closed.why);
     write_members_json(s, j);
     secret_tolerance_write_json(&s->tolerance, j);
     write_workloads_json(s, j);
@@ -219,18 +228,21 @@ static void write_json(const struct showing *s, struct json *j)
 
 /* ---- the analysis */
 
-static bool is_not_revoked(const void *status, const char *node)
+static bool serves(const void *survey, const char *node)
 {
-    return status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(node));
+    const struct survey *s = survey;
+    return survey_nodes_find(s, node)->state <= SURVEY_UNKNOWN;
 }
 
 static int analyse(struct showing *s, const struct access_network *n, const struct document *policy, struct err *err)
 {
     const struct envelope *e = &s->envelope->envelope;
     const struct secret_tolerance_question question = {
-        .policy = policy, .roster = s->roster, .envelope = s->envelope, .can_serve = is_not_revoked, .arg = n->status};
+        .policy = policy, .roster = s->roster, .envelope = s->envelope, .can_serve = serves, .arg = s->survey};
     TRY(access_open(n, policy, &s->access, err));
     TRY(secret_tolerance_count(&question, &s->tolerance, err));
+    s->tolerance.nodes = s->closed.now;
+
     for (size_t i = 0; i < policy->policy.stage_count; i++)
         evidence_each_with_builds(&policy->policy.stages[i].factors, add_build, s);
     const struct access_group nobody = {.people = &s->access.people};
@@ -240,17 +252,23 @@ static int analyse(struct showing *s, const struct access_network *n, const stru
     return 0;
 }
 
-int show_write(struct remote *r, const struct document *envelope, struct json *j, struct buf *out, struct err *err)
+int show_write(struct remote *r, struct document *envelope, struct json *j, struct buf *out, struct err *err)
 {
+    CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
+    TRY(survey_nodes_take(&survey, &(struct cli_list){.count = 0}, err));
+    if (payload_is_on_nodes(&envelope->envelope) && survey_payloads_take(&survey) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
     const char *name = envelope->envelope.policy_name;
     const struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(name));
-    struct showing s = {.envelope = envelope, .roster = shelf_find(r->shelf, DOCUMENT_ROSTER, BYTES_NONE)};
-    if (policy == NULL || s.roster == NULL)
+    struct showing s = {.envelope = envelope, .roster = survey.roster, .survey = &survey};
+    if (policy == NULL)
         return err_set(err, ERR_DOCUMENTS,
                        "no workload can open it, because its policy %s is not in force; `enfilade secret history` "
                        "lists its versions",
                        name);
-    (void)!closed_check(r, policy, envelope, true, &s.closed);
+    TRY(closed_check(&survey, envelope, &s.closed, err));
+
     struct access_network n = {.root = shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE),
                                .inventory = shelf_find(r->shelf, DOCUMENT_INVENTORY, BYTES_NONE),
                                .status = shelf_last_status(r->shelf),

@@ -5,8 +5,9 @@
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/cli/json.h"
 
-/* Appends text to `out`, or keys to the open object if j is not NULL. Errors: ERR_DOCUMENTS, ERR_NOMEM, ERR_FULL. */
-MUST_CHECK int show_write(struct remote *r, const struct document *envelope, struct json *j, struct buf *out,
+/* Appends text to `out`, or keys to the open object if j is not NULL. It synchronises the remote again. Errors:
+ * ERR_FULL, and those of survey_nodes_take. */
+MUST_CHECK int show_write(struct remote *r, struct document *envelope, struct json *j, struct buf *out,
                           struct err *err);
 
 #endif
