@@ -19,7 +19,10 @@
  * read must come from the nodes that granted the fence. A rollback must keep its own number when later records copy it.
  * A withdrawal may name a reseal whose number is above that of a put in progress, so it must fence values too, and name
  * the current value in case that put turns up.
- * Left out: nodes that lie or lose their disks, deletion, the policy role, and retries, which count as new commands. */
+ * Left out: nodes that lie or lose their disks, the policy role, and retries, which count as new commands.
+ *
+ * With DELETION, the file has a second model instead, which is described at its end. */
+#ifndef DELETION
 #define NODES 3
 #define COUNT(set) ((set & 1) + (set >> 1 & 1) + (set >> 2 & 1))
 #define HAS(set, i) ((set) >> (i) & 1)
@@ -285,3 +288,123 @@ ltl newest { [] !replaced }
 ltl removed { [] !brought_back }
 ltl rest { [] !(lost || replaced || brought_back) }
 ltl reached { [] !(is_acknowledged[0] && is_acknowledged[1]) }
+
+#else
+/* Deletion and import: two nodes hold one version, and a backup has it too, with any of the records up to its time.
+ *
+ * The owner signs up to four records one after the other, which remove, restore or destroy the version. A node may get
+ * them late or skip some. Each node deletes the closed version when its own recovery window has passed, and copies the
+ * version from the other node. Its operator may import at any time.
+ *
+ *   removed   a node opens the version only if the newest record that it has ever had leaves it open
+ *   gone      a node that has the destruction and has deleted the version never holds it again
+ *   window    a node deletes a version that is not destroyed only a whole window after it was closed or imported there
+ *   returns   an import is refused only if the version was destroyed
+ *   settles   a node never copies a closed version that it has deleted
+ *   reached   must break: both nodes had deleted the version, and it opens at the one that has imported nothing
+ *
+ * Left out: a record that reopens a destroyed version. `secret restore` signs none, because it finds no such version. */
+#define RECORDS 4
+#define IS_CLOSED(number) (kind[number] == REMOVE || kind[number] == DESTROY)
+
+mtype = { PUT, REMOVE, RESTORE, DESTROY };
+
+mtype kind[RECORDS + 1] = PUT;
+byte newest, held[2], highest[2];                                /* numbers of records */
+bool has_version[2] = true, was_deleted[2], was_destroyed[2];
+bool is_due[2], has_waited[2]; /* the node's mark says that the window has passed; it really has */
+bool was_lost, has_imported[2], came_back, deleted_early, refused, copied_back;
+
+inline take_record(number)
+{
+    held[_pid] = number;
+    highest[_pid] = (number > highest[_pid] -> number : highest[_pid]);
+    was_destroyed[_pid] = was_destroyed[_pid] || kind[number] == DESTROY;
+    is_due[_pid] = is_due[_pid] && IS_CLOSED(number);
+    has_waited[_pid] = has_waited[_pid] && IS_CLOSED(number)
+}
+
+inline take_version()
+{
+    has_version[_pid] = true;
+    has_waited[_pid] = false;
+#ifndef MUT_OLD_WINDOW
+    is_due[_pid] = false;
+#endif
+    came_back = came_back || was_destroyed[_pid]
+}
+
+#if defined(MUT_IMPORTS_DESTROYED)
+#define IMPORT_REFUSES false
+#elif defined(MUT_REFUSES_DELETED)
+#define IMPORT_REFUSES (was_deleted[_pid] && IS_CLOSED(held[_pid]))
+#else
+#define IMPORT_REFUSES (was_destroyed[_pid] && IS_CLOSED(held[_pid]))
+#endif
+#ifdef MUT_IMPORTS_RECORD
+#define IMPORT_REPLACES(number) true
+#else
+#define IMPORT_REPLACES(number) (number > held[_pid])
+#endif
+#ifdef MUT_COPIES_DELETED
+#define COPY_REFUSES IMPORT_REFUSES
+#else
+#define COPY_REFUSES ((was_deleted[_pid] || was_destroyed[_pid]) && IS_CLOSED(held[_pid]))
+#endif
+
+active [2] proctype node()
+{
+    byte number;
+end:
+    do
+    :: atomic { held[_pid] < newest -> select (number : held[_pid] + 1 .. newest); take_record(number); number = 0 }
+    :: atomic { has_version[_pid] && IS_CLOSED(held[_pid]) -> is_due[_pid] = true; has_waited[_pid] = true }
+    :: atomic {
+        has_version[_pid] && IS_CLOSED(held[_pid]) && (is_due[_pid] || was_destroyed[_pid]) ->
+        deleted_early = deleted_early || !(has_waited[_pid] || was_destroyed[_pid]);
+        has_version[_pid] = false;
+        was_deleted[_pid] = true;
+        was_lost = was_lost || !has_version[1 - _pid]
+    }
+    :: atomic {
+        !has_version[_pid] && has_version[1 - _pid] && !COPY_REFUSES ->
+        copied_back = copied_back || IS_CLOSED(held[_pid]);
+        take_version()
+    }
+    :: atomic { /* an import offers the backup's record first */
+        !has_version[_pid] ->
+        select (number : 0 .. newest);
+        if
+        :: IMPORT_REPLACES(number) -> take_record(number)
+        :: else
+        fi;
+        number = 0;
+        if
+        :: IMPORT_REFUSES -> refused = refused || !was_destroyed[_pid]
+        :: else -> has_imported[_pid] = true; take_version()
+        fi
+    }
+    od
+}
+
+active proctype owner()
+{
+end:
+    do
+    :: atomic { newest < RECORDS && kind[newest] != DESTROY -> newest++; kind[newest] = REMOVE }
+    :: atomic { newest < RECORDS && kind[newest] == REMOVE -> newest++; kind[newest] = RESTORE }
+    :: atomic { newest < RECORDS && kind[newest] == REMOVE -> newest++; kind[newest] = DESTROY }
+    od
+}
+
+#define OPENS(n) (has_version[n] && !IS_CLOSED(held[n]))
+#define REOPENED ((OPENS(0) && IS_CLOSED(highest[0])) || (OPENS(1) && IS_CLOSED(highest[1])))
+
+ltl removed { [] !REOPENED }
+ltl gone { [] !came_back }
+ltl window { [] !deleted_early }
+ltl returns { [] !refused }
+ltl settles { [] !copied_back }
+ltl rest { [] !(REOPENED || came_back || deleted_early || refused || copied_back) }
+ltl reached { [] !(was_lost && !has_imported[1] && OPENS(1)) }
+#endif
