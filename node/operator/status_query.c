@@ -56,6 +56,7 @@ static void finish(struct query *q)
         {bytes_str("clock_reset_index"), n->log != NULL ? node_log_order(n->log).reset_index : 0},
         {bytes_str("closed_secrets"), n->closed_count},
         {bytes_str("owner_names_percent"), 100 * q->most_secrets / RESERVATION_SECRETS_MAX},
+        {bytes_str("believed_time_ms"), node_believed_ms(n)},
         {bytes_str("backup_time_ms"), backups.data_ms},
         {bytes_str("backup_fault_ms"), backups.fault_ms},
         {bytes_str("keys_unsaved"), backup_state_keys(&backups, n) == BACKUP_KEYS_UNSAVED},
