@@ -5,6 +5,7 @@
  *   (worker)              └───────◄───────┘   (timer) */
 #include "node/operator/publish.h"
 #include "common/documents/shelf_parts.h"
+#include "node/documents/envelope_store.h"
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
 #include "node/operator/publish_check.h"
@@ -21,6 +22,7 @@ struct outcome {
     struct err err;
     struct parts *parts;        /* those that the message has for this document, or NULL */
     struct document *of_secret; /* the unverified envelope or record, for publish_check.h; or NULL */
+    bool is_new;                /* an imported envelope that the store lacked */
 };
 
 struct publication {
@@ -107,8 +109,12 @@ static void on_timer_closed(uv_handle_t *timer)
 
 static void finish(struct publication *p)
 {
-    for (size_t i = 0; i < p->count; i++)
-        p->posted[i] = (struct msg_posted){err_wire(p->outcomes[i].err.code), bytes_str(p->outcomes[i].err.text)};
+    for (size_t i = 0; i < p->count; i++) {
+        const struct outcome *o = &p->outcomes[i];
+        const char *text = o->is_new && o->err.code == 0 ? "new" : o->err.text;
+        p->posted[i] = (struct msg_posted){err_wire(o->err.code), bytes_str(text)};
+    }
+
     p->reply(p->arg, &(struct message){.type = MESSAGE_PUBLISHED, .published = {{p->posted, p->count}}}, NULL);
     uv_close((uv_handle_t *)&p->timer, on_timer_closed);
 }
@@ -186,6 +192,14 @@ static int offer(struct publication *p, struct bytes text)
     return rc;
 }
 
+static bool is_stored(const struct node *n, const uint8_t hash[HASH_LEN])
+{
+    struct store_txn *t = NULL;
+    const bool is_found = store_begin(n->store, false, &t, NULL) == 0 && envelope_store_has(t, hash);
+    store_abort(t);
+    return is_found;
+}
+
 static void offer_next(struct publication *p)
 {
     struct papers *papers = p->host->papers;
@@ -195,6 +209,8 @@ static void offer_next(struct publication *p)
         if (o->err.code != 0 ||
             (o->of_secret != NULL && publish_check_before(papers->node, o->of_secret, &o->err) != 0))
             continue;
+
+        o->is_new = p->are_replicas && item->claim.type == DOCUMENT_ENVELOPE && !is_stored(papers->node, item->hash);
         shelf_preload_parts(papers->node->shelf, o->parts);
         int rc = papers->node->draining ? ERR_BUSY : offer(p, item->text);
         if (rc == 0)
