@@ -1,5 +1,6 @@
 /* roster_entry: reads, writes and compares rosters that have a single node. */
 #include "orchestrator/admin/join/roster_entry.h"
+#include "common/documents/restore_floor.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
 #include "common/net/address.h"
@@ -112,11 +113,15 @@ const struct roster_node *roster_entry_current(const struct shelf *s, const char
 
 #define SAME(field) bytes_equal(BYTES_OF(a->field), BYTES_OF(b->field))
 
-/* Compares the fields that logs and envelopes depend on. Each step of a rotation keeps one set of keys. */
+bool roster_entry_shares_keys(const struct roster_node *a, const struct roster_node *b)
+{
+    return roster_keys_lists(a, roster_keys_current(b)) || roster_keys_lists(a, roster_keys_newest(b));
+}
+
+/* Compares the fields that logs and envelopes depend on, and that no rotation changes. */
 static bool same_member(const struct roster_node *a, const struct roster_node *b)
 {
-    bool keeps_keys = roster_keys_lists(a, roster_keys_current(b)) || roster_keys_lists(a, roster_keys_newest(b));
-    return SAME(log.public) && keeps_keys && a->profile == b->profile && ((a->roles ^ b->roles) & NODE_HSM) == 0;
+    return SAME(log.public) && a->profile == b->profile && ((a->roles ^ b->roles) & NODE_HSM) == 0;
 }
 
 static bool same_addresses(const struct roster_node *a, const struct roster_node *b)
@@ -156,13 +161,20 @@ bool roster_entry_differs(const struct roster_node *a, const struct roster_node 
     return ret_fields[0] != '\0';
 }
 
+/* Each step of a rotation keeps one set of keys, but a restore of the network may have undone a whole rotation. */
+static bool may_replace(const struct shelf *s, const struct roster_node *listed, const struct roster_node *n)
+{
+    const bool was_restored = restore_floor_of(shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE)->version) > 0;
+    return same_member(listed, n) && (was_restored || roster_entry_shares_keys(listed, n));
+}
+
 int roster_entry_check_name(const struct shelf *s, const struct roster_node *n, struct err *err)
 {
     const struct document *status = shelf_last_status(s);
     const struct roster_node *listed = roster_entry_current(s, n->name);
     if (status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(n->name)))
         return err_set(err, ERR_USAGE, "%s was removed or revoked: join under a new name", n->name);
-    if (listed != NULL && !same_member(listed, n))
+    if (listed != NULL && !may_replace(s, listed, n))
         return err_set(err, ERR_USAGE,
                        "the roster has %s with other keys, on which its log and its shares depend: restore "
                        "its backup, or join under a new name and admit that with --replace %s",

@@ -36,7 +36,10 @@ const struct roster_node *roster_entry_current(const struct shelf *s, const char
 /* Do the entries differ? ret_fields gets the fields that do, as in " mirror addresses". */
 bool roster_entry_differs(const struct roster_node *a, const struct roster_node *b,
                           char ret_fields[ROSTER_ENTRY_CHANGES_MAX]);
-/* ERR_USAGE if the node's name is revoked, or is listed with other keys for its log or shares. */
+/* Do the entries have a set of the keys kem, seal and peer in common? */
+bool roster_entry_shares_keys(const struct roster_node *a, const struct roster_node *b);
+/* ERR_USAGE if the node's name is revoked, or is listed with other keys for its log or shares. In a network that was
+ * restored, the keys for the shares may differ. */
 MUST_CHECK int roster_entry_check_name(const struct shelf *s, const struct roster_node *n, struct err *err);
 
 #endif

@@ -3,6 +3,9 @@
  * An HSM node gets a new identity key. The roster has one identity for each name, mirrors accept no other, and a
  * node appends nothing before its mirrors have answered. So only one of all existing copies can continue the log. */
 #include "orchestrator/admin/commands/host/restore.h"
+#include "common/base/cleanup.h"
+#include "common/base/file.h"
+#include "common/documents/roster_attestation.h"
 #include "common/net/certificate.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/host/host_command.h"
@@ -14,6 +17,7 @@
 #include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/join/fork_guard.h"
+#include "orchestrator/admin/loader/backup_directory.h"
 #include <string.h>
 
 #define CONF_MAX 65536u
@@ -181,9 +185,55 @@ static int put_pin(const struct host *h, struct path from, const char *to, struc
     return user_copy_secret(USER_SELF, from.text, &h->token_user, to, err);
 }
 
+struct key_history {
+    const struct roster_node *listed, *token;
+    uint64_t listed_version, token_version; /* of the backup's newest roster with those keys, or 0 */
+};
+
+static int read_key_history(void *arg, const char *path, const char *name, struct err *err)
+{
+    (void)name;
+    (void)err;
+    struct key_history *k = arg;
+    CLEANUP(buf_done) struct buf note = {0};
+    struct document *d = NULL;
+    if (file_read(path, NOTE_MAX, &note, NULL) != 0 || document_parse_note(buf_view(&note), path, &d, NULL) != 0)
+        return 0;
+
+    const struct roster_node *was = d->type == DOCUMENT_ROSTER ? roster_find(d, bytes_str(k->listed->name)) : NULL;
+    if (was != NULL && roster_entry_shares_keys(was, k->listed) && d->version > k->listed_version)
+        k->listed_version = d->version;
+    if (was != NULL && roster_entry_shares_keys(was, k->token) && d->version > k->token_version)
+        k->token_version = d->version;
+    document_unref(d);
+    return 0;
+}
+
+/* A token may lack the listed keys only if the backup's rosters show that its own keys have replaced them. */
+static int check_token_keys(const struct host *h, const char *from, const struct roster_node *listed, struct err *err)
+{
+    if (roster_entry_shares_keys(listed, &h->me.node))
+        return 0;
+
+    struct key_history k = {.listed = listed, .token = &h->me.node};
+    TRY(backup_directory_each_file(path_in(from, BACKUP_DATA).text, read_key_history, &k, err));
+    if (k.listed_version == 0 || k.token_version <= k.listed_version)
+        return err_set(err, ERR_USAGE,
+                       "the roster has %s with other keys than this backup: restore a newer one, or "
+                       "join under a new name",
+                       h->name);
+
+    (void)fprintf(stderr,
+                  "enfilade: warning: this backup's keys replace the older ones that a restore has put into the "
+                  "roster, so %s loses its shares of the versions that were put since. Have the owners reseal those "
+                  "secrets before you restore another node\n",
+                  h->name);
+    return 0;
+}
+
 static int put_token(struct host *h, const char *from, struct err *err)
 {
-    const struct note_key mirror = h->me.node.mirror;
+    const struct roster_node listed = h->me.node;
     struct host_token token;
     if (!host_has(h, "tokend.yaml")) /* the operator may have fixed an existing one since the last attempt */
         TRY(host_config_restore_token(h, from, err));
@@ -193,13 +243,15 @@ static int put_token(struct host *h, const char *from, struct err *err)
     TRY(put_pin(h, path_in(from, "pin"), token.pin.text, err));
     TRY(put_pin(h, path_in(from, "log-pin"), token.log_pin.text, err));
     TRY(host_keys_replace(h, "identity", err));
-    bool was_retired = !bytes_equal(BYTES_OF(mirror.public), BYTES_OF(h->me.node.mirror.public));
+    bool was_retired = !bytes_equal(BYTES_OF(listed.mirror.public), BYTES_OF(h->me.node.mirror.public));
     if (was_retired)
         TRY(host_keys_replace(h, "mirror", err));
 
     /* A restore from an older backup may have dropped these keys from the roster, although shares depend on them. */
     host_keys_add_next(h);
-    return 0;
+    if (roster_attestation_is_new(&listed, &h->me.node)) /* it is about other keys */
+        memset(&h->me.node.attestation, 0, sizeof(h->me.node.attestation));
+    return check_token_keys(h, from, &listed, err);
 }
 
 static bool expires_soon(const struct certificate *identity)
