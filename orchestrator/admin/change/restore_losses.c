@@ -1,9 +1,11 @@
 /* restore_losses: lists all envelopes and records of the backups, and goes through that list secret by secret. */
 #include "orchestrator/admin/change/restore_losses.h"
 #include "common/admission/impact.h"
+#include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/payload_holders.h"
+#include "common/documents/restore_floor.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/secret_state.h"
 #include "orchestrator/admin/loader/backup_directory.h"
@@ -182,6 +184,26 @@ static void describe_old_keys(const struct listing *l, struct change_words *w)
     }
 }
 
+/* Without a later status of the original, only people can tell a restored copy from the network itself. */
+static void describe_earlier_restores(const struct change *c, struct change_words *w)
+{
+    for (size_t i = 0; i < c->base_note_count; i++) {
+        struct document *d = NULL;
+        if (document_parse_note(c->base_notes[i], "the change", &d, NULL) != 0)
+            continue;
+
+        char restored[CLOCK_TEXT_LEN + 1];
+        clock_text(d->issued_ms, restored);
+        if (d->type == DOCUMENT_ROOT && d->version == restore_floor_of(d->version))
+            change_words_add(
+                w, WORDS_WARNINGS,
+                "The backups have been through a restore at %s. If that restored only a copy of the network, "
+                "do not sign, because the copy's values would replace the real ones.",
+                restored);
+        document_unref(d);
+    }
+}
+
 int restore_losses_describe(const struct change *c, const char *file, const struct shelf *policies,
                             struct change_words *w, struct err *err)
 {
@@ -192,6 +214,7 @@ int restore_losses_describe(const struct change *c, const char *file, const stru
                         .after = {.roster = roster->next, .status = c->documents[CHANGE_RESTORE_STATUS].next}};
     (void)snprintf(l.backups.text, sizeof(l.backups.text), "%.*s", (int)directory.len, (const char *)directory.p);
     describe_old_keys(&l, w);
+    describe_earlier_restores(c, w);
 
     buf_init(&l.rows, ROWS_LEN_MAX);
     int rc = backup_directory_each_backup(l.backups.text, add_backup, &l, err);

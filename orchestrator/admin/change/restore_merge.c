@@ -1,24 +1,86 @@
 /* restore_merge: treats all files as candidates, as a command treats the documents in its cache. */
 #include "orchestrator/admin/change/restore_merge.h"
+#include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/documents/folder.h"
+#include "common/documents/restore_floor.h"
+#include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include <stdio.h>
+#include <string.h>
 
 struct merging {
     const struct restore_merge *request;
     struct remote_candidates candidates;
     uint64_t since_ms;
+    struct { /* a document of the latest restore that any backup has been through */
+        uint64_t floor, issued_ms;
+        struct path path;
+    } restore;
 };
+
+/* Returns 0 if the note is damaged or belongs to another network. */
+static uint64_t issued_ms(const struct merging *m, const struct remote_candidate *c)
+{
+    struct document *d = NULL;
+    if (strcmp(c->claim.network, m->request->network) != 0 || document_parse_note(c->note, "a backup", &d, NULL) != 0)
+        return 0;
+
+    const uint64_t time_ms = d->issued_ms;
+    document_unref(d);
+    return time_ms;
+}
+
+static void notice_restore(struct merging *m, const struct remote_candidate *c, const char *path)
+{
+    const uint64_t version = c->claim.version;
+    const bool starts_at_floor = c->claim.type == DOCUMENT_ROOT || c->claim.type == DOCUMENT_ROSTER;
+    const bool is_later = starts_at_floor && version == restore_floor_of(version) && version > m->restore.floor;
+    const uint64_t time_ms = is_later ? issued_ms(m, c) : 0;
+    if (time_ms == 0)
+        return;
+
+    m->restore.floor = version;
+    m->restore.issued_ms = time_ms;
+    (void)snprintf(m->restore.path.text, sizeof(m->restore.path.text), "%s", path);
+}
+
+/* A lost network signs no status. If the network has signed one after a restore without going through it, only a copy
+ * was restored. A status that is dated in the future shows nothing but a wrong clock. */
+static int check_one_history(const struct merging *m, struct err *err)
+{
+    for (size_t i = 0; i < m->candidates.count; i++) {
+        const struct remote_candidate *c = &m->candidates.at[i];
+        if (c->claim.type != DOCUMENT_STATUS || c->claim.version / RESTORE_STATUS_FACTOR >= m->restore.floor)
+            continue;
+
+        const uint64_t time_ms = issued_ms(m, c);
+        if (time_ms <= m->restore.issued_ms + CLOCK_SKEW_MS || time_ms > now_ms() + CLOCK_SKEW_MS)
+            continue;
+
+        char restored[CLOCK_TEXT_LEN + 1], continued[CLOCK_TEXT_LEN + 1];
+        clock_text(m->restore.issued_ms, restored);
+        clock_text(time_ms, continued);
+        return err_set(err, ERR_CONFIG,
+                       "%.500s comes from a copy of the network that was restored at %s, while the original still ran "
+                       "at %s. Move away the backups and caches of the one that you do not want",
+                       m->restore.path.text, restored, continued);
+    }
+    return 0;
+}
 
 static int add_note(void *arg, const char *path, const char *name, struct err *err)
 {
     struct merging *m = arg;
     struct buf note = {0};
+    const struct remote_candidate *added = NULL;
     if (folder_is_document_name(name + (name[0] == '.')) && file_read(path, NOTE_MAX, &note, NULL) == 0)
-        (void)remote_candidates_add(&m->candidates, buf_view(&note), false);
+        added = remote_candidates_add(&m->candidates, buf_view(&note), false);
     buf_done(&note);
+
+    if (added != NULL)
+        notice_restore(m, added, path);
     if (m->candidates.count == REMOTE_CANDIDATES_MAX)
         return err_set(err, ERR_FULL, "%s has too many documents: move old backups away", m->request->backups);
     return 0;
@@ -61,6 +123,8 @@ static int build(struct merging *m, struct remote_state *ret, struct err *err)
     TRY(file_make_folder(path_in(q->out, PARTS_DIR).text, 0755, err));
     TRY(backup_directory_each_backup(q->backups, add_backup, m, err));
     TRY(add_backup(m, q->own, "", err));
+    TRY(check_one_history(m, err));
+
     int rc = remote_state_build(&m->candidates, &rules, ret, err);
     if (rc != 0)
         return err_wrap(err, rc, "the backups in %s are incomplete", q->backups);

@@ -8,6 +8,10 @@
 #define RESTORE_CHANGE_FILE "restore.change"
 #define RESTORE_ENTRY_SUFFIX ".entry" /* after a node's name */
 
+/* The version of a restore's status is at least this multiple of the floor, because each lifted halt uses up
+ * CHANGE_LIFT_GAP versions. */
+#define RESTORE_STATUS_FACTOR 1000u
+
 struct restore_merge {
     const char *backups; /* the directory of backups */
     const char *own;     /* one more directory of documents */
@@ -23,7 +27,8 @@ struct restore_merged {
 };
 
 /* Only documents that follow from the pinned root count, and other files are ignored. Call restore_merge_done also
- * after a failure. ERR_DOCUMENTS if the root or the roster is missing. */
+ * after a failure. ERR_DOCUMENTS if the root or the roster is missing. ERR_CONFIG if the backups are both from the
+ * network and from a restored copy of it. */
 MUST_CHECK int restore_merge(const struct restore_merge *request, struct restore_merged *ret, struct err *err);
 void restore_merge_done(struct restore_merged *m);
 

@@ -22,7 +22,6 @@
 
 #define FIRST_HOUR_MS UINT64_C(1767225600000) /* 2026-01-01 */
 #define HOUR_MS UINT64_C(3600000)
-#define STATUS_FACTOR 1000u /* each lifted halt uses up CHANGE_LIFT_GAP versions of the status */
 
 struct planning {
     const struct restore_plan_options *options;
@@ -41,10 +40,14 @@ static const struct document *newest(const struct planning *p, enum document_typ
     return shelf_find(p->documents.shelf, type, BYTES_NONE);
 }
 
-/* The floor grows by one step each hour. */
+uint64_t restore_plan_floor_at(uint64_t time_ms)
+{
+    return time_ms > FIRST_HOUR_MS ? (time_ms - FIRST_HOUR_MS) / HOUR_MS * RESTORE_FLOOR_STEP : 0;
+}
+
 static uint64_t choose_floor(const struct planning *p)
 {
-    uint64_t floor = p->now_ms > FIRST_HOUR_MS ? (p->now_ms - FIRST_HOUR_MS) / HOUR_MS * RESTORE_FLOOR_STEP : 0;
+    uint64_t floor = restore_plan_floor_at(p->now_ms);
     for (enum document_type type = DOCUMENT_ROOT; type <= DOCUMENT_INVENTORY; type++) {
         const uint64_t above = restore_floor_of(newest(p, type)->version) + RESTORE_FLOOR_STEP;
         floor = above > floor ? above : floor;
@@ -148,9 +151,9 @@ _Static_assert(CLI_LIST_MAX <= RENEW_CHANGES_MAX, "the nodes of --without fit on
 
 static uint64_t status_version(const struct planning *p)
 {
-    uint64_t version = p->floor * STATUS_FACTOR;
+    uint64_t version = p->floor * RESTORE_STATUS_FACTOR;
     for (size_t i = 0; i < p->merged.state.status_count; i++) {
-        const uint64_t above = p->merged.state.statuses[i]->version + RESTORE_FLOOR_STEP * STATUS_FACTOR;
+        const uint64_t above = p->merged.state.statuses[i]->version + RESTORE_FLOOR_STEP * RESTORE_STATUS_FACTOR;
         version = above > version ? above : version;
     }
     return version;

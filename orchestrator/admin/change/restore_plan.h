@@ -16,5 +16,7 @@ struct restore_plan_options {
 /* Writes the unsigned change into the directory, and returns its path. It contacts no node. ERR_USAGE if a node has
  * neither an entry nor is in `without`. Other errors are those of restore_merge and change_draft_finish. */
 MUST_CHECK int restore_plan(const struct restore_plan_options *o, struct path *ret_file, struct err *err);
+/* Returns the lowest floor that a restore at this time can have. It grows by one step each hour. */
+uint64_t restore_plan_floor_at(uint64_t time_ms);
 
 #endif
