@@ -224,9 +224,10 @@ static int backup_data_only(struct host *h, struct err *err)
         (void)fprintf(stderr, "enfilade: warning: damaged files in %s were replaced: %zu; check that storage\n",
                       to.text, saved.repaired_count);
 
-    tell_node_time(h, DATA_EXPORT_FAULT_FILE, rc != 0 || saved.lacks_payload ? now_ms() : 0);
+    const uint64_t time_ms = data_save_time_ms(h);
+    tell_node_time(h, DATA_EXPORT_FAULT_FILE, rc != 0 || saved.lacks_payload ? time_ms : 0);
     TRY(rc);
-    tell_node_time(h, DATA_EXPORT_BACKUP_FILE, now_ms());
+    tell_node_time(h, DATA_EXPORT_BACKUP_FILE, time_ms);
 
     const struct node_command_result result = {
         .node = h->name, .state = "saved", .file = to.text, .add_json = add_counts, .arg = &saved};
@@ -236,17 +237,29 @@ static int backup_data_only(struct host *h, struct err *err)
                                saved.envelope_count, saved.payload_count, saved.written_count);
 }
 
+static void add_import_counts(const void *arg, struct json *j)
+{
+    const struct data_imported *imported = arg;
+    json_number(j, "versions_returned", imported->returned_count);
+    json_number(j, "files_skipped", imported->skipped_count);
+}
+
 static int backup_import(struct host *h, struct err *err)
 {
     struct data_imported imported;
     TRY(host_config_read(h, "node.yaml", err));
+    TRY(host_read_documents(h, err));
     TRY(backup_check_require(h->command->word, BACKUP_FOR_IMPORT, h->command->allow_incomplete, err));
     TRY(data_import(h, h->command->word, &imported, err));
     if (imported.envelope_count == 0)
         return err_set(err, ERR_NOT_FOUND, "%s has no envelope that %s accepts: name the directory of its backups",
                        h->command->word, h->name);
-    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "imported"}, err,
-                               "see `enfilade network status`; skipped files: %zu", imported.skipped_count);
+
+    const struct node_command_result result = {
+        .node = h->name, .state = "imported", .add_json = add_import_counts, .arg = &imported};
+    return node_command_finish(h->command, result, err,
+                               "see `enfilade network status`; versions that came back: %zu; skipped files: %zu",
+                               imported.returned_count, imported.skipped_count);
 }
 
 static int backup_run(struct host *h, struct err *err)
@@ -316,7 +329,8 @@ static const struct command_option backup_options[] = {
         "Save nothing, and check DIR, which is a backup of either form or a directory of backups. This works on "
         "any machine, without root or a network, and changes nothing. It counts the secrets that would come "
         "back if all nodes had their keys, and names the others. Saved keys are compared with the node's "
-        "present ones, as far as this machine knows them. The exit code is 5 if the keys are outdated, or if no backup "
+        "present ones, as far as this machine knows them, and on the node's host so is the PIN. A data backup that is "
+        "older than a day gets a notice. The exit code is 5 if the keys are outdated, or if no backup "
         "in DIR has an intact copy of some file."),
     HOST_ROWS,
 };
@@ -361,7 +375,8 @@ const struct command command_node_import = {
         "values and collateral, and the other nodes copy what they lack from it. An import never undoes a "
         "removal or replaces a newer version. Versions whose recovery window has passed return as removed, unless "
         "they were destroyed. It takes no root, roster or policy that is newer than the node's, and "
-        "nothing from a restore that this network has not been through. Each refused file is named.",
+        "nothing from a restore that this network has not been through. It names each version that the node lacked, "
+        "and each file that it refuses.",
     .example = "enfilade node import /mnt/enfilade",
     .run = run_import,
 };

@@ -7,6 +7,8 @@
 #include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/loader/backup_directory.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/cli/json.h"
 #include <string.h>
 
@@ -48,7 +50,25 @@ static const struct roster_node *find_cached_entry(const struct host *saved, str
     return is_same_network ? roster_find(roster, bytes_str(saved->name)) : NULL;
 }
 
-static void compare_keys(const struct host *saved, struct bytes keys, struct backup_damage *d)
+/* SoftHSM's saved tokens still have the saved PIN, whereas another HSM has only the present one. */
+static void compare_pin(const struct host *here, const char *directory, struct backup_damage *d)
+{
+    struct host_token token;
+    if (!here->is_hsm || host_config_read_token(here, here->etc.text, &token, &(struct err){0}) != 0)
+        return;
+
+    const struct path saved = path_in(directory, "pin");
+    const struct user_command cmp = {.words = {"cmp", "--silent", "-", token.pin.text}, .in = saved.text};
+    if (user_run(&here->token_user, &cmp, NULL) == 0)
+        return;
+
+    if (path_exists(directory, "tokens.tar"))
+        buf_str(&d->notices, "the backup has an earlier PIN, which a restore would bring back: make a new one\n");
+    else
+        buf_str(&d->faults, "the backup has an earlier PIN, which the HSM no longer accepts: make a new one\n");
+}
+
+static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, struct backup_damage *d)
 {
     struct host here;
     struct loader cache = {.shelf = NULL};
@@ -58,6 +78,8 @@ static void compare_keys(const struct host *saved, struct bytes keys, struct bac
         buf_printf(&d->notices, "this is not the host of %s, so its keys were %s\n", saved->name,
                    present != NULL ? "compared with the roster that this machine fetched last"
                                    : "not compared with the present ones");
+    } else {
+        compare_pin(&here, directory, d);
     }
 
     if (present != NULL && !backup_keys_cover(keys, present))
@@ -82,10 +104,33 @@ static void check_keys(struct host *saved, const char *directory, struct backup_
 
     struct buf keys;
     if (file_read(path_in(directory, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &keys, NULL) == 0)
-        compare_keys(saved, buf_view(&keys), d);
+        compare_keys(saved, directory, buf_view(&keys), d);
     else
         buf_str(&d->notices, "the backup does not say which keys it holds, so they may be outdated\n");
     buf_done(&keys);
+}
+
+static int notice_key_backup(void *notices, const char *path, const char *name, struct err *err)
+{
+    (void)name;
+    (void)err;
+    if (is_key_backup(path))
+        buf_printf(notices, "%s is a key backup, and was not checked: give that directory to --check\n", path);
+    return 0;
+}
+
+/* ---- the date */
+
+/* Nothing updates the data in a key backup, so that may be old. */
+static void check_date(struct backup_damage *d, bool has_keys)
+{
+    if (d->saved_ms > now_ms() + CLOCK_SKEW_MS) {
+        buf_str(&d->notices, "a backup is dated in the future, so its age is unknown: this machine's clock is wrong, "
+                             "or its host's clock was\n");
+        d->saved_ms = 0;
+    } else if (!has_keys && d->saved_ms > 0 && d->saved_ms + DAY_MS < now_ms()) {
+        buf_str(&d->notices, "the newest data backup is older than a day: check enfilade-backup.timer\n");
+    }
 }
 
 /* ---- the result */
@@ -166,6 +211,10 @@ int backup_drill(const struct node_command *o, const char *directory, struct err
 
     if (rc == 0 && has_keys)
         check_keys(&(struct host){.command = o}, directory, &c.damage);
+    if (rc == 0 && !has_keys)
+        rc = backup_directory_each_backup(directory, notice_key_backup, &c.damage.notices, err);
+
+    check_date(&c.damage, has_keys);
     if (rc == 0)
         rc = report(&c, o->json);
     backup_check_done(&c);

@@ -6,6 +6,7 @@
 #include "common/documents/payload_holders.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/control.h"
+#include "orchestrator/admin/change/restore_plan.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include <fcntl.h>
 #include <inttypes.h>
@@ -18,6 +19,10 @@
 #define ATTEMPTS_MAX 8u
 #define RETRY_US 500000u
 #define PROGRESS_MS 1000u
+#define FLOORS_LEN_MAX ((size_t)1 << 20)
+#define COPY_VERSIONS_MAX 10000u /* that a restored copy is assumed to put of one secret */
+/* Repeated restores and wrong clocks put a floor ahead of the time. */
+#define FLOOR_AHEAD_MS (UINT64_C(86400000) * 30)
 
 struct importing {
     const struct host *host;
@@ -27,6 +32,7 @@ struct importing {
     bool is_restore;         /* the node's store is new, and the signed restore was planned from these backups */
     struct message *view;    /* the node's current documents */
     uint64_t foreign_floor;  /* the lowest floor in the present backup that is not this network's, or UINT64_MAX */
+    struct buf own_floors;   /* a uint64_t for each of this network's restores whose root is in any backup */
     struct data_imported *result;
     struct buf notes[BATCH_COUNT];
     struct path paths[BATCH_COUNT];
@@ -87,6 +93,15 @@ static int ask_for_root(const struct importing *m, struct bytes note, bool *ret_
     return 0;
 }
 
+static bool is_own_floor(const struct importing *m, uint64_t floor)
+{
+    const uint64_t *floors = (const void *)m->own_floors.p;
+    for (size_t i = 0; i < m->own_floors.len / sizeof(*floors); i++)
+        if (floors[i] == floor)
+            return true;
+    return floor == 0 || floor == restore_floor_of(held_version(m, DOCUMENT_ROOT, ""));
+}
+
 /* A node keeps the root of every restore that its network has been through. */
 static int note_foreign_floor(void *arg, const char *path, const char *name, struct err *err)
 {
@@ -104,8 +119,21 @@ static int note_foreign_floor(void *arg, const char *path, const char *name, str
         rc = ask_for_root(m, buf_view(&note), &is_known, err);
     if (!is_known && floor < m->foreign_floor)
         m->foreign_floor = floor;
+    if (is_known && floor > 0 && claim.version == floor && !is_own_floor(m, floor))
+        buf_put(&m->own_floors, BYTES(&floor, sizeof(floor)));
     buf_done(&note);
     return rc;
+}
+
+/* Without the copy's roots, only the number shows where an envelope or a record comes from. Owners may also choose
+ * numbers themselves, so it must be just above a floor that a restore of this network could have had. */
+static bool has_foreign_number(const struct importing *m, const struct document_claim *claim)
+{
+    const uint64_t floor = restore_floor_of(claim->version);
+    const bool is_of_secret = claim->type == DOCUMENT_ENVELOPE || claim->type == DOCUMENT_RECORD;
+    const bool is_possible_floor = floor >= restore_plan_floor_at(m->host->loaded.pinned_root->issued_ms) &&
+                                   floor <= restore_plan_floor_at(now_ms() + FLOOR_AHEAD_MS);
+    return is_of_secret && is_possible_floor && claim->version - floor < COPY_VERSIONS_MAX && !is_own_floor(m, floor);
 }
 
 /* Returns why the node must not get this note, or NULL. The node itself reports a note that is damaged. */
@@ -116,7 +144,9 @@ static const char *refusal(const struct importing *m, struct bytes note)
         return NULL;
 
     /* A repair leaves an envelope's version as it is, so it may be from either side of the restore. */
-    if (m->foreign_floor != UINT64_MAX && (claim.version >= m->foreign_floor || claim.has_repairs))
+    const bool is_from_copy =
+        m->foreign_floor != UINT64_MAX && (claim.version >= m->foreign_floor || claim.has_repairs);
+    if (is_from_copy || has_foreign_number(m, &claim))
         return "it comes from a restore that this network has not been through";
 
     const bool needs_change = claim.type == DOCUMENT_ROOT || claim.type == DOCUMENT_ROSTER ||
@@ -132,7 +162,7 @@ struct payload_search {
     const struct host *host;
     const struct envelope *envelope;
     int fd;
-    bool is_stored;
+    bool is_stored, was_written;
 };
 
 static int write_payload(void *arg, struct err *err)
@@ -142,7 +172,7 @@ static int write_payload(void *arg, struct err *err)
     if (s->is_stored)
         return 0;
     TRY(backup_directory_write_payload(s->host->state.text, s->envelope, backup_directory_read_fd, &s->fd, err));
-    s->is_stored = true;
+    s->is_stored = s->was_written = true;
     return 0;
 }
 
@@ -162,16 +192,28 @@ static int try_backup(void *arg, const char *backup, const char *name, struct er
     return rc == 0 || rc == ERR_PAYLOAD ? 0 : err_set(err, rc, "%s", why.text);
 }
 
-static int import_payload(const struct importing *m, size_t i, struct err *err)
+/* A restore brings back every version, so it names none. */
+static void report_returned(const struct importing *m, const struct document *d, const char *what)
+{
+    m->result->returned_count++;
+    if (!m->is_restore)
+        node_command_progress(m->host->command, "%sversion %" PRIu64 " of %s came back", what, d->version,
+                              d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name);
+}
+
+static int import_payload(const struct importing *m, size_t i, bool is_new, struct err *err)
 {
     struct document *d = NULL;
     TRY(document_parse_note(buf_view(&m->notes[i]), m->paths[i].text, &d, err));
-    struct payload_search s = {m->host, &d->envelope, -1, !payload_is_on_nodes(&d->envelope)};
+    struct payload_search s = {
+        .host = m->host, .envelope = &d->envelope, .fd = -1, .is_stored = !payload_is_on_nodes(&d->envelope)};
     int rc = s.is_stored ? 0 : backup_directory_each_backup(m->from, try_backup, &s, err);
     if (rc == 0 && !s.is_stored) {
         m->result->skipped_count++;
         (void)fprintf(stderr, "enfilade: no backup has an intact copy of the large value of %s, version %" PRIu64 "\n",
                       d->envelope.secret_name, d->version);
+    } else if (rc == 0 && (is_new || s.was_written)) {
+        report_returned(m, d, is_new ? "" : "the large value of ");
     }
     document_unref(d);
     return rc;
@@ -208,7 +250,7 @@ static int take_outcome(const struct importing *m, size_t i, const struct msg_po
     if (code != 0 || !is_envelope)
         return 0;
     m->result->envelope_count++;
-    return import_payload(m, i, err);
+    return import_payload(m, i, bytes_is(outcome->text, "new"), err);
 }
 
 static void empty_batch(struct importing *m)
@@ -316,8 +358,11 @@ static int import_subdirectory(void *arg, const char *backup, const char *name, 
     m->foreign_floor = UINT64_MAX;
     TRY(backup_directory_each_file(backup, note_foreign_floor, m, err));
     const struct path directory = path_in(backup, m->subdirectory);
-    return backup_directory_each_file(strcmp(m->subdirectory, ".") == 0 ? backup : directory.text, m->import_file, m,
-                                      err);
+    const bool is_top = strcmp(m->subdirectory, ".") == 0;
+    TRY(backup_directory_each_file(is_top ? backup : directory.text, m->import_file, m, err));
+
+    /* The node could report an envelope as new twice if one batch had it from two backups. */
+    return strcmp(m->subdirectory, BACKUP_ENVELOPES) == 0 ? publish_batch(m, err) : 0;
 }
 
 /* Policies verify the records and envelopes. The records come first, so that nothing opens that was removed. A
@@ -333,6 +378,7 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
     m->from = from;
     m->is_restore = path_exists(h->state.text, DATA_EXPORT_RESTORE_FILE);
     m->result = ret;
+    buf_init(&m->own_floors, FLOORS_LEN_MAX);
     m->progress_ms = clock_system_monotonic_ms() + PROGRESS_MS;
     int rc = ask(m, &(struct message){.type = MESSAGE_VIEW_GET}, MESSAGE_VIEW, &m->view, err);
     for (size_t i = 0; rc == 0 && i < sizeof(order) / sizeof(order[0]); i++) {
@@ -345,6 +391,7 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
     }
     empty_batch(m);
     message_free(m->view);
+    buf_done(&m->own_floors);
     free(m);
     return rc;
 }

@@ -446,13 +446,28 @@ static int prepare(const struct saving *s, struct err *err)
     return backup_directory_make(path_in(s->to, BACKUP_DELETED).text, err);
 }
 
+uint64_t data_save_time_ms(const struct host *h)
+{
+    const struct message question = {.type = MESSAGE_STATUS_GET, .status_get.without_secrets = 1};
+    struct message *m = NULL;
+    if (control_ask(path_in(h->state.text, "control").text, &question, MESSAGE_STATUS, &m, &(struct err){0}) != 0)
+        return now_ms();
+
+    uint64_t time_ms = now_ms();
+    for (size_t i = 0; i < m->status.counters.count; i++)
+        if (bytes_is(m->status.counters.at[i].name, "believed_time_ms"))
+            time_ms = m->status.counters.at[i].value;
+    message_free(m);
+    return time_ms;
+}
+
 /* A node that has not caught up knows less than the backup, and must not replace its list. */
 static int write_list(const struct saving *s, struct err *err)
 {
     if (!s->has_caught_up && (path_exists(s->to, BACKUP_LIST) || path_exists(s->to, BACKUP_AS_OF)))
         return 0;
 
-    const struct backup_list list = {now_ms(), s->has_caught_up, {buf_view(&s->entries)}};
+    const struct backup_list list = {data_save_time_ms(s->host), s->has_caught_up, {buf_view(&s->entries)}};
     struct buf text;
     buf_init(&text, BACKUP_LIST_MAX);
     backup_list_write(&list, &text);

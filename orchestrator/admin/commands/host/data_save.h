@@ -18,5 +18,8 @@ struct data_saved {
  * Large values that it does not hold are fetched from other nodes. ERR_CONFIG if `to` has another network's backup. */
 MUST_CHECK int data_save(const struct host *h, const char *config, const char *to, struct data_saved *ret,
                          struct err *err);
+/* Returns the time by which a backup is dated. If the running node has seen a jump of the clock that has not settled,
+ * this is the time without that jump. */
+uint64_t data_save_time_ms(const struct host *h);
 
 #endif

@@ -35,12 +35,20 @@ static bool has_unsaved_keys(const struct survey *s, const struct msg_status *st
     return health_report_counter(status, "keys_unsaved") != 0;
 }
 
+static bool is_dated_ahead(const struct survey *s, const struct msg_status *status)
+{
+    return health_report_backup_ms(status) > s->now_ms + CLOCK_SKEW_MS;
+}
+
 static const struct {
     bool (*applies)(const struct survey *s, const struct msg_status *status);
     const char *before, *after; /* the names of the nodes */
 } node_warnings[] = {
     {has_recent_fault, "the data backup of ",
      " is damaged or incomplete, and the last run could not repair it; read `journalctl -u enfilade-backup` there"},
+    {is_dated_ahead, "the data backup of ",
+     " does not count, because it is dated in the future; once the clocks are right, run `systemctl start "
+     "enfilade-backup` there"},
     {has_unsaved_keys, "the present keys of ", " were never backed up; run `enfilade node backup` on each such host"},
 };
 
