@@ -142,7 +142,7 @@ class Backups(Case):
         damaged = next(self.shared.glob("n2/payloads/*"))
         damaged.write_bytes(bytes(damaged.stat().st_size))
         self.assertIn("no backup has an intact copy", self.w.node("c1", "import", self.shared / "n2").err)
-        self.w.node("c1", "import", self.shared)
+        self.assertEqual(self.w.node("c1", "import", self.shared).err.count("large value of version 1 of shop/large came back"), 1)
         self.assertEqual(self.get("shop/large"), LARGE)
 
     def test_4_a_working_network_is_not_restored(self):

@@ -9,6 +9,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import time
 import unittest
 
 import founded
@@ -129,6 +130,36 @@ class Damage(Case):
         self.w.on("carol", "network", "status", "--html", "page.html")
         self.assertIn("older than a day", (self.w.home("carol") / "page.html").read_text())
 
+    def test_1_a_jump_of_the_clock_does_not_date_a_backup(self):
+        w = self.w
+        for jump_s in (31 * DAY_S, -31 * DAY_S):
+            with self.subTest(jump_s=jump_s):
+                with open(w.clock, "r+b") as clock:
+                    clock.write(f"{jump_s} {w.ahead_s}".encode().ljust(32))
+                try:
+                    self.save_data("c1")
+                finally:
+                    w.jump(0)
+                self.assertAlmostEqual(self.check(self.shared)["saved_ms"] / 1000, time.time() + w.ahead_s, delta=600)
+                self.assertEqual(self.warnings(), "")
+
+        recorded = w.state("c1") / "last-backup"  # as after a jump that has settled
+        recorded.write_text(str(int(recorded.read_text()) + DAY_S * 1000))
+        self.assertIn("dated in the future", self.warnings())
+
+    def test_2_the_check_notices_the_date_and_a_key_backup_below(self):
+        def notices(directory, days):
+            env = {key: value for key, value in self.w.env_of("auditor").items() if key != "ENFILADE_SHIFT_FILE"}
+            env["ENFILADE_SHIFT_S"] = str(days * DAY_S)
+            done = world.execute([world.BIN / "enfilade", "node", "backup", "--check", directory, "--json"], env)
+            return "\n".join(json.loads(done.out)["notices"])
+
+        self.assertIn("older than a day", notices(self.shared, 2))
+        self.assertNotIn("older than a day", notices(self.w.dir / "keys-n1", 2))
+        self.assertIn("dated in the future", notices(self.shared, -2))
+        above = shutil.copytree(self.w.dir / "keys-n1", self.w.dir / "above/keys").parent
+        self.assertIn("above/keys is a key backup", notices(above, 0))
+
     def test_2_the_check_changes_nothing_and_needs_no_host(self):
         before = snapshot(self.shared)
         found = self.check(self.shared)
@@ -239,6 +270,7 @@ class Damage(Case):
             if change:
                 w.node("n2", *change)
                 self.assertIn("keys of n2", self.warnings())
+                self.assertIn("earlier PIN", "".join(self.check(keys, 0, "n2", on_host)["notices"]))
             shutil.rmtree(keys)
             w.node("n2", "backup", keys)
             self.assertEqual((self.warnings(), self.check(keys, 0, "n2", on_host)["secrets"]), ("", len(VALUES)))

@@ -124,7 +124,9 @@ class Restores(unittest.TestCase):
 
         imported = w.node("n1", "import", self.shared)
         self.assertRegex(imported.err, "skipped .*version 1 of shop/gone was destroyed")
-        self.assertIn("skipped files: 1", imported.out)
+        self.assertIn("versions that came back: 1; skipped files: 1", imported.out)
+        self.assertEqual(re.findall(r"(\S+) came back", imported.err), ["shop/late"])
+        self.assertEqual(json.loads(w.node("n1", "import", self.shared, "--json").out)["versions_returned"], 0)
         self.assertEqual(self.get("shop/late"), "", "it returns as removed")
         w.on("frank", "secret", "restore", "shop/late")
         until(lambda: self.get("shop/late") == "late", 20, "the other nodes have copied it")
@@ -146,6 +148,7 @@ class Restores(unittest.TestCase):
         shutil.copytree(w.etc("web-1"), self.here / "unpinned")
         w.on("web-1", "enroll", "--dir", w.etc("web-1"))  # this one pins the copy's root
         self.save_data("n1", self.here / "mixed")
+        self.save_data("n1", self.here / "drill")
         shutil.copytree(w.home("alice") / ".config/enfilade/cache", self.here / "mixed/cache-alice")
         self.lose(*NODES)
         for node in NODES:
@@ -171,6 +174,20 @@ class Restores(unittest.TestCase):
             self.assertRegex(w.node("n2", "import", self.here / "mixed").err, "mixed/roster.note: it is newer than the node's")
             self.assertEqual(w.on("n2", "invite").out.strip(), w.invitation)
             self.assertEqual(self.get("shop/db"), "real")
+        with self.subTest("a restore's plan"):
+            w.jump(600)
+            w.on("c1", "document", "status")
+            both = shutil.copytree(self.here / "drill/n1", self.here / "both/drill").parent
+            self.save_data("c1", both)
+            self.assertRegex(w.on("c1", "plan", "--restore", both, code=2).err, r"both/drill/\S+ comes from a copy of the network")
+            self.assertIn("comes from a copy", w.on("auditor", "node", "backup", "--check", both, code=5).err)
+            options = ("--keys", self.here / "keys-n1", "--dir", w.etc("n6"), "--down", "n1", "--wait", "1s")
+            self.assertIn("comes from a copy", w.on("n6", "network", "restore", both, *options, code=2).err)
+        with self.subTest("envelopes without their roots"):
+            self.save_data("n2", self.here / "rootless")
+            shutil.copytree(self.here / "drill/n1/envelopes", self.here / "rootless/n2/envelopes", dirs_exist_ok=True)
+            self.assertRegex(w.node("n2", "import", self.here / "rootless").err, r"skipped \S+/envelopes/\S+: it comes from a restore")
+            self.assertEqual(self.get("shop/db"), "real")
 
     def test_4_the_host_of_the_signer_is_restored_at_a_new_address(self):
         w = self.w
@@ -195,7 +212,16 @@ class Restores(unittest.TestCase):
         cached.mkdir(parents=True)
         for envelope in self.here.glob("later/n1/envelopes/*"):
             shutil.copy(envelope, cached / f"envelope-{envelope.name}")
+        caches = {w.home(who) / ".config/enfilade/cache": self.here / f"cache-{who}" for who in ("alice", "bob")}
+        for cache, copy in caches.items():
+            shutil.copytree(cache, copy)
+        self.admit(json.loads(w.node("n1", "retire-keys", "--json").out))
+        w.node("n1", "destroy-keys", "--yes", "--lose-secrets")
+        self.save_keys("destroyed", ("n1",))
         self.lose(*NODES)
+        for cache, copy in caches.items():  # the roster without n1's old keys is lost too
+            shutil.rmtree(cache)
+            copy.rename(cache)
 
         for shown in self.restore():
             with self.subTest("named"):
@@ -206,11 +232,28 @@ class Restores(unittest.TestCase):
         self.assertEqual((self.get("shop/before"), self.get("shop/after")), ("before", ""))
         self.destroy("shop/large", "alice", "bob")  # later backups would be incomplete
 
-        for node in rotated:
+        self.put("shop/since", "since")
+        self.lose("n1")
+        entry = w.begin("n1", "node", "restore", self.here / "destroyed-n1")
+        self.assertIn("n1 loses its shares of the versions that were put since", (w.home("n1") / "waiting.log").read_text())
+        self.admit(entry)
+        w.finish("n1")
+        self.put("shop/since", "since")
+        for node in rotated[1:]:
             self.lose(node)
             self.admit(w.begin(node, "node", "restore", self.here / f"newer-{node}"))
             w.finish(node)
-        self.assertEqual(self.get("shop/after"), "after")
+
+        self.assertEqual((self.get("shop/after"), self.get("shop/since")), ("after", "since"))
+        envelope = next(path.read_text() for path in self.shared.glob("n1/envelopes/*") if "shop/after" in path.read_text())
+        stages = [{member["node"] for member in stage["members"]} for stage in yaml.safe_load(envelope.split("\n\n")[0])["stages"]]
+        partner, = next(stage for stage in stages if "n1" in stage) - {"n1"}
+        w.kill(partner)
+        self.assertEqual(self.get("shop/after"), "after", "n1 serves with the keys of its newest backup")
+        w.node(partner, "start")
+
+        refused = w.node("n5", "restore", self.here / "keys-n1", w.invitation, "--down", "n1", "--wait", "1s", code=2)
+        self.assertIn("other keys than this backup", refused.err)
 
     def test_6_a_restore_after_other_things_have_changed(self):
         w = self.w
@@ -266,9 +309,11 @@ class Restores(unittest.TestCase):
         self.put("shop/old", "old")
         self.save_keys()
         identity = (w.etc("c1") / "identity.pem").read_text()
+        was_restored = any(re.search(r"(?m)^version: \d+000000$", path.read_text()) for path in self.here.glob("keys-c1/data/*.note"))
         self.lose(*NODES)
         w.jump(11 * 366 * DAY_S)
-        self.restore()
+        for shown in self.restore():
+            self.assertEqual("have been through a restore" in " ".join(shown.split()), was_restored)
         self.assertNotEqual((w.etc("c1") / "identity.pem").read_text(), identity)
         self.assertEqual(len(self.versions("shop/old")), 1)
 
