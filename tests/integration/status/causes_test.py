@@ -82,6 +82,8 @@ class Causes(unittest.TestCase):
         with self.failure(*map(t.clock_wrong, HSM)):
             t.await_report(lambda r: r["open"] == set(), "the nodes refuse")
             self.assert_owner_is_told(None)
+            imported = t.owner.run("secret", "import", "db/", "--replace", "--policy", "first", stdin=f"FIRST={VALUES['db/first']}\n".encode())
+            self.assertIn("no workload can open these secrets now", imported.err)
             self.assertEqual(t.opened(), set())
 
     def test_a_mirror_without_its_token_does_not_count(self):

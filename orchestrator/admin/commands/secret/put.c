@@ -1,7 +1,5 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
-#include "common/base/cleanup.h"
 #include "common/base/clock.h"
-#include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/put_version.h"
 #include "proto/level.h"
 #include <inttypes.h>
@@ -20,7 +18,6 @@ struct put_command {
     uint64_t random_len;        /* from random */
     struct token_key token_key; /* from key_reference */
     struct put put;
-    struct closed closed;
 };
 
 /* A script that runs twice must not replace a key in silence, so --random replaces only a version that is named. */
@@ -50,21 +47,6 @@ static int get_value(struct put_command *c, struct err *err)
     return value_open(p->name, c->from, &p->value, err);
 }
 
-/* The version is stored, so a survey that fails only leaves the count of the nodes that took it. */
-static void ask_whether_it_opens(struct put_command *c)
-{
-    struct put *p = &c->put;
-    struct err ignored = {.code = 0};
-    CLEANUP(closed_release_survey) struct survey survey = {.remote = p->remote};
-    if (survey_nodes_take_brief(&survey, &ignored) != 0)
-        return;
-    if (closed_check(&survey, p->envelope, &c->closed, &ignored) != 0)
-        return;
-
-    if (c->closed.now.bears < p->tolerance.nodes.bears)
-        p->tolerance.nodes = c->closed.now;
-}
-
 static int store(struct put_command *c, struct err *err)
 {
     struct put *p = &c->put;
@@ -77,11 +59,7 @@ static int store(struct put_command *c, struct err *err)
     TRY(get_value(c, err));
     if (clock_system_monotonic_ms() - planned_ms > PLAN_FRESH_MS)
         TRY(put_version_plan(p, err));
-
-    p->is_surveyed = true;
-    TRY(put_version_store(p, err));
-    ask_whether_it_opens(c);
-    return 0;
+    return put_version_store(p, err);
 }
 
 /* ---- the result */
@@ -153,10 +131,10 @@ static int fail(const struct put *p, bool is_json, struct err *err)
 static void warn_after_success(const struct put_command *c)
 {
     const struct put *p = &c->put;
-    if (c->closed.why[0] != '\0')
+    if (p->closed.why[0] != '\0')
         (void)fprintf(stderr,
                       "enfilade: warning: no workload can open %s now, because %s. See `enfilade network status`\n",
-                      p->name, c->closed.why);
+                      p->name, p->closed.why);
 
     if (p->choices.token_key != NULL)
         return;

@@ -1,12 +1,12 @@
 /* put_version: reserves a version, seals the value and publishes the envelope. */
 #include "orchestrator/admin/commands/secret/put_version.h"
+#include "common/base/cleanup.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_payload.h"
 #include "orchestrator/admin/remote/remote_publish.h"
-#include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/cli/transfer_progress.h"
 #include <inttypes.h>
 #include <string.h>
@@ -145,6 +145,20 @@ static int count_tolerance(struct put *p, struct err *err)
     return secret_tolerance_count(&question, &p->tolerance, err);
 }
 
+/* The version is stored, so a survey that fails only leaves the count of the nodes that took it. */
+static void ask_whether_it_opens(struct put *p)
+{
+    struct err ignored = {.code = 0};
+    CLEANUP(closed_release_survey) struct survey survey = {.remote = p->remote};
+    if (survey_nodes_take_brief(&survey, &ignored) != 0)
+        return;
+    if (closed_check(&survey, p->envelope, &p->closed, &ignored) != 0)
+        return;
+
+    if (p->closed.now.bears < p->tolerance.nodes.bears)
+        p->tolerance.nodes = p->closed.now;
+}
+
 static bool is_refused_by_all(const struct remote *r)
 {
     for (size_t i = 0; i < r->count; i++) {
@@ -175,9 +189,12 @@ int put_version_publish(struct put *p, const struct bytes *notes, size_t count, 
                        "version %" PRIu64 " is stored, but cannot be opened until more nodes are up: %s", p->version,
                        p->tolerance.nodes.why);
 
-    if (p->is_surveyed)
-        survey_nodes_ask_early(p->remote);
-    return change_leaving_check(p->remote, p->plan.roster, p->envelope, err);
+    survey_nodes_ask_early(p->remote);
+    rc = change_leaving_check(p->remote, p->plan.roster, p->envelope, err);
+    if (rc == 0)
+        ask_whether_it_opens(p);
+    remote_early_forget(p->remote);
+    return rc;
 }
 
 /* ERR_BUSY: another command was in the way. */

@@ -3,6 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PUT_VERSION_H
 
 #include "orchestrator/admin/analysis/secret_tolerance.h"
+#include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/fence.h"
 #include "orchestrator/admin/commands/secret/put_plan.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
@@ -22,7 +23,6 @@ struct put {
     enum put_condition condition;
     uint64_t expected; /* the version that must be current, or 0 */
     bool is_quiet;
-    bool is_surveyed;   /* survey_nodes_take_brief follows, so its questions go out with the last round */
     struct value value; /* it may be opened after put_version_plan */
 
     /* The results. */
@@ -33,6 +33,7 @@ struct put {
     struct err difference; /* with PUT_IF_ABSENT: how that version's rules differ from the choices; or code 0 */
     uint64_t unconfirmed;  /* the last version of an earlier attempt that some nodes may have stored */
     struct secret_tolerance tolerance;
+    struct closed closed;
     struct buf note;
     struct document *envelope; /* of that note */
 
@@ -57,7 +58,7 @@ void put_version_done(struct put *p);
 
 /* Seals the value as a version of `name`, and replaces `note` by the envelope. */
 MUST_CHECK int put_version_seal(struct put *p, struct err *err);
-/* Publishes such notes, and sets `stored` and `tolerance`. ERR_BUSY: another command was in the way. */
+/* Publishes such notes, and sets `stored`, `tolerance` and `closed`. ERR_BUSY: another command was in the way. */
 MUST_CHECK int put_version_publish(struct put *p, const struct bytes *notes, size_t count, struct err *err);
 
 #endif

@@ -201,6 +201,11 @@ static int print_result(const struct import_command *c)
                       "enfilade: warning: the failure of one node can close these secrets: %s. `enfilade network "
                       "status` shows whether nodes are down\n",
                       im->tolerance.nodes.why);
+    if (im->stored_count > 0 && im->tolerance.nodes.bears < 0)
+        (void)fprintf(
+            stderr,
+            "enfilade: warning: no workload can open these secrets now, because %s. See `enfilade network status`\n",
+            im->tolerance.nodes.why);
     const int exit_code = cli_print(&out);
     buf_done(&out);
     warn_of_differences(c);
