@@ -12,6 +12,7 @@
 #include "common/net/alpn.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
+#include "common/net/tls_outdated.h"
 #include "common/net/trust_store.h"
 #include "common/walk/context.h"
 #include "proto/level.h"
@@ -672,4 +673,25 @@ int tls_peer(struct tls *t, struct tls_peer *ret, struct err *err)
     }
     *ret = p;
     return 0;
+}
+
+bool tls_outdated_find(struct tls *t, struct tls_outdated *ret)
+{
+    const long result = SSL_get_verify_result(t->ssl);
+    const bool is_outdated = result == X509_V_ERR_CERT_HAS_EXPIRED || result == X509_V_ERR_CERT_NOT_YET_VALID;
+    const STACK_OF(X509) *chain = SSL_get0_verified_chain(t->ssl);
+    if (!is_outdated || sk_X509_num(chain) != 2)
+        return false;
+
+    /* OpenSSL has not verified the leaf's signature if it stopped at the anchor's dates. */
+    X509 *leaf = sk_X509_value(chain, 0), *anchor = sk_X509_value(chain, 1);
+    const bool ok = X509_verify(leaf, X509_get0_pubkey(anchor)) == 1 &&
+                    identity_x509_key_hash(leaf, ret->key_hash) == 0 &&
+                    X509_digest(anchor, EVP_sha256(), ret->issuer_hash, NULL) == 1;
+
+    certificate_uri_of(leaf, ret->uri);
+    ret->needs_inventory = certificate_needs_inventory_of(leaf);
+    ret->has_expired = result == X509_V_ERR_CERT_HAS_EXPIRED;
+    ERR_clear_error();
+    return ok;
 }

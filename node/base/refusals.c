@@ -61,6 +61,15 @@ static void make_tag(struct bytes identity, const char *policy, uint64_t stage, 
     memcpy(ret, hash, REFUSALS_TAG_LEN);
 }
 
+enum standing { NOT_ENROLLED, ENROLLED, REVOKED };
+
+static enum standing find_workload(const struct node *n, const uint8_t key_hash[HASH_LEN], struct device *ret)
+{
+    if (devices_by_key(shelf_last_inventory(n->shelf), key_hash, ret, NULL) != 0)
+        return NOT_ENROLLED;
+    return status_revokes(shelf_last_status(n->shelf), REVOKED_DEVICE, bytes_str(ret->id)) ? REVOKED : ENROLLED;
+}
+
 /* ---- grants */
 
 /* Both arguments begin with a tag. */
@@ -138,6 +147,9 @@ static struct refusal *find_room(struct refusals *r, const struct refusal *wante
 static void put_refusal(struct refusals *r, struct refusal f, const char *cause)
 {
     struct refusal *place = find_refusal(r, f.tag);
+    if (place != NULL && is_confirmed(place) && f.kind == REFUSAL_UNVERIFIED)
+        return;
+
     f.was_granted = find_grant(r, f.tag) != NULL || (place != NULL && place->was_granted);
     (void)snprintf(f.cause, sizeof(f.cause), "%s", cause);
 
@@ -173,12 +185,15 @@ void refusals_note_grant(const struct node *n, const struct refusal_party *p)
 
     if (p->identity.len > 0)
         (void)note_tag(n, p->identity, p->policy, p->stage);
-    if (p->key_hash == NULL) /* a guest that passes ends the hint */
+    if (p->key_hash == NULL) { /* a guest that passes ends the hint */
         (void)note_tag(n, BYTES_NONE, p->policy, p->stage);
-    if (p->key_hash == NULL || p->issuer_hash == NULL)
+        return;
+    }
+
+    struct last_grant *g = note_tag(n, p->identity, "", 0);
+    if (p->issuer_hash == NULL)
         return;
 
-    struct last_grant *g = note_tag(n, BYTES(p->key_hash, HASH_LEN), "", 0);
     n->refusals->is_unsaved |= memcmp(g->issuer, p->issuer_hash, ISSUER_LEN) != 0;
     memcpy(g->key_hash, p->key_hash, HASH_LEN);
     memcpy(g->issuer, p->issuer_hash, ISSUER_LEN);
@@ -214,6 +229,40 @@ void refusals_note_key(const struct node *n, const uint8_t key_hash[HASH_LEN], b
         note_refusal(n, &p, REFUSAL_DENIED, "it is no longer enrolled; run `enfilade enroll` on it, or stop it");
 }
 
+/* It has the identity under which a grant to this certificate is noted. */
+static struct refusal_party party_of_certificate(const struct node *n, const uint8_t *key_hash, const char *uri)
+{
+    struct device d;
+    const bool is_known_by_uri = uri[0] != '\0' && find_workload(n, key_hash, &d) == NOT_ENROLLED;
+    const struct bytes identity = is_known_by_uri ? bytes_str(uri) : BYTES(key_hash, HASH_LEN);
+    return (struct refusal_party){.identity = identity, .key_hash = key_hash, .policy = ""};
+}
+
+void refusals_note_outdated(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri, bool has_expired)
+{
+    char cause[CAUSE_MAX];
+    (void)snprintf(cause, sizeof(cause),
+                   "it %s. Issue a new one; on an enrolled workload, run `enfilade enroll` again, and then `enfilade "
+                   "device certify NAME` here",
+                   has_expired ? "has expired" : "is not valid yet");
+
+    const struct refusal_party p = party_of_certificate(n, key_hash, uri);
+    note_refusal(n, &p, REFUSAL_UNVERIFIED, cause);
+}
+
+void refusals_note_handshake(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri)
+{
+    if (!refusals_are_open(n))
+        return;
+
+    uint8_t tag[REFUSALS_TAG_LEN];
+    make_tag(party_of_certificate(n, key_hash, uri).identity, "", 0, tag);
+
+    struct refusal *f = find_refusal(n->refusals, tag);
+    if (f != NULL && f->kind == REFUSAL_UNVERIFIED)
+        remove_refusal(n->refusals, f);
+}
+
 /* ---- other nodes */
 
 bool refusals_are_open(const struct node *n)
@@ -230,9 +279,13 @@ void refusals_write_tags(const struct node *n, struct buf *ret_tags)
 void refusals_write_grants(const struct node *n, struct bytes tags, struct buf *ret_granted)
 {
     for (size_t at = 0; n->refusals != NULL && at + REFUSALS_TAG_LEN <= tags.len; at += REFUSALS_TAG_LEN) {
-        const struct last_grant *g = find_grant(n->refusals, tags.p + at);
+        struct last_grant *g = find_grant(n->refusals, tags.p + at);
         if (g == NULL)
             continue;
+
+        /* A grant from when the clock was ahead would end every refusal until that date. */
+        if (g->time_ms > clock_now_ms(&n->clock) + CLOCK_SKEW_MS)
+            g->time_ms = 0;
 
         buf_put(ret_granted, BYTES_OF(g->tag));
         buf_u64be(ret_granted, g->time_ms);
@@ -269,15 +322,6 @@ void refusals_learn_grants(const struct node *n, struct bytes granted)
 
 /* ---- the documents */
 
-enum standing { NOT_ENROLLED, ENROLLED, REVOKED };
-
-static enum standing find_workload(const struct node *n, const uint8_t key_hash[HASH_LEN], struct device *ret)
-{
-    if (devices_by_key(shelf_last_inventory(n->shelf), key_hash, ret, NULL) != 0)
-        return NOT_ENROLLED;
-    return status_revokes(shelf_last_status(n->shelf), REVOKED_DEVICE, bytes_str(ret->id)) ? REVOKED : ENROLLED;
-}
-
 static void find_removed_issuers(const struct node *n, const struct root *root)
 {
     struct refusals *r = n->refusals;
@@ -307,6 +351,8 @@ static bool is_over(const struct node *n, const struct refusal *f, bool have_doc
     if (f->kind == REFUSAL_CA_REMOVED)
         return have_documents_changed;
     if (f->kind == REFUSAL_REVOKED && have_documents_changed && find_workload(n, f->key_hash, &d) == ENROLLED)
+        return true;
+    if (f->kind == REFUSAL_UNVERIFIED && have_documents_changed && find_workload(n, f->key_hash, &d) == REVOKED)
         return true;
 
     /* A time in the future comes from a clock that was wrong. */

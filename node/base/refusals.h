@@ -35,6 +35,10 @@ void refusals_note_grant(const struct node *n, const struct refusal_party *p);
 void refusals_note_denial(const struct node *n, const struct refusal_party *p, const char *cause);
 /* The certificate is valid, but its workload is revoked or no longer enrolled. */
 void refusals_note_key(const struct node *n, const uint8_t key_hash[HASH_LEN], bool is_revoked);
+/* The handshake has refused the dates of a device CA's certificate, which is an unverified hint. `uri` may be "". */
+void refusals_note_outdated(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri, bool has_expired);
+/* The handshake has accepted a device CA's certificate, which ends that hint. */
+void refusals_note_handshake(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri);
 
 /* The three steps of a PeerStateGet. proto/enfilade.proto describes `tags` and `granted`. */
 void refusals_write_tags(const struct node *n, struct buf *ret_tags);

@@ -19,6 +19,7 @@
 #include "node/release/session.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
+#include "common/net/tls_outdated.h"
 #include "node/approvals/subscriber.h"
 #include "node/base/refusals.h"
 #include "node/collateral/collateral_reply.h"
@@ -545,6 +546,8 @@ static void on_ready(struct conn *c, void *arg)
     s->peer.not_after_ms = peer.not_after_ms;
     s->peer.needs_inventory = peer.needs_inventory;
     s->is_device = peer_has_device_ca(shelf_find(s->host->visits->node->shelf, DOCUMENT_ROOT, BYTES_NONE), &s->peer);
+    if (s->is_device)
+        refusals_note_handshake(s->host->visits->node, peer.key_hash, peer.uri);
     if (s->host->expiry_monitor != NULL && !peer.is_guest)
         expiry_monitor_add_peer(s->host->expiry_monitor, s->host->visits->node, &peer);
     s->ready = true;
@@ -573,10 +576,31 @@ void session_log_suppressed(struct session_host *host)
     host->visits->unlogged_denials = 0;
 }
 
+static void report_outdated_certificate(const struct node *n, struct tls *tls)
+{
+    struct tls_outdated sent;
+    if (!tls_outdated_find(tls, &sent))
+        return;
+
+    /* The date says nothing about the workload while this node's clock is wrong. */
+    uint64_t now_ms = 0;
+    if (node_now(n, &now_ms, NULL) != 0)
+        return;
+
+    /* Other nodes, and workloads that are revoked or removed, need no new certificate from a device CA. */
+    struct visit_peer peer = {.needs_inventory = sent.needs_inventory};
+    memcpy(peer.key_hash, sent.key_hash, HASH_LEN);
+    memcpy(peer.issuer_hash, sent.issuer_hash, HASH_LEN);
+    const struct document *root = shelf_find(n->shelf, DOCUMENT_ROOT, BYTES_NONE);
+    if (peer_has_device_ca(root, &peer) && peer_check_revoked(n->shelf, &peer, NULL) == 0)
+        refusals_note_outdated(n, sent.key_hash, sent.uri, sent.has_expired);
+}
+
 static void on_close(struct conn *c, void *arg, const struct err *why)
 {
-    (void)c;
     struct session *s = arg;
+    if (!s->ready && why->code == ERR_TLS)
+        report_outdated_certificate(s->host->visits->node, conn_tls(c));
     if (why->code != 0 && why->code != ERR_CLOSED && may_log(s, why))
         log_info("connection from %s closed: %s", s->peer.address_text, why->text);
     if (s->visit != NULL)

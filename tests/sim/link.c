@@ -1,5 +1,6 @@
 /* link: virtual connections with delay, loss and partitions. */
 #include "tests/sim/link.h"
+#include "common/net/tls_outdated.h"
 #include "tests/sim/node.h"
 #include "tests/sim/oracle.h"
 #include <arpa/inet.h>
@@ -525,6 +526,13 @@ int tls_peer(struct tls *t, struct tls_peer *ret, struct err *err)
     memcpy(ret->leaf_hash, p->leaf_hash, HASH_LEN);
     memcpy(ret->key_hash, p->key_hash, HASH_LEN);
     return 0;
+}
+
+bool tls_outdated_find(struct tls *t, struct tls_outdated *ret)
+{
+    (void)t;
+    (void)ret;
+    return false; /* simulated certificates have no dates */
 }
 
 void tls_own_key_hash(const struct tls_context *c, uint8_t ret[HASH_LEN])

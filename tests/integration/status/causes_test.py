@@ -167,6 +167,19 @@ class Causes(unittest.TestCase):
             self.assertEqual(t.opened(), {"db/first", "db/tokens"})
             t.await_report(lambda r: "policy snp, a guest's evidence needs collateral" in r["text"], "there is a hint")
 
+    def test_a_certificate_that_the_handshake_refuses_is_one_unverified_hint(self):
+        t = self.t
+        for failure, cause in ((t.certificate_expired, "has expired"), (t.certificate_ahead, "is not valid yet")):
+            told = f"the certificate of 1 workload (web-1) is refused: it {cause}"
+            with self.subTest(cause), self.failure(failure()):
+                for _ in range(2):
+                    self.assertEqual(t.opened(), GUESTS)
+                self.assertRegex(t.errors["db/first"], "refused our certificate")
+                report = t.await_report(lambda r, told=told: told in r["text"], "there is a hint")
+                self.assertEqual((report["state"], report["text"].count("unverified")), ("warning", 1))
+                self.assertIn(told.replace(" (web-1)", ""), t.report(person=t.status)["text"])
+                self.assertEqual(t.metric("n1", "workloads_refused"), 0)
+
     def test_a_dead_signer_is_the_first_finding(self):
         with self.failure(self.t.status_expired()):
             lines = self.lines()

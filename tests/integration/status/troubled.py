@@ -4,6 +4,7 @@ issuer keys as collateral. The guest `vm` opens db/snp, a large value, with an S
 two stages with `audit: confirmed`. A failure that is not repaired sets `is_spent`."""
 import concurrent.futures
 import contextlib
+import datetime
 import json
 import os
 import shutil
@@ -14,6 +15,8 @@ import time
 import urllib.error
 import urllib.request
 
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
 import yaml
 
 from connected import Connected
@@ -426,6 +429,24 @@ class Troubled:
         self.w.measure("ab" * 32)
         yield
         self.w.reset_tpm()
+
+    @contextlib.contextmanager
+    def certificate_valid(self, from_days, to_days):
+        """The device CA gives web-1 the same certificate with other dates, which count from now."""
+        file, now = self.w.net / "devices/web-1/device.pem", datetime.datetime.now(datetime.timezone.utc).replace(tzinfo=None)
+        text, dates = file.read_bytes(), (now + datetime.timedelta(days) for days in (from_days, to_days))
+        old = x509.load_pem_x509_certificate(text)
+        new = x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), old.serial_number, *dates, list(old.extensions))
+        key = serialization.load_pem_private_key((self.w.net / "ca/device-ca.key").read_bytes(), None)
+        file.write_bytes(new.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
+        yield
+        file.write_bytes(text)
+
+    def certificate_expired(self, _=None):
+        return self.certificate_valid(-30, -1)
+
+    def certificate_ahead(self, _=None):
+        return self.certificate_valid(1, 30)
 
     @contextlib.contextmanager
     def issuer_rotated(self, _=None):

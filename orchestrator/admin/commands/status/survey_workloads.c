@@ -81,7 +81,7 @@ static size_t count_alike(const struct refusal_list *l, size_t first, struct acc
 static void add_refusal(struct survey *s, const struct refusal_list *l, size_t first)
 {
     const struct msg_refusal *r = l->at[first];
-    if (r->is_unverified != 0) {
+    if (r->is_unverified != 0 && r->policy.len > 0) {
         findings_add(s, SURVEY_WARNING, NULL, "unverified, because anybody can send one: under policy %.*s, %.*s",
                      TEXT(r->policy), TEXT(r->cause));
         return;
@@ -95,7 +95,11 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
         description_add(&who, " ", "(%s)", access_names_describe(&names).text);
 
     const char *verb = count == 1 ? "is" : "are";
-    if (r->policy.len == 0)
+    if (r->is_unverified != 0)
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "unverified, because anybody can send a copy: the certificate of %s is refused: %.*s", who.text,
+                     TEXT(r->cause));
+    else if (r->policy.len == 0)
         findings_add(s, SURVEY_WARNING, NULL, "%s %s refused under every policy: %.*s", who.text, verb, TEXT(r->cause));
     else
         findings_add(s, SURVEY_WARNING, NULL,
