@@ -1,5 +1,6 @@
 /* refusals: keeps the grants in an array that is sorted by tag, and the refusals in a short list. */
 #include "node/base/refusals.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "common/documents/devices.h"
@@ -13,7 +14,7 @@
 #define ISSUER_LEN 8u
 #define CAUSE_MAX 200u
 
-struct last_grant { /* the file is an array of these, in this host's byte order */
+struct last_grant {
     uint8_t tag[REFUSALS_TAG_LEN];
     uint64_t time_ms;
     uint8_t key_hash[HASH_LEN], issuer[ISSUER_LEN]; /* zero, except under the tag of an enrolled workload's key */
@@ -35,11 +36,17 @@ struct refusal {
     char cause[CAUSE_MAX];
 };
 
+/* The file has this header, the refusals and then the grants, all in this host's byte order. */
+struct file_header {
+    uint8_t hash[HASH_LEN]; /* of all that follows it */
+    uint32_t refusal_len, refusal_count;
+};
+
 struct refusals {
     struct worker_job save;
     struct buf saving; /* the job's while is_saving */
     char path[PATH_MAX];
-    bool is_saving, is_unsaved;
+    bool is_saving, is_unsaved, has_new_times;
     uint64_t save_at_ms;                 /* monotonic */
     uint8_t documents_checked[HASH_LEN]; /* identifies the documents with which the issuers were last compared */
     size_t count, grant_count;
@@ -122,6 +129,7 @@ static struct refusal *find_refusal(struct refusals *r, const uint8_t *tag)
 static void remove_refusal(struct refusals *r, struct refusal *f)
 {
     *f = r->at[--r->count];
+    r->is_unsaved = true;
 }
 
 static bool is_confirmed(const struct refusal *f)
@@ -155,8 +163,11 @@ static void put_refusal(struct refusals *r, struct refusal f, const char *cause)
 
     if (place == NULL)
         place = find_room(r, &f);
-    if (place != NULL)
-        *place = f;
+    if (place == NULL)
+        return;
+
+    *place = f;
+    r->is_unsaved = true;
 }
 
 /* ---- events */
@@ -175,6 +186,7 @@ static struct last_grant *note_tag(const struct node *n, struct bytes identity, 
     if (g == NULL)
         g = add_grant(r, tag);
     g->time_ms = clock_now_ms(&n->clock);
+    r->has_new_times = true;
     return g;
 }
 
@@ -298,6 +310,7 @@ static void learn_grant(struct refusals *r, const uint8_t *tag, uint64_t time_ms
     if (f == NULL)
         return;
 
+    r->is_unsaved |= !f->was_granted;
     f->was_granted = true;
     if (time_ms <= f->time_ms)
         return;
@@ -414,9 +427,18 @@ void refusals_report(const struct node *n, const struct caller *who, struct refu
 
 /* ---- the file */
 
+static void hash_file(struct bytes file, uint8_t ret[HASH_LEN])
+{
+    sha256(BYTES(file.p + HASH_LEN, file.len - HASH_LEN), ret);
+}
+
 static void save_run(struct worker_job *job)
 {
-    const struct refusals *r = (struct refusals *)job;
+    struct refusals *r = (struct refusals *)job;
+    if (!buf_ok(&r->saving))
+        return;
+
+    hash_file(buf_view(&r->saving), r->saving.p);
     (void)!file_write(r->path, buf_view(&r->saving), 0600, &(struct err){0}); /* a bad disk is reported elsewhere */
 }
 
@@ -432,7 +454,11 @@ static void prepare_save(struct refusals *r)
 {
     r->save = (struct worker_job){.run = save_run, .done = on_saved};
     r->is_unsaved = false;
-    buf_init(&r->saving, sizeof(r->grants));
+
+    const struct file_header header = {.refusal_len = sizeof(r->at[0]), .refusal_count = (uint32_t)r->count};
+    buf_init(&r->saving, sizeof(*r));
+    buf_put(&r->saving, BYTES((const uint8_t *)&header, sizeof(header)));
+    buf_put(&r->saving, BYTES((const uint8_t *)r->at, r->count * sizeof(r->at[0])));
     buf_put(&r->saving, BYTES((const uint8_t *)r->grants, r->grant_count * sizeof(r->grants[0])));
 }
 
@@ -455,6 +481,28 @@ void refusals_tick(const struct node *n)
         on_saved(&r->save, true);
 }
 
+static void load(struct refusals *r, struct bytes file)
+{
+    struct file_header header;
+    if (file.len < sizeof(header))
+        return;
+
+    uint8_t hash[HASH_LEN];
+    hash_file(file, hash);
+    memcpy(&header, file.p, sizeof(header));
+    if (memcmp(hash, header.hash, HASH_LEN) != 0 || header.refusal_len != sizeof(r->at[0]))
+        return;
+
+    const size_t rows_len = file.len - sizeof(header), refusals_len = header.refusal_count * sizeof(r->at[0]);
+    if (header.refusal_count > REFUSALS_MAX || refusals_len > rows_len || rows_len - refusals_len > sizeof(r->grants))
+        return;
+
+    r->count = header.refusal_count;
+    r->grant_count = (rows_len - refusals_len) / sizeof(r->grants[0]);
+    memcpy(r->at, file.p + sizeof(header), refusals_len);
+    memcpy(r->grants, file.p + sizeof(header) + refusals_len, rows_len - refusals_len);
+}
+
 int refusals_open(struct node *n)
 {
     struct refusals *r = calloc(1, sizeof(*r));
@@ -462,22 +510,20 @@ int refusals_open(struct node *n)
         return ERR_NOMEM;
     n->refusals = r;
 
-    FILE *file = NULL;
-    if (file_join(n->config->state, REFUSALS_FILE, r->path, sizeof(r->path), NULL) == 0)
-        file = fopen(r->path, "rbe");
-    if (file == NULL)
+    if (file_join(n->config->state, REFUSALS_FILE, r->path, sizeof(r->path), NULL) != 0)
         return 0;
 
-    r->grant_count = fread(r->grants, sizeof(r->grants[0]), REFUSALS_GRANTS_MAX, file);
-    (void)fclose(file);
-    qsort(r->grants, r->grant_count, sizeof(r->grants[0]), by_tag);
+    CLEANUP(buf_done) struct buf file = {0};
+    if (file_read(r->path, sizeof(*r), &file, &(struct err){0}) == 0)
+        load(r, buf_view(&file));
     return 0;
 }
 
 void refusals_close(struct node *n)
 {
+    /* A grant that only changes a time does not set is_unsaved, but it may end a refusal at a node that is down. */
     struct refusals *r = n->refusals;
-    if (r != NULL && r->is_unsaved) {
+    if (r != NULL && (r->is_unsaved || r->has_new_times)) {
         prepare_save(r);
         save_run(&r->save);
         buf_done(&r->saving);

@@ -1,9 +1,10 @@
 /* refusals: remembers which workloads this node has granted, to report those of them that it now refuses.
  *
  * A tag is a hash of a workload's identity, a policy and a stage. A workload asks any member of a stage, so the nodes
- * ask each other when they last granted the tags that they have refused (PeerStateGet). The times of the grants are
- * saved in the state directory, and the refusals are kept only in memory. All of it only informs the operator, and
- * never decides a release. Every function runs on the loop, and does nothing if the node has no table. */
+ * ask each other when they last granted the tags that they have refused (PeerStateGet). Grants and refusals are saved
+ * in one file of the state directory, at most once a minute and when the node stops. The log cannot replace that file:
+ * it has no entry for a refusal outside a visit, and a configuration server has no log. All of it only informs the
+ * operator, and never decides a release. Every function runs on the loop, and does nothing if the node has no table. */
 #ifndef ENFILADE_NODE_BASE_REFUSALS_H
 #define ENFILADE_NODE_BASE_REFUSALS_H
 

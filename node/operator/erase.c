@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* The file shows when each workload was last granted. */
+/* The file shows when each workload was last granted or refused. */
 static int erase_last_grants(const struct node_config *config, struct err *err)
 {
     char path[PATH_MAX];

@@ -143,14 +143,21 @@ class Causes(unittest.TestCase):
             self.assertEqual(t.opened(), GUESTS)
             t.await_report(lambda r: "policy first before is refused" in r["text"], "another member of the stage reports it")
 
-    def test_earlier_grants_outlast_a_restart_of_all_nodes(self):
-        t = self.t
-        with self.failure(t.kernel_updated()):
-            t.w.localnet("stop")
-            for node in t.w.entries:
-                t.launch(node)
-            world.until(lambda: t.opened() == GUESTS, 30, "the nodes serve")
-            t.await_report(lambda r: t.opened() and "policy first before is refused" in r["text"], "the refusal is reported")
+    def restart_all(self):
+        self.t.w.localnet("stop")
+        for node in self.t.w.entries:
+            self.t.launch(node)
+
+    def test_grants_and_refusals_outlast_a_restart_of_all_nodes(self):
+        t, told = self.t, ("(web-1) that passed policy first before is refused", "under policy tokens, a token was signed")
+        with self.failure(t.kernel_updated(), t.issuer_rotated()):
+            self.restart_all()
+            t.await_report(lambda r: t.opened() == {"db/snp"} and all(text in r["text"] for text in told), "the refusals are reported")
+
+            self.restart_all()
+            report = t.await_report(lambda r: r["code"] == 0, "the nodes serve")
+            for text in told:
+                self.assertIn(text, report["text"])
 
     def test_an_unknown_issuer_key_is_one_unverified_hint(self):
         t = self.t
