@@ -146,9 +146,9 @@ static void write_refusals(const struct msg_health *health, struct buf *out)
     put(gauge(out, "workloads_refused",
               "Workloads that were granted before and are refused now, once for each policy and stage."),
         (double)(health->refusals.count - unverified));
-    put(gauge(out, "unknown_issuer_hints",
-              "Stages whose last guest had a token with an untrusted key, or evidence that lacks collateral. Anybody "
-              "can send those."),
+    put(gauge(out, "unverified_refusals",
+              "Refusals that anybody can cause: one for each stage whose last guest had a token with an untrusted key "
+              "or evidence that lacks collateral, and one for each workload whose certificate is not valid now."),
         (double)unverified);
 }
 

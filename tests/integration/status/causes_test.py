@@ -166,7 +166,7 @@ class Causes(unittest.TestCase):
                 self.assertEqual(t.opened(), {"db/first", "db/snp"})
             report = t.await_report(lambda r: "unverified" in r["text"], "there is a hint")
             self.assertEqual((report["state"], report["text"].count("unverified")), ("warning", 1))
-            self.assertEqual((t.metric("n1", "unknown_issuer_hints"), t.metric("n1", "workloads_refused")), (1, 0))
+            self.assertEqual((t.metric("n1", "unverified_refusals"), t.metric("n1", "workloads_refused")), (1, 0))
 
     def test_a_guest_whose_cpu_has_no_collateral_is_an_unverified_hint(self):
         t = self.t
