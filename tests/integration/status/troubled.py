@@ -402,6 +402,17 @@ class Troubled:
     def roster_expired(self, _=None):
         return self.expired("roster", "roster")
 
+    def inventory_expired(self, _=None):
+        return self.expired("inventory", "inventory")
+
+    @contextlib.contextmanager
+    def envelope_expired(self, _=None):
+        """The older versions of the secret have not expired."""
+        self.owner.run("secret", "put", "db/tokens", "--expires", "5s", stdin=b"expires")
+        self.await_time(5)
+        yield
+        self.owner.run("secret", "put", "db/tokens", stdin=VALUES["db/tokens"].encode())
+
     def root_expired(self, _=None):
         return self.expired("root", "root-a", "root-b")
 

@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import os
 import random
+import re
 import time
 import unittest
 
@@ -12,10 +13,12 @@ from troubled import HSM, PROMISED_S, SECRETS, Troubled
 import world
 
 # A pair begins in this order and ends in the reverse one, so the documents change while all nodes work.
-OF_DOCUMENTS = ("large_value_lost", "large_value_damaged", "device_ca_removed", "node_halted", "policy_halted", "network_halted",
-                "workload_revoked", "issuer_keys_expired", "collateral_expired", "policy_expired", "node_revoked", "roster_expired", "root_expired",
-                "status_expired")
-OF_WORKLOADS = {"kernel_updated": "db/first", "issuer_rotated": "db/tokens", "collateral_missing": "db/snp"}
+OF_DOCUMENTS = ("large_value_lost", "large_value_damaged", "envelope_expired", "device_ca_removed", "node_halted", "policy_halted", "network_halted",
+                "workload_revoked", "issuer_keys_expired", "collateral_expired", "policy_expired", "node_revoked", "inventory_expired",
+                "roster_expired", "root_expired", "status_expired")
+OF_WORKLOADS = {"kernel_updated": "db/first", "certificate_expired": "db/first", "certificate_ahead": "db/first", "issuer_rotated": "db/tokens",
+                "collateral_missing": "db/snp"}
+TOLD = {"db/first": r"policy first|certificate of 1 workload \(web-1\)", "db/tokens": "policy tokens", "db/snp": "policy snp"}
 OF_NODES = ("mirror_behind", "log_forked", "copies_damaged", "log_damaged", "store_damaged", "token_lost", "token_hung", "disk_low", "disk_full",
             "disk_failing", "disk_hung", "clock_wrong", "cut_from_peers", "cut_from_workloads", "frozen", "stopped")
 KINDS = (*OF_DOCUMENTS, *OF_WORKLOADS, *OF_NODES)
@@ -50,7 +53,7 @@ class Verdict(unittest.TestCase):
             report, opened = t.report(), t.opened()
             self.last = f"opened: {opened}\n{t.errors}\nstatus: {report['state']}, {report['open']}\n{report['text']}"
             is_exact = report["open"] - unknowable == opened and (report["state"] == "outage") == (report["open"] != set(SECRETS))
-            is_told = all(f"policy {secret.removeprefix('db/')}" in report["text"] for secret in unknowable & report["open"])
+            is_told = all(re.search(TOLD[secret], report["text"]) for secret in unknowable & report["open"])
             has_finding = not set(report["text"].splitlines()) <= self.usual_findings  # without a signer, it is never `ok`
             return is_exact and is_told and (has_finding or not has_failure) and [opened]
 
