@@ -120,6 +120,13 @@ class Causes(unittest.TestCase):
         with self.failure(self.t.collateral_expired()):
             self.assert_closed("db/snp", "the collateral for snp evidence is missing or expired")
 
+    def test_an_expired_inventory_closes_all_secrets(self):
+        t, cause = self.t, r"the inventory document, version \d+, has expired"
+        with self.failure(t.inventory_expired()):
+            self.assertRegex(self.lines()[0], f"^outage .*{cause}")
+            self.assertRegex(t.owner.run("secret", "show", "db/tokens").out, cause)
+            self.assertRegex(t.owner.run("secret", "put", "db/tokens", stdin=VALUES["db/tokens"].encode(), code=None).err, cause)
+
     def test_revoking_the_only_workload_closes_its_secrets(self):
         with self.failure(self.t.workload_revoked()):
             self.assert_closed("db/first", "every workload that it admits is revoked")
