@@ -186,6 +186,33 @@ class Jumps(unittest.TestCase):
             self.assertEqual((set(falls), [entry["count"] for entry in self.resets(node)]), ({"clock"}, list(range(1, earlier + 2))))
         until(lambda: w.on("alice", "audit", "verify", code=None).code == 0, 10, "all copies verify")
 
+    def test_a_workload_that_was_enrolled_meanwhile_is_reported_until_it_has_a_new_certificate(self):
+        w, told = self.w, "the certificate of 1 workload (web-1) is refused: it is not valid yet"
+        self.settle(EVERYBODY, 31 * DAY)
+        self.assert_all_serve()
+        shutil.rmtree(w.etc("web-1"))  # the machine is rebuilt
+        w.enroll("web-1")
+        w.change("alice", "bob")
+        self.assert_opens()
+
+        self.settle(EVERYBODY, 0)
+        w.sign("bob", change=json.loads(w.on("alice", "plan", "--reset-clock", "--sign", "--yes", "--json").out)["id"])
+        until(lambda: "5 of 5 nodes serve" in self.status().out, 10, "all nodes serve")
+
+        w.kill("c1", ("node",))  # only the other nodes compare a refusal with the last grant, which is dated ahead
+        self.assertNotEqual(self.get().code, 0)
+        until(lambda: told in self.status().out, 10, "the status reports it")
+        self.assertRaises(Late, within, lambda: told not in self.status().out, 3, "the earlier grant ends the report")
+        w.node("c1", "start")
+        until(lambda: "5 of 5 nodes serve" in self.status().out, 10, "c1 is back")
+
+        w.sign("bob", change=json.loads(w.on("alice", "plan", "--renew", "--sign", "--yes", "--json").out)["id"])
+        w.enroll("web-1")
+        w.on("alice", "device", "certify", "web-1")
+        w.finish("web-1")
+        self.assert_all_serve()
+        until(lambda: told not in self.status().out, 10, "the report ends")
+
     def test_a_reset_counts_once_and_needs_the_root_role(self):
         w = self.w
         self.settle(["n1"], 5 * HOUR)
