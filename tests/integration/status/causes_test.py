@@ -6,6 +6,8 @@ import os
 import ssl
 import unittest
 
+from cryptography.hazmat.primitives.asymmetric import ec
+
 from connected import Connected
 from enfilade_ref import note
 from fake_evidence import every
@@ -193,6 +195,13 @@ class Causes(unittest.TestCase):
                 self.assertEqual((report["state"], report["text"].count("unverified")), ("warning", 1))
                 self.assertIn(told.replace(" (web-1)", ""), t.report(person=t.status)["text"])
                 self.assertEqual(t.metric("n1", "workloads_refused"), 0)
+
+    def test_an_expired_certificate_that_no_device_ca_has_signed_is_no_hint(self):
+        t = self.t
+        with self.failure(t.certificate_valid(-30, -1, ec.generate_private_key(ec.SECP256R1()))):
+            self.assertEqual(t.opened(), GUESTS)
+            self.assertIn("refused our certificate", t.errors["db/first"])
+            self.assertRaises(world.Late, world.within, lambda: "unverified" in t.report()["text"], 3, "there is a hint")
 
     def test_a_dead_signer_is_the_first_finding(self):
         with self.failure(self.t.status_expired()):

@@ -442,13 +442,13 @@ class Troubled:
         self.w.reset_tpm()
 
     @contextlib.contextmanager
-    def certificate_valid(self, from_days, to_days):
-        """The device CA gives web-1 the same certificate with other dates, which count from now."""
+    def certificate_valid(self, from_days, to_days, key=None):
+        """web-1 gets the same certificate with other dates, which count from now. The device CA signs it unless a key is given."""
         file, now = self.w.net / "devices/web-1/device.pem", datetime.datetime.now(datetime.timezone.utc).replace(tzinfo=None)
         text, dates = file.read_bytes(), (now + datetime.timedelta(days) for days in (from_days, to_days))
         old = x509.load_pem_x509_certificate(text)
         new = x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), old.serial_number, *dates, list(old.extensions))
-        key = serialization.load_pem_private_key((self.w.net / "ca/device-ca.key").read_bytes(), None)
+        key = key or serialization.load_pem_private_key((self.w.net / "ca/device-ca.key").read_bytes(), None)
         file.write_bytes(new.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
         yield
         file.write_bytes(text)
