@@ -5,7 +5,9 @@
 #ifndef ENFILADE_NET_TLS_OUTDATED_H
 #define ENFILADE_NET_TLS_OUTDATED_H
 
-#include "common/net/tls.h"
+#include "common/net/certificate.h"
+
+struct tls;
 
 struct tls_outdated {
     uint8_t key_hash[HASH_LEN];        /* SHA-256 of the leaf key's SPKI */

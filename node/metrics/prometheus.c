@@ -147,8 +147,8 @@ static void write_refusals(const struct msg_health *health, struct buf *out)
               "Workloads that were granted before and are refused now, once for each policy and stage."),
         (double)(health->refusals.count - unverified));
     put(gauge(out, "unverified_refusals",
-              "Refusals that anybody can cause: one for each stage whose last guest had a token with an untrusted key "
-              "or evidence that lacks collateral, and one for each workload whose certificate is not valid now."),
+              "Refusals that anybody can cause, with an untrusted token, missing collateral or a certificate that is "
+              "not valid now."),
         (double)unverified);
 }
 
