@@ -8,6 +8,7 @@
  * stands for three days. Left out: versions of statuses, which have their own model, and several mirrors.
  *
  *   traceless  nothing is dated by a clock whose jump the host has seen and which has not settled
+ *   revocable  a node accepts a revocation during any jump, unless its own status is ahead of the time that it believes
  *   kept       the secret is not deleted before its window has really passed
  *   consent    the floor falls at most once for each reset that the root role has signed
  *   ordered    a mirror's copy falls in time at most once for each such reset
@@ -27,9 +28,10 @@ byte real, wrong_for, jumps;
 byte offset[2] = RIGHT, believed[2] = RIGHT, held[2];
 byte steady;                          /* ticks since the node started, or its last jump settled */
 byte issued = RIGHT, resets, signed_resets; /* the node's status, and the resets that the root role has signed */
+byte dated;
 byte floor = RIGHT, logged, falls;    /* the node's log */
 byte copied, copy_falls;              /* the mirror's copy of a dishonest node's log */
-bool traced, lost, refused, was_ahead, recovered;
+bool traced, lost, refused, unrevoked, was_ahead, recovered;
 
 #define wall(host) (real + offset[host])
 #define is_settled(host) (offset[host] == believed[host])
@@ -87,6 +89,22 @@ end:
         traced = traced || !is_settled(SIGNER) || wall(SIGNER) > real + believed[NODE];
         issued = wall(SIGNER) }
 
+    /* A command on the signer's host revokes. It has seen no jump, so it compares its clock with the time that the node believes. If
+     * they differ, the new status keeps the date of the one in force. */
+    :: d_step {
+#ifdef MUT_REVOKES_BY_CLOCK
+        dated = wall(SIGNER);
+#else
+        dated = (offset[SIGNER] == believed[NODE] -> wall(SIGNER) : issued);
+#endif
+        if
+        :: dated <= real + believed[NODE] ->
+            traced = traced || (dated != issued && dated != real + believed[NODE]);
+            issued = dated
+        :: else -> unrevoked = unrevoked || issued <= real + believed[NODE]
+        fi;
+        dated = 0 }
+
     :: d_step {
 #ifdef MUT_STAMPS
         wall(NODE) >= floor ->
@@ -137,9 +155,10 @@ end:
 }
 
 ltl traceless { [] !traced }
+ltl revocable { [] !unrevoked }
 ltl kept { [] !lost }
 ltl consent { [] (falls <= signed_resets) }
 ltl ordered { [] (copy_falls <= signed_resets) }
 ltl mirrored { [] !refused }
-ltl rest { [] (!traced && !lost && !refused && falls <= signed_resets && copy_falls <= signed_resets) }
+ltl rest { [] (!traced && !unrevoked && !lost && !refused && falls <= signed_resets && copy_falls <= signed_resets) }
 ltl reached { [] !recovered }
