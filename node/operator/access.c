@@ -103,9 +103,22 @@ unsigned access_rights(const struct node *n, const struct access *a, bool admits
     return CALLER_INTRODUCED | rights_of_login(n, a);
 }
 
+static bool is_valid_at(const struct access *a, uint64_t now_ms)
+{
+    return a->expires_ms > now_ms && a->expires_ms <= now_ms + LOGIN_LIFETIME_MS_MAX + CLOCK_SKEW_MS;
+}
+
+/* If all clocks have jumped, the holder of a status key knows only the new time, and must still be able to revoke. */
+static bool is_timely(const struct node *n, const struct access *a)
+{
+    if (is_valid_at(a, node_believed_ms(n)))
+        return true;
+    return is_valid_at(a, clock_now_ms(&n->clock)) && (rights_of_login(n, a) & LOGIN_STATUS) != 0;
+}
+
 bool access_has_expired(const struct node *n, const struct access *a)
 {
-    return (a->proof == ACCESS_KEY || a->proof == ACCESS_NODE_LEAF) && a->expires_ms <= node_believed_ms(n);
+    return (a->proof == ACCESS_KEY || a->proof == ACCESS_NODE_LEAF) && !is_timely(n, a);
 }
 
 /* ---- proofs */
@@ -123,6 +136,8 @@ static int verify_node_leaf(const struct node *n, const struct msg_login *login,
     struct bytes identity = BYTES(issuer->identity.der, issuer->identity.len);
     TRY(identity_issued(identity, login->leaf));
     TRY(identity_verify(login->leaf, text, login->signature));
+    if (!is_valid_at(a, node_believed_ms(n)))
+        return ERR_EXPIRED;
     a->proof = ACCESS_NODE_LEAF;
     a->expires_ms = to_ms < a->expires_ms ? to_ms : a->expires_ms;
     sha256(identity, a->id);
@@ -143,7 +158,7 @@ static int verify_login(const struct node *n, const struct msg_login *login, str
         a->proof = ACCESS_KEY;
         memcpy(a->id, login->key.p, ED25519_PUBLIC_LEN);
     }
-    if (access_has_expired(n, a) || login->expires_ms > node_believed_ms(n) + LOGIN_LIFETIME_MS_MAX + CLOCK_SKEW_MS)
+    if (access_has_expired(n, a))
         return ERR_EXPIRED;
     return rights_of_login(n, a) != 0 ? 0 : ERR_REFUSED;
 }

@@ -109,7 +109,7 @@ static int on_view(const struct call *c)
     struct message m = {.type = MESSAGE_VIEW,
                         .view = {.documents.at = documents,
                                  .is_catching_up = c->node->is_catching_up,
-                                 .time_ms = clock_now_ms(&c->node->clock),
+                                 .time_ms = node_believed_ms(c->node),
                                  .items_digest = BYTES_OF(digest),
                                  .signer = bytes_str(coordination_signer(c->node))}};
     add_to_view(&m.view, shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE));

@@ -24,7 +24,7 @@ static void keep_previous(struct holding *h, size_t i)
         h->next->documents[i] = *active_versions_entry(h->last, h->newest[i].type, h->newest[i].name);
 }
 
-static void find_new(struct holding *h)
+static void find_new(struct holding *h, uint64_t issued_ms)
 {
     for (size_t i = 0; i < h->next->document_count; i++) {
         const struct status_entry *is = &h->next->documents[i],
@@ -34,7 +34,7 @@ static void find_new(struct holding *h)
             (is->type != DOCUMENT_ROSTER && is->type != DOCUMENT_POLICY))
             continue;
         struct document *previous = active_versions_find(h->change.documents, was);
-        h->can_wait[i] = previous == NULL || previous->expires_ms > now_ms();
+        h->can_wait[i] = previous == NULL || previous->expires_ms > issued_ms;
         document_unref(previous);
     }
 }
@@ -158,7 +158,7 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
         .after = {.roster = after, .status = next},
         .last = &last->status,
         .next = &next->status};
-    find_new(&h);
+    find_new(&h, next->issued_ms);
     if (o->is_emergency) {
         for (size_t i = 0; i < h.next->document_count; i++)
             keep_previous(&h, i);

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_cache.h"
+#include "orchestrator/admin/remote/remote_clock.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +20,8 @@ struct attempt {
     struct status_result *result;
     struct loader documents;
     struct buf note;
-    bool may_repeat; /* it failed because somebody else has published something */
+    uint64_t issued_ms, span_ms; /* of the status */
+    bool may_repeat;             /* it failed because somebody else has published something */
 };
 
 /* ---- the documents that the status names */
@@ -156,6 +158,20 @@ static int sign(struct attempt *a, const char *name, const struct document *root
                            &(struct required_signers){.keys = role->keys, .count = role->count}, err);
 }
 
+/* A revocation cannot wait until it is known whose clock is wrong. The dates in force need no clock. */
+static void choose_dates(struct attempt *a, bool is_emergency)
+{
+    const struct document *last = shelf_last_status(a->remote->shelf);
+    if (is_emergency && last != NULL && remote_clock_differs(a->remote, CLOCK_SKEW_MS)) {
+        a->issued_ms = last->issued_ms;
+        a->span_ms = last->expires_ms - last->issued_ms;
+        return;
+    }
+
+    a->issued_ms = now_ms();
+    a->span_ms = a->request->span_ms != 0 ? a->request->span_ms : STATUS_SPAN_MS;
+}
+
 static int write_and_sign(struct attempt *a, struct err *err)
 {
     const struct status_request *q = a->request;
@@ -168,7 +184,8 @@ static int write_and_sign(struct attempt *a, struct err *err)
     TRY(rc);
     changes.merged = a->remote->statuses;
     changes.merged_count = a->remote->status_count;
-    TRY(renew_status(&a->documents, &changes, now_ms(), q->span_ms != 0 ? q->span_ms : STATUS_SPAN_MS, &a->note, err));
+    choose_dates(a, changes.is_emergency);
+    TRY(renew_status(&a->documents, &changes, a->issued_ms, a->span_ms, &a->note, err));
     if (q->before_signing != NULL)
         TRY(q->before_signing(q->arg, changes.version, err));
     TRY(status_publish_check_jump(a->remote, err)); /* only now, because the text has its dates */
@@ -222,7 +239,7 @@ static int run(struct attempt *a, struct err *err)
     if (a->request->baseline.len > 0)
         TRY(offer_baseline(a, err));
     TRY(write_and_sign(a, err));
-    int rc = shelf_offer(a->documents.shelf, buf_view(&a->note), SOURCE, now_ms(), &outcome, &status, &why);
+    int rc = shelf_offer(a->documents.shelf, buf_view(&a->note), SOURCE, a->issued_ms, &outcome, &status, &why);
     if (rc == ERR_THRESHOLD && a->request->on_incomplete != NULL)
         return a->request->on_incomplete(a->request->arg, &a->documents, buf_view(&a->note), err);
     if (rc != 0)

@@ -6,6 +6,7 @@ target_sources(enf_admin PRIVATE
   remote_batches.c
   remote_cache.c
   remote_chunks.c
+  remote_clock.c
   remote_collateral.c
   remote_config.c
   remote_connection.c

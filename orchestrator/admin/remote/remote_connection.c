@@ -8,6 +8,7 @@
  * With early questions (remote_early.h), the Login, the question and those are sent without waiting in between. */
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "common/net/identity.h"
+#include "common/net/tls_dates.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/loop.h"
@@ -17,7 +18,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LOGIN_MS (LOGIN_LIFETIME_MS_MAX / 2) /* leaves room for a node whose clock is behind */
 #define LOGIN_RENEW_MS 60000u
 #define GRACE_MIN_MS 300u
 #define GRACE_MAX_MS 2000u
@@ -66,7 +66,7 @@ static int sign_login(struct remote *r, const uint8_t key_hash[HASH_LEN], struct
 {
     struct remote_private *p = r->private;
     char text[LOGIN_TEXT_MAX];
-    uint64_t expires_ms = now_ms() + LOGIN_MS;
+    uint64_t expires_ms = now_ms() + REMOTE_LOGIN_MS;
     TRY(user_key_sign(r->key, login_text(r->network, key_hash, expires_ms, text), p->login_signature, err));
     p->login.login = (struct msg_login){
         .key = BYTES_OF(r->key->signer.public), .expires_ms = expires_ms, .signature = BYTES_OF(p->login_signature)};
@@ -140,11 +140,23 @@ static void on_close(void *arg, const struct err *reason)
         fail(c, why.code, why.text);
 }
 
+/* It replaces the handshake's check of the dates. The status's date has passed, whatever this host's clock says. */
+static bool has_surely_expired(const struct remote *r, const struct tls_peer *peer)
+{
+    const struct document *status = shelf_last_status(r->shelf);
+    return peer->not_after_ms < now_ms() && (status == NULL || peer->not_after_ms < status->issued_ms);
+}
+
 static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
 {
     struct remote_connection *c = arg;
-    (void)peer;
     c->remote->private->is_waiting = false;
+    if (c->remote->private->tolerates_clock && has_surely_expired(c->remote, peer)) {
+        fail(c, ERR_CLOCK, "its certificate expired before the newest status was signed; check its clock");
+        disconnect(c);
+        return;
+    }
+
     c->is_ready = true;
     c->silent_until_ms = 0;
     c->node->level = tls_level(conn_tls(conn));
@@ -255,6 +267,8 @@ static int start_dial(struct remote_connection *c, struct err *err)
                                    .proxy = r->proxy};
     struct tls_context *tls = NULL;
     TRY(tls_context_new(&settings, &tls, err));
+    if (r->private->tolerates_clock)
+        tls_dates_ignore(tls);
     int rc = dial_start(r->private->loop, tls, &to, &events, c, &c->dial, err);
     tls_context_unref(tls);
     return rc;

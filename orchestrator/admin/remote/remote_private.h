@@ -7,6 +7,7 @@
 
 #define REMOTE_ATTEMPT_LEN 16u
 #define REMOTE_EARLY_MAX 6u
+#define REMOTE_LOGIN_MS (LOGIN_LIFETIME_MS_MAX / 2) /* leaves room for a node whose clock is behind */
 
 struct remote_early { /* a question of remote_early.h */
     struct message *question;
@@ -25,6 +26,7 @@ struct remote_request { /* one that is on the wire */
 struct remote_private {
     uv_loop_t *loop;
     bool is_quiet;
+    bool tolerates_clock; /* see remote_clock_tolerate */
 
     void *tls_key; /* EVP_PKEY *, for this process only */
     struct buf tls_leaf;

@@ -2,6 +2,7 @@
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/remote/remote_cache.h"
+#include "orchestrator/admin/remote/remote_clock.h"
 #include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_fetch.h"
@@ -127,6 +128,17 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
     return remedy != NULL ? err_set(err, rc, "%.490s. %s", why.text, remedy) : rc;
 }
 
+/* Nodes accept a status key's login by a clock that has just jumped. That is meant only for revocations and halts. */
+static int check_clock(const struct remote *r, struct err *err)
+{
+    if (r->key == NULL || r->private->tolerates_clock || !remote_clock_differs(r, REMOTE_LOGIN_MS + CLOCK_SKEW_MS))
+        return 0;
+    return err_set(
+        err, ERR_CLOCK,
+        "the clocks of most nodes have jumped to this host's time in the last five minutes; correct them, or "
+        "wait if they are right. `enfilade revoke` and `enfilade halt` work meanwhile");
+}
+
 /* ---- pinning a newer root */
 
 static int pin(struct remote *r, const struct document *next, struct err *err)
@@ -236,8 +248,10 @@ int remote_sync(struct remote *r, struct err *err)
         census = assess(r);
         if (census.unasked > 0 && attempt + 1 < ATTEMPTS_MAX)
             continue;
-        if (census.confirming >= r->majority)
+        if (census.confirming >= r->majority) {
+            TRY(check_clock(r, err));
             return repin(r, err);
+        }
         if (census.unsettled == 0 || census.confirming + census.unsettled + census.late < r->majority)
             break;
         waits_for_all = census.confirming > 0 && census.confirming + census.late >= r->majority;

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/emergency/emergency.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/admin/remote/remote_clock.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
 
@@ -110,9 +111,21 @@ static void put_text(const struct job *j, struct buf *out)
                j->result.outcome.stored_count, j->result.outcome.voter_count, j->result.status->version);
 }
 
+/* The first sync checks the nodes' certificates as usual, so that the second can compare them with a recent status. */
+static int tolerate_clock(struct job *j, struct err *err)
+{
+    const bool was_hindered = remote_clock_tolerate(j->documents.remote);
+    if (!was_hindered)
+        return 0;
+
+    (void)fputs("enfilade: the clocks differ; trying again without relying on this host's clock\n", stderr);
+    return loader_refresh(&j->documents, true, err);
+}
+
 static int run(struct job *j, bool json, struct operands operands, struct err *err)
 {
     struct buf out;
+    TRY(tolerate_clock(j, err));
     TRY(resolve_all(j, operands, err));
     TRY(check_signer(j, err));
     TRY(check_majority(j, err));

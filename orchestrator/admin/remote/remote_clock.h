@@ -1,0 +1,14 @@
+/* remote_clock: compares this host's clock with the times that the nodes reported at the last remote_sync. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CLOCK_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CLOCK_H
+
+#include "orchestrator/admin/remote/remote.h"
+
+/* Returns true if most of the nodes that answered have a time that differs from this host's by more than limit_ms. */
+bool remote_clock_differs(const struct remote *r, uint64_t limit_ms);
+/* From now on the remote works even if this host's clock is far from the nodes' time. It accepts a node's certificate
+ * unless that had expired both by this clock and at the date of the newest status. The caller must date nothing by a
+ * clock that differs. Returns true if the last sync missed a node or failed because of the time. */
+bool remote_clock_tolerate(struct remote *r);
+
+#endif
