@@ -39,6 +39,13 @@ static void see_time(struct depot *d, const struct document *doc)
              doc->name[0] != '\0' ? " " : "", doc->name);
 }
 
+/* Documents that a wrong clock has dated stay in use after a reset, so only a status then says what time has passed. */
+static bool was_clock_reset(const struct depot *d)
+{
+    const struct document *status = shelf_last_status(d->shelf);
+    return status != NULL && status->status.clock_resets > 0;
+}
+
 static void see_refused(struct depot *d, struct bytes note, const char *source)
 {
     struct document *doc = NULL;
@@ -123,7 +130,8 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
         return 0;
     if (outcome == SHELF_ACCEPTED && doc->type == DOCUMENT_STATUS && doc->status.clock_resets > 0)
         d->signed_ms = 0; /* an earlier status may have been dated by a wrong clock */
-    see_time(d, doc);
+    if (doc->type == DOCUMENT_STATUS || !was_clock_reset(d))
+        see_time(d, doc);
     struct err why = {0};
     if (outcome == SHELF_ACCEPTED)
         save = share(d, doc) && save;

@@ -199,8 +199,9 @@ static bool is_halted(const struct shelf *base, const char *policy)
 
 bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms)
 {
-    return policy != NULL && policy_end_ms(policy) == 0 && policy->expires_ms < now_ms + CHANGE_LIFETIME_MS &&
-           !is_halted(base, policy->name);
+    if (policy == NULL || policy_end_ms(policy) != 0 || is_halted(base, policy->name))
+        return false;
+    return policy->expires_ms < now_ms + CHANGE_LIFETIME_MS || policy->issued_ms > now_ms + CLOCK_SKEW_MS;
 }
 
 bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms)

@@ -88,6 +88,13 @@ static bool read_attachments(struct pending_change *p, const struct remote_item 
     return is_cancelled;
 }
 
+/* Nodes refuse its documents until that date. The status shows that it is not this host's clock that is behind. */
+static bool is_dated_ahead(const struct change *c, const struct shelf *live)
+{
+    return c->created_ms > clock_system_now_ms() + LOGIN_LIFETIME_MS_MAX &&
+           c->created_ms > shelf_last_status(live)->expires_ms && !change_lifts_halts(c);
+}
+
 static int read_change(struct change_pending *list, const struct remote_item *item, const struct remote_item *end,
                        const struct remote *r, const struct shelf *live)
 {
@@ -108,8 +115,11 @@ static int read_change(struct change_pending *list, const struct remote_item *it
     }
     bool is_cancelled = read_attachments(&p, item, end);
     p.progress = change_progress_of(&p.signatures, live);
-    if (is_cancelled && (p.progress.state == CHANGE_WAITING || p.progress.state == CHANGE_READY))
+    const bool is_unbegun = p.progress.state == CHANGE_WAITING || p.progress.state == CHANGE_READY;
+    if (is_unbegun && is_cancelled)
         p.progress.state = CHANGE_CANCELLED;
+    else if (is_unbegun && is_dated_ahead(p.change, live))
+        p.progress = (struct change_progress){CHANGE_OUTDATED, 0, "it was planned by a clock that was ahead"};
     p.is_from_role = root != NULL && change_pending_is_from_role(root, item);
     list->at[list->count++] = p;
     return 0;
@@ -151,20 +161,29 @@ static int read_changes(const struct remote *r, const struct shelf *live, const 
 }
 
 /* A later change replaces the documents that showed an earlier one as applied, but it still has them as its base. */
+static bool was_applied(const struct change_pending *list, const struct pending_change *p, const struct shelf *live)
+{
+    for (const struct pending_change *other = list->at; other < list->at + list->count; other++)
+        if (other->progress.state == CHANGE_APPLIED &&
+            other->change->base_status->version > p->change->base_status->version &&
+            change_progress_was_applied(&p->signatures, live, other->change->base))
+            return true;
+    return change_progress_was_applied(&p->signatures, live, live);
+}
+
+/* One pass is enough, unless a wrong clock has dated a change and so put it out of order. */
 static void find_applied(struct change_pending *list, const struct shelf *live)
 {
-    for (size_t i = list->count; i-- > 0;) {
-        struct pending_change *p = &list->at[i];
-        if (p->progress.state != CHANGE_OUTDATED || p->change->restore_since_ms != 0)
-            continue;
+    for (bool has_found = true; has_found;) {
+        has_found = false;
+        for (size_t i = list->count; i-- > 0;) {
+            struct pending_change *p = &list->at[i];
+            if (p->progress.state != CHANGE_OUTDATED || p->change->restore_since_ms != 0 || !was_applied(list, p, live))
+                continue;
 
-        bool was_applied = change_progress_was_applied(&p->signatures, live, live);
-        for (const struct pending_change *later = p + 1; later < list->at + list->count && !was_applied; later++)
-            was_applied = later->progress.state == CHANGE_APPLIED &&
-                          change_progress_was_applied(&p->signatures, live, later->change->base);
-
-        if (was_applied)
             p->progress = (struct change_progress){.state = CHANGE_APPLIED, .phases_done = p->change->phase_count};
+            has_found = true;
+        }
     }
 }
 

@@ -159,10 +159,13 @@ bool change_progress_was_applied(const struct change_signatures *s, const struct
         if (c->documents[i].next->type != DOCUMENT_STATUS && !is_same(c->documents[i].next, c->documents[i].before))
             last = c->documents[i].next;
 
-    if (last == NULL || !is_same(last, find_live(proof, last)) || shelf_last_status(live) == NULL)
+    if (last != NULL && !is_same(last, find_live(proof, last)))
         return false;
+
+    /* A lift or a reset of the clock shows only in a status, and a later status may have the halt again. */
+    const struct shelf *after = change_lifts_halts(c) ? proof : live;
     for (size_t i = 0; i < c->phase_count; i++)
-        if (!is_done(&c->phases[i], live))
+        if (shelf_last_status(after) == NULL || !is_done(&c->phases[i], after))
             return false;
     return change_signatures_are_complete(s);
 }

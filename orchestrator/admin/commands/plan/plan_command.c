@@ -401,7 +401,8 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct invocation, allows_outage, GUARD_OPTION,
                 "Propose the change even though secrets would close. It then lists them."),
     OPTION_FLAG(struct invocation, plan.renews, "renew",
-                "Give the root, the roster, the inventory and expiring policies new dates. It needs no FILE."),
+                "Give the root, the roster, the inventory and policies that expire or are dated ahead new dates. It "
+                "needs no FILE."),
     OPTION_FLAG(struct invocation, plan.skips_policies, "skip-policies",
                 "With --renew, leave the policies as they are, because an owner cannot sign."),
     OPTION_LIST(struct invocation, lifts, "lift-halt", "WHAT",
