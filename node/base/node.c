@@ -27,7 +27,8 @@ static uint64_t passed_ms(const struct node *n)
     return written > floor ? written : floor;
 }
 
-/* The node cannot know which of the two times is the wrong one. */
+/* The node cannot know which of the two times is the wrong one. The text has no seconds, so that the nodes' texts are
+ * equal and share a line in `network status`. */
 static int clock_behind_error(const struct node *n, uint64_t newest_ms, struct err *err)
 {
     char now[CLOCK_TEXT_LEN + 1], when[CLOCK_TEXT_LEN + 1];
@@ -35,9 +36,9 @@ static int clock_behind_error(const struct node *n, uint64_t newest_ms, struct e
     clock_text(newest_ms, when);
     const bool is_entry = n->log != NULL && node_log_last_time(n->log) >= newest_ms;
     return err_set(err, ERR_CLOCK,
-                   "the system clock is behind %s, dated %s. It says %s on %s: correct it. If it is correct, a clock "
+                   "the system clock is behind %s, dated %.16sZ. It says %.16sZ: correct it. If it is correct, a clock "
                    "was ahead earlier: wait until that date, or run `enfilade plan --reset-clock --sign`",
-                   is_entry ? "this node's newest ledger entry" : "the newest document", when, now, n->config->name);
+                   is_entry ? "this node's newest ledger entry" : "the newest document", when, now);
 }
 
 static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, struct err *err)
@@ -52,7 +53,7 @@ static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, st
         return err_set(err, ERR_CLOCK,
                        "the system clock was set %s by %lld s: nothing is granted until it is corrected or has been "
                        "stable for %u minutes",
-                       moved > 0 ? "forward" : "back", llabs(moved) / 1000, CLOCK_SETTLE_MS / 60000u);
+                       moved > 0 ? "forward" : "back", (llabs(moved) + 500) / 1000, CLOCK_SETTLE_MS / 60000u);
     *ret_ms = now > floor ? now : floor;
     return 0;
 }

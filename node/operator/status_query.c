@@ -53,6 +53,7 @@ static void finish(struct query *q)
         NODE_COUNTERS(NODE_COUNTER)
 #undef NODE_COUNTER
             {bytes_str("unverified"), scrub_left(mesh)},
+        {bytes_str("clock_jumped"), node_clock_has_jumped(n)},
         {bytes_str("clock_reset_index"), n->log != NULL ? node_log_order(n->log).reset_index : 0},
         {bytes_str("closed_secrets"), n->closed_count},
         {bytes_str("owner_names_percent"), 100 * q->most_secrets / RESERVATION_SECRETS_MAX},

@@ -48,7 +48,7 @@ static void ask(uv_loop_t *loop, struct http_proxy *proxy, struct asked *a)
     const struct roster_node *node = a->result->node;
     const struct bytes identity = BYTES(node->identity.der, node->identity.len);
     const struct tls_settings settings = {.anonymous = true, .anchors = &identity, .anchor_count = 1};
-    const struct dial_target to = {.node = node, .proxy = proxy};
+    const struct dial_target to = {.node = node, .address = a->result->address, .proxy = proxy};
     struct tls_context *tls = NULL;
     if (tls_context_new(&settings, &tls, NULL) == 0 && dial_start(loop, tls, &to, &events, a, &a->dial, NULL) == 0)
         a->probes->is_busy = ++a->probes->awaited > 0;

@@ -6,6 +6,7 @@
 
 struct node_probe {
     const struct roster_node *node; /* NULL: not asked */
+    const char *address;            /* NULL: its addresses for workloads */
     unsigned level;                 /* the result; 0: no answer with the roster's identity */
     bool clocks_differ;             /* its certificate is not valid at this host's time */
 };

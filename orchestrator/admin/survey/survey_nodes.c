@@ -110,19 +110,29 @@ void survey_nodes_done(struct survey *s)
 
 /* ---- asking */
 
-/* A node that has just sent its View was reached on the port for workloads, so only the others are probed. */
+/* A node that has just sent its View was reached on the port for workloads, so only the others are probed. A node that
+ * has booted with a wrong clock opens only its port for other nodes, so that is where its certificate shows the cause.
+ */
 static int probe(struct survey *s, struct err *err)
 {
-    struct node_probe *probes = calloc(s->node_count + 1, sizeof(*probes));
+    struct node_probe *probes = calloc(2 * s->node_count + 1, sizeof(*probes));
     if (probes == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t i = 0; i < s->node_count; i++)
-        if (s->remote->nodes[i]->is_voter && s->remote->nodes[i]->view == NULL)
-            probes[i].node = s->nodes[i].entry;
-    int rc = node_probe_run(s->remote->config, probes, s->node_count, PROBE_MS, err);
+
+    struct node_probe *gossip_probes = probes + s->node_count;
+    for (size_t i = 0; i < s->node_count; i++) {
+        const struct roster_node *entry = s->nodes[i].entry;
+        if (!s->remote->nodes[i]->is_voter || s->remote->nodes[i]->view != NULL)
+            continue;
+        probes[i].node = entry;
+        if (entry->gossip[0] != '\0')
+            gossip_probes[i] = (struct node_probe){.node = entry, .address = entry->gossip};
+    }
+
+    int rc = node_probe_run(s->remote->config, probes, 2 * s->node_count, PROBE_MS, err);
     for (size_t i = 0; i < s->node_count; i++) {
         s->nodes[i].is_reachable = s->remote->nodes[i]->view != NULL || probes[i].level > 0;
-        s->nodes[i].clocks_differ = probes[i].clocks_differ;
+        s->nodes[i].clocks_differ = probes[i].clocks_differ || gossip_probes[i].clocks_differ;
     }
     free(probes);
     return rc;

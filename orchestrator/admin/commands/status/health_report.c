@@ -43,8 +43,9 @@ static void add_level(struct health_report *sum, struct bytes node, uint64_t lev
     add_name(&sum->older, node);
 }
 
-void health_report_add(struct health_report *sum, struct bytes node, const struct msg_health *h)
+void health_report_add(struct health_report *sum, const struct msg_status *s, const struct msg_health *h)
 {
+    const struct bytes node = s->node;
     if (h == NULL) {
         add_level(sum, node, LEVEL_FIRST, LEVEL_NEWEST);
         return;
@@ -57,7 +58,10 @@ void health_report_add(struct health_report *sum, struct bytes node, const struc
         add_name(&sum->in_host, h->in_host.at[i].text);
     if (h->network_level > sum->network_level)
         sum->network_level = h->network_level;
-    if (h->bears_why.len > 0 && (sum->bears_why[0] == '\0' || margin_of(h) < sum->bears)) {
+
+    /* A node counts itself as serving, so one that refuses overstates what the network still tolerates. */
+    const bool is_overstated = obstacle_find(s, h).refuses == OBSTACLE_ALL && margin_of(h) >= 0;
+    if (h->bears_why.len > 0 && !is_overstated && (sum->bears_why[0] == '\0' || margin_of(h) < sum->bears)) {
         sum->bears = margin_of(h);
         snprintf(sum->bears_why, sizeof(sum->bears_why), "%.*s", TEXT(h->bears_why));
     }

@@ -17,7 +17,7 @@ struct health_report {         /* of all nodes that answered */
 
 void health_report_init(struct health_report *sum);
 /* h is NULL for a node of release 0.1, which does not support the request. */
-void health_report_add(struct health_report *sum, struct bytes node, const struct msg_health *h);
+void health_report_add(struct health_report *sum, const struct msg_status *s, const struct msg_health *h);
 bool health_report_is_ok(const struct health_report *sum); /* no node is below the network's level */
 void health_report_print(const struct health_report *sum);
 void health_report_done(struct health_report *sum);

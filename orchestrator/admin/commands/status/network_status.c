@@ -58,7 +58,7 @@ static int ask_node(const struct client_node *n, const struct exposure_report *e
     struct message *endings = control_get(n->control, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS, NULL);
     struct message *more = control_get(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, NULL);
     const struct msg_health *health = more != NULL ? &more->health : NULL;
-    health_report_add(sum, s->node, health);
+    health_report_add(sum, s, health);
     bool well = obstacle_find(s, health).refuses == OBSTACLE_NONE && health_report_closed_secrets(s) == 0;
     if (j != NULL) {
         json_open(j, NULL, '{');

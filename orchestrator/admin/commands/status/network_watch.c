@@ -89,7 +89,7 @@ static void draw(const struct client_config *c, const struct node_snapshot *all)
     for (size_t i = 0; i < c->node_count; i++) {
         print_local(c->nodes[i].node, &all[i]);
         if (all[i].status != NULL)
-            health_report_add(&sum, all[i].status->status.node, all[i].health != NULL ? &all[i].health->health : NULL);
+            health_report_add(&sum, &all[i].status->status, all[i].health != NULL ? &all[i].health->health : NULL);
         if (all[observer].audit == NULL)
             observer = i;
     }

@@ -1,10 +1,13 @@
 /* survey_clock: the majority of the nodes decides which of two clocks is the suspect. */
 #include "orchestrator/admin/commands/status/survey_clock.h"
 #include "common/base/clock.h"
+#include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/commands/status/health_report.h"
 #include <inttypes.h>
-#include <stdio.h>
 
-#define NODE_IS_WRONG "most nodes agree with this machine, so correct that node's clock"
+#define NODE_IS_WRONG "most nodes agree with this machine, so correct that node's clock, and wait five minutes"
+#define MINUTE_MS 60000u
 
 static uint64_t distance_ms(uint64_t a_ms, uint64_t b_ms)
 {
@@ -20,33 +23,64 @@ static bool is_shown_by_most(const struct survey *s, uint64_t time_ms)
 }
 
 /* With a large difference, the node's certificate or the login fails before the node can tell its time. */
-static bool describe_silent(const struct survey *s, const struct survey_node *n, char ret_text[SURVEY_CLOCK_TEXT_MAX])
+static void find_in_silence(struct survey *s, const struct survey_node *n)
 {
     const int code = s->remote->nodes[n - s->nodes]->err.code;
-    if ((!n->clocks_differ && code != ERR_CLOCK && code != ERR_EXPIRED) || !is_shown_by_most(s, s->now_ms))
-        return false;
-
-    (void)snprintf(ret_text, SURVEY_CLOCK_TEXT_MAX, "the clock of %s differs from this machine's: %s", n->entry->name,
-                   NODE_IS_WRONG);
-    return true;
+    const bool differs = n->clocks_differ || code == ERR_CLOCK || code == ERR_EXPIRED;
+    if (differs && is_shown_by_most(s, s->now_ms))
+        findings_add(s, SURVEY_DEGRADED, n, "%s has a clock that differs from this machine's: " NODE_IS_WRONG,
+                     n->entry->name);
 }
 
-bool survey_clock_describe(const struct survey *s, const struct survey_node *n, char ret_text[SURVEY_CLOCK_TEXT_MAX])
+/* The difference is rounded to minutes, so that nodes with the same time share a line. */
+static void find_difference(struct survey *s, const struct survey_node *n)
 {
-    if (n->view == NULL)
-        return describe_silent(s, n, ret_text);
-    if (distance_ms(n->view->view.time_ms, s->now_ms) <= CLOCK_SKEW_MS)
-        return false;
+    const uint64_t time_ms = n->view->view.time_ms, difference_ms = distance_ms(time_ms, s->now_ms);
+    if (difference_ms <= CLOCK_SKEW_MS)
+        return;
 
-    const uint64_t time_ms = n->view->view.time_ms;
-    const char *advice = "correct the one that is wrong";
+    const char *advice = "this machine cannot tell which is wrong, so compare both with a clock that you trust";
     if (is_shown_by_most(s, time_ms))
-        advice = "most nodes agree with it, so check this machine's clock first";
+        advice = "most nodes have that time, so either this machine's clock is wrong or all of theirs are; compare "
+                 "them with a clock that you trust";
     else if (is_shown_by_most(s, s->now_ms))
         advice = NODE_IS_WRONG;
 
-    (void)snprintf(ret_text, SURVEY_CLOCK_TEXT_MAX, "the clock of %s is %" PRIu64 " s %s this machine's: %s",
-                   n->entry->name, distance_ms(time_ms, s->now_ms) / 1000, time_ms > s->now_ms ? "ahead of" : "behind",
-                   advice);
-    return true;
+    findings_add(s, SURVEY_DEGRADED, n, "%s has a clock that is %" PRIu64 " minutes %s this machine's: %s",
+                 n->entry->name, (difference_ms + MINUTE_MS / 2) / MINUTE_MS,
+                 time_ms > s->now_ms ? "ahead of" : "behind", advice);
+}
+
+/* A node that has seen its own clock jump needs no comparison. */
+void survey_clock_find(struct survey *s, const struct survey_node *n)
+{
+    if (n->view == NULL)
+        find_in_silence(s, n);
+    else if (n->status != NULL && health_report_counter(&n->status->status, "clock_jumped") != 0)
+        findings_add(s, SURVEY_DEGRADED, n,
+                     "%s has a clock that jumped in the last five minutes: correct it, or wait if it is right now",
+                     n->entry->name);
+    else
+        find_difference(s, n);
+}
+
+void survey_clock_find_documents(struct survey *s)
+{
+    const uint64_t latest_ms = s->now_ms + CLOCK_SKEW_MS;
+    if (s->status == NULL || s->status->status.clock_resets == 0 || s->status->issued_ms > latest_ms ||
+        !is_shown_by_most(s, s->now_ms))
+        return;
+
+    for (size_t i = 0; i < s->status->status.document_count; i++) {
+        const struct status_entry *e = &s->status->status.documents[i];
+        const struct document *d = shelf_find(s->remote->shelf, e->type, bytes_str(e->name));
+        const bool is_renewable =
+            e->type != DOCUMENT_POLICY || change_draft_policy_is_due(s->remote->shelf, d, s->now_ms);
+        if (d != NULL && d->issued_ms > latest_ms && is_renewable) {
+            findings_add(s, SURVEY_WARNING, NULL,
+                         "a clock that was ahead has dated the %s%s%s; run `enfilade plan --renew --sign`",
+                         document_type_name(e->type), e->name[0] != '\0' ? " " : "", e->name);
+            return;
+        }
+    }
 }

@@ -110,9 +110,7 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
     if (n->documents >= SURVEY_BEHIND)
         findings_add(s, SURVEY_DEGRADED, n, "%s %s: it has %s", name,
                      n->documents == SURVEY_BEHIND ? "lags behind" : "disagrees with the other nodes", n->difference);
-    char clock[SURVEY_CLOCK_TEXT_MAX];
-    if (survey_clock_describe(s, n, clock))
-        findings_add(s, SURVEY_DEGRADED, n, "%s", clock);
+    survey_clock_find(s, n);
     const struct msg_health *h = n->health != NULL ? &n->health->health : NULL;
     if (h != NULL && h->left_out.count > 0)
         findings_add(s, SURVEY_WARNING, n, "%s skipped %" PRIu64 " document%s, such as %.*s", name, h->left_out_count,
@@ -489,6 +487,7 @@ int survey_findings_take(struct survey *s, struct err *err)
     find_secret_faults(s);
     find_payload_faults(s);
     find_document_faults(s);
+    survey_clock_find_documents(s);
     for (size_t i = 0; i < s->node_count; i++)
         find_link_faults(s, &s->nodes[i]);
     find_policy_gaps(s);
