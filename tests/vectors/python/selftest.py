@@ -198,6 +198,23 @@ class Trees(Case):
                 self.log.export(self.folder)
                 self.refused("integrity format", self.open)
 
+    def test_time_falls_only_at_a_new_reset_of_the_clock(self):
+        def export(*rows):
+            shutil.rmtree(self.folder / "tile")
+            self.log.entries[600:] = [proto.pack("Entry", {"type": kind, "index": 600 + i, "time_ms": time_ms, "count": count})
+                                      for i, (kind, time_ms, count) in enumerate(rows)]
+            self.log.export(self.folder)
+
+        start, clock = 1, 11
+        export((clock, 50, 1), (start, 50, 0), (clock, 20, 2), (start, 30, 0))
+        self.assertEqual([entry["time_ms"] for entry in self.open().parsed[600:]], [50, 50, 20, 30])
+
+        for name, rows in (("no number", [(clock, 50, 0)]), ("a number again", [(clock, 50, 1), (clock, 20, 1)]),
+                           ("a fall afterwards", [(clock, 50, 1), (start, 49, 0)])):
+            with self.subTest(name):
+                export(*rows)
+                self.refused("integrity", self.open)
+
     def test_root_of_the_checkpoint(self):
         """Rightly signed, but over another root or size."""
         for size, root in ((600, bytes(32)), (599, tree.root([tree.leaf_hash(e) for e in self.log.entries]))):
