@@ -1,14 +1,18 @@
 #!/usr/bin/python3
 # jumps_test: the clocks of some or all hosts jump and are corrected, and no secret is lost.
 import collections
+import concurrent.futures
 import contextlib
 import json
 import shutil
 import time
 import unittest
 
+import yaml
+
 import founded
 from world import Late, until, within
+from enfilade_ref import note, proto, tree
 
 HOUR, DAY = 3600, 86400
 SETTLED_S = 310
@@ -109,6 +113,57 @@ class Jumps(unittest.TestCase):
         self.w.sign("bob")
         self.assert_all_serve()
 
+    def changes(self):
+        return {change["id"]: change["state"] for change in json.loads(self.w.on("alice", "change", "list", "--all", "--json").out)["changes"]}
+
+    def apply(self, *options, signers=("bob",)):
+        """Plans a change, and returns its id when it has been applied."""
+        self.w.planned = json.loads(self.w.on("alice", "plan", *options, "--sign", "--yes", "--json").out)["id"]
+        self.w.sign(*signers)
+        until(lambda: self.changes()[self.w.planned] == "applied", 10, f"{options} is applied")
+        return self.w.planned
+
+    def cached(self, host, kind):
+        """Returns the fields of the newest document of this kind that the host has."""
+        texts = [path.read_bytes() for path in self.w.home(host).rglob("*.note")]
+        found = [yaml.safe_load(text.split(b"\n\n")[0]) for text in texts if text.startswith(f"enfilade: {kind}/".encode())]
+        return max(found, key=lambda document: document["version"])
+
+    def test_revoke_and_halt_work_during_a_jump(self):
+        w = self.w
+        for hosts, seconds, command, lift in ((EVERYBODY, 3650 * DAY, ("revoke", "web-1"), ("--lift-revocation", "web-1")),
+                                              (EVERYBODY, -20 * HOUR, ("halt", "network"), ("--lift-halt", "network")),
+                                              (SERVERS, 600, ("revoke", "n4"), ("--lift-revocation", "n4"))):
+            with self.subTest(seconds=seconds):
+                self.status()
+                before = self.cached("alice", "status")
+                w.set_wrong(hosts, seconds)
+                done = w.on("c1", *command, "--json", code=None)
+                renewal = w.on("c1", "document", "status", code=None)
+                w.kill("c1", ["signer"])  # the revocation must be in force without it
+                w.wrong_s.clear()
+                w.jump(0)
+                until(lambda: "refuses every workload: the system clock" not in self.status().out, 10, "the nodes trust their clocks")
+                after, refused, status = self.cached("alice", "status"), self.get(), self.status().out
+                w.node("c1", "start")
+
+                self.assertEqual(done.code, 0, done.err)
+                self.assertNotEqual(renewal.code, 0)
+                self.assertEqual((after["version"], after["issued"], after["expires"]),
+                                 (json.loads(done.out)["status"], before["issued"], before["expires"]))
+                self.assertIn({"web-1": "revoked", "network": "halted", "n4": "n4 is revoked"}[command[1]], refused.err + status)
+                self.assertEqual(refused.code == 0, command[1] == "n4")
+                self.apply(*lift)
+                self.assert_all_serve()
+
+    def test_a_halt_does_not_accept_a_certificate_that_has_surely_expired(self):
+        self.settle(["n2"], -31 * DAY)
+        until(lambda: "as its certificate shows" in self.status().out, 10, "n2 has renewed its certificate")
+        self.assertIn("n2: its certificate expired before", self.w.on("c1", "halt", "node/n2", code=4).err)
+        self.settle(["n2"], 0)
+        self.apply("--lift-halt", "node/n2")
+        self.assert_all_serve()
+
     def test_a_short_jump_leaves_no_trace(self):
         w = self.w
         self.remove("shop/short")
@@ -127,13 +182,21 @@ class Jumps(unittest.TestCase):
     def test_messages_name_the_host_whose_clock_is_wrong(self):
         w = self.w
         w.set_wrong(["n2"], 31 * DAY)
-        self.assertRegex(self.status().out, r"clock of n2 is \d+ s ahead of this machine's: most nodes agree with this machine")
-        self.assertIn("the clocks of n2 and of this machine differ", w.on("alice", "plan", "--reset-clock", code=3).err)
+        self.assertIn("n2 has a clock that jumped", self.status().out)
+        local = w.on("n2", "network", "status", "--local", code=4).out
+        self.assertIn("refuses every workload", local)
+        self.assertNotIn("network tolerates", local)
         w.set_wrong(["n2"], 0)
 
         w.set_wrong(["alice"], 600)
-        self.assertIn("check this machine's clock", self.status().out)
+        self.assertRegex(self.status().out, "each of c1.* 10 minutes behind this machine's: .*either this machine's clock is wrong or all of theirs")
         w.set_wrong(["alice"], 0)
+
+        w.set_wrong(SERVERS, 31 * DAY)
+        status = self.status().out
+        self.assertRegex(status, "each of c1.* has a clock that jumped")
+        self.assertEqual((status.count("has a clock"), status.count("this machine")), (1, 0), status)
+        w.set_wrong(SERVERS, 0)
 
         w.set_wrong(NODES, 31 * DAY)
         self.assertIn("the node's own clock", self.get().err)
@@ -144,6 +207,43 @@ class Jumps(unittest.TestCase):
         self.assertIn("has jumped in the last five minutes", self.status().err)
         w.set_wrong(EVERYBODY, 0)
         self.assert_all_serve()
+
+    def test_messages_name_a_node_that_has_booted_years_ahead(self):
+        w = self.w
+        w.kill("n2")
+        w.wrong_s["n2"] = 3650 * DAY
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            started = pool.submit(w.node, "n2", "start")  # it returns when the node serves
+            try:
+                until(lambda: "n2 has a clock that differs" in self.status().out, 3, "the status names the clock")
+                self.assert_opens()
+            finally:
+                w.wrong_s["n2"] = 0
+                w.write_clock("n2")
+            started.result()
+        self.assert_all_serve()
+
+    def test_documents_and_changes_that_are_dated_ahead(self):
+        w = self.w
+        self.settle(EVERYBODY, 380 * DAY)
+        until(lambda: "waiting" in self.changes().values(), 10, "the signer proposes the renewal")
+        proposed, = [change for change, state in self.changes().items() if state == "waiting"]
+        self.settle(EVERYBODY, 0)
+        self.reset_clock()
+        self.assertEqual(self.changes()[proposed], "outdated")
+
+        self.settle(EVERYBODY, 3300 * DAY)  # the policy is due then too
+        applied = [self.apply("--renew", signers=("bob", "frank"))]
+        self.settle(EVERYBODY, 0)
+        applied.append(self.apply("--reset-clock"))
+        self.assert_all_serve()
+        self.assertIn("run `enfilade plan --renew --sign`", self.status().out)
+
+        applied.append(self.apply("--renew", signers=("bob", "frank")))
+        self.assertNotIn("was ahead", self.status().out)
+        self.assertLess(self.cached("alice", "policy")["issued"].timestamp(), time.time() + w.ahead_s + HOUR)
+        self.assertEqual([self.changes()[change] for change in applied], ["applied"] * 3)
+        self.assert_opens()
 
     def test_messages_name_the_clock_when_a_majority_has_believed_it(self):
         majority = ("c1", "n1", "n2")
@@ -186,6 +286,11 @@ class Jumps(unittest.TestCase):
             self.assertEqual((set(falls), [entry["count"] for entry in self.resets(node)]), ({"clock"}, list(range(1, earlier + 2))))
         until(lambda: w.on("alice", "audit", "verify", code=None).code == 0, 10, "all copies verify")
 
+        w.on("n1", "audit", "export", "n1", "exported")
+        key, = [node["log"] for node in self.cached("alice", "roster")["nodes"] if node["name"] == "n1"]
+        read = tree.Export(str(w.home("n1") / "exported"), note.vkey_read(key)).parsed
+        self.assertEqual([entry["count"] for entry in read if proto.ENTRY_TYPES[entry["type"]] == "CLOCK"], list(range(1, earlier + 2)))
+
     def test_a_workload_that_was_enrolled_meanwhile_is_reported_until_it_has_a_new_certificate(self):
         w, told = self.w, "the certificate of 1 workload (web-1) is refused: it is not valid yet"
         self.settle(EVERYBODY, 31 * DAY)
@@ -217,7 +322,7 @@ class Jumps(unittest.TestCase):
         w = self.w
         self.settle(["n1"], 5 * HOUR)
         self.stamp("n1")
-        self.assertRegex(self.status().out, "the clock of n1 .*correct that node's clock")
+        self.assertRegex(self.status().out, "n1 has a clock .*correct that node's clock")
         self.assertIn("the clocks of n1 and", w.on("alice", "plan", "--reset-clock", code=3).err)
         self.settle(["n1"], 0)
         self.reset_clock()
