@@ -1,5 +1,6 @@
 /* canary: one release and two signatures against our own software. */
 #include "node/tokend/canary.h"
+#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "common/walk/key_result.h"
 #include "common/walk/share.h"
@@ -35,6 +36,19 @@ static void neighbour_init(struct neighbour *n, const struct ec_key *key, const 
     context_tag(profile, sid, is_before ? other : self, is_before ? self : other, link_hash, n->ctx_tag);
 }
 
+static void input_init(struct canary *c)
+{
+    struct release *r = &c->release;
+    r->input.use = c->key->use;
+    memcpy(r->key_id, c->key->id, HASH_LEN);
+
+    ec_key_point(c->after, r->input.point);
+    sha256(BYTES_OF(r->input.point), r->input.digest);
+    r->input.digest_len = HASH_LEN;
+    r->input.scheme = sign_scheme_default(c->key->type);
+    r->input.message = bytes_str("canary");
+}
+
 static int canary_init(struct canary *c, const struct vault *v)
 {
     TRY(ec_key_new(&c->e));
@@ -61,15 +75,9 @@ static int canary_init(struct canary *c, const struct vault *v)
     r->previous_count = r->next_count = 1;
     neighbour_init(&r->previous[0], c->before, "canary-before", r->session.sid, v->p.dialect.tag_profile, true);
     neighbour_init(&r->next[0], c->after, "canary-after", r->session.sid, v->p.dialect.tag_profile, false);
-    if (c->key == NULL)
-        return 0;
-    r->input.use = c->key->use;
-    memcpy(r->key_id, c->key->id, HASH_LEN);
-    ec_key_point(c->after, r->input.point);
-    sha256(BYTES_OF(r->input.point), r->input.digest);
-    r->input.digest_len = HASH_LEN;
-    r->input.scheme = sign_scheme_default(c->key->type);
-    r->input.message = bytes_str("canary");
+
+    if (c->key != NULL)
+        input_init(c);
     return 0;
 }
 
@@ -132,45 +140,60 @@ static int compare_result(const struct canary *c, const struct key_result_sessio
     return rc;
 }
 
+static int compare_answer(const struct canary *c, const struct vault *v, const struct key_result_session *s,
+                          const struct msg_answer *answer, struct err *err)
+{
+    if (answer->tags.count != 1)
+        return err_set(err, ERR_KEYS, "canary: %zu tags instead of one", answer->tags.count);
+
+    TRY(compare_share(c, s->kek, answer->share, err));
+    TRY(compare_tag(c, v, s->kek, answer->tags.at[0].tag, err));
+    if (c->key != NULL)
+        TRY(compare_result(c, s, answer, err));
+    return 0;
+}
+
 static int compare(const struct canary *c, const struct vault *v, struct bytes answer, struct err *err)
 {
     struct message *m = NULL;
-    struct secret *kek = NULL;
     TRY(message_unpack(MESSAGE_ANSWER, answer, &m, err));
+
     struct session_fields f = c->release.session;
+    struct secret *kek = NULL;
     int rc = software_kek(c, v, &f, &kek);
     if (rc != 0)
         rc = err_set(err, rc, "canary: cannot derive the session key in software");
-    else if (m->answer.tags.count != 1)
-        rc = err_set(err, ERR_KEYS, "canary: %zu tags instead of one", m->answer.tags.count);
-    if (rc == 0)
-        rc = compare_share(c, kek, m->answer.share, err);
-    if (rc == 0)
-        rc = compare_tag(c, v, kek, m->answer.tags.at[0].tag, err);
-    if (rc == 0 && c->key != NULL)
-        rc = compare_result(c, &(struct key_result_session){c->e, v->keys.public[KEY_KEM], &f, kek}, &m->answer, err);
+    else
+        rc =
+            compare_answer(c, v, &(struct key_result_session){c->e, v->keys.public[KEY_KEM], &f, kek}, &m->answer, err);
     wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);
     return rc;
 }
 
+static int release_and_compare(struct canary *c, struct vault *v, struct err *err)
+{
+    int rc = canary_init(c, v);
+    if (rc != 0)
+        return err_set(err, rc, "canary: cannot prepare the test release");
+
+    CLEANUP(buf_done) struct buf answer;
+    buf_init(&answer, message_max(MESSAGE_ANSWER));
+    rc = release_make(v, &c->release, &answer, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "canary");
+    return compare(c, v, buf_view(&answer), err);
+}
+
 int canary_owner_key(struct vault *v, const struct owner_key *key, struct err *err)
 {
     struct canary c = {.key = key};
-    struct buf answer;
-    buf_init(&answer, message_max(MESSAGE_ANSWER));
     v->skips_cache = true;
-    int rc = canary_init(&c, v);
-    if (rc != 0)
-        rc = err_set(err, rc, "canary: cannot prepare the test release");
-    else if ((rc = release_make(v, &c.release, &answer, err)) != 0)
-        rc = err_wrap(err, rc, "canary");
-    else
-        rc = compare(&c, v, buf_view(&answer), err);
+    int rc = release_and_compare(&c, v, err);
     v->skips_cache = false;
+
     canary_done(&c);
-    buf_done(&answer);
     return rc;
 }
 
@@ -186,10 +209,12 @@ int canary_signature(struct vault *v, enum key key, struct err *err)
     static const char *const labels[] = {[KEY_IDENTITY] = "identity", [KEY_LOG] = "log", [KEY_MIRROR] = "mirror"};
     uint8_t sig[ED25519_SIGNATURE_LEN], digest[HASH_LEN];
     struct bytes text = bytes_str("canary");
-    const uint8_t *public = v->keys.public[key];
     sha256(text, digest);
     TRY(vault_sign(v, key, key == KEY_IDENTITY ? BYTES_OF(digest) : text, sig, err));
-    if ((key == KEY_IDENTITY ? ec_verify(public, digest, sig) : ed25519_verify(public, text, BYTES_OF(sig))) != 0)
+
+    const uint8_t *public = v->keys.public[key];
+    int rc = key == KEY_IDENTITY ? ec_verify(public, digest, sig) : ed25519_verify(public, text, BYTES_OF(sig));
+    if (rc != 0)
         return err_set(err, ERR_KEYS, "canary: key %s: the private key does not match the public key", labels[key]);
     return 0;
 }

@@ -1,5 +1,6 @@
 /* config: tokend's configuration file. */
 #include "node/tokend/config.h"
+#include "common/base/cleanup.h"
 #include "common/walk/derive.h"
 #include "node/tokend/pkcs11_slots.h"
 #include "node/tokend/waiver.h"
@@ -146,16 +147,33 @@ static int take_dialect(const struct raw *raw, struct dialect *d, struct err *er
     return tokend_config_number(raw->wrap_mechanism, "wrap_mechanism", &d->key_wrap, err);
 }
 
-static int take_times(const struct raw *raw, struct tokend_config *c, struct err *err)
+/* Leaves *ret unchanged if value is NULL. */
+static int take_number(const char *value, const char *field, unsigned min, unsigned max, unsigned *ret, struct err *err)
 {
-    uint64_t timeout_s = TOKEND_TIMEOUT_S, wait_s = 0;
-    if (raw->timeout_s != NULL)
-        TRY(text_u64(raw->timeout_s, "timeout_s", 1, TOKEND_SECONDS_MAX, &timeout_s, err));
-    if (raw->wait_s != NULL)
-        TRY(text_u64(raw->wait_s, "wait_s", 0, TOKEND_SECONDS_MAX, &wait_s, err));
-    c->timeout_s = (unsigned)timeout_s;
-    c->wait_s = (unsigned)wait_s;
+    if (value == NULL)
+        return 0;
+
+    uint64_t number = 0;
+    TRY(text_u64(value, field, min, max, &number, err));
+    *ret = (unsigned)number;
     return 0;
+}
+
+static int take_numbers(const struct raw *raw, struct tokend_config *c, struct err *err)
+{
+    c->timeout_s = TOKEND_TIMEOUT_S;
+    c->wait_s = 0;
+    c->uid = geteuid();
+    c->workers = 2;
+    c->spare_workers = TOKEND_SPARE_WORKERS;
+    c->requests = TOKEND_REQUESTS;
+
+    TRY(take_number(raw->timeout_s, "timeout_s", 1, TOKEND_SECONDS_MAX, &c->timeout_s, err));
+    TRY(take_number(raw->wait_s, "wait_s", 0, TOKEND_SECONDS_MAX, &c->wait_s, err));
+    TRY(take_number(raw->uid, "uid", 0, UINT32_MAX - 1, &c->uid, err));
+    TRY(take_number(raw->workers, "workers", 1, TOKEND_WORKERS_MAX, &c->workers, err));
+    TRY(take_number(raw->spare_workers, "spare_workers", 0, TOKEND_WORKERS_MAX, &c->spare_workers, err));
+    return take_number(raw->requests, "requests", 1, TOKEND_REQUESTS_MAX, &c->requests, err);
 }
 
 static int take_paths(const char *path, const struct raw *raw, struct tokend_config *c, struct err *err)
@@ -164,8 +182,11 @@ static int take_paths(const char *path, const struct raw *raw, struct tokend_con
     if (raw->softhsm_conf != NULL)
         TRY(resolve(path, raw->softhsm_conf, "softhsm_conf", c->softhsm_conf, err));
     TRY(resolve(path, raw->pin_file, "pin_file", c->pin_file, err));
-    TRY(raw->consent_dir != NULL ? resolve(path, raw->consent_dir, "consent_dir", c->consent_dir, err)
-                                 : resolve(c->pin_file, "consent", "pin_file", c->consent_dir, err));
+
+    if (raw->consent_dir != NULL)
+        TRY(resolve(path, raw->consent_dir, "consent_dir", c->consent_dir, err));
+    else
+        TRY(resolve(c->pin_file, "consent", "pin_file", c->consent_dir, err));
     if (raw->log_module != NULL)
         TRY(resolve(path, raw->log_module, "log_module", c->log_module, err));
     if (raw->log_pin_file != NULL)
@@ -192,21 +213,7 @@ static int take(const char *path, const struct raw *raw, struct tokend_config *c
     TRY(take_paths(path, raw, c, err));
     TRY(take_tokens(raw, c, err));
     TRY(take_dialect(raw, &c->dialect, err));
-    TRY(take_times(raw, c, err));
-    uint64_t uid = (uint64_t)geteuid(), workers = 2, spare_workers = TOKEND_SPARE_WORKERS, requests = TOKEND_REQUESTS;
-    if (raw->uid != NULL)
-        TRY(text_u64(raw->uid, "uid", 0, UINT32_MAX - 1, &uid, err));
-    if (raw->workers != NULL)
-        TRY(text_u64(raw->workers, "workers", 1, TOKEND_WORKERS_MAX, &workers, err));
-    if (raw->spare_workers != NULL)
-        TRY(text_u64(raw->spare_workers, "spare_workers", 0, TOKEND_WORKERS_MAX, &spare_workers, err));
-    if (raw->requests != NULL)
-        TRY(text_u64(raw->requests, "requests", 1, TOKEND_REQUESTS_MAX, &requests, err));
-    c->uid = (uid_t)uid;
-    c->workers = (unsigned)workers;
-    c->spare_workers = (unsigned)spare_workers;
-    c->requests = (unsigned)requests;
-    return 0;
+    return take_numbers(raw, c, err);
 }
 
 void tokend_config_place(const struct tokend_config *c, struct err *err)
@@ -218,25 +225,31 @@ void tokend_config_place(const struct tokend_config *c, struct err *err)
     buf_done(&text);
 }
 
+static int load(const char *path, struct tokend_config *c, struct err *err)
+{
+    CLEANUP(buf_done) struct buf text;
+    void *raw = NULL;
+    TRY(file_read(path, CONFIG_MAX, &text, err));
+    TRY(yaml_load(buf_view(&text), path, &schema, &raw, err));
+
+    int rc = take(path, raw, c, err);
+    if (rc != 0)
+        rc = yaml_place(buf_view(&text), path, err);
+    yaml_free(&schema, raw);
+    return rc;
+}
+
 int tokend_config_load(const char *path, struct tokend_config *ret, struct err *err)
 {
-    struct buf text;
-    buf_init(&text, CONFIG_MAX);
-    void *data = NULL;
     struct tokend_config c = {0};
-    int rc = file_read(path, CONFIG_MAX, &text, err);
-    if (rc == 0)
-        rc = yaml_load(buf_view(&text), path, &schema, &data, err);
-    if (rc == 0 && (rc = take(path, data, &c, err)) != 0)
-        rc = yaml_place(buf_view(&text), path, err);
+    int rc = load(path, &c, err);
     if (rc == ERR_FORMAT || rc == ERR_TOO_LONG) /* whatever is wrong inside a configuration file is ERR_CONFIG */
         rc = ERR_CONFIG;
     if (rc != 0 && err != NULL)
         err->code = rc;
+    TRY(rc);
+
     (void)snprintf(c.path, sizeof(c.path), "%s", path);
-    if (rc == 0)
-        *ret = c;
-    yaml_free(&schema, data);
-    buf_done(&text);
-    return rc;
+    *ret = c;
+    return 0;
 }

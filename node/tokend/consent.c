@@ -81,7 +81,9 @@ int consent_parse(struct bytes text, const char *source, struct consent *ret, st
     TRY(yaml_load(text, source, &schema, &raw, err));
     int rc = take(raw, ret, err);
     yaml_free(&schema, raw);
-    return rc == 0 ? 0 : err_wrap(err, rc, "%s", source);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", source);
+    return 0;
 }
 
 static void put_party(const char *before, const struct consent_party *party, struct buf *out)
@@ -116,26 +118,41 @@ int consent_path(const struct tokend_config *config, struct bytes replaced, char
 static int check_directory(const char *path, struct err *err)
 {
     struct stat st;
-    if (stat(path, &st) != 0)
-        return errno == ENOENT ? err_set(err, ERR_NOT_FOUND, "%s does not exist", path)
-                               : file_fault(path, errno, "read", err);
+    if (stat(path, &st) != 0) {
+        if (errno == ENOENT)
+            return err_set(err, ERR_NOT_FOUND, "%s does not exist", path);
+        return file_fault(path, errno, "read", err);
+    }
+
     if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
         return err_set(err, ERR_CONFIG, "%s must belong to tokend's user, and only that user may write it", path);
     return 0;
 }
 
+/* The file must belong to tokend's user, so that the node cannot give itself consent. */
+static int read_file(const char *path, struct consent *ret, struct err *err)
+{
+    struct secret *text = NULL;
+    unsigned uid = 0;
+    TRY(file_read_private(path, &text, &uid, err));
+
+    int rc;
+    if (uid == geteuid())
+        rc = consent_parse(secret_borrow(text), path, ret, err);
+    else
+        rc = err_set(err, ERR_CONFIG, "%s must belong to tokend's user", path);
+    secret_free(text);
+    return rc;
+}
+
 int consent_load(const struct tokend_config *config, struct bytes replaced, struct consent *ret, struct err *err)
 {
     char path[TOKEND_PATH_MAX];
-    struct secret *text = NULL;
-    unsigned uid = 0;
     TRY(consent_path(config, replaced, path, err));
     TRY(check_directory(config->consent_dir, err));
-    TRY(file_read_private(path, &text, &uid, err));
-    int rc = uid == geteuid() ? consent_parse(secret_borrow(text), path, ret, err)
-                              : err_set(err, ERR_CONFIG, "%s must belong to tokend's user", path);
-    secret_free(text);
-    TRY(rc);
+    TRY(read_file(path, ret, err));
+
+    /* A file that was copied or renamed must not allow another repair than the one that it names. */
     if (strcmp(ret->network, config->network) != 0 || strcmp(ret->node, config->node) != 0 ||
         !bytes_is(replaced, ret->replaced))
         return err_set(err, ERR_CONFIG, "%s was written for another network or node", path);
@@ -146,11 +163,11 @@ static int visit_file(const struct tokend_config *config, const char *file, cons
                       struct err *err)
 {
     size_t len = strlen(file), suffix_len = strlen(CONSENT_SUFFIX);
-    struct consent c;
-    struct err why = {0};
     if (len <= suffix_len || strcmp(file + len - suffix_len, CONSENT_SUFFIX) != 0 ||
         !name_ok(BYTES(file, len - suffix_len)))
         return 0;
+    struct consent c;
+    struct err why = {0};
     int rc = consent_load(config, BYTES(file, len - suffix_len), &c, &why);
     return visit(arg, rc == 0 ? &c : NULL, &why, err);
 }
@@ -158,9 +175,12 @@ static int visit_file(const struct tokend_config *config, const char *file, cons
 int consent_each(const struct tokend_config *config, consent_visit visit, void *arg, struct err *err)
 {
     struct dirent **files = NULL;
-    int count = scandir(config->consent_dir, &files, NULL, alphasort), rc = 0;
+    int count = scandir(config->consent_dir, &files, NULL, alphasort);
+    if (count < 0 && errno == ENOENT)
+        return 0;
     if (count < 0)
-        return errno == ENOENT ? 0 : file_fault(config->consent_dir, errno, "read", err);
+        return file_fault(config->consent_dir, errno, "read", err);
+    int rc = 0;
     for (int i = 0; i < count; i++) {
         if (rc == 0)
             rc = visit_file(config, files[i]->d_name, visit, arg, err);
@@ -176,11 +196,11 @@ int consent_each(const struct tokend_config *config, consent_visit visit, void *
 static int check_party(const struct consent *c, const struct consent_party *listed, size_t count,
                        const struct party *party, const char *role, struct err *err)
 {
-    char hex[2 * PARTY_FINGERPRINT_LEN + 1];
     for (size_t i = 0; i < count; i++)
         if (bytes_equal(BYTES_OF(listed[i].fingerprint), BYTES_OF(party->fingerprint)) &&
             bytes_is(party->node, listed[i].node))
             return 0;
+    char hex[2 * PARTY_FINGERPRINT_LEN + 1];
     hex_encode(BYTES_OF(party->fingerprint), hex);
     return err_set(err, ERR_REFUSED, "the consent to replace %s does not name the %s %.*s=%s", c->replaced, role,
                    (int)party->node.len, (const char *)party->node.p, hex);

@@ -1,5 +1,6 @@
 /* consent_command: changes and prints the files in consent_dir. */
 #include "node/tokend/consent_command.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "node/tokend/consent.h"
@@ -31,7 +32,6 @@ static int check_user(const struct tokend_config *c, struct err *err)
 
 static int take_terms(const struct consent_options *o, struct consent *c, struct err *err)
 {
-    uint64_t days = DAYS_DEFAULT;
     if (o->successor == NULL)
         return err_set(err, ERR_USAGE, "--replace needs --successor NAME=KEY_HASH");
     if ((o->helpers.count > 0) != (o->in_memory.count > 0))
@@ -46,6 +46,7 @@ static int take_terms(const struct consent_options *o, struct consent *c, struct
         TRY(consent_take_party(o->helpers.at[c->helper_count], "--helper", &c->helpers[c->helper_count], err));
     for (size_t i = 0; i < o->in_memory.count; i++)
         TRY(consent_take_policy(o->in_memory.at[i], "--in-memory", c->in_memory[c->in_memory_count++], err));
+    uint64_t days = DAYS_DEFAULT;
     if (o->days != NULL)
         TRY(text_u64(o->days, "--days", 1, DAYS_MAX, &days, err));
     memcpy(c->replaced, o->replace, strlen(o->replace) + 1);
@@ -67,28 +68,32 @@ static void keep_start(const struct tokend_config *config, struct consent *c)
 static int give(const struct tokend_config *config, const struct consent_options *o, struct err *err)
 {
     struct consent c = {.helper_count = 0};
-    char path[TOKEND_PATH_MAX];
-    struct buf text;
     memcpy(c.network, config->network, sizeof(c.network));
     memcpy(c.node, config->node, sizeof(c.node));
     if (take_terms(o, &c, err) != 0)
         return err->code = ERR_USAGE;
     keep_start(config, &c);
+
+    char path[TOKEND_PATH_MAX];
     TRY(consent_path(config, bytes_str(c.replaced), path, err));
     TRY(file_make_folder(config->consent_dir, 0700, err));
+
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, FILE_PRIVATE_MAX);
     consent_text(&c, &text);
-    int rc = buf_ok(&text) ? file_write(path, buf_view(&text), 0600, err)
-                           : err_set(err, ERR_USAGE, "the lists of helpers and policies are too long");
-    buf_done(&text);
-    return rc == 0 ? consent_load(config, bytes_str(c.replaced), &c, err) : rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_USAGE, "the lists of helpers and policies are too long");
+    TRY(file_write(path, buf_view(&text), 0600, err));
+
+    /* Read it back as a worker would, so that a consent that does not count is reported now. */
+    return consent_load(config, bytes_str(c.replaced), &c, err);
 }
 
 static int withdraw(const struct tokend_config *config, const char *replaced, struct err *err)
 {
-    char path[TOKEND_PATH_MAX];
     if (text_name(replaced, "--withdraw", err) != 0)
         return err->code = ERR_USAGE;
+    char path[TOKEND_PATH_MAX];
     TRY(consent_path(config, bytes_str(replaced), path, err));
     if (unlink(path) == 0)
         return file_sync_folder(path, err);
@@ -130,13 +135,20 @@ static json_t *consent_value(const struct consent *c)
                      clock_system_now_ms() < c->expires_ms ? "valid" : "expired");
 }
 
+static int append_row(json_t *rows, json_t *row, struct err *err)
+{
+    if (json_array_append_new(rows, row) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
+}
+
 static int add_consent(void *rows, const struct consent *c, const struct err *fault, struct err *err)
 {
     if (c == NULL) {
         (void)fprintf(stderr, "tokend: this consent does not count: %s\n", fault->text);
         return 0;
     }
-    return json_array_append_new(rows, consent_value(c)) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    return append_row(rows, consent_value(c), err);
 }
 
 static int add_fingerprint(const struct tokend_config *config, const struct vault *v, enum key seal, json_t *rows,
@@ -146,9 +158,7 @@ static int add_fingerprint(const struct tokend_config *config, const struct vaul
     sha256(BYTES_OF(v->mlkem.public), hash);
     context_party(bytes_str(config->network), bytes_str(config->node), keys_public(&v->keys, seal).p,
                   v->mlkem.seed != NULL ? BYTES_OF(hash) : BYTES_NONE, fingerprint);
-    return json_array_append_new(rows, party_value(config->node, fingerprint)) == 0
-               ? 0
-               : err_set(err, ERR_NOMEM, "out of memory");
+    return append_row(rows, party_value(config->node, fingerprint), err);
 }
 
 /* The keys are read from the token, and not from a file or the roster. The newest comes first. */
@@ -191,20 +201,27 @@ static void print_text(const struct tokend_config *c, const json_t *rows)
     }
 }
 
+DEFINE_CLEANUP_POINTER(json_t, json_decref)
+
 static int print_result(const struct tokend_config *c, const struct consent_options *o, struct err *err)
 {
-    json_t *result = json_pack("{ss s[]}", "node", c->node, o->show ? "fingerprints" : "consents");
+    const char *member = o->show ? "fingerprints" : "consents";
+    CLEANUP_POINTER(json_decref) json_t *result = json_pack("{ss s[]}", "node", c->node, member);
     if (result == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    json_t *rows = json_object_get(result, o->show ? "fingerprints" : "consents");
-    int rc = o->show ? add_fingerprints(c, rows, err) : consent_each(c, add_consent, rows, err);
-    if (rc == 0 && o->json && json_dumpf(result, stdout, 0) == 0)
-        (void)putchar('\n');
-    else if (rc == 0 && !o->json)
+    json_t *rows = json_object_get(result, member);
+    if (o->show)
+        TRY(add_fingerprints(c, rows, err));
+    else
+        TRY(consent_each(c, add_consent, rows, err));
+
+    if (!o->json)
         print_text(c, rows);
-    json_decref(result);
-    TRY(rc);
-    return fflush(stdout) == 0 && !ferror(stdout) ? 0 : err_set(err, ERR_IO, "the result cannot be printed");
+    else if (json_dumpf(result, stdout, 0) == 0)
+        (void)putchar('\n');
+    if (fflush(stdout) != 0 || ferror(stdout))
+        return err_set(err, ERR_IO, "the result cannot be printed");
+    return 0;
 }
 
 int consent_command_run(const struct tokend_config *c, const struct consent_options *o, struct err *err)

@@ -1,5 +1,6 @@
 /* init: makes the PIN, two tokens, all keys and the identity certificate of a new node; later other keys. */
 #include "node/tokend/init.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/net/identity.h"
@@ -32,13 +33,13 @@ static int make_folder(const char *path, struct err *err)
 /* What is there already is what an interrupted init wrote, or somebody else's. */
 static int put_file(const char *path, struct bytes text, struct err *err)
 {
-    struct buf there;
+    CLEANUP(buf_done) struct buf there;
     int rc = file_read(path, 64 * 1024, &there, err);
     if (rc == ERR_NOT_FOUND)
         return file_write(path, text, 0644, err);
-    bool same = rc == 0 && bytes_equal(buf_view(&there), text);
-    buf_done(&there);
-    return same ? 0 : provision_check_absent(path, err);
+    if (rc == 0 && bytes_equal(buf_view(&there), text))
+        return 0;
+    return provision_check_absent(path, err);
 }
 
 int init_write_public(const struct tokend_config *c, const struct keys *k, const char *path, struct err *err)
@@ -49,7 +50,7 @@ int init_write_public(const struct tokend_config *c, const struct keys *k, const
     } rows[] = {
         {"kem", KEY_KEM},       {"seal", KEY_SEAL},         {"peer", KEY_PEER},           {"log", KEY_LOG},
         {"mirror", KEY_MIRROR}, {"next_kem", KEY_NEXT_KEM}, {"next_seal", KEY_NEXT_SEAL}, {"next_peer", KEY_NEXT_PEER}};
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, 4096);
     buf_printf(&text, "name: %s\nprofile: %llu\n", c->node, (unsigned long long)c->dialect.profile);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]) && (rows[i].key < KEY_COUNT || k->has_next); i++) {
@@ -57,9 +58,9 @@ int init_write_public(const struct tokend_config *c, const struct keys *k, const
         buf_base64(&text, keys_public(k, rows[i].key));
         buf_str(&text, "\n");
     }
-    int rc = buf_ok(&text) ? put_file(path, buf_view(&text), err) : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return put_file(path, buf_view(&text), err);
 }
 
 /* A new certificate of the identity key, as PEM. */
@@ -68,51 +69,53 @@ static int certify(const struct tokend_config *c, const struct keys *k, struct b
     struct tokend_config mine;
     struct leaf_key *key = NULL;
     struct secret *pin = NULL;
-    struct buf der;
     uint64_t now = clock_system_now_ms();
     TRY(pkcs11_pin(c->pin_file, &pin, err));
     int rc = softhsm_copy(c, &mine, err);
     if (rc == 0)
         rc = leaf_key_open(&mine, pin, k->public[KEY_IDENTITY], &key, err);
     secret_free(pin);
+    CLEANUP(buf_done) struct buf der;
     buf_init(&der, 8 * 1024);
     if (rc == 0)
         rc = identity_self_signed(leaf_key_pkey(key), c->node, now - IDENTITY_BACK_MS, now + IDENTITY_YEARS_MS, &der,
                                   err);
     leaf_key_close(key);
     softhsm_drop(c, getpid());
-    if (rc == 0 && identity_cert_to_pem(buf_view(&der), ret_pem) != 0)
-        rc = err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&der);
-    return rc;
+    TRY(rc);
+    if (identity_cert_to_pem(buf_view(&der), ret_pem) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 /* The certificate that an interrupted init left, if it is of this key. */
 static int take_certificate(const char *path, const struct keys *k, struct buf *ret_pem, struct err *err)
 {
-    uint8_t want[HASH_LEN], got[HASH_LEN];
-    struct buf der;
-    buf_init(&der, 8 * 1024);
     TRY(file_read(path, ret_pem->max, ret_pem, err));
+
+    uint8_t want[HASH_LEN], got[HASH_LEN];
+    CLEANUP(buf_done) struct buf der;
+    buf_init(&der, 8 * 1024);
     ec_point_spki_hash(k->public[KEY_IDENTITY], want);
-    bool ours = identity_cert_from_pem(buf_view(ret_pem), &der, err) == 0 &&
-                identity_cert_key_hash(buf_view(&der), got) == 0 && memcmp(want, got, HASH_LEN) == 0;
-    buf_done(&der);
-    return ours ? 0 : provision_check_absent(path, err);
+    bool is_ours = identity_cert_from_pem(buf_view(ret_pem), &der, err) == 0 &&
+                   identity_cert_key_hash(buf_view(&der), got) == 0 && memcmp(want, got, HASH_LEN) == 0;
+    if (!is_ours)
+        return provision_check_absent(path, err);
+    return 0;
 }
 
 /* In the configured place last: that is what says that init is done. */
 static int write_identity(const struct tokend_config *c, const struct keys *k, const char *out, struct err *err)
 {
-    struct buf pem;
+    CLEANUP(buf_done) struct buf pem;
     buf_init(&pem, 16 * 1024);
-    int rc = access(out, F_OK) == 0 ? take_certificate(out, k, &pem, err) : certify(c, k, &pem, err);
-    if (rc == 0)
-        rc = put_file(out, buf_view(&pem), err);
-    if (rc == 0)
-        rc = put_file(c->identity, buf_view(&pem), err);
-    buf_done(&pem);
-    return rc;
+    if (access(out, F_OK) == 0)
+        TRY(take_certificate(out, k, &pem, err));
+    else
+        TRY(certify(c, k, &pem, err));
+
+    TRY(put_file(out, buf_view(&pem), err));
+    return put_file(c->identity, buf_view(&pem), err);
 }
 
 /* The files, from keys that are whole. */
@@ -142,11 +145,11 @@ int init_open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct e
 
 static int complete_keys(const struct tokend_config *c, struct err *err)
 {
+    if (access(c->pin_file, F_OK) != 0)
+        return err_set(err, ERR_CONFIG, "pin_file: write the token's PIN into %s, with mode 0400", c->pin_file);
     struct vault v = {.stuck = false};
     struct keys keys;
     int lock = -1;
-    if (access(c->pin_file, F_OK) != 0)
-        return err_set(err, ERR_CONFIG, "pin_file: write the token's PIN into %s, with mode 0400", c->pin_file);
     TRY(softhsm_lock(c, true, &lock, err));
     int rc = init_open_to_write(c, &v.p, err);
     if (rc == 0)
@@ -186,7 +189,9 @@ static int replace_in_token(struct vault *v, enum key key, struct err *err)
     if (rc == 0)
         rc = canary_signature(v, key, err);
     int finished = keys_successor_finish(&v->p, &s, rc == 0, rc == 0 ? err : NULL);
-    return rc == 0 ? finished : err_wrap(err, rc, "the old key is kept, because the token cannot make a new one work");
+    if (rc != 0)
+        return err_wrap(err, rc, "the old key is kept, because the token cannot make a new one work");
+    return finished;
 }
 
 /* ret_is_elsewhere: the key is not in SoftHSM's folder. */
@@ -198,20 +203,19 @@ static int replace_key(const struct tokend_config *c, enum key key, struct keys 
     bool is_softhsm = v.p.token[key == KEY_MIRROR ? PKCS11_LOG : PKCS11_MAIN].is_softhsm;
     bool is_copy = is_softhsm && c->softhsm_conf[0] != '\0';
     *ret_is_elsewhere = c->log_module[0] != '\0' && !is_softhsm;
-    if (rc == 0)
-        rc = is_copy ? keys_overwrite(&v.p, key, err) : replace_in_token(&v, key, err);
+    if (rc == 0 && is_copy)
+        rc = keys_overwrite(&v.p, key, err);
+    else if (rc == 0)
+        rc = replace_in_token(&v, key, err);
     return provision_verify_keys(&v, rc, ret, err);
 }
 
 static int certify_anew(const struct tokend_config *c, const struct keys *k, struct err *err)
 {
-    struct buf pem;
+    CLEANUP(buf_done) struct buf pem;
     buf_init(&pem, 16 * 1024);
-    int rc = certify(c, k, &pem, err);
-    if (rc == 0)
-        rc = file_write(c->identity, buf_view(&pem), 0644, err);
-    buf_done(&pem);
-    return rc;
+    TRY(certify(c, k, &pem, err));
+    return file_write(c->identity, buf_view(&pem), 0644, err);
 }
 
 /* public.yaml comes last: while it is not there, the same command may be given again. */
@@ -226,18 +230,19 @@ static int change_key(const struct tokend_config *c, enum key key, const char *p
     if (rc == 0 && !is_elsewhere)
         rc = softhsm_exchange(c, &copy, err);
     softhsm_drop_beside(c);
-    if (rc == 0 && key == KEY_IDENTITY)
-        rc = certify_anew(c, &keys, err);
-    return rc == 0 ? init_write_public(c, &keys, public, err) : rc;
+    TRY(rc);
+    if (key == KEY_IDENTITY)
+        TRY(certify_anew(c, &keys, err));
+    return init_write_public(c, &keys, public, err);
 }
 
 int init_replace(const struct tokend_config *c, enum key key, const char *out, struct err *err)
 {
     char public[TOKEND_PATH_MAX];
-    int lock = -1;
     TRY(file_join(out, "public.yaml", public, sizeof(public), err));
     TRY(make_folder(out, err));
     TRY(secret_setup(err));
+    int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));
     int rc = door_clear(c->socket, err); /* who serves now would go on with a key that is gone */
     if (rc == 0)

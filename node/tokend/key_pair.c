@@ -4,6 +4,7 @@
  * changed in the modifiable originals. */
 #include "node/tokend/key_pair.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/crypto/ec.h"
 #include <stdio.h>
 #include <string.h>
@@ -77,7 +78,7 @@ struct key_pair key_pair_of(const struct pkcs11 *p, size_t key, const char *pref
 
 bool key_pair_label_begins(const struct value *label, const char *prefix)
 {
-    return label->len >= strlen(prefix) && memcmp(label->at, prefix, strlen(prefix)) == 0;
+    return bytes_start_with(BYTES(label->at, label->len), prefix);
 }
 
 static bool must_be(const struct flag *f, const struct key_row *row)
@@ -92,10 +93,20 @@ static struct bytes nist_curve(const struct key_pair *k)
 
 static bool is_curve(const struct key_pair *k, const struct value *params)
 {
-    for (size_t i = 0; k->type == KEY_TYPE_ED25519 && i < COUNT(spellings); i++)
+    if (k->type != KEY_TYPE_ED25519)
+        return objects_value_is(params, nist_curve(k));
+
+    for (size_t i = 0; i < COUNT(spellings); i++)
         if (objects_value_is(params, spellings[i]))
             return true;
-    return k->type != KEY_TYPE_ED25519 && objects_value_is(params, nist_curve(k));
+    return false;
+}
+
+static const char *curve_name(const struct key_pair *k)
+{
+    if (k->type == KEY_TYPE_ED25519)
+        return "Ed25519";
+    return k->type == KEY_TYPE_P384 ? "P-384" : "P-256";
 }
 
 static struct bytes mechanisms_of(const struct key_pair *k)
@@ -142,9 +153,13 @@ static void private_template(struct template *t, const struct key_pair *k)
 {
     if ((k->token->accept & WAIVER_BIT(ALLOWED_MECHANISMS)) == 0)
         template_bytes(t, CKA_ALLOWED_MECHANISMS, mechanisms_of(k));
-    for (const struct flag *f = private_flags; f < private_flags + COUNT(private_flags); f++)
-        if (f->written && (must_be(f, k->row) || (k->token->accept & waiver_find(f->name)) == 0))
-            template_flag(t, f->type, must_be(f, k->row));
+
+    for (const struct flag *f = private_flags; f < private_flags + COUNT(private_flags); f++) {
+        bool value = must_be(f, k->row);
+        bool is_waived = (k->token->accept & waiver_find(f->name)) != 0;
+        if (f->written && (value || !is_waived))
+            template_flag(t, f->type, value);
+    }
 }
 
 static void public_template(struct template *t, const struct key_pair *k, struct bytes curve)
@@ -170,12 +185,12 @@ static void public_template(struct template *t, const struct key_pair *k, struct
 static CK_RV generate(const struct key_pair *k, CK_MECHANISM_TYPE generator, struct bytes curve, bool is_stored,
                       CK_OBJECT_HANDLE *ret)
 {
-    struct template half[2] = {{.count = 0}, {.count = 0}}; /* public, private */
     const struct partition *token = k->token;
     bool is_trial = strcmp(k->label, k->row->label) != 0;
     uint8_t id[] = {(uint8_t)(k->row - key_rows + 1), is_trial ? ID_TRIAL : KEY_PAIR_ID_FIRST};
     const uint8_t set_id[] = {(uint8_t)(id[0] + ID_SET), (uint8_t)k->set};
     const struct bytes usual_id = k->set > 1 ? BYTES_OF(set_id) : BYTES(id, token->is_softhsm ? 1 : 2);
+    struct template half[2] = {{.count = 0}, {.count = 0}}; /* public, private */
     public_template(&half[0], k, curve);
     private_template(&half[1], k);
     for (size_t i = 0; i < 2; i++) {
@@ -203,7 +218,8 @@ static CK_RV generate_ed25519(const struct key_pair *k, bool is_stored, CK_OBJEC
             continue;
         for (size_t j = 0; j < COUNT(spellings) && rv != CKR_OK; j++) {
             rv = generate(k, generators[i], spellings[j], is_stored, ret);
-            first = first == CKR_OK ? rv : first;
+            if (first == CKR_OK)
+                first = rv;
         }
     }
     return rv == CKR_OK ? CKR_OK : first;
@@ -220,10 +236,16 @@ int key_pair_create(struct pkcs11 *p, const struct key_pair *k, bool is_stored, 
 {
     CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
     const CK_MECHANISM_TYPE generator = key_type_is_rsa(k->type) ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN;
-    CK_RV rv = k->type == KEY_TYPE_ED25519 ? generate_ed25519(k, is_stored, &made)
-                                           : generate(k, generator, nist_curve(k), is_stored, &made);
+    CK_RV rv;
+    if (k->type == KEY_TYPE_ED25519)
+        rv = generate_ed25519(k, is_stored, &made);
+    else
+        rv = generate(k, generator, nist_curve(k), is_stored, &made);
     TRY(pkcs11_ok(rv, err, "key %s: C_GenerateKeyPair", k->label));
-    return is_misreported(k->token, made) ? pkcs11_reload(p, err) : 0;
+
+    if (is_misreported(k->token, made))
+        return pkcs11_reload(p, err);
+    return 0;
 }
 
 int key_pair_destroy_half(const struct key_pair *k, CK_OBJECT_HANDLE o, struct err *err)
@@ -321,24 +343,25 @@ static int read_modulus(const struct key_pair *k, CK_OBJECT_HANDLE o, uint8_t *r
 /* EC_POINT is the point, or a DER OCTET STRING of it. That it is the private key's, the canary shows. */
 static int read_public(const struct key_pair *k, uint8_t *ret, struct err *err)
 {
-    static const CK_ATTRIBUTE_TYPE types[] = {CKA_EC_PARAMS, CKA_EC_POINT};
     CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
-    struct value values[COUNT(types)];
-    const struct value *params = &values[0], *v = &values[1];
-    size_t len = key_type_public_len(k->type);
     TRY(key_pair_find(k, CKO_PUBLIC_KEY, &o, err));
     if (key_type_is_rsa(k->type))
         return read_modulus(k, o, ret, err);
+
+    static const CK_ATTRIBUTE_TYPE types[] = {CKA_EC_PARAMS, CKA_EC_POINT};
+    struct value values[COUNT(types)];
+    const struct value *params = &values[0], *point = &values[1];
     TRY(objects_read_all(k->token, o, types, COUNT(types), values, err));
     if (!is_curve(k, params))
         return err_set(err, ERR_KEYS, "key %s: attribute EC_PARAMS is not the expected curve, %s", k->label,
-                       k->type == KEY_TYPE_ED25519 ? "Ed25519"
-                       : k->type == KEY_TYPE_P384  ? "P-384"
-                                                   : "P-256");
-    size_t head = v->len == len + 2 && v->at[0] == 0x04 && v->at[1] == len ? 2 : 0;
-    if (v->len != head + len || key_type_check(k->type, BYTES(v->at + head, len)) != 0)
+                       curve_name(k));
+
+    size_t len = key_type_public_len(k->type);
+    bool is_der = point->len == len + 2 && point->at[0] == 0x04 && point->at[1] == len;
+    size_t head = is_der ? 2 : 0;
+    if (point->len != head + len || key_type_check(k->type, BYTES(point->at + head, len)) != 0)
         return err_set(err, ERR_KEYS, "key %s: attribute EC_POINT is not a public key", k->label);
-    memcpy(ret, v->at + head, len);
+    memcpy(ret, point->at + head, len);
     return 0;
 }
 

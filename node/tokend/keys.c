@@ -82,15 +82,28 @@ bool keys_are_session_copies(const struct keys *k)
 static unsigned set_of(const struct value *label, size_t key)
 {
     char text[KEY_PAIR_LABEL_MAX];
-    uint64_t set = 0;
-    size_t len = strlen(key_rows[key].label);
-    if (label->len < len || label->len >= sizeof(text) || memcmp(label->at, key_rows[key].label, len) != 0 ||
-        memchr(label->at, 0, label->len) != NULL)
+    if (label->len >= sizeof(text) || memchr(label->at, 0, label->len) != NULL ||
+        !key_pair_label_begins(label, key_rows[key].label))
         return 0;
+
     (void)snprintf(text, sizeof(text), "%.*s", (int)label->len, (const char *)label->at);
-    if (text[len] == '\0')
+    const char *suffix = text + strlen(key_rows[key].label);
+    if (suffix[0] == '\0')
         return 1;
-    return text[len] == '-' && text_u64(text + len + 1, "set", 2, SET_MAX, &set, NULL) == 0 ? (unsigned)set : 0;
+
+    uint64_t set = 0;
+    if (suffix[0] != '-' || text_u64(suffix + 1, "set", 2, SET_MAX, &set, NULL) != 0)
+        return 0;
+    return (unsigned)set;
+}
+
+static int has_private_key(const struct key_pair *k, bool *ret, struct err *err)
+{
+    CK_OBJECT_HANDLE at[2];
+    CK_ULONG count = 0;
+    TRY(key_pair_find_half(k, CKO_PRIVATE_KEY, at, &count, err));
+    *ret = count > 0;
+    return 0;
 }
 
 static int count_set(const struct pkcs11 *p, unsigned set, size_t *ret, struct err *err)
@@ -98,10 +111,9 @@ static int count_set(const struct pkcs11 *p, unsigned set, size_t *ret, struct e
     *ret = 0;
     for (size_t key = KEY_KEM; key <= KEY_PEER; key++) {
         struct key_pair k = set_pair(p, key, "", set);
-        CK_OBJECT_HANDLE at[2];
-        CK_ULONG count = 0;
-        TRY(key_pair_find_half(&k, CKO_PRIVATE_KEY, at, &count, err));
-        *ret += count > 0;
+        bool exists = false;
+        TRY(has_private_key(&k, &exists, err));
+        *ret += exists;
     }
     return 0;
 }
@@ -119,7 +131,8 @@ static int find_highest_set(const struct pkcs11 *p, unsigned *ret, struct err *e
         struct value label;
         TRY(objects_read(&p->token[PKCS11_MAIN], at[i], CKA_LABEL, &label, err));
         unsigned set = set_of(&label, KEY_SEAL);
-        *ret = set > *ret ? set : *ret;
+        if (set > *ret)
+            *ret = set;
     }
     return 0;
 }
@@ -127,32 +140,32 @@ static int find_highest_set(const struct pkcs11 *p, unsigned *ret, struct err *e
 /* If no set is complete, loading the chosen one names the missing key. */
 int keys_find_sets(const struct pkcs11 *p, struct keys *k, struct err *err)
 {
-    size_t older = 0, newer = 0;
     TRY(find_highest_set(p, &k->set, err));
     if (k->set == 1)
         return 0;
+    size_t older = 0, newer = 0;
     TRY(count_set(p, k->set - 1, &older, err));
     TRY(count_set(p, k->set, &newer, err));
     k->has_next = older == SET_KEYS && newer == SET_KEYS;
-    k->set -= older == SET_KEYS;
+    if (older == SET_KEYS)
+        k->set--;
     return 0;
 }
 
 int keys_set_create(struct pkcs11 *p, unsigned set, bool *has_changed, struct err *err)
 {
-    size_t left = 0;
     if (set > SET_MAX)
         return err_set(err, ERR_FULL, "the keys have been rotated %u times, which is the maximum", SET_MAX - 1);
+    size_t left = 0;
     if (set > 2)
         TRY(count_set(p, set - 2, &left, err));
     if (left > 0)
         return err_set(err, ERR_USAGE, "the destruction of the old keys was interrupted: run that command again first");
     for (size_t key = KEY_KEM; key <= KEY_PEER; key++) {
         struct key_pair k = set_pair(p, key, "", set);
-        CK_OBJECT_HANDLE at[2];
-        CK_ULONG count = 0;
-        TRY(key_pair_find_half(&k, CKO_PRIVATE_KEY, at, &count, err));
-        if (count > 0)
+        bool exists = false;
+        TRY(has_private_key(&k, &exists, err));
+        if (exists)
             continue;
         *has_changed = true;
         TRY(key_pair_remove_half(&k, CKO_PUBLIC_KEY, err));
@@ -171,7 +184,9 @@ int keys_set_destroy(struct pkcs11 *p, unsigned set, bool *has_changed, struct e
         TRY(key_pair_remove(&k, err));
     }
     TRY(count_set(p, set, &left, err));
-    return left == 0 ? 0 : err_set(err, ERR_KEYS, "the token still lists keys that it was told to destroy");
+    if (left > 0)
+        return err_set(err, ERR_KEYS, "the token still lists keys that it was told to destroy");
+    return 0;
 }
 
 /* ---- the first keys */
@@ -183,10 +198,12 @@ int keys_create(struct pkcs11 *p, struct err *err)
     TRY(keys_find_sets(p, &found, err));
     for (size_t i = 0; i < KEY_COUNT; i++) {
         struct key_pair k = set_pair(p, i, "", found.set);
-        CK_OBJECT_HANDLE at[2];
-        CK_ULONG count = 0;
-        TRY(key_pair_find_half(&k, CKO_PRIVATE_KEY, at, &count, err));
-        int rc = count == 0 ? key_pair_create(p, &k, true, err) : 0;
+        bool exists = false;
+        TRY(has_private_key(&k, &exists, err));
+        if (exists)
+            continue;
+
+        int rc = key_pair_create(p, &k, true, err);
         if (rc != 0)
             return err_wrap(err, rc, "the token cannot generate a key (run enfilade-tokend probe to see what works)");
     }
@@ -219,14 +236,17 @@ static bool is_ours(const struct pkcs11 *p, enum pkcs11_token token, const struc
     for (size_t k = 0; k < KEY_COUNT; k++)
         if (home(p, k) == token && objects_value_is(label, bytes_str(key_rows[k].label)))
             return true;
+    if (token != PKCS11_MAIN)
+        return false;
+
     for (size_t k = KEY_KEM; k <= KEY_PEER; k++)
-        if (token == PKCS11_MAIN && set_of(label, k) > 0)
+        if (set_of(label, k) > 0)
             return true;
-    return token == PKCS11_MAIN && key_pair_label_begins(label, KEYS_OWNER_PREFIX);
+    return key_pair_label_begins(label, KEYS_OWNER_PREFIX);
 }
 
 /* Nothing that can use or be used as a key may stand beside ours. Other workers' session objects do not count. */
-static int refuse_strangers(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_CLASS class, struct err *err)
+static int refuse_foreign(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_CLASS class, struct err *err)
 {
     struct template t = {.count = 0};
     template_number(&t, CKA_CLASS, class);
@@ -246,8 +266,7 @@ static int refuse_strangers(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT
                 label.at[k] = '?';
         return err_set(err, ERR_KEYS,
                        "the %s token holds a %s key that does not belong to this node (label \"%.*s\"); if it is "
-                       "shared on purpose, add "
-                       "%s: [OTHER_KEYS]",
+                       "shared on purpose, add %s: [OTHER_KEYS]",
                        token == PKCS11_MAIN ? "main" : "log", class == CKO_PRIVATE_KEY ? "private" : "secret",
                        (int)label.len, (const char *)label.at, key_pair_accept_field(token));
     }
@@ -259,8 +278,8 @@ int keys_check_no_foreign(struct pkcs11 *p, struct err *err)
     for (int token = 0; token < (p->is_one_token ? 1 : PKCS11_TOKEN_COUNT); token++) {
         if ((p->token[token].accept & WAIVER_BIT(OTHER_KEYS)) != 0)
             continue;
-        TRY(refuse_strangers(p, (enum pkcs11_token)token, CKO_PRIVATE_KEY, err));
-        TRY(refuse_strangers(p, (enum pkcs11_token)token, CKO_SECRET_KEY, err));
+        TRY(refuse_foreign(p, (enum pkcs11_token)token, CKO_PRIVATE_KEY, err));
+        TRY(refuse_foreign(p, (enum pkcs11_token)token, CKO_SECRET_KEY, err));
     }
     return 0;
 }
@@ -268,9 +287,9 @@ int keys_check_no_foreign(struct pkcs11 *p, struct err *err)
 int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err)
 {
     struct keys k = {.prefix = ""};
-    struct unmet_rules unmet[PKCS11_TOKEN_COUNT] = {{.set = 0}, {.set = 0}};
     TRY(keys_check_no_foreign(p, err));
     TRY(keys_find_sets(p, &k, err));
+    struct unmet_rules unmet[PKCS11_TOKEN_COUNT] = {{.set = 0}, {.set = 0}};
     for (size_t i = 0; i < places_used(&k); i++)
         TRY(load_one(p, i, &k, &unmet[home(p, i)], err));
     TRY(key_pair_refuse_unmet(&unmet[PKCS11_MAIN], PKCS11_MAIN, err));
@@ -313,10 +332,10 @@ static int choose_id(const struct key_pair *k, struct successor *s, struct err *
 int keys_successor_create(struct pkcs11 *p, struct successor *s, struct keys *k, struct err *err)
 {
     struct key_pair pair = key_pair_of(p, s->key, "");
-    struct unmet_rules unmet = {.set = 0};
     TRY(choose_id(&pair, s, err));
     pair.id = BYTES_OF(s->id);
     TRY(key_pair_create(p, &pair, true, err));
+    struct unmet_rules unmet = {.set = 0};
     k->prefix = "";
     TRY(key_pair_load(&pair, &k->private[s->key], &k -> is_copy[s->key], k -> public[s->key], &unmet, err));
     return key_pair_refuse_unmet(&unmet, home(p, s->key), err);
@@ -343,8 +362,10 @@ int keys_successor_finish(struct pkcs11 *p, const struct successor *s, bool work
 {
     struct key_pair pair = key_pair_of(p, s->key, "");
     pair.id = BYTES_OF(s->id);
+    if (!works && s->id[0] == 0) /* no id was chosen, so no successor was created */
+        return 0;
     if (!works)
-        return s->id[0] != 0 ? key_pair_remove(&pair, err) : 0;
+        return key_pair_remove(&pair, err);
     TRY(remove_predecessors(&pair, CKO_PRIVATE_KEY, err));
     return remove_predecessors(&pair, CKO_PUBLIC_KEY, err);
 }

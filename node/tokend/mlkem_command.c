@@ -1,5 +1,6 @@
 /* mlkem_command: changes the token, and then reads the key back as a worker would. */
 #include "node/tokend/mlkem_command.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "node/tokend/door.h"
 #include "node/tokend/init.h"
@@ -12,9 +13,9 @@
 static int create(const struct tokend_config *c, struct err *err)
 {
     struct tokend_config copy;
+    TRY(softhsm_copy_beside(c, &copy, err));
     struct pkcs11 p = {.is_one_token = false};
     bool is_new = false;
-    TRY(softhsm_copy_beside(c, &copy, err));
     int rc = init_open_to_write(&copy, &p, err);
     bool is_outside_softhsm = c->log_module[0] != '\0' && !p.token[PKCS11_MAIN].is_softhsm;
     if (rc == 0)
@@ -29,14 +30,14 @@ static int create(const struct tokend_config *c, struct err *err)
 static int write_public(const uint8_t public[MLKEM_PUBLIC_LEN], const char *out, struct err *err)
 {
     char path[TOKEND_PATH_MAX];
-    struct buf text;
     TRY(file_join(out, "mlkem.pub", path, sizeof(path), err));
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, (size_t)2 * MLKEM_PUBLIC_LEN);
     buf_base64(&text, BYTES(public, MLKEM_PUBLIC_LEN));
     buf_str(&text, "\n");
-    int rc = buf_ok(&text) ? file_write(path, buf_view(&text), 0644, err) : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return file_write(path, buf_view(&text), 0644, err);
 }
 
 static int publish(const struct tokend_config *c, const char *out, struct err *err)
@@ -54,14 +55,20 @@ static int publish(const struct tokend_config *c, const char *out, struct err *e
 
 int mlkem_command_run(const struct tokend_config *c, const char *out, bool is_existing, struct err *err)
 {
-    int lock = -1;
     if (mlkem_require(err) != 0)
         return err_wrap(err, ERR_CONFIG, "no key was generated");
+    int lock = -1;
     TRY(secret_setup(err));
     TRY(softhsm_lock(c, true, &lock, err));
-    int rc = is_existing ? 0 : create(c, err);
+    int rc = 0;
+    if (!is_existing)
+        rc = create(c, err);
     if (rc == 0)
         rc = publish(c, out, err);
     (void)close(lock);
-    return rc == 0 && !is_existing ? door_signal(c->socket, MASTER_SIGNAL_KEYS, err) : rc;
+    TRY(rc);
+
+    if (is_existing)
+        return 0;
+    return door_signal(c->socket, MASTER_SIGNAL_KEYS, err);
 }

@@ -88,28 +88,33 @@ static int decrypt(const struct partition *token, CK_OBJECT_HANDLE key, struct s
 static int unwrap(const struct partition *token, CK_OBJECT_HANDLE key, struct secret **ret_seed,
                   uint8_t ret_public[MLKEM_PUBLIC_LEN], struct err *err)
 {
-    struct secret *seed = NULL;
     TRY(check_flags(token, key, err));
+    struct secret *seed = NULL;
     if (secret_new(MLKEM_SEED_LEN, &seed) != 0)
         return err_set(err, ERR_NOMEM, "out of locked memory");
+
     int rc = decrypt(token, key, seed, err);
     if (rc == 0)
         rc = mlkem_public(seed, ret_public, err);
-    if (rc == 0)
-        *ret_seed = seed;
-    else
+    if (rc != 0) {
         secret_free(seed);
-    return rc;
+        return rc;
+    }
+
+    *ret_seed = seed;
+    return 0;
 }
 
 int mlkem_key_load(const struct pkcs11 *p, struct secret **ret_seed, uint8_t ret_public[MLKEM_PUBLIC_LEN],
                    struct err *err)
 {
-    CK_OBJECT_HANDLE key = CK_INVALID_HANDLE;
     if (mlkem_require(NULL) != 0)
         return 0;
+    CK_OBJECT_HANDLE key = CK_INVALID_HANDLE;
     TRY(find(&p->token[PKCS11_MAIN], &key, err));
-    return key != CK_INVALID_HANDLE ? unwrap(&p->token[PKCS11_MAIN], key, ret_seed, ret_public, err) : 0;
+    if (key == CK_INVALID_HANDLE)
+        return 0;
+    return unwrap(&p->token[PKCS11_MAIN], key, ret_seed, ret_public, err);
 }
 
 static int generate(const struct partition *token, CK_OBJECT_HANDLE *ret, struct err *err)
@@ -130,19 +135,31 @@ static int generate(const struct partition *token, CK_OBJECT_HANDLE *ret, struct
                      WHAT ": C_GenerateKey");
 }
 
+/* A key that does not work is removed again, because workers would fail to load it. */
+static int generate_and_test(const struct partition *token, struct err *err)
+{
+    CK_OBJECT_HANDLE key = CK_INVALID_HANDLE;
+    TRY(generate(token, &key, err));
+
+    struct secret *seed = NULL;
+    uint8_t public[MLKEM_PUBLIC_LEN];
+    int rc = unwrap(token, key, &seed, public, err);
+    if (rc != 0)
+        (void)token->call->C_DestroyObject(token->write_session, key);
+    secret_free(seed);
+    return rc;
+}
+
 int mlkem_key_create(const struct pkcs11 *p, bool *ret_is_new, struct err *err)
 {
     const struct partition *token = &p->token[PKCS11_MAIN];
     CK_OBJECT_HANDLE key = CK_INVALID_HANDLE;
-    struct secret *seed = NULL;
-    uint8_t public[MLKEM_PUBLIC_LEN];
     TRY(find(token, &key, err));
     *ret_is_new = key == CK_INVALID_HANDLE;
     if (!*ret_is_new)
         return 0;
-    int rc = generate(token, &key, err);
-    if (rc == 0 && (rc = unwrap(token, key, &seed, public, err)) != 0)
-        (void)token->call->C_DestroyObject(token->write_session, key);
-    secret_free(seed);
-    return rc == 0 ? 0 : err_wrap(err, rc, "post-quantum sealing needs a token that stores an AES-256 key for CBC");
+    int rc = generate_and_test(token, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "post-quantum sealing needs a token that stores an AES-256 key for CBC");
+    return 0;
 }

@@ -11,16 +11,17 @@ bool objects_value_is(const struct value *v, struct bytes want)
 int objects_find(const struct partition *token, struct template *t, CK_OBJECT_HANDLE *ret, CK_ULONG max,
                  CK_ULONG *ret_count, struct err *err)
 {
-    CK_ULONG more = 1;
-    int rc = 0;
     if (token->session == CK_INVALID_HANDLE) /* pkcs11_reload has failed */
         return err_set(err, ERR_TOKEN, "the token is not open");
     TRY(pkcs11_ok(token->call->C_FindObjectsInit(token->session, t->at, t->count), err, "C_FindObjectsInit"));
+    CK_ULONG more = 1;
+    int rc = 0;
     for (*ret_count = 0; rc == 0 && more > 0 && *ret_count < max; *ret_count += more)
         rc = pkcs11_ok(token->call->C_FindObjects(token->session, ret + *ret_count, max - *ret_count, &more), err,
                        "C_FindObjects");
     CK_RV final = token->call->C_FindObjectsFinal(token->session);
-    return rc != 0 ? rc : pkcs11_ok(final, err, "C_FindObjectsFinal");
+    TRY(rc);
+    return pkcs11_ok(final, err, "C_FindObjectsFinal");
 }
 
 int objects_read(const struct partition *token, CK_OBJECT_HANDLE o, CK_ATTRIBUTE_TYPE type, struct value *ret,

@@ -59,6 +59,11 @@ static int identify_rule(const struct owner_key_options *o, struct key_change *j
     return 0;
 }
 
+static bool has_changed_token(const struct key_change *job)
+{
+    return job->has_changed || job->have_rules_changed;
+}
+
 static bool is_wanted(const struct key_change *job, const uint8_t rule[HASH_LEN])
 {
     return job->weakest != NULL && memcmp(rule, job->rule, HASH_LEN) == 0;
@@ -79,8 +84,9 @@ static int drop_rules(struct key_change *job, size_t keep_count, struct err *err
 /* The new rule is created before the old one is removed, so that an interruption leaves the key protected. */
 static int change_rules(struct key_change *job, struct err *err)
 {
-    size_t wanted = 0;
     TRY(keys_rules_read(&job->vault.p, &job->key, err));
+
+    size_t wanted = 0;
     for (size_t i = 0; i < job->key.rule_count; i++)
         wanted += is_wanted(job, job->key.rules[i]);
     if (job->weakest != NULL && job->key.rule_count > wanted && !job->drops_rules)
@@ -93,7 +99,10 @@ static int change_rules(struct key_change *job, struct err *err)
         job->have_rules_changed = true;
         TRY(keys_rule_create(&job->vault.p, &job->key, job->rule, err));
     }
-    return job->drops_rules ? drop_rules(job, 0, err) : 0;
+
+    if (job->drops_rules)
+        return drop_rules(job, 0, err);
+    return 0;
 }
 
 static int test_key(struct key_change *job, struct err *err)
@@ -108,13 +117,13 @@ static int test_key(struct key_change *job, struct err *err)
 
 static int create(struct key_change *job, struct err *err)
 {
-    struct err ignored = {0};
     int rc = keys_owner_create(&job->vault.p, &job->key, err);
     if (rc != 0)
         return err_wrap(err, rc, "this token cannot generate a key of type %s", key_type_name(job->key.type));
     rc = test_key(job, err);
     if (rc == 0)
         return 0;
+    struct err ignored = {0};
     if (keys_owner_remove(&job->vault.p, &job->key, &ignored) == 0 && job->weakest != NULL)
         (void)!keys_rule_remove(&job->vault.p, &job->key, job->rule, &ignored);
     return err_wrap(err, rc, "this token cannot %s with an owner's key", context_use_name(job->key.use));
@@ -141,21 +150,23 @@ static int change(struct key_change *job, struct err *err)
         return err_set(err, ERR_FULL, "this token already holds the maximum of %d owners' keys; remove one first",
                        KEYS_OWNER_MAX);
     TRY(change_rules(job, err)); /* first, so that a new key never exists without its rule */
-    return exists ? test_key(job, err) : create(job, err);
+    if (exists)
+        return test_key(job, err);
+    return create(job, err);
 }
 
 static int change_in_copy(const struct tokend_config *c, struct key_change *job, struct err *err)
 {
-    struct tokend_config copy;
     if (job->removes)
         TRY(door_clear(c->socket, err));
+    struct tokend_config copy;
     TRY(softhsm_copy_beside(c, &copy, err));
     int rc = init_open_to_write(&copy, &job->vault.p, err);
     bool is_outside_softhsm = c->log_module[0] != '\0' && !job->vault.p.token[PKCS11_MAIN].is_softhsm;
     if (rc == 0)
         rc = change(job, err);
     pkcs11_unload(&job->vault.p);
-    if (rc == 0 && (job->has_changed || job->have_rules_changed)) {
+    if (rc == 0 && has_changed_token(job)) {
         rc = softhsm_exchange(c, &copy, err);
         if (rc == ERR_INTEGRITY && is_outside_softhsm) /* only the log token is in that directory */
             rc = 0;
@@ -164,15 +175,22 @@ static int change_in_copy(const struct tokend_config *c, struct key_change *job,
     return rc;
 }
 
+static int check_stored(struct key_change *job, struct err *err)
+{
+    const struct owner_key *key = vault_owner_key(&job->vault, job->key.use, job->key.id);
+    if (key == NULL || memcmp(key->public, job->key.public, key_type_public_len(key->type)) != 0)
+        return err_set(err, ERR_KEYS, "the token has not stored the key that it generated");
+    if (job->weakest != NULL && (key->rule_count != 1 || !is_wanted(job, key->rules[0])))
+        return err_set(err, ERR_KEYS, "the token has not stored the key's weakest template: the key is not protected");
+    return 0;
+}
+
 /* People will encrypt to the public key that is printed, so check that a new worker finds this same key. */
 static int verify_stored(const struct tokend_config *c, struct key_change *job, struct err *err)
 {
     int rc = vault_open(c, &job->vault, err);
-    const struct owner_key *key = rc == 0 ? vault_owner_key(&job->vault, job->key.use, job->key.id) : NULL;
-    if (rc == 0 && (key == NULL || memcmp(key->public, job->key.public, key_type_public_len(key->type)) != 0))
-        rc = err_set(err, ERR_KEYS, "the token has not stored the key that it generated");
-    else if (rc == 0 && job->weakest != NULL && (key->rule_count != 1 || !is_wanted(job, key->rules[0])))
-        rc = err_set(err, ERR_KEYS, "the token has not stored the key's weakest template: the key is not protected");
+    if (rc == 0)
+        rc = check_stored(job, err);
     vault_close(c, &job->vault);
     return rc;
 }
@@ -180,7 +198,6 @@ static int verify_stored(const struct tokend_config *c, struct key_change *job, 
 static int print_result(const struct tokend_config *c, const struct key_change *job, struct err *err)
 {
     static const char *const verbs[2][2] = {{"already has", "has made"}, {"does not have", "has removed"}};
-    uint8_t spki[KEY_TYPE_SPKI_MAX];
     (void)fprintf(stderr, "tokend: node %s %s this key to %s with\n", c->node, verbs[job->removes][job->has_changed],
                   context_use_name(job->key.use));
     if (job->removes)
@@ -196,6 +213,7 @@ static int print_result(const struct tokend_config *c, const struct key_change *
         (void)fputs("tokend: if the policy has templates, the owner can use the key under any of them; use --weakest "
                     "to prevent that\n",
                     stderr);
+    uint8_t spki[KEY_TYPE_SPKI_MAX];
     size_t len = key_type_to_spki(job->key.type, job->key.public, spki);
     if (PEM_write(stdout, PEM_STRING_PUBLIC, "", spki, (long)len) <= 0 || fflush(stdout) != 0)
         return err_set(err, ERR_IO, "the public key cannot be written; run the same command again");
@@ -205,16 +223,19 @@ static int print_result(const struct tokend_config *c, const struct key_change *
 int owner_key_run(const struct tokend_config *c, const struct owner_key_options *o, struct err *err)
 {
     struct key_change job = {.names_type = o->type != NULL, .removes = o->remove};
-    int lock = -1;
     TRY(identify_key(c, o, &job.key, err));
     TRY(identify_rule(o, &job, err));
     TRY(secret_setup(err));
+    int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));
     int rc = change_in_copy(c, &job, err);
-    if (job.has_changed || job.have_rules_changed)
+    if (has_changed_token(&job)) {
         vault_change_stamp(c);
-    if (rc == 0 && (job.has_changed || job.have_rules_changed) && !job.removes)
-        rc = verify_stored(c, &job, err);
+        if (rc == 0 && !job.removes)
+            rc = verify_stored(c, &job, err);
+    }
     (void)close(lock);
-    return rc == 0 ? print_result(c, &job, err) : rc;
+    TRY(rc);
+
+    return print_result(c, &job, err);
 }

@@ -15,11 +15,9 @@ static CK_RSA_PKCS_PSS_PARAMS pss_parameters(size_t digest_len)
 static int sign(struct vault *v, const struct owner_key *key, enum sign_scheme scheme, struct bytes data, uint8_t *ret,
                 struct err *err)
 {
-    const struct partition *t = &v->p.token[PKCS11_MAIN];
     uint8_t digest_info[SIGN_DIGEST_INFO_MAX];
     CK_RSA_PKCS_PSS_PARAMS pss = pss_parameters(data.len);
     CK_MECHANISM m = {CKM_ECDSA, NULL, 0};
-    CK_ULONG len = key_type_signature_len(key->type);
     if (scheme == SIGN_SCHEME_P384 && data.len > P384_DIGEST_MAX) {
         data.len = P384_DIGEST_MAX; /* ECDSA ignores the rest, and some tokens refuse it */
     } else if (scheme == SIGN_SCHEME_EDDSA) {
@@ -30,9 +28,13 @@ static int sign(struct vault *v, const struct owner_key *key, enum sign_scheme s
     } else if (scheme == SIGN_SCHEME_PSS) {
         m = (CK_MECHANISM){CKM_RSA_PKCS_PSS, &pss, sizeof(pss)};
     }
+    const struct partition *t = &v->p.token[PKCS11_MAIN];
+    CK_ULONG len = key_type_signature_len(key->type);
     TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, key->private), err, "C_SignInit"));
     TRY(pkcs11_ok(t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, ret, &len), err, "C_Sign"));
-    return len == key_type_signature_len(key->type) ? 0 : err_set(err, ERR_TOKEN, "C_Sign returned %lu bytes", len);
+    if (len != key_type_signature_len(key->type))
+        return err_set(err, ERR_TOKEN, "C_Sign returned %lu bytes", len);
+    return 0;
 }
 
 /* A faulty RSA or Ed25519 signature can reveal the private key, so it must not reach the workload. */
@@ -50,5 +52,7 @@ int owner_sign(struct vault *v, const struct owner_key *key, enum sign_scheme sc
     int rc = sign_scheme_verify(scheme, key->type, key->public, data, BYTES(ret, key_type_signature_len(key->type)));
     if (rc == ERR_SIGNATURE)
         return err_set(err, ERR_KEYS, "the token's signature does not match the public key, and was discarded");
-    return rc != 0 ? err_set(err, rc, "the token's signature cannot be verified") : 0;
+    if (rc != 0)
+        return err_set(err, rc, "the token's signature cannot be verified");
+    return 0;
 }

@@ -25,11 +25,11 @@ static int derive_key(struct vault *v, const struct parcel_route *r, const uint8
 {
     const struct release_ops *ops = release_ops_for(v);
     struct derivation d = {v->p.dialect.tag_profile, r->seal, use == USE_WRAP ? r->to->seal : r->from->seal, ctx, use};
-    struct key_handle derived = {0};
     if (r->kind == PARCEL_SHARE)
         return ops->derive(v, &d, ret, err);
     if (secret_new(KEY_LEN, &ret->secret) != 0)
         return err_set(err, ERR_NOMEM, "out of locked memory");
+    struct key_handle derived = {0};
     d.use = USE_ENCRYPT;
     TRY(ops->derive(v, &d, &derived, err));
     int rc = ops->lock(v, derived, r->from->node, r->to->node, secret_write(ret->secret), err);
@@ -41,11 +41,11 @@ int parcel_seal(struct vault *v, const struct parcel_route *r, struct key_handle
                 struct err *err)
 {
     struct bytes mlkem = r->transfer->is_hybrid ? r->to->mlkem : BYTES_NONE;
-    struct key_handle key = {0};
-    uint8_t ctx[HASH_LEN];
     if (r->transfer->is_hybrid && mlkem.len == 0)
         return err_set(err, ERR_KEYS, "the share is hybrid, but the request has no ML-KEM key of %.*s",
                        (int)r->to->node.len, (const char *)r->to->node.p);
+    struct key_handle key = {0};
+    uint8_t ctx[HASH_LEN];
     make_context(r, parcel->nonce, ctx);
     int rc = hybrid_encapsulate(mlkem, r->from->seal, r->to->seal, ctx, &parcel->encapsulated, err);
     if (rc == 0)
@@ -54,6 +54,16 @@ int parcel_seal(struct vault *v, const struct parcel_route *r, struct key_handle
         rc = content_ops(v, r)->wrap(v, key, content, parcel->wrapped, SEALED_LEN, err);
     content_ops(v, r)->drop(v, &key);
     wipe(ctx, sizeof(ctx));
+    return rc;
+}
+
+static int unwrap_content(struct vault *v, const struct parcel_route *r, struct key_handle key, struct bytes wrapped,
+                          struct key_handle *ret, struct err *err)
+{
+    int rc = content_ops(v, r)->unwrap(v, key, wrapped, ret, err);
+    if (rc == ERR_TOKEN)
+        return err_set(err, ERR_INTEGRITY, "the parcel from %.*s was altered, or belongs to another repair or attempt",
+                       (int)r->from->node.len, (const char *)r->from->node.p);
     return rc;
 }
 
@@ -66,9 +76,8 @@ int parcel_open(struct vault *v, const struct parcel_route *r, const struct msg_
     int rc = hybrid_decapsulate(v->mlkem.seed, parcel->encapsulated, r->from->seal, r->to->seal, ctx, err);
     if (rc == 0)
         rc = derive_key(v, r, ctx, USE_UNWRAP, &key, err);
-    if (rc == 0 && (rc = content_ops(v, r)->unwrap(v, key, parcel->wrapped, ret_content, err)) == ERR_TOKEN)
-        rc = err_set(err, ERR_INTEGRITY, "the parcel from %.*s was altered, or belongs to another repair or attempt",
-                     (int)r->from->node.len, (const char *)r->from->node.p);
+    if (rc == 0)
+        rc = unwrap_content(v, r, key, parcel->wrapped, ret_content, err);
     content_ops(v, r)->drop(v, &key);
     wipe(ctx, sizeof(ctx));
     return rc;

@@ -48,8 +48,11 @@ bool peer_cache_add(struct peer_cache *c, const struct partition *token, const u
     for (size_t i = 1; i < PEER_CACHE_MAX; i++)
         if (c->at[i].used < r->used)
             r = &c->at[i];
-    bool is_evicted = r->object == CK_INVALID_HANDLE ||
-                      (is_present(r, token) && token->call->C_DestroyObject(token->session, r->object) == CKR_OK);
+
+    /* A stale handle may refer to another object, which must not be destroyed. */
+    bool is_evicted = r->object == CK_INVALID_HANDLE;
+    if (!is_evicted && is_present(r, token))
+        is_evicted = token->call->C_DestroyObject(token->session, r->object) == CKR_OK;
     secret_free(r->secret);
     c->tick++;
     *r = (struct peer_result){.object = object, .secret = secret, .added = c->tick, .used = c->tick};

@@ -50,10 +50,11 @@ int pkcs11_environment(const struct tokend_config *c, struct err *err)
 
 static int load_one(const char *field, const char *path, const char *parameters, struct partition *t, struct err *err)
 {
+    t->library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
+    if (t->library == NULL)
+        return err_set(err, ERR_CONFIG, "%s: %s", field, dlerror());
     CK_FUNCTION_LIST *call = NULL;
     CK_C_GetFunctionList get;
-    if ((t->library = dlopen(path, RTLD_NOW | RTLD_LOCAL)) == NULL)
-        return err_set(err, ERR_CONFIG, "%s: %s", field, dlerror());
     void *symbol = dlsym(t->library, "C_GetFunctionList");
     memcpy(&get, &symbol, sizeof(get));
     if (symbol == NULL || get(&call) != CKR_OK)
@@ -83,11 +84,12 @@ int pkcs11_load(const struct tokend_config *c, struct pkcs11 *ret, struct err *e
         rc = load_one("log_module", c->log_module, "", log, err);
     else
         log->call = first->call;
-    if (rc == 0)
-        *ret = p;
-    else
+    if (rc != 0) {
         pkcs11_unload(&p);
-    return rc;
+        return rc;
+    }
+    *ret = p;
+    return 0;
 }
 
 void pkcs11_unload(struct pkcs11 *p)
@@ -116,8 +118,6 @@ static void copy_serial(const CK_TOKEN_INFO *info, char *ret)
 int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, struct err *err)
 {
     struct pkcs11_slots found;
-    CK_TOKEN_INFO info;
-    char serial[2][sizeof(info.serialNumber) + 1];
     const char *kind = pkcs11_slots_is_uri(name) ? "URI" : "label";
     TRY(pkcs11_ok(pkcs11_slots_find(call, name, &found), err, "C_GetSlotList"));
     if (found.count == 0)
@@ -127,6 +127,8 @@ int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, 
     *ret_slot = found.id[0];
     if (found.count == 1)
         return 0;
+    CK_TOKEN_INFO info;
+    char serial[2][sizeof(info.serialNumber) + 1];
     for (size_t i = 0; i < 2; i++) {
         TRY(pkcs11_ok(call->C_GetTokenInfo(found.id[i], &info), err, "C_GetTokenInfo"));
         copy_serial(&info, serial[i]);
@@ -140,15 +142,16 @@ int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, 
 
 static int open_session(struct partition *t, const char *name, bool write, struct err *err)
 {
-    static const char softhsm[] = "SoftHSM";
     CK_TOKEN_INFO info;
     assert(t->call != NULL);
     TRY(pkcs11_find(t->call, name, &t->slot, err));
     TRY(pkcs11_ok(t->call->C_GetTokenInfo(t->slot, &info), err, "token %s: C_GetTokenInfo", name));
     TRY(pkcs11_pin_allowed(info.flags, name, err));
+    static const char softhsm[] = "SoftHSM";
     t->is_softhsm = memcmp(info.manufacturerID, softhsm, sizeof(softhsm) - 1) == 0;
-    bool is_read_only =
-        sessions_open(t->call, t->slot, false, &t->session) == CKR_OK; /* CloudHSM has no such session */
+
+    /* CloudHSM has no read-only sessions. */
+    bool is_read_only = sessions_open(t->call, t->slot, false, &t->session) == CKR_OK;
     if (is_read_only && !write)
         return 0;
     TRY(pkcs11_ok(sessions_open(t->call, t->slot, true, &t->write_session), err, "token %s: C_OpenSession", name));
@@ -177,8 +180,9 @@ bool pkcs11_offers(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_FL
 static int login_one(struct partition *t, const char *name, const char *pin_file, const struct secret *pin, bool write,
                      struct err *err)
 {
-    CK_RV verdict = CKR_OK;
     TRY(pkcs11_pin_try(pin_file, err));
+
+    CK_RV verdict = CKR_OK;
     int rc = open_session(t, name, write, err);
     if (rc == 0) {
         verdict =
@@ -192,7 +196,6 @@ static int login_one(struct partition *t, const char *name, const char *pin_file
 int pkcs11_login(struct pkcs11 *p, const struct tokend_config *c, const struct secret *pin, bool write, struct err *err)
 {
     struct partition *log = &p->token[PKCS11_LOG];
-    struct secret *log_pin = NULL;
     p->writer = write ? c : NULL;
     TRY(login_one(&p->token[PKCS11_MAIN], c->token, c->pin_file, pin, write, err));
     if (p->is_one_token) {
@@ -202,6 +205,7 @@ int pkcs11_login(struct pkcs11 *p, const struct tokend_config *c, const struct s
     }
     if (c->log_pin_file[0] == '\0')
         return login_one(log, c->log_token, c->pin_file, pin, write, err);
+    struct secret *log_pin = NULL;
     TRY(pkcs11_pin(c->log_pin_file, &log_pin, err));
     int rc = login_one(log, c->log_token, c->log_pin_file, log_pin, write, err);
     secret_free(log_pin);
@@ -211,13 +215,13 @@ int pkcs11_login(struct pkcs11 *p, const struct tokend_config *c, const struct s
 int pkcs11_reload(struct pkcs11 *p, struct err *err)
 {
     const struct pkcs11 before = *p;
-    struct secret *pin = NULL;
     assert(before.writer != NULL);
     pkcs11_unload(p);
     TRY(pkcs11_load(before.writer, p, err));
     p->dialect = before.dialect; /* probe varies both */
     for (size_t i = 0; i < PKCS11_TOKEN_COUNT; i++)
         p->token[i].accept = before.token[i].accept;
+    struct secret *pin = NULL;
     TRY(pkcs11_pin(before.writer->pin_file, &pin, err));
     int rc = pkcs11_login(p, before.writer, pin, true, err);
     secret_free(pin);
@@ -254,11 +258,10 @@ int pkcs11_pin_verdict(CK_RV rv, const char *pin_file, const char *label, struct
     if (rv == CKR_USER_ALREADY_LOGGED_IN)
         return 0;
     if (rv == CKR_PIN_LOCKED)
-        return err_set(
-            err, ERR_CONFIG,
-            "token %s: its PIN is locked (CKR_PIN_LOCKED): its security officer must unlock it with the token's "
-            "own tool; then start tokend again",
-            label);
+        return err_set(err, ERR_CONFIG,
+                       "token %s: its PIN is locked (CKR_PIN_LOCKED): its security officer must unlock it with the "
+                       "token's own tool; then start tokend again",
+                       label);
     if (rv == CKR_PIN_EXPIRED)
         return err_set(err, ERR_CONFIG,
                        "token %s: its PIN has expired (CKR_PIN_EXPIRED): run enfilade-tokend pin to change it", label);
@@ -286,10 +289,10 @@ static struct pin_tries *tries = &not_shared; /* in memory that tokend's process
 
 int pkcs11_pin_share(struct err *err)
 {
-    pthread_mutexattr_t a;
     struct pin_tries *p = mmap(NULL, sizeof(*p), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (p == MAP_FAILED)
         return err_set(err, ERR_NOMEM, "shared memory: %s", strerror(errno));
+    pthread_mutexattr_t a;
     if (pthread_mutexattr_init(&a) != 0 || pthread_mutexattr_setpshared(&a, PTHREAD_PROCESS_SHARED) != 0 ||
         pthread_mutexattr_setrobust(&a, PTHREAD_MUTEX_ROBUST) != 0 || pthread_mutex_init(&p->turn, &a) != 0)
         return err_set(err, ERR_NOMEM, "shared memory: cannot create a lock");
@@ -364,18 +367,20 @@ static struct bytes bare_pin(struct bytes text)
     static const uint8_t mark[] = {0xef, 0xbb, 0xbf};
     if (text.len >= sizeof(mark) && memcmp(text.p, mark, sizeof(mark)) == 0)
         text = BYTES(text.p + sizeof(mark), text.len - sizeof(mark));
+
     if (text.len > 0 && text.p[text.len - 1] == '\n') {
         text.len--;
-        text.len -= text.len > 0 && text.p[text.len - 1] == '\r';
+        if (text.len > 0 && text.p[text.len - 1] == '\r')
+            text.len--;
     }
     return text;
 }
 
 int pkcs11_pin(const char *path, struct secret **ret_pin, struct err *err)
 {
+    TRY(check_pin_file(path, &read_last, err));
     struct secret *text = NULL;
     unsigned uid = 0;
-    TRY(check_pin_file(path, &read_last, err));
     int rc = file_read_private(path, &text, &uid, err);
     if (rc != 0) /* it is empty, went away, or became another file */
         return err_wrap(err, rc != ERR_NOMEM ? ERR_CONFIG : rc, "pin_file");

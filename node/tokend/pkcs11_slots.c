@@ -12,23 +12,29 @@ bool pkcs11_slots_is_uri(const char *name)
     return strncmp(name, PKCS11_SLOTS_ANY, strlen(PKCS11_SLOTS_ANY)) == 0;
 }
 
+/* A URI must not name an object or a module, and must not contain a PIN. */
+static bool selects_only_tokens(P11KitUri *uri, const char *text)
+{
+    CK_ULONG object_attribute_count = 0;
+    (void)p11_kit_uri_get_attributes(uri, &object_attribute_count);
+    bool has_pin = p11_kit_uri_get_pin_value(uri) != NULL || p11_kit_uri_get_pin_source(uri) != NULL;
+    bool has_query = strchr(text, '?') != NULL;
+    return !p11_kit_uri_any_unrecognized(uri) && object_attribute_count == 0 && !has_query && !has_pin;
+}
+
 /* Returns NULL if the name is neither a valid label nor a URI that selects only tokens. */
 static P11KitUri *parse(const char *name)
 {
     P11KitUri *uri = p11_kit_uri_new();
-    size_t len = strlen(name);
-    CK_ULONG object_attribute_count = 0;
     if (uri == NULL)
         return NULL;
+    size_t len = strlen(name);
     if (!pkcs11_slots_is_uri(name) && len <= LABEL_LEN) {
         for (size_t i = 0; i < LABEL_LEN; i++)
             p11_kit_uri_get_token_info(uri)->label[i] = (CK_UTF8CHAR)(i < len ? name[i] : ' ');
         return uri;
     }
-    int rc = p11_kit_uri_parse(name, P11_KIT_URI_FOR_ANY, uri);
-    (void)p11_kit_uri_get_attributes(uri, &object_attribute_count);
-    if (rc == P11_KIT_URI_OK && !p11_kit_uri_any_unrecognized(uri) && object_attribute_count == 0 &&
-        strchr(name, '?') == NULL && p11_kit_uri_get_pin_value(uri) == NULL && p11_kit_uri_get_pin_source(uri) == NULL)
+    if (p11_kit_uri_parse(name, P11_KIT_URI_FOR_ANY, uri) == P11_KIT_URI_OK && selects_only_tokens(uri, name))
         return uri;
     p11_kit_uri_free(uri);
     return NULL;
@@ -49,17 +55,21 @@ int pkcs11_slots_check_name(const char *name, const char *field, struct err *err
 
 static bool matches(CK_FUNCTION_LIST *call, P11KitUri *uri, bool is_label, CK_SLOT_ID id)
 {
-    CK_INFO module;
-    CK_SLOT_INFO slot;
-    CK_TOKEN_INFO token;
     CK_SLOT_ID wanted = p11_kit_uri_get_slot_id(uri);
     if (wanted != (CK_SLOT_ID)-1 && wanted != id)
         return false;
+    CK_TOKEN_INFO token;
     if (call->C_GetTokenInfo(id, &token) != CKR_OK || (token.flags & CKF_TOKEN_INITIALIZED) == 0 ||
         !p11_kit_uri_match_token_info(uri, &token))
         return false;
-    return is_label || (call->C_GetSlotInfo(id, &slot) == CKR_OK && call->C_GetInfo(&module) == CKR_OK &&
-                        p11_kit_uri_match_slot_info(uri, &slot) && p11_kit_uri_match_module_info(uri, &module));
+    if (is_label)
+        return true;
+
+    CK_INFO module;
+    CK_SLOT_INFO slot;
+    if (call->C_GetSlotInfo(id, &slot) != CKR_OK || call->C_GetInfo(&module) != CKR_OK)
+        return false;
+    return p11_kit_uri_match_slot_info(uri, &slot) && p11_kit_uri_match_module_info(uri, &module);
 }
 
 CK_RV pkcs11_slots_find(CK_FUNCTION_LIST *call, const char *name, struct pkcs11_slots *ret)
@@ -84,7 +94,6 @@ CK_RV pkcs11_slots_find(CK_FUNCTION_LIST *call, const char *name, struct pkcs11_
 
 CK_RV pkcs11_slots_uri(CK_FUNCTION_LIST *call, CK_SLOT_ID slot, char ret[PKCS11_SLOTS_URI_MAX])
 {
-    char *text = NULL;
     P11KitUri *uri = p11_kit_uri_new();
     if (uri == NULL)
         return CKR_HOST_MEMORY;
@@ -92,6 +101,7 @@ CK_RV pkcs11_slots_uri(CK_FUNCTION_LIST *call, CK_SLOT_ID slot, char ret[PKCS11_
     CK_RV rv = call->C_GetTokenInfo(slot, info);
     memset(info->manufacturerID, 0, sizeof(info->manufacturerID));
     memset(info->model, 0, sizeof(info->model));
+    char *text = NULL;
     if (rv == CKR_OK && p11_kit_uri_format(uri, P11_KIT_URI_FOR_TOKEN, &text) != P11_KIT_URI_OK)
         rv = CKR_HOST_MEMORY;
     if (rv == CKR_OK)

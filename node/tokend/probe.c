@@ -171,15 +171,17 @@ static int try_with(struct trial *t, unsigned accept, struct err *err)
     TRY(create_keys(t, KEY_IDENTITY, KEY_PEER, err));
     TRY(canary_signature(&t->vault, KEY_IDENTITY, err));
     TRY(canary_release(&t->vault, err));
-    return t->found->has_ed25519 ? try_ed25519(t, err) : 0;
+    if (t->found->has_ed25519)
+        TRY(try_ed25519(t, err));
+    return 0;
 }
 
 /* Finds the waivers that the token needs. It starts with all of them and drops each one that is not necessary. */
 static int find_waivers(struct trial *t, struct err *err)
 {
-    unsigned accept = WAIVER_ALL;
     if (try_with(t, 0, err) == 0)
         return 0;
+    unsigned accept = WAIVER_ALL;
     for (unsigned i = 0; i < WAIVER_COUNT; i++)
         if (try_with(t, accept & ~(1u << i), err) == 0)
             accept &= ~(1u << i);
@@ -200,13 +202,13 @@ static bool allows_ecb(const struct partition *token, struct key_handle key)
  * chosen one. */
 static void find_unenforced(struct vault *v, struct probe *found)
 {
-    struct key_handle kek = {0}, tag = {0};
-    uint8_t out[WRAPPED_TAG_LEN];
     size_t profile = DERIVE_PROFILE_HOST - 1;
     while (profile > 0 && found->profile[profile].tags == 0)
         profile--;
     if (profile == 0)
         return;
+    struct key_handle kek = {0}, tag = {0};
+    uint8_t out[WRAPPED_TAG_LEN];
     v->p.dialect = found->profile[profile].dialect;
     if (derive_any(v, USE_WRAP, &kek) == 0 && derive_any(v, USE_ENCRYPT, &tag) == 0) {
         if (release_ops_token.wrap(v, kek, tag, out, sizeof(out), NULL) == 0)
@@ -280,11 +282,11 @@ static int list_tokens(CK_FUNCTION_LIST *call, struct probe *found, struct err *
 
 static int try_token(struct trial *t, struct err *err)
 {
-    struct secret *pin = NULL;
     if (t->found->token_count != 1)
         return err_set(err, ERR_USAGE,
                        "%zu tokens match: select one with --token, or omit --token and --pin-file to list them all",
                        t->found->token_count);
+    struct secret *pin = NULL;
     TRY(secret_setup(err));
     TRY(pkcs11_pin(t->found->config.pin_file, &pin, err));
     int rc = pkcs11_login(&t->vault.p, &t->found->config, pin, true, err);
@@ -293,7 +295,8 @@ static int try_token(struct trial *t, struct err *err)
     t->found->is_softhsm = t->vault.p.token[PKCS11_MAIN].is_softhsm;
     rc = try_all(t, err);
     int removed = keys_trial_remove_all(&t->vault.p, rc == 0 ? err : NULL);
-    return rc != 0 ? rc : removed;
+    TRY(rc);
+    return removed;
 }
 
 static int copy_text(const char *text, char ret[TOKEND_PATH_MAX], struct err *err)

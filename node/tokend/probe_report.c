@@ -1,4 +1,5 @@
 /* probe_report: prints the results of a probe, as text or as JSON. */
+#include "common/base/cleanup.h"
 #include "node/tokend/probe.h"
 #include "node/tokend/waiver.h"
 #include <jansson.h>
@@ -129,15 +130,17 @@ static bool print_json(const struct probe *p, const char *configuration)
 
 int probe_report(const struct probe *p, bool is_json, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, TEXT_MAX);
     put_configuration(p, &text);
     const char *configuration = buf_cstr(&text);
+
     bool good = configuration != NULL;
     if (good && is_json)
         good = print_json(p, configuration);
     else if (good)
         print_text(p, configuration);
-    buf_done(&text);
-    return good && fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "the report cannot be written");
+    if (!good || fflush(stdout) != 0)
+        return err_set(err, ERR_IO, "the report cannot be written");
+    return 0;
 }

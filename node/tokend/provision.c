@@ -1,5 +1,6 @@
 /* provision: initialises the tokens of a new node and generates its keys. */
 #include "node/tokend/provision.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "node/tokend/canary.h"
 #include "node/tokend/pin.h"
@@ -31,29 +32,31 @@ int provision_check_absent(const char *path, struct err *err)
     struct stat st;
     if (lstat(path, &st) == 0)
         return err_set(err, ERR_USAGE, "%s exists, and init never overwrites anything", path);
-    return errno == ENOENT ? 0 : err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+    if (errno != ENOENT)
+        return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+    return 0;
 }
 
 /* Unless the file exists, writes a softhsm2.conf whose token directory is next to it. */
 static int write_softhsm_conf(const struct tokend_config *c, struct err *err)
 {
-    char copy[TOKEND_PATH_MAX], real[PATH_MAX], tokens[PATH_MAX + 16];
     if (c->softhsm_conf[0] == '\0' || access(c->softhsm_conf, F_OK) == 0)
         return 0;
+    char copy[TOKEND_PATH_MAX], real[PATH_MAX], tokens[PATH_MAX + 16];
     (void)snprintf(copy, sizeof(copy), "%s", c->softhsm_conf);
     if (realpath(dirname(copy), real) == NULL)
         return err_set(err, ERR_IO, "softhsm_conf: %s: %s", c->softhsm_conf, strerror(errno));
     (void)snprintf(tokens, sizeof(tokens), "%s/tokens", real);
     if (mkdir(tokens, 0700) != 0 && errno != EEXIST)
         return err_set(err, ERR_IO, "%s: %s", tokens, strerror(errno));
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, PATH_MAX + 200);
     buf_printf(&text,
                "directories.tokendir = %s\nobjectstore.backend = file\nlog.level = ERROR\nslots.removable = false\n",
                tokens);
-    int rc = buf_ok(&text) ? file_write(c->softhsm_conf, buf_view(&text), 0600, err) : ERR_NOMEM;
-    buf_done(&text);
-    return rc;
+    if (!buf_ok(&text))
+        return ERR_NOMEM;
+    return file_write(c->softhsm_conf, buf_view(&text), 0600, err);
 }
 
 static int find_free_slot(CK_FUNCTION_LIST *call, CK_SLOT_ID *ret_slot, struct err *err)
@@ -81,12 +84,11 @@ static int check_label_unused(CK_FUNCTION_LIST *call, const char *label, struct 
     int rc = pkcs11_find(call, label, &slot, &ignored);
     if (rc == ERR_NOT_FOUND)
         return 0;
-    return err_set(
-        err, ERR_USAGE,
-        "a token with the label \"%s\" exists, and init never overwrites anything. If its keys are not needed, "
-        "remove it with the token's own tool (SoftHSM: softhsm2-util --delete-token --token %s); to use it, run init "
-        "--existing",
-        label, label);
+    return err_set(err, ERR_USAGE,
+                   "a token with the label \"%s\" exists, and init never overwrites anything. If its keys are not "
+                   "needed, remove it with the token's own tool (SoftHSM: softhsm2-util --delete-token --token %s); to "
+                   "use it, run init --existing",
+                   label, label);
 }
 
 /* Without softhsm_conf, an interrupted init can leave a token behind, which is initialised again. C_InitToken succeeds
@@ -94,22 +96,24 @@ static int check_label_unused(CK_FUNCTION_LIST *call, const char *label, struct 
 static int find_slot(CK_FUNCTION_LIST *call, const char *label, CK_SLOT_ID *ret_slot, struct err *err)
 {
     int rc = pkcs11_find(call, label, ret_slot, err);
-    return rc == ERR_NOT_FOUND ? find_free_slot(call, ret_slot, err) : rc;
+    if (rc == ERR_NOT_FOUND)
+        return find_free_slot(call, ret_slot, err);
+    return rc;
 }
 
 static int init_token(CK_FUNCTION_LIST *call, const char *label, const struct pins *pins, struct err *err)
 {
-    CK_SLOT_ID slot;
-    CK_SESSION_HANDLE s;
     CK_UTF8CHAR padded[32];
     memset(padded, ' ', sizeof(padded));
     memcpy(padded, label, strlen(label));
+    CK_SLOT_ID slot;
     TRY(find_slot(call, label, &slot, err));
     CK_UTF8CHAR *officer = secret_write(pins->officer), *user = secret_write(pins->pin);
     CK_RV rv = call->C_InitToken(slot, officer, secret_len(pins->officer), padded);
     if (rv == CKR_PIN_INCORRECT) /* the token is not ours */
         TRY(check_label_unused(call, label, err));
     TRY(pkcs11_ok(rv, err, "token %s: C_InitToken", label));
+    CK_SESSION_HANDLE s;
     TRY(pkcs11_find(call, label, &slot, err)); /* SoftHSM assigns a new slot number */
     TRY(pkcs11_ok(call->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s), err,
                   "token %s: C_OpenSession", label));
@@ -126,7 +130,9 @@ static int init_token(CK_FUNCTION_LIST *call, const char *label, const struct pi
 static int pins_path(const struct tokend_config *c, char ret[TOKEND_PATH_MAX], struct err *err)
 {
     int n = snprintf(ret, TOKEND_PATH_MAX, "%s" PINS_SUFFIX, c->pin_file);
-    return n > 0 && n < TOKEND_PATH_MAX ? 0 : err_set(err, ERR_CONFIG, "pin_file: the path is too long");
+    if (n <= 0 || n >= TOKEND_PATH_MAX)
+        return err_set(err, ERR_CONFIG, "pin_file: the path is too long");
+    return 0;
 }
 
 static int pins_write(const char *path, struct err *err)
@@ -153,9 +159,11 @@ static int pins_read(const char *path, struct pins *pins, struct err *err)
     struct secret *both = NULL;
     TRY(file_read_private(path, &both, NULL, err));
     struct bytes text = secret_borrow(both);
-    int rc = text.len != 2 * PIN_LEN ? err_set(err, ERR_CONFIG, "%s was not written by an interrupted init", path) : 0;
-    if (rc == 0 && (secret_copy(BYTES(text.p, PIN_LEN), &pins->pin) != 0 ||
-                    secret_copy(BYTES(text.p + PIN_LEN, PIN_LEN), &pins->officer) != 0))
+    int rc = 0;
+    if (text.len != 2 * PIN_LEN)
+        rc = err_set(err, ERR_CONFIG, "%s was not written by an interrupted init", path);
+    else if (secret_copy(BYTES(text.p, PIN_LEN), &pins->pin) != 0 ||
+             secret_copy(BYTES(text.p + PIN_LEN, PIN_LEN), &pins->officer) != 0)
         rc = err_set(err, ERR_NOMEM, "pin: out of memory");
     secret_free(both);
     return rc;
@@ -167,8 +175,13 @@ static int pins_lock(const struct tokend_config *c, const char *path, int *ret_f
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
         return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
-    int rc = flock(fd, LOCK_EX | LOCK_NB) != 0 ? err_set(err, ERR_BUSY, "%s: another init is running", path)
-                                               : provision_check_absent(c->pin_file, err); /* it has just finished */
+
+    int rc;
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0)
+        rc = err_set(err, ERR_BUSY, "%s: another init is running", path);
+    else
+        rc = provision_check_absent(c->pin_file, err); /* another init may have just finished */
+
     if (rc == 0)
         *ret_fd = fd;
     else
@@ -192,9 +205,10 @@ int provision_verify_keys(struct vault *v, int rc, struct keys *ret, struct err 
     if (rc == 0)
         rc = canary_run(v, err);
     pkcs11_unload(&v->p);
-    if (rc == 0)
-        *ret = v->keys;
-    return rc;
+    TRY(rc);
+
+    *ret = v->keys;
+    return 0;
 }
 
 /* Runs before anything is created, and on the real token directory, which has all existing tokens. */
@@ -216,7 +230,9 @@ static int create_in_staging(const struct tokend_config *c, const struct pins *p
     struct keys keys;
     TRY(softhsm_staging_create(c, &staging, err));
     TRY(pkcs11_load(&staging, &v.p, err));
-    TRY(provision_verify_keys(&v, create_tokens(&staging, &v.p, pins, err), &keys, err));
+    int rc = create_tokens(&staging, &v.p, pins, err);
+    TRY(provision_verify_keys(&v, rc, &keys, err));
+
     sync(); /* SoftHSM does not sync its files */
     return softhsm_staging_mark_complete(c, err);
 }
@@ -238,18 +254,18 @@ static int resume(const struct tokend_config *c, const char *path, struct err *e
 
 int provision_tokens(const struct tokend_config *c, struct err *err)
 {
-    char path[TOKEND_PATH_MAX];
-    int lock = -1;
-    if (pkcs11_slots_is_uri(c->token) || pkcs11_slots_is_uri(c->log_token) || c->log_module[0] != '\0' ||
-        c->log_pin_file[0] != '\0')
+    bool has_uri = pkcs11_slots_is_uri(c->token) || pkcs11_slots_is_uri(c->log_token);
+    if (has_uri || c->log_module[0] != '\0' || c->log_pin_file[0] != '\0')
         return err_set(err, ERR_USAGE,
                        "a URI, log_module and log_pin_file refer to existing tokens: run init --existing");
+    char path[TOKEND_PATH_MAX];
     TRY(pins_path(c, path, err));
     TRY(write_softhsm_conf(c, err));
     if (access(path, F_OK) != 0) { /* this is the first attempt */
         TRY(check_labels_unused(c, err));
         TRY(pins_write(path, err));
     }
+    int lock = -1;
     TRY(pins_lock(c, path, &lock, err));
     int rc = resume(c, path, err);
     (void)close(lock);
@@ -261,5 +277,7 @@ int provision_finish(const struct tokend_config *c, struct err *err)
     char path[TOKEND_PATH_MAX];
     TRY(pins_path(c, path, err));
     softhsm_staging_remove(c);
-    return unlink(path) == 0 || errno == ENOENT ? 0 : err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+    if (unlink(path) != 0 && errno != ENOENT)
+        return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+    return 0;
 }

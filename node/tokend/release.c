@@ -55,11 +55,11 @@ static int derive_for_session(struct vault *v, const struct release *r, const ui
 static int derive_for_share(struct vault *v, const struct release *r, const struct release_share *s,
                             struct key_handle *ret, struct err *err)
 {
+    if (s->mlkem.len > 0 && v->mlkem.seed == NULL)
+        return err_set(err, ERR_TOKEN, "the share is hybrid, but the token has no ML-KEM key: restore a newer backup");
     uint8_t ctx[HASH_LEN];
     const enum key seal = r->uses_next_seal ? KEY_NEXT_SEAL : KEY_SEAL;
     const struct derivation d = {v->p.dialect.profile, seal, s->point, ctx, USE_UNWRAP};
-    if (s->mlkem.len > 0 && v->mlkem.seed == NULL)
-        return err_set(err, ERR_TOKEN, "the share is hybrid, but the token has no ML-KEM key: restore a newer backup");
     memcpy(ctx, s->ctx, HASH_LEN);
     TRY(hybrid_decapsulate(v->mlkem.seed, s->mlkem, s->point, v->keys.public[seal], ctx, err));
     int rc = release_ops_for(v)->derive(v, &d, ret, err);
@@ -71,18 +71,19 @@ static int derive_for_share(struct vault *v, const struct release *r, const stru
 static int rewrap_share(struct vault *v, const struct release *r, const struct release_share *s, struct key_handle kek,
                         uint8_t ret[SEALED_LEN], struct err *err)
 {
-    const struct release_ops *steps = release_ops_for(v);
+    const struct release_ops *ops = release_ops_for(v);
     struct key_handle key = {0}, share = {0};
     TRY(derive_for_share(v, r, s, &key, err));
-    int rc = steps->unwrap(v, key, BYTES_OF(s->sealed), &share, err);
+    int rc = ops->unwrap(v, key, BYTES_OF(s->sealed), &share, err);
     if (rc == 0)
-        rc = steps->wrap(v, kek, share, ret, SEALED_LEN, err);
-    steps->drop(v, &share);
-    steps->drop(v, &key);
+        rc = ops->wrap(v, kek, share, ret, SEALED_LEN, err);
+
+    ops->drop(v, &share);
+    ops->drop(v, &key);
     return rc;
 }
 
-static int mint_tag(struct vault *v, struct key_handle kek, const struct neighbour *b, uint8_t ret[WRAPPED_TAG_LEN],
+static int wrap_tag(struct vault *v, struct key_handle kek, const struct neighbour *b, uint8_t ret[WRAPPED_TAG_LEN],
                     struct err *err)
 {
     struct key_handle tag = {0};
@@ -139,8 +140,13 @@ static int use_key(struct vault *v, const struct release *r, const struct sessio
         return err_set(err, ERR_KEYS,
                        "no key to %s with for this owner, policy and envelope: see `enfilade-tokend key`",
                        context_use_name(r->input.use));
-    TRY(vault_owner_confirm(v, key, err)); /* other owners' keys fit the same mechanisms */
-    TRY(r->input.use == KEY_USE_SIGN ? sign(v, r, key, s, room, err) : decrypt(v, r, key, s, room, err));
+    /* Other owners' keys fit the same mechanisms, so a stale handle could use one of them without an error. */
+    TRY(vault_owner_confirm(v, key, err));
+    if (r->input.use == KEY_USE_SIGN)
+        TRY(sign(v, r, key, s, room, err));
+    else
+        TRY(decrypt(v, r, key, s, room, err));
+
     struct bytes *field = key->type == KEY_TYPE_P256 ? &answer->result : &answer->signature;
     *field = BYTES(room, key_result_wrapped_len(key->use, key->type));
     return vault_owner_confirm(v, key, err);
@@ -158,7 +164,7 @@ static int make_answer(struct vault *v, const struct release *r, const struct se
         TRY(rewrap_share(v, r, &r->shares[i], s->kek, wrapped + i * SEALED_LEN, err));
     m.answer.other_shares = BYTES(wrapped + SEALED_LEN, (r->share_count - 1) * SEALED_LEN);
     for (size_t i = 0; i < r->next_count; i++) {
-        TRY(mint_tag(v, s->kek, &r->next[i], tag[i], err));
+        TRY(wrap_tag(v, s->kek, &r->next[i], tag[i], err));
         at[i] = (struct msg_wrapped_tag){r->next[i].slot, BYTES_OF(tag[i])};
     }
     m.answer.tags.at = at;

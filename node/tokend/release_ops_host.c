@@ -8,7 +8,9 @@
 
 static int describe_failure(int rc, struct err *err)
 {
-    return rc == 0 ? 0 : err_set(err, rc, "profile 4: out of locked memory, or OpenSSL failed");
+    if (rc != 0)
+        return err_set(err, rc, "profile 4: out of locked memory, or OpenSSL failed");
+    return 0;
 }
 
 static void z_template(struct template *t)
@@ -27,7 +29,9 @@ static int read_z(struct vault *v, CK_OBJECT_HANDLE o, struct secret *z, struct 
     CK_ATTRIBUTE value = {CKA_VALUE, secret_write(z), Z_LEN};
     CK_RV rv = token->call->C_GetAttributeValue(token->session, o, &value, 1);
     TRY(pkcs11_ok(rv, err, "C_GetAttributeValue (the result of ECDH)"));
-    return value.ulValueLen == Z_LEN ? 0 : err_set(err, ERR_TOKEN, "ECDH returned %lu bytes", value.ulValueLen);
+    if (value.ulValueLen != Z_LEN)
+        return err_set(err, ERR_TOKEN, "ECDH returned %lu bytes", value.ulValueLen);
+    return 0;
 }
 
 /* Copies the ECDH result out of the token and destroys the object. The caller frees *ret, also after an error. */
@@ -42,14 +46,14 @@ static int take_z(struct vault *v, CK_OBJECT_HANDLE o, struct secret **ret, stru
 
 static int derive_key(struct vault *v, const struct derivation *d, struct key_handle *ret, struct err *err)
 {
-    struct template t = {.count = 0};
-    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
-    struct secret *z = NULL;
     const struct peer_result *cached = release_ops_is_cached(v, d) ? peer_cache_find(&v->peers, d->point) : NULL;
     if (cached != NULL)
         return describe_failure(derive_expand(d->profile, cached->secret, d->ctx, &ret->secret), err);
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
     z_template(&t);
     TRY(vault_ecdh(v, d->key, d->point, BYTES_NONE, &t, &o, err));
+    struct secret *z = NULL;
     int rc = take_z(v, o, &z, err);
     if (rc == 0)
         rc = describe_failure(derive_expand(d->profile, z, d->ctx, &ret->secret), err);

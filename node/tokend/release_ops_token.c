@@ -89,10 +89,10 @@ static int expand(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE 
     struct hkdf_params hkdf = {CK_TRUE, CK_TRUE,           CKM_SHA256, HKDF_SALT_NULL, NULL,
                                0,       CK_INVALID_HANDLE, d->ctx,     HASH_LEN};
     CK_MECHANISM m = {CKM_AES_CBC_ENCRYPT_DATA, &cbc, sizeof(cbc)};
-    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
-    struct template t = {.count = 0};
     if (d->profile == PROFILE_HKDF)
         m = (CK_MECHANISM){HKDF_DERIVE, &hkdf, sizeof(hkdf)};
+    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
+    struct template t = {.count = 0};
     derived_template(v, &t, d->use);
     TRY(pkcs11_ok(token->call->C_DeriveKey(token->session, &m, z, t.at, t.count, &made), err, "C_DeriveKey (%s)",
                   d->profile == PROFILE_HKDF ? "HKDF" : "CBC data"));
@@ -106,9 +106,9 @@ static int import_tag(struct vault *v, const struct derivation *d, struct key_ha
 {
     const struct partition *token = token_of(v);
     struct key_handle tag = {0};
+    TRY(release_ops_host.derive(v, d, &tag, err));
     struct template t = {.count = 0};
     CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
-    TRY(release_ops_host.derive(v, d, &tag, err));
     template_number(&t, CKA_KEY_TYPE, CKK_AES);
     template_bytes(&t, CKA_VALUE, secret_borrow(tag.secret));
     usage_template(v, &t, d->use);
@@ -129,7 +129,6 @@ static bool can_cache(const struct vault *v, const struct derivation *d, CK_OBJE
 
 static int derive_key(struct vault *v, const struct derivation *d, struct key_handle *ret, struct err *err)
 {
-    CK_OBJECT_HANDLE z = CK_INVALID_HANDLE;
     bool is_between_nodes = d->key == KEY_PEER || d->key == KEY_NEXT_PEER || d->profile != v->p.dialect.profile;
     if (is_between_nodes && d->profile != PROFILE_CBC && v->keys.is_copy[d->key])
         return import_tag(v, d, ret, err);
@@ -138,6 +137,7 @@ static int derive_key(struct vault *v, const struct derivation *d, struct key_ha
     const struct peer_result *cached = release_ops_is_cached(v, d) ? peer_cache_find(&v->peers, d->point) : NULL;
     if (cached != NULL)
         return expand(v, d, cached->object, ret, err);
+    CK_OBJECT_HANDLE z = CK_INVALID_HANDLE;
     TRY(ecdh(v, d, &z, err));
     int rc = expand(v, d, z, ret, err);
     if (rc == 0 && can_cache(v, d, z))
@@ -150,13 +150,13 @@ static int derive_key(struct vault *v, const struct derivation *d, struct key_ha
 static int unwrap(struct vault *v, struct key_handle key, struct bytes sealed, struct key_handle *ret, struct err *err)
 {
     const struct partition *token = token_of(v);
-    CK_MECHANISM m = {v->p.dialect.key_wrap, NULL, 0};
-    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
     struct template t = {.count = 0};
     template_number(&t, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
     if (v->p.dialect.has_unwrap_len)
         template_number(&t, CKA_VALUE_LEN, sealed.len - KEYWRAP_OVERHEAD);
     usage_template(v, &t, USE_EXPORT);
+    CK_MECHANISM m = {v->p.dialect.key_wrap, NULL, 0};
+    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
     CK_RV rv = token->call->C_UnwrapKey(token->session, &m, key.object, (CK_BYTE *)(uintptr_t)sealed.p, sealed.len,
                                         t.at, t.count, &made);
     TRY(pkcs11_ok(rv, err, "the sealed share does not open under this node's seal key: C_UnwrapKey"));
@@ -171,7 +171,9 @@ static int wrap(struct vault *v, struct key_handle kek, struct key_handle what, 
     CK_MECHANISM m = {v->p.dialect.key_wrap, NULL, 0};
     CK_ULONG got = len;
     TRY(pkcs11_ok(token->call->C_WrapKey(token->session, &m, kek.object, what.object, ret, &got), err, "C_WrapKey"));
-    return got == len ? 0 : err_set(err, ERR_TOKEN, "C_WrapKey returned %lu bytes instead of %zu", got, len);
+    if (got != len)
+        return err_set(err, ERR_TOKEN, "C_WrapKey returned %lu bytes instead of %zu", got, len);
+    return 0;
 }
 
 static int lock(struct vault *v, struct key_handle tag, struct bytes a, struct bytes node, uint8_t ret[32],
@@ -184,7 +186,9 @@ static int lock(struct vault *v, struct key_handle tag, struct bytes a, struct b
     context_lock(a, node, data);
     TRY(pkcs11_ok(token->call->C_EncryptInit(token->session, &m, tag.object), err, "C_EncryptInit"));
     TRY(pkcs11_ok(token->call->C_Encrypt(token->session, data, sizeof(data), ret, &len), err, "C_Encrypt"));
-    return len == sizeof(data) ? 0 : err_set(err, ERR_TOKEN, "C_Encrypt returned %lu bytes", len);
+    if (len != sizeof(data))
+        return err_set(err, ERR_TOKEN, "C_Encrypt returned %lu bytes", len);
+    return 0;
 }
 
 static int agree(struct vault *v, const struct owner_key *key, const uint8_t *point, struct key_handle *ret,
@@ -206,10 +210,10 @@ int release_ops_token_check(struct vault *v, struct err *err)
 {
     static const uint8_t ctx[HASH_LEN];
     const struct derivation d = {v->p.dialect.profile, KEY_SEAL, v->keys.public[KEY_KEM], ctx, USE_UNWRAP};
-    uint8_t value[KEY_LEN];
-    CK_ATTRIBUTE a = {CKA_VALUE, value, sizeof(value)};
     CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
     TRY(ecdh(v, &d, &o, err));
+    uint8_t value[KEY_LEN];
+    CK_ATTRIBUTE a = {CKA_VALUE, value, sizeof(value)};
     CK_RV rv = token_of(v)->call->C_GetAttributeValue(token_of(v)->session, o, &a, 1);
     wipe(value, sizeof(value));
     vault_destroy(v, &o);

@@ -22,7 +22,9 @@ static int test_newest(struct vault *v, struct err *err)
     if (v->keys.has_next)
         keys_promote(&v->keys);
     int rc = canary_release(v, err);
-    return rc == 0 ? 0 : err_wrap(err, rc, "the old keys are kept, because the new ones do not work");
+    if (rc != 0)
+        return err_wrap(err, rc, "the old keys are kept, because the new ones do not work");
+    return 0;
 }
 
 static int create(struct rotation *job, struct err *err)
@@ -47,7 +49,9 @@ static int destroy(struct rotation *job, struct err *err)
         return err_set(err, ERR_USAGE,
                        "nothing was destroyed, because the key to keep is not the token's newest seal key");
     TRY(test_newest(v, err));
-    return v->keys.set > 1 ? keys_set_destroy(&v->p, v->keys.set - 1, &job->has_changed, err) : 0;
+    if (v->keys.set > 1)
+        TRY(keys_set_destroy(&v->p, v->keys.set - 1, &job->has_changed, err));
+    return 0;
 }
 
 static int change_in_copy(const struct tokend_config *c, struct rotation *job, struct err *err)
@@ -57,8 +61,10 @@ static int change_in_copy(const struct tokend_config *c, struct rotation *job, s
     TRY(softhsm_copy_beside(c, &copy, err));
     int rc = init_open_to_write(&copy, &v->p, err);
     bool is_outside_softhsm = c->log_module[0] != '\0' && !v->p.token[PKCS11_MAIN].is_softhsm;
-    if (rc == 0)
-        rc = job->destroys ? destroy(job, err) : create(job, err);
+    if (rc == 0 && job->destroys)
+        rc = destroy(job, err);
+    else if (rc == 0)
+        rc = create(job, err);
     pkcs11_unload(&v->p);
     if (rc == 0 && job->has_changed) {
         rc = softhsm_exchange(c, &copy, err);
@@ -85,15 +91,15 @@ static int verify_stored(const struct tokend_config *c, struct rotation *job, st
 /* The workers are replaced even if nothing has changed, because an earlier run may have ended just before that. */
 static int run(const struct tokend_config *c, struct rotation *job, const char *out, struct err *err)
 {
-    char public[TOKEND_PATH_MAX];
-    struct keys keys;
-    int lock = -1;
     if (out == NULL)
         return err_set(err, ERR_USAGE, "--out DIR is required");
+    char public[TOKEND_PATH_MAX];
     TRY(file_join(out, "public.yaml", public, sizeof(public), err));
     TRY(file_make_folder(out, 0700, err));
     TRY(provision_check_absent(public, err));
     TRY(secret_setup(err));
+    struct keys keys;
+    int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));
     int rc = change_in_copy(c, job, err);
     if (rc == 0)

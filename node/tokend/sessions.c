@@ -61,11 +61,11 @@ static void set_handler(void (*handler)(int))
 
 CK_RV sessions_open(CK_FUNCTION_LIST *call, CK_SLOT_ID slot, bool is_writable, CK_SESSION_HANDLE *ret)
 {
-    CK_SESSION_HANDLE handle = CK_INVALID_HANDLE;
     if (session_count == SESSIONS_MAX)
         return CKR_SESSION_COUNT;
     if (session_count == 0 && delayed_signal == 0)
         set_handler(on_signal);
+    CK_SESSION_HANDLE handle = CK_INVALID_HANDLE;
     CK_RV rv = call->C_OpenSession(slot, CKF_SERIAL_SESSION | (is_writable ? CKF_RW_SESSION : 0), NULL, NULL, &handle);
     if (rv != CKR_OK)
         return rv;

@@ -46,9 +46,11 @@ int token_pkey_new(struct vault *v, const uint8_t *public, void **ret_pkey, stru
 {
     EC_KEY *key = EC_KEY_new_by_curve_name(NID_X9_62_prime256v1);
     EVP_PKEY *pkey = EVP_PKEY_new();
-    bool good = key != NULL && pkey != NULL && method() != NULL && EC_KEY_set_method(key, method()) == 1 &&
-                (public == NULL || EC_KEY_oct2key(key, public, EC_POINT_LEN, NULL) == 1) &&
-                EC_KEY_set_ex_data(key, APPLICATION_DATA, v) == 1 && EVP_PKEY_set1_EC_KEY(pkey, key) == 1;
+    bool good = key != NULL && pkey != NULL && method() != NULL && EC_KEY_set_method(key, method()) == 1;
+    if (good && public != NULL)
+        good = EC_KEY_oct2key(key, public, EC_POINT_LEN, NULL) == 1;
+    if (good)
+        good = EC_KEY_set_ex_data(key, APPLICATION_DATA, v) == 1 && EVP_PKEY_set1_EC_KEY(pkey, key) == 1;
     EC_KEY_free(key);
     if (!good) {
         EVP_PKEY_free(pkey);

@@ -107,11 +107,15 @@ static int take_options(int argc, char **argv, const struct cli_option *table, s
     TRY(options_parse(&parser, &operands, err));
     if (strcmp(a->verb, "probe") == 0) {
         a->probe.module = operands.at[0];
-        return operands.count == 1 ? 0 : err_set(err, ERR_USAGE, "probe takes the path of one PKCS#11 module");
+        if (operands.count != 1)
+            return err_set(err, ERR_USAGE, "probe takes the path of one PKCS#11 module");
+        return 0;
     }
     if (operands.count > 0)
         return err_set(err, ERR_USAGE, "unexpected argument '%s'", operands.at[0]);
-    return a->config != NULL ? 0 : err_set(err, ERR_USAGE, "%s needs --config FILE", a->verb);
+    if (a->config == NULL)
+        return err_set(err, ERR_USAGE, "%s needs --config FILE", a->verb);
+    return 0;
 }
 
 /* argv[0] is the verb. */
@@ -178,79 +182,79 @@ static int fail(int rc, const struct err *err)
     return (int)err_exit(rc);
 }
 
-/* Where files go without --out: beside the configuration. */
-static const char *beside(const struct tokend_config *c)
+/* Ends a command that has loaded a module. It skips the exit handlers, which can crash while the module's threads or
+ * locks exist. */
+static _Noreturn void finish(int rc, const struct err *err)
+{
+    if (rc != 0)
+        _exit(fail(rc, err));
+    _exit(EXIT_DONE);
+}
+
+/* Without --out, files go into the directory of the configuration. */
+static const char *out_directory(const struct tokend_config *c, const struct arguments *a)
 {
     static char path[TOKEND_PATH_MAX];
+    if (a->out != NULL)
+        return a->out;
+
     (void)snprintf(path, sizeof(path), "%s", c->path);
     return dirname(path);
 }
 
-/* Ends the process: a module was loaded, whose own threads, locks and leaks are not to meet exit handlers. */
-static _Noreturn void run_init(const struct tokend_config *c, const struct arguments *a)
+static int run_init(const struct tokend_config *c, const struct arguments *a, struct err *err)
 {
-    struct err err = {0};
-    const char *out = a->out != NULL ? a->out : beside(c);
-    int rc = init_run(c, out, a->existing, &err);
-    if (rc != 0)
-        _exit(fail(rc, &err));
+    const char *out = out_directory(c, a);
+    TRY(init_run(c, out, a->existing, err));
+
     (void)printf("made the keys of node %s; add the node to the roster with %s/identity.pem and %s/public.yaml\n",
                  c->node, out, out);
     (void)fflush(stdout);
-    _exit(EXIT_DONE);
+    return 0;
 }
 
-static _Noreturn void run_replace(const struct tokend_config *c, enum key key, const struct arguments *a)
+static int run_replace(const struct tokend_config *c, enum key key, const struct arguments *a, struct err *err)
 {
-    struct err err = {0};
-    const char *out = a->out != NULL ? a->out : beside(c);
-    int rc = init_replace(c, key, out, &err);
-    if (rc != 0)
-        _exit(fail(rc, &err));
+    const char *out = out_directory(c, a);
+    TRY(init_replace(c, key, out, err));
+
     (void)printf("made another %s key of node %s; update the roster with %s%s\n", a->verb, c->node,
                  key == KEY_MIRROR ? out : c->identity, key == KEY_MIRROR ? "/public.yaml" : "");
     (void)fflush(stdout);
-    _exit(EXIT_DONE);
+    return 0;
 }
 
-static _Noreturn void run_rotation(const struct tokend_config *c, const struct arguments *a)
+static int run_pin(const struct tokend_config *c, struct err *err)
 {
-    struct err err = {0};
-    int rc =
-        strcmp(a->verb, "rotate") == 0 ? rotation_begin(c, a->out, &err) : rotation_destroy(c, a->keep, a->out, &err);
-    _exit(rc == 0 ? EXIT_DONE : fail(rc, &err));
-}
+    TRY(pin_change(c, err));
 
-static _Noreturn void run_pin(const struct tokend_config *c)
-{
-    struct err err = {0};
-    int rc = pin_change(c, &err);
-    if (rc != 0)
-        _exit(fail(rc, &err));
     (void)printf("changed the PIN of node %s; it is in %s\n", c->node, c->pin_file);
     (void)fflush(stdout);
-    _exit(EXIT_DONE);
+    return 0;
 }
 
-static _Noreturn void run_key(const struct tokend_config *c, const struct arguments *a)
+/* Runs any command but `run` and `probe`. */
+static int run_command(const struct tokend_config *c, const struct arguments *a, struct err *err)
 {
-    struct err err = {0};
-    int rc = owner_key_run(c, &a->key, &err);
-    _exit(rc == 0 ? EXIT_DONE : fail(rc, &err));
-}
+    if (strcmp(a->verb, "init") == 0)
+        return run_init(c, a, err);
+    if (strcmp(a->verb, "rotate") == 0)
+        return rotation_begin(c, a->out, err);
+    if (strcmp(a->verb, "destroy") == 0)
+        return rotation_destroy(c, a->keep, a->out, err);
+    if (strcmp(a->verb, "mirror") == 0)
+        return run_replace(c, KEY_MIRROR, a, err);
+    if (strcmp(a->verb, "identity") == 0)
+        return run_replace(c, KEY_IDENTITY, a, err);
+    if (strcmp(a->verb, "mlkem") == 0)
+        return mlkem_command_run(c, out_directory(c, a), a->existing, err);
+    if (strcmp(a->verb, "key") == 0)
+        return owner_key_run(c, &a->key, err);
+    if (strcmp(a->verb, "consent") == 0)
+        return consent_command_run(c, &a->consent, err);
 
-static _Noreturn void run_mlkem(const struct tokend_config *c, const struct arguments *a)
-{
-    struct err err = {0};
-    int rc = mlkem_command_run(c, a->out != NULL ? a->out : beside(c), a->existing, &err);
-    _exit(rc == 0 ? EXIT_DONE : fail(rc, &err));
-}
-
-static _Noreturn void run_consent(const struct tokend_config *c, const struct arguments *a)
-{
-    struct err err = {0};
-    int rc = consent_command_run(c, &a->consent, &err);
-    _exit(rc == 0 ? EXIT_DONE : fail(rc, &err));
+    assert(strcmp(a->verb, "pin") == 0);
+    return run_pin(c, err);
 }
 
 static void on_alarm(int number)
@@ -267,9 +271,9 @@ static _Noreturn void run_probe(struct arguments *a)
     struct err err = {0};
     if (a->tag_profile != NULL && text_u64(a->tag_profile, "--tag-profile", DERIVE_PROFILE_MIN, DERIVE_TAG_PROFILE_MAX,
                                            &a->probe.tag_profile, &err) != 0)
-        _exit(fail(ERR_USAGE, &err));
+        finish(ERR_USAGE, &err);
     if (tokend_config_number(a->kdf, "--ecdh-kdf", &a->probe.kdf, &err) != 0)
-        _exit(fail(ERR_USAGE, &err));
+        finish(ERR_USAGE, &err);
     (void)signal(SIGALRM, on_alarm);
     int rc = probe_run(&a->probe, &found, &err);
     if (rc == 0)
@@ -277,14 +281,12 @@ static _Noreturn void run_probe(struct arguments *a)
     if (rc == 0 && found.is_tried && !found.fits)
         rc = err_set(&err, ERR_CONFIG, "no profile works%s: this token cannot hold a node's shares",
                      a->tag_profile != NULL ? " with that tag_profile" : "");
-    _exit(rc == 0 ? EXIT_DONE : fail(rc, &err));
+    finish(rc, &err);
 }
 
 int main(int argc, char **argv)
 {
-    struct arguments a = {0};
     struct err err = {0};
-    static struct tokend_config c;
     if (argc > 1 && strcmp(argv[1], "run") == 0)
         (void)signal(SIGHUP, SIG_IGN); /* whoever reloads everything is not to end a tokend that starts */
     log_setup("tokend", false, LOG_LEVEL_INFO);
@@ -301,6 +303,7 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "%s%s", usage, options_help);
         return EXIT_USAGE;
     }
+    struct arguments a = {0};
     if (take_arguments(argc - 1, argv + 1, &a, &err) != 0) {
         log_error("%s", err.text);
         (void)fputs(SYNOPSIS "Run enfilade-tokend --help for the commands and their options.\n", stderr);
@@ -308,25 +311,13 @@ int main(int argc, char **argv)
     }
     if (a.probe.module != NULL)
         run_probe(&a);
+    static struct tokend_config c;
     int rc = tokend_config_load(a.config, &c, &err);
     if (rc != 0)
         return fail(rc, &err);
     if (strcmp(a.verb, "run") == 0)
         return master_run(&c);
-    if (strcmp(a.verb, "init") == 0)
-        run_init(&c, &a);
-    if (strcmp(a.verb, "rotate") == 0 || strcmp(a.verb, "destroy") == 0)
-        run_rotation(&c, &a);
-    if (strcmp(a.verb, "mirror") == 0)
-        run_replace(&c, KEY_MIRROR, &a);
-    if (strcmp(a.verb, "identity") == 0)
-        run_replace(&c, KEY_IDENTITY, &a);
-    if (strcmp(a.verb, "mlkem") == 0)
-        run_mlkem(&c, &a);
-    if (strcmp(a.verb, "key") == 0)
-        run_key(&c, &a);
-    if (strcmp(a.verb, "consent") == 0)
-        run_consent(&c, &a);
-    assert(strcmp(a.verb, "pin") == 0);
-    run_pin(&c);
+
+    struct err failure = {0};
+    finish(run_command(&c, &a, &failure), &failure);
 }

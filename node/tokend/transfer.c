@@ -35,7 +35,9 @@ struct action { /* one request while it is performed */
 
 static int in_software(int rc, struct err *err)
 {
-    return rc == 0 ? 0 : err_set(err, rc, "out of locked memory, or OpenSSL failed");
+    if (rc != 0)
+        return err_set(err, rc, "out of locked memory, or OpenSSL failed");
+    return 0;
 }
 
 /* In profile 4 a handle is the value itself. In the others it names an object in the token. */
@@ -62,11 +64,11 @@ static int unwrap_own(const struct action *a, struct key_handle *ret, struct err
 {
     const struct msg_token_repair *m = a->t->request;
     struct share_fields own = a->t->share;
-    struct key_handle key = {0};
     uint8_t ctx[HASH_LEN];
     const struct derivation d = {own.profile, a->seal, m->point.p, ctx, USE_UNWRAP};
     own.slot = a->self->slot;
     context_share(&own, ctx);
+    struct key_handle key = {0};
     int rc = hybrid_decapsulate(a->v->mlkem.seed, m->encapsulated, m->point.p, a->self->seal, ctx, err);
     if (rc == 0)
         rc = a->ops->derive(a->v, &d, &key, err);
@@ -92,14 +94,14 @@ static int wrap_for(const struct action *a, const struct derivation *d, struct k
  * sides get the same key, because derive(seal, P, repair) = derive(P, seal, repair). */
 static int read_share(const struct action *a, struct key_handle share, struct secret **ret, struct err *err)
 {
+    if (is_in_memory(share))
+        return in_software(secret_copy(secret_borrow(share.secret), ret), err);
     uint8_t point[EC_POINT_LEN], wrapped[SEALED_LEN];
     const struct derivation d = {a->t->share.profile, a->seal, point, a->t->repair, USE_WRAP};
     struct ec_key *pair = NULL;
-    struct secret *key = NULL;
-    if (is_in_memory(share))
-        return in_software(secret_copy(secret_borrow(share.secret), ret), err);
     TRY(in_software(ec_key_new(&pair), err));
     ec_key_point(pair, point);
+    struct secret *key = NULL;
     int rc = wrap_for(a, &d, share, wrapped, err);
     if (rc == 0)
         rc = in_software(derive(d.profile, pair, BYTES(a->self->seal, EC_POINT_LEN), d.ctx, &key), err);
@@ -246,11 +248,11 @@ static int move(const struct action *a, struct err *err)
 static int make_summands(const struct action *a, struct secret **ret_summands, struct err *err)
 {
     const struct transfer *t = a->t;
-    struct key_handle share = {0};
-    struct secret *value = NULL;
     uint8_t slots[SLOT_MAX];
     for (size_t i = 0; i < t->helper_count; i++)
         slots[i] = (uint8_t)t->helpers[i].slot;
+    struct key_handle share = {0};
+    struct secret *value = NULL;
     TRY(unwrap_own(a, &share, err));
     int rc = read_share(a, share, &value, err);
     a->ops->drop(a->v, &share);
@@ -264,10 +266,10 @@ static int make_summands(const struct action *a, struct secret **ret_summands, s
 /* The nonce is fresh, because a repeated split has other summands. A helper sends to itself too, to keep no state. */
 static int split(const struct action *a, struct err *err)
 {
-    struct secret *summands[SLOT_MAX] = {NULL};
     uint8_t nonce[NONCE_LEN];
     if (RAND_bytes(nonce, sizeof(nonce)) != 1)
         return in_software(ERR_INTERNAL, err);
+    struct secret *summands[SLOT_MAX] = {NULL};
     int rc = make_summands(a, summands, err);
     for (size_t i = 0; i < a->t->helper_count; i++) {
         if (rc == 0)
@@ -282,10 +284,10 @@ static int split(const struct action *a, struct err *err)
 static int sum(const struct action *a, struct err *err)
 {
     uint8_t nonces[SLOT_MAX][NONCE_LEN], attempt[NONCE_LEN];
-    struct key_handle total = {0};
     for (size_t i = 0; i < a->t->helper_count; i++)
         memcpy(nonces[i], a->t->request->parcels.at[i].nonce.p, NONCE_LEN);
     context_attempt((const uint8_t(*)[NONCE_LEN])nonces, a->t->helper_count, attempt);
+    struct key_handle total = {0};
     int rc = add_parcels(a, PARCEL_SUMMAND, &total.secret, err);
     if (rc == 0)
         rc = send_to(a, PARCEL_SUM, &a->t->successor, attempt, total, err);
@@ -298,7 +300,9 @@ static int accept_moved(const struct action *a, struct err *err)
 {
     struct key_handle share = {0};
     TRY(receive_from(a, PARCEL_SHARE, 0, &share, err));
-    int rc = is_in_memory(share) ? check_commitment(a, share.secret, err) : 0;
+    int rc = 0;
+    if (is_in_memory(share))
+        rc = check_commitment(a, share.secret, err);
     if (rc == 0)
         rc = seal_in_token(a, a->seal, share, err);
     a->ops->drop(a->v, &share);
@@ -310,10 +314,10 @@ static int accept_moved(const struct action *a, struct err *err)
 static int accept_rebuilt(const struct action *a, struct err *err)
 {
     const struct msg_token_parcel *parcels = a->t->request->parcels.at;
-    struct secret *share = NULL;
     for (size_t i = 1; i < a->t->helper_count; i++)
         if (!bytes_equal(parcels[i].nonce, parcels[0].nonce))
             return err_set(err, ERR_INTEGRITY, "the sums belong to different attempts");
+    struct secret *share = NULL;
     int rc = add_parcels(a, PARCEL_SUM, &share, err);
     if (rc == 0)
         rc = check_commitment(a, share, err);
@@ -327,19 +331,21 @@ static int accept_rebuilt(const struct action *a, struct err *err)
 static int accept_share(const struct action *a, struct err *err)
 {
     const bool has_donor = a->t->helper_count == 1;
-    return has_donor ? accept_moved(a, err) : accept_rebuilt(a, err);
+    if (has_donor)
+        return accept_moved(a, err);
+    return accept_rebuilt(a, err);
 }
 
 /* A node moves a share to its own next key ("Rotation"). The way back is refused, because the old key may be the reason
  * for the rotation. */
 static int reseal(const struct action *a, struct err *err)
 {
-    struct key_handle share = {0};
     enum key new_seal = KEY_SEAL;
     TRY(find_seal(a->v, a->t->successor.seal, &new_seal, err));
     const bool is_forward = a->seal == KEY_SEAL && new_seal == KEY_NEXT_SEAL;
     if (!is_forward)
         return err_set(err, ERR_KEYS, "a share is resealed only from the older seal key to the newer one");
+    struct key_handle share = {0};
     TRY(unwrap_own(a, &share, err));
     int rc = seal_in_token(a, new_seal, share, err);
     a->ops->drop(a->v, &share);
@@ -381,9 +387,11 @@ static int list_consent(void *arg, const struct consent *c, const struct err *fa
         return 0;
     if (r->consent_count == REPAIR_CONSENTS_MAX)
         return err_set(err, ERR_FULL, "there are more than %u consents; withdraw some", REPAIR_CONSENTS_MAX);
-    const char *replaced = memcpy(r->consent_names[r->consent_count].replaced, c->replaced, sizeof(c->replaced));
-    const char *successor =
-        memcpy(r->consent_names[r->consent_count].successor, c->successor.node, sizeof(c->successor.node));
+
+    char *replaced = r->consent_names[r->consent_count].replaced;
+    char *successor = r->consent_names[r->consent_count].successor;
+    memcpy(replaced, c->replaced, sizeof(c->replaced));
+    memcpy(successor, c->successor.node, sizeof(c->successor.node));
     r->consents[r->consent_count++] =
         (struct msg_repair_consent){bytes_str(replaced), bytes_str(successor), c->given_ms};
     return 0;
@@ -418,12 +426,12 @@ static void describe(struct transfer_result *r, struct msg_token_repaired *ret)
 int transfer_run(struct vault *v, const struct tokend_config *c, const struct msg_token_repair *m,
                  struct transfer_result *result, struct msg_token_repaired *ret, struct err *err)
 {
-    const struct request_self self = vault_self(v, c);
-    struct transfer t;
     *ret = (struct msg_token_repaired){.id = 0};
     const bool asks_for_consents = m->step == TOKEN_ACTION_CONSENTS && m->replaced.len == 0;
     if (asks_for_consents)
         return list_consents(c, result, ret, err);
+    const struct request_self self = vault_self(v, c);
+    struct transfer t;
     TRY(transfer_request_check(m, &self, &t, err));
     if (actions[t.action].needs_consent)
         TRY(check_consent(c, &t, &ret->consent_ms, err));

@@ -46,10 +46,10 @@ static int take_share(const struct msg_token_repair *m, const struct request_sel
 
 static int take_party(const struct msg_token_party *m, struct bytes network, struct party *ret, struct err *err)
 {
-    uint8_t hash[HASH_LEN];
     if (!is_slot(m->slot) || !name_ok(m->node) || !is_point(m->seal) || !is_empty_or(m->mlkem_hash, HASH_LEN))
         return err_set(err, ERR_FORMAT, "a party's slot, name or key is not valid");
     if (m->mlkem.len > 0) {
+        uint8_t hash[HASH_LEN];
         sha256(m->mlkem, hash);
         if (!bytes_equal(BYTES_OF(hash), m->mlkem_hash))
             return err_set(err, ERR_FORMAT, "a party's ML-KEM key does not match its hash");
@@ -93,7 +93,9 @@ static int check_roles(const struct transfer *t, struct bytes replaced, struct e
         bool is_replaced = bytes_equal(helper->node, replaced);
         if (is_replaced != (helper->slot == t->successor.slot) || (is_replaced && t->helper_count > 1))
             return err_set(err, ERR_STAGE, "the repaired slot must be that of the replaced node, and of no helper");
-        if (is_rotation ? !is_replaced : !are_distinct(helper, &t->successor))
+
+        bool has_other_slot = is_rotation ? !is_replaced : !are_distinct(helper, &t->successor);
+        if (has_other_slot)
             return err_set(err, ERR_STAGE, "the successor would hold two slots of this stage");
     }
     return 0;
@@ -101,12 +103,17 @@ static int check_roles(const struct transfer *t, struct bytes replaced, struct e
 
 static int find_self(struct transfer *t, struct bytes node, struct err *err)
 {
-    if (t->action == TOKEN_ACTION_ACCEPT)
-        return bytes_equal(t->successor.node, node) ? 0 : err_set(err, ERR_STAGE, "this node is not the successor");
+    if (t->action == TOKEN_ACTION_ACCEPT) {
+        if (!bytes_equal(t->successor.node, node))
+            return err_set(err, ERR_STAGE, "this node is not the successor");
+        return 0;
+    }
     for (t->own = 0; t->own < t->helper_count; t->own++)
         if (bytes_equal(t->helpers[t->own].node, node))
             return 0;
-    return t->request->is_query != 0 ? 0 : err_set(err, ERR_STAGE, "this node is not one of the helpers");
+    if (t->request->is_query == 0)
+        return err_set(err, ERR_STAGE, "this node is not one of the helpers");
+    return 0;
 }
 
 static int check_own_share(const struct msg_token_repair *m, struct transfer *t, struct err *err)
@@ -160,10 +167,14 @@ int transfer_request_check(const struct msg_token_repair *m, const struct reques
     TRY(take_parties(m, self->network, &t, err));
     TRY(check_roles(&t, m->replaced, err));
     TRY(find_self(&t, self->node, err));
-    if (m->is_query == 0 && (t.action == TOKEN_ACTION_SUM || t.action == TOKEN_ACTION_ACCEPT))
-        TRY(check_parcels(m, &t, err));
-    else if (m->is_query == 0)
-        TRY(check_own_share(m, &t, err));
+
+    if (m->is_query == 0) {
+        bool takes_parcels = t.action == TOKEN_ACTION_SUM || t.action == TOKEN_ACTION_ACCEPT;
+        if (takes_parcels)
+            TRY(check_parcels(m, &t, err));
+        else
+            TRY(check_own_share(m, &t, err));
+    }
     hash_repair(&t, self);
     *ret = t;
     return 0;

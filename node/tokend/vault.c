@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static int enter(const struct tokend_config *c, const struct secret *pin, struct vault *v, struct err *err)
+static int load_and_log_in(const struct tokend_config *c, const struct secret *pin, struct vault *v, struct err *err)
 {
     TRY(pkcs11_load(c, &v->p, err));
     return pkcs11_login(&v->p, c, pin, false, err);
@@ -56,7 +56,7 @@ int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err
     if (rc == 0)
         rc = softhsm_copy(c, &mine, err);
     if (rc == 0)
-        rc = enter(&mine, pin, ret, err);
+        rc = load_and_log_in(&mine, pin, ret, err);
     secret_free(pin);
     if (rc == 0)
         rc = vault_load(ret, err);
@@ -116,31 +116,43 @@ int vault_confirm(struct vault *v, struct err *err)
     for (enum key key = 0; key < KEY_PLACES; key++)
         if ((used & 1U << key) != 0 && !keys_confirm(&v->p, &v->keys, key))
             return report_stale(v, err);
-    return peer_cache_confirm(&v->peers, &v->p.token[PKCS11_MAIN]) ? 0 : report_stale(v, err);
+
+    if (!peer_cache_confirm(&v->peers, &v->p.token[PKCS11_MAIN]))
+        return report_stale(v, err);
+    return 0;
 }
 
 int vault_owner_confirm(struct vault *v, const struct owner_key *key, struct err *err)
 {
-    return keys_owner_confirm(&v->p, key) ? 0 : report_stale(v, err);
+    if (!keys_owner_confirm(&v->p, key))
+        return report_stale(v, err);
+    return 0;
 }
 
 static int ecdh(struct vault *v, CK_OBJECT_HANDLE key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
                 struct template *t, CK_OBJECT_HANDLE *ret, struct err *err)
 {
-    struct partition *token = &v->p.token[PKCS11_MAIN];
     uint8_t der[2 + EC_POINT_LEN] = {0x04, EC_POINT_LEN};
     size_t skip = v->p.dialect.is_point_der ? 0 : 2;
-    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
     memcpy(der + 2, point, EC_POINT_LEN);
     CK_ECDH1_DERIVE_PARAMS params = {kdf_data.len > 0 ? v->p.dialect.kdf : CKD_NULL, kdf_data.len,
                                      (CK_BYTE *)(uintptr_t)kdf_data.p, sizeof(der) - skip, der + skip};
     CK_MECHANISM m = {v->p.dialect.ecdh, &params, sizeof(params)};
+    struct partition *token = &v->p.token[PKCS11_MAIN];
+    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
     CK_RV rv = token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made);
     if (rv == CKR_SESSION_READ_ONLY && pkcs11_use_write_session(token))
         rv = token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made);
     TRY(pkcs11_ok(rv, err, "C_DeriveKey (ECDH)"));
     *ret = made;
     return 0;
+}
+
+static const char *ecdh_key_name(enum key key)
+{
+    if (key == KEY_SEAL)
+        return "seal";
+    return key == KEY_KEM ? "kem" : "peer";
 }
 
 int vault_find_key(const struct vault *v, enum key key, struct bytes point, enum key *ret, struct err *err)
@@ -152,9 +164,7 @@ int vault_find_key(const struct vault *v, enum key key, struct bytes point, enum
         *ret = newest;
     else
         return err_set(err, ERR_KEYS, "the token does not hold this %s key: it was destroyed, or never was this node's",
-                       key == KEY_SEAL  ? "seal"
-                       : key == KEY_KEM ? "kem"
-                                        : "peer");
+                       ecdh_key_name(key));
     return 0;
 }
 
@@ -191,9 +201,13 @@ int vault_sign(struct vault *v, enum key key, struct bytes data, uint8_t ret_sig
 {
     const struct partition *t = &v->p.token[key == KEY_IDENTITY ? PKCS11_MAIN : PKCS11_LOG];
     TRY(sign(t, key == KEY_IDENTITY ? CKM_ECDSA : v->p.dialect.eddsa, v->keys.private[key], data, ret_sig, err));
-    if (key == KEY_IDENTITY || v->keys.is_copy[key] ||
-        ed25519_verify(v->keys.public[key], data, BYTES(ret_sig, ED25519_SIGNATURE_LEN)) == 0)
+
+    /* The caller verifies a signature of `identity`, and a session copy in SoftHSM cannot become stale. */
+    if (key == KEY_IDENTITY || v->keys.is_copy[key])
         return 0;
+    if (ed25519_verify(v->keys.public[key], data, BYTES(ret_sig, ED25519_SIGNATURE_LEN)) == 0)
+        return 0;
+
     v->is_stale = true;
     return err_set(err, ERR_KEYS, "key %s: the private key does not match the public key",
                    key == KEY_LOG ? "log" : "mirror");

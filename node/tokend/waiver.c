@@ -23,9 +23,10 @@ const char *waiver_names(unsigned set, char ret[WAIVER_NAMES_MAX])
 {
     size_t len = 0;
     ret[0] = '\0';
-    for (unsigned i = 0; i < WAIVER_COUNT && len < WAIVER_NAMES_MAX; i++)
+    for (unsigned i = 0; i < WAIVER_COUNT && len < WAIVER_NAMES_MAX; i++) {
+        const char *separator = len > 0 ? ", " : "";
         if ((set & 1u << i) != 0)
-            len +=
-                (size_t)snprintf(ret + len, WAIVER_NAMES_MAX - len, "%s%s", len > 0 ? ", " : "", waivers_table[i].name);
+            len += (size_t)snprintf(ret + len, WAIVER_NAMES_MAX - len, "%s%s", separator, waivers_table[i].name);
+    }
     return ret;
 }
