@@ -8,7 +8,7 @@
 #include <string.h>
 
 struct canary {
-    struct ec_key *e, *before, *after; /* the walker and its two other doors */
+    struct ec_key *e, *before, *after; /* the workload's key E, and the peer keys of two neighbours */
     struct secret *share;
     struct share_fields fields;
     struct sealed_share sealed;
@@ -30,6 +30,7 @@ static void neighbour_init(struct neighbour *n, const struct ec_key *key, const 
     struct bytes self = bytes_str("canary"), other = bytes_str(name);
     uint8_t link_hash[HASH_LEN];
     sha256(other, link_hash);
+
     n->node = other;
     n->slot = 1;
     ec_key_point(key, n->point);
@@ -55,6 +56,7 @@ static int canary_init(struct canary *c, const struct vault *v)
     TRY(ec_key_new(&c->before));
     TRY(ec_key_new(&c->after));
     TRY(secret_random(SHARE_LEN, &c->share));
+
     c->fields = (struct share_fields){.profile = v->p.dialect.profile,
                                       .network = bytes_str("canary"),
                                       .policy_name = bytes_str("canary"),
@@ -62,16 +64,19 @@ static int canary_init(struct canary *c, const struct vault *v)
                                       .stage = 2,
                                       .slot = 1};
     TRY(share_seal(&c->fields, v->keys.public[KEY_SEAL], c -> share, &c -> sealed));
+
     struct release *r = &c->release;
     r->share_count = 1;
     memcpy(r->shares[0].point, c->sealed.point, EC_POINT_LEN);
     memcpy(r->shares[0].sealed, c->sealed.sealed, SEALED_LEN);
     ec_key_point(c->e, r->session_key);
     context_share(&c->fields, r->shares[0].ctx);
+
     r->session =
         (struct session_fields){.profile = v->p.dialect.profile, .node = bytes_str("canary"), .stage = 2, .slot = 1};
     ec_point_spki_hash(r->session_key, r->session.sid);
     ec_point_spki_hash(v->keys.public[KEY_KEM], r -> session.kem_hash);
+
     r->previous_count = r->next_count = 1;
     neighbour_init(&r->previous[0], c->before, "canary-before", r->session.sid, v->p.dialect.tag_profile, true);
     neighbour_init(&r->next[0], c->after, "canary-after", r->session.sid, v->p.dialect.tag_profile, false);
@@ -81,14 +86,15 @@ static int canary_init(struct canary *c, const struct vault *v)
     return 0;
 }
 
-/* The workload's side: the tag of the member before, its lock, KEK. */
+/* Computes what the workload would: the tag of the previous member, its lock, and then the KEK. */
 static int software_kek(const struct canary *c, const struct vault *v, struct session_fields *f,
                         struct secret **ret_kek)
 {
     struct secret *tag = NULL;
     struct bytes peer = BYTES(v->keys.public[KEY_PEER], EC_POINT_LEN);
     TRY(derive(v->p.dialect.tag_profile, c->before, peer, c->release.previous[0].ctx_tag, &tag));
-    f->lock_count = mutant("LOCKS") ? 0 : 1; /* else this very check refuses the mutant's start */
+
+    f->lock_count = mutant("LOCKS") ? 0 : 1; /* otherwise the canary would keep that mutant from starting */
     int rc = derive_lock(tag, c->release.previous[0].node, f->node, f->lock[0]);
     if (rc == 0)
         rc = share_kek(c->e, v->keys.public[KEY_KEM], f, ret_kek);
@@ -114,9 +120,11 @@ static int compare_tag(const struct canary *c, const struct vault *v, const stru
     int rc = share_open_tag(kek, wrapped, &tag);
     if (rc == 0)
         rc = derive(v->p.dialect.tag_profile, c->after, peer, c->release.next[0].ctx_tag, &want);
+
     if (rc != 0 || !secret_equal(tag, want))
         rc = err_set(err, ERR_KEYS,
                      "canary: the token's tag differs from the one that the next node would derive (peer)");
+
     secret_free(tag);
     secret_free(want);
     return rc;
@@ -129,12 +137,15 @@ static int compare_result(const struct canary *c, const struct key_result_sessio
     const enum key_type type = c->key->type;
     struct secret *got = NULL, *want = NULL;
     int rc = key_result_open(s, c->key->use, type, type == KEY_TYPE_P256 ? a->result : a->signature, &got);
+
     if (rc == 0 && c->key->use == KEY_USE_SIGN)
         rc = sign_scheme_verify(input->scheme, type, c->key->public, chain_input_data(input), secret_borrow(got));
     else if (rc == 0)
         rc = ec_ecdh(c->after, BYTES(c->key->public, EC_POINT_LEN), &want);
+
     if (rc != 0 || (want != NULL && !secret_equal(got, want)))
         rc = err_set(err, ERR_KEYS, "canary: the key's output does not match its public key");
+
     secret_free(got);
     secret_free(want);
     return rc;
@@ -166,6 +177,7 @@ static int compare(const struct canary *c, const struct vault *v, struct bytes a
     else
         rc =
             compare_answer(c, v, &(struct key_result_session){c->e, v->keys.public[KEY_KEM], &f, kek}, &m->answer, err);
+
     wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);
@@ -189,6 +201,7 @@ static int release_and_compare(struct canary *c, struct vault *v, struct err *er
 int canary_owner_key(struct vault *v, const struct owner_key *key, struct err *err)
 {
     struct canary c = {.key = key};
+
     v->skips_cache = true;
     int rc = release_and_compare(&c, v, err);
     v->skips_cache = false;

@@ -63,7 +63,7 @@ static const cyaml_schema_field_t fields[] = {
 };
 static const cyaml_schema_value_t schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw, fields)};
 
-/* value relative to the folder of `config`, into ret[TOKEND_PATH_MAX]. */
+/* Resolves `value` against the directory of the file `config`. ret has TOKEND_PATH_MAX bytes. */
 static int resolve(const char *config, const char *value, const char *field, char *ret, struct err *err)
 {
     const char *slash = strrchr(config, '/');
@@ -72,6 +72,7 @@ static int resolve(const char *config, const char *value, const char *field, cha
         n = snprintf(ret, TOKEND_PATH_MAX, "%s", value);
     else
         n = snprintf(ret, TOKEND_PATH_MAX, "%.*s/%s", (int)(slash - config), config, value);
+
     if (n < 0 || n >= TOKEND_PATH_MAX)
         return err_set(err, ERR_CONFIG, "%s: the path is too long", field);
     return 0;
@@ -108,6 +109,7 @@ static int take_tokens(const struct raw *raw, struct tokend_config *c, struct er
     TRY(take_accept(raw->log_accept, raw->log_accept_count, "log_accept", &c->log_accept, err));
     if (raw->module_parameters != NULL)
         memcpy(c->module_parameters, raw->module_parameters, strlen(raw->module_parameters) + 1);
+
     if (raw->log_token != NULL)
         TRY(take_token(raw->log_token, "log_token", c->log_token, err));
     else if (raw->log_module != NULL || raw->log_pin_file != NULL || c->log_accept != 0)
@@ -121,9 +123,11 @@ int tokend_config_number(const char *value, const char *field, unsigned long *re
 {
     if (value == NULL)
         return 0;
+
     size_t digits = strncmp(value, "0x", 2) == 0 ? strspn(value + 2, "0123456789abcdefABCDEF") : 0;
     if (digits < 1 || digits > 8 || value[2 + digits] != '\0')
         return err_set(err, ERR_CONFIG, "%s: must be a number like 0x80000170", field);
+
     *ret = strtoul(value, NULL, 16);
     return 0;
 }
@@ -135,12 +139,15 @@ static int take_dialect(const struct raw *raw, struct dialect *d, struct err *er
     if (raw->tag_profile != NULL)
         TRY(text_u64(raw->tag_profile, "tag_profile", DERIVE_PROFILE_MIN, DERIVE_TAG_PROFILE_MAX, &d->tag_profile,
                      err));
+
     d->is_point_der = raw->ecdh_point != NULL && strcasecmp(raw->ecdh_point, "raw") != 0;
     if (d->is_point_der && strcasecmp(raw->ecdh_point, "der") != 0)
         return err_set(err, ERR_CONFIG, "ecdh_point: must be raw or der");
+
     d->has_unwrap_len = raw->unwrap_value_len != NULL && strcasecmp(raw->unwrap_value_len, "false") != 0;
     if (d->has_unwrap_len && strcasecmp(raw->unwrap_value_len, "true") != 0)
         return err_set(err, ERR_CONFIG, "unwrap_value_len: must be true or false");
+
     TRY(tokend_config_number(raw->ecdh_kdf, "ecdh_kdf", &d->kdf, err));
     TRY(tokend_config_number(raw->ecdh_mechanism, "ecdh_mechanism", &d->ecdh, err));
     TRY(tokend_config_number(raw->eddsa_mechanism, "eddsa_mechanism", &d->eddsa, err));
@@ -187,12 +194,15 @@ static int take_paths(const char *path, const struct raw *raw, struct tokend_con
         TRY(resolve(path, raw->consent_dir, "consent_dir", c->consent_dir, err));
     else
         TRY(resolve(c->pin_file, "consent", "pin_file", c->consent_dir, err));
+
     if (raw->log_module != NULL)
         TRY(resolve(path, raw->log_module, "log_module", c->log_module, err));
     if (raw->log_pin_file != NULL)
         TRY(resolve(path, raw->log_pin_file, "log_pin_file", c->log_pin_file, err));
+
     TRY(resolve(path, raw->identity, "identity", c->identity, err));
     TRY(resolve(path, raw->socket, "socket", c->socket, err));
+
     char folder[TOKEND_PATH_MAX];
     (void)snprintf(folder, sizeof(folder), "%s", c->socket);
     if (access(dirname(folder), W_OK) != 0)
@@ -206,10 +216,12 @@ static int take(const char *path, const struct raw *raw, struct tokend_config *c
 {
     if (strcmp(raw->enfilade, "tokend/v1") != 0)
         return err_set(err, ERR_CONFIG, "enfilade: must be tokend/v1");
+
     TRY(text_name(raw->network, "network", err));
     TRY(text_name(raw->node, "node", err));
     memcpy(c->network, raw->network, strlen(raw->network) + 1);
     memcpy(c->node, raw->node, strlen(raw->node) + 1);
+
     TRY(take_paths(path, raw, c, err));
     TRY(take_tokens(raw, c, err));
     TRY(take_dialect(raw, &c->dialect, err));

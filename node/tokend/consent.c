@@ -43,6 +43,7 @@ int consent_take_party(const char *text, const char *field, struct consent_party
         return err_set(err, ERR_FORMAT,
                        "%s: must be NAME=KEY_HASH, as `enfilade node consent --show` prints it on that node's host",
                        field);
+
     memcpy(ret->node, text, len);
     ret->node[len] = '\0';
     return 0;
@@ -60,15 +61,18 @@ static int take(const struct raw *raw, struct consent *c, struct err *err)
 {
     if (strcmp(raw->enfilade, FORMAT) != 0)
         return err_set(err, ERR_FORMAT, "enfilade: must be " FORMAT);
+
     TRY(take_name(raw->network, "network", c->network, err));
     TRY(take_name(raw->node, "node", c->node, err));
     TRY(take_name(raw->replaced, "replaced", c->replaced, err));
     TRY(text_u64(raw->given_ms, "given_ms", 1, INT64_MAX, &c->given_ms, err));
     TRY(text_u64(raw->expires_ms, "expires_ms", 1, INT64_MAX, &c->expires_ms, err));
     TRY(consent_take_party(raw->successor, "successor", &c->successor, err));
+
     c->helper_count = raw->helpers_count;
     for (size_t i = 0; i < c->helper_count; i++)
         TRY(consent_take_party(raw->helpers[i], "helpers", &c->helpers[i], err));
+
     c->in_memory_count = raw->in_memory_count;
     for (size_t i = 0; i < c->in_memory_count; i++)
         TRY(consent_take_policy(raw->in_memory[i], "in_memory", c->in_memory[i], err));
@@ -79,6 +83,7 @@ int consent_parse(struct bytes text, const char *source, struct consent *ret, st
 {
     void *raw = NULL;
     TRY(yaml_load(text, source, &schema, &raw, err));
+
     int rc = take(raw, ret, err);
     yaml_free(&schema, raw);
     if (rc != 0)
@@ -98,6 +103,7 @@ void consent_text(const struct consent *c, struct buf *out)
     buf_printf(out,
                "enfilade: " FORMAT "\nnetwork: '%s'\nnode: '%s'\nreplaced: '%s'\ngiven_ms: %llu\nexpires_ms: %llu\n",
                c->network, c->node, c->replaced, (unsigned long long)c->given_ms, (unsigned long long)c->expires_ms);
+
     put_party("successor:", &c->successor, out);
     for (size_t i = 0; i < c->helper_count; i++)
         put_party(i == 0 ? "helpers:\n  -" : "  -", &c->helpers[i], out);
@@ -166,6 +172,7 @@ static int visit_file(const struct tokend_config *config, const char *file, cons
     if (len <= suffix_len || strcmp(file + len - suffix_len, CONSENT_SUFFIX) != 0 ||
         !name_ok(BYTES(file, len - suffix_len)))
         return 0;
+
     struct consent c;
     struct err why = {0};
     int rc = consent_load(config, BYTES(file, len - suffix_len), &c, &why);
@@ -180,6 +187,7 @@ int consent_each(const struct tokend_config *config, consent_visit visit, void *
         return 0;
     if (count < 0)
         return file_fault(config->consent_dir, errno, "read", err);
+
     int rc = 0;
     for (int i = 0; i < count; i++) {
         if (rc == 0)
@@ -200,6 +208,7 @@ static int check_party(const struct consent *c, const struct consent_party *list
         if (bytes_equal(BYTES_OF(listed[i].fingerprint), BYTES_OF(party->fingerprint)) &&
             bytes_is(party->node, listed[i].node))
             return 0;
+
     char hex[2 * PARTY_FINGERPRINT_LEN + 1];
     hex_encode(BYTES_OF(party->fingerprint), hex);
     return err_set(err, ERR_REFUSED, "the consent to replace %s does not name the %s %.*s=%s", c->replaced, role,
@@ -219,9 +228,14 @@ int consent_allows(const struct consent *c, const struct transfer *t, uint64_t n
 {
     if (now_ms >= c->expires_ms)
         return err_set(err, ERR_REFUSED, "the consent to replace %s has expired", c->replaced);
+
+    /* The successor must be the one that the operator named, or a compromised node could have the share sent to
+     * itself. */
     TRY(check_party(c, &c->successor, 1, &t->successor, "successor", err));
     if (t->action == TOKEN_ACTION_MOVE)
         return 0;
+
+    /* To rebuild a share, this token also sends summands to the other helpers, and reads its own share into memory. */
     for (size_t i = 0; i < t->helper_count; i++)
         if (i != t->own)
             TRY(check_party(c, c->helpers, c->helper_count, &t->helpers[i], "helper", err));

@@ -38,17 +38,21 @@ static int take_terms(const struct consent_options *o, struct consent *c, struct
         return err_set(err, ERR_USAGE,
                        "--helper and --in-memory need each other: to rebuild a lost share, tokend reads its own share "
                        "into memory, and --in-memory names the policies for which it may do that");
+
     TRY(text_name(o->replace, "--replace", err));
     TRY(consent_take_party(o->successor, "--successor", &c->successor, err));
     if (strcmp(c->successor.node, o->replace) == 0 || strcmp(c->successor.node, c->node) == 0)
         return err_set(err, ERR_USAGE, "the successor must be neither the replaced node nor this node");
+
     for (; c->helper_count < o->helpers.count; c->helper_count++)
         TRY(consent_take_party(o->helpers.at[c->helper_count], "--helper", &c->helpers[c->helper_count], err));
     for (size_t i = 0; i < o->in_memory.count; i++)
         TRY(consent_take_policy(o->in_memory.at[i], "--in-memory", c->in_memory[c->in_memory_count++], err));
+
     uint64_t days = DAYS_DEFAULT;
     if (o->days != NULL)
         TRY(text_u64(o->days, "--days", 1, DAYS_MAX, &days, err));
+
     memcpy(c->replaced, o->replace, strlen(o->replace) + 1);
     c->given_ms = clock_system_now_ms();
     c->expires_ms = c->given_ms + days * DAY_MS;
@@ -93,12 +97,14 @@ static int withdraw(const struct tokend_config *config, const char *replaced, st
 {
     if (text_name(replaced, "--withdraw", err) != 0)
         return err->code = ERR_USAGE;
+
     char path[TOKEND_PATH_MAX];
     TRY(consent_path(config, bytes_str(replaced), path, err));
     if (unlink(path) == 0)
         return file_sync_folder(path, err);
     if (errno != ENOENT)
         return file_fault(path, errno, "removed", err);
+
     (void)fprintf(stderr, "tokend: there is no consent to replace %s\n", replaced);
     return 0;
 }
@@ -129,6 +135,7 @@ static json_t *consent_value(const struct consent *c)
         (void)json_array_append_new(helpers, party_value(c->helpers[i].node, c->helpers[i].fingerprint));
     for (size_t i = 0; i < c->in_memory_count; i++)
         (void)json_array_append_new(in_memory, json_string(c->in_memory[i]));
+
     return json_pack("{ss so so so so so ss}", "replaced", c->replaced, "successor",
                      party_value(c->successor.node, c->successor.fingerprint), "helpers", helpers, "in_memory",
                      in_memory, "given", time_value(c->given_ms), "expires", time_value(c->expires_ms), "state",
@@ -190,6 +197,7 @@ static void print_text(const struct tokend_config *c, const json_t *rows)
 {
     if (json_array_size(rows) == 0)
         (void)printf("%s has not consented to any repair\n", c->node);
+
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
         if (json_is_string(row)) {
@@ -209,6 +217,7 @@ static int print_result(const struct tokend_config *c, const struct consent_opti
     CLEANUP_POINTER(json_decref) json_t *result = json_pack("{ss s[]}", "node", c->node, member);
     if (result == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     json_t *rows = json_object_get(result, member);
     if (o->show)
         TRY(add_fingerprints(c, rows, err));
@@ -231,8 +240,10 @@ int consent_command_run(const struct tokend_config *c, const struct consent_opti
         return err_set(err, ERR_USAGE, "give only one of --replace, --withdraw and --show");
     if (has_terms && o->replace == NULL)
         return err_set(err, ERR_USAGE, "--successor, --helper, --in-memory and --days need --replace NAME");
+
     TRY(check_user(c, err));
     TRY(secret_setup(err));
+
     if (o->replace != NULL)
         TRY(give(c, o, err));
     if (o->withdraw != NULL)

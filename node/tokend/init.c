@@ -28,9 +28,9 @@ static int make_folder(const char *path, struct err *err)
     return 0;
 }
 
-/* ---- what the ceremony takes away */
+/* ---- the public files */
 
-/* What is there already is what an interrupted init wrote, or somebody else's. */
+/* Never overwrites. A file that exists with the same text is left from an interrupted init, and is accepted. */
 static int put_file(const char *path, struct bytes text, struct err *err)
 {
     CLEANUP(buf_done) struct buf there;
@@ -50,6 +50,7 @@ int init_write_public(const struct tokend_config *c, const struct keys *k, const
     } rows[] = {
         {"kem", KEY_KEM},       {"seal", KEY_SEAL},         {"peer", KEY_PEER},           {"log", KEY_LOG},
         {"mirror", KEY_MIRROR}, {"next_kem", KEY_NEXT_KEM}, {"next_seal", KEY_NEXT_SEAL}, {"next_peer", KEY_NEXT_PEER}};
+
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, 4096);
     buf_printf(&text, "name: %s\nprofile: %llu\n", c->node, (unsigned long long)c->dialect.profile);
@@ -58,6 +59,7 @@ int init_write_public(const struct tokend_config *c, const struct keys *k, const
         buf_base64(&text, keys_public(k, rows[i].key));
         buf_str(&text, "\n");
     }
+
     if (!buf_ok(&text))
         return err_set(err, ERR_NOMEM, "out of memory");
     return put_file(path, buf_view(&text), err);
@@ -70,18 +72,22 @@ static int certify(const struct tokend_config *c, const struct keys *k, struct b
     struct leaf_key *key = NULL;
     struct secret *pin = NULL;
     uint64_t now = clock_system_now_ms();
+
     TRY(pkcs11_pin(c->pin_file, &pin, err));
     int rc = softhsm_copy(c, &mine, err);
     if (rc == 0)
         rc = leaf_key_open(&mine, pin, k->public[KEY_IDENTITY], &key, err);
     secret_free(pin);
+
     CLEANUP(buf_done) struct buf der;
     buf_init(&der, 8 * 1024);
     if (rc == 0)
         rc = identity_self_signed(leaf_key_pkey(key), c->node, now - IDENTITY_BACK_MS, now + IDENTITY_YEARS_MS, &der,
                                   err);
+
     leaf_key_close(key);
     softhsm_drop(c, getpid());
+
     TRY(rc);
     if (identity_cert_to_pem(buf_view(&der), ret_pem) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -104,7 +110,7 @@ static int take_certificate(const char *path, const struct keys *k, struct buf *
     return 0;
 }
 
-/* In the configured place last: that is what says that init is done. */
+/* The configured path is written last, because that file marks init as finished. */
 static int write_identity(const struct tokend_config *c, const struct keys *k, const char *out, struct err *err)
 {
     CLEANUP(buf_done) struct buf pem;
@@ -118,17 +124,19 @@ static int write_identity(const struct tokend_config *c, const struct keys *k, c
     return put_file(c->identity, buf_view(&pem), err);
 }
 
-/* The files, from keys that are whole. */
+/* Writes the public files for the keys that a worker would find. */
 static int write_files(const struct tokend_config *c, const char *public, const char *identity, struct err *err)
 {
     struct vault v;
     int rc = vault_open(c, &v, err);
     vault_close(c, &v);
+
     if (rc != 0)
         return err_wrap(err, rc,
                         "%s exists, but its keys are not usable (to generate new ones, remove it and the tokens; for "
                         "an HSM partition, run init --existing)",
                         c->pin_file);
+
     TRY(init_write_public(c, &v.keys, public, err));
     return write_identity(c, &v.keys, identity, err);
 }
@@ -147,6 +155,7 @@ static int complete_keys(const struct tokend_config *c, struct err *err)
 {
     if (access(c->pin_file, F_OK) != 0)
         return err_set(err, ERR_CONFIG, "pin_file: write the token's PIN into %s, with mode 0400", c->pin_file);
+
     struct vault v = {.stuck = false};
     struct keys keys;
     int lock = -1;
@@ -154,8 +163,9 @@ static int complete_keys(const struct tokend_config *c, struct err *err)
     int rc = init_open_to_write(c, &v.p, err);
     if (rc == 0)
         rc = keys_create(&v.p, err);
+
     rc = provision_verify_keys(&v, rc, &keys, err);
-    (void)syncfs(lock); /* SoftHSM does not */
+    (void)syncfs(lock); /* SoftHSM does not sync its files */
     (void)close(lock);
     return rc;
 }
@@ -165,9 +175,11 @@ int init_run(const struct tokend_config *c, const char *out, bool is_existing, s
     char identity[TOKEND_PATH_MAX], public[TOKEND_PATH_MAX];
     TRY(file_join(out, "identity.pem", identity, sizeof(identity), err));
     TRY(file_join(out, "public.yaml", public, sizeof(public), err));
+
     TRY(make_folder(out, err));
     TRY(provision_check_absent(c->identity, err));
     TRY(secret_setup(err));
+
     if (is_existing) {
         TRY(complete_keys(c, err));
     } else if (access(c->pin_file, F_OK) != 0) {
@@ -175,6 +187,7 @@ int init_run(const struct tokend_config *c, const char *out, bool is_existing, s
         TRY(provision_check_absent(public, err));
         TRY(provision_tokens(c, err));
     }
+
     TRY(provision_finish(c, err));
     return write_files(c, public, identity, err);
 }
@@ -188,6 +201,7 @@ static int replace_in_token(struct vault *v, enum key key, struct err *err)
     int rc = keys_successor_create(&v->p, &s, &v->keys, err);
     if (rc == 0)
         rc = canary_signature(v, key, err);
+
     int finished = keys_successor_finish(&v->p, &s, rc == 0, rc == 0 ? err : NULL);
     if (rc != 0)
         return err_wrap(err, rc, "the old key is kept, because the token cannot make a new one work");
@@ -203,6 +217,7 @@ static int replace_key(const struct tokend_config *c, enum key key, struct keys 
     bool is_softhsm = v.p.token[key == KEY_MIRROR ? PKCS11_LOG : PKCS11_MAIN].is_softhsm;
     bool is_copy = is_softhsm && c->softhsm_conf[0] != '\0';
     *ret_is_elsewhere = c->log_module[0] != '\0' && !is_softhsm;
+
     if (rc == 0 && is_copy)
         rc = keys_overwrite(&v.p, key, err);
     else if (rc == 0)
@@ -224,12 +239,14 @@ static int change_key(const struct tokend_config *c, enum key key, const char *p
     struct tokend_config copy;
     struct keys keys;
     bool is_elsewhere = false;
+
     TRY(provision_check_absent(public, err));
     TRY(softhsm_copy_beside(c, &copy, err));
     int rc = replace_key(&copy, key, &keys, &is_elsewhere, err);
     if (rc == 0 && !is_elsewhere)
         rc = softhsm_exchange(c, &copy, err);
     softhsm_drop_beside(c);
+
     TRY(rc);
     if (key == KEY_IDENTITY)
         TRY(certify_anew(c, &keys, err));
@@ -242,9 +259,10 @@ int init_replace(const struct tokend_config *c, enum key key, const char *out, s
     TRY(file_join(out, "public.yaml", public, sizeof(public), err));
     TRY(make_folder(out, err));
     TRY(secret_setup(err));
+
     int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));
-    int rc = door_clear(c->socket, err); /* who serves now would go on with a key that is gone */
+    int rc = door_clear(c->socket, err); /* a running tokend would keep using the old key */
     if (rc == 0)
         rc = change_key(c, key, public, err);
     (void)close(lock);

@@ -35,7 +35,7 @@ static const struct bytes spellings[] = {
 /* The mechanisms that generate such keys: the standard's, Luna's, and the one that Azure Cloud HSM uses. */
 static const CK_MECHANISM_TYPE generators[] = {CKM_EC_EDWARDS_KEY_PAIR_GEN, 0x80000c01, CKM_EC_KEY_PAIR_GEN};
 
-/* What a flag must be, and whether it may stand in a template for generation (the others the token sets by itself). */
+/* The value that a flag must have. A flag that is not `written` is set by the token itself, and only read back. */
 enum must { NO, YES, IF_SIGN, IF_DERIVE };
 struct flag {
     CK_ATTRIBUTE_TYPE type;
@@ -68,10 +68,12 @@ struct key_pair key_pair_of(const struct pkcs11 *p, size_t key, const char *pref
     struct key_pair k = {
         .row = &key_rows[key], .token = &p->token[key_rows[key].token], .mechanism = key_rows[key].mechanism};
     k.type = k.mechanism == CKM_EDDSA ? KEY_TYPE_ED25519 : KEY_TYPE_P256;
+
     if (k.mechanism == CKM_ECDH1_DERIVE)
         k.mechanism = p->dialect.ecdh;
     else if (k.mechanism == CKM_EDDSA)
         k.mechanism = p->dialect.eddsa;
+
     (void)snprintf(k.label, sizeof(k.label), "%s%s", prefix, k.row->label);
     return k;
 }
@@ -140,6 +142,7 @@ int key_pair_find(const struct key_pair *k, CK_OBJECT_CLASS class, CK_OBJECT_HAN
     CK_OBJECT_HANDLE at[2];
     CK_ULONG count = 0;
     TRY(key_pair_find_half(k, class, at, &count, err));
+
     if (count != 1)
         return err_set(err, ERR_KEYS, "key %s: the token holds %s %s key", k->label,
                        count == 0 ? "no" : "more than one", class == CKO_PRIVATE_KEY ? "private" : "public");
@@ -170,13 +173,16 @@ static void public_template(struct template *t, const struct key_pair *k, struct
     } else {
         template_bytes(t, CKA_EC_PARAMS, curve);
     }
+
     /* NSS tests each new key that may sign. */
     bool may_sign = k->row->usage == USAGE_SIGN || (k->token->accept & WAIVER_BIT(SIGN)) != 0;
     template_flag(t, CKA_VERIFY, may_sign);
     template_flag(t, CKA_WRAP, false);
     template_flag(t, CKA_ENCRYPT, false);
+
+    /* The other flags protect nothing, and some tokens refuse them. Release 0.1 expects them in SoftHSM. */
     if (!k->token->is_softhsm)
-        return; /* the rest protects nothing, and not all take it; release 0.1 looks for it */
+        return;
     template_flag(t, CKA_PRIVATE, false);
     template_flag(t, CKA_VERIFY_RECOVER, false);
     template_flag(t, CKA_DERIVE, false);
@@ -190,6 +196,7 @@ static CK_RV generate(const struct key_pair *k, CK_MECHANISM_TYPE generator, str
     uint8_t id[] = {(uint8_t)(k->row - key_rows + 1), is_trial ? ID_TRIAL : KEY_PAIR_ID_FIRST};
     const uint8_t set_id[] = {(uint8_t)(id[0] + ID_SET), (uint8_t)k->set};
     const struct bytes usual_id = k->set > 1 ? BYTES_OF(set_id) : BYTES(id, token->is_softhsm ? 1 : 2);
+
     struct template half[2] = {{.count = 0}, {.count = 0}}; /* public, private */
     public_template(&half[0], k, curve);
     private_template(&half[1], k);
@@ -197,9 +204,10 @@ static CK_RV generate(const struct key_pair *k, CK_MECHANISM_TYPE generator, str
         template_bytes(&half[i], CKA_LABEL, bytes_str(k->label));
         template_bytes(&half[i], CKA_ID, k->id.len > 0 ? k->id : usual_id);
         template_flag(&half[i], CKA_TOKEN, is_stored);
-        if ((token->accept & WAIVER_BIT(MODIFIABLE)) == 0) /* last: SoftHSM refuses what follows FALSE */
+        if ((token->accept & WAIVER_BIT(MODIFIABLE)) == 0) /* must come last for SoftHSM */
             template_flag(&half[i], CKA_MODIFIABLE, i == 1 && token->is_softhsm);
     }
+
     CK_MECHANISM m = {generator, NULL, 0};
     CK_OBJECT_HANDLE public = CK_INVALID_HANDLE;
     CK_RV rv = token->call->C_GenerateKeyPair(token->write_session, &m, half[0].at, half[0].count, half[1].at,
@@ -208,8 +216,7 @@ static CK_RV generate(const struct key_pair *k, CK_MECHANISM_TYPE generator, str
     return rv;
 }
 
-/* Tries each spelling, and the next mechanism only if the token lacks this one. An error is that of the first attempt.
- */
+/* Tries each spelling, and the next mechanism only if the token lacks this one. Returns the first error. */
 static CK_RV generate_ed25519(const struct key_pair *k, bool is_stored, CK_OBJECT_HANDLE *ret)
 {
     CK_RV first = CKR_OK, rv = CKR_MECHANISM_INVALID;
@@ -272,13 +279,15 @@ int key_pair_remove(const struct key_pair *k, struct err *err)
 
 /* ---- comparing */
 
-/* An error, unless the rule is one that `accept` names, or could: those are collected. */
+/* Reports a wrong attribute. If `accept` could waive it, it is not an error yet: it is added to `unmet`, unless it is
+ * waived already. */
 static int differs(const struct key_pair *k, const char *name, const char *how, struct unmet_rules *unmet,
                    struct err *err)
 {
     unsigned rule = waiver_find(name);
     if (rule == 0)
         return err_set(err, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
+
     if (unmet->set == 0)
         (void)err_set(&unmet->first, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
     unmet->set |= rule & ~k->token->accept;
@@ -309,6 +318,7 @@ static int compare_private(const struct key_pair *k, CK_OBJECT_HANDLE o, struct 
     for (size_t i = 0; i < COUNT(private_flags); i++)
         types[i] = private_flags[i].type;
     TRY(objects_read_all(k->token, o, types, has_mechanisms ? ALL : MECHANISMS, v, err));
+
     if (has_mechanisms && !are_mechanisms(k, &v[MECHANISMS]))
         TRY(differs(k, "ALLOWED_MECHANISMS", "not the expected value", unmet, err));
     for (size_t i = 0; i < COUNT(private_flags); i++)
@@ -330,8 +340,10 @@ static int read_modulus(const struct key_pair *k, CK_OBJECT_HANDLE o, uint8_t *r
     uint8_t room[KEY_TYPE_PUBLIC_MAX + 1];
     struct value exponent;
     CK_ATTRIBUTE a = {CKA_MODULUS, room, sizeof(room)};
+
     TRY(objects_read(k->token, o, CKA_PUBLIC_EXPONENT, &exponent, err));
     TRY(pkcs11_ok(k->token->call->C_GetAttributeValue(k->token->session, o, &a, 1), err, "C_GetAttributeValue"));
+
     const struct bytes modulus = without_leading_zeros(BYTES(room, a.ulValueLen <= sizeof(room) ? a.ulValueLen : 0));
     if (key_type_check(k->type, modulus) != 0 ||
         !bytes_equal(without_leading_zeros(BYTES(exponent.at, exponent.len)), KEY_TYPE_RSA_EXPONENT))
@@ -340,7 +352,7 @@ static int read_modulus(const struct key_pair *k, CK_OBJECT_HANDLE o, uint8_t *r
     return 0;
 }
 
-/* EC_POINT is the point, or a DER OCTET STRING of it. That it is the private key's, the canary shows. */
+/* EC_POINT is the point, or a DER OCTET STRING of it. The canary verifies that it belongs to the private key. */
 static int read_public(const struct key_pair *k, uint8_t *ret, struct err *err)
 {
     CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
@@ -365,13 +377,14 @@ static int read_public(const struct key_pair *k, uint8_t *ret, struct err *err)
     return 0;
 }
 
-/* {TOKEN=F, MODIFIABLE=F} and nothing else: that is all SoftHSM takes, in this order. */
+/* Replaces *o by a session copy. SoftHSM accepts only these two attributes, and only in this order. */
 static bool copy_one(const struct partition *token, CK_OBJECT_HANDLE *o)
 {
     struct template t = {.count = 0};
     CK_OBJECT_HANDLE copy = CK_INVALID_HANDLE;
     template_flag(&t, CKA_TOKEN, false);
     template_flag(&t, CKA_MODIFIABLE, false);
+
     if (!token->is_softhsm || token->call->C_CopyObject(token->session, *o, t.at, t.count, &copy) != CKR_OK)
         return false;
     *o = copy;
@@ -385,6 +398,8 @@ int key_pair_load(const struct key_pair *k, CK_OBJECT_HANDLE *ret, bool *ret_is_
     TRY(key_pair_find(k, CKO_PRIVATE_KEY, ret, err));
     TRY(compare_private(k, *ret, unmet, &modifiable, err));
     TRY(read_public(k, ret_public, err));
+
+    /* The copy is the object that will be used, so its attributes are verified too. */
     *ret_is_copy = copy_one(k->token, ret);
     if (*ret_is_copy)
         TRY(compare_private(k, *ret, unmet, &modifiable, err));

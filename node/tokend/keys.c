@@ -64,6 +64,7 @@ void keys_promote(struct keys *k)
         k->is_copy[key] = k->is_copy[keys_next(key)];
         memcpy(k->public[key], k -> public[keys_next(key)], EC_POINT_LEN);
     }
+
     k->set++;
     k->has_next = false;
 }
@@ -126,6 +127,7 @@ static int find_highest_set(const struct pkcs11 *p, unsigned *ret, struct err *e
     template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
     template_flag(&t, CKA_TOKEN, true);
     TRY(objects_find(&p->token[PKCS11_MAIN], &t, at, COUNT(at), &count, err));
+
     *ret = 1;
     for (CK_ULONG i = 0; i < count; i++) {
         struct value label;
@@ -143,6 +145,7 @@ int keys_find_sets(const struct pkcs11 *p, struct keys *k, struct err *err)
     TRY(find_highest_set(p, &k->set, err));
     if (k->set == 1)
         return 0;
+
     size_t older = 0, newer = 0;
     TRY(count_set(p, k->set - 1, &older, err));
     TRY(count_set(p, k->set, &newer, err));
@@ -156,17 +159,20 @@ int keys_set_create(struct pkcs11 *p, unsigned set, bool *has_changed, struct er
 {
     if (set > SET_MAX)
         return err_set(err, ERR_FULL, "the keys have been rotated %u times, which is the maximum", SET_MAX - 1);
+
     size_t left = 0;
     if (set > 2)
         TRY(count_set(p, set - 2, &left, err));
     if (left > 0)
         return err_set(err, ERR_USAGE, "the destruction of the old keys was interrupted: run that command again first");
+
     for (size_t key = KEY_KEM; key <= KEY_PEER; key++) {
         struct key_pair k = set_pair(p, key, "", set);
         bool exists = false;
         TRY(has_private_key(&k, &exists, err));
         if (exists)
             continue;
+
         *has_changed = true;
         TRY(key_pair_remove_half(&k, CKO_PUBLIC_KEY, err));
         TRY(key_pair_create(p, &k, true, err));
@@ -179,10 +185,12 @@ int keys_set_destroy(struct pkcs11 *p, unsigned set, bool *has_changed, struct e
     size_t left = 0;
     TRY(count_set(p, set, &left, err));
     *has_changed |= left > 0;
+
     for (size_t key = KEY_KEM; key <= KEY_PEER; key++) {
         struct key_pair k = set_pair(p, key, "", set);
         TRY(key_pair_remove(&k, err));
     }
+
     TRY(count_set(p, set, &left, err));
     if (left > 0)
         return err_set(err, ERR_KEYS, "the token still lists keys that it was told to destroy");
@@ -196,6 +204,7 @@ int keys_create(struct pkcs11 *p, struct err *err)
     struct keys found = {.set = 0};
     TRY(keys_check_no_foreign(p, err));
     TRY(keys_find_sets(p, &found, err));
+
     for (size_t i = 0; i < KEY_COUNT; i++) {
         struct key_pair k = set_pair(p, i, "", found.set);
         bool exists = false;
@@ -230,7 +239,7 @@ static enum pkcs11_token home(const struct pkcs11 *p, size_t key)
     return p->is_one_token ? PKCS11_MAIN : key_rows[row_of(key)].token;
 }
 
-/* Labels are any bytes: "kem", a NUL and more is not "kem". */
+/* A label can hold any bytes, so "kem" followed by a NUL is not "kem". */
 static bool is_ours(const struct pkcs11 *p, enum pkcs11_token token, const struct value *label)
 {
     for (size_t k = 0; k < KEY_COUNT; k++)
@@ -245,7 +254,8 @@ static bool is_ours(const struct pkcs11 *p, enum pkcs11_token token, const struc
     return key_pair_label_begins(label, KEYS_OWNER_PREFIX);
 }
 
-/* Nothing that can use or be used as a key may stand beside ours. Other workers' session objects do not count. */
+/* Refuses stored keys that are not this node's. Whoever uses them has the same PIN, and so could use the node's keys.
+ * Other workers' session objects do not count. */
 static int refuse_foreign(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_CLASS class, struct err *err)
 {
     struct template t = {.count = 0};
@@ -254,6 +264,7 @@ static int refuse_foreign(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_C
     CK_OBJECT_HANDLE at[KEY_PLACES + KEYS_OWNER_MAX * (1 + KEYS_RULES_MAX) + 1];
     CK_ULONG count = 0;
     TRY(objects_find(&p->token[token], &t, at, COUNT(at), &count, err));
+
     for (CK_ULONG i = 0; i < count; i++) {
         struct value label;
         TRY(objects_read(&p->token[token], at[i], CKA_LABEL, &label, err));
@@ -261,6 +272,7 @@ static int refuse_foreign(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_C
             continue;
         if (class == CKO_SECRET_KEY && token == PKCS11_MAIN && objects_value_is(&label, bytes_str(MLKEM_KEY_LABEL)))
             continue;
+
         for (size_t k = 0; k < label.len; k++)
             if (label.at[k] < 0x20 || label.at[k] > 0x7e)
                 label.at[k] = '?';
@@ -289,9 +301,11 @@ int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err)
     struct keys k = {.prefix = ""};
     TRY(keys_check_no_foreign(p, err));
     TRY(keys_find_sets(p, &k, err));
+
     struct unmet_rules unmet[PKCS11_TOKEN_COUNT] = {{.set = 0}, {.set = 0}};
     for (size_t i = 0; i < places_used(&k); i++)
         TRY(load_one(p, i, &k, &unmet[home(p, i)], err));
+
     TRY(key_pair_refuse_unmet(&unmet[PKCS11_MAIN], PKCS11_MAIN, err));
     TRY(key_pair_refuse_unmet(&unmet[PKCS11_LOG], PKCS11_LOG, err));
     *ret = k;
@@ -319,6 +333,7 @@ static int choose_id(const struct key_pair *k, struct successor *s, struct err *
         struct template t = {.count = 0};
         CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
         CK_ULONG count = 0;
+
         template_bytes(&t, CKA_ID, BYTES_OF(id));
         TRY(objects_find(k->token, &t, &o, 1, &count, err));
         if (count == 0) {
@@ -335,6 +350,7 @@ int keys_successor_create(struct pkcs11 *p, struct successor *s, struct keys *k,
     TRY(choose_id(&pair, s, err));
     pair.id = BYTES_OF(s->id);
     TRY(key_pair_create(p, &pair, true, err));
+
     struct unmet_rules unmet = {.set = 0};
     k->prefix = "";
     TRY(key_pair_load(&pair, &k->private[s->key], &k -> is_copy[s->key], k -> public[s->key], &unmet, err));
@@ -349,6 +365,7 @@ static int remove_predecessors(const struct key_pair *k, CK_OBJECT_CLASS class, 
     template_number(&t, CKA_CLASS, class);
     template_bytes(&t, CKA_LABEL, bytes_str(k->label));
     TRY(objects_find(k->token, &t, at, COUNT(at), &count, err));
+
     for (CK_ULONG i = 0; i < count; i++) {
         struct value id;
         TRY(objects_read(k->token, at[i], CKA_ID, &id, err));
@@ -366,6 +383,7 @@ int keys_successor_finish(struct pkcs11 *p, const struct successor *s, bool work
         return 0;
     if (!works)
         return key_pair_remove(&pair, err);
+
     TRY(remove_predecessors(&pair, CKO_PRIVATE_KEY, err));
     return remove_predecessors(&pair, CKO_PUBLIC_KEY, err);
 }

@@ -15,10 +15,12 @@ static struct key_pair owner_pair(const struct pkcs11 *p, const struct owner_key
     struct key_pair k = key_pair_of(p, key->use == KEY_USE_SIGN ? KEY_IDENTITY : KEY_KEM, "");
     char hex[2 * OWNER_LABEL_ID_LEN + 1];
     hex_encode(BYTES(key->id, OWNER_LABEL_ID_LEN), hex);
+
     if (key->type == KEY_TYPE_P256)
         (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "%s-%s", context_use_name(key->use), hex);
     else /* release 0.2 does not know this label, and refuses to start */
         (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "sign-%s-%s", key_type_name(key->type), hex);
+
     if (key->type == KEY_TYPE_ED25519)
         k.mechanism = p->dialect.eddsa;
     k.type = key->type;
@@ -31,6 +33,8 @@ static int identify_owner_key(struct pkcs11 *p, CK_OBJECT_HANDLE o, const struct
 {
     struct value id;
     TRY(objects_read(&p->token[PKCS11_MAIN], o, CKA_ID, &id, err));
+
+    /* Find the use and the type that give this label. */
     for (enum key_use use = KEY_USE_SIGN; use <= KEY_USE_DECRYPT && id.len == HASH_LEN; use++) {
         *ret = (struct owner_key){.use = use};
         memcpy(ret->id, id.at, HASH_LEN);
@@ -52,16 +56,19 @@ int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size
     template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
     template_flag(&t, CKA_TOKEN, true);
     TRY(objects_find(&p->token[PKCS11_MAIN], &t, at, COUNT(at), &count, err));
+
     *ret_count = 0;
     for (CK_ULONG i = 0; i < count; i++) {
         struct value label;
         TRY(objects_read(&p->token[PKCS11_MAIN], at[i], CKA_LABEL, &label, err));
         if (!key_pair_label_begins(&label, KEYS_OWNER_PREFIX) || key_pair_label_begins(&label, RULE_PREFIX))
             continue;
+
         if (*ret_count == KEYS_OWNER_MAX)
             return err_set(err, ERR_KEYS, "the main token holds more than %d owners' keys", KEYS_OWNER_MAX);
         TRY(identify_owner_key(p, at[i], &label, &ret[(*ret_count)++], err));
     }
+
     for (size_t i = 0; i < *ret_count; i++)
         TRY(keys_rules_read(p, &ret[i], err));
     return 0;
@@ -128,6 +135,7 @@ int keys_rules_read(struct pkcs11 *p, struct owner_key *k, struct err *err)
     template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
     template_bytes(&t, CKA_LABEL, bytes_str(pair.label));
     TRY(objects_find(pair.token, &t, at, COUNT(at), &count, err));
+
     for (CK_ULONG i = 0; i < count; i++) {
         struct value id;
         TRY(objects_read(pair.token, at[i], CKA_ID, &id, err));

@@ -14,6 +14,7 @@ static int create(const struct tokend_config *c, struct err *err)
 {
     struct tokend_config copy;
     TRY(softhsm_copy_beside(c, &copy, err));
+
     struct pkcs11 p = {.is_one_token = false};
     bool is_new = false;
     int rc = init_open_to_write(&copy, &p, err);
@@ -21,6 +22,7 @@ static int create(const struct tokend_config *c, struct err *err)
     if (rc == 0)
         rc = mlkem_key_create(&p, &is_new, err);
     pkcs11_unload(&p);
+
     if (rc == 0 && is_new && !is_outside_softhsm)
         rc = softhsm_exchange(c, &copy, err);
     softhsm_drop_beside(c);
@@ -31,6 +33,7 @@ static int write_public(const uint8_t public[MLKEM_PUBLIC_LEN], const char *out,
 {
     char path[TOKEND_PATH_MAX];
     TRY(file_join(out, "mlkem.pub", path, sizeof(path), err));
+
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, (size_t)2 * MLKEM_PUBLIC_LEN);
     buf_base64(&text, BYTES(public, MLKEM_PUBLIC_LEN));
@@ -57,6 +60,7 @@ int mlkem_command_run(const struct tokend_config *c, const char *out, bool is_ex
 {
     if (mlkem_require(err) != 0)
         return err_wrap(err, ERR_CONFIG, "no key was generated");
+
     int lock = -1;
     TRY(secret_setup(err));
     TRY(softhsm_lock(c, true, &lock, err));

@@ -43,6 +43,7 @@ static int find(const struct partition *token, CK_OBJECT_HANDLE *ret, struct err
     CK_ULONG count = 0;
     add_name(&t);
     TRY(objects_find(token, &t, at, 2, &count, err));
+
     if (count > 1)
         return err_set(err, ERR_KEYS, WHAT ": the token holds more than one");
     *ret = count == 1 ? at[0] : CK_INVALID_HANDLE;
@@ -61,6 +62,7 @@ static int check_flags(const struct partition *token, CK_OBJECT_HANDLE key, stru
     for (size_t i = 0; i < FLAG_COUNT; i++)
         types[i] = flags[i].type;
     TRY(objects_read_all(token, key, types, FLAG_COUNT, values, err));
+
     for (size_t i = 0; i < FLAG_COUNT; i++) {
         bool is_right = values[i].len == sizeof(CK_BBOOL) && (values[i].at[0] != CK_FALSE) == flags[i].value;
         if (!is_right && !is_waived(token, &flags[i]))
@@ -76,9 +78,11 @@ static int decrypt(const struct partition *token, CK_OBJECT_HANDLE key, struct s
     CK_MECHANISM m = {CKM_AES_CBC, iv, sizeof(iv)};
     CK_ULONG len = MLKEM_SEED_LEN;
     memcpy(wrapped, wrapped_seed, sizeof(wrapped));
+
     TRY(pkcs11_ok(token->call->C_DecryptInit(token->session, &m, key), err, WHAT ": C_DecryptInit"));
     CK_RV rv = token->call->C_Decrypt(token->session, wrapped, sizeof(wrapped), secret_write(seed), &len);
     TRY(pkcs11_ok(rv, err, WHAT ": C_Decrypt"));
+
     /* A module that has reconnected may have given the handle to another key. */
     if (len != MLKEM_SEED_LEN || !objects_has(token, key, CKA_LABEL, bytes_str(MLKEM_KEY_LABEL)))
         return err_set(err, ERR_TOKEN, WHAT ": C_Decrypt returned %lu bytes, or used another key", len);
@@ -89,6 +93,7 @@ static int unwrap(const struct partition *token, CK_OBJECT_HANDLE key, struct se
                   uint8_t ret_public[MLKEM_PUBLIC_LEN], struct err *err)
 {
     TRY(check_flags(token, key, err));
+
     struct secret *seed = NULL;
     if (secret_new(MLKEM_SEED_LEN, &seed) != 0)
         return err_set(err, ERR_NOMEM, "out of locked memory");
@@ -110,6 +115,7 @@ int mlkem_key_load(const struct pkcs11 *p, struct secret **ret_seed, uint8_t ret
 {
     if (mlkem_require(NULL) != 0)
         return 0;
+
     CK_OBJECT_HANDLE key = CK_INVALID_HANDLE;
     TRY(find(&p->token[PKCS11_MAIN], &key, err));
     if (key == CK_INVALID_HANDLE)
@@ -124,6 +130,7 @@ static int generate(const struct partition *token, CK_OBJECT_HANDLE *ret, struct
     add_name(&t);
     template_number(&t, CKA_KEY_TYPE, CKK_AES);
     template_number(&t, CKA_VALUE_LEN, KEY_LEN);
+
     for (size_t i = 0; i < FLAG_COUNT; i++)
         if (flags[i].is_written && (flags[i].value || !is_waived(token, &flags[i])))
             template_flag(&t, flags[i].type, flags[i].value);
@@ -131,6 +138,7 @@ static int generate(const struct partition *token, CK_OBJECT_HANDLE *ret, struct
         template_number(&t, CKA_ALLOWED_MECHANISMS, CKM_AES_CBC);
     if ((token->accept & WAIVER_BIT(MODIFIABLE)) == 0)
         template_flag(&t, CKA_MODIFIABLE, false); /* must come last for SoftHSM */
+
     return pkcs11_ok(token->call->C_GenerateKey(token->write_session, &m, t.at, t.count, ret), err,
                      WHAT ": C_GenerateKey");
 }
@@ -158,6 +166,7 @@ int mlkem_key_create(const struct pkcs11 *p, bool *ret_is_new, struct err *err)
     *ret_is_new = key == CK_INVALID_HANDLE;
     if (!*ret_is_new)
         return 0;
+
     int rc = generate_and_test(token, err);
     if (rc != 0)
         return err_wrap(err, rc, "post-quantum sealing needs a token that stores an AES-256 key for CBC");

@@ -14,11 +14,13 @@ int objects_find(const struct partition *token, struct template *t, CK_OBJECT_HA
     if (token->session == CK_INVALID_HANDLE) /* pkcs11_reload has failed */
         return err_set(err, ERR_TOKEN, "the token is not open");
     TRY(pkcs11_ok(token->call->C_FindObjectsInit(token->session, t->at, t->count), err, "C_FindObjectsInit"));
+
     CK_ULONG more = 1;
     int rc = 0;
     for (*ret_count = 0; rc == 0 && more > 0 && *ret_count < max; *ret_count += more)
         rc = pkcs11_ok(token->call->C_FindObjects(token->session, ret + *ret_count, max - *ret_count, &more), err,
                        "C_FindObjects");
+
     CK_RV final = token->call->C_FindObjectsFinal(token->session);
     TRY(rc);
     return pkcs11_ok(final, err, "C_FindObjectsFinal");
@@ -44,9 +46,11 @@ int objects_read_all(const struct partition *token, CK_OBJECT_HANDLE o, const CK
     assert(count <= OBJECTS_READ_MAX);
     for (size_t i = 0; i < count; i++)
         at[i] = (CK_ATTRIBUTE){types[i], ret[i].at, sizeof(ret[i].at)};
+
     CK_RV rv = token->call->C_GetAttributeValue(token->session, o, at, count);
     bool has_values = rv == CKR_OK || rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_BUFFER_TOO_SMALL;
     pkcs11_call_done();
+
     for (size_t i = 0; i < count; i++) {
         ret[i].len = at[i].ulValueLen;
         if (!has_values || ret[i].len == 0 || ret[i].len >= sizeof(ret[i].at))

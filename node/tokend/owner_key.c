@@ -24,6 +24,7 @@ static int identify_key(const struct tokend_config *c, const struct owner_key_op
 {
     struct share_fields f = {.network = bytes_str(c->network), .policy_name = bytes_str(o->policy)};
     struct note_key owner;
+
     if (o->use == NULL || o->owner == NULL || o->policy == NULL || o->id == NULL)
         return err_set(err, ERR_USAGE, "key: --use, --owner, --policy and --id are required");
     if (strcmp(o->use, "sign") != 0 && strcmp(o->use, "decrypt") != 0)
@@ -34,6 +35,7 @@ static int identify_key(const struct tokend_config *c, const struct owner_key_op
         return err_set(err, ERR_USAGE, "--policy: must be the policy's name, not its file");
     if (hex_decode(bytes_str(o->id), f.envelope_id, ENVELOPE_ID_LEN) != 0)
         return err_set(err, ERR_USAGE, "--id: must be the envelope's id, 32 hex digits in lower case");
+
     memcpy(f.owner, owner.public, sizeof(f.owner));
     ret->use = strcmp(o->use, "sign") == 0 ? KEY_USE_SIGN : KEY_USE_DECRYPT;
     if (o->type != NULL && key_type_parse(o->type, &ret->type) != 0)
@@ -52,6 +54,7 @@ static int identify_rule(const struct owner_key_options *o, struct key_change *j
         return err_set(err, ERR_USAGE, "--change: requires --weakest");
     if (o->weakest != NULL && !name_ok(bytes_str(o->weakest)))
         return err_set(err, ERR_USAGE, "--weakest: must be the name of a template of the policy");
+
     job->weakest = o->weakest;
     job->drops_rules = o->change || o->unprotect || o->remove;
     if (o->weakest != NULL)
@@ -94,6 +97,7 @@ static int change_rules(struct key_change *job, struct err *err)
                        "--weakest: this key has another weakest template. Add --change to replace it, which weakens "
                        "the key if %s comes earlier in the policy",
                        job->weakest);
+
     if (job->weakest != NULL && wanted == 0) {
         TRY(drop_rules(job, KEYS_RULES_MAX - 1, err));
         job->have_rules_changed = true;
@@ -120,9 +124,12 @@ static int create(struct key_change *job, struct err *err)
     int rc = keys_owner_create(&job->vault.p, &job->key, err);
     if (rc != 0)
         return err_wrap(err, rc, "this token cannot generate a key of type %s", key_type_name(job->key.type));
+
     rc = test_key(job, err);
     if (rc == 0)
         return 0;
+
+    /* Remove the key that does not work, and its rule only if the key is gone. */
     struct err ignored = {0};
     if (keys_owner_remove(&job->vault.p, &job->key, &ignored) == 0 && job->weakest != NULL)
         (void)!keys_rule_remove(&job->vault.p, &job->key, job->rule, &ignored);
@@ -136,19 +143,23 @@ static int change(struct key_change *job, struct err *err)
     TRY(keys_owner_list(&v->p, v->owner_keys, &v->owner_key_count, err));
     const struct owner_key *found = vault_owner_key(v, job->key.use, job->key.id);
     const bool exists = found != NULL;
+
     if (exists && job->names_type && found->type != job->key.type)
         return err_set(err, ERR_USAGE, "--type: this key exists and has the type %s. For another key, use another --id",
                        key_type_name(found->type));
+
     job->has_changed = exists == job->removes;
     if (job->removes) {
         TRY(keys_owner_remove(&v->p, &job->key, err));
         return change_rules(job, err);
     }
+
     if (!exists && job->drops_rules)
         return err_set(err, ERR_KEYS, "the token does not have this key: check --use, --owner, --policy and --id");
     if (!exists && v->owner_key_count == KEYS_OWNER_MAX)
         return err_set(err, ERR_FULL, "this token already holds the maximum of %d owners' keys; remove one first",
                        KEYS_OWNER_MAX);
+
     TRY(change_rules(job, err)); /* first, so that a new key never exists without its rule */
     if (exists)
         return test_key(job, err);
@@ -159,12 +170,14 @@ static int change_in_copy(const struct tokend_config *c, struct key_change *job,
 {
     if (job->removes)
         TRY(door_clear(c->socket, err));
+
     struct tokend_config copy;
     TRY(softhsm_copy_beside(c, &copy, err));
     int rc = init_open_to_write(&copy, &job->vault.p, err);
     bool is_outside_softhsm = c->log_module[0] != '\0' && !job->vault.p.token[PKCS11_MAIN].is_softhsm;
     if (rc == 0)
         rc = change(job, err);
+
     pkcs11_unload(&job->vault.p);
     if (rc == 0 && has_changed_token(job)) {
         rc = softhsm_exchange(c, &copy, err);
@@ -198,10 +211,12 @@ static int verify_stored(const struct tokend_config *c, struct key_change *job, 
 static int print_result(const struct tokend_config *c, const struct key_change *job, struct err *err)
 {
     static const char *const verbs[2][2] = {{"already has", "has made"}, {"does not have", "has removed"}};
+
     (void)fprintf(stderr, "tokend: node %s %s this key to %s with\n", c->node, verbs[job->removes][job->has_changed],
                   context_use_name(job->key.use));
     if (job->removes)
         return 0;
+
     if (job->weakest != NULL)
         (void)fprintf(
             stderr,
@@ -213,6 +228,7 @@ static int print_result(const struct tokend_config *c, const struct key_change *
         (void)fputs("tokend: if the policy has templates, the owner can use the key under any of them; use --weakest "
                     "to prevent that\n",
                     stderr);
+
     uint8_t spki[KEY_TYPE_SPKI_MAX];
     size_t len = key_type_to_spki(job->key.type, job->key.public, spki);
     if (PEM_write(stdout, PEM_STRING_PUBLIC, "", spki, (long)len) <= 0 || fflush(stdout) != 0)
@@ -226,6 +242,7 @@ int owner_key_run(const struct tokend_config *c, const struct owner_key_options 
     TRY(identify_key(c, o, &job.key, err));
     TRY(identify_rule(o, &job, err));
     TRY(secret_setup(err));
+
     int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));
     int rc = change_in_copy(c, &job, err);

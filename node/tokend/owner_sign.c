@@ -28,6 +28,7 @@ static int sign(struct vault *v, const struct owner_key *key, enum sign_scheme s
     } else if (scheme == SIGN_SCHEME_PSS) {
         m = (CK_MECHANISM){CKM_RSA_PKCS_PSS, &pss, sizeof(pss)};
     }
+
     const struct partition *t = &v->p.token[PKCS11_MAIN];
     CK_ULONG len = key_type_signature_len(key->type);
     TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, key->private), err, "C_SignInit"));
@@ -46,9 +47,11 @@ int owner_sign(struct vault *v, const struct owner_key *key, enum sign_scheme sc
                        key_type_name(key->type));
     if (!sign_scheme_takes(scheme, data.len))
         return err_set(err, ERR_FORMAT, "a key of type %s cannot sign %zu bytes", key_type_name(key->type), data.len);
+
     TRY(sign(v, key, scheme, data, ret, err));
     if (scheme == SIGN_SCHEME_P256 || scheme == SIGN_SCHEME_P384)
         return 0;
+
     int rc = sign_scheme_verify(scheme, key->type, key->public, data, BYTES(ret, key_type_signature_len(key->type)));
     if (rc == ERR_SIGNATURE)
         return err_set(err, ERR_KEYS, "the token's signature does not match the public key, and was discarded");

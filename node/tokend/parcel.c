@@ -27,8 +27,10 @@ static int derive_key(struct vault *v, const struct parcel_route *r, const uint8
     struct derivation d = {v->p.dialect.tag_profile, r->seal, use == USE_WRAP ? r->to->seal : r->from->seal, ctx, use};
     if (r->kind == PARCEL_SHARE)
         return ops->derive(v, &d, ret, err);
+
     if (secret_new(KEY_LEN, &ret->secret) != 0)
         return err_set(err, ERR_NOMEM, "out of locked memory");
+
     struct key_handle derived = {0};
     d.use = USE_ENCRYPT;
     TRY(ops->derive(v, &d, &derived, err));
@@ -44,6 +46,7 @@ int parcel_seal(struct vault *v, const struct parcel_route *r, struct key_handle
     if (r->transfer->is_hybrid && mlkem.len == 0)
         return err_set(err, ERR_KEYS, "the share is hybrid, but the request has no ML-KEM key of %.*s",
                        (int)r->to->node.len, (const char *)r->to->node.p);
+
     struct key_handle key = {0};
     uint8_t ctx[HASH_LEN];
     make_context(r, parcel->nonce, ctx);
@@ -52,6 +55,7 @@ int parcel_seal(struct vault *v, const struct parcel_route *r, struct key_handle
         rc = derive_key(v, r, ctx, USE_WRAP, &key, err);
     if (rc == 0)
         rc = content_ops(v, r)->wrap(v, key, content, parcel->wrapped, SEALED_LEN, err);
+
     content_ops(v, r)->drop(v, &key);
     wipe(ctx, sizeof(ctx));
     return rc;
@@ -72,12 +76,14 @@ int parcel_open(struct vault *v, const struct parcel_route *r, const struct msg_
 {
     struct key_handle key = {0};
     uint8_t ctx[HASH_LEN];
+
     make_context(r, parcel->nonce.p, ctx);
     int rc = hybrid_decapsulate(v->mlkem.seed, parcel->encapsulated, r->from->seal, r->to->seal, ctx, err);
     if (rc == 0)
         rc = derive_key(v, r, ctx, USE_UNWRAP, &key, err);
     if (rc == 0)
         rc = unwrap_content(v, r, key, parcel->wrapped, ret_content, err);
+
     content_ops(v, r)->drop(v, &key);
     wipe(ctx, sizeof(ctx));
     return rc;

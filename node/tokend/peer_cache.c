@@ -18,6 +18,7 @@ const struct peer_result *peer_cache_find(struct peer_cache *c, const uint8_t po
     for (struct peer_result *r = c->at; r < c->at + PEER_CACHE_MAX; r++) {
         if (r->added == 0 || memcmp(r->point, point, EC_POINT_LEN) != 0)
             continue;
+
         r->used = ++c->tick;
         if (r->object != CK_INVALID_HANDLE && (c->oldest_used == NULL || r->added < c->oldest_used->added))
             c->oldest_used = r;
@@ -44,6 +45,7 @@ static bool is_present(const struct peer_result *r, const struct partition *toke
 bool peer_cache_add(struct peer_cache *c, const struct partition *token, const uint8_t point[EC_POINT_LEN],
                     CK_OBJECT_HANDLE object, struct secret *secret)
 {
+    /* Evict the least recently used entry. An empty one has `used` 0. */
     struct peer_result *r = c->at;
     for (size_t i = 1; i < PEER_CACHE_MAX; i++)
         if (c->at[i].used < r->used)
@@ -54,6 +56,7 @@ bool peer_cache_add(struct peer_cache *c, const struct partition *token, const u
     if (!is_evicted && is_present(r, token))
         is_evicted = token->call->C_DestroyObject(token->session, r->object) == CKR_OK;
     secret_free(r->secret);
+
     c->tick++;
     *r = (struct peer_result){.object = object, .secret = secret, .added = c->tick, .used = c->tick};
     memcpy(r->point, point, EC_POINT_LEN);

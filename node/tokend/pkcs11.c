@@ -31,11 +31,13 @@ int pkcs11_ok(CK_RV rv, struct err *err, const char *format, ...)
     pkcs11_call_done();
     if (rv == CKR_OK)
         return 0;
+
     char what[200];
     va_list ap;
     va_start(ap, format);
     (void)vsnprintf(what, sizeof(what), format, ap);
     va_end(ap);
+
     bool is_unable = rv == CKR_MECHANISM_INVALID || rv == CKR_MECHANISM_PARAM_INVALID ||
                      rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_FUNCTION_NOT_SUPPORTED;
     return err_set(err, is_unable ? ERR_CONFIG : ERR_TOKEN, "%s: %s (0x%lx)", what, pkcs11_codes_name(rv), rv);
@@ -53,12 +55,14 @@ static int load_one(const char *field, const char *path, const char *parameters,
     t->library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
     if (t->library == NULL)
         return err_set(err, ERR_CONFIG, "%s: %s", field, dlerror());
+
     CK_FUNCTION_LIST *call = NULL;
     CK_C_GetFunctionList get;
     void *symbol = dlsym(t->library, "C_GetFunctionList");
     memcpy(&get, &symbol, sizeof(get));
     if (symbol == NULL || get(&call) != CKR_OK)
         return err_set(err, ERR_CONFIG, "%s: %s is not a PKCS#11 module", field, path);
+
     struct {
         CK_C_INITIALIZE_ARGS standard;
         void *reserved; /* NSS reads one more */
@@ -68,6 +72,7 @@ static int load_one(const char *field, const char *path, const char *parameters,
     CK_RV rv = call->C_Initialize(&args);
     if (rv != CKR_CRYPTOKI_ALREADY_INITIALIZED) /* two paths may lead to one library */
         TRY(pkcs11_ok(rv, err, "%s %s: C_Initialize", field, path));
+
     t->call = call;
     return 0;
 }
@@ -79,11 +84,13 @@ int pkcs11_load(const struct tokend_config *c, struct pkcs11 *ret, struct err *e
     first->accept = c->accept;
     log->accept = c->log_accept;
     TRY(pkcs11_environment(c, err));
+
     int rc = load_one("module", c->module, c->module_parameters, first, err);
     if (rc == 0 && c->log_module[0] != '\0')
         rc = load_one("log_module", c->log_module, "", log, err);
     else
         log->call = first->call;
+
     if (rc != 0) {
         pkcs11_unload(&p);
         return rc;
@@ -104,7 +111,7 @@ void pkcs11_unload(struct pkcs11 *p)
     }
 }
 
-/* Padded with blanks, and perhaps not printable. */
+/* The token pads its serial number with blanks, and it may not be printable. */
 static void copy_serial(const CK_TOKEN_INFO *info, char *ret)
 {
     size_t len = sizeof(info->serialNumber);
@@ -120,13 +127,16 @@ int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, 
     struct pkcs11_slots found;
     const char *kind = pkcs11_slots_is_uri(name) ? "URI" : "label";
     TRY(pkcs11_ok(pkcs11_slots_find(call, name, &found), err, "C_GetSlotList"));
+
     if (found.count == 0)
         return err_set(err, ERR_NOT_FOUND,
                        "no token has the %s \"%s\"; %senfilade-tokend probe MODULE lists the existing tokens", kind,
                        name, pkcs11_slots_is_uri(name) ? "" : "enfilade-tokend init creates it, ");
+
     *ret_slot = found.id[0];
     if (found.count == 1)
         return 0;
+
     CK_TOKEN_INFO info;
     char serial[2][sizeof(info.serialNumber) + 1];
     for (size_t i = 0; i < 2; i++) {
@@ -147,6 +157,7 @@ static int open_session(struct partition *t, const char *name, bool write, struc
     TRY(pkcs11_find(t->call, name, &t->slot, err));
     TRY(pkcs11_ok(t->call->C_GetTokenInfo(t->slot, &info), err, "token %s: C_GetTokenInfo", name));
     TRY(pkcs11_pin_allowed(info.flags, name, err));
+
     static const char softhsm[] = "SoftHSM";
     t->is_softhsm = memcmp(info.manufacturerID, softhsm, sizeof(softhsm) - 1) == 0;
 
@@ -154,6 +165,7 @@ static int open_session(struct partition *t, const char *name, bool write, struc
     bool is_read_only = sessions_open(t->call, t->slot, false, &t->session) == CKR_OK;
     if (is_read_only && !write)
         return 0;
+
     TRY(pkcs11_ok(sessions_open(t->call, t->slot, true, &t->write_session), err, "token %s: C_OpenSession", name));
     if (!is_read_only)
         t->session = t->write_session;
@@ -166,6 +178,7 @@ bool pkcs11_use_write_session(struct partition *t)
         return false;
     if (t->write_session == CK_INVALID_HANDLE && sessions_open(t->call, t->slot, true, &t->write_session) != CKR_OK)
         return false;
+
     t->session = t->write_session;
     return true;
 }
@@ -189,6 +202,7 @@ static int login_one(struct partition *t, const char *name, const char *pin_file
             t->call->C_Login(t->session, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)secret_borrow(pin).p, secret_len(pin));
         rc = pkcs11_pin_verdict(verdict, pin_file, name, err);
     }
+
     pkcs11_pin_tried(verdict);
     return rc;
 }
@@ -198,13 +212,16 @@ int pkcs11_login(struct pkcs11 *p, const struct tokend_config *c, const struct s
     struct partition *log = &p->token[PKCS11_LOG];
     p->writer = write ? c : NULL;
     TRY(login_one(&p->token[PKCS11_MAIN], c->token, c->pin_file, pin, write, err));
+
     if (p->is_one_token) {
         *log = p->token[PKCS11_MAIN];
         log->library = NULL;
         return 0;
     }
+
     if (c->log_pin_file[0] == '\0')
         return login_one(log, c->log_token, c->pin_file, pin, write, err);
+
     struct secret *log_pin = NULL;
     TRY(pkcs11_pin(c->log_pin_file, &log_pin, err));
     int rc = login_one(log, c->log_token, c->log_pin_file, log_pin, write, err);
@@ -216,11 +233,13 @@ int pkcs11_reload(struct pkcs11 *p, struct err *err)
 {
     const struct pkcs11 before = *p;
     assert(before.writer != NULL);
+
     pkcs11_unload(p);
     TRY(pkcs11_load(before.writer, p, err));
     p->dialect = before.dialect; /* probe varies both */
     for (size_t i = 0; i < PKCS11_TOKEN_COUNT; i++)
         p->token[i].accept = before.token[i].accept;
+
     struct secret *pin = NULL;
     TRY(pkcs11_pin(before.writer->pin_file, &pin, err));
     int rc = pkcs11_login(p, before.writer, pin, true, err);
@@ -279,8 +298,8 @@ struct pin_file {
     struct timespec changed;
 };
 struct pin_tries {
-    pthread_mutex_t turn;    /* to log in */
-    struct pin_file refused; /* last */
+    pthread_mutex_t turn;    /* held during a login */
+    struct pin_file refused; /* the last file whose PIN a token refused */
     CK_RV why;
 };
 static struct pin_file read_last;
@@ -292,10 +311,12 @@ int pkcs11_pin_share(struct err *err)
     struct pin_tries *p = mmap(NULL, sizeof(*p), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (p == MAP_FAILED)
         return err_set(err, ERR_NOMEM, "shared memory: %s", strerror(errno));
+
     pthread_mutexattr_t a;
     if (pthread_mutexattr_init(&a) != 0 || pthread_mutexattr_setpshared(&a, PTHREAD_PROCESS_SHARED) != 0 ||
         pthread_mutexattr_setrobust(&a, PTHREAD_MUTEX_ROBUST) != 0 || pthread_mutex_init(&p->turn, &a) != 0)
         return err_set(err, ERR_NOMEM, "shared memory: cannot create a lock");
+
     tries = p;
     return 0;
 }
@@ -318,10 +339,12 @@ static int say_refused(const char *path, struct err *err)
 int pkcs11_pin_try(const char *path, struct err *err)
 {
     int rc = pthread_mutex_lock(&tries->turn);
-    if (rc == EOWNERDEAD) /* it died while it logged in, without a verdict */
+    if (rc == EOWNERDEAD) /* its holder died during a login */
         rc = pthread_mutex_consistent(&tries->turn);
     if (rc != 0)
         return err_set(err, ERR_INTERNAL, "pin_file: cannot acquire the login lock: %s", strerror(rc));
+
+    /* Tokens lock themselves after a few wrong PINs, so a refused PIN is not tried again. */
     if (!was_refused(&read_last))
         return 0;
     (void)pthread_mutex_unlock(&tries->turn);
@@ -342,7 +365,8 @@ static int say_length(const char *path, struct err *err)
     return err_set(err, ERR_CONFIG, "pin_file: %s must hold 1 to %d bytes", path, PIN_LEN_MAX);
 }
 
-/* What the file is, before it is opened: the refused PIN is not even read. (Without a turn: the try looks again.) */
+/* Checks the file before it is opened, so a refused PIN is not even read. This runs without the login lock, and
+ * pkcs11_pin_try checks again. */
 static int check_pin_file(const char *path, struct pin_file *ret, struct err *err)
 {
     struct stat st;
@@ -352,6 +376,7 @@ static int check_pin_file(const char *path, struct pin_file *ret, struct err *er
         return err_set(err, ERR_CONFIG, "pin_file: %s is not a regular file", path);
     if (st.st_uid != geteuid() || (st.st_mode & 077) != 0)
         return err_set(err, ERR_CONFIG, "pin_file: %s must belong to uid %u with mode 0400", path, (unsigned)geteuid());
+
     struct pin_file file = {st.st_dev, st.st_ino, st.st_ctim};
     if (was_refused(&file))
         return say_refused(path, err);
@@ -361,7 +386,7 @@ static int check_pin_file(const char *path, struct pin_file *ret, struct err *er
     return 0;
 }
 
-/* Without what editors and echo add to it. */
+/* Removes a byte order mark and one line end, which editors and echo add. */
 static struct bytes bare_pin(struct bytes text)
 {
     static const uint8_t mark[] = {0xef, 0xbb, 0xbf};
@@ -379,11 +404,13 @@ static struct bytes bare_pin(struct bytes text)
 int pkcs11_pin(const char *path, struct secret **ret_pin, struct err *err)
 {
     TRY(check_pin_file(path, &read_last, err));
+
     struct secret *text = NULL;
     unsigned uid = 0;
     int rc = file_read_private(path, &text, &uid, err);
     if (rc != 0) /* it is empty, went away, or became another file */
         return err_wrap(err, rc != ERR_NOMEM ? ERR_CONFIG : rc, "pin_file");
+
     struct bytes pin = bare_pin(secret_borrow(text));
     if (uid != geteuid())
         rc = err_set(err, ERR_CONFIG, "pin_file: %s changed while it was read", path);

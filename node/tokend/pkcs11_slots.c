@@ -28,12 +28,14 @@ static P11KitUri *parse(const char *name)
     P11KitUri *uri = p11_kit_uri_new();
     if (uri == NULL)
         return NULL;
+
     size_t len = strlen(name);
     if (!pkcs11_slots_is_uri(name) && len <= LABEL_LEN) {
         for (size_t i = 0; i < LABEL_LEN; i++)
             p11_kit_uri_get_token_info(uri)->label[i] = (CK_UTF8CHAR)(i < len ? name[i] : ' ');
         return uri;
     }
+
     if (p11_kit_uri_parse(name, P11_KIT_URI_FOR_ANY, uri) == P11_KIT_URI_OK && selects_only_tokens(uri, name))
         return uri;
     p11_kit_uri_free(uri);
@@ -58,6 +60,7 @@ static bool matches(CK_FUNCTION_LIST *call, P11KitUri *uri, bool is_label, CK_SL
     CK_SLOT_ID wanted = p11_kit_uri_get_slot_id(uri);
     if (wanted != (CK_SLOT_ID)-1 && wanted != id)
         return false;
+
     CK_TOKEN_INFO token;
     if (call->C_GetTokenInfo(id, &token) != CKR_OK || (token.flags & CKF_TOKEN_INITIALIZED) == 0 ||
         !p11_kit_uri_match_token_info(uri, &token))
@@ -82,6 +85,7 @@ CK_RV pkcs11_slots_find(CK_FUNCTION_LIST *call, const char *name, struct pkcs11_
         rv = call->C_GetSlotList(CK_TRUE, ret->id, &count);
     if (rv != CKR_OK)
         return rv;
+
     P11KitUri *uri = parse(name);
     if (uri == NULL)
         return CKR_HOST_MEMORY;
@@ -97,15 +101,18 @@ CK_RV pkcs11_slots_uri(CK_FUNCTION_LIST *call, CK_SLOT_ID slot, char ret[PKCS11_
     P11KitUri *uri = p11_kit_uri_new();
     if (uri == NULL)
         return CKR_HOST_MEMORY;
+
     CK_TOKEN_INFO *info = p11_kit_uri_get_token_info(uri);
     CK_RV rv = call->C_GetTokenInfo(slot, info);
     memset(info->manufacturerID, 0, sizeof(info->manufacturerID));
     memset(info->model, 0, sizeof(info->model));
+
     char *text = NULL;
     if (rv == CKR_OK && p11_kit_uri_format(uri, P11_KIT_URI_FOR_TOKEN, &text) != P11_KIT_URI_OK)
         rv = CKR_HOST_MEMORY;
     if (rv == CKR_OK)
         (void)snprintf(ret, PKCS11_SLOTS_URI_MAX, "%s", text);
+
     free(text);
     p11_kit_uri_free(uri);
     return rv;

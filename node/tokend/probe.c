@@ -54,6 +54,7 @@ static bool find_ed25519(struct trial *t)
     struct pkcs11 *p = &t->vault.p;
     if (try_ed25519(t, &t->found->why_no_ed25519) == 0)
         return true;
+
     if (!pkcs11_offers(&p->token[PKCS11_LOG], LUNA_EDDSA, CKF_SIGN))
         return false;
     p->dialect.eddsa = LUNA_EDDSA;
@@ -117,6 +118,7 @@ static void try_points(struct vault *v, struct probe_profile *p)
         v->p.dialect.is_point_der = der;
         if (p->why.code != 0 && derive_any(v, USE_UNWRAP, &key) != 0)
             continue;
+
         release_ops_for(v)->drop(v, &key);
         try_wraps(v, p);
     }
@@ -141,6 +143,7 @@ static void try_profile(struct trial *t, uint64_t profile)
     try_points(v, p);
     if (profile == PROFILE_X963 && t->options->kdf == 0)
         try_vendor_kdfs(v, p);
+
     p->dialect = v->p.dialect;
     if (p->tags != 0)
         p->per_second = measure(v);
@@ -181,10 +184,12 @@ static int find_waivers(struct trial *t, struct err *err)
 {
     if (try_with(t, 0, err) == 0)
         return 0;
+
     unsigned accept = WAIVER_ALL;
     for (unsigned i = 0; i < WAIVER_COUNT; i++)
         if (try_with(t, accept & ~(1u << i), err) == 0)
             accept &= ~(1u << i);
+
     t->found->config.accept |= accept;
     return try_with(t, accept, err);
 }
@@ -207,6 +212,7 @@ static void find_unenforced(struct vault *v, struct probe *found)
         profile--;
     if (profile == 0)
         return;
+
     struct key_handle kek = {0}, tag = {0};
     uint8_t out[WRAPPED_TAG_LEN];
     v->p.dialect = found->profile[profile].dialect;
@@ -218,6 +224,7 @@ static void find_unenforced(struct vault *v, struct probe *found)
         if (allows_ecb(&v->p.token[PKCS11_MAIN], tag))
             found->config.accept |= WAIVER_BIT(ALLOWED_MECHANISMS); /* NSS does not store it either */
     }
+
     release_ops_token.drop(v, &kek);
     release_ops_token.drop(v, &tag);
 }
@@ -236,6 +243,7 @@ static int explain_no_keys(const struct trial *t, int rc, struct err *err)
                        "cannot generate keys with one usage each (%s)",
                        cause.text);
     }
+
     return err_wrap(err, rc, "cannot generate P-256 keys for the test (%s)",
                     t->options->has_stored_keys ? "check that this user may generate keys"
                                                 : "some HSMs need --stored-keys");
@@ -247,20 +255,24 @@ static int try_all(struct trial *t, struct err *err)
     TRY(keys_trial_remove_all(&t->vault.p, err)); /* left by an interrupted probe */
     if (keys_check_no_foreign(&t->vault.p, err) == ERR_KEYS)
         found->config.accept = WAIVER_BIT(OTHER_KEYS);
+
     set_accept(t, WAIVER_ALL);
     found->has_ed25519 = find_ed25519(t);
     int rc = create_keys(t, KEY_IDENTITY, KEY_PEER, err);
     if (rc != 0)
         return explain_no_keys(t, rc, err);
+
     found->is_tried = true;
     log_info("testing the profiles");
     try_profile(t, PROFILE_X963); /* first, because the others need its KDF for tag_profile 2 */
     for (uint64_t i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
         if (i != PROFILE_X963)
             try_profile(t, i);
+
     found->fits = choose(found, t->options->tag_profile);
     if (!found->fits)
         return 0;
+
     log_info("testing the rules on key usage");
     t->vault.p.dialect = found->config.dialect;
     TRY(find_waivers(t, err));
@@ -286,12 +298,14 @@ static int try_token(struct trial *t, struct err *err)
         return err_set(err, ERR_USAGE,
                        "%zu tokens match: select one with --token, or omit --token and --pin-file to list them all",
                        t->found->token_count);
+
     struct secret *pin = NULL;
     TRY(secret_setup(err));
     TRY(pkcs11_pin(t->found->config.pin_file, &pin, err));
     int rc = pkcs11_login(&t->vault.p, &t->found->config, pin, true, err);
     secret_free(pin);
     TRY(rc);
+
     t->found->is_softhsm = t->vault.p.token[PKCS11_MAIN].is_softhsm;
     rc = try_all(t, err);
     int removed = keys_trial_remove_all(&t->vault.p, rc == 0 ? err : NULL);
@@ -324,17 +338,20 @@ int probe_run(const struct probe_options *o, struct probe *ret, struct err *err)
     c->dialect = tokend_config_dialect();
     if (o->kdf != 0)
         c->dialect.kdf = o->kdf;
+
     TRY(copy_path(o->module, c->module, err));
     TRY(copy_path(o->pin_file, c->pin_file, err));
     TRY(copy_path(getenv("SOFTHSM2_CONF"), c->softhsm_conf, err));
     TRY(copy_text(o->parameters, c->module_parameters, err));
     TRY(copy_text(o->token != NULL ? o->token : PKCS11_SLOTS_ANY, c->token, err));
     TRY(pkcs11_slots_check_name(c->token, "--token", err));
+
     watchdog_start(CALL_LIMIT_S);
     TRY(pkcs11_load(c, &t.vault.p, err));
     int rc = list_tokens(t.vault.p.token[PKCS11_MAIN].call, ret, err);
     if (rc == 0 && o->pin_file != NULL)
         rc = try_token(&t, err);
+
     pkcs11_unload(&t.vault.p);
     watchdog_stop();
     return rc;

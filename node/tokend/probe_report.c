@@ -29,8 +29,10 @@ static void put_configuration(const struct probe *p, struct buf *out)
         put_quoted(out, "softhsm_conf", c->softhsm_conf[0] != '\0' ? c->softhsm_conf : "/etc/softhsm/softhsm2.conf");
     else
         buf_str(out, "wait_s: 300\n");
+
     put_quoted(out, "token", p->tokens[0]);
     put_quoted(out, "pin_file", c->pin_file);
+
     buf_printf(out, "profile: %u\ntag_profile: %u\n", (unsigned)c->dialect.profile, (unsigned)c->dialect.tag_profile);
     if (c->dialect.is_point_der)
         buf_str(out, "ecdh_point: der\n");
@@ -42,6 +44,7 @@ static void put_configuration(const struct probe *p, struct buf *out)
         buf_printf(out, "ecdh_kdf: 0x%lx\n", c->dialect.kdf);
     if (c->dialect.eddsa != CKM_EDDSA)
         buf_printf(out, "eddsa_mechanism: 0x%lx\n", c->dialect.eddsa);
+
     if (c->accept != 0)
         buf_printf(out, "accept: [%s]\n", waiver_names(c->accept, names));
 }
@@ -53,6 +56,7 @@ static void print_profile(unsigned number, const struct probe_profile *p)
         (void)printf("does not work:\n#     %s\n", p->why.text);
         return;
     }
+
     (void)printf("works:\n#     %u derivations per second, with tag_profile", p->per_second);
     for (unsigned tag = DERIVE_PROFILE_MIN; tag <= DERIVE_TAG_PROFILE_MAX; tag++)
         if ((p->tags & 1u << tag) != 0)
@@ -68,6 +72,7 @@ static void print_text(const struct probe *p, const char *configuration)
                                       : "# There is no initialised token. Create one with the vendor's tool.");
         return;
     }
+
     for (unsigned i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
         print_profile(i, &p->profile[i]);
     if (p->has_ed25519)
@@ -75,12 +80,14 @@ static void print_text(const struct probe *p, const char *configuration)
     else
         (void)printf("# No Ed25519: add log_module and log_token for the log and mirror keys.\n#     %s\n",
                      p->why_no_ed25519.text);
+
     for (unsigned i = 0; i < WAIVER_COUNT; i++)
         if ((p->config.accept & 1u << i) != 0)
             (void)printf("# Not supported: %s: %s.\n", waivers_table[i].name, waivers_table[i].loss);
     for (size_t i = 0; i < p->unenforced_count; i++)
         (void)printf("# Not enforced: the token accepts the attribute %s but allows what it forbids.\n",
                      p->unenforced[i]);
+
     if (p->fits && p->config.accept == 0)
         (void)puts("# The token supports every attribute that tokend sets.");
     if (p->fits)
@@ -119,10 +126,12 @@ static bool print_json(const struct probe *p, const char *configuration)
             lacks = append(lacks, json_string(waivers_table[i].name));
     for (size_t i = 0; i < p->unenforced_count; i++)
         unenforced = append(unenforced, json_string(p->unenforced[i]));
+
     json_t *all = json_pack("{s:o, s:o, s:o?, s:o, s:o, s:s?, s:s*}", "tokens", tokens, "profiles", profiles, "ed25519",
                             p->is_tried ? json_boolean(p->has_ed25519) : NULL, "lacks", lacks, "not_enforced",
                             unenforced, "configuration", p->fits ? configuration : NULL, "why_no_ed25519",
                             p->is_tried && !p->has_ed25519 ? p->why_no_ed25519.text : NULL);
+
     bool good = json_dumpf(all, stdout, JSON_INDENT(2)) == 0 && puts("") >= 0;
     json_decref(all);
     return good;

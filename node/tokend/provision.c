@@ -42,6 +42,7 @@ static int write_softhsm_conf(const struct tokend_config *c, struct err *err)
 {
     if (c->softhsm_conf[0] == '\0' || access(c->softhsm_conf, F_OK) == 0)
         return 0;
+
     char copy[TOKEND_PATH_MAX], real[PATH_MAX], tokens[PATH_MAX + 16];
     (void)snprintf(copy, sizeof(copy), "%s", c->softhsm_conf);
     if (realpath(dirname(copy), real) == NULL)
@@ -49,6 +50,7 @@ static int write_softhsm_conf(const struct tokend_config *c, struct err *err)
     (void)snprintf(tokens, sizeof(tokens), "%s/tokens", real);
     if (mkdir(tokens, 0700) != 0 && errno != EEXIST)
         return err_set(err, ERR_IO, "%s: %s", tokens, strerror(errno));
+
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, PATH_MAX + 200);
     buf_printf(&text,
@@ -66,6 +68,7 @@ static int find_free_slot(CK_FUNCTION_LIST *call, CK_SLOT_ID *ret_slot, struct e
     TRY(pkcs11_ok(call->C_GetSlotList(CK_TRUE, NULL, &count), err, "C_GetSlotList"));
     count = PKCS11_SLOTS_MAX;
     TRY(pkcs11_ok(call->C_GetSlotList(CK_TRUE, slot, &count), err, "C_GetSlotList"));
+
     for (CK_ULONG i = 0; i < count; i++) {
         CK_TOKEN_INFO info;
         if (call->C_GetTokenInfo(slot[i], &info) == CKR_OK && (info.flags & CKF_TOKEN_INITIALIZED) == 0) {
@@ -106,6 +109,7 @@ static int init_token(CK_FUNCTION_LIST *call, const char *label, const struct pi
     CK_UTF8CHAR padded[32];
     memset(padded, ' ', sizeof(padded));
     memcpy(padded, label, strlen(label));
+
     CK_SLOT_ID slot;
     TRY(find_slot(call, label, &slot, err));
     CK_UTF8CHAR *officer = secret_write(pins->officer), *user = secret_write(pins->pin);
@@ -113,6 +117,7 @@ static int init_token(CK_FUNCTION_LIST *call, const char *label, const struct pi
     if (rv == CKR_PIN_INCORRECT) /* the token is not ours */
         TRY(check_label_unused(call, label, err));
     TRY(pkcs11_ok(rv, err, "token %s: C_InitToken", label));
+
     CK_SESSION_HANDLE s;
     TRY(pkcs11_find(call, label, &slot, err)); /* SoftHSM assigns a new slot number */
     TRY(pkcs11_ok(call->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s), err,
@@ -148,6 +153,7 @@ static int pins_write(const char *path, struct err *err)
         memcpy(secret_write(both) + secret_len(pin), secret_borrow(officer).p, secret_len(officer));
         rc = pin_write(path, both, err);
     }
+
     secret_free(pin);
     secret_free(officer);
     secret_free(both);
@@ -158,6 +164,7 @@ static int pins_read(const char *path, struct pins *pins, struct err *err)
 {
     struct secret *both = NULL;
     TRY(file_read_private(path, &both, NULL, err));
+
     struct bytes text = secret_borrow(both);
     int rc = 0;
     if (text.len != 2 * PIN_LEN)
@@ -204,6 +211,7 @@ int provision_verify_keys(struct vault *v, int rc, struct keys *ret, struct err 
         rc = keys_load(&v->p, &v->keys, err);
     if (rc == 0)
         rc = canary_run(v, err);
+
     pkcs11_unload(&v->p);
     TRY(rc);
 
@@ -230,6 +238,7 @@ static int create_in_staging(const struct tokend_config *c, const struct pins *p
     struct keys keys;
     TRY(softhsm_staging_create(c, &staging, err));
     TRY(pkcs11_load(&staging, &v.p, err));
+
     int rc = create_tokens(&staging, &v.p, pins, err);
     TRY(provision_verify_keys(&v, rc, &keys, err));
 
@@ -247,6 +256,7 @@ static int resume(const struct tokend_config *c, const char *path, struct err *e
         rc = softhsm_staging_commit(c, err);
     if (rc == 0)
         rc = pin_write(c->pin_file, pins.pin, err);
+
     secret_free(pins.pin);
     secret_free(pins.officer);
     return rc;
@@ -258,6 +268,7 @@ int provision_tokens(const struct tokend_config *c, struct err *err)
     if (has_uri || c->log_module[0] != '\0' || c->log_pin_file[0] != '\0')
         return err_set(err, ERR_USAGE,
                        "a URI, log_module and log_pin_file refer to existing tokens: run init --existing");
+
     char path[TOKEND_PATH_MAX];
     TRY(pins_path(c, path, err));
     TRY(write_softhsm_conf(c, err));
@@ -265,6 +276,7 @@ int provision_tokens(const struct tokend_config *c, struct err *err)
         TRY(check_labels_unused(c, err));
         TRY(pins_write(path, err));
     }
+
     int lock = -1;
     TRY(pins_lock(c, path, &lock, err));
     int rc = resume(c, path, err);

@@ -19,7 +19,7 @@ static int derive_tag(struct vault *v, const struct neighbour *n, enum derived_u
     return release_ops_for(v)->derive(v, &d, ret, err);
 }
 
-/* lock of one member before; the tag may only encrypt, and is gone afterwards. */
+/* Computes the lock of one member of the previous stage. Its tag can only encrypt, and is destroyed afterwards. */
 static int make_lock(struct vault *v, const struct neighbour *a, struct bytes node, uint8_t ret_lock[32],
                      struct err *err)
 {
@@ -30,13 +30,15 @@ static int make_lock(struct vault *v, const struct neighbour *a, struct bytes no
     return rc;
 }
 
-/* Secret: it is made of the locks. */
+/* Computes the context of the KEK, which is secret because it depends on the locks. They make the answer useless to a
+ * workload that did not pass the previous stage in this session. */
 static int make_context(struct vault *v, const struct release *r, uint8_t ret[HASH_LEN], struct err *err)
 {
     struct session_fields f = r->session;
     int rc = 0;
     for (size_t i = 0; i < r->previous_count && rc == 0; i++)
         rc = make_lock(v, &r->previous[i], f.node, f.lock[i], err);
+
     f.lock_count = mutant("LOCKS") ? 0 : r->previous_count; /* without them the answer opens for whoever holds E */
     if (rc == 0)
         context_session(&f, ret);
@@ -57,6 +59,7 @@ static int derive_for_share(struct vault *v, const struct release *r, const stru
 {
     if (s->mlkem.len > 0 && v->mlkem.seed == NULL)
         return err_set(err, ERR_TOKEN, "the share is hybrid, but the token has no ML-KEM key: restore a newer backup");
+
     uint8_t ctx[HASH_LEN];
     const enum key seal = r->uses_next_seal ? KEY_NEXT_SEAL : KEY_SEAL;
     const struct derivation d = {v->p.dialect.profile, seal, s->point, ctx, USE_UNWRAP};
@@ -67,7 +70,7 @@ static int derive_for_share(struct vault *v, const struct release *r, const stru
     return rc;
 }
 
-/* The share is open between two steps that follow each other at once. */
+/* Unwraps the share and wraps it under the KEK at once, so that the unwrapped share exists as briefly as possible. */
 static int rewrap_share(struct vault *v, const struct release *r, const struct release_share *s, struct key_handle kek,
                         uint8_t ret[SEALED_LEN], struct err *err)
 {
@@ -100,11 +103,14 @@ struct session_keys {
     struct key_handle kek;
 };
 
+/* The signature is wrapped under `cover`, which depends on the same locks as the KEK. So only the workload that passed
+ * the previous stage can read it. */
 static int sign(struct vault *v, const struct release *r, const struct owner_key *key, const struct session_keys *s,
                 uint8_t ret[KEY_RESULT_WRAPPED_MAX], struct err *err)
 {
     uint8_t ctx[HASH_LEN], cover[32], sig[KEY_TYPE_SIGNATURE_MAX];
     struct key_handle made = {0};
+
     context_signature(s->ctx, ctx);
     int rc = derive_for_session(v, r, ctx, USE_ENCRYPT, &made, err);
     if (rc == 0)
@@ -113,6 +119,7 @@ static int sign(struct vault *v, const struct release *r, const struct owner_key
         rc = owner_sign(v, key, r->input.scheme, chain_input_data(&r->input), sig, err);
     if (rc == 0 && key_result_wrap_signature(cover, BYTES(sig, key_type_signature_len(key->type)), ret) != 0)
         rc = err_set(err, ERR_NOMEM, "the signature cannot be wrapped");
+
     release_ops_for(v)->drop(v, &made);
     wipe(ctx, sizeof(ctx));
     wipe(cover, sizeof(cover));
@@ -140,6 +147,7 @@ static int use_key(struct vault *v, const struct release *r, const struct sessio
         return err_set(err, ERR_KEYS,
                        "no key to %s with for this owner, policy and envelope: see `enfilade-tokend key`",
                        context_use_name(r->input.use));
+
     /* Other owners' keys fit the same mechanisms, so a stale handle could use one of them without an error. */
     TRY(vault_owner_confirm(v, key, err));
     if (r->input.use == KEY_USE_SIGN)
@@ -160,17 +168,22 @@ static int make_answer(struct vault *v, const struct release *r, const struct se
     uint8_t wrapped[CHAIN_ENVELOPES_MAX * SEALED_LEN], tag[SLOT_MAX][WRAPPED_TAG_LEN], result[KEY_RESULT_WRAPPED_MAX];
     struct msg_wrapped_tag at[SLOT_MAX];
     struct message m = {.type = MESSAGE_ANSWER, .answer = {.share = BYTES(wrapped, SEALED_LEN)}};
+
     for (size_t i = 0; i < r->share_count; i++)
         TRY(rewrap_share(v, r, &r->shares[i], s->kek, wrapped + i * SEALED_LEN, err));
     m.answer.other_shares = BYTES(wrapped + SEALED_LEN, (r->share_count - 1) * SEALED_LEN);
+
     for (size_t i = 0; i < r->next_count; i++) {
         TRY(wrap_tag(v, s->kek, &r->next[i], tag[i], err));
         at[i] = (struct msg_wrapped_tag){r->next[i].slot, BYTES_OF(tag[i])};
     }
     m.answer.tags.at = at;
     m.answer.tags.count = r->next_count;
+
     if (r->input.use != KEY_USE_NONE)
         TRY(use_key(v, r, s, result, &m.answer, err));
+
+    /* The answer must not leave if a module that reconnected has given one of the handles to another key. */
     TRY(vault_confirm(v, err));
     return message_pack(&m, ret_answer, err);
 }
@@ -183,6 +196,7 @@ int release_make(struct vault *v, const struct release *r, struct buf *ret_answe
         rc = derive_for_session(v, r, s.ctx, USE_WRAP, &s.kek, err);
     if (rc == 0)
         rc = make_answer(v, r, &s, ret_answer, err);
+
     release_ops_for(v)->drop(v, &s.kek);
     wipe(s.ctx, sizeof(s.ctx));
     return rc;

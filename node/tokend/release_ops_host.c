@@ -49,14 +49,17 @@ static int derive_key(struct vault *v, const struct derivation *d, struct key_ha
     const struct peer_result *cached = release_ops_is_cached(v, d) ? peer_cache_find(&v->peers, d->point) : NULL;
     if (cached != NULL)
         return describe_failure(derive_expand(d->profile, cached->secret, d->ctx, &ret->secret), err);
+
     struct template t = {.count = 0};
     CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
     z_template(&t);
     TRY(vault_ecdh(v, d->key, d->point, BYTES_NONE, &t, &o, err));
+
     struct secret *z = NULL;
     int rc = take_z(v, o, &z, err);
     if (rc == 0)
         rc = describe_failure(derive_expand(d->profile, z, d->ctx, &ret->secret), err);
+
     if (rc == 0 && release_ops_is_cached(v, d))
         (void)peer_cache_add(&v->peers, &v->p.token[PKCS11_MAIN], d->point, CK_INVALID_HANDLE, z);
     else

@@ -34,6 +34,7 @@ static void usage_template(const struct vault *v, struct template *t, enum deriv
     template_flag(t, CKA_TOKEN, false);
     template_flag(t, CKA_PRIVATE, true);
     template_flag(t, CKA_SENSITIVE, true);
+
     template_flag(t, CKA_EXTRACTABLE, use == USE_EXPORT);
     template_flag(t, CKA_DERIVE, use == USE_CBC_DATA || use == USE_HKDF);
     template_flag(t, CKA_ENCRYPT, use == USE_ENCRYPT);
@@ -42,6 +43,7 @@ static void usage_template(const struct vault *v, struct template *t, enum deriv
     template_flag(t, CKA_UNWRAP, use == USE_UNWRAP);
     template_flag(t, CKA_SIGN, false);
     template_flag(t, CKA_VERIFY, false);
+
     if ((token_of(v)->accept & WAIVER_BIT(COPYABLE)) == 0)
         template_flag(t, CKA_COPYABLE, false);
     if ((token_of(v)->accept & WAIVER_BIT(MODIFIABLE)) == 0)
@@ -59,6 +61,7 @@ static void derived_template(const struct vault *v, struct template *t, enum der
         [USE_ENCRYPT] = CKM_AES_CBC,
         [USE_EXPORT] = key_wrap,
     };
+
     template_number(t, CKA_KEY_TYPE, use == USE_HKDF ? CKK_GENERIC_SECRET : CKK_AES);
     template_number(t, CKA_VALUE_LEN, KEY_LEN);
     if ((token_of(v)->accept & WAIVER_BIT(ALLOWED_MECHANISMS)) == 0)
@@ -74,6 +77,7 @@ static int ecdh(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE *r
         derived_template(v, &t, d->use);
         return vault_ecdh(v, d->key, d->point, BYTES(d->ctx, HASH_LEN), &t, ret, err);
     }
+
     char label[PEER_CACHE_LABEL_MAX];
     if (d->key == KEY_PEER && !token_of(v)->is_softhsm)
         template_bytes(&t, CKA_LABEL, peer_cache_label(d->point, label));
@@ -91,6 +95,7 @@ static int expand(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE 
     CK_MECHANISM m = {CKM_AES_CBC_ENCRYPT_DATA, &cbc, sizeof(cbc)};
     if (d->profile == PROFILE_HKDF)
         m = (CK_MECHANISM){HKDF_DERIVE, &hkdf, sizeof(hkdf)};
+
     CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
     struct template t = {.count = 0};
     derived_template(v, &t, d->use);
@@ -107,6 +112,7 @@ static int import_tag(struct vault *v, const struct derivation *d, struct key_ha
     const struct partition *token = token_of(v);
     struct key_handle tag = {0};
     TRY(release_ops_host.derive(v, d, &tag, err));
+
     struct template t = {.count = 0};
     CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
     template_number(&t, CKA_KEY_TYPE, CKK_AES);
@@ -114,6 +120,7 @@ static int import_tag(struct vault *v, const struct derivation *d, struct key_ha
     usage_template(v, &t, d->use);
     CK_RV rv = token->call->C_CreateObject(token->session, t.at, t.count, &made);
     release_ops_host.drop(v, &tag);
+
     TRY(pkcs11_ok(rv, err, "C_CreateObject (a chain tag)"));
     ret->object = made;
     return 0;
@@ -132,14 +139,18 @@ static int derive_key(struct vault *v, const struct derivation *d, struct key_ha
     bool is_between_nodes = d->key == KEY_PEER || d->key == KEY_NEXT_PEER || d->profile != v->p.dialect.profile;
     if (is_between_nodes && d->profile != PROFILE_CBC && v->keys.is_copy[d->key])
         return import_tag(v, d, ret, err);
+
     if (d->profile == PROFILE_X963)
         return ecdh(v, d, &ret->object, err);
+
     const struct peer_result *cached = release_ops_is_cached(v, d) ? peer_cache_find(&v->peers, d->point) : NULL;
     if (cached != NULL)
         return expand(v, d, cached->object, ret, err);
+
     CK_OBJECT_HANDLE z = CK_INVALID_HANDLE;
     TRY(ecdh(v, d, &z, err));
     int rc = expand(v, d, z, ret, err);
+
     if (rc == 0 && can_cache(v, d, z))
         v->stuck |= !peer_cache_add(&v->peers, token_of(v), d->point, z, NULL);
     else
@@ -155,6 +166,7 @@ static int unwrap(struct vault *v, struct key_handle key, struct bytes sealed, s
     if (v->p.dialect.has_unwrap_len)
         template_number(&t, CKA_VALUE_LEN, sealed.len - KEYWRAP_OVERHEAD);
     usage_template(v, &t, USE_EXPORT);
+
     CK_MECHANISM m = {v->p.dialect.key_wrap, NULL, 0};
     CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
     CK_RV rv = token->call->C_UnwrapKey(token->session, &m, key.object, (CK_BYTE *)(uintptr_t)sealed.p, sealed.len,
@@ -184,6 +196,7 @@ static int lock(struct vault *v, struct key_handle tag, struct bytes a, struct b
     CK_MECHANISM m = {CKM_AES_CBC, iv, sizeof(iv)};
     CK_ULONG len = sizeof(data);
     context_lock(a, node, data);
+
     TRY(pkcs11_ok(token->call->C_EncryptInit(token->session, &m, tag.object), err, "C_EncryptInit"));
     TRY(pkcs11_ok(token->call->C_Encrypt(token->session, data, sizeof(data), ret, &len), err, "C_Encrypt"));
     if (len != sizeof(data))
@@ -212,11 +225,13 @@ int release_ops_token_check(struct vault *v, struct err *err)
     const struct derivation d = {v->p.dialect.profile, KEY_SEAL, v->keys.public[KEY_KEM], ctx, USE_UNWRAP};
     CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
     TRY(ecdh(v, &d, &o, err));
+
     uint8_t value[KEY_LEN];
     CK_ATTRIBUTE a = {CKA_VALUE, value, sizeof(value)};
     CK_RV rv = token_of(v)->call->C_GetAttributeValue(token_of(v)->session, o, &a, 1);
     wipe(value, sizeof(value));
     vault_destroy(v, &o);
+
     if (rv == CKR_OK && a.ulValueLen == sizeof(value))
         return err_set(err, ERR_KEYS,
                        "the host can read the keys that this token derives, which only profile 4 allows");

@@ -33,9 +33,11 @@ static int create(struct rotation *job, struct err *err)
     TRY(keys_check_no_foreign(&v->p, err));
     TRY(keys_find_sets(&v->p, &v->keys, err));
     TRY(keys_set_create(&v->p, v->keys.set + 1, &job->has_changed, err));
+
     TRY(keys_load(&v->p, &v->keys, err));
     if (!v->keys.has_next)
         return err_set(err, ERR_KEYS, "the token does not list the keys that it has just generated");
+
     TRY(test_newest(v, err));
     memcpy(job->newest_seal, v->keys.public[KEY_SEAL], EC_POINT_LEN);
     return 0;
@@ -48,6 +50,7 @@ static int destroy(struct rotation *job, struct err *err)
     if (!bytes_equal(BYTES_OF(job->newest_seal), keys_public(&v->keys, keys_newest(&v->keys, KEY_SEAL))))
         return err_set(err, ERR_USAGE,
                        "nothing was destroyed, because the key to keep is not the token's newest seal key");
+
     TRY(test_newest(v, err));
     if (v->keys.set > 1)
         TRY(keys_set_destroy(&v->p, v->keys.set - 1, &job->has_changed, err));
@@ -59,6 +62,7 @@ static int change_in_copy(const struct tokend_config *c, struct rotation *job, s
     struct tokend_config copy;
     struct vault *v = &job->vault;
     TRY(softhsm_copy_beside(c, &copy, err));
+
     int rc = init_open_to_write(&copy, &v->p, err);
     bool is_outside_softhsm = c->log_module[0] != '\0' && !v->p.token[PKCS11_MAIN].is_softhsm;
     if (rc == 0 && job->destroys)
@@ -66,6 +70,7 @@ static int change_in_copy(const struct tokend_config *c, struct rotation *job, s
     else if (rc == 0)
         rc = create(job, err);
     pkcs11_unload(&v->p);
+
     if (rc == 0 && job->has_changed) {
         rc = softhsm_exchange(c, &copy, err);
         if (rc == ERR_INTEGRITY && is_outside_softhsm) /* only the log token is in that directory */
@@ -82,6 +87,7 @@ static int verify_stored(const struct tokend_config *c, struct rotation *job, st
     *ret = job->vault.keys;
     vault_close(c, &job->vault);
     TRY(rc);
+
     if (ret->has_next == job->destroys ||
         !bytes_equal(BYTES_OF(job->newest_seal), keys_public(ret, keys_newest(ret, KEY_SEAL))))
         return err_set(err, ERR_KEYS, "the token has not stored the change of its keys");
@@ -93,11 +99,13 @@ static int run(const struct tokend_config *c, struct rotation *job, const char *
 {
     if (out == NULL)
         return err_set(err, ERR_USAGE, "--out DIR is required");
+
     char public[TOKEND_PATH_MAX];
     TRY(file_join(out, "public.yaml", public, sizeof(public), err));
     TRY(file_make_folder(out, 0700, err));
     TRY(provision_check_absent(public, err));
     TRY(secret_setup(err));
+
     struct keys keys;
     int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));
@@ -106,6 +114,7 @@ static int run(const struct tokend_config *c, struct rotation *job, const char *
         rc = verify_stored(c, job, &keys, err);
     (void)close(lock);
     TRY(rc);
+
     TRY(door_signal(c->socket, MASTER_SIGNAL_KEYS, err));
     return init_write_public(c, &keys, public, err);
 }

@@ -22,6 +22,8 @@ static void close_sessions(void)
         bool has_other = false;
         for (size_t i = 0; i < last; i++)
             has_other |= sessions[i].call == sessions[last].call && sessions[i].slot == sessions[last].slot;
+
+        /* A logout affects all sessions of a token, so it waits for the last one. */
         if (!has_other)
             (void)sessions[last].call->C_Logout(sessions[last].handle);
         (void)sessions[last].call->C_CloseSession(sessions[last].handle);
@@ -54,6 +56,7 @@ static void set_handler(void (*handler)(int))
     (void)sigemptyset(&action.sa_mask);
     (void)sigaddset(&action.sa_mask, SIGTERM);
     (void)sigaddset(&action.sa_mask, SIGINT);
+
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
         if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
             (void)sigaction(numbers[i], &action, NULL);
@@ -63,12 +66,14 @@ CK_RV sessions_open(CK_FUNCTION_LIST *call, CK_SLOT_ID slot, bool is_writable, C
 {
     if (session_count == SESSIONS_MAX)
         return CKR_SESSION_COUNT;
+
     if (session_count == 0 && delayed_signal == 0)
         set_handler(on_signal);
     CK_SESSION_HANDLE handle = CK_INVALID_HANDLE;
     CK_RV rv = call->C_OpenSession(slot, CKF_SERIAL_SESSION | (is_writable ? CKF_RW_SESSION : 0), NULL, NULL, &handle);
     if (rv != CKR_OK)
         return rv;
+
     sessions[session_count].call = call;
     sessions[session_count].slot = slot;
     sessions[session_count++].handle = handle;

@@ -14,14 +14,17 @@ static ECDSA_SIG *sign(const unsigned char *hash, int len, const BIGNUM *kinv, c
     struct err err = {0};
     (void)kinv;
     (void)rp;
+
     if (vault_sign(EC_KEY_get_ex_data(key, APPLICATION_DATA), KEY_IDENTITY, BYTES(hash, (size_t)len), raw, &err) != 0) {
         log_error("key identity: %s", err.text); /* OpenSSL cannot pass the message to the caller */
         return NULL;
     }
+
     ECDSA_SIG *sig = ECDSA_SIG_new();
     BIGNUM *r = BN_bin2bn(raw, SCALAR_LEN, NULL), *s = BN_bin2bn(raw + SCALAR_LEN, SCALAR_LEN, NULL);
     if (sig != NULL && ECDSA_SIG_set0(sig, r, s) == 1)
         return sig;
+
     ECDSA_SIG_free(sig);
     BN_free(r);
     BN_free(s);
@@ -52,6 +55,7 @@ int token_pkey_new(struct vault *v, const uint8_t *public, void **ret_pkey, stru
     if (good)
         good = EC_KEY_set_ex_data(key, APPLICATION_DATA, v) == 1 && EVP_PKEY_set1_EC_KEY(pkey, key) == 1;
     EC_KEY_free(key);
+
     if (!good) {
         EVP_PKEY_free(pkey);
         return err_set(err, ERR_NOMEM, "key identity: out of memory");

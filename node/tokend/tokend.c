@@ -105,12 +105,14 @@ static int take_options(int argc, char **argv, const struct cli_option *table, s
     struct options parser = {.argc = argc, .argv = argv, .table = table, .count = count, .refuses_repeats = true};
     struct cli_list operands = {0};
     TRY(options_parse(&parser, &operands, err));
+
     if (strcmp(a->verb, "probe") == 0) {
         a->probe.module = operands.at[0];
         if (operands.count != 1)
             return err_set(err, ERR_USAGE, "probe takes the path of one PKCS#11 module");
         return 0;
     }
+
     if (operands.count > 0)
         return err_set(err, ERR_USAGE, "unexpected argument '%s'", operands.at[0]);
     if (a->config == NULL)
@@ -125,6 +127,7 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
     const struct cli_option plain[] = {config}, replace[] = {config, out};
     const struct cli_option init[] = {config, out, {"existing", .flag = &a->existing}};
     const struct cli_option destroy[] = {config, out, {"keep", .value = &a->keep}};
+
     const struct cli_option key[] = {
         config,
         {"use", .value = &a->key.use},
@@ -137,6 +140,7 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
         {"unprotect", .flag = &a->key.unprotect},
         {"remove", .flag = &a->key.remove},
     };
+
     const struct cli_option consent[] = {
         config,
         {"show", .flag = &a->consent.show},
@@ -148,6 +152,7 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
         {"withdraw", .value = &a->consent.withdraw},
         {"json", .flag = &a->consent.json},
     };
+
     const struct cli_option probe[] = {
         {"token", .value = &a->probe.token},
         {"pin-file", .value = &a->probe.pin_file},
@@ -157,6 +162,7 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
         {"stored-keys", .flag = &a->probe.has_stored_keys},
         {"json", .flag = &a->json},
     };
+
     const struct {
         const char *name;
         const struct cli_option *table;
@@ -169,6 +175,7 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
         {"probe", probe, COUNT(probe)},        {"mlkem", init, COUNT(init)},
         {"consent", consent, COUNT(consent)},
     };
+
     a->verb = argv[0];
     for (size_t i = 0; i < COUNT(verbs); i++)
         if (strcmp(verbs[i].name, a->verb) == 0)
@@ -274,6 +281,7 @@ static _Noreturn void run_probe(struct arguments *a)
         finish(ERR_USAGE, &err);
     if (tokend_config_number(a->kdf, "--ecdh-kdf", &a->probe.kdf, &err) != 0)
         finish(ERR_USAGE, &err);
+
     (void)signal(SIGALRM, on_alarm);
     int rc = probe_run(&a->probe, &found, &err);
     if (rc == 0)
@@ -287,14 +295,16 @@ static _Noreturn void run_probe(struct arguments *a)
 int main(int argc, char **argv)
 {
     struct err err = {0};
+
     if (argc > 1 && strcmp(argv[1], "run") == 0)
-        (void)signal(SIGHUP, SIG_IGN); /* whoever reloads everything is not to end a tokend that starts */
+        (void)signal(SIGHUP, SIG_IGN); /* a reload of all services must not end a tokend that is starting */
     log_setup("tokend", false, LOG_LEVEL_INFO);
     if (!mlkem_use_locked_memory())
         log_warn("a preloaded library has used OpenSSL, so ML-KEM cannot use locked memory");
     if (file_hold_standard(&err) != 0)
         return fail(err.code, &err);
-    (void)umask(077); /* what init makes, and the sockets before their mode is set */
+    (void)umask(077); /* for the files of init, and for the sockets until their mode is set */
+
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return puts("enfilade-tokend " ENFILADE_VERSION) < 0 ? EXIT_INTERNAL : EXIT_DONE;
     if (argc >= 2 && strcmp(argv[argc - 1], "--help") == 0) /* also behind a verb */
@@ -303,14 +313,17 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "%s%s", usage, options_help);
         return EXIT_USAGE;
     }
+
     struct arguments a = {0};
     if (take_arguments(argc - 1, argv + 1, &a, &err) != 0) {
         log_error("%s", err.text);
         (void)fputs(SYNOPSIS "Run enfilade-tokend --help for the commands and their options.\n", stderr);
         return EXIT_USAGE;
     }
+
     if (a.probe.module != NULL)
         run_probe(&a);
+
     static struct tokend_config c;
     int rc = tokend_config_load(a.config, &c, &err);
     if (rc != 0)

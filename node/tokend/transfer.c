@@ -68,12 +68,14 @@ static int unwrap_own(const struct action *a, struct key_handle *ret, struct err
     const struct derivation d = {own.profile, a->seal, m->point.p, ctx, USE_UNWRAP};
     own.slot = a->self->slot;
     context_share(&own, ctx);
+
     struct key_handle key = {0};
     int rc = hybrid_decapsulate(a->v->mlkem.seed, m->encapsulated, m->point.p, a->self->seal, ctx, err);
     if (rc == 0)
         rc = a->ops->derive(a->v, &d, &key, err);
     if (rc == 0)
         rc = a->ops->unwrap(a->v, key, m->sealed, ret, err);
+
     a->ops->drop(a->v, &key);
     wipe(ctx, sizeof(ctx));
     return rc;
@@ -96,17 +98,20 @@ static int read_share(const struct action *a, struct key_handle share, struct se
 {
     if (is_in_memory(share))
         return in_software(secret_copy(secret_borrow(share.secret), ret), err);
+
     uint8_t point[EC_POINT_LEN], wrapped[SEALED_LEN];
     const struct derivation d = {a->t->share.profile, a->seal, point, a->t->repair, USE_WRAP};
     struct ec_key *pair = NULL;
     TRY(in_software(ec_key_new(&pair), err));
     ec_key_point(pair, point);
+
     struct secret *key = NULL;
     int rc = wrap_for(a, &d, share, wrapped, err);
     if (rc == 0)
         rc = in_software(derive(d.profile, pair, BYTES(a->self->seal, EC_POINT_LEN), d.ctx, &key), err);
     if (rc == 0)
         rc = in_software(keywrap_unwrap(key, BYTES_OF(wrapped), ret), err);
+
     secret_free(key);
     ec_key_free(pair);
     return rc;
@@ -120,6 +125,7 @@ static int new_context(const struct action *a, uint8_t ret[HASH_LEN], struct err
 {
     if (a->t->is_hybrid && a->v->mlkem.seed == NULL)
         return err_set(err, ERR_KEYS, "the share is hybrid, but this node has no ML-KEM key");
+
     struct bytes mlkem = a->t->is_hybrid ? BYTES_OF(a->v->mlkem.public) : BYTES_NONE;
     context_share(&a->t->share, ret);
     return hybrid_encapsulate(mlkem, a->result->point, a->t->successor.seal, ret, &a->result->encapsulated, err);
@@ -144,6 +150,7 @@ static int seal_in_token(const struct action *a, enum key seal, struct key_handl
     uint8_t ctx[HASH_LEN];
     const struct derivation d = {a->t->share.profile, seal, a->result->point, ctx, USE_WRAP};
     TRY(choose_point(a, err));
+
     int rc = new_context(a, ctx, err);
     if (rc == 0)
         rc = wrap_for(a, &d, share, a->result->sealed, err);
@@ -160,11 +167,13 @@ static int seal_in_memory(const struct action *a, const struct secret *share, st
     struct secret *key = NULL;
     TRY(in_software(ec_key_new(&r), err));
     ec_key_point(r, a->result->point);
+
     int rc = new_context(a, ctx, err);
     if (rc == 0)
         rc = in_software(derive(a->t->share.profile, r, BYTES(a->self->seal, EC_POINT_LEN), ctx, &key), err);
     if (rc == 0)
         rc = in_software(keywrap_wrap(key, share, a->result->sealed), err);
+
     wipe(ctx, sizeof(ctx));
     secret_free(key);
     ec_key_free(r);
@@ -184,6 +193,7 @@ static int check_commitment(const struct action *a, const struct secret *share, 
     const uint8_t *value = secret_borrow(share).p;
     const bool has_commitment = m->commitment.len > 0;
     const uint64_t slot = has_commitment && m->commitment_slot != 0 ? m->commitment_slot : f->slot;
+
     context_commitment(f->envelope_id, f->generation, f->stage, slot, value, value + SHARE_LEN, a->result->commitment);
     if (has_commitment && !bytes_equal(m->commitment, BYTES_OF(a->result->commitment)))
         return err_set(err, ERR_COMMITMENT, "the new share does not match the commitment: a helper sent a wrong value");
@@ -251,12 +261,14 @@ static int make_summands(const struct action *a, struct secret **ret_summands, s
     uint8_t slots[SLOT_MAX];
     for (size_t i = 0; i < t->helper_count; i++)
         slots[i] = (uint8_t)t->helpers[i].slot;
+
     struct key_handle share = {0};
     struct secret *value = NULL;
     TRY(unwrap_own(a, &share, err));
     int rc = read_share(a, share, &value, err);
     a->ops->drop(a->v, &share);
     TRY(rc);
+
     rc = shamir_summands(slots, (unsigned)t->helper_count, (unsigned)t->own, (uint8_t)t->successor.slot, value,
                          ret_summands);
     secret_free(value);
@@ -269,6 +281,7 @@ static int split(const struct action *a, struct err *err)
     uint8_t nonce[NONCE_LEN];
     if (RAND_bytes(nonce, sizeof(nonce)) != 1)
         return in_software(ERR_INTERNAL, err);
+
     struct secret *summands[SLOT_MAX] = {NULL};
     int rc = make_summands(a, summands, err);
     for (size_t i = 0; i < a->t->helper_count; i++) {
@@ -287,6 +300,7 @@ static int sum(const struct action *a, struct err *err)
     for (size_t i = 0; i < a->t->helper_count; i++)
         memcpy(nonces[i], a->t->request->parcels.at[i].nonce.p, NONCE_LEN);
     context_attempt((const uint8_t(*)[NONCE_LEN])nonces, a->t->helper_count, attempt);
+
     struct key_handle total = {0};
     int rc = add_parcels(a, PARCEL_SUMMAND, &total.secret, err);
     if (rc == 0)
@@ -317,6 +331,7 @@ static int accept_rebuilt(const struct action *a, struct err *err)
     for (size_t i = 1; i < a->t->helper_count; i++)
         if (!bytes_equal(parcels[i].nonce, parcels[0].nonce))
             return err_set(err, ERR_INTEGRITY, "the sums belong to different attempts");
+
     struct secret *share = NULL;
     int rc = add_parcels(a, PARCEL_SUM, &share, err);
     if (rc == 0)
@@ -345,6 +360,7 @@ static int reseal(const struct action *a, struct err *err)
     const bool is_forward = a->seal == KEY_SEAL && new_seal == KEY_NEXT_SEAL;
     if (!is_forward)
         return err_set(err, ERR_KEYS, "a share is resealed only from the older seal key to the newer one");
+
     struct key_handle share = {0};
     TRY(unwrap_own(a, &share, err));
     int rc = seal_in_token(a, new_seal, share, err);
@@ -375,6 +391,7 @@ static int check_consent(const struct tokend_config *c, const struct transfer *t
                        c->node, (int)replaced.len, (const char *)replaced.p);
     if (rc != 0)
         return err_set(err, ERR_REFUSED, "the consent cannot be used: %s", why.text);
+
     *ret_given_ms = consent.given_ms;
     return consent_allows(&consent, t, clock_system_now_ms(), err);
 }
@@ -385,6 +402,7 @@ static int list_consent(void *arg, const struct consent *c, const struct err *fa
     (void)fault;
     if (c == NULL || clock_system_now_ms() >= c->expires_ms)
         return 0;
+
     if (r->consent_count == REPAIR_CONSENTS_MAX)
         return err_set(err, ERR_FULL, "there are more than %u consents; withdraw some", REPAIR_CONSENTS_MAX);
 
@@ -414,6 +432,7 @@ static void describe(struct transfer_result *r, struct msg_token_repaired *ret)
         r->views[i] = (struct msg_token_parcel){BYTES_OF(p->nonce), BYTES_OF(p->wrapped),
                                                 BYTES(p->encapsulated.at, p->encapsulated.len)};
     }
+
     ret->parcels.at = r->views;
     ret->parcels.count = r->parcel_count;
     ret->point = r->has_share ? BYTES_OF(r->point) : BYTES_NONE;
@@ -430,6 +449,7 @@ int transfer_run(struct vault *v, const struct tokend_config *c, const struct ms
     const bool asks_for_consents = m->step == TOKEN_ACTION_CONSENTS && m->replaced.len == 0;
     if (asks_for_consents)
         return list_consents(c, result, ret, err);
+
     const struct request_self self = vault_self(v, c);
     struct transfer t;
     TRY(transfer_request_check(m, &self, &t, err));
@@ -437,13 +457,16 @@ int transfer_run(struct vault *v, const struct tokend_config *c, const struct ms
         TRY(check_consent(c, &t, &ret->consent_ms, err));
     if (m->is_query != 0) /* a member asks for the consent before it logs its agreement */
         return 0;
+
     const struct party *party = t.action == TOKEN_ACTION_ACCEPT ? &t.successor : &t.helpers[t.own];
     struct action a = {.v = v, .ops = release_ops_for(v), .t = &t, .self = party, .result = result};
     memset(result, 0, sizeof(*result));
     TRY(find_seal(v, party->seal, &a.seal, err));
+
     int rc = actions[t.action].run(&a, err);
     TRY(vault_confirm(v, err)); /* also after an error, so that no other node is blamed for a stale handle */
     TRY(rc);
+
     describe(result, ret);
     return 0;
 }

@@ -27,6 +27,7 @@ static int take_share(const struct msg_token_repair *m, const struct request_sel
         return err_set(err, ERR_FORMAT, "policy_name or replaced is not a name");
     if (m->stage < 1 || m->stage > STAGE_MAX)
         return err_set(err, ERR_FORMAT, "the stage is out of range");
+
     *ret = (struct share_fields){
         .profile = self->profile,
         .network = self->network,
@@ -48,12 +49,16 @@ static int take_party(const struct msg_token_party *m, struct bytes network, str
 {
     if (!is_slot(m->slot) || !name_ok(m->node) || !is_point(m->seal) || !is_empty_or(m->mlkem_hash, HASH_LEN))
         return err_set(err, ERR_FORMAT, "a party's slot, name or key is not valid");
+
+    /* The fingerprint covers only the hash. Without this check, a node could have a parcel encapsulated to its own
+     * key. */
     if (m->mlkem.len > 0) {
         uint8_t hash[HASH_LEN];
         sha256(m->mlkem, hash);
         if (!bytes_equal(BYTES_OF(hash), m->mlkem_hash))
             return err_set(err, ERR_FORMAT, "a party's ML-KEM key does not match its hash");
     }
+
     *ret = (struct party){.slot = m->slot, .node = m->node, .seal = m->seal.p, .mlkem = m->mlkem};
     context_party(network, m->node, m->seal.p, m->mlkem_hash, ret->fingerprint);
     return 0;
@@ -68,6 +73,7 @@ static int take_parties(const struct msg_token_repair *m, struct bytes network, 
 {
     if (m->helpers.count < 1 || m->helpers.count > SLOT_MAX)
         return err_set(err, ERR_FORMAT, "a repair needs 1 to %d helpers", SLOT_MAX);
+
     TRY(take_party(&m->successor, network, &t->successor, err));
     t->helper_count = m->helpers.count;
     for (size_t i = 0; i < t->helper_count; i++) {
@@ -88,6 +94,7 @@ static int check_roles(const struct transfer *t, struct bytes replaced, struct e
         return err_set(err, ERR_STAGE, "a share is moved by one member, and rebuilt by at least two");
     if (bytes_equal(t->successor.node, replaced) != is_rotation)
         return err_set(err, ERR_STAGE, "a node is its own successor only when it reseals a share");
+
     for (size_t i = 0; i < t->helper_count; i++) {
         const struct party *helper = &t->helpers[i];
         bool is_replaced = bytes_equal(helper->node, replaced);
@@ -108,6 +115,7 @@ static int find_self(struct transfer *t, struct bytes node, struct err *err)
             return err_set(err, ERR_STAGE, "this node is not the successor");
         return 0;
     }
+
     for (t->own = 0; t->own < t->helper_count; t->own++)
         if (bytes_equal(t->helpers[t->own].node, node))
             return 0;
@@ -120,6 +128,7 @@ static int check_own_share(const struct msg_token_repair *m, struct transfer *t,
 {
     if (!is_point(m->point) || m->sealed.len != SEALED_LEN || !is_empty_or(m->encapsulated, MLKEM_CIPHERTEXT_LEN))
         return err_set(err, ERR_FORMAT, "the sealed share is malformed");
+
     t->is_hybrid = m->encapsulated.len > 0;
     return 0;
 }
@@ -128,6 +137,7 @@ static int check_parcels(const struct msg_token_repair *m, struct transfer *t, s
 {
     if (m->parcels.count != t->helper_count)
         return err_set(err, ERR_FORMAT, "this action needs one parcel from each helper");
+
     t->is_hybrid = m->parcels.at[0].encapsulated.len > 0;
     for (size_t i = 0; i < m->parcels.count; i++) {
         const struct msg_token_parcel *parcel = &m->parcels.at[i];
@@ -136,6 +146,7 @@ static int check_parcels(const struct msg_token_repair *m, struct transfer *t, s
             return err_set(err, ERR_FORMAT, "the parcel from slot %llu is malformed",
                            (unsigned long long)t->helpers[i].slot);
     }
+
     if (m->commitment.len != 0 && (m->commitment.len != HASH_LEN || m->commitment_slot > SLOT_MAX))
         return err_set(err, ERR_FORMAT, "the commitment is malformed");
     return 0;
@@ -149,6 +160,7 @@ static void hash_repair(struct transfer *t, const struct request_self *self)
     struct share_fields subject = t->share;
     subject.profile = self->tag_profile != 0 ? self->tag_profile : self->profile;
     context_share(&subject, f.subject);
+
     memcpy(f.successor, t->successor.fingerprint, PARTY_FINGERPRINT_LEN);
     for (size_t i = 0; i < t->helper_count; i++) {
         f.slot[i] = t->helpers[i].slot;
@@ -162,6 +174,7 @@ int transfer_request_check(const struct msg_token_repair *m, const struct reques
 {
     if (m->step < TOKEN_ACTION_MOVE || m->step > TOKEN_ACTION_RESEAL)
         return err_set(err, ERR_FORMAT, "a repair has no action %llu", (unsigned long long)m->step);
+
     struct transfer t = {.request = m, .action = (enum token_action)m->step};
     TRY(take_share(m, self, &t.share, err));
     TRY(take_parties(m, self->network, &t, err));
@@ -175,6 +188,7 @@ int transfer_request_check(const struct msg_token_repair *m, const struct reques
         else
             TRY(check_own_share(m, &t, err));
     }
+
     hash_repair(&t, self);
     *ret = t;
     return 0;

@@ -30,8 +30,7 @@ const struct owner_key *vault_owner_key(struct vault *v, enum key_use use, const
     return NULL;
 }
 
-/* Some modules show new keys only after another login. The time of tokend's socket tells the workers when to do that.
- */
+/* Some modules show new keys only after another login. The socket's mtime tells the workers when to do that. */
 int vault_stamp(const struct tokend_config *c, uint64_t *ret, struct err *err)
 {
     struct stat st;
@@ -49,6 +48,7 @@ void vault_change_stamp(const struct tokend_config *c)
 int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err)
 {
     memset(ret, 0, sizeof(*ret));
+
     struct tokend_config mine;
     struct secret *pin = NULL;
     TRY(pkcs11_pin(c->pin_file, &pin, err)); /* before the copy: pkcs11.h says why */
@@ -58,10 +58,12 @@ int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err
     if (rc == 0)
         rc = load_and_log_in(&mine, pin, ret, err);
     secret_free(pin);
+
     if (rc == 0)
         rc = vault_load(ret, err);
     if (rc == 0)
         rc = mlkem_key_load(&ret->p, &ret->mlkem.seed, ret->mlkem.public, err);
+
     if (rc != 0 || keys_are_session_copies(&ret->keys))
         softhsm_drop(c, getpid()); /* from here on there are session objects only */
     return rc;
@@ -113,6 +115,7 @@ int vault_confirm(struct vault *v, struct err *err)
 {
     unsigned used = v->unconfirmed;
     v->unconfirmed = 0;
+
     for (enum key key = 0; key < KEY_PLACES; key++)
         if ((used & 1U << key) != 0 && !keys_confirm(&v->p, &v->keys, key))
             return report_stale(v, err);
@@ -138,11 +141,13 @@ static int ecdh(struct vault *v, CK_OBJECT_HANDLE key, const uint8_t point[EC_PO
     CK_ECDH1_DERIVE_PARAMS params = {kdf_data.len > 0 ? v->p.dialect.kdf : CKD_NULL, kdf_data.len,
                                      (CK_BYTE *)(uintptr_t)kdf_data.p, sizeof(der) - skip, der + skip};
     CK_MECHANISM m = {v->p.dialect.ecdh, &params, sizeof(params)};
+
     struct partition *token = &v->p.token[PKCS11_MAIN];
     CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
     CK_RV rv = token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made);
     if (rv == CKR_SESSION_READ_ONLY && pkcs11_use_write_session(token))
         rv = token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made);
+
     TRY(pkcs11_ok(rv, err, "C_DeriveKey (ECDH)"));
     *ret = made;
     return 0;
@@ -171,7 +176,8 @@ int vault_find_key(const struct vault *v, enum key key, struct bytes point, enum
 int vault_ecdh(struct vault *v, enum key key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
                struct template *t, CK_OBJECT_HANDLE *ret, struct err *err)
 {
-    if (key != KEY_SEAL && key != KEY_NEXT_SEAL) /* its result is used only to unwrap, which fails with any other key */
+    /* A seal key needs no confirmation, because its result is used only to unwrap, which fails with any other key. */
+    if (key != KEY_SEAL && key != KEY_NEXT_SEAL)
         v->unconfirmed |= 1U << key;
     return ecdh(v, v->keys.private[key], point, kdf_data, t, ret, err);
 }
@@ -188,10 +194,12 @@ static int sign(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_OBJEC
     CK_MECHANISM m = {mechanism, NULL, 0};
     uint8_t sig[ED25519_SIGNATURE_LEN];
     CK_ULONG len = sizeof(sig);
+
     TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, key), err, "C_SignInit"));
     TRY(pkcs11_ok(t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len), err, "C_Sign"));
     if (len != sizeof(sig))
         return err_set(err, ERR_TOKEN, "C_Sign returned %lu bytes", len);
+
     memcpy(ret_sig, sig, sizeof(sig));
     return 0;
 }

@@ -13,6 +13,7 @@ unsigned waiver_find(const char *name)
 {
     if (strncasecmp(name, "CKA_", 4) == 0)
         name += 4;
+
     for (unsigned i = 0; i < WAIVER_COUNT; i++)
         if (strcasecmp(name, waivers_table[i].name) == 0)
             return 1u << i;
