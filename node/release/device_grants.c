@@ -16,12 +16,13 @@ static uint64_t first_minute(uint64_t now_ms)
 
 static int admit(struct store_txn *t, const uint8_t device[HASH_LEN], uint64_t now_ms, bool take, struct err *err)
 {
-    uint8_t key[KEY_LEN], value[8];
-    uint64_t live = 0, held = 0, newest = 0;
+    uint64_t live = 0;
     if (store_count(t, STORE_GRANTS, &live) != 0)
         return err_set(err, ERR_STORAGE, "the table of grants cannot be read");
     if (live < DEVICE_GRANTS_COUNT_FROM)
         return 0;
+    uint8_t key[KEY_LEN];
+    uint64_t held = 0, newest = 0;
     memcpy(key + 8, device, HASH_LEN);
     for (uint64_t minute = first_minute(now_ms); minute <= now_ms / MINUTE_MS; minute++) {
         struct cursor c = {BYTES_NONE};
@@ -37,8 +38,12 @@ static int admit(struct store_txn *t, const uint8_t device[HASH_LEN], uint64_t n
                        "%" PRIu64 " of %u grants are live, and this workload has had %" PRIu64
                        " recently: the rest is reserved for other workloads; grants expire within minutes",
                        live, GRANT_MAX, held);
+    if (!take)
+        return 0;
+
+    uint8_t value[8];
     u64be_put(newest + 1, value);
-    return take ? store_put(t, STORE_HOLDERS, BYTES_OF(key), BYTES_OF(value), false, err) : 0;
+    return store_put(t, STORE_HOLDERS, BYTES_OF(key), BYTES_OF(value), false, err);
 }
 
 int device_grants_check(struct store_txn *t, const uint8_t device[HASH_LEN], uint64_t now_ms, struct err *err)

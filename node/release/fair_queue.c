@@ -1,5 +1,6 @@
 /* fair_queue: keeps a list of visits for each tenant, and measures how fast the threads and the token serve them. */
 #include "node/release/fair_queue.h"
+#include "common/base/minmax.h"
 #include <string.h>
 
 #define SLOW_TOKEN_MS 5    /* a token that takes this long for one request is slow */
@@ -173,9 +174,9 @@ void fair_queue_remove(struct fair_queue *q, struct queue_ticket *t)
 /* A new owner replaces the idle tenant that was served longest ago. */
 static struct queue_tenant *tenant_of(struct fair_queue *q, const uint8_t *owner)
 {
-    struct queue_tenant *idle = NULL;
     if (owner == NULL)
         return &q->tenants[0];
+    struct queue_tenant *idle = NULL;
     for (size_t i = 1; i < QUEUE_TENANTS_MAX; i++) {
         struct queue_tenant *tenant = &q->tenants[i];
         if (memcmp(tenant->owner, owner, sizeof(tenant->owner)) == 0)
@@ -197,9 +198,11 @@ static struct queue_tenant *tenant_of(struct fair_queue *q, const uint8_t *owner
 static unsigned backlog(const struct queue_tenant *tenant, uint64_t now_ms)
 {
     unsigned visits = 0;
-    for (const struct queue_ticket *t = tenant->first; t != NULL; t = t->next)
-        if (t->state != TICKET_BATCHED && (t->state != TICKET_CHALLENGED || now_ms < t->since_ms + QUEUE_CHALLENGED_MS))
+    for (const struct queue_ticket *t = tenant->first; t != NULL; t = t->next) {
+        bool is_unanswered = t->state == TICKET_CHALLENGED && now_ms >= t->since_ms + QUEUE_CHALLENGED_MS;
+        if (t->state != TICKET_BATCHED && !is_unanswered)
             visits++;
+    }
     return visits;
 }
 
@@ -254,11 +257,8 @@ uint64_t fair_queue_retry_ms(struct fair_queue *q, uint64_t now_ms)
     double interval = visit_interval_ms(q);
     unsigned waiting = q->load[RESOURCE_THREADS].waiting + q->load[RESOURCE_TOKEN].waiting;
     uint64_t half_served_ms = now_ms + QUEUE_RETRY_MIN_MS + (uint64_t)(interval * waiting / 2);
-    uint64_t at_ms = q->last_retry_at_ms + (uint64_t)interval + 1;
-    if (at_ms < half_served_ms)
-        at_ms = half_served_ms;
-    if (at_ms > now_ms + QUEUE_RETRY_MAX_MS)
-        at_ms = now_ms + QUEUE_RETRY_MAX_MS;
+    uint64_t at_ms = max_u64(q->last_retry_at_ms + (uint64_t)interval + 1, half_served_ms);
+    at_ms = min_u64(at_ms, now_ms + QUEUE_RETRY_MAX_MS);
     q->last_retry_at_ms = at_ms;
     return at_ms - now_ms;
 }

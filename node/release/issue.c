@@ -35,18 +35,22 @@ static struct quota_facts quota_facts(const struct visit *v, size_t position)
 /* For the operator: which of the verdict's quotas it was. They stand in the order of the policy. */
 static void explain_quota(struct visit *v)
 {
-    const struct factor *top = &v->stage->factors;
     const struct quota_terms *at = v->quota_used.factor;
-    size_t nth = 0;
-    char end[CLOCK_TEXT_LEN + 1];
     if (v->err.code != ERR_QUOTA || at == NULL)
         return;
+    const struct factor *top = &v->stage->factors;
+    size_t nth = 0;
     for (size_t i = 0; i < top->child_count && quota_of(&top->children[i]) != at; i++)
         nth += quota_of(&top->children[i]) != NULL;
     for (size_t i = 0; i < v->verdict->count; i++) {
         struct appraise_leaf *leaf = &v->verdict->leaf[i];
-        if (strcmp(leaf->name, "quota") != 0 || nth-- > 0)
+        if (strcmp(leaf->name, "quota") != 0)
             continue;
+        if (nth > 0) {
+            nth--;
+            continue;
+        }
+        char end[CLOCK_TEXT_LEN + 1];
         clock_text(v->quota_used.end_ms, end);
         leaf->met = false;
         leaf->code = ERR_QUOTA;
@@ -67,11 +71,11 @@ void issue_failed(struct visit *v, const struct err *err)
 
 static int look(struct visit *v, struct store_txn *t, struct err *err)
 {
-    uint64_t lost = 0;
     int rc = mutant("ONCE") ? ERR_NOT_FOUND : grant_find(t, v->grant_key, &v->grant_owner, &v->grant, err);
     v->grant_found = rc == 0;
     if (rc != ERR_NOT_FOUND)
         return rc;
+    uint64_t lost = 0;
     *err = (struct err){.code = 0};
     TRY(lost_walk(t, BYTES_OF(v->secrets[0].walk_id), &lost, err));
     TRY(device_grants_check(t, counted_key(v), v->now_ms, err));
@@ -85,10 +89,10 @@ static int look(struct visit *v, struct store_txn *t, struct err *err)
 
 int issue_look(struct visit *v)
 {
-    struct store_txn *t = NULL;
-    struct err err = {.code = 0};
     if (mutant("LIE_REISSUE"))
         return ERR_REISSUE;
+    struct store_txn *t = NULL;
+    struct err err = {.code = 0};
     TRY(store_begin(v->node->store, false, &t, &v->err));
     int rc = look(v, t, &err);
     store_abort(t);
@@ -98,7 +102,10 @@ int issue_look(struct visit *v)
         issue_failed(v, &err);
         return v->err.code;
     }
-    return v->grant_found ? grant_may_reissue(&v->grant, v->seen->prevhash, &v->err) : 0;
+
+    if (v->grant_found)
+        return grant_may_reissue(&v->grant, v->seen->prevhash, &v->err);
+    return 0;
 }
 
 /* ---- the token's work */
@@ -106,7 +113,6 @@ int issue_look(struct visit *v)
 static int make_link(struct visit *v)
 {
     const struct msg_begin *b = &v->begin->begin;
-    struct msg_factor met[APPRAISE_LEAVES_MAX];
     struct msg_link_body body = {.network = bytes_str(v->node->config->network),
                                  .sid = h(v->sid),
                                  .eid = h(v->eid),
@@ -124,6 +130,7 @@ static int make_link(struct visit *v)
                                  .not_after_ms = judge_link_end(v)};
     if (mutant("LIE_DATE"))
         body.issued_ms += CLOCK_SKEW_MS;
+    struct msg_factor met[APPRAISE_LEAVES_MAX];
     size_t count = 0;
     for (size_t i = 0; i < v->verdict->count; i++)
         if (v->verdict->leaf[i].met)
@@ -241,7 +248,9 @@ int issue_answer(struct visit *v, const struct message *reply)
     if (reply->type != MESSAGE_TOKEN_ANSWER || reply->token_answer.answer.len == 0)
         return err_set(&v->err, ERR_TOKEN, "tokend sent an unexpected answer");
     buf_put(&v->answer, reply->token_answer.answer);
-    return buf_ok(&v->answer) ? 0 : err_set(&v->err, ERR_TOKEN, "tokend's answer is too long");
+    if (!buf_ok(&v->answer))
+        return err_set(&v->err, ERR_TOKEN, "tokend's answer is too long");
+    return 0;
 }
 
 /* ---- one entry for each secret, and what is written with them */

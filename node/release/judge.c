@@ -63,11 +63,16 @@ static bool may_lack_repairs(const struct visit *v, const struct document *envel
     const struct msg_begin *b = &v->begin->begin;
     const struct document *roster = shelf_find(v->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct document *status = shelf_find(v->node->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    for (size_t i = 0; i < b->versions.count && roster != NULL && !v->peer.has_offered; i++)
-        if (bytes_is(b->versions.at[i].type, HOLDERS_VERSION_TYPE) && b->versions.at[i].version > 0 &&
-            judge_is_about(v, &b->versions.at[i], bytes_str(envelope->name)))
-            return !bytes_equal(b->versions.at[i].hash, h(envelope->envelope.repairs.digest)) &&
+    if (roster == NULL || v->peer.has_offered)
+        return false;
+
+    for (size_t i = 0; i < b->versions.count; i++) {
+        const struct msg_document_version *theirs = &b->versions.at[i];
+        bool names_repairs = bytes_is(theirs->type, HOLDERS_VERSION_TYPE) && theirs->version > 0;
+        if (names_repairs && judge_is_about(v, theirs, bytes_str(envelope->name)))
+            return !bytes_equal(theirs->hash, h(envelope->envelope.repairs.digest)) &&
                    !holders_match_chain(envelope, &v->chain->chain, roster, status);
+    }
     return false;
 }
 
@@ -119,7 +124,10 @@ static int take_documents(struct visit *v, struct wants *w)
     v->roster = hold(n, DOCUMENT_ROSTER);
     v->inventory = hold(n, DOCUMENT_INVENTORY);
     v->status = hold(n, DOCUMENT_STATUS);
-    return mutant("FRESH") ? 0 : shelf_fresh(n->shelf, v->now_ms, &v->err);
+
+    if (!mutant("FRESH"))
+        TRY(shelf_fresh(n->shelf, v->now_ms, &v->err));
+    return 0;
 }
 
 static int check_halts(struct visit *v)
@@ -172,7 +180,9 @@ static int check_device_revoked(struct visit *v)
     TRY(find_device(v));
     if (v->device != NULL && status_revokes(v->status, REVOKED_DEVICE, bytes_str(v->device->id)))
         return err_set(&v->err, ERR_REVOKED, "workload %s is revoked by the status document", v->device->id);
-    return v->device == NULL && v->peer.needs_inventory ? err_set(&v->err, ERR_DEVICE, PEER_NOT_ENROLLED) : 0;
+    if (v->device == NULL && v->peer.needs_inventory)
+        return err_set(&v->err, ERR_DEVICE, PEER_NOT_ENROLLED);
+    return 0;
 }
 
 /* Current, unrevoked, not halted: by the documents that v holds. */
@@ -210,25 +220,28 @@ static int renew(struct visit *v)
         *held[i].place = document_ref(newest);
         v->changed = true;
     }
-    return v->peer.is_guest ? 0 : find_device(v); /* a denial names it as it is called now */
+
+    if (v->peer.is_guest)
+        return 0;
+    return find_device(v); /* a denial must have the device's current name */
 }
 
-static struct link_expiry_walk life_of(const struct visit *v)
+static struct link_expiry_walk expiry_walk_of(const struct visit *v)
 {
     return (struct link_expiry_walk){.policy = v->policy, .chain = v->chain, .status = v->status};
 }
 
 /* The approvals and time windows on which the earlier stages were passed. */
-static int check_link_lives(struct visit *v, struct err *err)
+static int check_link_expiry(struct visit *v, struct err *err)
 {
-    const struct link_expiry_walk w = life_of(v);
+    const struct link_expiry_walk w = expiry_walk_of(v);
     const struct msg_begin *b = &v->begin->begin;
     return link_expiry_check(&w, b->links.at, b->links.count, v->now_ms, &v->links_end_ms, err);
 }
 
 uint64_t judge_link_end(const struct visit *v)
 {
-    const struct link_expiry_walk w = life_of(v);
+    const struct link_expiry_walk w = expiry_walk_of(v);
     return link_expiry_time(&w, v->begin->begin.stage, v->verdict, v->now_ms, visit_approvals_expiry_ms(v));
 }
 
@@ -278,7 +291,7 @@ int judge_today(struct visit *v)
         return err_set(&v->err, ERR_EXPIRED, "the chain's not_after has passed");
     for (size_t i = 0; i < v->secret_count; i++)
         TRY(visit_secret_blame(v, i, check_holders(v, v->envelopes[i])));
-    return check_link_lives(v, &v->err);
+    return check_link_expiry(v, &v->err);
 }
 
 static const struct policy_template *template_of(const struct visit *v)
@@ -286,7 +299,12 @@ static const struct policy_template *template_of(const struct visit *v)
     return policy_template(&v->policy->policy, v->chain->chain.template);
 }
 
-/* Stage and slot must be mine in chain, policy and envelope alike. */
+static bool is_own_slot(const struct visit *v, uint64_t slot, const char *node)
+{
+    return slot == v->begin->begin.slot && strcmp(node, v->node->config->name) == 0;
+}
+
+/* The stage must exist in chain, policy and envelope, and both chain and envelope must give the slot to this node. */
 static int find_member(struct visit *v, const struct document *envelope, const struct envelope_member **ret)
 {
     const struct msg_begin *b = &v->begin->begin;
@@ -301,10 +319,10 @@ static int find_member(struct visit *v, const struct document *envelope, const s
     const struct chain_stage *cs = &c->stages[b->stage - 1];
     bool listed = false;
     for (size_t i = 0; i < cs->count; i++)
-        listed = listed || (cs->members[i].slot == b->slot && strcmp(cs->members[i].node, v->node->config->name) == 0);
+        listed = listed || is_own_slot(v, cs->members[i].slot, cs->members[i].node);
     const struct envelope_stage *es = &e->stages[b->stage - 1];
     for (size_t i = 0; i < es->count; i++)
-        if (es->members[i].slot == b->slot && strcmp(es->members[i].node, v->node->config->name) == 0)
+        if (is_own_slot(v, es->members[i].slot, es->members[i].node))
             *ret = &es->members[i];
     if (*ret == NULL && mutant("PLACE"))
         *ret = &es->members[0];
@@ -352,9 +370,9 @@ static void derive_sid(const struct visit *v, uint8_t ret[HASH_LEN])
 bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN])
 {
     const struct msg_begin *b = &v->begin->begin;
-    uint8_t sid[HASH_LEN];
     if (v->chain == NULL || b->session_key.len != EC_POINT_LEN || b->client_nonce.len != NONCE_LEN)
         return false;
+    uint8_t sid[HASH_LEN];
     derive_sid(v, sid);
     context_walk_id(sid, ret);
     return true;
@@ -399,19 +417,24 @@ static struct stage_views *views_new(const struct visit *v)
 {
     const struct chain *c = &v->chain->chain;
     struct stage_views *s = calloc(1, sizeof(*s));
+    if (s == NULL)
+        return NULL;
+
     bool confirmed = false;
     size_t count = 0;
     for (size_t i = 0; i < linked_stage_count(v); i++) {
         confirmed = confirmed || template_of(v)->stages[i].audit != AUDIT_LOCAL;
         count += c->stages[i].count;
     }
-    if (s == NULL || !confirmed)
+    if (!confirmed)
         return s;
+
     s->mirrors = calloc(count, sizeof(*s->mirrors));
-    if (s->mirrors != NULL)
-        return s;
-    views_free(s);
-    return NULL;
+    if (s->mirrors == NULL) {
+        views_free(s);
+        return NULL;
+    }
+    return s;
 }
 
 /* Who may confirm this member's log, by the roster in force. */
@@ -422,22 +445,24 @@ static const struct mirrors *expect_mirrors(const struct visit *v, struct stage_
     return m;
 }
 
+/* A member that is revoked or has left the roster gets no log key, so its links are refused. */
+static struct link_member expect_member(const struct visit *v, unsigned slot, struct bytes node)
+{
+    const struct roster_node *o = roster_find(v->roster, node);
+    bool revoked = !mutant("REVOKED_NODE") && status_revokes(v->status, REVOKED_NODE, node);
+    return (struct link_member){.slot = slot, .node = node, .log = o != NULL && !revoked ? &o->log : NULL};
+}
+
 static void expect_links(struct visit *v, struct stage_views *s, struct links_expect *x)
 {
     const struct chain *c = &v->chain->chain;
     size_t used = 0;
     for (size_t i = 0; i < linked_stage_count(v); i++) {
         enum audit_level audit = template_of(v)->stages[i].audit;
-        bool confirmed = audit != AUDIT_LOCAL;
         s->stage[i] = (struct link_stage){.need = c->stages[i].need, .members = &s->member[used], .audit = audit};
         for (size_t j = 0; j < c->stages[i].count && used < STAGE_MAX * SLOT_MAX; j++, used++) {
-            const struct roster_node *o = roster_find(v->roster, bytes_str(c->stages[i].members[j].node));
-            bool revoked = !mutant("REVOKED_NODE") &&
-                           status_revokes(v->status, REVOKED_NODE, bytes_str(c->stages[i].members[j].node));
-            s->member[used] = (struct link_member){.slot = c->stages[i].members[j].slot,
-                                                   .node = bytes_str(c->stages[i].members[j].node),
-                                                   .log = o != NULL && !revoked ? &o->log : NULL};
-            if (confirmed)
+            s->member[used] = expect_member(v, c->stages[i].members[j].slot, bytes_str(c->stages[i].members[j].node));
+            if (audit != AUDIT_LOCAL)
                 s->member[used].mirrors = expect_mirrors(v, s, used);
             s->stage[i].count++;
         }
@@ -464,7 +489,7 @@ static struct chain_world world_of(const struct visit *v)
 }
 
 /* Those who served this walk so far, and this node. */
-static int judge_lineup(struct visit *v)
+static int check_member_set(struct visit *v)
 {
     struct chain_world w = world_of(v);
     struct chain_position seats[LINK_COUNT_MAX + 1] = {{v->begin->begin.stage, v->begin->begin.slot}};
@@ -475,15 +500,18 @@ static int judge_lineup(struct visit *v)
 
 int judge_chain(struct visit *v)
 {
+    if (mutant("CHAIN"))
+        return 0;
+
     struct chain_world w = world_of(v);
-    return mutant("CHAIN") ? 0 : chain_check_at_node(&w, v->envelopes, v->chain, v->now_ms, &v->at_fault, &v->err);
+    return chain_check_at_node(&w, v->envelopes, v->chain, v->now_ms, &v->at_fault, &v->err);
 }
 
 /* ERR_LINK makes a workload suspect the earlier members. A link that has only run out is nobody's fault. */
 static int report_expired_links(struct visit *v)
 {
     struct err why = {.code = 0};
-    int rc = check_link_lives(v, &why);
+    int rc = check_link_expiry(v, &why);
     if (rc == ERR_APPROVALS || rc == ERR_TIME)
         v->err = why;
     return v->err.code;
@@ -500,14 +528,17 @@ static int judge_links(struct visit *v)
     if (rc != 0 && v->err.code == 0)
         (void)err_set(&v->err, ERR_LINK, "the links are not valid");
     views_free(views);
-    return rc == ERR_LINK ? report_expired_links(v) : rc;
+
+    if (rc == ERR_LINK)
+        return report_expired_links(v);
+    return rc;
 }
 
 int judge_walk(struct visit *v)
 {
     TRY(judge_chain(v));
     TRY(judge_links(v));
-    return judge_lineup(v);
+    return check_member_set(v);
 }
 
 void judge_newer(const struct visit *v, struct wants *ret)
@@ -591,9 +622,12 @@ int judge_attest(struct visit *v)
     if (v->verdict == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
     v->verdict->code = ERR_POLICY;
-    if (n->clock.monotonic_ms(n->clock.arg) - v->challenged_ms > NONCE_TTL_MS)
+    if (clock_monotonic_ms(&n->clock) - v->challenged_ms > NONCE_TTL_MS)
         return err_set(&v->err, ERR_NONCE, "the challenge has expired");
     TRY(judge_today(v));
-    /* before anything is spent on it */
-    return judge_asks_mirrors(v) ? mesh_may_confirm(v->visits->mesh, v->stage->audit, &v->err) : 0;
+
+    /* Refuse now if the mirrors cannot confirm an entry, before any work or quota is spent. */
+    if (judge_asks_mirrors(v))
+        return mesh_may_confirm(v->visits->mesh, v->stage->audit, &v->err);
+    return 0;
 }

@@ -1,5 +1,6 @@
 /* peer: looks up a connection's certificate in root, roster, inventory and status. */
 #include "node/release/peer.h"
+#include "common/base/prefix.h"
 #include "common/documents/devices.h"
 #include <string.h>
 
@@ -14,10 +15,15 @@ const struct roster_node *peer_member(const struct shelf *shelf, const struct vi
 {
     const struct document *roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct document *status = shelf_last_status(shelf);
-    for (size_t i = 0; !peer->is_guest && roster != NULL && i < roster->roster.count; i++) {
+    if (peer->is_guest || roster == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *o = &roster->roster.nodes[i];
-        if (is_issuer(BYTES(o->identity.der, o->identity.len), peer))
-            return status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(o->name)) ? o : NULL;
+        if (!is_issuer(BYTES(o->identity.der, o->identity.len), peer))
+            continue;
+        bool is_revoked = status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(o->name));
+        return is_revoked ? NULL : o;
     }
     return NULL;
 }
@@ -46,11 +52,6 @@ int peer_check_revoked(const struct shelf *shelf, const struct visit_peer *peer,
     return 0;
 }
 
-static bool begins_with(struct bytes text, const char *head)
-{
-    return text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0;
-}
-
 /* A request that also asks for a secret's documents is refused as a whole. With a partial answer, a workload without
  * stored state would report a missing envelope instead of the revocation. */
 bool peer_may_send_while_revoked(const struct message *m)
@@ -62,7 +63,7 @@ bool peer_may_send_while_revoked(const struct message *m)
     }
     for (size_t i = 0; m->type == MESSAGE_DOCUMENTS && i < m->documents.notes.count; i++) {
         struct bytes text = m->documents.notes.at[i].text;
-        if (!begins_with(text, "enfilade: root/") && !begins_with(text, "enfilade: status/"))
+        if (!bytes_start_with(text, "enfilade: root/") && !bytes_start_with(text, "enfilade: status/"))
             return false;
     }
     return m->type == MESSAGE_GET_DOCUMENTS || m->type == MESSAGE_DOCUMENTS;

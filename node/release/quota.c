@@ -1,5 +1,6 @@
 /* quota: counters of grants. */
 #include "node/release/quota.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/crypto/hash.h"
@@ -103,14 +104,13 @@ static int find(struct store_txn *t, const struct quota_terms *q, uint64_t now_m
 
 static int put(struct store_txn *t, const uint8_t key[HASH_LEN], const struct counter *c, struct err *err)
 {
-    struct buf record;
+    CLEANUP(buf_done) struct buf record;
     buf_init(&record, RECORD_LEN);
     buf_u64be(&record, c->end_ms);
     buf_u64be(&record, c->count);
-    int rc = buf_ok(&record) ? store_put(t, STORE_QUOTAS, BYTES(key, HASH_LEN), buf_view(&record), false, err)
-                             : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&record);
-    return rc;
+    if (!buf_ok(&record))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return store_put(t, STORE_QUOTAS, BYTES(key, HASH_LEN), buf_view(&record), false, err);
 }
 
 static int check_room(struct store_txn *t, struct err *err)
@@ -119,9 +119,10 @@ static int check_room(struct store_txn *t, struct err *err)
     int rc = store_count(t, STORE_QUOTAS, &count);
     if (rc == 0 && count >= QUOTA_MAX)
         rc = ERR_FULL;
-    return rc == 0 ? 0
-                   : err_set(err, rc, "%u quota counters exist, which is the limit; they expire with their windows",
-                             QUOTA_MAX);
+    if (rc != 0)
+        return err_set(err, rc, "%u quota counters exist, which is the limit; they expire with their windows",
+                       QUOTA_MAX);
+    return 0;
 }
 
 static int add_one(struct store_txn *t, struct row *row, struct err *err)
@@ -149,9 +150,9 @@ static int granted_by_old(struct store_txn *t, const struct quota_facts *f, cons
                           uint64_t now_ms, uint64_t *ret, struct err *err)
 {
     struct row place;
-    struct old_rows old;
     key_of_place(q, f, place.key);
     TRY(find(t, q, now_ms, &place, err));
+    struct old_rows old;
     TRY(find_old(t, f, q, place.c.count != 0 ? place.c.count : f->stage, now_ms, &old, err));
     *ret = old.all.c.count > old.copied.c.count ? old.all.c.count - old.copied.c.count : 0;
     return 0;
@@ -181,9 +182,9 @@ static int place_stage(const struct placing *p, const struct quota_facts *f)
     size_t count = factors_leaves(&template_of(f)->stages[f->stage - 1].factors, leaves);
     for (size_t i = 0; i < count; i++) {
         const struct quota_terms *q = quota_of(leaves[i]);
-        struct row place;
         if (q == NULL)
             continue;
+        struct row place;
         key_of_place(q, f, place.key);
         TRY(find(p->txn, q, p->now_ms, &place, p->err));
         if (place.c.count == 0)
@@ -217,8 +218,8 @@ int quota_record_places(struct store *s, const struct shelf *shelf, uint64_t now
 
 /* ---- counting */
 
-static int one(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q, uint64_t now_ms,
-               bool take, struct quota_used *ret_used, struct err *err)
+static int count_quota(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q, uint64_t now_ms,
+                       bool take, struct quota_used *ret_used, struct err *err)
 {
     struct row own;
     uint64_t granted = 0, lost = 0;
@@ -241,34 +242,37 @@ static int one(struct store_txn *t, const struct quota_facts *f, const struct qu
     }
     if (own.is_new)
         TRY(check_room(t, err));
-    if (take && f->level < LEVEL_STAGE_QUOTAS)
+    if (!take)
+        return 0;
+
+    if (f->level < LEVEL_STAGE_QUOTAS)
         TRY(copy_to_old(t, f, q, now_ms, err));
-    return take ? add_one(t, &own, err) : 0;
+    return add_one(t, &own, err);
 }
 
 /* Quotas stand alone, or directly under the top `all`: the policy's parser sees to it. */
-static int each(struct store_txn *t, const struct quota_facts *f, uint64_t now_ms, bool take,
-                struct quota_used *ret_used, struct err *err)
+static int count_stage(struct store_txn *t, const struct quota_facts *f, uint64_t now_ms, bool take,
+                       struct quota_used *ret_used, struct err *err)
 {
     const struct factor *top = &template_of(f)->stages[f->stage - 1].factors;
     if (quota_of(top) != NULL)
-        return one(t, f, quota_of(top), now_ms, take, ret_used, err);
+        return count_quota(t, f, quota_of(top), now_ms, take, ret_used, err);
     for (size_t i = 0; i < top->child_count; i++)
         if (quota_of(&top->children[i]) != NULL)
-            TRY(one(t, f, quota_of(&top->children[i]), now_ms, take, ret_used, err));
+            TRY(count_quota(t, f, quota_of(&top->children[i]), now_ms, take, ret_used, err));
     return 0;
 }
 
 int quota_check(struct store_txn *t, const struct quota_facts *f, uint64_t now_ms, struct quota_used *ret_used,
                 struct err *err)
 {
-    return each(t, f, now_ms, false, ret_used, err);
+    return count_stage(t, f, now_ms, false, ret_used, err);
 }
 
 int quota_take(struct store_txn *t, const struct quota_facts *f, uint64_t now_ms, struct quota_used *ret_used,
                struct err *err)
 {
-    return each(t, f, now_ms, true, ret_used, err);
+    return count_stage(t, f, now_ms, true, ret_used, err);
 }
 
 /* ---- sweeping */
@@ -280,10 +284,9 @@ struct sweep {
     uint8_t key[QUOTA_SWEEP_LOOK][HASH_LEN];
 };
 
-static bool find_over(void *arg, struct bytes key, struct bytes value)
+static bool find_expired(void *arg, struct bytes key, struct bytes value)
 {
     struct sweep *s = arg;
-    struct counter c;
     if (key.len != HASH_LEN)
         return true;
     if (s->looked == QUOTA_SWEEP_LOOK) {
@@ -291,6 +294,7 @@ static bool find_over(void *arg, struct bytes key, struct bytes value)
         s->next.is_set = true;
         return false;
     }
+    struct counter c;
     s->looked++;
     if (decode(value, &c) == 0 && s->now_ms >= c.end_ms)
         memcpy(s->key[s->found++], key.p, HASH_LEN);
@@ -300,7 +304,7 @@ static bool find_over(void *arg, struct bytes key, struct bytes value)
 int quota_sweep(struct store_txn *t, uint64_t now_ms, struct quota_cursor *cursor, unsigned *ret_deleted)
 {
     struct sweep s = {.now_ms = now_ms};
-    TRY(store_scan(t, STORE_QUOTAS, cursor->is_set ? BYTES_OF(cursor->key) : BYTES_NONE, find_over, &s));
+    TRY(store_scan(t, STORE_QUOTAS, cursor->is_set ? BYTES_OF(cursor->key) : BYTES_NONE, find_expired, &s));
     for (unsigned i = 0; i < s.found; i++)
         TRY(store_delete(t, STORE_QUOTAS, BYTES(s.key[i], HASH_LEN)));
     *cursor = s.next;

@@ -12,16 +12,15 @@ static void sweep_run(struct worker_job *job)
 {
     struct sweep *s = sweep_of(job);
     struct store_txn *t = NULL;
-    struct grant_cursor grants = s->grants;
-    struct quota_cursor quotas = s->quotas;
-    unsigned grants_deleted = 0, quotas_deleted = 0, holders_deleted = 0;
-    struct err err;
     s->found = s->found_reserve = (struct err){.code = 0};
     if (store_check_writes(s->node->store, &s->found) != 0)
         return;
     if (store_begin(s->node->store, true, &t, &s->found) != 0)
         return;
     (void)!store_check_reserve(t, &s->found_reserve);
+    struct grant_cursor grants = s->grants;
+    struct quota_cursor quotas = s->quotas;
+    unsigned grants_deleted = 0, quotas_deleted = 0, holders_deleted = 0;
     int rc = grant_sweep(t, s->now_ms, CLOCK_SKEW_MS, &grants, &grants_deleted);
     if (rc == 0)
         rc = quota_sweep(t, s->now_ms, &quotas, &quotas_deleted);
@@ -30,6 +29,7 @@ static void sweep_run(struct worker_job *job)
     if (store_is_dead(t))
         (void)err_set(&s->found, ERR_STORAGE, "%s/store: it is damaged or full: check the disk, and restart the node",
                       s->node->config->state);
+    struct err err;
     if (rc != 0 || grants_deleted + quotas_deleted + holders_deleted == 0)
         store_abort(t);
     else

@@ -24,7 +24,7 @@ static struct bytes h(const uint8_t hash[HASH_LEN])
 
 /* ---- life */
 
-static void link_in(struct visit *v)
+static void add_to_list(struct visit *v)
 {
     v->next = v->visits->first;
     if (v->next != NULL)
@@ -32,7 +32,7 @@ static void link_in(struct visit *v)
     v->visits->first = v;
 }
 
-static void unlink_it(struct visit *v)
+static void remove_from_list(struct visit *v)
 {
     if (v->previous != NULL)
         v->previous->next = v->next;
@@ -44,7 +44,7 @@ static void unlink_it(struct visit *v)
 
 static void visit_free(struct visit *v)
 {
-    unlink_it(v);
+    remove_from_list(v);
     fair_queue_remove(&v->visits->queue, &v->ticket);
     struct document *held[] = {v->chain, v->root, v->roster, v->inventory, v->status, v->policy};
     for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
@@ -228,8 +228,8 @@ static void take_receipt(struct visit *v, struct bytes entry, struct bytes recei
     v->receipt = receipt;
     if (err != NULL)
         issue_failed(v, err);
-    else
-        v->node->counters.reissues += v->grant_found && v->state != AWAITING_OLD_ENTRY;
+    else if (v->grant_found && v->state != AWAITING_OLD_ENTRY)
+        v->node->counters.reissues++;
     resume(v);
 }
 
@@ -285,7 +285,9 @@ static int admit(struct visit *v)
 {
     const uint8_t *owner = v->peer.is_guest ? NULL : v->envelopes[0]->envelope.owner;
     v->visits->queue.thread_count = v->node->config->workers;
-    return fair_queue_admit(&v->visits->queue, &v->ticket, owner, clock_monotonic_ms(&v->node->clock)) ? 0 : ERR_BUSY;
+    if (!fair_queue_admit(&v->visits->queue, &v->ticket, owner, clock_monotonic_ms(&v->node->clock)))
+        return ERR_BUSY;
+    return 0;
 }
 
 /* A workload wants the current version, and its configuration server may lag behind. Older releases expect to hear of
@@ -361,15 +363,15 @@ static int prepare_for_evidence(struct visit *v)
 static int send_challenge(struct visit *v)
 {
     struct node *n = v->node;
-    struct msg_factor factors[APPRAISE_LEAVES_MAX];
-    struct msg_document_version versions[ANNOUNCED_MAX];
     char names[APPRAISE_LEAVES_MAX][APPRAISE_NAME_MAX];
-    struct message m = {.type = MESSAGE_CHALLENGE, .challenge = {.ttl_ms = NONCE_TTL_MS}};
     size_t count = 0;
     if (n->rng.fill(n->rng.arg, v->nonce, NONCE_LEN) != 0 ||
         appraise_names(&v->stage->factors, names, APPRAISE_LEAVES_MAX, &count) != 0)
         return err_set(&v->err, ERR_INTERNAL, "cannot create a challenge");
     TRY(prepare_for_evidence(v));
+    struct msg_factor factors[APPRAISE_LEAVES_MAX];
+    struct msg_document_version versions[ANNOUNCED_MAX];
+    struct message m = {.type = MESSAGE_CHALLENGE, .challenge = {.ttl_ms = NONCE_TTL_MS}};
     for (size_t i = 0; i < count; i++)
         factors[i] = (struct msg_factor){bytes_str(names[i])};
     m.challenge.nonce = BYTES_OF(v->nonce);
@@ -399,7 +401,9 @@ static int start_appraisal(struct visit *v, const struct msg_attest *attest)
 static int appraise_or_challenge(struct visit *v)
 {
     const struct msg_begin *b = &v->begin->begin;
-    if (b->nonce.len != NONCE_LEN || has_newer_documents(v) || !v->io->spend_nonce(v->arg, b->nonce))
+    if (b->nonce.len != NONCE_LEN || has_newer_documents(v))
+        return send_challenge(v);
+    if (!v->io->spend_nonce(v->arg, b->nonce))
         return send_challenge(v);
     memcpy(v->nonce, b->nonce.p, NONCE_LEN);
     TRY(prepare_for_evidence(v));
@@ -409,12 +413,12 @@ static int appraise_or_challenge(struct visit *v)
 static int ask_release(struct visit *v)
 {
     struct issue_question q;
-    struct token *token = v->ticket.resource == RESOURCE_SPARE_WORKER ? v->visits->priority_token : v->node->token;
     TRY(issue_question(v, &q));
+    struct token *token = v->ticket.resource == RESOURCE_SPARE_WORKER ? v->visits->priority_token : v->node->token;
     int rc = token->ask(token, &q.message, TOKEN_DEADLINE_MS, on_token, v);
-    return rc == 0 || rc == ERR_BUSY
-               ? rc
-               : err_set(&v->err, rc, "cannot send the request to the token: %s", token->health(token));
+    if (rc != 0 && rc != ERR_BUSY)
+        return err_set(&v->err, rc, "cannot send the request to the token: %s", token->health(token));
+    return rc;
 }
 
 /* With a slow token, the wait for signatures is most of a visit, and other visits should be admitted meanwhile. */
@@ -427,9 +431,11 @@ static void join_batch(struct visit *v)
 /* state: WRITING a grant, or REISSUING one. */
 static int write_entry(struct visit *v, enum visit_state state)
 {
-    struct err err = {.code = 0};
     v->state = state;
-    TRY(state == WRITING ? issue_grant(v) : issue_reissue(v));
+    if (state == WRITING)
+        TRY(issue_grant(v));
+    else
+        TRY(issue_reissue(v));
     v->append.done = on_written;
     v->append.may_wait_for_round =
         judge_asks_mirrors(v) &&
@@ -438,6 +444,7 @@ static int write_entry(struct visit *v, enum visit_state state)
     int rc = node_log_append(v->node->log, &v->append);
     if (rc == 0 || rc == ERR_BUSY)
         return rc;
+    struct err err = {.code = 0};
     const struct err *broken = node_log_broken(v->node->log);
     (void)err_set(&err, rc, "the ledger is not accepting entries%s%.400s", broken != NULL ? ": " : "",
                   broken != NULL ? broken->text : "");
@@ -451,7 +458,9 @@ static int write_report(struct visit *v)
     TRY(visit_report_fill_entry(v));
     v->append.done = on_reported;
     int rc = node_log_append(v->node->log, &v->append);
-    return rc == 0 || rc == ERR_BUSY ? rc : err_set(&v->err, ERR_STORAGE, "the ledger is not accepting entries");
+    if (rc != 0 && rc != ERR_BUSY)
+        return err_set(&v->err, ERR_STORAGE, "the ledger is not accepting entries");
+    return rc;
 }
 
 static int await_mirrors(struct visit *v, enum visit_state state)
@@ -468,9 +477,9 @@ static int fetch_receipt(struct visit *v)
     v->state = FETCHING;
     v->append = (struct log_append){.arg = v, .done = on_receipt};
     int rc = node_log_receipt(v->node->log, &v->append, v->grant.entry_index);
-    return rc == 0 || rc == ERR_BUSY
-               ? rc
-               : err_set(&v->err, rc, "no receipt for entry %llu", (unsigned long long)v->grant.entry_index);
+    if (rc != 0 && rc != ERR_BUSY)
+        return err_set(&v->err, rc, "no receipt for entry %llu", (unsigned long long)v->grant.entry_index);
+    return rc;
 }
 
 /* ---- the way: from each state to the next */
@@ -485,10 +494,11 @@ static void show_links(const struct visit *v)
 /* Another visit is at the same grant. */
 static bool has_twin(const struct visit *v)
 {
-    for (const struct visit *o = v->visits->first; o != NULL && !mutant("ONCE"); o = o->next)
-        if (o != v && o->state > APPRAISING && o->state < REFUSING &&
-            memcmp(o->grant_key, v->grant_key, GRANT_KEY_LEN) == 0)
+    for (const struct visit *o = v->visits->first; o != NULL && !mutant("ONCE"); o = o->next) {
+        bool is_at_grant = o->state > APPRAISING && o->state < REFUSING;
+        if (o != v && is_at_grant && memcmp(o->grant_key, v->grant_key, GRANT_KEY_LEN) == 0)
             return true;
+    }
     return false;
 }
 
@@ -525,21 +535,29 @@ static int check_and_advance(struct visit *v)
         return start_appraisal(v, &v->attest_frame->attest);
     case APPRAISING: /* the evidence is verified, and meets the policy, perhaps but for approvals */
         TRY(visit_approvals_collect(v));
-        return has_twin(v) ? ERR_BUSY : begin_work(v, LOOKING, v->node->store_thread, issue_look);
+        if (has_twin(v))
+            return ERR_BUSY;
+        return begin_work(v, LOOKING, v->node->store_thread, issue_look);
     case LOOKING: /* there is a grant that may be issued again, or none and a unit of each quota */
         if (visit_approvals_are_missing(v))
             return answer_pending(v);
         if (!v->grant_found)
             return await_token(v);
-        return judge_asks_mirrors(v) ? await_mirrors(v, AWAITING_OLD_ENTRY) : write_entry(v, REISSUING);
+        if (judge_asks_mirrors(v))
+            return await_mirrors(v, AWAITING_OLD_ENTRY);
+        return write_entry(v, REISSUING);
     case AWAITING_OLD_ENTRY: /* the grant's entry is confirmed, so late mirrors cannot waste this reissue */
         return write_entry(v, REISSUING);
     case ASKING: /* the token has answered */
         return write_entry(v, WRITING);
     case WRITING: /* entry, grant and quota are on the disk */
-        return judge_asks_mirrors(v) ? await_mirrors(v, CONFIRMING) : hand_over(v);
+        if (judge_asks_mirrors(v))
+            return await_mirrors(v, CONFIRMING);
+        return hand_over(v);
     case REISSUING: /* the entry of the reissue is on the disk */
-        return judge_asks_mirrors(v) ? await_mirrors(v, CONFIRMING) : fetch_receipt(v);
+        if (judge_asks_mirrors(v))
+            return await_mirrors(v, CONFIRMING);
+        return fetch_receipt(v);
     case CONFIRMING: /* a quorum of mirrors has cosigned the grant's entry */
     case FETCHING:   /* the grant's entry has today's receipt */
         return hand_over(v);
@@ -567,7 +585,9 @@ static void visit_step(struct visit *v)
         finish(v);
         return;
     }
-    int rc = v->err.code != 0 ? v->err.code : check_and_advance(v);
+    int rc = v->err.code;
+    if (rc == 0)
+        rc = check_and_advance(v);
     if (rc == ERR_BUSY && !is_granted)
         answer_busy(v);
     else if (rc != 0)
@@ -580,8 +600,12 @@ static void visit_step(struct visit *v)
 static void start_queued_work(struct visit *v)
 {
     int rc = ERR_BUSY;
-    if (v->ticket.state == TICKET_SERVED && !v->detached)
-        rc = v->state == ASKING ? ask_release(v) : begin_work(v, v->state, v->node->workers, v->work);
+    if (v->ticket.state == TICKET_SERVED && !v->detached) {
+        if (v->state == ASKING)
+            rc = ask_release(v);
+        else
+            rc = begin_work(v, v->state, v->node->workers, v->work);
+    }
     if (rc == 0)
         return;
     fair_queue_remove(&v->visits->queue, &v->ticket);
@@ -597,8 +621,12 @@ static void resume(struct visit *v)
     struct visits *all = v->visits;
     fair_queue_set(&all->queue, &v->ticket, TICKET_ACTIVE, clock_monotonic_ms(&all->node->clock));
     visit_step(v);
-    for (struct queue_ticket *t; (t = fair_queue_next(&all->queue, clock_monotonic_ms(&all->node->clock))) != NULL;)
+    for (;;) {
+        struct queue_ticket *t = fair_queue_next(&all->queue, clock_monotonic_ms(&all->node->clock));
+        if (t == NULL)
+            break;
         start_queued_work((struct visit *)((char *)t - offsetof(struct visit, ticket)));
+    }
     if (all->mesh != NULL)
         mesh_token_load(all->mesh, all->queue.load[RESOURCE_TOKEN].waiting, all->queue.load[RESOURCE_TOKEN].served);
 }
@@ -626,7 +654,7 @@ int visit_start(struct visits *all, const struct visit_peer *peer, const struct 
                         .seen = seen};
     buf_init(&v->link_body, LINK_BODY_MAX);
     buf_init(&v->answer, VISIT_ANSWER_MAX);
-    link_in(v);
+    add_to_list(v);
     all->node->counters.begins++;
     *ret = v;
     return 0;

@@ -1,4 +1,5 @@
 /* visit_approvals: collects the approvals for a visit, or files a request if some are missing. */
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "node/approvals/approval_state.h"
 #include "node/approvals/standing_uses.h"
@@ -28,11 +29,6 @@ void visit_approvals_free(struct visit_approvals *p)
     if (p != NULL)
         free(p->presented);
     free(p);
-}
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 static bool is_standing(const struct visit_approvals *p)
@@ -71,9 +67,12 @@ int visit_approvals_verify(struct visit *v, bool is_needed)
                                        .sid = v->sid,
                                        .device = bytes_str(v->device != NULL ? v->device->id : ""),
                                        .reason = a->reason};
-    size_t count = a->approvals.count < PRESENTED_MAX ? a->approvals.count : PRESENTED_MAX;
-    struct visit_approvals *p = v->approved = calloc(1, sizeof(*p));
-    if (p == NULL || (p->presented = calloc(count + 1, sizeof(*p->presented))) == NULL)
+    size_t count = min_size(a->approvals.count, PRESENTED_MAX);
+    struct visit_approvals *p = calloc(1, sizeof(*p));
+    v->approved = p;
+    if (p != NULL)
+        p->presented = calloc(count + 1, sizeof(*p->presented));
+    if (p == NULL || p->presented == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
     if (v->visits->approvals == NULL || approval_context_init(&s, &p->c) != 0)
         return err_set(&v->err, ERR_APPROVALS, "approvals cannot be requested for this visit");
@@ -120,9 +119,9 @@ static int refused(struct visit *v, const struct approval *no)
 int visit_approvals_collect(struct visit *v)
 {
     struct visit_approvals *p = v->approved;
-    struct approval_tally tally = {.count = 0};
     if (p == NULL)
         return 0;
+    struct approval_tally tally = {.count = 0};
     approval_state_tally(v->visits->approvals, &p->c, v->now_ms, &tally);
     for (size_t i = 0; i < p->presented_count; i++)
         if (p->presented[i].kind != APPROVAL_STANDING &&
@@ -131,8 +130,9 @@ int visit_approvals_collect(struct visit *v)
     if (tally.no != NULL && !mutant("REFUSAL"))
         return refused(v, tally.no);
     p->answered = tally.count;
-    if (p->is_needed &&
-        (tally.count == p->c.terms->count || approval_state_standing(v->visits->approvals, &p->c, v->now_ms, &tally)))
+    if (!p->is_needed)
+        return 0;
+    if (tally.count == p->c.terms->count || approval_state_standing(v->visits->approvals, &p->c, v->now_ms, &tally))
         set_deciders(p, tally.yes, tally.count);
     return 0;
 }
@@ -140,9 +140,9 @@ int visit_approvals_collect(struct visit *v)
 int visit_approvals_recheck(struct visit *v)
 {
     struct visit_approvals *p = v->approved;
-    struct approval_tally tally = {.count = 0};
     if (p == NULL)
         return 0;
+    struct approval_tally tally = {.count = 0};
     approval_state_tally(v->visits->approvals, &p->c, v->now_ms, &tally);
     if (tally.no != NULL && !mutant("REFUSAL"))
         return refused(v, tally.no);
@@ -158,7 +158,10 @@ int visit_approvals_recheck(struct visit *v)
 int visit_approvals_check_uses(struct visit *v, struct store_txn *t, struct err *err)
 {
     struct visit_approvals *p = v->approved;
-    int rc = is_standing(p) ? standing_uses_check(t, p->by, v->node->config->name, &p->used, &p->skip_reason) : 0;
+    if (!is_standing(p))
+        return 0;
+
+    int rc = standing_uses_check(t, p->by, v->node->config->name, &p->used, &p->skip_reason);
     if (rc == ERR_APPROVALS)
         p->count = 0;
     else if (rc != 0)
@@ -178,11 +181,13 @@ int visit_approvals_store(struct visit *v, struct store_txn *t, uint64_t entry_i
     struct visit_approvals *p = v->approved;
     if (p == NULL || p->count == 0)
         return 0;
-    int rc = is_standing(p) && !v->grant_found ? standing_uses_take(t, p->by, v->node->config->name, &p->used, err) : 0;
-    if (rc != 0)
-        return rc == ERR_APPROVALS
-                   ? err_set(err, ERR_BUSY, "the last use of the standing approval was taken a moment ago")
-                   : rc;
+
+    if (is_standing(p) && !v->grant_found) {
+        int rc = standing_uses_take(t, p->by, v->node->config->name, &p->used, err);
+        if (rc == ERR_APPROVALS)
+            return err_set(err, ERR_BUSY, "the last use of the standing approval was taken a moment ago");
+        TRY(rc);
+    }
     return salts_put_approvals(t, entry_index, p->by, p->count, err);
 }
 

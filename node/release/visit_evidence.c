@@ -47,13 +47,13 @@ static int expected_report_data(struct visit *v, uint8_t ret[BIND_LEN])
 {
     const struct bind_fields f = own_fields(v);
     const struct bytes list = v->attest->bindings;
-    uint8_t for_stage[BIND_LEN], for_walk[BIND_LEN];
     if (list.len == 0) {
         context_bind(&f, ret);
         return 0;
     }
     if (list.len % BIND_LEN != 0)
         return err_set(&v->err, ERR_FORMAT, "the bindings have %zu bytes, not a multiple of %d", list.len, BIND_LEN);
+    uint8_t for_stage[BIND_LEN], for_walk[BIND_LEN];
     context_bindings(list, ret);
     context_bind(&f, for_stage);
     if (is_listed(list, for_stage) || mutant("OWN_BINDING"))
@@ -92,8 +92,11 @@ static int keep_builds(struct visit *v, struct appraise_facts facts)
 
 int visit_evidence_recheck(struct visit *v)
 {
+    if (v->builds == NULL)
+        return 0;
+
     const struct build_facts builds = collateral_builds_facts(v->stock, v->status, BYTES_NONE);
-    return v->builds != NULL ? evidence_builds_recheck(&v->builds->used, &builds, &v->err) : 0;
+    return evidence_builds_recheck(&v->builds->used, &builds, &v->err);
 }
 
 void visit_evidence_add_to_entry(const struct visit *v, struct msg_entry *entry)
@@ -144,18 +147,20 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
     if (v->verdict->code != 0)
         return err_set(&v->err, v->verdict->code, "stage %s: %s", v->stage->name, refusal_text(v->verdict, &f));
     TRY(keep_builds(v, f));
-    return needs_approvals ? visit_approvals_verify(v, f.all_approve) : 0;
+    if (needs_approvals)
+        return visit_approvals_verify(v, f.all_approve);
+    return 0;
 }
 
 int visit_evidence_verify(struct visit *v)
 {
+    if (v->changed)
+        TRY(judge_walk(v));
+    v->changed = false;
     const struct msg_attest *a = v->attest;
     uint8_t bind[BIND_LEN];
     struct evidence_set p = {
         .tree = &v->stage->factors, .bind = bind, .now_ms = v->now_ms, .collateral = v->collateral};
-    if (v->changed)
-        TRY(judge_walk(v));
-    v->changed = false;
     p.collateral.is_before_level_3 = v->status->status.level < LEVEL_DEVICES;
     TRY(expected_report_data(v, bind));
     if (a->evidence.count > APPRAISE_EVIDENCE_MAX)

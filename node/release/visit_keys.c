@@ -43,22 +43,28 @@ const uint8_t *visit_keys_peer(const struct visit *v, const struct roster_node *
     return past_peers_find(&v->node->past_peers, node, link->roster_version);
 }
 
+static bool was_never_rotated(const struct visit *v, const struct roster_node *me)
+{
+    return !roster_keys_has_next(me) && memcmp(me->kem, v->node->keys.kem, EC_POINT_LEN) == 0 &&
+           v->node->past_peers.added == 0;
+}
+
 /* A node that was never rotated names no keys, and tokend uses the only ones that it has. */
 int visit_keys_name(struct visit *v, struct issue_question *q)
 {
-    struct msg_token_release *r = &q->message.token_release;
-    const struct roster_node *me = own_entry(v);
     uint8_t kem_hash[HASH_LEN];
     ec_point_spki_hash(own_kem(v), kem_hash);
     if (memcmp(kem_hash, v->kem_hash, HASH_LEN) != 0)
         return err_set(&v->err, ERR_STALE, "the roster has changed this node's keys during the visit");
-    if (me == NULL || (!roster_keys_has_next(me) && memcmp(me->kem, v->node->keys.kem, EC_POINT_LEN) == 0 &&
-                       v->node->past_peers.added == 0))
+    const struct roster_node *me = own_entry(v);
+    if (me == NULL || was_never_rotated(v, me))
         return 0;
     size_t count = 0;
     for (size_t i = 0; i < v->seen->count && count < SLOT_MAX; i++)
         if (v->seen->at[i].stage + 1 == v->begin->begin.stage)
             memcpy(q->own_peers[count++], visit_keys_peer(v, me, &v->seen->at[i]), EC_POINT_LEN);
+
+    struct msg_token_release *r = &q->message.token_release;
     r->seal = BYTES_OF(v->secrets[0].member->seal);
     r->kem = BYTES_OF(me->kem);
     r->own_peers = BYTES(q->own_peers, count * EC_POINT_LEN);

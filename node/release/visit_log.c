@@ -15,7 +15,7 @@ void visit_log_phase(struct visit *v)
         [ASKING] = PHASE_TOKEN,       [WRITING] = PHASE_WRITE,       [REISSUING] = PHASE_WRITE,
         [CONFIRMING] = PHASE_CONFIRM, [FETCHING] = PHASE_LOOKUP,     [AWAITING_OLD_ENTRY] = PHASE_CONFIRM,
     };
-    uint64_t now_ms = v->node->clock.monotonic_ms(v->node->clock.arg);
+    uint64_t now_ms = clock_monotonic_ms(&v->node->clock);
     if (v->state == ARRIVED)
         v->arrived_ms = now_ms;
     else if (v->state < REFUSING)
@@ -43,11 +43,11 @@ void visit_log_grant(const struct visit *v)
 
 void visit_log_denial(const struct visit *v, struct bytes denial_id)
 {
-    char id[2 * DENIAL_ID_LEN + 1], rest[96];
     if (denial_id.len != DENIAL_ID_LEN) { /* denials without a record get no line, which bounds the log */
         v->visits->unlogged_denials++;
         return;
     }
+    char id[2 * DENIAL_ID_LEN + 1], rest[96];
     hex_encode(denial_id, id);
     (void)snprintf(rest, sizeof(rest), "code=%s denial=%s", err_name(v->err.code), id);
     enum exit_code kind = err_exit(v->err.code);

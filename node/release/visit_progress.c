@@ -1,5 +1,6 @@
 /* visit_progress: decides which visits are still advancing, and sends each a Working message. */
 #include "node/release/visit_progress.h"
+#include "common/base/minmax.h"
 #include "node/release/visit_inside.h"
 
 static bool is_advancing(const struct visit *v, uint64_t now_ms)
@@ -20,9 +21,7 @@ void visit_progress_tick(struct visits *all)
     const struct message working = {.type = MESSAGE_WORKING};
     uint64_t now_ms = clock_monotonic_ms(&all->node->clock);
     for (struct visit *v = all->first; v != NULL; v = v->next) {
-        uint64_t silent_since_ms = v->reported_ms > v->challenged_ms ? v->reported_ms : v->challenged_ms;
-        if (silent_since_ms < v->arrived_ms)
-            silent_since_ms = v->arrived_ms;
+        uint64_t silent_since_ms = max_u64(max_u64(v->reported_ms, v->challenged_ms), v->arrived_ms);
         if (v->detached || now_ms - silent_since_ms < VISIT_PROGRESS_MS || !is_advancing(v, now_ms))
             continue;
         v->reported_ms = now_ms;

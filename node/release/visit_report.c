@@ -23,11 +23,10 @@ static int find_reported(struct visit *v, const struct envelope_member **ret)
 
 int visit_report_fill_entry(struct visit *v)
 {
-    const struct envelope *e = &v->envelopes[0]->envelope;
-    const struct envelope_member *reported = NULL;
-    uint8_t statement[HASH_LEN];
     if (v->secret_count > 1)
         return err_set(&v->err, ERR_CHAIN, "a walk for several secrets cannot verify a rebuilt share");
+    const struct envelope *e = &v->envelopes[0]->envelope;
+    const struct envelope_member *reported = NULL;
     TRY(find_reported(v, &reported));
     if (reported == NULL || e->repairs.count == 0)
         return err_set(&v->err, ERR_STAGE, "the reported walk has used no rebuilt share with this commitment");
@@ -37,6 +36,7 @@ int visit_report_fill_entry(struct visit *v)
         .kind = REPAIR_VERIFIED,
         .stage = (unsigned)(envelope_stage_of(e, &v->chain->chain, v->begin->begin.stage) - e->stages),
         .member = *reported};
+    uint8_t statement[HASH_LEN];
     struct repair_batch *batch = calloc(1, sizeof(*batch));
     if (batch == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
