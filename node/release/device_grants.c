@@ -21,6 +21,8 @@ static int admit(struct store_txn *t, const uint8_t device[HASH_LEN], uint64_t n
         return err_set(err, ERR_STORAGE, "the table of grants cannot be read");
     if (live < DEVICE_GRANTS_COUNT_FROM)
         return 0;
+
+    /* Add up the device's recent grants. The loop ends with `key` and `newest` at the current minute. */
     uint8_t key[KEY_LEN];
     uint64_t held = 0, newest = 0;
     memcpy(key + 8, device, HASH_LEN);
@@ -33,6 +35,7 @@ static int admit(struct store_txn *t, const uint8_t device[HASH_LEN], uint64_t n
             return err_set(err, ERR_STORAGE, "the table of grants per workload cannot be read");
         held += newest;
     }
+
     if (live + held >= GRANT_MAX)
         return err_set(err, ERR_FULL,
                        "%" PRIu64 " of %u grants are live, and this workload has had %" PRIu64
@@ -77,6 +80,7 @@ int device_grants_sweep(struct store_txn *t, uint64_t now_ms, unsigned *ret_dele
     struct ended e = {.count = 0};
     u64be_put(first_minute(now_ms), e.before);
     TRY(store_scan(t, STORE_HOLDERS, BYTES_NONE, find_expired, &e));
+
     for (unsigned i = 0; i < e.count; i++)
         TRY(store_delete(t, STORE_HOLDERS, BYTES_OF(e.key[i])));
     *ret_deleted = e.count;

@@ -26,6 +26,7 @@ static void measure(struct queue_load *load, const struct queue_ticket *t, uint6
         double weight = ms > load->alone_ms ? 1.0 / 4 : 1.0 / 8;
         update_average(&load->alone_ms, ms, weight);
     }
+
     update_average(&load->mean_ms, ms, 1.0 / 16);
     update_average(&load->concurrency, t->concurrency, 1.0 / 16);
 }
@@ -57,10 +58,12 @@ static unsigned token_slots(const struct fair_queue *q)
     const struct queue_load *load = &q->load[RESOURCE_TOKEN];
     if (load->alone_ms == 0)
         return QUEUE_TOKEN_SLOTS_MAX;
+
     double wanted = 1.1 * load->alone_ms / interval_ms(load) + (is_token_slow(q) ? 1 : 2);
     unsigned slots = QUEUE_TOKEN_SLOTS_MAX;
     if (wanted < QUEUE_TOKEN_SLOTS_MAX)
         slots = wanted < 2 ? 2 : (unsigned)wanted;
+
     /* Under constant load, let the token drain now and then to measure alone_ms again. Otherwise a token that has
      * become slower would look like one that runs fewer operations in parallel. */
     bool must_drain = load->slots_given - load->last_idle_slot >= PROBE_EVERY * slots;
@@ -129,6 +132,7 @@ static void change_state(struct fair_queue *q, struct queue_ticket *t, enum tick
 {
     if (t->state == TICKET_SERVED)
         measure(&q->load[t->resource], t, now_ms);
+
     uncount_ticket(q, t);
     t->state = state;
     t->resource = resource;
@@ -144,6 +148,7 @@ void fair_queue_wait(struct fair_queue *q, struct queue_ticket *t, enum queue_re
         if (!t->has_several_shares && may_use_spare_worker(q, t->tenant, now_ms))
             resource = RESOURCE_SPARE_WORKER;
     }
+
     change_state(q, t, TICKET_WAITING, resource, now_ms);
 }
 
@@ -158,6 +163,7 @@ void fair_queue_remove(struct fair_queue *q, struct queue_ticket *t)
     if (t->state == TICKET_NONE)
         return;
     uncount_ticket(q, t);
+
     if (t->previous != NULL)
         t->previous->next = t->next;
     else
@@ -166,6 +172,7 @@ void fair_queue_remove(struct fair_queue *q, struct queue_ticket *t)
         t->next->previous = t->previous;
     else
         t->tenant->last = t->previous;
+
     *t = (struct queue_ticket){.state = TICKET_NONE};
 }
 
@@ -176,6 +183,7 @@ static struct queue_tenant *tenant_of(struct fair_queue *q, const uint8_t *owner
 {
     if (owner == NULL)
         return &q->tenants[0];
+
     struct queue_tenant *idle = NULL;
     for (size_t i = 1; i < QUEUE_TENANTS_MAX; i++) {
         struct queue_tenant *tenant = &q->tenants[i];
@@ -186,6 +194,7 @@ static struct queue_tenant *tenant_of(struct fair_queue *q, const uint8_t *owner
         if (idle == NULL || tenant->last_slot[RESOURCE_THREADS] < idle->last_slot[RESOURCE_THREADS])
             idle = tenant;
     }
+
     if (idle == NULL)
         return &q->tenants[QUEUE_TENANTS_MAX - 1];
     *idle = (struct queue_tenant){.first = NULL};
@@ -229,6 +238,7 @@ static bool has_capacity(const struct fair_queue *q, const struct queue_tenant *
         if (visits > 0)
             tenant_count++;
     }
+
     bool is_below_its_fraction = own_visits * tenant_count < limit;
     return total < limit || (is_below_its_fraction && total < OVERLOAD_FACTOR * limit);
 }
@@ -240,8 +250,10 @@ bool fair_queue_admit(struct fair_queue *q, struct queue_ticket *t, const uint8_
         tenant->flooding_until_ms = now_ms + QUEUE_FLOOD_MS;
         q->flood_until_ms = tenant->flooding_until_ms;
     }
+
     if (owner != NULL && !has_capacity(q, tenant, now_ms))
         return false;
+
     *t = (struct queue_ticket){.state = TICKET_ACTIVE, .tenant = tenant, .since_ms = now_ms, .previous = tenant->last};
     if (tenant->last != NULL)
         tenant->last->next = t;
@@ -257,8 +269,10 @@ uint64_t fair_queue_retry_ms(struct fair_queue *q, uint64_t now_ms)
     double interval = visit_interval_ms(q);
     unsigned waiting = q->load[RESOURCE_THREADS].waiting + q->load[RESOURCE_TOKEN].waiting;
     uint64_t half_served_ms = now_ms + QUEUE_RETRY_MIN_MS + (uint64_t)(interval * waiting / 2);
+
     uint64_t at_ms = max_u64(q->last_retry_at_ms + (uint64_t)interval + 1, half_served_ms);
     at_ms = min_u64(at_ms, now_ms + QUEUE_RETRY_MAX_MS);
+
     q->last_retry_at_ms = at_ms;
     return at_ms - now_ms;
 }
@@ -302,10 +316,12 @@ static struct queue_ticket *dequeue(struct fair_queue *q, struct queue_tenant *t
     struct queue_ticket *t = tenant->first;
     while (t->state != TICKET_WAITING || t->resource != resource)
         t = t->next;
+
     if (now_ms > t->since_ms + QUEUE_TIMEOUT_MS) {
         change_state(q, t, TICKET_ACTIVE, resource, now_ms);
         return t;
     }
+
     change_state(q, t, TICKET_SERVED, resource, now_ms);
     t->concurrency = load->served;
     load->slots_given++;

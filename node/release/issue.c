@@ -1,4 +1,4 @@
-/* issue: what is given, and what is written of it: the grant that is there, or a new one. */
+/* issue: finds an existing grant or makes a new one, with its request to the token and its log entries. */
 #include "common/base/mutant.h"
 #include "node/ledger/lost.h"
 #include "node/release/device_grants.h"
@@ -12,9 +12,9 @@ static struct bytes h(const uint8_t hash[HASH_LEN])
     return BYTES(hash, HASH_LEN);
 }
 
-/* ---- quota: looked at before the token works, taken with the grant */
+/* ---- quotas, which are checked before the token is asked, and counted with the grant */
 
-/* Keys cost a guest nothing, so all guests together count as one device. */
+/* Anyone can generate a guest's key, so all guests together count as one device. */
 static const uint8_t *counted_key(const struct visit *v)
 {
     static const uint8_t guests[HASH_LEN];
@@ -32,16 +32,18 @@ static struct quota_facts quota_facts(const struct visit *v, size_t position)
                                 .level = v->status->status.level};
 }
 
-/* For the operator: which of the verdict's quotas it was. They stand in the order of the policy. */
+/* Marks the quota that is used up in the verdict, for the operator. The verdict lists them in the policy's order. */
 static void explain_quota(struct visit *v)
 {
     const struct quota_terms *at = v->quota_used.factor;
     if (v->err.code != ERR_QUOTA || at == NULL)
         return;
+
     const struct factor *top = &v->stage->factors;
     size_t nth = 0;
     for (size_t i = 0; i < top->child_count && quota_of(&top->children[i]) != at; i++)
         nth += quota_of(&top->children[i]) != NULL;
+
     for (size_t i = 0; i < v->verdict->count; i++) {
         struct appraise_leaf *leaf = &v->verdict->leaf[i];
         if (strcmp(leaf->name, "quota") != 0)
@@ -50,6 +52,7 @@ static void explain_quota(struct visit *v)
             nth--;
             continue;
         }
+
         char end[CLOCK_TEXT_LEN + 1];
         clock_text(v->quota_used.end_ms, end);
         leaf->met = false;
@@ -67,7 +70,7 @@ void issue_failed(struct visit *v, const struct err *err)
     explain_quota(v);
 }
 
-/* ---- the grant: is there one? */
+/* ---- looking for an existing grant */
 
 static int look(struct visit *v, struct store_txn *t, struct err *err)
 {
@@ -75,6 +78,8 @@ static int look(struct visit *v, struct store_txn *t, struct err *err)
     v->grant_found = rc == 0;
     if (rc != ERR_NOT_FOUND)
         return rc;
+
+    /* There is no grant, so check that a new one could be stored before the token does any work. */
     uint64_t lost = 0;
     *err = (struct err){.code = 0};
     TRY(lost_walk(t, BYTES_OF(v->secrets[0].walk_id), &lost, err));
@@ -91,11 +96,13 @@ int issue_look(struct visit *v)
 {
     if (mutant("LIE_REISSUE"))
         return ERR_REISSUE;
+
     struct store_txn *t = NULL;
     struct err err = {.code = 0};
     TRY(store_begin(v->node->store, false, &t, &v->err));
     int rc = look(v, t, &err);
     store_abort(t);
+
     if (rc != 0 && err.code == 0)
         (void)err_set(&err, rc, "the table of grants cannot be read");
     if (rc != 0) {
@@ -128,8 +135,10 @@ static int make_link(struct visit *v)
                                  .status_version = v->status->version,
                                  .issued_ms = v->now_ms,
                                  .not_after_ms = judge_link_end(v)};
+
     if (mutant("LIE_DATE"))
         body.issued_ms += CLOCK_SKEW_MS;
+
     struct msg_factor met[APPRAISE_LEAVES_MAX];
     size_t count = 0;
     for (size_t i = 0; i < v->verdict->count; i++)
@@ -137,12 +146,13 @@ static int make_link(struct visit *v)
             met[count++] = (struct msg_factor){bytes_str(v->verdict->leaf[i].name)};
     body.factors.at = met;
     body.factors.count = count;
+
     TRY(link_make(&body, &v->link_body, &v->err));
     sha256(buf_view(&v->link_body), v->link_hash);
     return 0;
 }
 
-/* Members of the neighbour stages, by slot, with their points. */
+/* This function and the next list the members of the neighbouring stages, with their peer keys. */
 static int previous_peers(struct visit *v, struct msg_token_peer ret[SLOT_MAX], size_t *ret_count)
 {
     *ret_count = 0;
@@ -165,6 +175,7 @@ static int next_peers(struct visit *v, struct msg_token_peer ret[SLOT_MAX], size
     *ret_count = 0;
     if (v->begin->begin.stage >= c->stage_count)
         return 0;
+
     const struct chain_stage *s = &c->stages[v->begin->begin.stage];
     for (unsigned slot = 1; slot <= SLOT_MAX; slot++)
         for (size_t i = 0; i < s->count; i++) {
@@ -178,14 +189,15 @@ static int next_peers(struct visit *v, struct msg_token_peer ret[SLOT_MAX], size
     return 0;
 }
 
-/* For a key with a weakest template: the templates that this walk is at least as strong as. They come from the policy
- * in force, since the owner alone writes the envelope. */
+/* For a key with a weakest template, lists the templates that this walk is at least as strong as. They come from the
+ * current policy and not from the envelope, which the owner alone writes. */
 static size_t templates_met(const struct visit *v, struct msg_factor ret[TEMPLATES_MAX])
 {
     const struct policy *p = &v->policy->policy;
     const struct chain *c = &v->chain->chain;
     if (c->input.use == KEY_USE_NONE || v->begin->begin.stage != c->stage_count || c->template[0] == '\0')
         return 0;
+
     size_t count = (size_t)(policy_template(p, c->template) - p->templates) + 1;
     for (size_t i = 0; i < count; i++)
         ret[i].name = bytes_str(p->templates[i].name);
@@ -212,6 +224,7 @@ int issue_question(struct visit *v, struct issue_question *ret)
     const struct msg_begin *b = &v->begin->begin;
     const struct envelope_member *member = v->secrets[0].member;
     TRY(make_link(v));
+
     ret->message = (struct message){.type = MESSAGE_TOKEN_RELEASE};
     *r = (struct msg_token_release){
         .owner = BYTES_OF(v->envelopes[0]->envelope.owner),
@@ -234,6 +247,7 @@ int issue_question(struct visit *v, struct issue_question *ret)
         .is_bound = v->envelopes[0]->envelope.is_bound,
         .templates = {ret->templates, templates_met(v, ret->templates)},
         .others = {ret->others, other_shares(v, ret->others)}};
+
     if (mutant("LIE_TAGS"))
         r->link_hash = h(v->sid);
     r->previous.at = ret->previous;
@@ -247,6 +261,7 @@ int issue_answer(struct visit *v, const struct message *reply)
 {
     if (reply->type != MESSAGE_TOKEN_ANSWER || reply->token_answer.answer.len == 0)
         return err_set(&v->err, ERR_TOKEN, "tokend sent an unexpected answer");
+
     buf_put(&v->answer, reply->token_answer.answer);
     if (!buf_ok(&v->answer))
         return err_set(&v->err, ERR_TOKEN, "tokend's answer is too long");
@@ -255,7 +270,8 @@ int issue_answer(struct visit *v, const struct message *reply)
 
 /* ---- one entry for each secret, and what is written with them */
 
-/* Salted commitments: the ledger proves to who is shown the salt what was judged, and tells others nothing. */
+/* The entry has only salted commitments. They prove what was checked to somebody who is given the salt, and reveal
+ * nothing to other readers of the log. */
 static void make_commitments(const struct visit *v, const struct envelope *e, struct visit_secret *s)
 {
     struct th *t = th_begin("commit-evidence");
@@ -263,11 +279,13 @@ static void make_commitments(const struct visit *v, const struct envelope *e, st
     for (size_t i = 0; i < v->attest->evidence.count; i++)
         th_add(t, v->attest->evidence.at[i].data);
     th_finish(t, s->commit[0]);
+
     t = th_begin("commit-subject");
     th_add(t, BYTES_OF(s->salt));
     th_add_str(t, v->device != NULL ? v->device->id : "");
     th_add(t, h(v->peer.key_hash));
     th_finish(t, s->commit[1]);
+
     t = th_begin("commit-secret");
     th_add(t, BYTES_OF(s->salt));
     th_add(t, BYTES_OF(e->owner));
@@ -279,6 +297,7 @@ static void fill_entries(struct visit *v, uint64_t type)
 {
     sha256(v->grant.link_body, v->link_hash);
     sha256(v->grant.answer, v->response_hash);
+
     for (size_t i = 0; i < v->secret_count; i++) {
         struct visit_secret *s = &v->secrets[i];
         make_commitments(v, &v->envelopes[i]->envelope, s);
@@ -293,6 +312,7 @@ static void fill_entries(struct visit *v, uint64_t type)
         visit_approvals_add_to_entry(v, &v->entries[i]);
         visit_evidence_add_to_entry(v, &v->entries[i]);
     }
+
     v->append = (struct log_append){
         .arg = v, .entry = v->entries[0], .following = v->entries + 1, .following_count = v->secret_count - 1};
     if (mutant("LIE_ENTRIES"))
@@ -318,12 +338,14 @@ static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_
     struct visit *v = a->arg;
     if (time_ms >= v->chain->expires_ms)
         return err_set(err, ERR_EXPIRED, "the chain's not_after has passed");
+
     v->grant.entry_index = entry_index;
     v->grant.not_after_ms = grant_end(time_ms, v->chain->expires_ms);
     TRY(device_grants_add(t, counted_key(v), time_ms, err));
     TRY(grant_create(t, v->grant_key, &v->grant, err));
     if (v->envelopes[0]->envelope.key.use != KEY_USE_NONE)
         TRY(grant_keep_input(t, &v->grant, &v->begin->begin, v->peer.key_hash, err));
+
     for (size_t i = 0; i < v->secret_count; i++) {
         const struct quota_facts quota = quota_facts(v, i);
         TRY(visit_secret_blame(v, i, quota_take(t, &quota, time_ms, &v->quota_used, err)));
@@ -351,9 +373,10 @@ static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entr
 
 int issue_reissue(struct visit *v)
 {
-    /* A reissue counts: it is not spent when its entry could not be signed. */
+    /* The number of reissues is limited, so none is spent while the token cannot sign its entry. */
     if (strcmp(v->node->token->health(v->node->token), "absent") == 0)
         return err_set(&v->err, ERR_TOKEN, "the token is absent");
+
     fill_entries(v, ENTRY_REISSUE);
     v->append.with = with_reissue;
     return 0;

@@ -21,6 +21,7 @@ static struct bytes h(const uint8_t hash[HASH_LEN])
 {
     return BYTES(hash, HASH_LEN);
 }
+
 /* ---- Begin: documents */
 
 static void want(struct wants *w, enum document_type type, struct bytes name, struct bytes hash)
@@ -29,13 +30,15 @@ static void want(struct wants *w, enum document_type type, struct bytes name, st
         w->at[w->count++] = (struct msg_document_want){bytes_str(document_type_name(type)), name, hash};
 }
 
-/* The network-wide documents of which the workload has a newer version than we. With a newer root also its status,
- * whatever the version: a new status key begins at 1, and that root alone would leave us without a status. */
+/* Asks for the network's documents of which the workload has a newer version. With a newer root it also asks for the
+ * workload's status, whatever its version. A new status key begins at version 1, so that root alone would leave this
+ * node without a status. */
 static void want_newer(struct visit *v, struct wants *w)
 {
     static const enum document_type types[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     const struct msg_begin *b = &v->begin->begin;
     bool wants_root = false;
+
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
         const struct document *ours = shelf_find(v->node->shelf, types[i], BYTES_NONE);
         for (size_t j = 0; j < b->versions.count; j++) {
@@ -45,6 +48,7 @@ static void want_newer(struct visit *v, struct wants *w)
                 wants_root && types[i] == DOCUMENT_STATUS && ours != NULL && !bytes_equal(theirs->hash, h(ours->hash));
             if (!bytes_is(theirs->type, document_type_name(types[i])) || !(is_newer || follows_root))
                 continue;
+
             want(w, types[i], BYTES_NONE, theirs->hash);
             wants_root = wants_root || types[i] == DOCUMENT_ROOT;
         }
@@ -56,8 +60,8 @@ bool judge_is_about(const struct visit *v, const struct msg_document_version *th
     return v->chain->chain.other_count == 0 || bytes_equal(theirs->name, envelope_name);
 }
 
-/* Could the workload have a repair record that explains its chain? It is asked once, since it may be the one that lags.
- */
+/* Could the workload have a repair record that explains its chain? It is asked only once, because it may be the
+ * workload that lags behind. */
 static bool may_lack_repairs(const struct visit *v, const struct document *envelope)
 {
     const struct msg_begin *b = &v->begin->begin;
@@ -102,16 +106,19 @@ static int take_documents(struct visit *v, struct wants *w)
     struct node *n = v->node;
     if (!mutant("NEWER_NAMED"))
         want_newer(v, w);
+
     const struct chain *c = &v->chain->chain;
     shelf_load_archived(n->shelf, DOCUMENT_POLICY, BYTES_NONE, c->policy_hash);
     if (shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash) == NULL)
         want(w, DOCUMENT_POLICY, BYTES_NONE, h(c->policy_hash));
     take_envelopes(v, w);
+
     struct document *policy = shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash);
     if (w->count > 0)
         return 0;
     if (policy == NULL) /* loading the envelopes has evicted it */
         return ERR_BUSY;
+
     const size_t count = chain_envelope_count(c);
     assert(count > 0);
     v->secrets = calloc(count, sizeof(*v->secrets));
@@ -119,6 +126,7 @@ static int take_documents(struct visit *v, struct wants *w)
     if (v->secrets == NULL || v->entries == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
     v->secret_count = count;
+
     v->policy = document_ref(policy);
     v->root = hold(n, DOCUMENT_ROOT);
     v->roster = hold(n, DOCUMENT_ROSTER);
@@ -139,6 +147,7 @@ static int check_halts(struct visit *v)
         return err_set(&v->err, ERR_REVOKED, "this node is revoked by the status document");
     if (status_revokes(v->status, REVOKED_CHAIN, h(v->chain->hash)))
         return err_set(&v->err, ERR_REVOKED, "this chain is revoked by the status document");
+
     for (size_t i = 0; i < v->secret_count; i++)
         if (v->envelopes[i]->expires_ms <= v->now_ms)
             return visit_secret_blame(v, i,
@@ -146,7 +155,8 @@ static int check_halts(struct visit *v)
     return 0;
 }
 
-/* Doors open to devices: a certificate under a device CA of the root in force, not under a node's identity. */
+/* The certificate must come from a device CA of the current root. A node's certificate is also accepted by TLS, but
+ * must not open secrets. */
 static int check_device_ca(struct visit *v)
 {
     if (peer_has_device_ca(v->root, &v->peer))
@@ -154,10 +164,11 @@ static int check_device_ca(struct visit *v)
     return err_set(&v->err, ERR_DEVICE, "the certificate was not issued by a device CA of the root document");
 }
 
-/* With an enrolled key a guest would be a device that has shed its revocation and its quotas. */
+/* A guest must not have an enrolled key, or a device could evade its revocation and its quotas by posing as a guest. */
 static int check_guest(struct visit *v)
 {
     TRY(guest_check_policy(v->policy, &v->err));
+
     struct device owner;
     int rc = devices_by_key(v->inventory, v->peer.key_hash, &owner, &v->err);
     if (rc == 0)
@@ -185,7 +196,7 @@ static int check_device_revoked(struct visit *v)
     return 0;
 }
 
-/* Current, unrevoked, not halted: by the documents that v holds. */
+/* Checks that nothing has expired, been revoked or been halted, according to the documents that v holds. */
 static int check_in_force(struct visit *v)
 {
     if (v->peer.not_after_ms <= v->now_ms)
@@ -193,8 +204,10 @@ static int check_in_force(struct visit *v)
     TRY(rules_policy_in_force(v->status, v->policy, &v->err));
     if (v->policy->expires_ms <= v->now_ms)
         return err_set(&v->err, ERR_EXPIRED, "policy %s has expired: issue a new version", v->policy->name);
+
     if (!mutant("HALTS"))
         TRY(check_halts(v));
+
     if (v->peer.is_guest)
         return check_guest(v);
     if (!mutant("DEVICE_CA"))
@@ -202,7 +215,7 @@ static int check_in_force(struct visit *v)
     return check_device_revoked(v);
 }
 
-/* Puts the newest documents in the place of those that v holds, and finds the device in the newest inventory. */
+/* Replaces the documents that v holds by the newest ones, and finds the device in the newest inventory. */
 static int renew(struct visit *v)
 {
     const struct {
@@ -212,6 +225,7 @@ static int renew(struct visit *v)
                 {DOCUMENT_ROSTER, &v->roster},
                 {DOCUMENT_INVENTORY, &v->inventory},
                 {DOCUMENT_STATUS, &v->status}};
+
     for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++) {
         struct document *newest = shelf_find(v->node->shelf, held[i].type, BYTES_NONE);
         if (newest == *held[i].place || newest == NULL)
@@ -231,7 +245,7 @@ static struct link_expiry_walk expiry_walk_of(const struct visit *v)
     return (struct link_expiry_walk){.policy = v->policy, .chain = v->chain, .status = v->status};
 }
 
-/* The approvals and time windows on which the earlier stages were passed. */
+/* Checks that the approvals and time windows under which the earlier stages were passed are still valid. */
 static int check_link_expiry(struct visit *v, struct err *err)
 {
     const struct link_expiry_walk w = expiry_walk_of(v);
@@ -252,7 +266,8 @@ static bool holds_slot(const struct visit *v, const struct document *envelope, u
     return m != NULL && bytes_is(node, m->node);
 }
 
-/* A chain may list a replaced member, and a record may arrive during the visit. */
+/* A member that a repair has replaced must neither release its share nor count with a link. The chain may still list
+ * it, and the record may arrive during the visit. */
 static int check_holders(struct visit *v, const struct document *envelope)
 {
     const struct msg_begin *b = &v->begin->begin;
@@ -260,6 +275,7 @@ static int check_holders(struct visit *v, const struct document *envelope)
     const struct document *e = newest != NULL ? newest : envelope;
     if (e->envelope.repairs.count == 0)
         return 0;
+
     if (!holds_slot(v, e, b->stage, b->slot, b->node))
         return err_set(&v->err, ERR_STAGE, "a repair has given this node's slot to another node");
     for (size_t i = 0; i < v->seen->count; i++) {
@@ -271,24 +287,28 @@ static int check_holders(struct visit *v, const struct document *envelope)
     return 0;
 }
 
-/* Documents may have changed since Begin. Before anything is granted, and once more where the bytes are handed over,
- * everything that can be revoked, halted or expire is judged by what is in force now; no worker job is under way. */
+/* Documents may have changed since the Begin. So everything that can be revoked, halted or expire is checked against
+ * the current ones before anything is granted, and again when the answer is sent. No worker job may be running. */
 int judge_today(struct visit *v)
 {
     struct node *n = v->node;
     bool was_enrolled = v->device != NULL;
+
     TRY(node_now(n, &v->now_ms, &v->err));
     if (!mutant("FRESH"))
         TRY(shelf_fresh(n->shelf, v->now_ms, &v->err));
+
     TRY(renew(v));
     TRY(check_in_force(v));
     if (shelf_find_hash(n->shelf, DOCUMENT_POLICY, v->policy->hash) == NULL) /* the status may be older than the root */
         return err_set(&v->err, ERR_POLICY, "policy %s is not signed by the policy keys of the current root",
                        v->policy->name);
+
     if (was_enrolled && v->device == NULL)
         return err_set(&v->err, ERR_DEVICE, "the workload is no longer enrolled");
     if (v->chain->expires_ms <= v->now_ms)
         return err_set(&v->err, ERR_EXPIRED, "the chain's not_after has passed");
+
     for (size_t i = 0; i < v->secret_count; i++)
         TRY(visit_secret_blame(v, i, check_holders(v, v->envelopes[i])));
     return check_link_expiry(v, &v->err);
@@ -311,19 +331,23 @@ static int find_member(struct visit *v, const struct document *envelope, const s
     const struct chain *c = &v->chain->chain;
     const struct envelope_sharing *e = envelope_sharing(&envelope->envelope, c->template);
     const struct policy_template *t = template_of(v);
+
     if (e == NULL || t == NULL)
         return err_set(&v->err, ERR_CHAIN, "the %s has no template '%s'", t == NULL ? "policy" : "envelope",
                        c->template);
     if (b->stage == 0 || b->stage > c->stage_count || b->stage > e->stage_count || b->stage > t->stage_count)
         return err_set(&v->err, ERR_STAGE, "there is no stage %llu", (unsigned long long)b->stage);
+
     const struct chain_stage *cs = &c->stages[b->stage - 1];
     bool listed = false;
     for (size_t i = 0; i < cs->count; i++)
         listed = listed || is_own_slot(v, cs->members[i].slot, cs->members[i].node);
+
     const struct envelope_stage *es = &e->stages[b->stage - 1];
     for (size_t i = 0; i < es->count; i++)
         if (is_own_slot(v, es->members[i].slot, es->members[i].node))
             *ret = &es->members[i];
+
     if (*ret == NULL && mutant("PLACE"))
         *ret = &es->members[0];
     else if (!listed || *ret == NULL)
@@ -341,12 +365,14 @@ static int find_place(struct visit *v)
     return 0;
 }
 
-/* E: a valid point, and no key of the network: a node must never be asked to derive with another node. */
+/* E must be a valid point, and must not be a node's key, so that a workload cannot make this node derive with another
+ * node. */
 static int check_session_key(struct visit *v)
 {
     const struct msg_begin *b = &v->begin->begin;
     if (b->session_key.len != EC_POINT_LEN || (ec_point_check(b->session_key) != 0 && !mutant("POINT")))
         return err_set(&v->err, ERR_SESSION_KEY, "E is not an uncompressed point on P-256");
+
     const struct roster *r = &v->roster->roster;
     for (size_t i = 0; i < r->count && !mutant("NETWORK_KEYS"); i++) {
         const struct roster_node *o = &r->nodes[i];
@@ -372,6 +398,7 @@ bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN])
     const struct msg_begin *b = &v->begin->begin;
     if (v->chain == NULL || b->session_key.len != EC_POINT_LEN || b->client_nonce.len != NONCE_LEN)
         return false;
+
     uint8_t sid[HASH_LEN];
     derive_sid(v, sid);
     context_walk_id(sid, ret);
@@ -383,6 +410,7 @@ static int make_sid(struct visit *v)
     const struct msg_begin *b = &v->begin->begin;
     if (b->client_nonce.len != NONCE_LEN)
         return err_set(&v->err, ERR_FORMAT, "the client nonce has %zu bytes, not %d", b->client_nonce.len, NONCE_LEN);
+
     ec_point_spki_hash(b->session_key.p, v->eid);
     derive_sid(v, v->sid);
     for (size_t i = 0; i < v->secret_count; i++)
@@ -391,6 +419,7 @@ static int make_sid(struct visit *v)
     v->has_sid = true;
     return 0;
 }
+
 /* ---- chain and links */
 
 /* A report has the links of all stages, and any other Begin those of the stages before its own. */
@@ -426,6 +455,7 @@ static struct stage_views *views_new(const struct visit *v)
         confirmed = confirmed || template_of(v)->stages[i].audit != AUDIT_LOCAL;
         count += c->stages[i].count;
     }
+
     if (!confirmed)
         return s;
 
@@ -437,7 +467,7 @@ static struct stage_views *views_new(const struct visit *v)
     return s;
 }
 
-/* Who may confirm this member's log, by the roster in force. */
+/* Lists the mirrors that may confirm this member's log, according to the current roster. */
 static const struct mirrors *expect_mirrors(const struct visit *v, struct stage_views *s, size_t member)
 {
     struct mirrors *m = &s->mirrors[member];
@@ -467,14 +497,17 @@ static void expect_links(struct visit *v, struct stage_views *s, struct links_ex
             s->stage[i].count++;
         }
     }
+
     *x = (struct links_expect){.network = bytes_str(v->node->config->network),
                                .generation = v->envelopes[0]->envelope.generation,
                                .now_ms = v->now_ms,
                                .skew_ms = CLOCK_SKEW_MS,
                                .stages = s->stage,
                                .stage_count = linked_stage_count(v)};
+
     if (v->status->status.level >= LEVEL_STALE_LINKS)
         x->roster_version = v->roster->version;
+
     memcpy(x->sid, v->sid, HASH_LEN);
     memcpy(x->eid, v->eid, HASH_LEN);
     memcpy(x->chain_hash, v->chain->hash, HASH_LEN);
@@ -488,7 +521,7 @@ static struct chain_world world_of(const struct visit *v)
         .policy = v->policy, .envelope = v->envelopes[0], .roster = v->roster, .status = v->status};
 }
 
-/* Those who served this walk so far, and this node. */
+/* Checks the set of members that have served this walk so far, together with this node. */
 static int check_member_set(struct visit *v)
 {
     struct chain_world w = world_of(v);
@@ -507,7 +540,7 @@ int judge_chain(struct visit *v)
     return chain_check_at_node(&w, v->envelopes, v->chain, v->now_ms, &v->at_fault, &v->err);
 }
 
-/* ERR_LINK makes a workload suspect the earlier members. A link that has only run out is nobody's fault. */
+/* ERR_LINK makes a workload suspect the earlier members, so a link that has merely expired is reported as such. */
 static int report_expired_links(struct visit *v)
 {
     struct err why = {.code = 0};
@@ -522,6 +555,7 @@ static int judge_links(struct visit *v)
     struct stage_views *views = views_new(v);
     if (views == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
+
     struct links_expect x;
     expect_links(v, views, &x);
     int rc = links_check(&x, v->begin->begin.links.at, v->begin->begin.links.count, v->seen, &v->err);
@@ -555,6 +589,7 @@ int judge_begin(struct visit *v)
 {
     const struct msg_begin *b = &v->begin->begin;
     struct node *n = v->node;
+
     TRY(node_now(n, &v->now_ms, &v->err));
     if (!bytes_is(b->network, n->config->network) && !mutant("NETWORK_NAME"))
         return err_set(&v->err, ERR_CONFIG, "the request is for another network");
@@ -568,27 +603,31 @@ int judge_parse(struct visit *v)
     return document_parse(v->begin->begin.chain, "chain", &v->chain, &v->err);
 }
 
-/* A revoked device gets no newer policy or envelope, so its own may be stale: the revocation is the cause, and it is
- * told that. Only a newer status, which may lift it, is asked for first. */
+/* A revoked device gets no newer policy or envelope, so its own may be stale. It is told of the revocation, which is
+ * the real cause. Only a newer status is asked for first, because that may lift the revocation. */
 static int check_revoked_first(struct visit *v, const struct wants *w)
 {
     const struct shelf *shelf = v->node->shelf;
     for (size_t i = 0; i < w->count; i++)
         if (document_type_from(w->at[i].type) == DOCUMENT_STATUS)
             return 0;
+
     struct err why = {.code = 0};
     if (v->peer.is_guest || peer_check_revoked(shelf, &v->peer, &why) != ERR_REVOKED)
         return 0; /* a device that is not enrolled here may bring a newer inventory */
+
     v->err = why;
     if (devices_by_key(shelf_last_inventory(shelf), v->peer.key_hash, &v->enrolled, NULL) == 0)
         v->device = &v->enrolled; /* for the denial's record */
     return ERR_REVOKED;
 }
 
+/* Without ML-KEM in the key exchange, a quantum computer could later recover the share from a recorded connection. */
 static int check_key_exchange(struct visit *v)
 {
     if (v->peer.is_hybrid || !post_quantum_applies(&v->policy->policy, &v->envelopes[0]->envelope))
         return 0;
+
     struct err why = {.text = "the workload did not offer it"};
     (void)!mlkem_require(&why);
     return err_set(&v->err, ERR_TLS, "this secret needs the key exchange X25519MLKEM768: %s", why.text);
@@ -599,10 +638,12 @@ int judge_documents(struct visit *v, struct wants *w)
     struct node *n = v->node;
     if (v->chain->type != DOCUMENT_CHAIN || strcmp(v->chain->network, n->config->network) != 0)
         return err_set(&v->err, ERR_CHAIN, "the chain is not a chain of this network");
+
     int rc = take_documents(v, w);
     TRY(check_revoked_first(v, w));
     if (rc != 0 || w->count > 0)
         return rc;
+
     TRY(check_in_force(v));
     TRY(check_key_exchange(v));
     TRY(find_place(v));
@@ -622,8 +663,11 @@ int judge_attest(struct visit *v)
     if (v->verdict == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
     v->verdict->code = ERR_POLICY;
+
+    /* Evidence must be fresh, so that it shows the workload's present state. */
     if (clock_monotonic_ms(&n->clock) - v->challenged_ms > NONCE_TTL_MS)
         return err_set(&v->err, ERR_NONCE, "the challenge has expired");
+
     TRY(judge_today(v));
 
     /* Refuse now if the mirrors cannot confirm an entry, before any work or quota is spent. */

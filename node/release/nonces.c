@@ -17,6 +17,8 @@ bool nonces_spend(struct nonces *n, struct bytes value, uint64_t now_ms)
         struct issued_nonce *nonce = &n->at[i];
         if (!nonce->is_unused || !bytes_equal(value, BYTES_OF(nonce->value)))
             continue;
+
+        /* A nonce counts only once, so that an Attest cannot be replayed on this connection. */
         nonce->is_unused = mutant("NONCE_ONCE");
         return now_ms - nonce->issued_ms <= NONCE_TTL_MS;
     }

@@ -61,10 +61,12 @@ bool peer_may_send_while_revoked(const struct message *m)
         if (type != DOCUMENT_ROOT && type != DOCUMENT_ROSTER && type != DOCUMENT_STATUS && type != DOCUMENT_INVENTORY)
             return false;
     }
+
     for (size_t i = 0; m->type == MESSAGE_DOCUMENTS && i < m->documents.notes.count; i++) {
         struct bytes text = m->documents.notes.at[i].text;
         if (!bytes_start_with(text, "enfilade: root/") && !bytes_start_with(text, "enfilade: status/"))
             return false;
     }
+
     return m->type == MESSAGE_GET_DOCUMENTS || m->type == MESSAGE_DOCUMENTS;
 }

@@ -86,8 +86,9 @@ static int decode(struct bytes record, struct counter *ret)
     return 0;
 }
 
-/* The counter of the window that now_ms is in. One that the clock has left behind, being set back, goes on,
- * unless it is more than a window ahead. That takes a reset of the clock, and it might then last for years. */
+/* Finds the counter of the current window. If the clock was set back, a counter of a later window keeps counting, so
+ * that this does not renew the quota. But a counter that is more than a window ahead is restarted, because after a
+ * reset of the clock it could last for years. */
 static int find(struct store_txn *t, const struct quota_terms *q, uint64_t now_ms, struct row *row, struct err *err)
 {
     struct bytes record;
@@ -97,6 +98,7 @@ static int find(struct store_txn *t, const struct quota_terms *q, uint64_t now_m
         rc = decode(record, &row->c);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return err_set(err, rc, "the table of quotas cannot be read");
+
     if (rc == ERR_NOT_FOUND || now_ms >= row->c.end_ms || row->c.end_ms - now_ms > 2 * q->window_ms + CLOCK_SKEW_MS)
         row->c = (struct counter){.end_ms = (now_ms / q->window_ms + 1) * q->window_ms};
     return 0;
@@ -152,6 +154,7 @@ static int granted_by_old(struct store_txn *t, const struct quota_facts *f, cons
     struct row place;
     key_of_place(q, f, place.key);
     TRY(find(t, q, now_ms, &place, err));
+
     struct old_rows old;
     TRY(find_old(t, f, q, place.c.count != 0 ? place.c.count : f->stage, now_ms, &old, err));
     *ret = old.all.c.count > old.copied.c.count ? old.all.c.count - old.copied.c.count : 0;
@@ -175,7 +178,7 @@ struct placing {
     struct err *err;
 };
 
-/* The first record of a window stays: the policy may have changed since. */
+/* The first record of a window is kept, because the policy may have changed since. */
 static int place_stage(const struct placing *p, const struct quota_facts *f)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];
@@ -184,6 +187,7 @@ static int place_stage(const struct placing *p, const struct quota_facts *f)
         const struct quota_terms *q = quota_of(leaves[i]);
         if (q == NULL)
             continue;
+
         struct row place;
         key_of_place(q, f, place.key);
         TRY(find(p->txn, q, p->now_ms, &place, p->err));
@@ -207,9 +211,11 @@ int quota_record_places(struct store *s, const struct shelf *shelf, uint64_t now
 {
     struct placing p = {.shelf = shelf, .now_ms = now_ms, .err = err};
     uint64_t count = 0;
+
     TRY(store_begin(s, true, &p.txn, err));
     if (store_count(p.txn, STORE_QUOTAS, &count) == 0 && count > 0)
         shelf_each(shelf, place_policy, &p);
+
     if (p.rc == 0 && count > 0)
         return store_commit(p.txn, err);
     store_abort(p.txn);
@@ -227,6 +233,8 @@ static int count_quota(struct store_txn *t, const struct quota_facts *f, const s
     TRY(find(t, q, now_ms, &own, err));
     TRY(granted_by_old(t, f, q, now_ms, &granted, err));
     granted += own.c.count + (q->per != QUOTA_PER_SECRET ? f->planned : 0);
+
+    /* Grants whose records were lost count too, so that a rolled-back disk does not renew the quota. */
     uint64_t from_ms = own.c.end_ms > q->window_ms ? own.c.end_ms - q->window_ms : 0;
     TRY(lost_count(t, from_ms, granted < q->count ? q->count - granted : 0, &lost, err));
     if (lost > 0 && granted + lost >= q->count) {
@@ -236,10 +244,12 @@ static int count_quota(struct store_txn *t, const struct quota_facts *f, const s
                        " whose records this node's disk lost; each of those counts against every quota",
                        granted, lost);
     }
+
     if (granted >= q->count && !(take && mutant("QUOTA_RACE"))) {
         *ret_used = (struct quota_used){q, own.c.end_ms};
         return err_set(err, ERR_QUOTA, "%" PRIu64 " grants in this window already", granted);
     }
+
     if (own.is_new)
         TRY(check_room(t, err));
     if (!take)
@@ -250,7 +260,7 @@ static int count_quota(struct store_txn *t, const struct quota_facts *f, const s
     return add_one(t, &own, err);
 }
 
-/* Quotas stand alone, or directly under the top `all`: the policy's parser sees to it. */
+/* The policy's parser allows a quota only as the whole tree, or directly under the top `all`. */
 static int count_stage(struct store_txn *t, const struct quota_facts *f, uint64_t now_ms, bool take,
                        struct quota_used *ret_used, struct err *err)
 {
@@ -289,11 +299,13 @@ static bool find_expired(void *arg, struct bytes key, struct bytes value)
     struct sweep *s = arg;
     if (key.len != HASH_LEN)
         return true;
+
     if (s->looked == QUOTA_SWEEP_LOOK) {
         memcpy(s->next.key, key.p, HASH_LEN);
         s->next.is_set = true;
         return false;
     }
+
     struct counter c;
     s->looked++;
     if (decode(value, &c) == 0 && s->now_ms >= c.end_ms)
@@ -307,6 +319,7 @@ int quota_sweep(struct store_txn *t, uint64_t now_ms, struct quota_cursor *curso
     TRY(store_scan(t, STORE_QUOTAS, cursor->is_set ? BYTES_OF(cursor->key) : BYTES_NONE, find_expired, &s));
     for (unsigned i = 0; i < s.found; i++)
         TRY(store_delete(t, STORE_QUOTAS, BYTES(s.key[i], HASH_LEN)));
+
     *cursor = s.next;
     *ret_deleted = s.found;
     return 0;

@@ -18,6 +18,7 @@ static void sweep_run(struct worker_job *job)
     if (store_begin(s->node->store, true, &t, &s->found) != 0)
         return;
     (void)!store_check_reserve(t, &s->found_reserve);
+
     struct grant_cursor grants = s->grants;
     struct quota_cursor quotas = s->quotas;
     unsigned grants_deleted = 0, quotas_deleted = 0, holders_deleted = 0;
@@ -26,9 +27,11 @@ static void sweep_run(struct worker_job *job)
         rc = quota_sweep(t, s->now_ms, &quotas, &quotas_deleted);
     if (rc == 0)
         rc = device_grants_sweep(t, s->now_ms, &holders_deleted);
+
     if (store_is_dead(t))
         (void)err_set(&s->found, ERR_STORAGE, "%s/store: it is damaged or full: check the disk, and restart the node",
                       s->node->config->state);
+
     struct err err;
     if (rc != 0 || grants_deleted + quotas_deleted + holders_deleted == 0)
         store_abort(t);
@@ -36,6 +39,8 @@ static void sweep_run(struct worker_job *job)
         rc = store_commit(t, &err);
     if (rc != 0)
         return;
+
+    /* The cursors advance only if the deletions are on the disk. */
     s->grants = grants;
     s->quotas = quotas;
 }
@@ -63,10 +68,13 @@ void sweep_tick(struct sweep *s)
             &s->disk, ERR_STORAGE,
             "%s/store: the disk has not answered for %u s: check it; the node continues when the disk responds",
             s->node->config->state, s->late_ticks);
+
     if (s->is_running || s->node->log == NULL)
         return;
+
     s->job = (struct worker_job){.run = sweep_run, .done = sweep_done};
-    /* The ledger's time, not the clock's: a clock that runs ahead and is set back must not cost a live grant. */
+    /* Use the log's time and not the clock's, so that a clock that runs ahead for a while cannot delete a live
+     * grant. */
     s->now_ms = node_log_last_time(s->node->log);
     s->is_running = worker_submit(s->node->store_thread, &s->job) == 0;
 }

@@ -1,4 +1,4 @@
-/* visit: the state machine of one workload's visit: an event comes in, and visit_step says what follows. */
+/* visit: the state machine of one workload's visit. After each event, visit_step decides what follows. */
 #include "node/release/visit.h"
 #include "common/admission/holders.h"
 #include "common/base/mutant.h"
@@ -22,7 +22,7 @@ static struct bytes h(const uint8_t hash[HASH_LEN])
     return BYTES(hash, HASH_LEN);
 }
 
-/* ---- life */
+/* ---- creating and freeing */
 
 static void add_to_list(struct visit *v)
 {
@@ -46,11 +46,13 @@ static void visit_free(struct visit *v)
 {
     remove_from_list(v);
     fair_queue_remove(&v->visits->queue, &v->ticket);
+
     struct document *held[] = {v->chain, v->root, v->roster, v->inventory, v->status, v->policy};
     for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
         document_unref(held[i]);
     for (size_t i = 0; i < CHAIN_ENVELOPES_MAX; i++)
         document_unref(v->envelopes[i]);
+
     free(v->secrets);
     free(v->entries);
     collateral_set_unref(v->stock);
@@ -77,7 +79,7 @@ static void finish(struct visit *v)
         io->finished(arg);
 }
 
-/* ---- the last thing that a visit does: its answer */
+/* ---- the answers that end a visit */
 
 static void answer(struct visit *v, const struct message *m)
 {
@@ -91,6 +93,7 @@ static void answer_busy(struct visit *v)
     struct message m = {.type = MESSAGE_BUSY, .busy = {.retry_after_ms = RETRY_AFTER_MS}};
     if (v->ticket.state == TICKET_NONE)
         m.busy.retry_after_ms = fair_queue_retry_ms(&v->visits->queue, clock_monotonic_ms(&v->node->clock));
+
     v->node->counters.busy++;
     answer(v, &m);
 }
@@ -110,19 +113,22 @@ static void on_denial(void *arg, struct bytes denial_id)
                                  .denial_id = denial_id,
                                  .retry_after_ms = retry_after(v),
                                  .secret = v->at_fault}};
+
     visit_stats_add_denial(&v->visits->stats, v->err.code);
     visit_log_denial(v, denial_id);
     answer(v, &m);
 }
 
-/* Deny, once its entry is written. */
+/* Writes the denial's entry, and then sends Deny. */
 static void refuse(struct visit *v, int code)
 {
     v->state = REFUSING;
     fair_queue_remove(&v->visits->queue, &v->ticket);
-    if (v->err.code == 0) /* some checks give a code alone */
+
+    if (v->err.code == 0) /* some checks return only a code */
         (void)err_set(&v->err, code, "%s", err_advice_text(code));
     visit_outcome_note_denial(v);
+
     const size_t position = v->at_fault > 0 ? v->at_fault - 1 : 0;
     struct msg_entry_details details;
     struct denial_facts f = {.why = &v->err,
@@ -157,7 +163,8 @@ static int answer_pending(struct visit *v)
     return 0;
 }
 
-/* Judged once more by the documents of this moment, in the same turn of the loop as the send. */
+/* Checks everything again in the same loop iteration that sends the answer. Otherwise a revocation that arrived while
+ * the visit waited for the token or the mirrors would not stop this release. */
 static int hand_over(struct visit *v)
 {
     TRY(judge_today(v));
@@ -166,6 +173,7 @@ static int hand_over(struct visit *v)
         TRY(judge_chain(v));
     TRY(visit_evidence_recheck(v));
     TRY(visit_approvals_recheck(v));
+
     struct message m = {.type = MESSAGE_RELEASE,
                         .release = {.link = {v->grant.link_body, v->entry, v->receipt}, .answer = v->grant.answer}};
     v->node->counters.releases++;
@@ -175,7 +183,7 @@ static int hand_over(struct visit *v)
     return 0;
 }
 
-/* ---- events: each stores what it brought, and steps */
+/* ---- events: each stores its result in the visit, and resumes it */
 
 static struct visit *visit_of(struct worker_job *job)
 {
@@ -243,7 +251,7 @@ static void on_confirmed(struct mesh_wait *w, struct bytes receipt, const struct
     take_receipt(w->arg, w->append.entry_bytes, receipt, err);
 }
 
-/* ---- what is begun: 0, and an event of above comes; or an error, and none does */
+/* ---- starting work. After 0, one of the events above follows. After an error, none does. */
 
 static void run(struct worker_job *job)
 {
@@ -266,6 +274,7 @@ static int await_worker(struct visit *v, enum visit_state state, int (*work)(str
 {
     if (v->peer.is_guest)
         return begin_work(v, state, v->node->guest_worker, work);
+
     v->state = state;
     v->work = work;
     fair_queue_wait(&v->visits->queue, &v->ticket, RESOURCE_THREADS, clock_monotonic_ms(&v->node->clock));
@@ -308,11 +317,13 @@ static size_t list_versions(const struct visit *v, struct msg_document_version r
     struct document *docs[] = {v->root, v->roster, v->inventory, v->status, v->policy};
     size_t count = 0;
     for (size_t i = 0; i < sizeof(docs) / sizeof(docs[0]); i++)
-        if (docs[i] != v->inventory || !v->peer.is_guest) /* it would ask for it in vain */
+        if (docs[i] != v->inventory || !v->peer.is_guest) /* a guest may not fetch the inventory */
             ret[count++] = (struct msg_document_version){bytes_str(document_type_name(docs[i]->type)),
                                                          bytes_str(docs[i]->name), docs[i]->version, h(docs[i]->hash)};
+
     for (size_t i = 0; i < v->secret_count; i++)
         ret[count++] = current_envelope(v, i);
+
     for (size_t i = 0; i < v->secret_count && count < ANNOUNCED_MAX; i++) {
         const struct envelope_repairs *repairs = &v->envelopes[i]->envelope.repairs;
         if (repairs->count > 0 && v->peer.level >= LEVEL_ONLINE)
@@ -328,6 +339,7 @@ static bool is_news(const struct visit *v, const struct msg_document_version *ou
 {
     if (!bytes_equal(ours->type, theirs->type))
         return false;
+
     bool is_envelope = document_type_from(ours->type) == DOCUMENT_ENVELOPE;
     if ((is_envelope || bytes_is(ours->type, HOLDERS_VERSION_TYPE)) && !judge_is_about(v, theirs, ours->name))
         return false;
@@ -355,6 +367,7 @@ static int prepare_for_evidence(struct visit *v)
     int rc = 0;
     for (size_t i = 0; i < v->secret_count && rc == 0; i++)
         rc = n->rng.fill(n->rng.arg, v->secrets[i].salt, SALT_LEN);
+
     if (rc != 0 || v->io->exporter(v->arg, v->nonce, v->exporter) != 0)
         return err_set(&v->err, ERR_INTERNAL, "cannot bind the visit to its connection");
     return 0;
@@ -365,10 +378,12 @@ static int send_challenge(struct visit *v)
     struct node *n = v->node;
     char names[APPRAISE_LEAVES_MAX][APPRAISE_NAME_MAX];
     size_t count = 0;
+
     if (n->rng.fill(n->rng.arg, v->nonce, NONCE_LEN) != 0 ||
         appraise_names(&v->stage->factors, names, APPRAISE_LEAVES_MAX, &count) != 0)
         return err_set(&v->err, ERR_INTERNAL, "cannot create a challenge");
     TRY(prepare_for_evidence(v));
+
     struct msg_factor factors[APPRAISE_LEAVES_MAX];
     struct msg_document_version versions[ANNOUNCED_MAX];
     struct message m = {.type = MESSAGE_CHALLENGE, .challenge = {.ttl_ms = NONCE_TTL_MS}};
@@ -379,6 +394,7 @@ static int send_challenge(struct visit *v)
     m.challenge.factors.count = count;
     m.challenge.versions.at = versions;
     m.challenge.versions.count = list_versions(v, versions);
+
     v->state = CHALLENGED;
     fair_queue_set(&v->visits->queue, &v->ticket, TICKET_CHALLENGED, v->challenged_ms);
     n->counters.challenges++;
@@ -405,6 +421,7 @@ static int appraise_or_challenge(struct visit *v)
         return send_challenge(v);
     if (!v->io->spend_nonce(v->arg, b->nonce))
         return send_challenge(v);
+
     memcpy(v->nonce, b->nonce.p, NONCE_LEN);
     TRY(prepare_for_evidence(v));
     return start_appraisal(v, &b->attest);
@@ -414,6 +431,7 @@ static int ask_release(struct visit *v)
 {
     struct issue_question q;
     TRY(issue_question(v, &q));
+
     struct token *token = v->ticket.resource == RESOURCE_SPARE_WORKER ? v->visits->priority_token : v->node->token;
     int rc = token->ask(token, &q.message, TOKEN_DEADLINE_MS, on_token, v);
     if (rc != 0 && rc != ERR_BUSY)
@@ -428,7 +446,7 @@ static void join_batch(struct visit *v)
         fair_queue_set(&v->visits->queue, &v->ticket, TICKET_BATCHED, clock_monotonic_ms(&v->node->clock));
 }
 
-/* state: WRITING a grant, or REISSUING one. */
+/* `state` is WRITING for a new grant, and REISSUING for an existing one. */
 static int write_entry(struct visit *v, enum visit_state state)
 {
     v->state = state;
@@ -436,14 +454,17 @@ static int write_entry(struct visit *v, enum visit_state state)
         TRY(issue_grant(v));
     else
         TRY(issue_reissue(v));
+
     v->append.done = on_written;
     v->append.may_wait_for_round =
         judge_asks_mirrors(v) &&
         !fair_queue_has_priority(&v->visits->queue, &v->ticket, clock_monotonic_ms(&v->node->clock));
+
     join_batch(v);
     int rc = node_log_append(v->node->log, &v->append);
     if (rc == 0 || rc == ERR_BUSY)
         return rc;
+
     struct err err = {.code = 0};
     const struct err *broken = node_log_broken(v->node->log);
     (void)err_set(&err, rc, "the ledger is not accepting entries%s%.400s", broken != NULL ? ": " : "",
@@ -482,16 +503,16 @@ static int fetch_receipt(struct visit *v)
     return rc;
 }
 
-/* ---- the way: from each state to the next */
+/* ---- from each state to the next */
 
-/* The checkpoints that the links brought: a log that was forked for this workload alone shows here. */
+/* Passes the links' checkpoints to replication, which detects a log that was forked for this workload alone. */
 static void show_links(const struct visit *v)
 {
     for (size_t i = 0; i < v->seen->count && v->visits->mesh != NULL && !mutant("SHOWN"); i++)
         mesh_shown(v->visits->mesh, v->seen->at[i].node, v->seen->at[i].note);
 }
 
-/* Another visit is at the same grant. */
+/* Is another visit working on the same grant? Only one may, so that the token is not asked twice for it. */
 static bool has_twin(const struct visit *v)
 {
     for (const struct visit *o = v->visits->first; o != NULL && !mutant("ONCE"); o = o->next) {
@@ -502,21 +523,24 @@ static bool has_twin(const struct visit *v)
     return false;
 }
 
-/* v->state ended well. An error: v goes no further, and nothing was begun. 0: v may be gone. */
+/* Takes the next step after v->state has succeeded. After an error nothing was started. After 0, v may be freed. */
 static int check_and_advance(struct visit *v)
 {
     struct wants w = {.count = 0};
     struct worker_pool *workers = v->peer.is_guest ? v->node->guest_worker : v->node->workers;
+
     switch (v->state) {
     case ARRIVED: /* with a Begin */
         TRY(judge_begin(v));
         return begin_work(v, PARSING, workers, judge_parse);
+
     case PARSING: /* the chain can be read */
         TRY(judge_documents(v, &w));
         if (w.count > 0)
             return need_documents(v, &w);
         TRY(admit(v));
         return await_worker(v, JUDGING, judge_walk);
+
     case JUDGING: /* the chain is admissible, and the links of the earlier stages hold */
         show_links(v);
         judge_newer(v, &w);
@@ -527,17 +551,21 @@ static int check_and_advance(struct visit *v)
             return appraise_or_challenge(v);
         TRY(judge_today(v));
         return write_report(v);
+
     case REPORTING: /* the entry is on the disk */
         answer(v,
                &(struct message){.type = MESSAGE_RELEASE, .release.link = {.entry = v->entry, .receipt = v->receipt}});
         return 0;
+
     case CHALLENGED: /* Attest has come */
         return start_appraisal(v, &v->attest_frame->attest);
-    case APPRAISING: /* the evidence is verified, and meets the policy, perhaps but for approvals */
+
+    case APPRAISING: /* the evidence is verified, and meets the policy except perhaps for approvals */
         TRY(visit_approvals_collect(v));
         if (has_twin(v))
             return ERR_BUSY;
         return begin_work(v, LOOKING, v->node->store_thread, issue_look);
+
     case LOOKING: /* there is a grant that may be issued again, or none and a unit of each quota */
         if (visit_approvals_are_missing(v))
             return answer_pending(v);
@@ -546,45 +574,53 @@ static int check_and_advance(struct visit *v)
         if (judge_asks_mirrors(v))
             return await_mirrors(v, AWAITING_OLD_ENTRY);
         return write_entry(v, REISSUING);
+
     case AWAITING_OLD_ENTRY: /* the grant's entry is confirmed, so late mirrors cannot waste this reissue */
         return write_entry(v, REISSUING);
+
     case ASKING: /* the token has answered */
         return write_entry(v, WRITING);
+
     case WRITING: /* entry, grant and quota are on the disk */
         if (judge_asks_mirrors(v))
             return await_mirrors(v, CONFIRMING);
         return hand_over(v);
+
     case REISSUING: /* the entry of the reissue is on the disk */
         if (judge_asks_mirrors(v))
             return await_mirrors(v, CONFIRMING);
         return fetch_receipt(v);
+
     case CONFIRMING: /* a quorum of mirrors has cosigned the grant's entry */
     case FETCHING:   /* the grant's entry has today's receipt */
         return hand_over(v);
+
     case REFUSING: /* on_denial answers */
         break;
     }
     return err_set(&v->err, ERR_INTERNAL, "the visit is in a state that has no next step");
 }
 
-/* The connection is gone, but a grant whose entry is yet to be confirmed keeps its place: whoever comes back for it
- * meanwhile is told to wait (has_twin), and spends no reissue. */
+/* A visit whose entry is not confirmed yet continues after its connection has closed. A workload that returns for the
+ * grant meanwhile is told to wait (has_twin), and spends no reissue. */
 static bool keeps_place(const struct visit *v)
 {
     return v->state == WRITING && v->err.code == 0 && judge_asks_mirrors(v);
 }
 
-/* What v->state waited for is there: v->err says how it went. v may be gone afterwards. */
+/* Runs when the work of v->state has ended, with its result in v->err. v may be freed afterwards. */
 static void visit_step(struct visit *v)
 {
-    bool is_granted = v->state == CONFIRMING || v->state == FETCHING; /* then a refusal is one, also for being busy */
+    bool is_granted = v->state == CONFIRMING || v->state == FETCHING; /* then even ERR_BUSY is a denial */
     visit_log_phase(v);
+
     if (v->detached && !keeps_place(v)) {
         if (is_granted || (v->state >= WRITING && v->err.code == 0))
             visit_log_grant(v);
         finish(v);
         return;
     }
+
     int rc = v->err.code;
     if (rc == 0)
         rc = check_and_advance(v);
@@ -608,6 +644,7 @@ static void start_queued_work(struct visit *v)
     }
     if (rc == 0)
         return;
+
     fair_queue_remove(&v->visits->queue, &v->ticket);
     if (rc == ERR_BUSY)
         answer_busy(v);
@@ -621,12 +658,14 @@ static void resume(struct visit *v)
     struct visits *all = v->visits;
     fair_queue_set(&all->queue, &v->ticket, TICKET_ACTIVE, clock_monotonic_ms(&all->node->clock));
     visit_step(v);
+
     for (;;) {
         struct queue_ticket *t = fair_queue_next(&all->queue, clock_monotonic_ms(&all->node->clock));
         if (t == NULL)
             break;
         start_queued_work((struct visit *)((char *)t - offsetof(struct visit, ticket)));
     }
+
     if (all->mesh != NULL)
         mesh_token_load(all->mesh, all->queue.load[RESOURCE_TOKEN].waiting, all->queue.load[RESOURCE_TOKEN].served);
 }
@@ -644,6 +683,7 @@ int visit_start(struct visits *all, const struct visit_peer *peer, const struct 
         message_free(begin);
         return ERR_NOMEM;
     }
+
     *v = (struct visit){.visits = all,
                         .node = all->node,
                         .io = io,
@@ -654,6 +694,7 @@ int visit_start(struct visits *all, const struct visit_peer *peer, const struct 
                         .seen = seen};
     buf_init(&v->link_body, LINK_BODY_MAX);
     buf_init(&v->answer, VISIT_ANSWER_MAX);
+
     add_to_list(v);
     all->node->counters.begins++;
     *ret = v;

@@ -67,6 +67,7 @@ int visit_approvals_verify(struct visit *v, bool is_needed)
                                        .sid = v->sid,
                                        .device = bytes_str(v->device != NULL ? v->device->id : ""),
                                        .reason = a->reason};
+
     size_t count = min_size(a->approvals.count, PRESENTED_MAX);
     struct visit_approvals *p = calloc(1, sizeof(*p));
     v->approved = p;
@@ -74,9 +75,11 @@ int visit_approvals_verify(struct visit *v, bool is_needed)
         p->presented = calloc(count + 1, sizeof(*p->presented));
     if (p == NULL || p->presented == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
+
     if (v->visits->approvals == NULL || approval_context_init(&s, &p->c) != 0)
         return err_set(&v->err, ERR_APPROVALS, "approvals cannot be requested for this visit");
     p->is_needed = is_needed;
+
     for (size_t i = 0; i < count; i++)
         if (approval_open_in(a->approvals.at[i].text, p->c.terms->set, &p->presented[p->presented_count],
                              &p->skip_reason) == 0)
@@ -121,14 +124,17 @@ int visit_approvals_collect(struct visit *v)
     struct visit_approvals *p = v->approved;
     if (p == NULL)
         return 0;
+
     struct approval_tally tally = {.count = 0};
     approval_state_tally(v->visits->approvals, &p->c, v->now_ms, &tally);
     for (size_t i = 0; i < p->presented_count; i++)
         if (p->presented[i].kind != APPROVAL_STANDING &&
             approval_check(&p->c, v->status, v->now_ms, &p->presented[i], &p->skip_reason) == 0)
             approval_tally_add(&p->c, v->status, v->now_ms, &p->presented[i], &tally);
+
     if (tally.no != NULL && !mutant("REFUSAL"))
         return refused(v, tally.no);
+
     p->answered = tally.count;
     if (!p->is_needed)
         return 0;
@@ -142,10 +148,12 @@ int visit_approvals_recheck(struct visit *v)
     struct visit_approvals *p = v->approved;
     if (p == NULL)
         return 0;
+
     struct approval_tally tally = {.count = 0};
     approval_state_tally(v->visits->approvals, &p->c, v->now_ms, &tally);
     if (tally.no != NULL && !mutant("REFUSAL"))
         return refused(v, tally.no);
+
     for (size_t i = 0; i < p->count; i++)
         TRY(approval_check(&p->c, v->status, v->now_ms, &p->by[i], &v->err));
     if (is_standing(p) && approval_state_is_withdrawn(v->visits->approvals, p->by))
@@ -208,8 +216,10 @@ int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
     struct visit_approvals *p = v->approved;
     const struct msg_begin *b = &v->begin->begin;
     uint64_t wait_ms = min_u64(v->attest->wait_ms, p->c.terms->within_ms);
+
     if (p->by[0].kind == APPROVAL_STANDING)
         approval_state_set_used(v->visits->approvals, p->by, p->used);
+
     if (wait_ms == 0) {
         (void)err_set(&v->err, ERR_APPROVALS, "%u of the %u approvals of %s, and the workload does not wait%s%.400s",
                       p->answered, p->c.terms->count, p->c.terms->of, p->skip_reason.code != 0 ? "; " : "",
@@ -217,10 +227,12 @@ int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
         explain(v, ERR_APPROVALS, v->err.text);
         return ERR_APPROVALS;
     }
+
     if (approval_check_approvers(&p->c, v->status, &v->err) != 0) {
         explain(v, ERR_APPROVALS, v->err.text);
         return ERR_APPROVALS;
     }
+
     const struct msg_request request = {.chain = v->chain->text,
                                         .stage = b->stage,
                                         .eid = BYTES_OF(v->eid),

@@ -42,7 +42,8 @@ static bool is_listed(struct bytes list, const uint8_t bind[BIND_LEN])
     return false;
 }
 
-/* The report data is this visit's binding, or the hash of a list that contains it. */
+/* The report data must be this visit's binding, or the hash of a list that contains it. So evidence that was made for
+ * another session, node or connection cannot be replayed here. */
 static int expected_report_data(struct visit *v, uint8_t ret[BIND_LEN])
 {
     const struct bind_fields f = own_fields(v);
@@ -51,13 +52,17 @@ static int expected_report_data(struct visit *v, uint8_t ret[BIND_LEN])
         context_bind(&f, ret);
         return 0;
     }
+
     if (list.len % BIND_LEN != 0)
         return err_set(&v->err, ERR_FORMAT, "the bindings have %zu bytes, not a multiple of %d", list.len, BIND_LEN);
+
     uint8_t for_stage[BIND_LEN], for_walk[BIND_LEN];
     context_bindings(list, ret);
     context_bind(&f, for_stage);
     if (is_listed(list, for_stage) || mutant("OWN_BINDING"))
         return 0;
+
+    /* A quote for the whole walk may be older than the answers of the earlier stages, so the policy must allow it. */
     context_walk_bind(&f, for_walk);
     if (!is_listed(list, for_walk))
         return err_set(&v->err, ERR_BIND,
@@ -74,10 +79,12 @@ static int keep_builds(struct visit *v, struct appraise_facts facts)
     struct builds_used used = {.count = 0};
     facts.tree = &v->stage->factors;
     evidence_list_builds(&facts, &used);
+
     free(v->builds);
     v->builds = NULL;
     if (used.count == 0)
         return 0;
+
     v->builds = malloc(sizeof(*v->builds));
     if (v->builds == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
@@ -110,6 +117,7 @@ static void keep_subjects(struct visit *v, const struct evidence_set *p)
 {
     buf_done(&v->subjects);
     buf_init(&v->subjects, 4 * (size_t)VISIT_SUBJECT_MAX);
+
     for (const struct appraise_evidence *e = p->at; e < p->at + p->count; e++) {
         const char *subject = e->code == 0 ? claims_text(&e->claims, TOKEN_CLAIMS ".sub") : NULL;
         v->has_unknown_signer |= e->format->subject == OF_CALLER && e->claims.failed == CHECK_SIGNATURE;
@@ -124,6 +132,7 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
     const struct build_facts builds = collateral_builds_facts(v->stock, v->status, v->attest->pcr_signatures);
     struct vouchers vouchers;
     vouchers_verify(&check, v->attest->vouchers, &vouchers);
+
     struct appraise_facts f = {.device = v->device,
                                .device_key = v->peer.key_hash,
                                .device_ca = v->peer.is_guest ? NULL : v->peer.issuer_hash,
@@ -135,17 +144,22 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
                                .builds = &builds,
                                .evidence_count = evidence_count};
     memcpy(f.address, v->peer.address, sizeof(f.address));
+
     bool needs_approvals = approvals_in(&v->stage->factors) != NULL;
     int rc = appraise(&v->stage->factors, &f, v->verdict);
-    f.all_approve = rc == 0 && needs_approvals && v->verdict->code != 0; /* ask approvers only if that would suffice */
+
+    /* Evaluate again as if everybody approved, so that approvers are asked only if their approval would suffice. */
+    f.all_approve = rc == 0 && needs_approvals && v->verdict->code != 0;
     if (f.all_approve && mutant("ASK_UNATTESTED"))
         return visit_approvals_verify(v, true);
     if (f.all_approve)
         rc = appraise(&v->stage->factors, &f, v->verdict);
+
     if (rc != 0)
         return err_set(&v->err, ERR_POLICY, "the policy's factors cannot be evaluated");
     if (v->verdict->code != 0)
         return err_set(&v->err, v->verdict->code, "stage %s: %s", v->stage->name, refusal_text(v->verdict, &f));
+
     TRY(keep_builds(v, f));
     if (needs_approvals)
         return visit_approvals_verify(v, f.all_approve);
@@ -154,21 +168,26 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
 
 int visit_evidence_verify(struct visit *v)
 {
+    /* Check the chain and the links again if the documents have changed since the Begin. */
     if (v->changed)
         TRY(judge_walk(v));
     v->changed = false;
+
     const struct msg_attest *a = v->attest;
     uint8_t bind[BIND_LEN];
     struct evidence_set p = {
         .tree = &v->stage->factors, .bind = bind, .now_ms = v->now_ms, .collateral = v->collateral};
     p.collateral.is_before_level_3 = v->status->status.level < LEVEL_DEVICES;
     TRY(expected_report_data(v, bind));
+
     if (a->evidence.count > APPRAISE_EVIDENCE_MAX)
         return err_set(&v->err, ERR_EVIDENCE, "more than %d pieces of evidence", APPRAISE_EVIDENCE_MAX);
+
     evidence_set_verify(&p, a->evidence.at, a->evidence.count);
     keep_subjects(v, &p);
     measurement_pin_filter(&envelope_stage_of(&v->envelopes[0]->envelope, &v->chain->chain, v->begin->begin.stage)->pin,
                            p.at, p.count);
+
     int rc = evaluate_factors(v, p.at, p.count);
     evidence_set_done(&p);
     return rc;

@@ -23,6 +23,7 @@ static int check_seal(struct visit *v, const struct envelope_member *member)
     const struct roster_node *me = own_entry(v);
     bool has_seal = me != NULL ? roster_keys_has_seal(me, member->seal)
                                : memcmp(member->seal, v->node->keys.seal, EC_POINT_LEN) == 0;
+
     if (!has_seal || member->profile != v->node->keys.profile)
         return err_set(&v->err, ERR_STAGE, "the envelope was sealed to another key of this node: seal it again");
     if (memcmp(member->seal, v->secrets[0].member->seal, EC_POINT_LEN) != 0)
@@ -56,9 +57,11 @@ int visit_keys_name(struct visit *v, struct issue_question *q)
     ec_point_spki_hash(own_kem(v), kem_hash);
     if (memcmp(kem_hash, v->kem_hash, HASH_LEN) != 0)
         return err_set(&v->err, ERR_STALE, "the roster has changed this node's keys during the visit");
+
     const struct roster_node *me = own_entry(v);
     if (me == NULL || was_never_rotated(v, me))
         return 0;
+
     size_t count = 0;
     for (size_t i = 0; i < v->seen->count && count < SLOT_MAX; i++)
         if (v->seen->at[i].stage + 1 == v->begin->begin.stage)

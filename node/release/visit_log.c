@@ -15,6 +15,7 @@ void visit_log_phase(struct visit *v)
         [ASKING] = PHASE_TOKEN,       [WRITING] = PHASE_WRITE,       [REISSUING] = PHASE_WRITE,
         [CONFIRMING] = PHASE_CONFIRM, [FETCHING] = PHASE_LOOKUP,     [AWAITING_OLD_ENTRY] = PHASE_CONFIRM,
     };
+
     uint64_t now_ms = clock_monotonic_ms(&v->node->clock);
     if (v->state == ARRIVED)
         v->arrived_ms = now_ms;
@@ -30,6 +31,7 @@ static void log_decision(const struct visit *v, enum log_level level, const char
     char walk[2 * WALK_ID_LEN + 1] = "-";
     if (judge_walk_id(v, id))
         hex_encode(BYTES_OF(id), walk);
+
     log_line(level, "decision=%s walk=%s stage=%" PRIu64 " slot=%" PRIu64 " ms=%" PRIu64 " %s", decision, walk,
              b->stage, b->slot, v->stepped_ms - v->arrived_ms, rest);
 }
@@ -47,9 +49,11 @@ void visit_log_denial(const struct visit *v, struct bytes denial_id)
         v->visits->unlogged_denials++;
         return;
     }
+
     char id[2 * DENIAL_ID_LEN + 1], rest[96];
     hex_encode(denial_id, id);
     (void)snprintf(rest, sizeof(rest), "code=%s denial=%s", err_name(v->err.code), id);
+
     enum exit_code kind = err_exit(v->err.code);
     bool is_own_fault =
         kind == EXIT_INTERNAL || kind == EXIT_UNAVAILABLE || v->err.code == ERR_QUORUM || v->err.code == ERR_CLOCK;

@@ -25,6 +25,7 @@ int visit_report_fill_entry(struct visit *v)
 {
     if (v->secret_count > 1)
         return err_set(&v->err, ERR_CHAIN, "a walk for several secrets cannot verify a rebuilt share");
+
     const struct envelope *e = &v->envelopes[0]->envelope;
     const struct envelope_member *reported = NULL;
     TRY(find_reported(v, &reported));
@@ -32,10 +33,12 @@ int visit_report_fill_entry(struct visit *v)
         return err_set(&v->err, ERR_STAGE, "the reported walk has used no rebuilt share with this commitment");
     if (v->chain->chain.input.use != KEY_USE_NONE)
         return err_set(&v->err, ERR_CHAIN, "a walk that uses a key in a token does not check the data key");
+
     const struct repair_record record = {
         .kind = REPAIR_VERIFIED,
         .stage = (unsigned)(envelope_stage_of(e, &v->chain->chain, v->begin->begin.stage) - e->stages),
         .member = *reported};
+
     uint8_t statement[HASH_LEN];
     struct repair_batch *batch = calloc(1, sizeof(*batch));
     if (batch == NULL)
@@ -44,6 +47,7 @@ int visit_report_fill_entry(struct visit *v)
     repair_batch_add(batch, statement);
     repair_batch_root(batch, v->report_root);
     free(batch);
+
     v->append =
         (struct log_append){.arg = v, .entry = {.type = ENTRY_REPAIR, .root = BYTES_OF(v->report_root), .count = 1}};
     return 0;

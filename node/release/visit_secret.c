@@ -29,8 +29,10 @@ static int check_version(struct visit *v, const struct document *envelope, struc
     struct shelf_secret secret;
     TRY(shelf_secret_read(v->node->shelf, e->owner, e->id, &secret, &v->err));
     shelf_secret_consider(&secret, opened, envelope->issued_ms, envelope->hash);
+
     s->current_generation = secret.best.generation;
     memcpy(s->current_hash, secret.hash, HASH_LEN);
+
     if (secret_state_is_closed(&secret.state, opened))
         return err_set(&v->err, ERR_REVOKED, "the owner has removed version %" PRIu64 " with record %" PRIu64,
                        opened.generation, secret.state.number);
@@ -52,6 +54,7 @@ bool visit_secret_details(const struct visit *v, size_t position, struct msg_ent
 {
     if (v->secret_count == 0 || v->status == NULL || v->status->status.level < LEVEL_OWNER_RECORDS)
         return false;
+
     const char *spiffe_id = v->peer.is_guest ? NULL : spiffe_id_of(v->peer.uri);
     *ret = entry_details_of_envelope(v->envelopes[position]);
     ret->device = bytes_str(v->device != NULL ? v->device->id : "");
