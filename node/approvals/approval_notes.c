@@ -1,4 +1,5 @@
 /* approval_notes: stores the approvers' signed notes, and counts those that apply to a request. */
+#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "node/approvals/approval_internal.h"
 #include <stdlib.h>
@@ -64,11 +65,13 @@ bool approval_state_standing(const struct approval_state *b, const struct approv
 {
     bool found = false;
     for (const struct approval_entry *p = b->notes; p != NULL; p = p->next) {
-        struct approval_tally tally = {.count = 0};
-        uint64_t share = p->a.kind == APPROVAL_STANDING ? approval_uses_for_node(&p->a, b->node->config->name) : 0;
+        if (p->a.kind != APPROVAL_STANDING)
+            continue;
+        uint64_t share = approval_uses_for_node(&p->a, b->node->config->name);
         if (share == 0 || approval_check(c, approval_state_status(b), now_ms, &p->a, NULL) != 0 ||
             approval_state_is_withdrawn(b, &p->a))
             continue;
+        struct approval_tally tally = {.count = 0};
         for (const struct approval_entry *other = p; other != NULL; other = other->next)
             if (is_about(&other->a, APPROVAL_STANDING, p->a.subject))
                 approval_tally_add(c, approval_state_status(b), now_ms, &other->a, &tally);
@@ -99,9 +102,11 @@ static int ensure_space(struct approval_state *b, const struct approval *a, stru
     struct approval_entry **oldest = NULL;
     size_t all = 0, own = 0;
     for (struct approval_entry **at = &b->notes; *at != NULL; at = &(*at)->next, all++) {
-        own += has_same_signer(&(*at)->a, a);
-        if (has_same_signer(&(*at)->a, a) && is_answer(&(*at)->a) &&
-            (oldest == NULL || (*at)->a.issued_ms < (*oldest)->a.issued_ms))
+        const struct approval *stored = &(*at)->a;
+        if (!has_same_signer(stored, a))
+            continue;
+        own++;
+        if (is_answer(stored) && (oldest == NULL || stored->issued_ms < (*oldest)->a.issued_ms))
             oldest = at;
     }
     if ((all < APPROVAL_STATE_NOTES_MAX && own < APPROVAL_STATE_NOTES_PER_PERSON) || is_first_withdrawal(b, a))
@@ -122,7 +127,8 @@ static int append(struct approval_state *b, const struct approval *a, const stru
         return ERR_NOMEM;
     p->a = *a;
     for (; *end != NULL; end = &(*end)->next)
-        p->used = is_about(&(*end)->a, APPROVAL_STANDING, a->subject) ? (*end)->used : p->used;
+        if (is_about(&(*end)->a, APPROVAL_STANDING, a->subject))
+            p->used = (*end)->used; /* all signatures of a standing approval have the same count */
     *end = p;
     *ret = &p->a;
     return 0;
@@ -135,21 +141,22 @@ int approval_notes_add(struct approval_state *b, const struct approval *a, const
         if (has_same_signer(&p->a, a) && memcmp(p->a.hash, a->hash, HASH_LEN) == 0)
             return 0;
     TRY(ensure_space(b, a, err));
-    return append(b, a, ret) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (append(b, a, ret) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int approval_notes_save(struct approval_state *b, const struct approval *a, approval_table_done done, void *arg,
                         struct row_job **ret)
 {
     struct row_key key = key_of(a);
-    struct buf value;
+    CLEANUP(buf_done) struct buf value;
     buf_init(&value, ED25519_PUBLIC_LEN + APPROVAL_MAX);
     buf_put(&value, BYTES_OF(a->signer.public));
     approval_note(a, &value);
-    int rc = buf_ok(&value) ? approval_table_write(b->node, &key, a->expires_ms, buf_view(&value), done, arg, ret)
-                            : ERR_NOMEM;
-    buf_done(&value);
-    return rc;
+    if (!buf_ok(&value))
+        return ERR_NOMEM;
+    return approval_table_write(b->node, &key, a->expires_ms, buf_view(&value), done, arg, ret);
 }
 
 int approval_notes_load(struct approval_state *b, struct bytes value)
@@ -157,12 +164,13 @@ int approval_notes_load(struct approval_state *b, struct bytes value)
     struct cursor c = {value};
     struct bytes key;
     struct approval a;
-    const struct approval *kept = NULL;
     int rc = cursor_take(&c, ED25519_PUBLIC_LEN, &key);
     if (rc == 0)
         rc = approval_open(c.left, key.p, &a, NULL);
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : ERR_INTEGRITY;
+
+    const struct approval *kept = NULL;
     return append(b, &a, &kept);
 }
 

@@ -1,4 +1,5 @@
 /* approval_state: files, announces and ends requests. */
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "common/documents/shelf_archive.h"
@@ -92,8 +93,11 @@ static void drop_oldest_if_full(struct approval_state *b)
     struct request *oldest = NULL;
     size_t filed = 0;
     for (struct request *r = b->requests; r != NULL; r = r->next) {
-        filed += !r->is_announced;
-        oldest = oldest == NULL && !r->is_announced ? r : oldest;
+        if (r->is_announced)
+            continue;
+        filed++;
+        if (oldest == NULL)
+            oldest = r;
     }
     if (filed >= APPROVAL_STATE_REQUESTS_MAX)
         request_free(b, oldest);
@@ -110,15 +114,16 @@ static int file_new(struct approval_state *b, const struct approval_context *c,
                     const struct request_documents *documents, const struct msg_request *request, struct err *err)
 {
     struct message *record = NULL;
-    struct buf packed;
+    CLEANUP(buf_done) struct buf packed;
     int rc = pack(request, &packed, err);
     if (rc == 0)
         rc = message_unpack(MESSAGE_REQUEST, buf_view(&packed), &record, err);
-    buf_done(&packed);
     if (rc != 0)
         return err_wrap(err, rc, "cannot create a request for approval");
     drop_oldest_if_full(b);
-    return request_new(b, c, documents, record) != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (request_new(b, c, documents, record) == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int approval_state_add_request(struct approval_state *b, const struct approval_context *c,
@@ -144,34 +149,39 @@ static bool is_same_device(const struct msg_request *a, const struct msg_request
 
 static int check_bounds(const struct approval_state *b, const struct request *r)
 {
-    size_t all = 0, own = 0;
     uint64_t now_ms = 0;
     TRY(node_now(b->node, &now_ms, NULL));
+
+    size_t all = 0, own = 0;
     for (const struct request *o = b->requests; o != NULL; o = o->next) {
-        all += o->is_announced;
-        own += o->is_announced && is_same_device(&r->record->request, &o->record->request) &&
-               tally_of(b, o, now_ms).count < o->c.terms->count;
+        if (!o->is_announced)
+            continue;
+        all++;
+        if (is_same_device(&r->record->request, &o->record->request) &&
+            tally_of(b, o, now_ms).count < o->c.terms->count)
+            own++;
     }
     if (own >= APPROVAL_STATE_REQUESTS_PER_DEVICE && !mutant("REQUESTS_BOUND"))
         return ERR_RATE;
-    return all < APPROVAL_STATE_REQUESTS_MAX ? 0 : ERR_FULL;
+    if (all >= APPROVAL_STATE_REQUESTS_MAX)
+        return ERR_FULL;
+    return 0;
 }
 
 /* If the write fails, the request is still served. After a restart, its workload files it again. */
 int request_announce(struct approval_state *b, struct request *r)
 {
-    const struct approval *asked = &r->c.asked;
+    TRY(check_bounds(b, r));
+
     struct row_key key = key_of(r);
     struct err err = {.code = 0};
-    struct buf packed;
-    char id[APPROVAL_SHORT_ID_LEN + 1];
-    TRY(check_bounds(b, r));
-    int rc = pack(&r->record->request, &packed, &err);
-    if (rc == 0)
-        rc = approval_table_write(b->node, &key, r->record->request.until_ms, buf_view(&packed), NULL, NULL, NULL);
-    buf_done(&packed);
-    TRY(rc);
+    CLEANUP(buf_done) struct buf packed;
+    TRY(pack(&r->record->request, &packed, &err));
+    TRY(approval_table_write(b->node, &key, r->record->request.until_ms, buf_view(&packed), NULL, NULL, NULL));
     r->is_announced = true;
+
+    const struct approval *asked = &r->c.asked;
+    char id[APPROVAL_SHORT_ID_LEN + 1];
     approval_short_id(asked, id);
     log_info("request %s waits for %u of %s: operation %s, workload %s", id, r->c.terms->count, r->c.terms->of,
              asked->operation, asked->device[0] != '\0' ? asked->device : "(not enrolled)");
@@ -183,13 +193,13 @@ int request_announce(struct approval_state *b, struct request *r)
 void request_apply_note(struct approval_state *b, const struct approval *a, uint64_t now_ms)
 {
     for (struct request *r = b->requests; r != NULL; r = r->next) {
-        struct approval_tally standing;
-        struct err why = {.code = 0};
         if (approval_check(&r->c, approval_state_status(b), now_ms, a, NULL) != 0)
             continue;
+        struct approval_tally standing;
         if (a->kind == APPROVAL_STANDING)
             r->again = r->again || approval_state_standing(b, &r->c, now_ms, &standing);
         if (r->is_announced && tally_of(b, r, now_ms).no == a) {
+            struct err why = {.code = 0};
             (void)err_set(&why, ERR_REFUSED, "%s" UNICODE_LINE_QUOTE "%s", a->signer.name, a->comment);
             b->denied(b->arg, &r->record->request, &r->c, r->policy, a, &why);
         }
@@ -283,7 +293,9 @@ void approval_state_tick(struct approval_state *b)
     }
     end_obsolete_requests(b, now_ms);
     approval_notes_expire(b, now_ms);
-    if (++b->ticks % TICKS_PER_SWEEP == 0 && node_may_delete(b->node, NODE_STEADY_MS_MAX))
+
+    b->ticks++;
+    if (b->ticks % TICKS_PER_SWEEP == 0 && node_may_delete(b->node, NODE_STEADY_MS_MAX))
         approval_table_sweep(b->node);
 }
 
@@ -348,13 +360,13 @@ static int load_request(struct approval_state *b, struct bytes value)
  * have been a withdrawal. */
 static int load_row(void *arg, const struct row_key *key, struct bytes value)
 {
-    struct approval standing = {.kind = APPROVAL_STANDING};
-    struct cursor c = {value};
-    uint64_t count = 0;
     if (key->kind == ROW_NOTE)
         return approval_notes_load(arg, value);
     if (key->kind == ROW_REQUEST)
         return load_request(arg, value);
+    struct approval standing = {.kind = APPROVAL_STANDING};
+    struct cursor c = {value};
+    uint64_t count = 0;
     memcpy(standing.subject, key->hash, HASH_LEN);
     if (cursor_u64be(&c, &count) == 0)
         approval_state_set_used(arg, &standing, count);
@@ -364,21 +376,26 @@ static int load_row(void *arg, const struct row_key *key, struct bytes value)
 int approval_state_new(struct node *n, approval_denied_callback denied, void *arg, struct approval_state **ret,
                        struct err *err)
 {
-    struct store_txn *t = NULL;
     struct approval_state *b = calloc(1, sizeof(*b));
     if (b == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     *b = (struct approval_state){.node = n, .denied = denied, .arg = arg};
+    struct store_txn *t = NULL;
     int rc = store_begin(n->store, false, &t, err);
-    if (rc == 0 && !mutant("BOARD_KEPT") && (rc = approval_table_each(t, load_row, b)) != 0)
-        (void)err_set(err, rc, "%s/store: cannot read the stored requests and approvals: %s", n->config->state,
-                      err_advice_text(rc));
+    if (rc == 0 && !mutant("BOARD_KEPT")) {
+        rc = approval_table_each(t, load_row, b);
+        if (rc != 0)
+            (void)err_set(err, rc, "%s/store: cannot read the stored requests and approvals: %s", n->config->state,
+                          err_advice_text(rc));
+    }
     store_abort(t);
-    if (rc == 0)
-        *ret = b;
-    else
+
+    if (rc != 0) {
         approval_state_free(b);
-    return rc;
+        return rc;
+    }
+    *ret = b;
+    return 0;
 }
 
 void approval_state_free(struct approval_state *b)

@@ -1,5 +1,6 @@
 /* approval_table: reads and writes STORE_BOARD. */
 #include "node/approvals/approval_table.h"
+#include "common/base/cleanup.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,14 +28,13 @@ int approval_table_get(struct store_txn *t, const struct row_key *key, struct by
 int approval_table_put(struct store_txn *t, const struct row_key *key, uint64_t end_ms, struct bytes value,
                        struct err *err)
 {
-    struct buf row;
+    CLEANUP(buf_done) struct buf row;
     buf_init(&row, VALUE_MAX);
     buf_u64be(&row, end_ms);
     buf_put(&row, value);
-    int rc = buf_ok(&row) ? store_put(t, STORE_BOARD, key_bytes(key), buf_view(&row), false, err)
-                          : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&row);
-    return rc;
+    if (!buf_ok(&row))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return store_put(t, STORE_BOARD, key_bytes(key), buf_view(&row), false, err);
 }
 
 static bool split(struct bytes key, struct bytes row, struct row_key *ret_key, uint64_t *ret_end_ms,
@@ -109,7 +109,8 @@ static bool find_expired(void *arg, struct bytes key, struct bytes row)
     struct expired_rows *e = arg;
     struct bytes value;
     uint64_t end_ms = 0;
-    e->count += split(key, row, &e->key[e->count], &end_ms, &value) && end_ms + CLOCK_SKEW_MS < e->before_ms;
+    if (split(key, row, &e->key[e->count], &end_ms, &value) && end_ms + CLOCK_SKEW_MS < e->before_ms)
+        e->count++;
     return e->count < SWEEP_MAX;
 }
 
@@ -122,15 +123,23 @@ static int delete_expired(struct row_job *j, struct store_txn *t)
     return e.count > 0 ? 0 : ERR_NOT_FOUND;
 }
 
+static int transact(struct row_job *j)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(j->store, true, &t, &j->err));
+
+    int rc = j->work(j, t);
+    if (rc != 0) {
+        store_abort(t);
+        return rc;
+    }
+    return store_commit(t, &j->err);
+}
+
 static void run(struct worker_job *job)
 {
     struct row_job *j = (struct row_job *)job;
-    struct store_txn *t = NULL;
-    int rc = store_begin(j->store, true, &t, &j->err);
-    if (rc == 0 && (rc = j->work(j, t)) != 0)
-        store_abort(t);
-    else if (rc == 0)
-        rc = store_commit(t, &j->err);
+    int rc = transact(j);
     if (rc != 0 && j->err.code == 0)
         (void)err_set(&j->err, rc, "%s", err_advice_text(rc));
 }

@@ -11,14 +11,14 @@ static int count(struct store_txn *t, const struct approval *standing, const cha
 {
     struct row_key key = {.kind = ROW_USES};
     struct cursor row;
-    uint64_t share = approval_uses_for_node(standing, node), used = 0, lost = 0;
-    uint8_t value[8];
+    uint64_t used = 0;
     memcpy(key.hash, standing->hash, HASH_LEN);
     int rc = approval_table_get(t, &key, &row.left);
     if (rc == 0 && cursor_u64be(&row, &used) != 0)
         rc = ERR_INTEGRITY;
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return err_set(err, rc, "cannot read the use counter of a standing approval");
+    uint64_t share = approval_uses_for_node(standing, node), lost = 0;
     uint64_t from_ms = standing->issued_ms > CLOCK_SKEW_MS ? standing->issued_ms - CLOCK_SKEW_MS : 0;
     TRY(lost_count(t, from_ms, used < share ? share - used : 0, &lost, err));
     *ret_count = used + lost;
@@ -27,6 +27,7 @@ static int count(struct store_txn *t, const struct approval *standing, const cha
                        share);
     if (!take)
         return 0;
+    uint8_t value[8];
     ++*ret_count;
     u64be_put(used + 1, value);
     return approval_table_put(t, &key, standing->expires_ms, BYTES_OF(value), err);

@@ -1,4 +1,5 @@
 /* subscriber: authenticates subscribers, and checks the notes that approvers post. */
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "node/approvals/approval_internal.h"
@@ -14,7 +15,10 @@ static bool has_approver(const struct shelf *s, const uint8_t *key)
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *p = e->type == DOCUMENT_POLICY ? shelf_policy_in_force(s, bytes_str(e->name)) : NULL;
-        if (p != NULL && (key != NULL ? approval_find_approver(p, key) != NULL : p->policy.approver_set_count > 0))
+        if (p == NULL)
+            continue;
+        bool matches = key != NULL ? approval_find_approver(p, key) != NULL : p->policy.approver_set_count > 0;
+        if (matches)
             return true;
     }
     return false;
@@ -33,20 +37,23 @@ static int check_approver(const struct approval_state *b, const uint8_t *key, ui
         return ERR_APPROVALS;
     if (status_revokes(approval_state_status(b), REVOKED_APPROVER, BYTES(key, ED25519_PUBLIC_LEN)))
         return ERR_REVOKED;
-    return expires_ms > now_ms && expires_ms - now_ms <= APPROVAL_PASS_MAX_MS + CLOCK_SKEW_MS ? 0 : ERR_EXPIRED;
+    if (expires_ms <= now_ms || expires_ms - now_ms > APPROVAL_PASS_MAX_MS + CLOCK_SKEW_MS)
+        return ERR_EXPIRED;
+    return 0;
 }
 
 static int check_pass(const struct approval_state *b, const uint8_t tls_key_hash[HASH_LEN],
                       const struct msg_watch *watch)
 {
-    struct buf text;
     if (watch->key.len != ED25519_PUBLIC_LEN)
         return ERR_FORMAT;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, APPROVAL_MAX);
     approval_pass(b->node->config->network, tls_key_hash, watch->expires_ms, &text);
     int rc = buf_ok(&text) ? ed25519_verify(watch->key.p, buf_view(&text), watch->signature) : ERR_NOMEM;
-    buf_done(&text);
-    return rc == 0 || mutant("APPROVER_PASS") ? check_approver(b, watch->key.p, watch->expires_ms) : rc;
+    if (rc != 0 && !mutant("APPROVER_PASS"))
+        return rc;
+    return check_approver(b, watch->key.p, watch->expires_ms);
 }
 
 /* ---- subscribing and leaving */
@@ -60,10 +67,12 @@ static void add_subscriber(struct approval_state *b, struct subscriber *l, const
 void subscriber_leave(struct subscriber *l)
 {
     struct approval_state *b = l->state;
+    if (b == NULL)
+        return;
+
     bool was_waiting = l->request != NULL;
-    if (b != NULL)
-        subscriber_remove(l);
-    if (b != NULL && was_waiting)
+    subscriber_remove(l);
+    if (was_waiting)
         subscriber_notify_approvers(b);
 }
 
@@ -126,8 +135,12 @@ void subscriber_tick_all(struct approval_state *b)
     bool is_new = status != NULL && status->version != b->status_version;
     b->status_version = status != NULL ? status->version : 0;
     for (struct subscriber *l = b->subscribers, *next = NULL; l != NULL; l = next) {
-        bool is_due = ++l->quiet_ticks >= SUBSCRIBER_QUIET_TICKS || is_new;
-        int rc = is_due && l->request == NULL ? check_approver(b, l->key, l->expires_ms) : 0;
+        l->quiet_ticks++;
+        bool is_due = l->quiet_ticks >= SUBSCRIBER_QUIET_TICKS || is_new;
+        int rc = 0;
+        if (is_due && l->request == NULL)
+            rc = check_approver(b, l->key, l->expires_ms);
+
         next = l->next;
         l->sent = 0;
         if (rc != 0)
@@ -172,17 +185,17 @@ static int post(struct subscriber *l, struct bytes note, struct err *err)
                                           [APPROVAL_WITHDRAWAL] = "withdraws standing approval"};
     struct approval_state *b = l->state;
     struct approval a;
-    const struct approval *added = NULL;
     uint64_t now_ms = 0;
-    char id[APPROVAL_SHORT_ID_LEN + 1];
     TRY(check_approver(b, l->key, l->expires_ms));
     TRY(node_now(b->node, &now_ms, err));
     TRY(approval_open(note, l->key, &a, err));
     TRY(check_note(l, &a, now_ms, err));
+    const struct approval *added = NULL;
     TRY(approval_notes_add(b, &a, &added, err));
     int rc = approval_notes_save(b, &a, on_posted, l, &l->post);
     if (added == NULL)
         return rc;
+    char id[APPROVAL_SHORT_ID_LEN + 1];
     approval_short_id(&a, id);
     log_info("%s %s %s",
              approval_find_approver(shelf_policy_in_force(b->node->shelf, bytes_str(a.policy)), l->key)->key.name,
@@ -195,8 +208,10 @@ void subscriber_post(struct subscriber *l, struct bytes note)
 {
     struct err err = {.code = 0};
     int rc = post(l, note, &err);
-    if (rc != 0 && err.code == 0)
+    if (rc == 0)
+        return;
+
+    if (err.code == 0)
         (void)err_set(&err, rc, "%s", err_advice_text(rc));
-    if (rc != 0)
-        on_posted(l, &err);
+    on_posted(l, &err);
 }

@@ -34,9 +34,15 @@ static void list_add_answers(struct note_list *s, const struct approval_state *b
 /* Sets the pointers into `text`, which no longer moves, and returns the number of notes. */
 static size_t list_finish(struct note_list *s)
 {
-    for (size_t i = 0, at = 0; buf_ok(&s->text) && i < s->count; at += s->note[i++].text.len)
+    if (!buf_ok(&s->text))
+        return 0;
+
+    size_t at = 0;
+    for (size_t i = 0; i < s->count; i++) {
         s->note[i].text.p = s->text.p + at;
-    return buf_ok(&s->text) ? s->count : 0;
+        at += s->note[i].text.len;
+    }
+    return s->count;
 }
 
 static void send_pending(struct subscriber *l, struct note_list *s, uint64_t now_ms)
@@ -85,9 +91,9 @@ static void send_board(struct subscriber *l, struct note_list *s, uint64_t now_m
 
 void subscriber_notify(struct subscriber *l)
 {
-    uint64_t now_ms = 0;
     if (l == NULL)
         return;
+    uint64_t now_ms = 0;
     l->needs_update = true;
     if (l->sent >= SENT_PER_TICK || l->io->is_sending(l->arg) || node_now(l->state->node, &now_ms, NULL) != 0)
         return;
@@ -96,7 +102,11 @@ void subscriber_notify(struct subscriber *l)
     l->needs_update = false;
     l->sent++;
     l->quiet_ticks = 0;
-    (l->request != NULL ? send_pending : send_board)(l, &s, now_ms);
+
+    if (l->request != NULL)
+        send_pending(l, &s, now_ms);
+    else
+        send_board(l, &s, now_ms);
     buf_done(&s.text);
 }
 
@@ -123,9 +133,9 @@ void subscriber_remove(struct subscriber *l)
 
 void subscriber_deny(struct subscriber *l, int code)
 {
-    const struct message deny = {.type = MESSAGE_DENY, .deny = {.code = err_wire(code)}};
     if (l == NULL)
         return;
+    const struct message deny = {.type = MESSAGE_DENY, .deny = {.code = err_wire(code)}};
     const struct subscriber was = *l;
     subscriber_remove(l);
     was.io->send(was.arg, &deny);
