@@ -71,12 +71,14 @@ bool approval_state_standing(const struct approval_state *b, const struct approv
         if (share == 0 || approval_check(c, approval_state_status(b), now_ms, &p->a, NULL) != 0 ||
             approval_state_is_withdrawn(b, &p->a))
             continue;
+
         struct approval_tally tally = {.count = 0};
         for (const struct approval_entry *other = p; other != NULL; other = other->next)
             if (is_about(&other->a, APPROVAL_STANDING, p->a.subject))
                 approval_tally_add(c, approval_state_status(b), now_ms, &other->a, &tally);
         if (tally.count < c->terms->count)
             continue;
+
         *ret = tally;
         found = true;
         if (p->used < share)
@@ -109,11 +111,14 @@ static int ensure_space(struct approval_state *b, const struct approval *a, stru
         if (is_answer(stored) && (oldest == NULL || stored->issued_ms < (*oldest)->a.issued_ms))
             oldest = at;
     }
+
     if ((all < APPROVAL_STATE_NOTES_MAX && own < APPROVAL_STATE_NOTES_PER_PERSON) || is_first_withdrawal(b, a))
         return 0;
     if (oldest == NULL)
         return err_set(err, ERR_FULL,
                        "the node stores %zu notes, of which %zu are yours; retry after some have expired", all, own);
+
+    /* Only this approver's own oldest answer is dropped, so that nobody can displace another person's notes. */
     struct row_key key = key_of(&(*oldest)->a);
     approval_table_delete(b->node, &key);
     remove_entry(oldest);
@@ -125,6 +130,7 @@ static int append(struct approval_state *b, const struct approval *a, const stru
     struct approval_entry **end = &b->notes, *p = calloc(1, sizeof(*p));
     if (p == NULL)
         return ERR_NOMEM;
+
     p->a = *a;
     for (; *end != NULL; end = &(*end)->next)
         if (is_about(&(*end)->a, APPROVAL_STANDING, a->subject))
@@ -140,6 +146,7 @@ int approval_notes_add(struct approval_state *b, const struct approval *a, const
     for (const struct approval_entry *p = b->notes; p != NULL; p = p->next)
         if (has_same_signer(&p->a, a) && memcmp(p->a.hash, a->hash, HASH_LEN) == 0)
             return 0;
+
     TRY(ensure_space(b, a, err));
     if (append(b, a, ret) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -167,6 +174,7 @@ int approval_notes_load(struct approval_state *b, struct bytes value)
     int rc = cursor_take(&c, ED25519_PUBLIC_LEN, &key);
     if (rc == 0)
         rc = approval_open(c.left, key.p, &a, NULL);
+
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : ERR_INTEGRITY;
 

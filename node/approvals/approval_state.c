@@ -37,6 +37,7 @@ static struct request *request_new(struct approval_state *b, const struct approv
         message_free(record);
         return NULL;
     }
+
     *r = (struct request){.c = *c,
                           .policy = document_ref(documents->policy),
                           .chain = document_ref(documents->chain),
@@ -46,6 +47,7 @@ static struct request *request_new(struct approval_state *b, const struct approv
     for (size_t i = 0; i < chain_envelope_count(&r->chain->chain); i++)
         r->envelopes[i] = document_ref(documents->envelopes[i]);
     request_note_versions(b, r);
+
     while (*end != NULL)
         end = &(*end)->next;
     *end = r;
@@ -58,6 +60,7 @@ static void request_free(struct approval_state *b, struct request *r)
     while (*at != r)
         at = &(*at)->next;
     *at = r->next;
+
     document_unref(r->policy);
     document_unref(r->chain);
     for (size_t i = 0; i < CHAIN_ENVELOPES_MAX; i++)
@@ -73,6 +76,7 @@ static void request_end(struct approval_state *b, struct request *r, int code)
     bool was_announced = r->is_announced;
     subscriber_deny(r->waiter, code);
     request_free(b, r);
+
     if (!was_announced)
         return;
     approval_table_delete(b->node, &key);
@@ -99,6 +103,7 @@ static void drop_oldest_if_full(struct approval_state *b)
         if (oldest == NULL)
             oldest = r;
     }
+
     if (filed >= APPROVAL_STATE_REQUESTS_MAX)
         request_free(b, oldest);
 }
@@ -120,6 +125,7 @@ static int file_new(struct approval_state *b, const struct approval_context *c,
         rc = message_unpack(MESSAGE_REQUEST, buf_view(&packed), &record, err);
     if (rc != 0)
         return err_wrap(err, rc, "cannot create a request for approval");
+
     drop_oldest_if_full(b);
     if (request_new(b, c, documents, record) == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -134,8 +140,10 @@ int approval_state_add_request(struct approval_state *b, const struct approval_c
     *ret_until_ms = r != NULL ? r->record->request.until_ms : request->until_ms;
     if (r == NULL)
         return file_new(b, c, documents, request, err);
+
     if (strcmp(r->c.asked.reason, c->asked.reason) != 0)
         return err_set(err, ERR_APPROVALS, "this session has already requested approval with a different reason");
+
     r->again = false;
     r->certificate_end_ms = documents->certificate_end_ms;
     r->unattended_ms = clock_monotonic_ms(&b->node->clock);
@@ -161,6 +169,8 @@ static int check_bounds(const struct approval_state *b, const struct request *r)
             tally_of(b, o, now_ms).count < o->c.terms->count)
             own++;
     }
+
+    /* The limit for each device keeps one workload from filling the list or flooding the approvers. */
     if (own >= APPROVAL_STATE_REQUESTS_PER_DEVICE && !mutant("REQUESTS_BOUND"))
         return ERR_RATE;
     if (all >= APPROVAL_STATE_REQUESTS_MAX)
@@ -195,6 +205,7 @@ void request_apply_note(struct approval_state *b, const struct approval *a, uint
     for (struct request *r = b->requests; r != NULL; r = r->next) {
         if (approval_check(&r->c, approval_state_status(b), now_ms, a, NULL) != 0)
             continue;
+
         struct approval_tally standing;
         if (a->kind == APPROVAL_STANDING)
             r->again = r->again || approval_state_standing(b, &r->c, now_ms, &standing);
@@ -205,6 +216,7 @@ void request_apply_note(struct approval_state *b, const struct approval *a, uint
         }
         subscriber_notify(r->waiter);
     }
+
     subscriber_notify_approvers(b);
 }
 
@@ -241,6 +253,7 @@ static void request_expire(struct approval_state *b, struct request *r, uint64_t
     struct err why = {.code = 0};
     (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", tally.count, r->c.terms->count,
                   r->c.terms->of, occasion);
+
     if (is_unanswered(r, &tally))
         b->denied(b->arg, &r->record->request, &r->c, r->policy, NULL, &why);
     request_end(b, r, ERR_APPROVALS);
@@ -284,6 +297,7 @@ void approval_state_tick(struct approval_state *b)
     uint64_t now_ms = 0;
     if (node_now(b->node, &now_ms, NULL) != 0)
         return; /* nothing may expire while the clock is not trusted */
+
     for (struct request *r = b->requests, *next = NULL; r != NULL; r = next) {
         next = r->next;
         if (r->record->request.until_ms <= now_ms)
@@ -291,6 +305,7 @@ void approval_state_tick(struct approval_state *b)
         else if (r->waiter == NULL && clock_monotonic_ms(&b->node->clock) - r->unattended_ms > APPROVAL_STATE_GRACE_MS)
             request_expire(b, r, now_ms, "the workload disconnected");
     }
+
     end_obsolete_requests(b, now_ms);
     approval_notes_expire(b, now_ms);
 
@@ -364,6 +379,7 @@ static int load_row(void *arg, const struct row_key *key, struct bytes value)
         return approval_notes_load(arg, value);
     if (key->kind == ROW_REQUEST)
         return load_request(arg, value);
+
     struct approval standing = {.kind = APPROVAL_STANDING};
     struct cursor c = {value};
     uint64_t count = 0;
@@ -380,6 +396,7 @@ int approval_state_new(struct node *n, approval_denied_callback denied, void *ar
     if (b == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     *b = (struct approval_state){.node = n, .denied = denied, .arg = arg};
+
     struct store_txn *t = NULL;
     int rc = store_begin(n->store, false, &t, err);
     if (rc == 0 && !mutant("BOARD_KEPT")) {

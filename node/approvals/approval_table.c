@@ -159,12 +159,14 @@ static int submit(struct node *n, const struct row_job *template, struct bytes v
     struct row_job *j = malloc(sizeof(*j) + value.len);
     if (j == NULL)
         return ERR_NOMEM;
+
     *j = *template;
     j->job = (struct worker_job){.run = run, .done = on_job_done};
     j->store = n->store;
     j->len = value.len;
     if (value.len > 0)
         memcpy(j->value, value.p, value.len);
+
     if (worker_submit(n->store_thread, &j->job) != 0) {
         free(j);
         return ERR_BUSY;

@@ -18,6 +18,8 @@ static int count(struct store_txn *t, const struct approval *standing, const cha
         rc = ERR_INTEGRITY;
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return err_set(err, rc, "cannot read the use counter of a standing approval");
+
+    /* Grants whose records were lost count as uses, so that a rolled-back disk does not give uses back. */
     uint64_t share = approval_uses_for_node(standing, node), lost = 0;
     uint64_t from_ms = standing->issued_ms > CLOCK_SKEW_MS ? standing->issued_ms - CLOCK_SKEW_MS : 0;
     TRY(lost_count(t, from_ms, used < share ? share - used : 0, &lost, err));
@@ -27,6 +29,7 @@ static int count(struct store_txn *t, const struct approval *standing, const cha
                        share);
     if (!take)
         return 0;
+
     uint8_t value[8];
     ++*ret_count;
     u64be_put(used + 1, value);

@@ -33,6 +33,7 @@ static int check_approver(const struct approval_state *b, const uint8_t *key, ui
 {
     uint64_t now_ms = 0;
     TRY(node_now(b->node, &now_ms, NULL));
+
     if (!has_approver(b->node->shelf, key))
         return ERR_APPROVALS;
     if (status_revokes(approval_state_status(b), REVOKED_APPROVER, BYTES(key, ED25519_PUBLIC_LEN)))
@@ -42,11 +43,13 @@ static int check_approver(const struct approval_state *b, const uint8_t *key, ui
     return 0;
 }
 
+/* The pass names the key of this connection's certificate, so a copied pass is useless to anybody else. */
 static int check_pass(const struct approval_state *b, const uint8_t tls_key_hash[HASH_LEN],
                       const struct msg_watch *watch)
 {
     if (watch->key.len != ED25519_PUBLIC_LEN)
         return ERR_FORMAT;
+
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, APPROVAL_MAX);
     approval_pass(b->node->config->network, tls_key_hash, watch->expires_ms, &text);
@@ -89,15 +92,20 @@ bool subscriber_end_request(struct subscriber *l, const struct err *why)
 int subscriber_await(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io, void *arg,
                      const uint8_t tls_key_hash[HASH_LEN], const struct msg_await *await)
 {
+    /* Only the workload that filed a request may wait for it, so that nobody else can announce it or displace its
+     * waiter. */
     struct request *r = request_find(b, await->sid, await->stage);
     if (r == NULL || !bytes_equal(r->record->request.device_key, BYTES(tls_key_hash, HASH_LEN)))
         return ERR_NOT_FOUND;
+
     if (!r->is_announced)
         TRY(request_announce(b, r));
+
     subscriber_deny(r->waiter, ERR_CLOSED);
     add_subscriber(b, l, io, arg);
     l->request = r;
     r->waiter = l;
+
     subscriber_notify(l);
     subscriber_notify_approvers(b);
     return 0;
@@ -107,6 +115,7 @@ int subscriber_watch(struct approval_state *b, struct subscriber *l, const struc
                      const uint8_t tls_key_hash[HASH_LEN], const struct msg_watch *watch)
 {
     TRY(check_pass(b, tls_key_hash, watch));
+
     add_subscriber(b, l, io, arg);
     memcpy(l->key, watch->key.p, ED25519_PUBLIC_LEN);
     l->expires_ms = watch->expires_ms;
@@ -134,6 +143,7 @@ void subscriber_tick_all(struct approval_state *b)
     const struct document *status = approval_state_status(b);
     bool is_new = status != NULL && status->version != b->status_version;
     b->status_version = status != NULL ? status->version : 0;
+
     for (struct subscriber *l = b->subscribers, *next = NULL; l != NULL; l = next) {
         l->quiet_ticks++;
         bool is_due = l->quiet_ticks >= SUBSCRIBER_QUIET_TICKS || is_new;
@@ -167,6 +177,7 @@ static int check_note(const struct subscriber *l, const struct approval *a, uint
 {
     bool is_answer = a->kind == APPROVAL_YES || a->kind == APPROVAL_NO;
     uint64_t most_ms = (is_answer ? APPROVALS_WITHIN_MAX_S : STANDING_LIFETIME_MAX_S) * UINT64_C(1000);
+
     if (strcmp(a->network, l->state->node->config->network) != 0 || !subscriber_approves_policy(l, a->policy))
         return err_set(err, ERR_APPROVALS, "this key is not an approver under policy %s", a->policy);
     if (a->expires_ms <= now_ms || a->expires_ms - now_ms > most_ms + CLOCK_SKEW_MS ||
@@ -186,15 +197,18 @@ static int post(struct subscriber *l, struct bytes note, struct err *err)
     struct approval_state *b = l->state;
     struct approval a;
     uint64_t now_ms = 0;
+
     TRY(check_approver(b, l->key, l->expires_ms));
     TRY(node_now(b->node, &now_ms, err));
     TRY(approval_open(note, l->key, &a, err));
     TRY(check_note(l, &a, now_ms, err));
+
     const struct approval *added = NULL;
     TRY(approval_notes_add(b, &a, &added, err));
     int rc = approval_notes_save(b, &a, on_posted, l, &l->post);
     if (added == NULL)
         return rc;
+
     char id[APPROVAL_SHORT_ID_LEN + 1];
     approval_short_id(&a, id);
     log_info("%s %s %s",

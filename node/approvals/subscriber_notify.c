@@ -68,16 +68,20 @@ static void send_board(struct subscriber *l, struct note_list *s, uint64_t now_m
     struct message m = {.type = MESSAGE_BOARD,
                         .board = {.requests.at = requests, .notes.at = s->note, .uses.at = uses}};
     struct msg_board *board = &m.board;
+
+    /* An approver sees only the requests for an approver set that lists their key. */
     for (const struct request *r = l->state->requests; r != NULL && board->requests.count < APPROVAL_STATE_REQUESTS_MAX;
          r = r->next) {
         if (!r->is_announced || approver_by_key(r->c.terms->set, l->key) == NULL)
             continue;
+
         requests[board->requests.count] = r->record->request;
         if (mutant("LIE_REQUEST"))
             requests[board->requests.count].device = bytes_str("another");
         requests[board->requests.count++].is_awaited = r->waiter != NULL;
         list_add_answers(s, l->state, r, now_ms);
     }
+
     for (const struct approval_entry *p = l->state->notes; p != NULL && s->count < LISTED_NOTES_MAX; p = p->next) {
         if (p->a.kind == APPROVAL_YES || p->a.kind == APPROVAL_NO || !subscriber_approves_policy(l, p->a.policy))
             continue;
@@ -85,6 +89,7 @@ static void send_board(struct subscriber *l, struct note_list *s, uint64_t now_m
         if (p->used > 0)
             uses[board->uses.count++] = (struct msg_uses){BYTES_OF(p->a.hash), p->used};
     }
+
     board->notes.count = list_finish(s);
     l->io->send(l->arg, &m);
 }
@@ -93,10 +98,12 @@ void subscriber_notify(struct subscriber *l)
 {
     if (l == NULL)
         return;
+
     uint64_t now_ms = 0;
     l->needs_update = true;
     if (l->sent >= SENT_PER_TICK || l->io->is_sending(l->arg) || node_now(l->state->node, &now_ms, NULL) != 0)
         return;
+
     struct note_list s = {.count = 0};
     buf_init(&s.text, (size_t)LISTED_NOTES_MAX * APPROVAL_MAX);
     l->needs_update = false;
@@ -123,6 +130,7 @@ void subscriber_remove(struct subscriber *l)
     while (*at != l)
         at = &(*at)->next;
     *at = l->next;
+
     approval_table_detach(l->post);
     if (l->request != NULL) {
         l->request->waiter = NULL;
@@ -135,6 +143,7 @@ void subscriber_deny(struct subscriber *l, int code)
 {
     if (l == NULL)
         return;
+
     const struct message deny = {.type = MESSAGE_DENY, .deny = {.code = err_wire(code)}};
     const struct subscriber was = *l;
     subscriber_remove(l);
