@@ -30,13 +30,13 @@ static int check_proof(const struct msg_repair_proof *p, const struct roster_nod
                        size_t count, struct err *err)
 {
     struct message *m = NULL;
-    struct checkpoint checkpoint;
-    uint64_t index = 0;
     TRY(entry_parse(p->entry, &m, err));
     bool is_same = m->entry.type == ENTRY_REPAIR && m->entry.count == count && bytes_equal(m->entry.root, root);
     message_free(m);
     if (!is_same)
         return err_set(err, ERR_PROOF, "its entry is not for this batch");
+    struct checkpoint checkpoint;
+    uint64_t index = 0;
     return receipt_verify(p->receipt, p->entry, &author->log, &index, &checkpoint, err);
 }
 
@@ -67,10 +67,10 @@ static int remember(struct repair_slot *s, struct store_txn *t, struct err *err)
     uint8_t key[HASH_LEN + 2 * sizeof(name_text)];
     const size_t template_size = strlen(template) + 1, successor_size = strlen(successor) + 1;
     const struct bytes view = BYTES(key, HASH_LEN + template_size + successor_size - 1);
-    struct bytes stored = BYTES_NONE;
     memcpy(key, e->repairs.subject, HASH_LEN);
     memcpy(key + HASH_LEN, template, template_size);
     memcpy(key + HASH_LEN + template_size, successor, successor_size);
+    struct bytes stored = BYTES_NONE;
     int rc = store_get(t, STORE_REPAIRS, view, &stored);
     if (rc == ERR_NOT_FOUND)
         return store_put(t, STORE_REPAIRS, view, BYTES_OF(value), false, err);
@@ -91,5 +91,8 @@ int repair_proofs_remember(struct repair_slot *slots, size_t count, struct store
         TRY(remember(&slots[i], t, err));
         has_conflict = has_conflict || slots[i].err.code != 0;
     }
-    return has_conflict ? err_set(err, ERR_CHAIN, "the successor would hold two shares of an envelope") : 0;
+
+    if (has_conflict)
+        return err_set(err, ERR_CHAIN, "the successor would hold two shares of an envelope");
+    return 0;
 }

@@ -70,8 +70,10 @@ static void finish(struct request *r, const struct err *all, struct bytes entry,
         const struct err *err = s->err.code != 0 ? &s->err : all;
         if (err != NULL)
             results[i] = (struct msg_repair_result){.code = err_wire(err->code), .text = bytes_str(err->text)};
+        else if (s->is_done)
+            results[i] = s->result;
         else
-            results[i] = s->is_done ? s->result : (struct msg_repair_result){.code = err_wire(ERR_BUSY)};
+            results[i] = (struct msg_repair_result){.code = err_wire(ERR_BUSY)};
     }
     if (entry.len > 0)
         m.repair_answer.proof = (struct msg_repair_proof){bytes_str(r->node->config->name), entry, receipt};
@@ -153,15 +155,18 @@ static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_
 
 static void log_batch(struct request *r)
 {
-    struct err err = {.code = 0};
     unsigned count = repair_proofs_root(r->slots, r->count, r->ask->step == REPAIR_ACTION_ACCEPT, r->root);
     r->state = LOGGING;
     r->append = (struct log_append){.entry = {.type = ENTRY_REPAIR, .root = BYTES_OF(r->root), .count = count},
                                     .with = with_entry,
                                     .done = on_logged,
                                     .arg = r};
-    int rc = count > 0 ? node_log_append(r->node->log, &r->append) : ERR_BUSY;
+
+    int rc = ERR_BUSY;
+    if (count > 0)
+        rc = node_log_append(r->node->log, &r->append);
     if (rc != 0) {
+        struct err err = {.code = 0};
         (void)err_set(&err, rc, "the log takes no entry now");
         fail(r, &err);
     }
@@ -195,11 +200,15 @@ static void ask_next(struct request *r)
     const struct queue_load *walks = &r->visits->queue.load[RESOURCE_TOKEN];
     const bool uses_hsm = r->ask->step > REPAIR_ACTION_AGREE;
     const uint64_t now_ms = monotonic_ms(r);
-    for (; r->next < r->count && !r->node->draining && !(uses_hsm && now_ms >= r->end_ms); r->next++) {
+    const bool is_out_of_time = uses_hsm && now_ms >= r->end_ms;
+
+    for (; r->next < r->count && !r->node->draining && !is_out_of_time; r->next++) {
         struct repair_slot *s = &r->slots[r->next];
         if (s->err.code != 0 || (uses_hsm && s->asked->is_skipped != 0))
             continue;
-        if (uses_hsm && walks->served + walks->waiting > 0 && now_ms < r->yield_until_ms) {
+
+        const bool must_yield = walks->served + walks->waiting > 0 && now_ms < r->yield_until_ms;
+        if (uses_hsm && must_yield) {
             resume_after(r, PAUSE_MS);
             return;
         }
@@ -217,8 +226,8 @@ static void on_token(void *arg, const struct message *answer, const struct err *
     struct request *r = arg;
     struct repair_slot *s = &r->slots[r->next++];
     const uint64_t ended_ms = monotonic_ms(r);
-    uint64_t now_ms = 0;
     r->yield_until_ms = ended_ms + REPAIR_YIELD * (ended_ms - r->asked_ms + 1);
+    uint64_t now_ms = 0;
     if (answer == NULL)
         s->err = *err;
     else if (node_now(r->node, &now_ms, &s->err) == 0)
@@ -237,7 +246,9 @@ static int check_batch(const struct request *r, struct err *err)
         TRY(repair_proofs_check(r->slots, r->count, err));
     enum audit_level level = audit_level_of(r);
     bool logs = action == REPAIR_ACTION_AGREE || action == REPAIR_ACTION_ACCEPT;
-    return logs && level != AUDIT_LOCAL ? mesh_may_confirm(r->visits->mesh, level, err) : 0;
+    if (logs && level != AUDIT_LOCAL)
+        return mesh_may_confirm(r->visits->mesh, level, err);
+    return 0;
 }
 
 static void begin_asking(struct request *r)

@@ -178,10 +178,15 @@ int repair_slot_ask(const struct repair_slot *s, struct token *token, token_done
 
 static bool keep(struct repair_slot *s, struct bytes from, struct bytes *ret)
 {
-    uint8_t *copy = from.len > 0 ? arena_alloc(&s->memory, from.len, 1) : NULL;
-    if (copy != NULL)
-        *ret = BYTES(memcpy(copy, from.p, from.len), from.len);
-    return copy != NULL || from.len == 0;
+    if (from.len == 0)
+        return true;
+
+    uint8_t *copy = arena_alloc(&s->memory, from.len, 1);
+    if (copy == NULL)
+        return false;
+    memcpy(copy, from.p, from.len);
+    *ret = BYTES(copy, from.len);
+    return true;
 }
 
 static bool keep_result(struct repair_slot *s, const struct msg_token_repaired *a)
@@ -201,16 +206,19 @@ static bool keep_result(struct repair_slot *s, const struct msg_token_repaired *
 
 int repair_slot_take(struct repair_slot *s, const struct msg_token_repaired *answer, uint64_t now_ms, struct err *err)
 {
-    struct repair_route route;
-    if (is_query(s) && answer->consent_ms == 0)
-        return err_set(err, ERR_TOKEN, "tokend did not say when the consent was given");
-    if (is_query(s))
+    if (is_query(s)) {
+        if (answer->consent_ms == 0)
+            return err_set(err, ERR_TOKEN, "tokend did not say when the consent was given");
+
+        /* Check the route again with the time of the consent, which enforces the policy's waiting time. */
+        struct repair_route route;
         return make_route(s, answer->consent_ms, now_ms, &route, err);
+    }
     if (!keep_result(s, answer))
         return err_set(err, ERR_NOMEM, "out of memory");
-    return s->ask->step == REPAIR_ACTION_ACCEPT
-               ? repair_route_take_result(&s->result, s->has_commitment, &s->record, err)
-               : 0;
+    if (s->ask->step == REPAIR_ACTION_ACCEPT)
+        return repair_route_take_result(&s->result, s->has_commitment, &s->record, err);
+    return 0;
 }
 
 void repair_slot_done(struct repair_slot *s)
