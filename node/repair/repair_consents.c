@@ -28,10 +28,12 @@ int repair_consents_start(const struct node *n, caller_reply reply, void *arg)
 {
     if (n->token == NULL)
         return ERR_STAGE;
+
     struct query *q = malloc(sizeof(*q));
     if (q == NULL)
         return ERR_NOMEM;
     *q = (struct query){reply, arg};
+
     struct message m = {.type = MESSAGE_TOKEN_REPAIR, .token_repair.step = TOKEN_ACTION_CONSENTS};
     int rc = n->token->ask(n->token, &m, TOKEN_DEADLINE_MS, on_token, q);
     if (rc != 0)

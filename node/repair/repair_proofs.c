@@ -22,6 +22,7 @@ unsigned repair_proofs_root(const struct repair_slot *slots, size_t count, bool 
             repair_member_statement(slots[i].envelope, &slots[i].record, statement);
         repair_batch_add(&batch, statement);
     }
+
     repair_batch_root(&batch, ret);
     return batch.count;
 }
@@ -33,18 +34,23 @@ static int check_proof(const struct msg_repair_proof *p, const struct roster_nod
     TRY(entry_parse(p->entry, &m, err));
     bool is_same = m->entry.type == ENTRY_REPAIR && m->entry.count == count && bytes_equal(m->entry.root, root);
     message_free(m);
+
     if (!is_same)
         return err_set(err, ERR_PROOF, "its entry is not for this batch");
+
     struct checkpoint checkpoint;
     uint64_t index = 0;
     return receipt_verify(p->receipt, p->entry, &author->log, &index, &checkpoint, err);
 }
 
+/* Each member must have logged its agreement to this very batch, so that one operator's consent cannot move a share out
+ * of a stage that needs several. */
 int repair_proofs_check(const struct repair_slot *slots, size_t count, struct err *err)
 {
     const struct msg_repair_ask *ask = slots->ask;
     uint8_t root[HASH_LEN];
     (void)repair_proofs_root(slots, count, false, root);
+
     for (size_t i = 0; i < slots->route.member_count; i++) { /* all slots have members of the same names */
         const struct roster_node *author = roster_find(slots->roster, bytes_str(slots->route.members[i]->node));
         size_t at = 0;
@@ -52,6 +58,7 @@ int repair_proofs_check(const struct repair_slot *slots, size_t count, struct er
             at++;
         if (at == ask->proofs.count)
             return err_set(err, ERR_PROOF, "the agreement of %s is missing", author->name);
+
         int rc = check_proof(&ask->proofs.at[at], author, BYTES_OF(root), count, err);
         if (rc != 0)
             return err_wrap(err, rc, "the agreement of %s", author->name);
@@ -70,6 +77,7 @@ static int remember(struct repair_slot *s, struct store_txn *t, struct err *err)
     memcpy(key, e->repairs.subject, HASH_LEN);
     memcpy(key + HASH_LEN, template, template_size);
     memcpy(key + HASH_LEN + template_size, successor, successor_size);
+
     struct bytes stored = BYTES_NONE;
     int rc = store_get(t, STORE_REPAIRS, view, &stored);
     if (rc == ERR_NOT_FOUND)

@@ -75,8 +75,10 @@ static void finish(struct request *r, const struct err *all, struct bytes entry,
         else
             results[i] = (struct msg_repair_result){.code = err_wire(ERR_BUSY)};
     }
+
     if (entry.len > 0)
         m.repair_answer.proof = (struct msg_repair_proof){bytes_str(r->node->config->name), entry, receipt};
+
     if (r->ask->step != REPAIR_ACTION_CHECK)
         r->node->is_repairing = false;
     r->reply(r->arg, &m, NULL);
@@ -101,6 +103,7 @@ static enum audit_level audit_level_of(const struct request *r)
     size_t connected = 0;
     bool has_mirrors = r->visits->mesh != NULL && mesh_mirrors(r->visits->mesh, &connected) > 0;
     enum audit_level level = AUDIT_LOCAL;
+
     for (size_t i = 0; i < r->count; i++) {
         const struct repair_slot *s = &r->slots[i];
         const struct chain_world w = {s->policy, s->envelope, s->roster, s->status};
@@ -132,11 +135,13 @@ static void on_logged(struct log_append *a, const struct err *err)
         fail(r, err);
         return;
     }
+
     const struct repair_record *record = &r->slots->record;
     enum audit_level level = audit_level_of(r);
     log_info("repair=%s replaced=%s successor=%s slots=%" PRIu64 " entry=%" PRIu64,
              r->ask->step == REPAIR_ACTION_AGREE ? "agreed" : "accepted", record->replaced, record->member.node,
              a->entry.count, a->entry_index);
+
     r->wait = (struct mesh_wait){.done = on_confirmed, .arg = r, .accepts_majority = level == AUDIT_MAJORITY};
     if (level == AUDIT_LOCAL)
         finish(r, NULL, a->entry_bytes, a->receipt);
@@ -212,6 +217,7 @@ static void ask_next(struct request *r)
             resume_after(r, PAUSE_MS);
             return;
         }
+
         r->asked_ms = now_ms;
         int rc = repair_slot_ask(s, r->node->token, on_token, r);
         if (rc == 0)
@@ -227,11 +233,13 @@ static void on_token(void *arg, const struct message *answer, const struct err *
     struct repair_slot *s = &r->slots[r->next++];
     const uint64_t ended_ms = monotonic_ms(r);
     r->yield_until_ms = ended_ms + REPAIR_YIELD * (ended_ms - r->asked_ms + 1);
+
     uint64_t now_ms = 0;
     if (answer == NULL)
         s->err = *err;
     else if (node_now(r->node, &now_ms, &s->err) == 0)
         s->is_done = repair_slot_take(s, &answer->token_repaired, now_ms, &s->err) == 0;
+
     if (answer == NULL && err->code == ERR_DEADLINE) /* each further slot would wait as long */
         r->next = r->count;
     ask_next(r);
@@ -244,6 +252,7 @@ static int check_batch(const struct request *r, struct err *err)
     const uint64_t action = r->ask->step;
     if (action > REPAIR_ACTION_AGREE && r->slots->route.method != REPAIR_BY_RESEAL)
         TRY(repair_proofs_check(r->slots, r->count, err));
+
     enum audit_level level = audit_level_of(r);
     bool logs = action == REPAIR_ACTION_AGREE || action == REPAIR_ACTION_ACCEPT;
     if (logs && level != AUDIT_LOCAL)
@@ -277,6 +286,7 @@ static void check_some(struct request *r)
         if (node_now(r->node, &now_ms, &s->err) == 0)
             (void)!repair_slot_check(s, r->node, now_ms, &s->err);
     }
+
     if (r->next < r->count)
         resume_after(r, 1);
     else
@@ -300,6 +310,7 @@ int repair_request_start(struct visits *visits, uv_loop_t *loop, const struct ca
     const size_t count = ask->slots.count;
     if (ask->step == REPAIR_ACTION_CONSENTS && count == 0)
         return repair_consents_start(n, reply, arg);
+
     if (ask->step < REPAIR_ACTION_CHECK || ask->step > REPAIR_ACTION_ACCEPT || count == 0 || count > REPAIR_SLOTS_MAX)
         return ERR_FORMAT;
     if (!only_checks && (who->rights & (LOGIN_PUBLISH | CALLER_LOCAL)) == 0)
@@ -308,6 +319,7 @@ int repair_request_start(struct visits *visits, uv_loop_t *loop, const struct ca
         return ERR_STAGE;
     if (n->log == NULL || n->is_catching_up || n->draining || (n->is_repairing && !only_checks))
         return ERR_BUSY;
+
     struct request *r = calloc(1, sizeof(*r) + count * sizeof(r->slots[0]));
     if (r == NULL)
         return ERR_NOMEM;
@@ -318,6 +330,7 @@ int repair_request_start(struct visits *visits, uv_loop_t *loop, const struct ca
         r->slots[i].ask = ask;
         r->slots[i].asked = &ask->slots.at[i];
     }
+
     n->is_repairing = n->is_repairing || !only_checks;
     (void)uv_timer_init(loop, &r->timer);
     r->timer.data = r;

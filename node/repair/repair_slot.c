@@ -23,16 +23,19 @@ static int take_documents(struct repair_slot *s, const struct shelf *shelf, stru
     const struct bytes hash = s->asked->envelope_hash;
     if (hash.len != HASH_LEN)
         return err_set(err, ERR_FORMAT, "the envelope's hash has the wrong length");
+
     shelf_load_archived(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, hash.p);
     struct document *envelope = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, hash.p);
     if (envelope == NULL)
         return err_set(err, ERR_DOCUMENTS, "this node does not have the envelope yet");
     s->envelope = document_ref(envelope);
+
     struct document *policy = shelf_policy_in_force(shelf, bytes_str(envelope->envelope.policy_name));
     if (policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "policy %s is not active, or this node does not have its active version yet",
                        envelope->envelope.policy_name);
     s->policy = document_ref(policy);
+
     s->roster = document_ref(shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE));
     s->status = document_ref(shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE));
     return 0;
@@ -43,12 +46,14 @@ static int find_members(const struct repair_slot *s, uint32_t *ret, struct err *
     const struct envelope *e = &s->envelope->envelope;
     if (s->asked->stage < 1 || s->asked->stage > e->stage_count)
         return err_set(err, ERR_CHAIN, "the envelope has no such stage");
+
     const struct envelope_stage *stage = &e->stages[s->asked->stage - 1];
     const struct envelope_member *holder = repair_route_find_slot(stage, s->asked->slot);
     if (holder == NULL)
         return err_set(err, ERR_CHAIN, "stage %s has no such slot", stage->name);
     if (!bytes_is(s->ask->replaced, holder->node))
         return err_set(err, ERR_STALE, "stage %s: slot %u belongs to %s", stage->name, holder->slot, holder->node);
+
     uint32_t members = 0;
     for (size_t i = 0; i < s->ask->members.count; i++) {
         size_t at = 0;
@@ -71,6 +76,7 @@ static int make_route(const struct repair_slot *s, uint64_t consent_ms, uint64_t
     TRY(find_members(s, &members, err));
     if (successor == NULL)
         return err_set(err, ERR_CHAIN, "the successor is not in the roster");
+
     const struct successor_request request = {.stage = (size_t)s->asked->stage - 1,
                                               .slot = (unsigned)s->asked->slot,
                                               .successor = successor->name,
@@ -96,11 +102,13 @@ int repair_slot_check(struct repair_slot *s, const struct node *n, uint64_t now_
     TRY(shelf_fresh(n->shelf, now_ms, err));
     TRY(take_documents(s, n->shelf, err));
     TRY(make_route(s, 0, now_ms, &s->route, err));
+
     for (size_t i = 0; i < s->route.member_count; i++)
         if (strcmp(s->route.members[i]->node, n->config->name) == 0)
             s->own = s->route.members[i];
     if (!has_part(s, n->config->name))
         return err_set(err, ERR_STAGE, "this node has no part in this action");
+
     const struct chain_world w = world_of(s);
     s->has_commitment = repair_route_record(&w, &s->route, &s->record);
     return 0;
@@ -154,13 +162,16 @@ int repair_slot_ask(const struct repair_slot *s, struct token *token, token_done
     uint8_t hashes[SLOT_MAX + 1][HASH_LEN];
     struct message m = token_repair_for(action, &share);
     struct msg_token_repair *r = &m.token_repair;
+
     r->is_query = is_query(s);
     r->replaced = bytes_str(route->holder->node);
     r->successor = party_of(s, &s->record.member, hashes[SLOT_MAX]);
+
     r->helpers.at = helpers;
     for (size_t i = 0; i < route->member_count; i++)
         if (route->donor == NULL || route->donor == route->members[i])
             helpers[r->helpers.count++] = party_of(s, route->members[i], hashes[i]);
+
     if (action == TOKEN_ACTION_SUM || action == TOKEN_ACTION_ACCEPT) {
         r->parcels.at = s->asked->parcels.at;
         r->parcels.count = s->asked->parcels.count;
@@ -169,6 +180,7 @@ int repair_slot_ask(const struct repair_slot *s, struct token *token, token_done
         r->sealed = BYTES_OF(s->own->sealed);
         r->encapsulated = s->own->mlkem_ciphertext;
     }
+
     if (action == TOKEN_ACTION_ACCEPT && s->has_commitment) {
         r->commitment = BYTES_OF(s->record.member.commitment);
         r->commitment_slot = s->record.member.commitment_slot;
@@ -195,10 +207,12 @@ static bool keep_result(struct repair_slot *s, const struct msg_token_repaired *
     struct msg_token_parcel *parcels = arena_alloc(&s->memory, a->parcels.count + 1, sizeof(*parcels));
     bool is_kept = parcels != NULL && keep(s, a->point, &r->point) && keep(s, a->sealed, &r->sealed) &&
                    keep(s, a->encapsulated, &r->encapsulated) && keep(s, a->commitment, &r->commitment);
+
     for (size_t i = 0; is_kept && i < a->parcels.count; i++)
         is_kept = keep(s, a->parcels.at[i].nonce, &parcels[i].nonce) &&
                   keep(s, a->parcels.at[i].wrapped, &parcels[i].wrapped) &&
                   keep(s, a->parcels.at[i].encapsulated, &parcels[i].encapsulated);
+
     r->parcels.at = parcels;
     r->parcels.count = is_kept ? a->parcels.count : 0;
     return is_kept;
@@ -214,6 +228,7 @@ int repair_slot_take(struct repair_slot *s, const struct msg_token_repaired *ans
         struct repair_route route;
         return make_route(s, answer->consent_ms, now_ms, &route, err);
     }
+
     if (!keep_result(s, answer))
         return err_set(err, ERR_NOMEM, "out of memory");
     if (s->ask->step == REPAIR_ACTION_ACCEPT)
