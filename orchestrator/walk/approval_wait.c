@@ -7,6 +7,7 @@
  * Every event schedules approval_wait_step on a timer, which decides whether the wait is over. */
 #include "orchestrator/walk/approval_wait.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/approval_check.h"
@@ -70,7 +71,7 @@ static const struct document *status_of(const struct approval_wait *p)
     return shelf_last_status(depot_shelf(p->order.depot));
 }
 
-static int make_case(struct approval_wait *p)
+static int init_context(struct approval_wait *p)
 {
     const struct document *inventory = shelf_find(depot_shelf(p->order.depot), DOCUMENT_INVENTORY, BYTES_NONE);
     struct device device;
@@ -93,35 +94,41 @@ static struct approval_tally tally_of(const struct approval_wait *p)
     return tally;
 }
 
+/* A yes never replaces its signer's no, so a node that replays an older yes cannot undo a refusal. */
+static bool is_superseded(const struct approval *a, const struct approval *held)
+{
+    return a->kind == APPROVAL_YES && (held->kind == APPROVAL_NO || held->expires_ms >= a->expires_ms);
+}
+
+/* Keeps one note for each signer. Each is verified, so a node cannot invent an approval or a refusal. */
 static void collect(struct approval_wait *p, struct bytes note)
 {
     struct approval a;
-    size_t i = 0;
     if (approval_open_in(note, p->c.terms->set, &a, NULL) != 0 || a.kind == APPROVAL_STANDING ||
         approval_check(&p->c, status_of(p), now_ms(), &a, NULL) != 0)
         return;
+
+    size_t i = 0;
     while (i < p->note_count && strcmp(p->notes[i].signer.name, a.signer.name) != 0)
         i++;
-    if (a.kind == APPROVAL_NO && i == NOTES_MAX)
-        i = 0;
-    else if (i == NOTES_MAX || (i < p->note_count && a.kind == APPROVAL_YES &&
-                                (p->notes[i].kind == APPROVAL_NO || p->notes[i].expires_ms >= a.expires_ms)))
+    if (i < p->note_count && is_superseded(&a, &p->notes[i]))
         return;
+    if (i == NOTES_MAX) {
+        if (a.kind != APPROVAL_NO)
+            return;
+        i = 0; /* a full list must not hide a refusal */
+    }
+
     p->notes[i] = a;
     p->note_count += i == p->note_count;
     p->has_new_approvals = true;
-}
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 static uint64_t time_left_ms(const struct approval_wait *p)
 {
     uint64_t now = uv_now(p->order.loop);
     if (p->end_ms == 0)
-        return least(p->order.approval_options.wait_ms, p->c.terms->within_ms);
+        return min_u64(p->order.approval_options.wait_ms, p->c.terms->within_ms);
     return p->end_ms > now ? p->end_ms - now : 0;
 }
 
@@ -166,7 +173,7 @@ static void on_close(void *arg, const struct err *why)
     hold_end(h, PAUSED);
     h->is_unreachable = true;
     h->due_ms = uv_now(h->approval_wait->order.loop) + h->pause_ms;
-    h->pause_ms = least(2 * h->pause_ms, PAUSE_MAX_MS);
+    h->pause_ms = min_u64(2 * h->pause_ms, PAUSE_MAX_MS);
     step_soon(h->approval_wait);
 }
 
@@ -206,12 +213,14 @@ static void on_message(void *arg, struct message *m)
         conn_deadline(dial_conn(h->dial), SILENCE_MS, "waiting for updates");
         for (size_t i = 0; i < m->pending.approvals.count; i++)
             collect(h->approval_wait, m->pending.approvals.at[i].text);
+        if (m->pending.again != 0)
+            request_revisit(h);
     } else {
         h->code = m->deny.code <= UINT32_MAX ? err_from_wire((unsigned)m->deny.code) : ERR_INTERNAL;
         hold_end(h, OUT);
+        if (is_explained_by_visit(h->code))
+            request_revisit(h);
     }
-    if (m->type == MESSAGE_PENDING ? m->pending.again != 0 : is_explained_by_visit(h->code))
-        request_revisit(h);
     message_free(m);
     step_soon(h->approval_wait);
 }
@@ -289,14 +298,18 @@ static void set_rejected_error(const struct approval_wait *p, const struct appro
 {
     const struct hold *h = p->holds;
     for (size_t i = 0; i < p->stage->count; i++)
-        h = p->holds[i].code != 0 && h->code != ERR_APPROVALS ? &p->holds[i] : h;
-    if (h->code == ERR_APPROVALS)
+        if (p->holds[i].code != 0 && h->code != ERR_APPROVALS)
+            h = &p->holds[i];
+
+    if (h->code == ERR_APPROVALS) {
         set_timeout_error(p, tally, id, ret);
-    else
-        err_set(
-            ret, h->code == ERR_RATE ? ERR_RATE : ERR_UNAVAILABLE,
-            "stage %s: %s does not accept the request for approval: %s", p->stage->name, h->node,
-            h->code == ERR_RATE
+        return;
+    }
+
+    const bool is_limited = h->code == ERR_RATE;
+    err_set(ret, is_limited ? ERR_RATE : ERR_UNAVAILABLE, "stage %s: %s does not accept the request for approval: %s",
+            p->stage->name, h->node,
+            is_limited
                 ? "this workload has too many pending requests; each is dropped a minute after its connection closes"
                 : err_advice_text(h->code));
 }
@@ -314,11 +327,11 @@ static void stop(struct approval_wait *p)
 /* Approvals are not used on a visit that must fail because too many members are unreachable. They may be restarting. */
 static bool is_over(const struct approval_wait *p, const struct approval_tally *tally, const char *id, struct err *ret)
 {
-    size_t unreachable = 0, in = 0;
+    size_t unreachable = 0, remaining = 0;
     unicode_line_text comment;
     for (size_t i = 0; i < p->stage->count; i++) {
         unreachable += p->holds[i].is_unreachable;
-        in += p->holds[i].state != OUT;
+        remaining += p->holds[i].state != OUT;
     }
     bool should_revisit = p->wants_revisit || (p->has_new_approvals && tally->count == p->c.terms->count);
     if (tally->no != NULL)
@@ -328,7 +341,7 @@ static bool is_over(const struct approval_wait *p, const struct approval_tally *
         return true;
     else if (time_left_ms(p) == 0)
         set_timeout_error(p, tally, id, ret);
-    else if (in == 0)
+    else if (remaining == 0)
         set_rejected_error(p, tally, id, ret);
     return ret->code != 0;
 }
@@ -355,7 +368,7 @@ static void approval_wait_step(uv_timer_t *timer)
         if (h->state == PAUSED && h->due_ms <= now)
             hold_dial(h);
         if (h->state == PAUSED)
-            wake_ms = least(wake_ms, h->due_ms);
+            wake_ms = min_u64(wake_ms, h->due_ms);
     }
     (void)uv_timer_start(&p->timer, approval_wait_step, wake_ms - now, 0);
 }
@@ -365,10 +378,10 @@ void approval_wait_start(struct approval_wait *p, unsigned members, approval_wai
     uint64_t now = now_ms(), chain_end_ms = p->order.chain->expires_ms;
     if (p->end_ms == 0) {
         p->ends_with_chain = now + time_left_ms(p) > chain_end_ms;
-        p->until_ms = least(now + time_left_ms(p), chain_end_ms);
+        p->until_ms = min_u64(now + time_left_ms(p), chain_end_ms);
         p->end_ms = uv_now(p->order.loop) + (p->until_ms > now ? p->until_ms - now : 0);
     }
-    (void)make_case(p); /* the inventory may be newer; nothing else can have changed */
+    (void)init_context(p); /* the inventory may be newer; nothing else can have changed */
     for (size_t i = 0; i < p->stage->count; i++)
         p->holds[i] = (struct hold){.approval_wait = p,
                                     .node = p->stage->members[i].node,
@@ -400,7 +413,7 @@ int approval_wait_new(const struct approval_wait_order *order, struct approval_w
     p->order = *order;
     memcpy(p->reason, reason, sizeof(reason));
     p->stage = &chain->stages[order->stage - 1];
-    int rc = make_case(p);
+    int rc = init_context(p);
     if (rc != 0) {
         free(p);
         return err_set(err, rc, "cannot create a request for approval");

@@ -1,6 +1,7 @@
 /* client: the workload's side of one visit. */
 #include "orchestrator/walk/client.h"
 #include "common/admission/appraise.h"
+#include "common/base/minmax.h"
 #include "common/documents/shelf.h"
 #include "common/documents/voucher.h"
 #include "common/factors/evidence.h"
@@ -213,10 +214,11 @@ static void on_need_documents(struct client *c, const struct msg_need_documents 
 {
     struct msg_note notes[DOCUMENTS_SENT_MAX];
     struct message out = {.type = MESSAGE_DOCUMENTS, .documents = {.notes = {notes, 0}}};
-    if (c->rounds++ == CLIENT_DOCUMENT_ROUNDS) {
+    if (c->rounds == CLIENT_DOCUMENT_ROUNDS) {
         fail_documents(c, m->refused);
         return;
     }
+    c->rounds++;
     for (size_t i = 0; i < m->wants.count; i++)
         if (bytes_is(m->wants.at[i].type, document_type_name(DOCUMENT_INVENTORY)) && c->events->on_inventory(c->arg))
             return;
@@ -263,22 +265,32 @@ static int make_bind(struct client *c, const struct msg_challenge *m, uint8_t re
     return 0;
 }
 
+/* Returns true if the node has a newer document than we have. The client is then over. */
+static bool end_if_behind(struct client *c, const struct msg_challenge *m)
+{
+    for (size_t i = 0; i < m->versions.count; i++) {
+        const struct msg_document_version *v = &m->versions.at[i];
+        if (!c->events->is_newer(c->arg, v))
+            continue;
+
+        char what[NAME_MAX_LEN * 2 + 32];
+        snprintf(what, sizeof(what), "%.*s version %llu", (int)min_size(v->type.len, 16), (const char *)v->type.p,
+                 (unsigned long long)v->version);
+        end(c);
+        c->events->on_behind(c->arg, what);
+        return true;
+    }
+    return false;
+}
+
 static void on_challenge(struct client *c, const struct msg_challenge *m)
 {
+    if (end_if_behind(c, m))
+        return;
+
     struct err err = {0};
     struct attest_order order = c->member.wants;
     order.bound = true;
-    for (size_t i = 0; i < m->versions.count; i++) {
-        const struct msg_document_version *v = &m->versions.at[i];
-        if (c->events->is_newer(c->arg, v)) {
-            char what[NAME_MAX_LEN * 2 + 32];
-            snprintf(what, sizeof(what), "%.*s version %llu", (int)(v->type.len < 16 ? v->type.len : 16),
-                     (const char *)v->type.p, (unsigned long long)v->version);
-            end(c);
-            c->events->on_behind(c->arg, what);
-            return;
-        }
-    }
     int rc = check_factors(c, m, &err);
     if (rc == 0)
         rc = make_bind(c, m, order.bind, &err);
@@ -288,6 +300,8 @@ static void on_challenge(struct client *c, const struct msg_challenge *m)
         fail(c, &err);
         return;
     }
+
+    /* A workload that has no attester for these formats still attests, because the stage may not need them. */
     if (c->order.quoter == NULL || !attesters_may_make(quoter_attesters(c->order.quoter), &order)) {
         send_attest(c, &(struct attest_result){.count = 0});
         return;
@@ -411,12 +425,13 @@ static int dial_node(struct client *c, struct err *err)
     c->state = DIALING;
     drop_quote(c); /* for the connection that was lost */
     c->is_accepted = false;
-    int rc = dial_start(c->order.loop, c->tls, &to, &dial_events, c, &c->dial, err);
-    if (rc == 0 && !dial_was_warm(c->dial))
+
+    TRY(dial_start(c->order.loop, c->tls, &to, &dial_events, c, &c->dial, err));
+    if (!dial_was_warm(c->dial))
         c->dials++;
-    if (rc == 0 && c->order.quotes != NULL)
+    if (c->order.quotes != NULL)
         quote_member_join(&c->member, c->order.quotes);
-    return rc;
+    return 0;
 }
 
 /* A connection lost after Attest may have cost us an answer that the node wrote down: it gives the same one again. One
@@ -426,11 +441,11 @@ static void on_close(void *arg, const struct err *why)
     struct client *c = arg;
     struct err copy = *why;
     bool has_attested = c->state == ATTESTED || (c->state == SENT && why->code != ERR_TLS);
-    bool again = (has_attested || dial_was_warm(c->dial)) && why->code != ERR_IDENTITY && c->dials < CLIENT_DIALS_MAX;
+    bool may_help = (has_attested || dial_was_warm(c->dial)) && why->code != ERR_IDENTITY;
     c->was_turned_away = dial_was_turned_away(c->dial);
     dial_close(c->dial);
     c->dial = NULL;
-    if (again && dial_node(c, &copy) == 0)
+    if (may_help && c->dials < CLIENT_DIALS_MAX && dial_node(c, &copy) == 0)
         return;
     fail(c, &copy);
 }

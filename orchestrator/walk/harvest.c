@@ -148,27 +148,37 @@ static int open_result(const struct harvest_order *o, const struct key_result_se
     int rc = key_result_open(s, c->input.use, key->type, wrapped, &g->result);
     if (rc != 0)
         return err_set(err, rc, "the result of its key does not open under this session's key");
-    if (c->input.use == KEY_USE_SIGN)
-        rc = sign_scheme_verify(c->input.scheme, key->type, key->public, chain_input_data(&c->input),
-                                secret_borrow(g->result));
-    return rc != 0 ? err_set(err, rc, "its signature is not by the key that the envelope names") : 0;
+    if (c->input.use != KEY_USE_SIGN)
+        return 0;
+
+    /* No commitment covers a signature, so only this check keeps a member from returning a wrong one. */
+    rc = sign_scheme_verify(c->input.scheme, key->type, key->public, chain_input_data(&c->input),
+                            secret_borrow(g->result));
+    if (rc != 0)
+        return err_set(err, rc, "its signature is not by the key that the envelope names");
+    return 0;
+}
+
+/* The caller wipes *f and frees *kek, also after an error. */
+static int unwrap_answer(const struct harvest_order *o, const struct msg_answer *a, struct session_fields *f,
+                         struct secret **kek, struct harvested *g, struct err *err)
+{
+    TRY(fill_session(o, f, err));
+    TRY(share_kek(o->e, o->node->kem, f, kek));
+
+    TRY(open_shares(o, *kek, a, g, err));
+    TRY(open_tags(o, *kek, a, g, err));
+    return open_result(o, &(struct key_result_session){o->e, o->node->kem, f, *kek}, a, g, err);
 }
 
 static int open_answer(const struct harvest_order *o, struct bytes answer, struct harvested *g, struct err *err)
 {
     struct message *m = NULL;
-    struct secret *kek = NULL;
     TRY(message_unpack(MESSAGE_ANSWER, answer, &m, err));
+
     struct session_fields f;
-    int rc = fill_session(o, &f, err);
-    if (rc == 0)
-        rc = share_kek(o->e, o->node->kem, &f, &kek);
-    if (rc == 0)
-        rc = open_shares(o, kek, &m->answer, g, err);
-    if (rc == 0)
-        rc = open_tags(o, kek, &m->answer, g, err);
-    if (rc == 0)
-        rc = open_result(o, &(struct key_result_session){o->e, o->node->kem, &f, kek}, &m->answer, g, err);
+    struct secret *kek = NULL;
+    int rc = unwrap_answer(o, &m->answer, &f, &kek, g, err);
     wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);
@@ -210,7 +220,7 @@ static int keep_link(const struct harvest_order *o, const struct msg_link *link,
 }
 
 /* A link's own time is now, by its node's clock. */
-static int judge_clocks(const struct links_expect *x, const struct msg_link *link, int rc, struct err *err)
+static int explain_clock_skew(const struct links_expect *x, const struct msg_link *link, int rc, struct err *err)
 {
     struct message *m = NULL;
     char theirs[CLOCK_TEXT_LEN + 1], ours[CLOCK_TEXT_LEN + 1];
@@ -238,7 +248,7 @@ static int check_link(const struct harvest_order *o, const struct msg_link *link
     if (audit != AUDIT_LOCAL)
         mirrors.count = roster_mirrors(o->roster, from.node, mirrors.key);
     int rc = link_check(o->expect, link, o->stage, audit, &from, o->prevhash, answer, ret, err);
-    return rc != 0 ? judge_clocks(o->expect, link, rc, err) : 0;
+    return rc != 0 ? explain_clock_skew(o->expect, link, rc, err) : 0;
 }
 
 int harvest(const struct harvest_order *o, const struct msg_link *link, struct bytes answer, struct harvested *g,

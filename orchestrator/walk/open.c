@@ -1,4 +1,5 @@
 /* open: papers found, their chain walked, payload opened. */
+#include "common/base/minmax.h"
 #include "common/base/rng.h"
 #include "common/dial/keepalive.h"
 #include "common/documents/payload_holders.h"
@@ -53,7 +54,9 @@ static int make_loop_and_pool(struct enf *e, struct err *err)
     e->doing = "the start of the call";
     if (loop_new(&e->loop) != 0)
         return err_set(err, ERR_NOMEM, "cannot create an event loop");
-    return dial_pool_new(e->config->proxy, &e->pool) != 0 ? err_set(err, ERR_NOMEM, "out of memory") : 0;
+    if (dial_pool_new(e->config->proxy, &e->pool) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return 0;
 }
 
 int open_load(const char *config_path, struct enf **ret, struct err *err)
@@ -105,7 +108,7 @@ int open_sibling(const struct enf *e, struct enf **ret)
     return 0;
 }
 
-static void tell_files(struct enf *e, const struct err *why)
+static void notify_unreadable_files(struct enf *e, const struct err *why)
 {
     char text[ERR_TEXT_MAX + 64];
     snprintf(text, sizeof(text), "%s; the files that were read earlier stay in use", why->text);
@@ -120,7 +123,7 @@ int open_load_sibling(struct enf *e, struct err *err)
     e->doing = "reading the documents and the workload's files";
     int rc = depot_open_workload(e->config, e->loop, e->shared->notes, &e->depot, err);
     if (rc != 0)
-        tell_files(e, err);
+        notify_unreadable_files(e, err);
     return rc;
 }
 
@@ -155,7 +158,7 @@ void open_free(struct enf *e)
 
 /* ---- what should be heard */
 
-static void tell_state(struct enf *e)
+static void notify_unsaved_state(struct enf *e)
 {
     const struct err *unsaved = depot_unsaved(e->depot);
     char text[ERR_TEXT_MAX + 128];
@@ -179,7 +182,7 @@ static void notify_expiring(struct enf *e, const struct gather_result *p)
     expiry_notice_document(&e->notices, p->envelope, now);
 }
 
-static void tell_device(struct enf *e)
+static void notify_expiring_device(struct enf *e)
 {
     const struct certificate_summary *device = depot_device(e->depot);
     if (device != NULL)
@@ -220,14 +223,13 @@ static int need_quoter(struct enf *e, const struct attest_order *order, struct e
     return quoter_new(attesters_ref(e->attesters), loop_wakeup_send, e->quoted, &e->quoter, err);
 }
 
-static int open_once(struct enf *e, const struct attest_order *order, struct err *err)
+static int try_attester(struct enf *e, const struct attest_order *order, struct err *err)
 {
     struct opening o = {.busy = true};
     struct quote *quote = NULL;
     TRY(quoter_ask(e->quoter, order, on_opened, &o, &quote, err));
-    uint64_t now = loop_now_ms(e->loop), until_ms = now + CLIENT_EVIDENCE_MS;
-    if (until_ms > e->until_ms)
-        until_ms = e->until_ms > now ? e->until_ms : now;
+    const uint64_t now = loop_now_ms(e->loop);
+    const uint64_t until_ms = min_u64(now + CLIENT_EVIDENCE_MS, max_u64(e->until_ms, now));
     if (!loop_run_while(e->loop, &o.busy, until_ms)) {
         quote_cancel(quote);
         if (loop_is_cancelled(e->loop))
@@ -280,7 +282,7 @@ static int open_attester(struct enf *e, const struct gather_result *p, struct er
     if (e->quoter == NULL || !attesters_may_make(quoter_attesters(e->quoter), &order))
         return 0;
     struct err why = {0};
-    int rc = open_once(e, &order, &why);
+    int rc = try_attester(e, &order, &why);
     while (rc == ERR_UNAVAILABLE && loop_now_ms(e->loop) < e->until_ms) {
         const char *name = attesters_latest(quoter_attesters(e->quoter)).label;
         char text[ERR_TEXT_MAX + 64];
@@ -289,7 +291,7 @@ static int open_attester(struct enf *e, const struct gather_result *p, struct er
                     &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = name, .text = text});
         loop_pause(e->loop, ATTESTER_RETRY_MS);
         struct err again = {0};
-        rc = open_once(e, &order, &again);
+        rc = try_attester(e, &order, &again);
         if (rc == ERR_DEADLINE && loop_now_ms(e->loop) >= e->until_ms) /* the last look was cut short: no news */
             rc = ERR_UNAVAILABLE;
         else
@@ -377,14 +379,18 @@ int open_key(struct enf *e, const struct gather_result *p, struct secret **ret_k
     return walk_to_key(e, &o, p, &secret, NULL, ret_key, err);
 }
 
-static int tell_length(uint64_t len, open_begin begin, void *arg, struct err *err)
+static int announce_length(uint64_t len, open_begin begin, void *arg, struct err *err)
 {
-    int rc = begin != NULL ? begin(arg, len) : 0;
-    return rc == ERR_TOO_LONG ? err_set(err, ERR_USAGE,
-                                        "the secret has %llu bytes, more than can be returned at once; `enfilade open` "
-                                        "and enf_set_output deliver it piece by piece",
-                                        (unsigned long long)len)
-                              : rc;
+    if (begin == NULL)
+        return 0;
+
+    int rc = begin(arg, len);
+    if (rc == ERR_TOO_LONG)
+        return err_set(err, ERR_USAGE,
+                       "the secret has %llu bytes, more than can be returned at once; `enfilade open` and "
+                       "enf_set_output deliver it piece by piece",
+                       (unsigned long long)len);
+    return rc;
 }
 
 /* For a chain that is generated: the session's id covers the chain, so it comes too late to choose by. */
@@ -392,7 +398,9 @@ static uint64_t draw_spread(const struct enf *e)
 {
     const struct rng rng = rng_system();
     uint64_t spread = 0;
-    return !e->config->keeps_order && rng.fill(rng.arg, (uint8_t *)&spread, sizeof(spread)) == 0 ? spread : 0;
+    if (e->config->keeps_order || rng.fill(rng.arg, (uint8_t *)&spread, sizeof(spread)) != 0)
+        return 0;
+    return spread;
 }
 
 struct gather_request open_search(struct enf *e, const struct open_order *o)
@@ -436,13 +444,13 @@ static int finish_recheck(struct enf *e, int rc, struct err *err)
     e->doing = "the configuration server's answer";
     bool must_repeat = recheck_finish(recheck, rc != 0);
     e->recheck = NULL;
-    tell_state(e);
+    notify_unsaved_state(e);
     if (loop_is_cancelled(e->loop))
         return rc == ERR_CANCELLED ? rc : err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     if (must_repeat && (rc == 0 || loop_now_ms(e->loop) < e->until_ms))
         return err_set(err, ERR_STALE, "the configuration server has newer documents");
     notify_expiring(e, recheck->stored);
-    tell_device(e);
+    notify_expiring_device(e);
     return rc;
 }
 
@@ -452,11 +460,11 @@ int open_find_papers(struct enf *e, const struct open_order *o, struct gather_re
     e->doing = "the search for documents and chain (a server, the state directory or the chain's file)";
     int rc = gather_documents(&s, o->wanted.name, o->chain_path, ret, err);
     e->is_secret_absent = rc != 0 && ret->is_absent;
-    tell_state(e);
+    notify_unsaved_state(e);
     if (rc == 0)
         notify_expiring(e, ret);
     if (rc != ERR_CLOCK) /* else it would be compared with the wrong time */
-        tell_device(e);
+        notify_expiring_device(e);
     return rc;
 }
 
@@ -478,7 +486,7 @@ void open_refresh(struct enf *e)
     e->doing = "reading the documents directory and the workload's files";
     depot_device_hash(e->depot, before);
     if (depot_refresh(e->depot, &why) != 0)
-        tell_files(e, &why);
+        notify_unreadable_files(e, &why);
     depot_device_hash(e->depot, after);
     if (memcmp(before, after, HASH_LEN) != 0 && dial_pool_new(e->config->proxy, &pool) == 0) {
         dial_pool_free(e->pool);
@@ -517,11 +525,11 @@ int open_version(struct enf *e, const struct open_order *order, struct document 
     e->doing = "the search for the current version";
     int rc = gather_version(&s, ret, err);
     e->is_secret_absent = rc == ERR_NOT_FOUND;
-    tell_state(e);
+    notify_unsaved_state(e);
     return rc;
 }
 
-static void remember(struct enf *e, const struct gather_result *p)
+static void remember_envelope(struct enf *e, const struct gather_result *p)
 {
     document_unref(e->envelope);
     e->envelope = p != NULL ? document_ref(p->envelope) : NULL;
@@ -532,9 +540,11 @@ int open_walk_chains(struct enf *e, const struct open_order *o, struct gather_re
 {
     const struct gather_request s = open_search(e, o);
     for (int i = 1;; i++) {
-        int rc = walk_to_key(e, o, p, secrets, i < CHAINS_MAX ? &s : NULL, ret_key, err);
-        if (rc == 0 || rc == ERR_CANCELLED || err_exit(rc) != EXIT_UNAVAILABLE || i == CHAINS_MAX ||
-            !chain_selection_retry(&s, p))
+        const bool is_last = i == CHAINS_MAX;
+        int rc = walk_to_key(e, o, p, secrets, is_last ? NULL : &s, ret_key, err);
+
+        const bool lacks_members = rc != 0 && rc != ERR_CANCELLED && err_exit(rc) == EXIT_UNAVAILABLE;
+        if (!lacks_members || is_last || !chain_selection_retry(&s, p))
             return finish_recheck(e, rc, err);
         if (err != NULL)
             *err = (struct err){0};
@@ -546,7 +556,7 @@ int open_find_payload(struct enf *e, const struct open_order *o, const struct do
 {
     e->doing = "reading the payload";
     const struct payload_download from = {e->config, e->depot, e->loop, &e->until_ms, o->progress};
-    TRY(tell_length(payload_plain_len(envelope->envelope.payload_len), o->begin, o->arg, err));
+    TRY(announce_length(payload_plain_len(envelope->envelope.payload_len), o->begin, o->arg, err));
     return payload_download(&from, envelope, ret, err);
 }
 
@@ -572,7 +582,7 @@ static int use_key(struct enf *e, const struct open_order *o, struct gather_resu
     struct secret *result = NULL;
     uint64_t len = 0;
     TRY(key_operation_check(&o->key_operation, p->envelope, &len, err));
-    TRY(tell_length(len, o->begin, o->arg, err));
+    TRY(announce_length(len, o->begin, o->arg, err));
     if (!o->key_operation.is_public_only)
         TRY(open_walk_chains(e, o, p, &secret, &result, err));
     e->doing = "delivering the result";
@@ -599,22 +609,43 @@ bool open_is_outdated(struct enf *e, const struct open_order *o, const struct ga
     return gather_has_newer(&s, p, nodes, count);
 }
 
-/* *from_stored: may it start from the stored documents? It is cleared if it did not. */
-static int unseal_once(struct enf *e, const struct open_order *o, bool *from_stored, bool *ret_is_outdated,
-                       struct err *err)
+struct unsealing { /* one call of open_unseal */
+    struct open_order order;
+    unsigned attempt_count;
+    unsigned search_count; /* of attempts that did not start from the stored documents */
+    bool is_outdated;      /* the last attempt failed, and newer documents were found */
+};
+
+static int unseal_once(struct enf *e, struct unsealing *u, struct err *err)
 {
+    struct open_order *o = &u->order;
+    if (err != NULL)
+        *err = (struct err){0};
+    u->attempt_count++;
+    u->is_outdated = false;
+
+    /* The last attempt keeps its version, so that an owner who puts often cannot starve a reader. */
+    o->keeps_generation = o->wanted.is_derived && u->attempt_count == ATTEMPTS_MAX;
+
+    /* Only the first attempt may start from the stored documents. */
     struct gather_result p = {0};
     struct recheck recheck;
-    *ret_is_outdated = false;
-    *from_stored = *from_stored && find_stored(e, o, &p, &recheck);
-    if (!*from_stored)
+    if (u->attempt_count > 1 || !find_stored(e, o, &p, &recheck)) {
+        u->search_count++;
         TRY(open_find_papers(e, o, &p, err));
-    remember(e, &p);
-    int rc = o->key_operation.use != KEY_USE_NONE ? use_key(e, o, &p, err) : open_payload(e, o, &p, err);
+    }
+    remember_envelope(e, &p);
+
+    int rc;
+    if (o->key_operation.use != KEY_USE_NONE)
+        rc = use_key(e, o, &p, err);
+    else
+        rc = open_payload(e, o, &p, err);
     rc = finish_recheck(e, rc, err); /* if it failed before the walk */
+
     if (rc != 0 && err != NULL && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
-    *ret_is_outdated = open_is_outdated(e, o, &p, rc);
+    u->is_outdated = open_is_outdated(e, o, &p, rc);
     if (rc == ERR_DEADLINE && p.fetch_error.code != 0)
         err_wrap(err, rc, "%s; then", p.fetch_error.text);
     if (rc == ERR_CLOCK) /* signed documents say best which clock is wrong */
@@ -627,25 +658,28 @@ void open_start(struct enf *e, const struct open_order *order)
 {
     walk_free(e->walk);
     e->walk = NULL;
-    remember(e, NULL);
+    remember_envelope(e, NULL);
     e->is_secret_absent = false;
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     open_refresh(e);
     wake_attester(e, order);
 }
 
+/* Newer documents are always worth another attempt. ERR_STALE without them is repeated only until the second search. */
+static bool should_repeat(const struct unsealing *u, int rc)
+{
+    if (u->attempt_count == ATTEMPTS_MAX)
+        return false;
+    return u->is_outdated || (rc == ERR_STALE && u->search_count < 2);
+}
+
 int open_unseal(struct enf *e, const struct open_order *order, struct err *err)
 {
-    struct open_order attempt = *order;
+    struct unsealing u = {.order = *order};
     open_start(e, order);
-    for (int number = 1, asked = 0;; number++) {
-        bool has_newer = false, from_stored = number == 1, is_last = number == ATTEMPTS_MAX;
-        if (err != NULL)
-            *err = (struct err){0};
-        attempt.keeps_generation = order->wanted.is_derived && is_last; /* so that a busy owner starves no reader */
-        int rc = unseal_once(e, &attempt, &from_stored, &has_newer, err);
-        asked += !from_stored;
-        if (is_last || !(has_newer || (rc == ERR_STALE && asked <= 1)))
-            return rc;
-    }
+
+    int rc = unseal_once(e, &u, err);
+    while (should_repeat(&u, rc))
+        rc = unseal_once(e, &u, err);
+    return rc;
 }

@@ -193,12 +193,16 @@ static void select_members(struct call *c, struct group *g)
         set_envelope(item, i == 0 ? g->papers.envelope : gather_other(&search, wanted));
         const bool is_usable = !item->is_missing && !item->is_alone;
         const bool is_alike = i == 0 || (is_usable && walk_group_are_alike(g->papers.envelope, item->envelope));
-        item->is_alone = item->is_alone || (is_alike && (!is_shared || download_len(item->envelope) > DOWNLOAD_MAX));
-        c->others[index].is_wanted = i > 0 && is_alike && !item->is_alone && !c->items[g->index[0]].is_alone &&
-                                     downloads_len + download_len(item->envelope) <= DOWNLOAD_MAX;
+        const uint64_t len = download_len(item->envelope);
+        if (is_alike && (!is_shared || len > DOWNLOAD_MAX))
+            item->is_alone = true;
+
+        /* The first secret stays in any case. */
+        const bool can_join = is_alike && !item->is_alone && !c->items[g->index[0]].is_alone;
+        c->others[index].is_wanted = i > 0 && can_join && downloads_len + len <= DOWNLOAD_MAX;
         if (i > 0 && !c->others[index].is_wanted)
             continue;
-        downloads_len += download_len(item->envelope);
+        downloads_len += len;
         g->index[g->secrets.count] = index;
         g->secrets.keeps_generation[g->secrets.count] = wanted->generation > 0;
         g->secrets.envelopes[g->secrets.count++] = item->envelope;
@@ -272,7 +276,8 @@ static void handle_failure(struct call *c, const struct group *g, int rc, const 
     const bool is_final = rc == ERR_CANCELLED || rc == ERR_REFUSED || rc == ERR_DEADLINE;
     const size_t refused = c->e->walk != NULL && !is_final ? walk_refused_secret(c->e->walk) : 0;
     const bool is_outdated = rc == ERR_STALE || open_is_outdated(c->e, &c->orders[g->index[0]], &g->papers, rc);
-    if (is_outdated && ++c->items[g->index[0]].repeats < REPEATS_MAX)
+    c->items[g->index[0]].repeats += is_outdated;
+    if (is_outdated && c->items[g->index[0]].repeats < REPEATS_MAX)
         return; /* before any secret is singled out, because a repair or a reseal changes all of them */
     if (refused > 0) {
         c->items[g->index[refused - 1]].is_alone = true;

@@ -21,8 +21,10 @@ int payload_temporary_file(const char *directory, FILE **ret, struct err *err)
     const char *const places[] = {directory, secure_getenv("TMPDIR"), "/var/tmp", "/tmp"};
     int fd = -1;
     for (size_t i = 0; fd < 0 && i < sizeof(places) / sizeof(places[0]); i++)
-        fd = places[i] != NULL ? open(places[i], O_TMPFILE | O_RDWR | O_CLOEXEC, 0600) : -1;
-    fd = fd >= 0 ? fd : memfd_create("payload", MFD_CLOEXEC);
+        if (places[i] != NULL)
+            fd = open(places[i], O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (fd < 0)
+        fd = memfd_create("payload", MFD_CLOEXEC);
     FILE *file = fd >= 0 ? fdopen(fd, "w+") : NULL;
     if (file == NULL) {
         int rc = err_set(err, ERR_IO, "cannot create a temporary file: %s", strerror(errno));
@@ -84,14 +86,21 @@ static int await_chunk(const struct payload_download *d, struct attempt *a)
     return a->err.code;
 }
 
+static int receive_chunks(const struct payload_download *d, struct payload_fetch *fetch, struct attempt *a)
+{
+    TRY(await_chunk(d, a));
+    while (a->received < a->envelope->envelope.payload_len) {
+        TRY(payload_fetch_next(fetch, &a->err));
+        TRY(await_chunk(d, a));
+    }
+    return 0;
+}
+
 static int download_from(const struct payload_download *d, const struct roster_node *node, struct attempt *a)
 {
     const struct envelope *e = &a->envelope->envelope;
     struct payload_fetch_order order = {.len = e->payload_len, .on_chunk = on_chunk, .arg = a};
     struct dial_target target = {.node = node, .source = d->config->source, .proxy = d->config->proxy};
-    struct payload_fetch *fetch = NULL;
-    struct tls_context *tls = NULL;
-    uint8_t hash[HASH_LEN];
     for (size_t i = 0; i < d->config->server_count; i++)
         if (strcmp(d->config->servers[i].node, node->name) == 0)
             target.address = d->config->servers[i].address;
@@ -100,14 +109,21 @@ static int download_from(const struct payload_download *d, const struct roster_n
     a->err = (struct err){.code = 0};
     if (fseek(a->file, 0, SEEK_SET) != 0 || EVP_DigestInit_ex(a->hash, EVP_sha256(), NULL) != 1)
         return err_set(&a->err, ERR_IO, "cannot start the download");
+
+    struct tls_context *tls = NULL;
+    struct payload_fetch *fetch = NULL;
     TRY(depot_tls(d->depot, &tls, &a->err));
     int rc = payload_fetch_start(d->loop, tls, &target, &order, &fetch, &a->err);
-    while (rc == 0 && (rc = await_chunk(d, a)) == 0 && a->received < e->payload_len)
-        rc = payload_fetch_next(fetch, &a->err);
+    if (rc == 0)
+        rc = receive_chunks(d, fetch, a);
     payload_fetch_free(fetch);
-    if (rc == 0 && (EVP_DigestFinal_ex(a->hash, hash, NULL) != 1 || memcmp(hash, e->payload_hash, HASH_LEN) != 0))
-        rc = err_set(&a->err, ERR_PAYLOAD, "its copy does not have the hash that the envelope names");
-    return rc;
+    TRY(rc);
+
+    /* The envelope is signed, so its hash keeps a node from replacing the payload. */
+    uint8_t hash[HASH_LEN];
+    if (EVP_DigestFinal_ex(a->hash, hash, NULL) != 1 || memcmp(hash, e->payload_hash, HASH_LEN) != 0)
+        return err_set(&a->err, ERR_PAYLOAD, "its copy does not have the hash that the envelope names");
+    return 0;
 }
 
 /* The first holder is chosen at random. That spreads the load, and a slow holder cannot delay every download. */
@@ -155,13 +171,19 @@ int payload_download(const struct payload_download *d, const struct document *en
 {
     struct err why = {.code = 0};
     int rc = payload_find(envelope, d->config->payload, ret, &why);
+    if (rc == 0)
+        return 0;
     if (rc != ERR_NOT_FOUND || !payload_is_on_nodes(&envelope->envelope))
-        return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+        return err_set(err, rc, "%s", why.text);
     TRY(payload_temporary_file(d->config->state, &ret->file, err));
     struct attempt a = {.envelope = envelope, .file = ret->file, .hash = EVP_MD_CTX_new()};
-    rc = a.hash != NULL ? download(d, &a, err) : err_set(err, ERR_NOMEM, "out of memory");
+    if (a.hash == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    rc = download(d, &a, err);
     EVP_MD_CTX_free(a.hash);
-    if (rc == 0 && fseek(ret->file, 0, SEEK_SET) != 0)
-        rc = err_set(err, ERR_IO, "cannot read the download: %s", strerror(errno));
-    return rc;
+    TRY(rc);
+
+    if (fseek(ret->file, 0, SEEK_SET) != 0)
+        return err_set(err, ERR_IO, "cannot read the download: %s", strerror(errno));
+    return 0;
 }

@@ -28,19 +28,25 @@ static int make_dek(const struct envelope *v, const struct envelope_sharing *sha
     return rc == ERR_SIGNATURE ? ERR_COMMITMENT : rc;
 }
 
+/* The commitment shows that the data key is the owner's. It detects a wrong share that passed its own check. */
+static int derive_payload_key(const struct envelope *v, const struct secret *dek, struct secret **ret_key)
+{
+    uint8_t commitment[HASH_LEN];
+    TRY(share_dek_commitment(dek, commitment));
+    if (!bytes_equal(BYTES_OF(commitment), BYTES_OF(v->dek_commitment)) && !mutant("DEK_COMMITMENT"))
+        return ERR_COMMITMENT;
+
+    return share_payload_key(dek, ret_key);
+}
+
 static int open_dek(const struct walk_inputs *in, size_t position, struct secret *const *secrets,
                     struct secret **ret_key, struct err *err)
 {
     const struct envelope *v = &in->secrets.envelopes[position]->envelope;
     struct secret *dek = NULL;
-    uint8_t commitment[HASH_LEN];
     int rc = make_dek(v, envelope_sharing(v, in->chain->chain.template), secrets, &dek);
     if (rc == 0)
-        rc = share_dek_commitment(dek, commitment);
-    if (rc == 0 && !bytes_equal(BYTES_OF(commitment), BYTES_OF(v->dek_commitment)) && !mutant("DEK_COMMITMENT"))
-        rc = ERR_COMMITMENT;
-    if (rc == 0)
-        rc = share_payload_key(dek, ret_key);
+        rc = derive_payload_key(v, dek, ret_key);
     secret_free(dek);
     return rc != 0 ? err_set(err, rc, "the stages' secrets do not yield the envelope's key") : 0;
 }
@@ -53,7 +59,12 @@ static int open_one_key(const struct walk_inputs *in, size_t position, struct se
     int rc = 0;
     for (size_t s = 0; s < in->chain->chain.stage_count && rc == 0; s++)
         rc = secret_copy(BYTES(secret_borrow(joined[s]).p + position * SHARE_LEN, SHARE_LEN), &own[s]);
-    rc = rc == 0 ? open_dek(in, position, own, ret_key, err) : secret_fault(SHARE_LEN, err);
+
+    if (rc == 0)
+        rc = open_dek(in, position, own, ret_key, err);
+    else
+        rc = secret_fault(SHARE_LEN, err);
+
     for (size_t s = 0; s < STAGE_MAX; s++)
         secret_free(own[s]);
     return rc;
@@ -133,8 +144,9 @@ static int take_key(struct walking *k, struct walk *w, struct secret **secrets, 
         return 0;
     }
     int rc = open_keys(&k->in, secrets, ret_key, err);
-    if (rc != 0)
-        return rc == ERR_COMMITMENT ? suspect_rebuilt(k, w, err) : rc;
+    if (rc == ERR_COMMITMENT)
+        return suspect_rebuilt(k, w, err);
+    TRY(rc);
     blame_rebuilt(k);
     if (k->in.secrets.count == 1)
         walk_verify_shares(w);

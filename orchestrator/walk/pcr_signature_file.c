@@ -21,7 +21,9 @@ int pcr_signature_file_read(const char *path, struct buf *ret, struct err *err)
     if (rc == 0 && normalize_text(without_padding(buf_view(&file)), ret, NULL, &why) != 0)
         rc = err_wrap(&why, why.code, "%s", path);
     buf_done(&file);
-    return rc == 0 ? 0 : err_set(err, rc == ERR_TOO_LONG || rc == ERR_FORMAT ? ERR_CONFIG : rc, "%s", why.text);
+    if (rc == ERR_TOO_LONG || rc == ERR_FORMAT)
+        rc = ERR_CONFIG;
+    return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
 }
 
 /* systemd-stub passes the file to the initrd in /.extra, and systemd-tmpfiles copies it to /run. */

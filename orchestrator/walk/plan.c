@@ -1,5 +1,6 @@
 /* plan: the rules by which members of a stage are asked. */
 #include "orchestrator/walk/plan.h"
+#include "common/base/minmax.h"
 #include <assert.h>
 #include <string.h>
 
@@ -16,25 +17,23 @@ void plan_init(struct plan *p, unsigned need, unsigned count, uint64_t now_ms)
 
 void plan_hasten(struct plan *p, uint64_t left_ms)
 {
-    if (left_ms / PLAN_HEDGE_PART < p->hedge_ms)
-        p->hedge_ms = left_ms / PLAN_HEDGE_PART;
-    if (left_ms / PLAN_CREDIT_PART < p->credit_ms)
-        p->credit_ms = left_ms / PLAN_CREDIT_PART;
+    p->hedge_ms = min_u64(p->hedge_ms, left_ms / PLAN_HEDGE_PART);
+    p->credit_ms = min_u64(p->credit_ms, left_ms / PLAN_CREDIT_PART);
 }
 
 void plan_round_trip(struct plan *p, uint64_t measured_ms)
 {
     if (measured_ms > p->round_trip_ms)
-        p->round_trip_ms = measured_ms < PLAN_ROUND_TRIP_MAX_MS ? measured_ms : PLAN_ROUND_TRIP_MAX_MS;
+        p->round_trip_ms = min_u64(measured_ms, PLAN_ROUND_TRIP_MAX_MS);
 }
 
 /* Takes the time since the member's last sign of life from the credit. Members that run in parallel pay once. */
 static void charge(struct plan *p, const struct plan_member *m, uint64_t now_ms)
 {
-    uint64_t from_ms = m->since_ms > p->charged_until_ms ? m->since_ms : p->charged_until_ms;
+    uint64_t from_ms = max_u64(m->since_ms, p->charged_until_ms);
     if (now_ms <= from_ms)
         return;
-    p->credit_ms -= now_ms - from_ms < p->credit_ms ? now_ms - from_ms : p->credit_ms;
+    p->credit_ms -= min_u64(now_ms - from_ms, p->credit_ms);
     p->charged_until_ms = now_ms;
 }
 
@@ -75,7 +74,7 @@ void plan_got(struct plan *p, unsigned member)
 }
 
 /* Worth another try at the same member: it was away, not unwilling or wrong. */
-static bool is_passing(int code, bool denied)
+static bool is_transient(int code, bool denied)
 {
     return err_exit(code) == EXIT_UNAVAILABLE && !(denied && err_advice(code) == ADVICE_NEVER);
 }
@@ -84,9 +83,7 @@ void plan_busy(struct plan *p, unsigned member, uint64_t retry_after_ms, uint64_
 {
     assert(member < p->count);
     struct plan_member *m = &p->members[member];
-    uint64_t wait_ms = retry_after_ms < PLAN_BUSY_MIN_MS   ? PLAN_BUSY_MIN_MS
-                       : retry_after_ms > PLAN_BUSY_MAX_MS ? PLAN_BUSY_MAX_MS
-                                                           : retry_after_ms;
+    uint64_t wait_ms = min_u64(max_u64(retry_after_ms, PLAN_BUSY_MIN_MS), PLAN_BUSY_MAX_MS);
     charge(p, m, now_ms);
     if (!m->busy)
         m->busy_from_ms = now_ms;
@@ -116,8 +113,8 @@ static bool is_cut_off(const struct plan *p)
 {
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
-        if (m->state == PLAN_GOT || m->connected ||
-            (m->state != PLAN_IDLE && m->state != PLAN_LEFT_OUT && !is_out_of_reach(m)))
+        const bool was_asked = m->state != PLAN_IDLE && m->state != PLAN_LEFT_OUT;
+        if (m->state == PLAN_GOT || m->connected || (was_asked && !is_out_of_reach(m)))
             return false;
     }
     return true;
@@ -148,7 +145,7 @@ void plan_failed(struct plan *p, unsigned member, int code, bool denied, uint64_
     m->busy = false;
     m->state = PLAN_FAILED;
     uint64_t again_ms = now_ms + (uint64_t)PLAN_RETRY_MS * m->tries;
-    if (is_passing(code, denied) && m->tries < PLAN_TRIES_MAX && again_ms < p->started_ms + PLAN_LAST_RETRY_MS) {
+    if (is_transient(code, denied) && m->tries < PLAN_TRIES_MAX && again_ms < p->started_ms + PLAN_LAST_RETRY_MS) {
         m->state = PLAN_WAITING;
         m->since_ms = again_ms;
     }
@@ -182,9 +179,11 @@ static unsigned count_in(const struct plan *p, enum plan_state state)
 
 static uint64_t late_at(const struct plan *p, const struct plan_member *m)
 {
-    uint64_t silence_ms = (m->connected ? p->hedge_ms * 2 : p->hedge_ms) / (p->is_overloaded ? 1 : 3);
-    if (m->is_working && silence_ms < PLAN_WORKING_MS)
-        silence_ms = PLAN_WORKING_MS;
+    uint64_t silence_ms = m->connected ? p->hedge_ms * 2 : p->hedge_ms;
+    if (!p->is_overloaded)
+        silence_ms /= 3;
+    if (m->is_working)
+        silence_ms = max_u64(silence_ms, PLAN_WORKING_MS);
     return m->since_ms + silence_ms + 2 * p->round_trip_ms; /* TCP and TLS, or the node and its mirrors */
 }
 
@@ -246,11 +245,11 @@ static uint64_t silent_at(const struct plan *p, const struct plan_member *m)
 static bool is_given_up(const struct plan *p, const struct plan_member *m, uint64_t now_ms)
 {
     bool is_waited_for = !p->is_impatient && (m->has_answered || now_ms < p->patient_until_ms);
-    return m->state == PLAN_RUNNING && now_ms >= p->started_ms + PLAN_LIMIT_MS && now_ms >= silent_at(p, m) &&
-           !is_waited_for;
+    bool is_overdue = now_ms >= p->started_ms + PLAN_LIMIT_MS && now_ms >= silent_at(p, m);
+    return m->state == PLAN_RUNNING && is_overdue && !is_waited_for;
 }
 
-static struct plan_action start(struct plan *p, unsigned i, uint64_t now_ms)
+static struct plan_action start_member(struct plan *p, unsigned i, uint64_t now_ms)
 {
     struct plan_member *m = &p->members[i];
     m->state = PLAN_RUNNING;
@@ -271,9 +270,13 @@ static enum standing standing_of(const struct plan *p, unsigned i, uint64_t now_
     case PLAN_GOT:
         return GAVE;
     case PLAN_RUNNING:
-        return plan_is_late(p, i, now_ms) ? LATE : m->connected ? CONNECTED : DIALLING;
+        if (plan_is_late(p, i, now_ms))
+            return LATE;
+        return m->connected ? CONNECTED : DIALLING;
     case PLAN_WAITING:
-        return is_busy(p, m, now_ms) ? CONNECTED : now_ms >= m->since_ms ? DUE : LATE;
+        if (is_busy(p, m, now_ms))
+            return CONNECTED;
+        return now_ms >= m->since_ms ? DUE : LATE;
     case PLAN_IDLE:
         return UNASKED;
     case PLAN_PENDING:
@@ -337,8 +340,10 @@ static bool asks_all(const struct plan *p, uint64_t now_ms)
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
         bool is_late = plan_is_late(p, i, now_ms), is_quoting = m->since_ms > now_ms;
-        is_held_up = is_held_up || is_late || is_busy(p, m, now_ms);
-        is_served = is_served || (m->state == PLAN_RUNNING && !is_late && (m->has_answered || is_quoting));
+        if (is_late || is_busy(p, m, now_ms))
+            is_held_up = true;
+        if (m->state == PLAN_RUNNING && !is_late && (m->has_answered || is_quoting))
+            is_served = true;
     }
     uint64_t age_ms = p->is_overloaded ? 2 * PLAN_LIMIT_MS : 2 * p->hedge_ms;
     return p->credit_ms == 0 || (is_held_up && !is_served && now_ms >= p->started_ms + age_ms);
@@ -368,7 +373,8 @@ static int choose(const struct plan *p, uint64_t now_ms)
         return next;
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
-        if (m->state == PLAN_WAITING && now_ms >= m->since_ms && (m->busy || may_add) && (wanted & 1u << i) != 0)
+        const bool is_due = m->state == PLAN_WAITING && now_ms >= m->since_ms;
+        if (is_due && (m->busy || may_add) && (wanted & 1u << i) != 0)
             return (int)i;
     }
     return -1;
@@ -385,7 +391,7 @@ static int surplus(const struct plan *p, uint64_t now_ms)
     return -1;
 }
 
-static void sooner(uint64_t *wake_ms, uint64_t at_ms, uint64_t now_ms)
+static void wake_sooner(uint64_t *wake_ms, uint64_t at_ms, uint64_t now_ms)
 {
     if (at_ms > now_ms && at_ms < *wake_ms)
         *wake_ms = at_ms;
@@ -394,19 +400,19 @@ static void sooner(uint64_t *wake_ms, uint64_t at_ms, uint64_t now_ms)
 static uint64_t next_wake(const struct plan *p, uint64_t now_ms)
 {
     uint64_t wake_ms = now_ms + p->hedge_ms;
-    sooner(&wake_ms, p->started_ms + 2 * p->hedge_ms, now_ms);
-    sooner(&wake_ms, p->started_ms + PLAN_LAST_RETRY_MS, now_ms);
-    sooner(&wake_ms, p->started_ms + PLAN_LIMIT_MS, now_ms);
-    sooner(&wake_ms, p->patient_until_ms, now_ms);
+    wake_sooner(&wake_ms, p->started_ms + 2 * p->hedge_ms, now_ms);
+    wake_sooner(&wake_ms, p->started_ms + PLAN_LAST_RETRY_MS, now_ms);
+    wake_sooner(&wake_ms, p->started_ms + PLAN_LIMIT_MS, now_ms);
+    wake_sooner(&wake_ms, p->patient_until_ms, now_ms);
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
         if (m->state == PLAN_WAITING) {
-            sooner(&wake_ms, m->since_ms, now_ms);
-            sooner(&wake_ms, m->busy_from_ms + p->hedge_ms, now_ms);
+            wake_sooner(&wake_ms, m->since_ms, now_ms);
+            wake_sooner(&wake_ms, m->busy_from_ms + p->hedge_ms, now_ms);
         }
         if (m->state == PLAN_RUNNING) {
-            sooner(&wake_ms, late_at(p, m), now_ms);
-            sooner(&wake_ms, silent_at(p, m), now_ms);
+            wake_sooner(&wake_ms, late_at(p, m), now_ms);
+            wake_sooner(&wake_ms, silent_at(p, m), now_ms);
         }
     }
     return wake_ms;
@@ -415,10 +421,12 @@ static uint64_t next_wake(const struct plan *p, uint64_t now_ms)
 /* Members that still wait for another try have failed. */
 static void end_waiting(struct plan *p)
 {
-    bool cut_off = is_cut_off(p);
+    if (is_cut_off(p))
+        return;
+
     for (unsigned i = 0; i < p->count; i++) {
         struct plan_member *m = &p->members[i];
-        if (m->state == PLAN_WAITING && (!m->busy || p->is_impatient) && !cut_off)
+        if (m->state == PLAN_WAITING && (!m->busy || p->is_impatient))
             m->state = PLAN_FAILED;
     }
 }
@@ -426,11 +434,12 @@ static void end_waiting(struct plan *p)
 struct plan_action plan_next(struct plan *p, uint64_t now_ms)
 {
     unsigned done = team(p, GAVE, now_ms);
-    for (unsigned i = 0; done != 0 && i < p->count; i++)
-        if (p->members[i].state == PLAN_GOT && (done & 1u << i) == 0)
-            p->members[i].state = PLAN_IDLE;
-    if (done != 0)
+    if (done != 0) {
+        for (unsigned i = 0; i < p->count; i++)
+            if (p->members[i].state == PLAN_GOT && (done & 1u << i) == 0)
+                p->members[i].state = PLAN_IDLE; /* its share is not used */
         return (struct plan_action){.verb = PLAN_DONE};
+    }
     for (unsigned i = 0; i < p->count; i++) {
         if (is_given_up(p, &p->members[i], now_ms)) {
             p->members[i].state = PLAN_FAILED;
@@ -445,8 +454,10 @@ struct plan_action plan_next(struct plan *p, uint64_t now_ms)
         return (struct plan_action){.verb = PLAN_OVER, .code = plan_code(p, ERR_UNAVAILABLE)};
     int i = choose(p, now_ms);
     if (i >= 0)
-        return start(p, (unsigned)i, now_ms);
-    if ((i = surplus(p, now_ms)) >= 0) {
+        return start_member(p, (unsigned)i, now_ms);
+
+    i = surplus(p, now_ms);
+    if (i >= 0) {
         p->members[i] =
             (struct plan_member){.state = PLAN_IDLE, .rank = p->members[i].rank, .place = p->members[i].place};
         return (struct plan_action){.verb = PLAN_RECALL, .member = (unsigned)i};

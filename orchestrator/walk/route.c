@@ -112,6 +112,15 @@ static bool search(struct route *r, struct route_set out, struct route_set kept,
     return false;
 }
 
+/* Forgets what belongs to the walk that has failed. Returns false if it was the last one allowed. */
+static bool end_failed_walk(struct route *r)
+{
+    r->used = r->oddly_dated = r->disputing = empty_set;
+    r->disputes_before = r->dispute_count;
+    r->failed_walks++;
+    return r->failed_walks < ROUTE_WALKS_MAX;
+}
+
 bool route_again(struct route *r, unsigned stage, const struct plan *p)
 {
     unsigned steps = 0;
@@ -120,10 +129,10 @@ bool route_again(struct route *r, unsigned stage, const struct plan *p)
             put(&r->failed, stage, i);
     for (unsigned i = 0; r->disputing.members[stage] != 0 && i < r->count[stage - 1]; i++)
         r->rank[stage - 1][i] += route_has(&r->used, stage - 1, i); /* the unused ones first */
-    r->used = r->oddly_dated = r->disputing = empty_set;
-    r->disputes_before = r->dispute_count;
-    return ++r->failed_walks < ROUTE_WALKS_MAX && leaves_enough(r, &r->failed, stage) &&
-           search(r, r->failed, empty_set, 0, &steps);
+
+    if (!end_failed_walk(r))
+        return false;
+    return leaves_enough(r, &r->failed, stage) && search(r, r->failed, empty_set, 0, &steps);
 }
 
 bool route_wrong_key(struct route *r, const struct route_set *suspects)
@@ -131,7 +140,6 @@ bool route_wrong_key(struct route *r, const struct route_set *suspects)
     unsigned steps = 0;
     assert(r->dispute_count < ROUTE_WALKS_MAX * SLOT_MAX);
     r->disputes[r->dispute_count++] = *suspects;
-    r->used = r->oddly_dated = r->disputing = empty_set;
-    r->disputes_before = r->dispute_count;
-    return ++r->failed_walks < ROUTE_WALKS_MAX && search(r, r->failed, empty_set, 0, &steps);
+
+    return end_failed_walk(r) && search(r, r->failed, empty_set, 0, &steps);
 }

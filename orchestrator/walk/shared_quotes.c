@@ -65,7 +65,8 @@ static bool is_useful(const struct shared_quotes *all, const struct made_quote *
 
 static void drop_useless(struct shared_quotes *all)
 {
-    for (struct made_quote **at = &all->made, *q; (q = *at) != NULL;) {
+    for (struct made_quote **at = &all->made; *at != NULL;) {
+        struct made_quote *q = *at;
         if (q->users > 0 || is_useful(all, q)) {
             at = &q->next;
             continue;
@@ -120,7 +121,8 @@ static void finish_quote(struct shared_quotes *all, const struct err *why)
     struct made_quote *q = all->making;
     all->making = NULL;
     all->quote = NULL;
-    q->count = why == NULL ? q->count : 0;
+    if (why != NULL)
+        q->count = 0; /* so that it is never reused */
     q->next = all->made;
     all->made = q;
     for (struct quote_member *m = all->members; m != NULL;) {
@@ -219,12 +221,20 @@ static void start_quote(struct shared_quotes *all, struct quote_member *first)
 
 /* ---- when to make it */
 
+/* Returns true if the member can be answered now, because its evidence cannot be made or an earlier quote covers it. */
+static bool prepare_without_new_quote(struct shared_quotes *all, struct quote_member *m)
+{
+    if (shared_quotes_can_make(all, &m->wants))
+        return reuse(all, m);
+
+    memcpy(m->fields.nonce, tls_nonce(m->tls), NONCE_LEN);
+    return true;
+}
+
 static void answer_without_new_quote(struct shared_quotes *all)
 {
     for (struct quote_member *m = all->members; m != NULL;) {
-        if (m->state == MEMBER_CONNECTED && !shared_quotes_can_make(all, &m->wants)) {
-            memcpy(m->fields.nonce, tls_nonce(m->tls), NONCE_LEN);
-        } else if (m->state != MEMBER_CONNECTED || !reuse(all, m)) {
+        if (m->state != MEMBER_CONNECTED || !prepare_without_new_quote(all, m)) {
             m = m->next;
             continue;
         }

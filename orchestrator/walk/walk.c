@@ -12,7 +12,8 @@
 
 /* ---- reporting */
 
-static void tell(struct attempt *a, int result, const char *detail, struct bytes denial_id, const struct harvested *g)
+static void report_visit(struct attempt *a, int result, const char *detail, struct bytes denial_id,
+                         const struct harvested *g)
 {
     uint64_t took_us = uv_hrtime() / 1000 - a->started_us;
     struct walk *w = a->walk;
@@ -50,7 +51,7 @@ static void stop_all(struct walk *w, const char *why)
         if (plan_is_late(&w->plan, i, uv_now(w->in.loop)))
             note_health(&w->attempts[i], true);
         attempt_stop(&w->attempts[i]);
-        tell(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
+        report_visit(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
         w->plan.members[i].state = PLAN_FAILED;
     }
 }
@@ -87,7 +88,7 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     a->lacked_quorum = lacks_quorum;
     a->disagrees = walk_may_be_outdated(why->code);
     if (!is_again) /* no room, no network or no quorum yet: that is said once */
-        tell(a, why->code, why->text, denial_id, NULL);
+        report_visit(a, why->code, why->text, denial_id, NULL);
     a->retry_after_ms = 0;
     if (walk_backoff_postpones(a, why->code, denied, named_ms))
         return;
@@ -214,12 +215,15 @@ static int start_refresh(struct attempt *a, struct err *err)
 }
 
 /* We bring a node the inventory that our status names, from whoever has it. */
-static int start_errand(struct attempt *a, struct err *err)
+static int start_inventory_fetch(struct attempt *a, struct err *err)
 {
     struct walk *w = a->walk;
     const struct fetch_want want = {.type = DOCUMENT_INVENTORY};
     struct client_server at;
-    if (w->errands == WALK_REFRESHES_MAX || !depot_other_source(w->in.depot, member_of(a)->node, w->errands++, &at))
+    if (w->errands == WALK_REFRESHES_MAX)
+        return ERR_NOT_FOUND;
+    const unsigned turn = w->errands++;
+    if (!depot_other_source(w->in.depot, member_of(a)->node, turn, &at))
         return ERR_NOT_FOUND;
     TRY(depot_fetch(w->in.depot, &want, 1, &at, on_refreshed, w, err));
     w->refreshing = true;
@@ -235,7 +239,7 @@ static bool on_inventory(void *arg)
     if (depot_is_guest(w->in.depot) || shelf_missing_inventory(depot_shelf(w->in.depot)) == NULL)
         return false;
     attempt_stop(a);
-    a->behind = w->refreshing || start_errand(a, &err) == 0;
+    a->behind = w->refreshing || start_inventory_fetch(a, &err) == 0;
     if (!a->behind) {
         attempt_failed_with(a, ERR_DOCUMENTS, "it lacks the inventory that the status names, and we could fetch none");
         walk_step(w);
@@ -243,18 +247,30 @@ static bool on_inventory(void *arg)
     return true;
 }
 
+/* Returns true if a fetch is now running. The limits keep a member that names documents which do not exist from holding
+ * up the walk. */
+static bool join_refresh(struct attempt *a)
+{
+    const struct walk *w = a->walk;
+    if (a->asked)
+        return false;
+    if (w->refreshing)
+        return true;
+    return w->refreshes != WALK_REFRESHES_MAX && start_refresh(a, &(struct err){0}) == 0;
+}
+
 static void on_behind(void *arg, const char *what)
 {
     struct attempt *a = arg;
     struct walk *w = a->walk;
-    struct err err = {0};
     attempt_stop(a);
     const struct err *refused = depot_refusal(w->in.depot);
     if (refused->code != 0)
         snprintf(a->why, sizeof(a->why), "it has %.60s; %.180s", what, refused->text);
     else
         snprintf(a->why, sizeof(a->why), "it has %s, newer than any that we could fetch", what);
-    if (a->asked || (!w->refreshing && (w->refreshes == WALK_REFRESHES_MAX || start_refresh(a, &err) != 0))) {
+
+    if (!join_refresh(a)) {
         attempt_failed_with(a, ERR_STALE, a->why);
         walk_step(w);
         return;
@@ -376,6 +392,20 @@ static bool names_newer(struct attempt *a, const struct harvested *g, char *what
     return false;
 }
 
+static void accept_grant(struct attempt *a, const struct harvested *g)
+{
+    struct walk *w = a->walk;
+    attempt_stop(a);
+    w->grant_count[w->stage - 1]++;
+    if (g->is_oddly_dated)
+        route_oddly_dated(w->in.route, w->stage - 1, a->member);
+
+    note_health(a, false);
+    walk_backoff_answered(a, true);
+    plan_got(&w->plan, a->member);
+    report_visit(a, 0, g->factors, BYTES_NONE, g);
+}
+
 static void on_release(void *arg, const struct msg_release *release)
 {
     struct attempt *a = arg;
@@ -396,14 +426,7 @@ static void on_release(void *arg, const struct msg_release *release)
         harvest_done(g);
         attempt_failed(a, &err, false, BYTES_NONE);
     } else {
-        attempt_stop(a);
-        w->grant_count[w->stage - 1]++;
-        if (g->is_oddly_dated)
-            route_oddly_dated(w->in.route, w->stage - 1, a->member);
-        note_health(a, false);
-        walk_backoff_answered(a, true);
-        plan_got(&w->plan, a->member);
-        tell(a, 0, g->factors, BYTES_NONE, g);
+        accept_grant(a, g);
     }
     walk_step(w);
 }
@@ -527,20 +550,20 @@ static void stage_done(struct walk *w)
     stage_begin(w);
 }
 
-static void do_start(struct walk *w, unsigned member)
+static void start_member(struct walk *w, unsigned member)
 {
     struct attempt *a = &w->attempts[member];
     a->started_us = uv_hrtime() / 1000;
     attempt_start(a);
 }
 
-static void do_stop(struct walk *w, unsigned member, int code)
+static void give_up_member(struct walk *w, unsigned member, int code)
 {
     struct attempt *a = &w->attempts[member];
     attempt_stop(a);
     snprintf(a->why, sizeof(a->why), "no answer in time");
     note_health(a, true);
-    tell(a, code, a->why, BYTES_NONE, NULL);
+    report_visit(a, code, a->why, BYTES_NONE, NULL);
 }
 
 static void walk_step(struct walk *w)
@@ -551,10 +574,10 @@ static void walk_step(struct walk *w)
         struct plan_action act = plan_next(&w->plan, now);
         switch (act.verb) {
         case PLAN_START:
-            do_start(w, act.member);
+            start_member(w, act.member);
             break;
         case PLAN_STOP:
-            do_stop(w, act.member, act.code);
+            give_up_member(w, act.member, act.code);
             break;
         case PLAN_RECALL:
             attempt_stop(&w->attempts[act.member]);
@@ -609,7 +632,7 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
     return 0;
 }
 
-static void forget(struct walk *w)
+static void wipe_secrets(struct walk *w)
 {
     ec_key_free(w->e);
     w->e = NULL;
@@ -625,7 +648,7 @@ void walk_free(struct walk *w)
 {
     if (w == NULL)
         return;
-    forget(w);
+    wipe_secrets(w);
     for (size_t s = 0; s < STAGE_MAX; s++)
         for (size_t i = 0; i < w->grant_count[s]; i++)
             harvest_done(&w->grants[s][i]);
@@ -681,7 +704,7 @@ int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err)
     } else if (err != NULL) {
         *err = w->err;
     }
-    forget(w);
+    wipe_secrets(w);
     return w->rc;
 }
 

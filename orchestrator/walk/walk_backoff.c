@@ -6,6 +6,7 @@
  * A member that has never answered may be overloaded too. Three things indicate load: a Busy message, a connection that
  * a node accepts and closes without reading (its connection limit), and a slow but successful answer. For a while
  * after any of them, no member is given up, and a timeout leads to a retry. */
+#include "common/base/minmax.h"
 #include "common/base/rng.h"
 #include "orchestrator/walk/walk_inside.h"
 
@@ -25,14 +26,15 @@ static void be_patient(struct walk *w)
 static uint64_t pause_ms(const struct walk *w, uint64_t named_ms)
 {
     const struct rng rng = rng_system();
-    uint64_t now = uv_now(w->in.loop), ms = (now - w->plan.started_ms) / 16;
-    uint64_t half_left_ms = w->in.until_ms > now ? (w->in.until_ms - now) / 2 : 0;
+    const uint64_t now = uv_now(w->in.loop);
+    uint64_t ms = min_u64(max_u64((now - w->plan.started_ms) / 16, named_ms), PAUSE_MAX_MS);
+
     uint8_t chance = 0;
-    ms = ms > named_ms ? ms : named_ms;
-    ms = ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS;
     if (rng.fill(rng.arg, &chance, 1) == 0)
         ms += ms * chance / 512;
-    return ms < half_left_ms ? ms : half_left_ms;
+
+    const uint64_t half_left_ms = w->in.until_ms > now ? (w->in.until_ms - now) / 2 : 0;
+    return min_u64(ms, half_left_ms);
 }
 
 void walk_backoff_plan(struct walk *w)
@@ -50,7 +52,7 @@ void walk_backoff_answered(const struct attempt *a, bool is_release)
     bool is_handshake = !is_release && !a->walk->plan.members[a->member].connected;
     if (is_handshake)
         plan_round_trip(&a->walk->plan, ms / 2); /* TCP and TLS */
-    if (is_release ? ms > SLOW_VISIT_MS : is_handshake && ms > SLOW_CONNECTION_MS)
+    if ((is_release && ms > SLOW_VISIT_MS) || (is_handshake && ms > SLOW_CONNECTION_MS))
         be_patient(a->walk);
 }
 
@@ -64,10 +66,8 @@ void walk_backoff_busy(const struct attempt *a, uint64_t named_ms)
 }
 
 /* A shared walk's deadline is longer for the tokens' sake, which is no reason to wait longer for mirrors. */
-static bool may_await_quorum(struct walk *w, uint64_t now)
+static bool may_await_quorum(const struct walk *w, uint64_t now)
 {
-    if (w->no_quorum_ms == 0)
-        w->no_quorum_ms = now;
     return w->in.secrets.quorum_retry_ms == 0 || now - w->no_quorum_ms < w->in.secrets.quorum_retry_ms;
 }
 
@@ -79,11 +79,15 @@ bool walk_backoff_postpones(const struct attempt *a, int code, bool denied, uint
         be_patient(w);
     if (denied)
         plan_answered(&w->plan, a->member);
-    bool is_slow = code == ERR_DEADLINE || (code == ERR_QUORUM && denied && may_await_quorum(w, now));
+    const bool lacks_quorum = denied && code == ERR_QUORUM;
+    if (lacks_quorum && w->no_quorum_ms == 0)
+        w->no_quorum_ms = now;
+
+    bool is_slow = code == ERR_DEADLINE || (lacks_quorum && may_await_quorum(w, now));
     bool is_waited_for = w->plan.members[a->member].has_answered || now < w->patient_until_ms;
     if (!a->was_turned_away && !(is_slow && is_waited_for))
         return false;
-    plan_postpone(&w->plan, a->member, code, pause_ms(w, named_ms > PAUSE_MS ? named_ms : PAUSE_MS), now);
+    plan_postpone(&w->plan, a->member, code, pause_ms(w, max_u64(named_ms, PAUSE_MS)), now);
     return true;
 }
 

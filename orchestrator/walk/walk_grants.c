@@ -84,7 +84,7 @@ static int compare_grants(const void *a, const void *b)
 }
 
 /* The links of a completed stage are presented at all later stages. */
-static void stage_links(struct walk *w)
+static void keep_links(struct walk *w)
 {
     for (size_t i = 0; i < w->grant_count[w->stage - 1]; i++) {
         const struct harvested *g = &w->grants[w->stage - 1][i];
@@ -134,6 +134,6 @@ int walk_grants_combine(struct walk *w)
     }
     for (size_t i = 0; w->stage > 1 && i < w->grant_count[w->stage - 2]; i++)
         harvest_forget(&w->grants[w->stage - 2][i]);
-    stage_links(w);
+    keep_links(w);
     return 0;
 }

@@ -12,22 +12,22 @@ static bool is_barred(const struct walk *w, unsigned stage, unsigned member)
            (w->in.needs != NULL && !needs_allow(w->in.needs, w->listed.stages[stage].node[member]));
 }
 
-static uint16_t complete(void *arg, const uint8_t *members, unsigned count)
+static uint16_t find_team(void *arg, const uint8_t *members, unsigned count)
 {
     const struct walk *w = arg;
     struct member_candidates offers[STAGE_MAX] = {{0}};
     struct member_set found;
     struct needs variety = {.latency_ms = 0};
-    unsigned now = w->stage - 1;
+    unsigned current = w->stage - 1;
     for (unsigned s = 0; s < w->listed.stage_count; s++)
-        for (unsigned m = 0; s != now && m < w->listed.stages[s].count; m++)
-            if (s < now ? route_has(&w->in.route->used, s, m) : !is_barred(w, s, m))
+        for (unsigned m = 0; s != current && m < w->listed.stages[s].count; m++)
+            if (s < current ? route_has(&w->in.route->used, s, m) : !is_barred(w, s, m))
                 offers[s].member[offers[s].count++] = (uint8_t)m;
-    offers[now].count = count;
-    memcpy(offers[now].member, members, count);
+    offers[current].count = count;
+    memcpy(offers[current].member, members, count);
     if (w->in.needs != NULL)
         memcpy(variety.least, w->in.needs->least, sizeof(variety.least));
-    return member_set_find(&w->listed, offers, &variety, &found, NULL) == 0 ? found.members[now] : 0;
+    return member_set_find(&w->listed, offers, &variety, &found, NULL) == 0 ? found.members[current] : 0;
 }
 
 int walk_members_init(struct walk *w, struct err *err)
@@ -123,7 +123,7 @@ void walk_members_plan(struct walk *w)
     const struct needs *n = w->in.needs;
     bool is_judged = w->in.chain->chain.lineup == LINEUP_JUDGED && !mutant("LINEUP");
     if (is_judged || (n != NULL && !needs_are_none(n))) {
-        w->plan.rule = complete;
+        w->plan.rule = find_team;
         w->plan.rule_arg = w;
     }
     uint8_t order[SLOT_MAX];

@@ -3,6 +3,8 @@
  *   Begin{opened_with, the links of all stages} ─▶ each member that served the share's stage ─▶ Release{entry, receipt}
  *   Documents{the envelope with the record}     ─▶ the same members, which pass it on to all nodes */
 #include "common/admission/holders.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/dial/dial_ask.h"
 #include "common/documents/repair_record.h"
 #include "orchestrator/base/loop.h"
@@ -34,8 +36,11 @@ struct reporting {
 static void on_answer(void *arg, struct message *m, const struct err *why)
 {
     struct call *c = arg;
-    if (why != NULL || --c->all->awaited_count == 0) /* the record needs every member's entry */
+    if (why == NULL)
+        c->all->awaited_count--;
+    if (why != NULL || c->all->awaited_count == 0) /* the record needs every member's entry */
         c->all->is_waiting = false;
+
     if (c->release == NULL)
         c->release = m;
     else
@@ -111,25 +116,31 @@ static int publish(struct walk *w, struct bytes note, struct reporting *v)
 }
 
 /* The record is stored here only once the nodes have it, so that the next walk repeats an attempt that failed. */
+static int record_share(struct walk *w, unsigned stage, const struct envelope_member *rebuilt, struct reporting *v)
+{
+    CLEANUP(buf_done) struct buf note = {0};
+    TRY(report(w, stage, rebuilt, v));
+    TRY(make_note(w, stage, rebuilt, v, &note));
+    TRY(publish(w, buf_view(&note), v));
+
+    (void)!depot_offer(w->in.depot, buf_view(&note), "the envelope with its verified share", NULL);
+    return 0;
+}
+
 static void verify_stage(struct walk *w, unsigned stage, const struct envelope_member *rebuilt, uint64_t until_ms)
 {
     struct reporting *v = calloc(1, sizeof(*v));
-    struct buf note = {0};
     if (v == NULL)
         return;
     v->until_ms = until_ms;
-    int rc = report(w, stage, rebuilt, v);
-    if (rc == 0)
-        rc = make_note(w, stage, rebuilt, v, &note);
-    if (rc == 0)
-        rc = publish(w, buf_view(&note), v);
-    if (rc == 0)
-        (void)!depot_offer(w->in.depot, buf_view(&note), "the envelope with its verified share", NULL);
+    int rc = record_share(w, stage, rebuilt, v);
     for (size_t i = 0; i < v->count; i++) {
-        (rc == 0 ? dial_ask_park : dial_ask_close)(&v->calls[i].ask);
+        if (rc == 0)
+            dial_ask_park(&v->calls[i].ask);
+        else
+            dial_ask_close(&v->calls[i].ask);
         message_free(v->calls[i].release);
     }
-    buf_done(&note);
     free(v);
 }
 
@@ -152,7 +163,7 @@ void walk_verify_shares(struct walk *w)
 {
     uint64_t now = loop_now_ms(w->in.loop);
     uint64_t left_ms = w->in.until_ms > now ? (w->in.until_ms - now) / 2 : 0; /* the payload needs time too */
-    uint64_t until_ms = now + (left_ms < VERIFY_MS ? left_ms : VERIFY_MS);
+    uint64_t until_ms = now + min_u64(left_ms, VERIFY_MS);
     for (unsigned stage = 1; stage <= w->in.chain->chain.stage_count; stage++) {
         const struct envelope_member *rebuilt = find_rebuilt(w, stage);
         if (rebuilt != NULL && loop_now_ms(w->in.loop) < until_ms)
