@@ -76,6 +76,7 @@ static int init_context(struct approval_wait *p)
     const struct document *inventory = shelf_find(depot_shelf(p->order.depot), DOCUMENT_INVENTORY, BYTES_NONE);
     struct device device;
     bool is_enrolled = devices_by_key(inventory, p->order.device_key, &device, NULL) == 0;
+
     const struct approval_session s = {.chain = p->order.chain,
                                        .policy = p->order.policy,
                                        .envelope = p->order.envelope,
@@ -136,6 +137,7 @@ void approval_wait_fill_attest(struct approval_wait *p, struct msg_attest *attes
 {
     if (p == NULL)
         return;
+
     struct approval_tally tally = tally_of(p);
     size_t end[NOTES_MAX + 1] = {0};
     p->sent.len = 0;
@@ -143,10 +145,12 @@ void approval_wait_fill_attest(struct approval_wait *p, struct msg_attest *attes
         approval_note(tally.yes[i], &p->sent);
         end[i + 1] = p->sent.len;
     }
+
     attest->approvals.at = p->sent_note;
     attest->approvals.count = buf_ok(&p->sent) && !mutant("CARRIED") ? tally.count : 0;
     for (size_t i = 0; i < attest->approvals.count; i++)
         p->sent_note[i].text = BYTES(p->sent.p + end[i], end[i + 1] - end[i]);
+
     attest->reason = bytes_str(p->c.asked.reason);
     attest->wait_ms = time_left_ms(p);
 }
@@ -172,6 +176,7 @@ static void on_close(void *arg, const struct err *why)
     (void)why;
     hold_end(h, PAUSED);
     h->is_unreachable = true;
+
     h->due_ms = uv_now(h->approval_wait->order.loop) + h->pause_ms;
     h->pause_ms = min_u64(2 * h->pause_ms, PAUSE_MAX_MS);
     step_soon(h->approval_wait);
@@ -184,6 +189,7 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
     const struct message m = {.type = MESSAGE_AWAIT, .await = {BYTES(o->sid, HASH_LEN), o->stage}};
     struct err err = {0};
     (void)peer;
+
     conn_deadline(conn, SILENCE_MS, "waiting for updates");
     if (conn_send(conn, &m, &err) != 0)
         on_close(h, &err);
@@ -193,6 +199,7 @@ static void request_revisit(struct hold *h)
 {
     if (h->approval_wait->wants_revisit || h->revisits == REVISITS_MAX)
         return;
+
     h->revisits++;
     h->approval_wait->wants_revisit = true;
 }
@@ -207,6 +214,7 @@ static void on_message(void *arg, struct message *m)
 {
     struct hold *h = arg;
     h->is_unreachable = false;
+
     if (m->type == MESSAGE_PENDING) {
         h->state = HOLDING;
         h->pause_ms = PAUSE_MIN_MS;
@@ -221,6 +229,7 @@ static void on_message(void *arg, struct message *m)
         if (is_explained_by_visit(h->code))
             request_revisit(h);
     }
+
     message_free(m);
     step_soon(h->approval_wait);
 }
@@ -241,6 +250,7 @@ static void hold_dial(struct hold *h)
                                    .proxy = depot_proxy(o->depot)};
     struct tls_context *tls = NULL;
     struct err err = {0};
+
     h->state = DIALING;
     if (to.node == NULL || depot_tls(o->depot, &tls, &err) != 0 ||
         dial_start(o->loop, tls, &to, &events, h, &h->dial, &err) != 0)
@@ -265,11 +275,13 @@ static void notify_progress(const struct approval_wait *p, const struct approval
     struct buf text;
     if (p->order.approval_options.notices == NULL)
         return;
+
     clock_text(p->until_ms, until);
     buf_init(&text, (size_t)8 * ERR_TEXT_MAX);
     buf_printf(&text, "request %s %s for %s until %s%s: ", id, p->round % 2 == 1 ? "waits" : "still waits",
                p->c.terms->of, until, p->ends_with_chain ? ", when its chain expires" : "");
     write_count(p, tally, &text);
+
     const struct enf_notice notice = {
         .severity = ENF_NOTE, .what = NOTICES_APPROVALS, .name = id, .text = buf_cstr(&text)};
     if (notice.text != NULL)
@@ -333,6 +345,7 @@ static bool is_over(const struct approval_wait *p, const struct approval_tally *
         unreachable += p->holds[i].is_unreachable;
         remaining += p->holds[i].state != OUT;
     }
+
     bool should_revisit = p->wants_revisit || (p->has_new_approvals && tally->count == p->c.terms->count);
     if (tally->no != NULL)
         err_set(ret, ERR_REFUSED, "stage %s: %s said no to request %s%s%s", p->stage->name, tally->no->signer.name, id,
@@ -353,9 +366,11 @@ static void approval_wait_step(uv_timer_t *timer)
     struct err err = {0};
     char id[APPROVAL_SHORT_ID_LEN + 1];
     uint64_t now = uv_now(p->order.loop), wake_ms = p->end_ms;
+
     approval_short_id(&p->c.asked, id);
     if (tally.no == NULL)
         notify_progress(p, &tally, id);
+
     if (is_over(p, &tally, id, &err)) {
         approval_wait_done done = p->done;
         stop(p);
@@ -363,6 +378,8 @@ static void approval_wait_step(uv_timer_t *timer)
         done(p->arg, err.code != 0 ? &err : NULL);
         return;
     }
+
+    /* Reconnect to the members whose pause is over, and wake up for the next one. */
     for (size_t i = 0; i < p->stage->count; i++) {
         struct hold *h = &p->holds[i];
         if (h->state == PAUSED && h->due_ms <= now)
@@ -376,18 +393,23 @@ static void approval_wait_step(uv_timer_t *timer)
 void approval_wait_start(struct approval_wait *p, unsigned members, approval_wait_done done, void *arg)
 {
     uint64_t now = now_ms(), chain_end_ms = p->order.chain->expires_ms;
+
+    /* Only the first round sets the end, so that revisits cannot prolong the wait. */
     if (p->end_ms == 0) {
         p->ends_with_chain = now + time_left_ms(p) > chain_end_ms;
         p->until_ms = min_u64(now + time_left_ms(p), chain_end_ms);
         p->end_ms = uv_now(p->order.loop) + (p->until_ms > now ? p->until_ms - now : 0);
     }
+
     (void)init_context(p); /* the inventory may be newer; nothing else can have changed */
+
     for (size_t i = 0; i < p->stage->count; i++)
         p->holds[i] = (struct hold){.approval_wait = p,
                                     .node = p->stage->members[i].node,
                                     .state = (members >> i & 1u) != 0 ? PAUSED : OUT,
                                     .pause_ms = PAUSE_MIN_MS,
                                     .revisits = p->holds[i].revisits};
+
     p->round++;
     p->done = done;
     p->arg = arg;
@@ -402,22 +424,27 @@ int approval_wait_new(const struct approval_wait_order *order, struct approval_w
     approval_string reason = "";
     struct err why = {0};
     *ret = NULL;
+
     if (unicode_line_encode(bytes_str(order->approval_options.reason), reason, &why) != 0)
         return err_set(err, ERR_USAGE, "the reason must be one line that approvers can read: %s", why.text);
+
     if (approvals_in(&policy_template(&order->policy->policy, chain->template)->stages[order->stage - 1].factors) ==
         NULL)
         return 0;
+
     struct approval_wait *p = calloc(1, sizeof(*p));
     if (p == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     p->order = *order;
     memcpy(p->reason, reason, sizeof(reason));
     p->stage = &chain->stages[order->stage - 1];
+
     int rc = init_context(p);
     if (rc != 0) {
         free(p);
         return err_set(err, rc, "cannot create a request for approval");
     }
+
     buf_init(&p->sent, (size_t)APPROVALS_COUNT_MAX * APPROVAL_MAX);
     (void)uv_timer_init(order->loop, &p->timer);
     p->timer.data = p;
@@ -434,6 +461,7 @@ void approval_wait_free(struct approval_wait *p)
 {
     if (p == NULL)
         return;
+
     stop(p);
     buf_done(&p->sent);
     uv_close((uv_handle_t *)&p->timer, on_closed);

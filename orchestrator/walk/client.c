@@ -38,13 +38,15 @@ struct client {
 
 /* ---- factors */
 
-/* The node must ask what the policy says, no more (it would learn too much) and no less. */
+/* The node must ask for exactly the factors of the policy. One that asked for more would learn too much about the
+ * workload. */
 static int check_factors(const struct client *c, const struct msg_challenge *m, struct err *err)
 {
     char name[APPRAISE_LEAVES_MAX][APPRAISE_NAME_MAX];
     size_t count = 0;
     if (appraise_names(c->order.factors, name, APPRAISE_LEAVES_MAX, &count) != 0)
         return err_set(err, ERR_FULL, "the policy's stage has too many factors");
+
     bool same = m->factors.count == count;
     for (size_t i = 0; same && i < count; i++)
         same = bytes_is(m->factors.at[i].name, name[i]);
@@ -70,7 +72,7 @@ static void end(struct client *c)
     c->dial = NULL;
 }
 
-/* The node answered: the connection is good for the next visit. */
+/* The node has answered, so the connection is kept for the next visit. */
 static void end_warm(struct client *c)
 {
     c->state = OVER;
@@ -97,7 +99,7 @@ static void alive(struct client *c, uint64_t more_ms)
     c->events->on_alive(c->arg, uv_now(c->order.loop) + more_ms);
 }
 
-/* false: the client is over. */
+/* Returns false if the client has failed, and may have been freed. */
 static bool send_or_fail(struct client *c, const struct message *m, const char *waiting_for)
 {
     struct err err = {0};
@@ -106,6 +108,7 @@ static bool send_or_fail(struct client *c, const struct message *m, const char *
         fail(c, &err);
         return false;
     }
+
     conn_deadline(conn, ANSWER_MS, waiting_for);
     if (m->type == MESSAGE_BEGIN)
         dial_expect_answer(c->dial);
@@ -131,8 +134,10 @@ static void send_evidence(struct client *c, struct message *m, struct msg_attest
         if (needed_evidence_has(&c->member.wants, result->at[i].format))
             all[attest->evidence.count++] =
                 (struct msg_evidence){bytes_str(result->at[i].format), buf_view(&result->at[i].data)};
+
     approval_wait_fill_attest(c->order.approval_wait, attest);
     needed_evidence_missing(c->order.factors, result, c->unmet);
+
     struct buf vouchers, pcr_signatures = {.p = NULL};
     struct err err = {0};
     int rc = vouchers_load(vouched_is_asked(c->order.factors) ? c->order.vouchers : NULL, &vouchers, &err);
@@ -140,10 +145,12 @@ static void send_evidence(struct client *c, struct message *m, struct msg_attest
         rc = pcr_signature_file_load(c->order.pcr_signature, &pcr_signatures, &err);
     attest->vouchers = buf_view(&vouchers);
     attest->pcr_signatures = buf_view(&pcr_signatures);
+
     if (rc != 0)
         fail(c, &err);
     else if (send_or_fail(c, m, "waiting for Release") && c->events->on_attested != NULL)
         c->events->on_attested(c->arg);
+
     buf_done(&vouchers);
     buf_done(&pcr_signatures);
 }
@@ -172,6 +179,7 @@ static void on_shared_quote(void *arg, const struct err *why)
         fail(c, why);
         return;
     }
+
     alive(c, 0);
     send_begin_with_attest(c);
 }
@@ -186,17 +194,23 @@ static void await_evidence(struct client *c, enum client_state state)
 static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
 {
     struct client *c = arg;
+
+    /* The answer is wrapped under ECDH alone. A hybrid key exchange keeps an attacker who records it from decrypting it
+     * later with a quantum computer. */
     if (c->order.needs_hybrid_tls && !tls_is_hybrid(conn_tls(conn))) {
         fail_with(c, ERR_TLS, "this secret needs the key exchange X25519MLKEM768, which the node does not offer");
         return;
     }
+
     memcpy(c->member.fields.server_key_hash, peer->key_hash, HASH_LEN);
     alive(c, 0);
+
     if (c->order.quotes != NULL && tls_nonce(conn_tls(conn)) != NULL) {
         quote_member_ask(&c->member, conn, peer);
         await_evidence(c, PREPARING);
         return;
     }
+
     quote_member_leave(&c->member);
     send_begin(c);
 }
@@ -219,9 +233,11 @@ static void on_need_documents(struct client *c, const struct msg_need_documents 
         return;
     }
     c->rounds++;
+
     for (size_t i = 0; i < m->wants.count; i++)
         if (bytes_is(m->wants.at[i].type, document_type_name(DOCUMENT_INVENTORY)) && c->events->on_inventory(c->arg))
             return;
+
     size_t *count = &out.documents.notes.count;
     for (size_t i = 0; i < m->wants.count; i++)
         *count += c->events->find(c->arg, &m->wants.at[i], notes + *count, DOCUMENTS_SENT_MAX - *count);
@@ -229,6 +245,7 @@ static void on_need_documents(struct client *c, const struct msg_need_documents 
         fail_with(c, ERR_DOCUMENTS, "it lacks documents that we do not have either");
         return;
     }
+
     if (!send_or_fail(c, &out, "waiting for Challenge"))
         return;
     if (c->state == SENT)
@@ -249,18 +266,22 @@ static void on_quote(void *arg, const struct attest_result *result, const struct
         fail(c, &err);
         return;
     }
+
     alive(c, 0);
     send_attest(c, result);
 }
 
+/* The exporter ties the evidence to this connection, so a node cannot relay it to another one. */
 static int make_bind(struct client *c, const struct msg_challenge *m, uint8_t ret_bind[BIND_LEN], struct err *err)
 {
     struct bind_fields f = c->member.fields;
     if (m->nonce.len != NONCE_LEN || bytes_is_zero(m->nonce))
         return err_set(err, ERR_FORMAT, "its nonce is not 32 random bytes");
+
     memcpy(f.nonce, m->nonce.p, NONCE_LEN);
     TRY(tls_exporter(conn_tls(dial_conn(c->dial)), f.nonce, f.exporter));
     context_bind(&f, ret_bind);
+
     wipe(&f, sizeof(f));
     return 0;
 }
@@ -306,12 +327,14 @@ static void on_challenge(struct client *c, const struct msg_challenge *m)
         send_attest(c, &(struct attest_result){.count = 0});
         return;
     }
+
     rc = quoter_ask(c->order.quoter, &order, on_quote, c, &c->quote, &err);
     wipe(&order, sizeof(order));
     if (rc != 0) {
         fail(c, &err);
         return;
     }
+
     await_evidence(c, QUOTING);
 }
 
@@ -328,6 +351,7 @@ static void on_deny(struct client *c, const struct msg_deny *m)
         err_set(&err, code, "refused: the node's own clock is or was wrong; run `enfilade network status`");
     else
         err_set(&err, code, "refused: %s", err_advice_text(code));
+
     c->retry_after_ms = m->retry_after_ms;
     c->denied_secret = m->secret;
     end_warm(c);
@@ -349,12 +373,16 @@ static void on_message(void *arg, struct message *m)
         on_working(c);
         return;
     }
+
     alive(c, 0);
     if (!c->is_accepted && c->events->on_accepted != NULL)
         c->events->on_accepted(c->arg, uv_now(c->order.loop) - c->begun_ms);
     c->is_accepted = true;
+
+    /* Any other answer means that the node has used the nonce or refused it. */
     if (m->type != MESSAGE_NONCE && m->type != MESSAGE_NEED_DOCUMENTS && m->type != MESSAGE_BUSY)
         quote_member_spend(&c->member);
+
     switch (m->type) {
     case MESSAGE_NONCE: /* conn has stored it */
         break;
@@ -382,6 +410,7 @@ static void on_message(void *arg, struct message *m)
     default:
         fail_with(c, ERR_ORDER, "a message out of order");
     }
+
     message_free(m);
 }
 
@@ -434,17 +463,19 @@ static int dial_node(struct client *c, struct err *err)
     return 0;
 }
 
-/* A connection lost after Attest may have cost us an answer that the node wrote down: it gives the same one again. One
- * that had been kept warm may have been closed long ago: that is no answer at all. */
+/* If the connection is lost after Attest, the node may have logged a grant, and will repeat its answer. A kept
+ * connection may have been closed long ago, which says nothing about the node. In both cases the client dials again. */
 static void on_close(void *arg, const struct err *why)
 {
     struct client *c = arg;
     struct err copy = *why;
     bool has_attested = c->state == ATTESTED || (c->state == SENT && why->code != ERR_TLS);
     bool may_help = (has_attested || dial_was_warm(c->dial)) && why->code != ERR_IDENTITY;
+
     c->was_turned_away = dial_was_turned_away(c->dial);
     dial_close(c->dial);
     c->dial = NULL;
+
     if (may_help && c->dials < CLIENT_DIALS_MAX && dial_node(c, &copy) == 0)
         return;
     fail(c, &copy);
@@ -460,6 +491,7 @@ static int copy_node(struct client *c, const struct roster_node *from)
     c->node.addresses = calloc(from->address_count, sizeof(*from->addresses));
     if (c->node.identity.der == NULL || c->node.addresses == NULL)
         return ERR_NOMEM;
+
     memcpy(c->node.identity.der, from->identity.der, from->identity.len);
     c->node.identity.len = from->identity.len;
     memcpy(c->node.addresses, from->addresses, from->address_count * sizeof(*from->addresses));
@@ -473,6 +505,7 @@ static void describe_member(struct client *c, const struct client_order *order)
     struct quote_member *m = &c->member;
     *m = (struct quote_member){
         .fields = {.node = b->node, .stage = b->stage, .slot = b->slot}, .done = on_shared_quote, .arg = c};
+
     memcpy(m->fields.sid, order->sid, HASH_LEN);
     memcpy(m->fields.prevhash, order->prevhash, HASH_LEN);
     ec_point_spki_hash(order->node->kem, m->fields.kem_hash);
@@ -486,12 +519,14 @@ int client_start(const struct client_order *order, const struct client_events *e
     struct client *c = calloc(1, sizeof(*c));
     if (c == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     c->order = *order;
     c->order.node = NULL;
     c->events = events;
     c->arg = arg;
     c->tls = tls_context_ref(order->tls);
     describe_member(c, order);
+
     int rc = copy_node(c, order->node);
     if (rc != 0)
         err_set(err, rc, "out of memory");
@@ -501,6 +536,7 @@ int client_start(const struct client_order *order, const struct client_events *e
         client_release(c);
         return rc;
     }
+
     *ret = c;
     return 0;
 }

@@ -14,6 +14,7 @@ static void notify(struct notices *n, const struct expiry_item *i, uint64_t from
     char text[EXPIRY_MESSAGE_MAX];
     if (step == EXPIRY_FAR)
         return;
+
     const char *what = strcmp(i->type, EXPIRY_POLICY_END) == 0 ? "policy" : i->type;
     expiry_message(i, now_ms, text);
     notices_add(n, &(struct enf_notice){.severity = severities[step],

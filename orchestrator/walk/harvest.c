@@ -1,4 +1,4 @@
-/* harvest: a Release judged and opened. */
+/* harvest: verifies a Release, and unwraps the shares and tags in it. */
 #include "orchestrator/walk/harvest.h"
 #include "common/admission/holders.h"
 #include "common/admission/link_expiry.h"
@@ -46,6 +46,9 @@ static int fill_session(const struct harvest_order *o, struct session_fields *f,
     ec_point_spki_hash(o->node->kem, f->kem_hash);
     memcpy(f->sid, o->expect->sid, HASH_LEN);
     memcpy(f->prevhash, o->prevhash, HASH_LEN);
+
+    /* Each member of the previous stage adds a lock to the key, so the answer is useless to a workload that skipped
+     * that stage. */
     for (size_t i = 0; i < o->previous_count; i++) {
         const struct harvested *a = &o->previous[i];
         if (a->tag[o->slot] == NULL)
@@ -65,6 +68,7 @@ static int open_share(const struct harvest_order *o, const struct document *enve
     struct secret *share = NULL;
     if (m == NULL)
         return err_set(err, ERR_CHAIN, "the envelope has no slot %u in stage %u", o->slot, o->stage);
+
     struct share_fields f = {.profile = m->profile,
                              .network = bytes_str(envelope->network),
                              .policy_name = bytes_str(e->policy_name),
@@ -73,16 +77,20 @@ static int open_share(const struct harvest_order *o, const struct document *enve
                              .slot = m->commitment_slot != 0 ? m->commitment_slot : o->slot};
     memcpy(f.owner, e->owner, sizeof(f.owner));
     memcpy(f.envelope_id, e->id, sizeof(f.envelope_id));
+
+    /* The commitment keeps a member from handing out a wrong share unnoticed. */
     int rc = share_open(kek, wrapped, &f, m->commitment, &share);
     if (envelope == o->envelope) {
         g->is_unverified = m->is_unverified;
         memcpy(g->commitment, m->commitment, HASH_LEN);
         g->is_shut = rc == ERR_SIGNATURE;
     }
+
     if (rc == ERR_COMMITMENT)
         return err_set(err, rc, "its share is not the one that was sealed for it");
     if (rc != 0)
         return err_set(err, rc, "its wrapped share does not open under this session's key");
+
     memcpy(ret, secret_borrow(share).p, SHARE_LEN);
     secret_free(share);
     return 0;
@@ -97,12 +105,14 @@ static int open_shares(const struct harvest_order *o, const struct secret *kek, 
         return err_set(err, ERR_FORMAT, "its wrapped share has %zu bytes, not %d", a->share.len, WRAPPED_SHARE_LEN);
     if (a->other_shares.len != other_count * WRAPPED_SHARE_LEN)
         return err_set(err, ERR_FORMAT, "its answer does not have one share for each envelope");
+
     TRY(secret_new((1 + other_count) * SHARE_LEN, &all));
     int rc = open_share(o, o->envelope, kek, a->share, secret_write(all), g, err);
     for (size_t i = 0; i < other_count && rc == 0; i++) {
         const struct bytes wrapped = BYTES(a->other_shares.p + i * WRAPPED_SHARE_LEN, WRAPPED_SHARE_LEN);
         rc = open_share(o, o->others[i], kek, wrapped, secret_write(all) + (i + 1) * SHARE_LEN, g, err);
     }
+
     if (rc == 0)
         g->share = all;
     else
@@ -118,6 +128,7 @@ static int open_tags(const struct harvest_order *o, const struct secret *kek, co
     size_t expected = next != NULL ? next->count : 0;
     if (a->tags.count != expected)
         return err_set(err, ERR_FORMAT, "%zu chain tags, not %zu", a->tags.count, expected);
+
     for (size_t i = 0; i < expected; i++) {
         unsigned slot = next->members[i].slot;
         const struct msg_wrapped_tag *t = NULL;
@@ -127,6 +138,7 @@ static int open_tags(const struct harvest_order *o, const struct secret *kek, co
         }
         if (slot < 1 || slot > SLOT_MAX || t == NULL || t->tag.len != WRAPPED_TAG_LEN || g->tag[slot] != NULL)
             return err_set(err, ERR_FORMAT, "no good chain tag for slot %u of the next stage", slot);
+
         int rc = share_open_tag(kek, t->tag, &g->tag[slot]);
         if (rc != 0)
             return err_set(err, rc, "the chain tag for slot %u does not open under this session's key", slot);
@@ -145,9 +157,11 @@ static int open_result(const struct harvest_order *o, const struct key_result_se
         return err_set(err, ERR_FORMAT, "its answer has a result that was not requested");
     if (!is_requested)
         return 0;
+
     int rc = key_result_open(s, c->input.use, key->type, wrapped, &g->result);
     if (rc != 0)
         return err_set(err, rc, "the result of its key does not open under this session's key");
+
     if (c->input.use != KEY_USE_SIGN)
         return 0;
 
@@ -179,6 +193,7 @@ static int open_answer(const struct harvest_order *o, struct bytes answer, struc
     struct session_fields f;
     struct secret *kek = NULL;
     int rc = unwrap_answer(o, &m->answer, &f, &kek, g, err);
+
     wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);
@@ -193,9 +208,12 @@ static int read_body(const struct harvest_order *o, struct bytes body, struct ha
     TRY(link_parse(body, &m, err));
     g->roster_version = m->link_body.roster_version;
     g->status_version = m->link_body.status_version;
+
+    /* A member could date its link so that this host accepts it and a later node does not (route.h). */
     const struct link_expiry_walk life = {.policy = o->policy, .chain = o->chain};
     g->is_oddly_dated = m->link_body.issued_ms > o->expect->now_ms ||
                         (m->link_body.not_after_ms != o->chain->expires_ms && !link_expiry_is_limited(&life, o->stage));
+
     size_t used = 0;
     for (size_t i = 0; i < m->link_body.factors.count; i++) {
         struct bytes name = m->link_body.factors.at[i].name;
@@ -205,6 +223,7 @@ static int read_body(const struct harvest_order *o, struct bytes body, struct ha
             break; /* for people only */
         used += (size_t)n;
     }
+
     message_free(m);
     return 0;
 }
@@ -219,17 +238,19 @@ static int keep_link(const struct harvest_order *o, const struct msg_link *link,
     return read_body(o, link->body, g, err);
 }
 
-/* A link's own time is now, by its node's clock. */
+/* A node dates a new link by its own clock. If that is far from ours, the error should name the clocks. */
 static int explain_clock_skew(const struct links_expect *x, const struct msg_link *link, int rc, struct err *err)
 {
     struct message *m = NULL;
     char theirs[CLOCK_TEXT_LEN + 1], ours[CLOCK_TEXT_LEN + 1];
     if (rc != ERR_LINK || link_parse(link->body, &m, NULL) != 0)
         return rc;
+
     uint64_t at = m->link_body.issued_ms, until = m->link_body.not_after_ms;
     message_free(m);
     if (at <= x->now_ms + x->skew_ms && until + x->skew_ms >= x->now_ms)
         return rc;
+
     clock_text(at, theirs);
     clock_text(x->now_ms, ours);
     return err_set(err, ERR_CLOCK, "its clock says %s, this host's %s: correct the one that is wrong", theirs, ours);
@@ -244,9 +265,11 @@ static int check_link(const struct harvest_order *o, const struct msg_link *link
     const struct policy_template *p = policy_template(&o->policy->policy, o->chain->chain.template);
     if (p == NULL || o->stage == 0 || o->stage > p->stage_count)
         return err_set(err, ERR_CHAIN, "the policy has no stage %u", o->stage);
+
     enum audit_level audit = p->stages[o->stage - 1].audit;
     if (audit != AUDIT_LOCAL)
         mirrors.count = roster_mirrors(o->roster, from.node, mirrors.key);
+
     int rc = link_check(o->expect, link, o->stage, audit, &from, o->prevhash, answer, ret, err);
     return rc != 0 ? explain_clock_skew(o->expect, link, rc, err) : 0;
 }
@@ -254,6 +277,7 @@ static int check_link(const struct harvest_order *o, const struct msg_link *link
 int harvest(const struct harvest_order *o, const struct msg_link *link, struct bytes answer, struct harvested *g,
             struct err *err)
 {
+    /* The link is checked first, so that no share is used whose release the node has not logged. */
     struct link_seen seen;
     int rc = check_link(o, link, answer, &seen, err);
     if (rc == 0)
@@ -265,6 +289,7 @@ int harvest(const struct harvest_order *o, const struct msg_link *link, struct b
             err_set(err, rc, "%s", err_advice_text(rc));
         return rc;
     }
+
     g->slot = o->slot;
     snprintf(g->node, sizeof(g->node), "%s", o->node->name);
     memcpy(g->link_hash, seen.hash, HASH_LEN);

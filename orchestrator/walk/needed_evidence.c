@@ -25,8 +25,10 @@ static void add(const struct factor *tree, const struct factor *f, struct attest
     const struct evidence_format *format = evidence_find(bytes_str(evidence_asked(f)));
     for (size_t i = 0; i < f->child_count; i++)
         add(tree, &f->children[i], order);
+
     if (format == NULL || needed_evidence_has(order, format->name))
         return;
+
     assert(order->count < ATTEST_WANTS_MAX); /* there are fewer formats */
     struct attest_want want = {format->name, evidence_registers(tree, format->name)};
     order->wants[order->count++] = want;
@@ -53,6 +55,7 @@ void needed_evidence_merge(const struct attest_order *from, struct attest_order 
         assert(at < ATTEST_WANTS_MAX); /* there are fewer formats */
         if (at == to->count)
             to->wants[to->count++] = *want;
+
         for (size_t b = 0; b < BANK_COUNT; b++)
             to->wants[at].registers.bank[b] |= want->registers.bank[b];
         to->wants[at].registers.boot_age |= want->registers.boot_age;
@@ -64,6 +67,7 @@ void needed_evidence_missing(const struct factor *tree, const struct attest_resu
     struct attest_order order = {.count = 0};
     needed_evidence_add(tree, &order);
     ret[0] = '\0';
+
     for (size_t w = 0; w < order.count; w++) {
         const char *format = order.wants[w].format;
         size_t i = 0, len = strlen(ret);

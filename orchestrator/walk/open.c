@@ -1,4 +1,4 @@
-/* open: papers found, their chain walked, payload opened. */
+/* open: finds a secret's documents, walks their chain, and decrypts the payload. */
 #include "common/base/minmax.h"
 #include "common/base/rng.h"
 #include "common/dial/keepalive.h"
@@ -39,9 +39,11 @@ static int load_attesters(struct enf *e, struct err *err)
     struct attesters *all = NULL;
     if (e->attesters != NULL)
         return 0;
+
     int rc = attesters_new(&all, err);
     for (size_t i = 0; rc == 0 && i < e->config->attester_count; i++)
         rc = attesters_add(all, (const char *const *)e->config->attesters[i], err);
+
     if (rc == 0)
         e->attesters = all;
     else
@@ -64,6 +66,7 @@ int open_load(const char *config_path, struct enf **ret, struct err *err)
     struct enf *e = calloc(1, sizeof(*e));
     if (e == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = config_load(config_path, &e->config, err);
     if (rc == 0)
         rc = make_loop_and_pool(e, err);
@@ -73,6 +76,7 @@ int open_load(const char *config_path, struct enf **ret, struct err *err)
         open_free(e);
         return rc;
     }
+
     *ret = e;
     return 0;
 }
@@ -85,6 +89,7 @@ int open_share(struct enf *e, struct err *err)
         free(shared);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     shared->references = 1;
     e->shared = shared;
     depot_share(e->depot, shared->notes);
@@ -96,6 +101,7 @@ int open_sibling(const struct enf *e, struct enf **ret)
     struct enf *sibling = calloc(1, sizeof(*sibling));
     if (sibling == NULL)
         return ERR_NOMEM;
+
     sibling->config = e->config;
     sibling->shared = e->shared;
     e->shared->references++;
@@ -103,6 +109,7 @@ int open_sibling(const struct enf *e, struct enf **ret)
         open_free(sibling);
         return ERR_NOMEM;
     }
+
     sibling->attesters = attesters_ref(e->attesters);
     *ret = sibling;
     return 0;
@@ -120,6 +127,7 @@ int open_load_sibling(struct enf *e, struct err *err)
 {
     if (e->depot != NULL)
         return 0;
+
     e->doing = "reading the documents and the workload's files";
     int rc = depot_open_workload(e->config, e->loop, e->shared->notes, &e->depot, err);
     if (rc != 0)
@@ -131,6 +139,7 @@ static void release_shared(struct enf *e)
 {
     if (e->shared != NULL && --e->shared->references > 0)
         return;
+
     if (e->shared != NULL)
         shared_notes_free(e->shared->notes);
     free(e->shared);
@@ -144,19 +153,23 @@ void open_free(struct enf *e)
     walk_free(e->walk);
     document_unref(e->chain);
     document_unref(e->envelope);
+
     depot_close(e->depot);
     dial_pool_free(e->pool);
+
     attesters_free(e->attesters); /* first, so that the quoter's thread closes them */
     quoter_stop(e->quoter);
     loop_wakeup_free(e->quoted);
+
     loop_free(e->loop, OPEN_CLOSE_MS / 2);
     quoter_free(e->quoter, OPEN_CLOSE_MS / 2);
+
     notices_done(&e->notices);
     release_shared(e);
     free(e);
 }
 
-/* ---- what should be heard */
+/* ---- notices */
 
 static void notify_unsaved_state(struct enf *e)
 {
@@ -164,6 +177,7 @@ static void notify_unsaved_state(struct enf *e)
     char text[ERR_TEXT_MAX + 128];
     if (unsaved->code == 0)
         return;
+
     snprintf(text, sizeof(text),
              "state: %s; secrets still open, but after a restart older documents would be accepted again",
              unsaved->text);
@@ -218,6 +232,7 @@ static int need_quoter(struct enf *e, const struct attest_order *order, struct e
     TRY(load_attesters(e, err));
     if (!attesters_may_make(e->attesters, order))
         return 0;
+
     if (e->quoted == NULL && loop_wakeup_new(e->loop, on_quoted, e, &e->quoted) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     return quoter_new(attesters_ref(e->attesters), loop_wakeup_send, e->quoted, &e->quoter, err);
@@ -228,6 +243,7 @@ static int try_attester(struct enf *e, const struct attest_order *order, struct 
     struct opening o = {.busy = true};
     struct quote *quote = NULL;
     TRY(quoter_ask(e->quoter, order, on_opened, &o, &quote, err));
+
     const uint64_t now = loop_now_ms(e->loop);
     const uint64_t until_ms = min_u64(now + CLIENT_EVIDENCE_MS, max_u64(e->until_ms, now));
     if (!loop_run_while(e->loop, &o.busy, until_ms)) {
@@ -238,6 +254,7 @@ static int try_attester(struct enf *e, const struct attest_order *order, struct 
         return err_set(err, ERR_DEADLINE, "attester %s: %s gave no answer in %.0f s", who.label, who.source,
                        (double)(until_ms - now) / 1000);
     }
+
     if (o.err.code != 0 && err != NULL)
         *err = o.err;
     return o.err.code;
@@ -256,31 +273,34 @@ static void on_woken(void *arg, const struct attest_result *result, const struct
     (void)arg, (void)result, (void)why; /* open_attester will ask again */
 }
 
-/* A TPM takes its time to make its key. It can do that while we ask for documents, if those that we hold leave no doubt
- * that it will be needed. */
+/* A TPM is slow to make its key. It can do that while we ask for documents, if those that we hold already show that it
+ * will be needed. */
 static void wake_attester(struct enf *e, const struct open_order *o)
 {
     const struct shelf *shelf = depot_shelf(e->depot);
     if (e->quoter != NULL || o->key_operation.is_public_only)
         return;
+
     const struct document *envelope = shelf_find_envelope(shelf, o->wanted.owner.public, o->wanted.envelope);
     const struct document *policy =
         envelope != NULL ? shelf_policy_in_force(shelf, bytes_str(envelope->envelope.policy_name)) : NULL;
     if (policy == NULL || policy->policy.template_count != 1)
         return;
+
     const struct attest_order order = order_to_open(&policy->policy.templates[0]);
     struct quote *quote = NULL;
     if (need_quoter(e, &order, &(struct err){0}) == 0 && e->quoter != NULL)
         (void)!quoter_ask(e->quoter, &order, on_woken, NULL, &quote, NULL);
 }
 
-/* Before any node is asked for anything. At boot a TPM may come later than we. */
+/* Call it before any node is asked. At boot the TPM may appear later than the workload starts, so it is waited for. */
 static int open_attester(struct enf *e, const struct gather_result *p, struct err *err)
 {
     const struct attest_order order = order_to_open(policy_template(&p->policy->policy, p->chain->chain.template));
     TRY(need_quoter(e, &order, err));
     if (e->quoter == NULL || !attesters_may_make(quoter_attesters(e->quoter), &order))
         return 0;
+
     struct err why = {0};
     int rc = try_attester(e, &order, &why);
     while (rc == ERR_UNAVAILABLE && loop_now_ms(e->loop) < e->until_ms) {
@@ -289,14 +309,16 @@ static int open_attester(struct enf *e, const struct gather_result *p, struct er
         snprintf(text, sizeof(text), "%s; waiting for it until the deadline", why.text);
         notices_add(&e->notices,
                     &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = name, .text = text});
+
         loop_pause(e->loop, ATTESTER_RETRY_MS);
         struct err again = {0};
         rc = try_attester(e, &order, &again);
-        if (rc == ERR_DEADLINE && loop_now_ms(e->loop) >= e->until_ms) /* the last look was cut short: no news */
+        if (rc == ERR_DEADLINE && loop_now_ms(e->loop) >= e->until_ms) /* the deadline cut this try short */
             rc = ERR_UNAVAILABLE;
         else
             why = again;
     }
+
     return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
 }
 
@@ -318,13 +340,16 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct g
         TRY(walk_group_chain(p->chain, secrets, &e->chain, err));
     else
         TRY(key_operation_chain(&o->key_operation, p->envelope, p->chain, &e->chain, err));
+
     if (loop_is_cancelled(e->loop))
         return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
+
     e->doing = "the attester";
-    (void)!depot_tls(e->depot, &(struct tls_context *){NULL}, NULL); /* while it wakes; the walk tells a failure */
+    (void)!depot_tls(e->depot, &(struct tls_context *){NULL}, NULL); /* while it starts; the walk reports a failure */
     TRY(open_attester(e, p, err));
     if (e->recheck != NULL && e->recheck->stored->is_confirmed && recheck_is_outdated(e->recheck))
         return err_set(err, ERR_STALE, "the configuration server has newer documents");
+
     e->doing = "the walk";
     const struct walk_inputs in = {
         .depot = e->depot,
@@ -375,6 +400,7 @@ int open_key(struct enf *e, const struct gather_result *p, struct secret **ret_k
     walk_free(e->walk);
     e->walk = NULL;
     e->until_ms = loop_now_ms(e->loop) + e->config->deadline_ms;
+
     const struct walk_secrets secret = only_secret(&o, p);
     return walk_to_key(e, &o, p, &secret, NULL, ret_key, err);
 }
@@ -393,7 +419,8 @@ static int announce_length(uint64_t len, open_begin begin, void *arg, struct err
     return rc;
 }
 
-/* For a chain that is generated: the session's id covers the chain, so it comes too late to choose by. */
+/* Draws the number that chooses among the members of a generated chain. The session id cannot do that, because it
+ * depends on the chain. */
 static uint64_t draw_spread(const struct enf *e)
 {
     const struct rng rng = rng_system();
@@ -430,6 +457,7 @@ static bool find_stored(struct enf *e, const struct open_order *o, struct gather
     e->doing = "the search for a chain (the state directory or the chain's file)";
     if (o->key_operation.is_public_only || !gather_stored(&recheck->request, o->chain_path, ret))
         return false;
+
     e->recheck = recheck;
     recheck_start(recheck);
     return true;
@@ -441,14 +469,17 @@ static int finish_recheck(struct enf *e, int rc, struct err *err)
     struct recheck *recheck = e->recheck;
     if (recheck == NULL)
         return rc;
+
     e->doing = "the configuration server's answer";
     bool must_repeat = recheck_finish(recheck, rc != 0);
     e->recheck = NULL;
     notify_unsaved_state(e);
+
     if (loop_is_cancelled(e->loop))
         return rc == ERR_CANCELLED ? rc : err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     if (must_repeat && (rc == 0 || loop_now_ms(e->loop) < e->until_ms))
         return err_set(err, ERR_STALE, "the configuration server has newer documents");
+
     notify_expiring(e, recheck->stored);
     notify_expiring_device(e);
     return rc;
@@ -460,6 +491,7 @@ int open_find_papers(struct enf *e, const struct open_order *o, struct gather_re
     e->doing = "the search for documents and chain (a server, the state directory or the chain's file)";
     int rc = gather_documents(&s, o->wanted.name, o->chain_path, ret, err);
     e->is_secret_absent = rc != 0 && ret->is_absent;
+
     notify_unsaved_state(e);
     if (rc == 0)
         notify_expiring(e, ret);
@@ -484,10 +516,12 @@ void open_refresh(struct enf *e)
     struct dial_pool *pool = NULL;
     struct err why = {0};
     e->doing = "reading the documents directory and the workload's files";
+
     depot_device_hash(e->depot, before);
     if (depot_refresh(e->depot, &why) != 0)
         notify_unreadable_files(e, &why);
     depot_device_hash(e->depot, after);
+
     if (memcmp(before, after, HASH_LEN) != 0 && dial_pool_new(e->config->proxy, &pool) == 0) {
         dial_pool_free(e->pool);
         e->pool = pool;
@@ -499,6 +533,7 @@ static void warm_up(struct enf *e, const struct document *chain)
     struct tls_context *tls;
     if (depot_tls(e->depot, &tls, NULL) != 0)
         return;
+
     const struct document *roster = shelf_find(depot_shelf(e->depot), DOCUMENT_ROSTER, BYTES_NONE);
     struct keepalive *w = keepalive_start(e->loop, tls, e->pool, e->config->source, roster, chain);
     if (w != NULL)
@@ -521,9 +556,11 @@ int open_version(struct enf *e, const struct open_order *order, struct document 
 {
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     open_refresh(e);
+
     const struct gather_request s = open_search(e, order);
     e->doing = "the search for the current version";
     int rc = gather_version(&s, ret, err);
+
     e->is_secret_absent = rc == ERR_NOT_FOUND;
     notify_unsaved_state(e);
     return rc;
@@ -565,12 +602,15 @@ static int open_payload(struct enf *e, const struct open_order *o, struct gather
     const struct walk_secrets secret = only_secret(o, p);
     struct secret *key = NULL;
     struct payload_source source = {0};
+
     int rc = open_find_payload(e, o, p->envelope, &source, err);
     if (rc == 0)
         rc = open_walk_chains(e, o, p, &secret, &key, err);
+
     e->doing = "delivering the payload";
     if (rc == 0)
         rc = payload_deliver(p->envelope, &source, key, o->sink, o->arg, err);
+
     secret_free(key);
     payload_source_done(&source);
     return rc;
@@ -583,8 +623,10 @@ static int use_key(struct enf *e, const struct open_order *o, struct gather_resu
     uint64_t len = 0;
     TRY(key_operation_check(&o->key_operation, p->envelope, &len, err));
     TRY(announce_length(len, o->begin, o->arg, err));
+
     if (!o->key_operation.is_public_only)
         TRY(open_walk_chains(e, o, p, &secret, &result, err));
+
     e->doing = "delivering the result";
     int rc = key_operation_deliver(&o->key_operation, p->envelope, result, o->sink, o->arg, err);
     secret_free(result);
@@ -600,9 +642,11 @@ bool open_is_outdated(struct enf *e, const struct open_order *o, const struct ga
     size_t count = e->walk != NULL ? walk_disagreeing(e->walk, nodes) : 0;
     if (rc == 0 || rc == ERR_CANCELLED || o->chain_path != NULL)
         return false;
+
     if (count == 0 && rc == ERR_UNAVAILABLE && payload_is_on_nodes(&p->envelope->envelope))
         for (; count < first->count; count++)
             nodes[count] = first->members[count].node;
+
     const struct gather_request s = open_search(e, o);
     if (count == 0 && !walk_may_be_outdated(rc))
         return err_exit(rc) == EXIT_UNAVAILABLE && gather_has_other_repairs(&s, p);
@@ -650,6 +694,7 @@ static int unseal_once(struct enf *e, struct unsealing *u, struct err *err)
         err_wrap(err, rc, "%s; then", p.fetch_error.text);
     if (rc == ERR_CLOCK) /* signed documents say best which clock is wrong */
         (void)!depot_clock(e->depot, now_ms(), err);
+
     gather_result_done(&p);
     return rc;
 }
@@ -660,6 +705,7 @@ void open_start(struct enf *e, const struct open_order *order)
     e->walk = NULL;
     remember_envelope(e, NULL);
     e->is_secret_absent = false;
+
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     open_refresh(e);
     wake_attester(e, order);

@@ -58,6 +58,7 @@ static void finish(struct call *c, size_t index, int rc, struct err *err, const 
     else if (err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
     err->code = rc;
+
     c->items[index].is_done = true;
     if (c->stop_code == 0)
         c->stop_code = c->done(c->arg, index, err, envelope);
@@ -124,7 +125,7 @@ static bool may_share(const struct call *c, size_t index)
            o->key_operation.use == KEY_USE_NONE;
 }
 
-/* As far as the orders and the envelopes of earlier fetches tell. */
+/* It decides as far as it can from the orders and from the envelopes of earlier fetches. */
 static bool may_join(const struct call *c, const struct group *g, size_t index)
 {
     const struct open_order *first = &c->orders[g->index[0]], *o = &c->orders[index];
@@ -134,9 +135,11 @@ static bool may_join(const struct call *c, const struct group *g, size_t index)
         return false;
     if (c->items[index].is_missing && !c->items[g->index[0]].is_missing)
         return false; /* only a missing first envelope makes the fetch try other servers */
+
     for (size_t i = 0; i < g->secrets.count; i++)
         if (memcmp(o->wanted.envelope, c->orders[g->index[i]].wanted.envelope, ENVELOPE_ID_LEN) == 0)
             return false;
+
     return first_envelope == NULL || envelope == NULL || walk_group_are_alike(first_envelope, envelope);
 }
 
@@ -153,11 +156,13 @@ static bool list_candidates(struct call *c, struct group *g)
     c->next_group_max = 0;
     if (!may_share(c, g->index[0]) || has_lower_level(c))
         return false;
+
     for (size_t i = g->index[0] + 1; i < c->count; i++) {
         if (!may_join(c, g, i))
             continue;
         if (g->secrets.count == most)
             return most == CHAIN_ENVELOPES_MAX;
+
         depot_catch_up(c->e->depot, &c->orders[i].wanted);
         c->others[i].is_wanted = true;
         g->index[g->secrets.count++] = i;
@@ -185,12 +190,14 @@ static void select_members(struct call *c, struct group *g)
     const bool is_shared = walk_group_takes_chain(&g->papers, shelf_level(depot_shelf(c->e->depot)));
     const size_t candidate_count = g->secrets.count;
     uint64_t downloads_len = 0;
+
     g->secrets.count = 0;
     for (size_t i = 0; i < candidate_count; i++) {
         const size_t index = g->index[i];
         const struct client_operation *wanted = &c->orders[index].wanted;
         struct item *item = &c->items[index];
         set_envelope(item, i == 0 ? g->papers.envelope : gather_other(&search, wanted));
+
         const bool is_usable = !item->is_missing && !item->is_alone;
         const bool is_alike = i == 0 || (is_usable && walk_group_are_alike(g->papers.envelope, item->envelope));
         const uint64_t len = download_len(item->envelope);
@@ -202,6 +209,7 @@ static void select_members(struct call *c, struct group *g)
         c->others[index].is_wanted = i > 0 && can_join && downloads_len + len <= DOWNLOAD_MAX;
         if (i > 0 && !c->others[index].is_wanted)
             continue;
+
         downloads_len += len;
         g->index[g->secrets.count] = index;
         g->secrets.keeps_generation[g->secrets.count] = wanted->generation > 0;
@@ -220,16 +228,18 @@ static bool check_chain(struct call *c, const struct group *g)
                                   .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
     struct document *chain = NULL;
     size_t refused = 0;
+
     int rc = walk_group_chain(g->papers.chain, &g->secrets, &chain, NULL);
     if (rc == 0)
         rc = chain_check_all(&w, g->secrets.envelopes, chain, now_ms(), &refused, NULL);
     document_unref(chain);
+
     if (rc != 0)
         c->items[g->index[refused > 0 ? refused - 1 : 0]].is_alone = true;
     return rc == 0;
 }
 
-/* Likewise. */
+/* Returns false if a secret has left the group. */
 static bool find_payloads(struct call *c, struct group *g)
 {
     for (size_t i = 0; i < g->secrets.count; i++) {
@@ -265,6 +275,7 @@ static bool is_failure_of_all(const struct walk *w, int code)
                                 ERR_QUORUM,   ERR_CLOCK,  ERR_CANCELLED, ERR_UNAVAILABLE, ERR_DEADLINE};
     if (code == ERR_UNAVAILABLE && w != NULL && walk_has_failure(w, ERR_TOKEN))
         return false;
+
     for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
         if (codes[i] == code)
             return true;
@@ -279,6 +290,7 @@ static void handle_failure(struct call *c, const struct group *g, int rc, const 
     c->items[g->index[0]].repeats += is_outdated;
     if (is_outdated && c->items[g->index[0]].repeats < REPEATS_MAX)
         return; /* before any secret is singled out, because a repair or a reseal changes all of them */
+
     if (refused > 0) {
         c->items[g->index[refused - 1]].is_alone = true;
         if (rc == ERR_QUOTA && walk_group_has_common_quota(&g->papers))
@@ -299,6 +311,8 @@ static void walk_together(struct call *c, struct group *g, struct open_order *o)
 {
     struct enf *e = c->e;
     struct err err = {0};
+
+    /* Tokens need time for each share, so the deadline grows with the number of secrets. */
     const uint64_t usual_ms = c->orders[g->index[0]].deadline_ms;
     const uint64_t last_ms = c->since_ms + OPEN_MANY_DEADLINES * usual_ms;
     const uint64_t more_ms = usual_ms * (OPEN_MANY_DEADLINES - 1) * (g->secrets.count - 1) / CHAIN_ENVELOPES_MAX;
@@ -307,12 +321,15 @@ static void walk_together(struct call *c, struct group *g, struct open_order *o)
         o->deadline_ms += more_ms;
     }
     const uint64_t until_ms = e->until_ms;
+
     g->secrets.quorum_retry_ms = usual_ms;
     if (!check_chain(c, g) || !find_payloads(c, g))
         return;
     int rc = open_walk_chains(e, o, &g->papers, &g->secrets, g->keys, &err);
+
     if (e->walk != NULL && walk_until_ms(e->walk) > until_ms) /* the time of approvers and downloads does not count */
         c->since_ms += walk_until_ms(e->walk) - until_ms;
+
     if (rc == 0)
         deliver(c, g);
     else
@@ -347,6 +364,7 @@ static void dial_members(struct enf *e, const struct chain *chain)
     unsigned left = DIAL_POOL_MAX;
     if (depot_tls(e->depot, &tls, NULL) != 0)
         return;
+
     for (const struct chain_stage *s = chain->stages; s < chain->stages + chain->stage_count; s++)
         for (size_t i = 0; i < s->count && left > 0; i++, left--) {
             const struct dial_target to = {.node = roster_find(roster, bytes_str(s->members[i].node)),
@@ -381,6 +399,7 @@ static int fetch_group(struct call *c, struct group *g, const struct open_order 
         dial_members(c->e, &g->papers.chain->chain);
         gather_result_done(&g->papers);
     }
+
     struct open_order all = *o;
     all.needs_answer = !holds_all_envelopes(c, g); /* else the first one's documents could end the search */
     return open_find_papers(c->e, &all, &g->papers, err);
@@ -392,6 +411,7 @@ static void open_group(struct call *c, struct group *g, bool has_more)
     const size_t first = g->index[0], unknown_count = count_unknown(c, g);
     struct open_order o = order_with_time_left(c, first);
     struct err err = {0};
+
     open_start(c->e, &o);
     int rc = fetch_group(c, g, &o, &err);
     if (rc == ERR_STALE)
@@ -402,13 +422,18 @@ static void open_group(struct call *c, struct group *g, bool has_more)
         assign_missing(c, first, rc);
     else if (rc != 0)
         finish(c, first, rc, &err, NULL);
+
     if (rc != 0 || has_lower_level(c))
         return;
+
     select_members(c, g);
     if (has_more && unknown_count > 0 && g->secrets.count <= CHAIN_ENVELOPES_MAX / 2)
         return; /* another fetch costs less than another walk */
+
+    /* If all secrets share one walk, nothing is left to sort. */
     if (g->secrets.count == c->count && !c->lacks_secret)
         c->is_sorting = false;
+
     if (g->secrets.count == 1)
         c->items[first].is_alone = true;
     else if (!c->is_sorting)
@@ -456,6 +481,7 @@ static void run_round(struct call *c, size_t first)
     struct group g = {.index = {first}, .secrets.count = 1};
     depot_catch_up(c->e->depot, &c->orders[first].wanted);
     const bool has_more = list_candidates(c, &g);
+
     if (g.secrets.count > 1)
         open_group(c, &g, has_more);
     else if (c->is_sorting)
@@ -519,6 +545,7 @@ int open_many(struct enf *e, const struct open_order *orders, size_t count, enum
     c.lacks_secret = lookup == OPEN_MANY_LOOK_UP_ONLY;
     c.needs_all = c.lacks_secret || (lookup == OPEN_MANY_LOOK_UP_FIRST && count > 1);
     c.is_sorting = c.needs_all || ret_groups != NULL;
+
     c.since_ms = loop_now_ms(e->loop);
     c.items = calloc(count + 1, sizeof(*c.items));
     c.others = calloc(count + 1, sizeof(*c.others));
@@ -529,6 +556,7 @@ int open_many(struct enf *e, const struct open_order *orders, size_t count, enum
         rc = run_call(&c, ret_groups);
         depot_expect_others(e->depot, NULL, 0);
     }
+
     free(c.items);
     free(c.others);
     return rc;

@@ -25,6 +25,7 @@ int payload_temporary_file(const char *directory, FILE **ret, struct err *err)
             fd = open(places[i], O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     if (fd < 0)
         fd = memfd_create("payload", MFD_CLOEXEC);
+
     FILE *file = fd >= 0 ? fdopen(fd, "w+") : NULL;
     if (file == NULL) {
         int rc = err_set(err, ERR_IO, "cannot create a temporary file: %s", strerror(errno));
@@ -79,6 +80,7 @@ static int await_chunk(const struct payload_download *d, struct attempt *a)
                        "only %llu of the secret's %llu bytes were downloaded in time; raise deadline_s in client.yaml",
                        (unsigned long long)a->received, (unsigned long long)len);
     }
+
     if (a->err.code == 0 && d->progress != NULL) {
         *d->until_ms += loop_now_ms(d->loop) - began_ms;
         d->progress(a->received, len);
@@ -101,10 +103,13 @@ static int download_from(const struct payload_download *d, const struct roster_n
     const struct envelope *e = &a->envelope->envelope;
     struct payload_fetch_order order = {.len = e->payload_len, .on_chunk = on_chunk, .arg = a};
     struct dial_target target = {.node = node, .source = d->config->source, .proxy = d->config->proxy};
+
     for (size_t i = 0; i < d->config->server_count; i++)
         if (strcmp(d->config->servers[i].node, node->name) == 0)
             target.address = d->config->servers[i].address;
+
     memcpy(order.envelope_hash, a->envelope->hash, HASH_LEN);
+
     a->received = 0;
     a->err = (struct err){.code = 0};
     if (fseek(a->file, 0, SEEK_SET) != 0 || EVP_DigestInit_ex(a->hash, EVP_sha256(), NULL) != 1)
@@ -136,6 +141,7 @@ static void find_sources(const struct payload_download *d, const struct envelope
                          ret);
     if (ret->holder_count == 0 || d->config->keeps_order || rng.fill(rng.arg, &random, 1) != 0)
         return;
+
     const struct roster_node *first = ret->at[random % ret->holder_count];
     ret->at[random % ret->holder_count] = ret->at[0];
     ret->at[0] = first;
@@ -146,6 +152,7 @@ static int download(const struct payload_download *d, struct attempt *a, struct 
     struct payload_holders sources;
     char reasons[REASONS_MAX] = "";
     bool is_damaged[PAYLOAD_CANDIDATES_MAX] = {false};
+
     find_sources(d, &a->envelope->envelope, &sources);
     for (size_t turn = 0; sources.count > 0 && turn < ROUNDS * sources.count; turn++) {
         size_t i = turn % sources.count, used = strlen(reasons);
@@ -153,11 +160,13 @@ static int download(const struct payload_download *d, struct attempt *a, struct 
             loop_pause(d->loop, ROUND_PAUSE_MS);
         if (is_damaged[i])
             continue;
+
         int rc = download_from(d, sources.at[i], a);
         if (rc == 0)
             return 0;
         if (a->is_local_fault)
             return err_set(err, rc, "%s", a->err.text);
+
         is_damaged[i] = rc == ERR_PAYLOAD;
         if (turn < sources.count)
             (void)snprintf(reasons + used, sizeof(reasons) - used, "%s%s: %.200s", used > 0 ? "; " : "",
@@ -175,6 +184,7 @@ int payload_download(const struct payload_download *d, const struct document *en
         return 0;
     if (rc != ERR_NOT_FOUND || !payload_is_on_nodes(&envelope->envelope))
         return err_set(err, rc, "%s", why.text);
+
     TRY(payload_temporary_file(d->config->state, &ret->file, err));
     struct attempt a = {.envelope = envelope, .file = ret->file, .hash = EVP_MD_CTX_new()};
     if (a.hash == NULL)

@@ -22,6 +22,7 @@ static int make_dek(const struct envelope *v, const struct envelope_sharing *sha
     struct secret *made = NULL;
     if (sharing->template[0] == '\0')
         return share_dek(v->id, v->generation, secrets, sharing->stage_count, ret_dek);
+
     TRY(share_dek(v->id, v->generation, secrets, sharing->stage_count, &made));
     int rc = share_unwrap_dek(made, BYTES_OF(sharing->wrapped), ret_dek);
     secret_free(made);
@@ -76,6 +77,7 @@ static int open_keys(const struct walk_inputs *in, struct secret *const *joined,
     int rc = 0;
     for (size_t i = 0; i < in->secrets.count && rc == 0; i++)
         rc = open_one_key(in, i, joined, &ret_keys[i], err);
+
     for (size_t i = 0; i < in->secrets.count && rc != 0; i++) {
         secret_free(ret_keys[i]);
         ret_keys[i] = NULL;
@@ -105,6 +107,7 @@ static int suspect_rebuilt(struct walking *k, const struct walk *w, struct err *
     name_members(&k->in.chain->chain, &k->suspects, names);
     if (names[0] == '\0')
         return ERR_COMMITMENT;
+
     k->again = route_wrong_key(&k->route, &k->suspects);
     return err_set(err, ERR_COMMITMENT, "the share that was rebuilt for %s is wrong: repeat that repair", names);
 }
@@ -120,9 +123,11 @@ static void blame_rebuilt(struct walking *k)
             if (route_has(&k->suspects, s, m))
                 node_hints_record(k->in.health, c->stages[s].members[m].node, true, 0, loop_now_ms(k->in.loop));
     }
+
     name_members(c, &k->suspects, names);
     if (names[0] == '\0' || k->in.notices == NULL)
         return;
+
     (void)snprintf(text, sizeof(text),
                    "envelope %s: the share that was rebuilt for %s is wrong, so other members were used; have the "
                    "operators repeat that repair",
@@ -138,15 +143,19 @@ static int take_key(struct walking *k, struct walk *w, struct secret **secrets, 
                     struct err *err)
 {
     const struct chain *c = &k->in.chain->chain;
+
+    /* The result of a signature or decryption has replaced the last stage's secret. */
     if (c->input.use != KEY_USE_NONE) {
         *ret_key = secrets[c->stage_count - 1];
         secrets[c->stage_count - 1] = NULL;
         return 0;
     }
+
     int rc = open_keys(&k->in, secrets, ret_key, err);
     if (rc == ERR_COMMITMENT)
         return suspect_rebuilt(k, w, err);
     TRY(rc);
+
     blame_rebuilt(k);
     if (k->in.secrets.count == 1)
         walk_verify_shares(w);
@@ -159,11 +168,13 @@ static int walk_once(struct walking *k, struct walk **last, struct secret **ret_
     k->again = false;
     k->in.earlier = *last;
     TRY(walk_new(&k->in, last, err));
+
     int rc = walk_run(*last, secrets, err);
     k->again = walk_has_other_route(*last);
     k->in.until_ms = walk_until_ms(*last);
     if (rc == 0)
         rc = take_key(k, *last, secrets, ret_key, err);
+
     for (size_t i = 0; i < STAGE_MAX; i++)
         secret_free(secrets[i]);
     return rc;
@@ -177,13 +188,16 @@ int payload_key_obtain(const struct walk_inputs *in, struct walk **last, struct 
     k.in.route = &k.route;
     for (size_t i = 0; i < c->stage_count; i++)
         route_add(&k.route, c->stages[i].need, (unsigned)c->stages[i].count);
+
     int rc = walk_once(&k, last, ret_key, &first);
     if (!k.again)
         return rc != 0 ? err_set(err, rc, "%s", first.text) : 0;
+
     while (k.again)
         rc = walk_once(&k, last, ret_key, &other);
     if (rc == 0)
         return 0;
+
     /* If the other members were merely unavailable, the first error is more informative. */
     return err_set(err, err_exit(rc) == EXIT_UNAVAILABLE ? first.code : rc, "%.450s; with other members: %s",
                    first.text, other.text);

@@ -17,10 +17,12 @@ int pcr_signature_file_read(const char *path, struct buf *ret, struct err *err)
     struct buf file = {.p = NULL};
     struct err why = {.code = 0};
     *ret = (struct buf){.p = NULL};
+
     int rc = file_read(path, PCR_SIGNATURE_FILE_MAX, &file, &why);
     if (rc == 0 && normalize_text(without_padding(buf_view(&file)), ret, NULL, &why) != 0)
         rc = err_wrap(&why, why.code, "%s", path);
     buf_done(&file);
+
     if (rc == ERR_TOO_LONG || rc == ERR_FORMAT)
         rc = ERR_CONFIG;
     return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);

@@ -42,7 +42,10 @@ void plan_alive(struct plan *p, unsigned member, uint64_t now_ms)
     assert(member < p->count);
     struct plan_member *m = &p->members[member];
     bool was_quoting = m->since_ms > now_ms;
+
     charge(p, m, now_ms);
+
+    /* Without credit a further sign of life does not count, so a member that lies cannot stall the stage. */
     if (p->credit_ms > 0 || was_quoting || !m->connected)
         m->since_ms = now_ms;
     m->connected = true;
@@ -73,7 +76,7 @@ void plan_got(struct plan *p, unsigned member)
     p->members[member].state = PLAN_GOT;
 }
 
-/* Worth another try at the same member: it was away, not unwilling or wrong. */
+/* Returns true if the same member is worth another try, because it was unavailable and has not refused for good. */
 static bool is_transient(int code, bool denied)
 {
     return err_exit(code) == EXIT_UNAVAILABLE && !(denied && err_advice(code) == ADVICE_NEVER);
@@ -84,6 +87,7 @@ void plan_busy(struct plan *p, unsigned member, uint64_t retry_after_ms, uint64_
     assert(member < p->count);
     struct plan_member *m = &p->members[member];
     uint64_t wait_ms = min_u64(max_u64(retry_after_ms, PLAN_BUSY_MIN_MS), PLAN_BUSY_MAX_MS);
+
     charge(p, m, now_ms);
     if (!m->busy)
         m->busy_from_ms = now_ms;
@@ -102,13 +106,14 @@ void plan_postpone(struct plan *p, unsigned member, int code, uint64_t pause_ms,
     p->members[member].busy_from_ms = now_ms - p->hedge_ms;
 }
 
-/* It was never reached: this host has no way there. */
+/* This host has no route to the member. */
 static bool is_out_of_reach(const struct plan_member *m)
 {
     return m->code == ERR_UNAVAILABLE && !m->denied;
 }
 
-/* Whoever was asked was out of reach: it is this host that lacks its network, not the stage its members. */
+/* Returns true if every member that was asked is out of reach. Then this host has no network, and the members may be
+ * fine. */
 static bool is_cut_off(const struct plan *p)
 {
     for (unsigned i = 0; i < p->count; i++) {
@@ -120,7 +125,7 @@ static bool is_cut_off(const struct plan *p)
     return true;
 }
 
-/* Nothing that happened so far says anything about the members: the stage begins anew, with all of them. */
+/* The failures so far say nothing about the members, so the stage begins again with all of them. */
 static void begin_again(struct plan *p, uint64_t now_ms)
 {
     p->started_ms = now_ms;
@@ -138,17 +143,20 @@ void plan_failed(struct plan *p, unsigned member, int code, bool denied, uint64_
 {
     assert(member < p->count);
     struct plan_member *m = &p->members[member];
+
     charge(p, m, now_ms);
     m->code = code;
     m->denied = denied;
     m->connected = m->has_answered = false;
     m->busy = false;
     m->state = PLAN_FAILED;
+
     uint64_t again_ms = now_ms + (uint64_t)PLAN_RETRY_MS * m->tries;
     if (is_transient(code, denied) && m->tries < PLAN_TRIES_MAX && again_ms < p->started_ms + PLAN_LAST_RETRY_MS) {
         m->state = PLAN_WAITING;
         m->since_ms = again_ms;
     }
+
     if (is_cut_off(p))
         begin_again(p, now_ms);
 }
@@ -192,19 +200,19 @@ bool plan_is_late(const struct plan *p, unsigned member, uint64_t now_ms)
     return p->members[member].state == PLAN_RUNNING && now_ms >= late_at(p, &p->members[member]);
 }
 
-/* Said to be busy a moment ago: as good as running, for the time that silence would be forgiven. */
+/* A member that has answered Busy counts as running for one hedge interval. */
 static bool is_busy(const struct plan *p, const struct plan_member *m, uint64_t now_ms)
 {
     return m->state == PLAN_WAITING && m->busy && now_ms < m->busy_from_ms + p->hedge_ms;
 }
 
-/* Its refusal would be the same everywhere, if it is right. */
+/* If its refusal is honest, every other member will refuse too. */
 static bool is_final(const struct plan_member *m)
 {
     return m->state == PLAN_FAILED && m->denied && err_advice(m->code) == ADVICE_NEVER;
 }
 
-/* 0 for a member that was only slow or unreachable. */
+/* Ranks a member's failure. The result is 0 if it was only slow or unreachable. */
 static int gravity(const struct plan_member *m)
 {
     if (m->code == ERR_QUORUM && m->state != PLAN_GOT) /* also while it is being asked again */
@@ -236,7 +244,7 @@ int plan_code(const struct plan *p, int otherwise)
     return code;
 }
 
-/* From when on a running member has been silent long enough to be given up. */
+/* Returns the time from which a running member has been silent for long enough to be given up. */
 static uint64_t silent_at(const struct plan *p, const struct plan_member *m)
 {
     return m->since_ms + (m->connected ? PLAN_PATIENCE_MS : p->hedge_ms) + 2 * p->round_trip_ms;
@@ -292,11 +300,14 @@ static bool goes_before(const struct plan *p, unsigned a, unsigned b)
     return x->rank != y->rank ? x->rank < y->rank : x->place < y->place;
 }
 
-/* The best members that complete the stage, among those that stand no worse than `worst`; 0: there are none. */
+/* Returns the bits of the best members that complete the stage and stand no worse than `worst`, or 0 if there are
+ * none. */
 static uint16_t team(const struct plan *p, enum standing worst, uint64_t now_ms)
 {
     uint8_t order[SLOT_MAX] = {0};
     unsigned count = 0, bits = 0;
+
+    /* Sort the members by their standing, and then by rank and place. */
     for (enum standing s = GAVE; s <= worst; s++) {
         unsigned first = count;
         for (unsigned i = 0; i < p->count; i++) {
@@ -308,6 +319,7 @@ static uint16_t team(const struct plan *p, enum standing worst, uint64_t now_ms)
             order[at] = (uint8_t)i;
         }
     }
+
     if (count < p->need)
         return 0;
     if (p->rule != NULL)
@@ -317,7 +329,7 @@ static uint16_t team(const struct plan *p, enum standing worst, uint64_t now_ms)
     return (uint16_t)bits;
 }
 
-/* The one of least rank among `members` that stands so, or -1. */
+/* Returns the best ranked of `members` that has this standing, or -1. */
 static int first_of(const struct plan *p, unsigned members, enum standing standing, uint64_t now_ms)
 {
     int first = -1;
@@ -345,6 +357,7 @@ static bool asks_all(const struct plan *p, uint64_t now_ms)
         if (m->state == PLAN_RUNNING && !is_late && (m->has_answered || is_quoting))
             is_served = true;
     }
+
     uint64_t age_ms = p->is_overloaded ? 2 * PLAN_LIMIT_MS : 2 * p->hedge_ms;
     return p->credit_ms == 0 || (is_held_up && !is_served && now_ms >= p->started_ms + age_ms);
 }
@@ -353,6 +366,7 @@ bool plan_is_stalled(const struct plan *p, uint64_t now_ms)
 {
     if (now_ms < p->started_ms + PLAN_LIMIT_MS || now_ms < p->patient_until_ms)
         return false;
+
     struct plan without = *p;
     for (struct plan_member *m = without.members; m < without.members + p->count; m++) {
         bool is_silent = m->state == PLAN_RUNNING && now_ms >= silent_at(p, m);
@@ -369,8 +383,10 @@ static int choose(const struct plan *p, uint64_t now_ms)
     bool may_add = !p->in_turn || !is_under_way(p, now_ms);
     unsigned wanted = team(p, LATE, now_ms);
     int next = first_of(p, asks_all(p, now_ms) ? ~0u : wanted, UNASKED, now_ms);
+
     if (next >= 0 && may_add)
         return next;
+
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
         const bool is_due = m->state == PLAN_WAITING && now_ms >= m->since_ms;
@@ -380,7 +396,7 @@ static int choose(const struct plan *p, uint64_t now_ms)
     return -1;
 }
 
-/* One that is still dialling, though those who are connected suffice; or -1. */
+/* Returns a member that is still being dialled although the connected ones suffice, or -1. */
 static int surplus(const struct plan *p, uint64_t now_ms)
 {
     if (asks_all(p, now_ms) || team(p, CONNECTED, now_ms) == 0)
@@ -404,6 +420,7 @@ static uint64_t next_wake(const struct plan *p, uint64_t now_ms)
     wake_sooner(&wake_ms, p->started_ms + PLAN_LAST_RETRY_MS, now_ms);
     wake_sooner(&wake_ms, p->started_ms + PLAN_LIMIT_MS, now_ms);
     wake_sooner(&wake_ms, p->patient_until_ms, now_ms);
+
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
         if (m->state == PLAN_WAITING) {
@@ -440,6 +457,7 @@ struct plan_action plan_next(struct plan *p, uint64_t now_ms)
                 p->members[i].state = PLAN_IDLE; /* its share is not used */
         return (struct plan_action){.verb = PLAN_DONE};
     }
+
     for (unsigned i = 0; i < p->count; i++) {
         if (is_given_up(p, &p->members[i], now_ms)) {
             p->members[i].state = PLAN_FAILED;
@@ -448,10 +466,12 @@ struct plan_action plan_next(struct plan *p, uint64_t now_ms)
             return (struct plan_action){.verb = PLAN_STOP, .member = i, .code = ERR_DEADLINE};
         }
     }
+
     if (now_ms >= p->started_ms + PLAN_LAST_RETRY_MS)
         end_waiting(p);
     if (team(p, LATE, now_ms) == 0)
         return (struct plan_action){.verb = PLAN_OVER, .code = plan_code(p, ERR_UNAVAILABLE)};
+
     int i = choose(p, now_ms);
     if (i >= 0)
         return start_member(p, (unsigned)i, now_ms);
@@ -462,6 +482,7 @@ struct plan_action plan_next(struct plan *p, uint64_t now_ms)
             (struct plan_member){.state = PLAN_IDLE, .rank = p->members[i].rank, .place = p->members[i].place};
         return (struct plan_action){.verb = PLAN_RECALL, .member = (unsigned)i};
     }
+
     if (count_in(p, PLAN_PENDING) > 0 && !is_under_way(p, now_ms) && team(p, PENDING, now_ms) != 0)
         return (struct plan_action){.verb = PLAN_APPROVALS};
     return (struct plan_action){.verb = PLAN_WAIT, .wake_ms = next_wake(p, now_ms)};

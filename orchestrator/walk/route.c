@@ -40,6 +40,7 @@ void route_plan(const struct route *r, unsigned stage, uint64_t now_ms, struct p
     plan_init(ret, r->need[stage], r->count[stage], now_ms);
     /* The excluded suspects may be innocent. */
     ret->is_impatient = r->left_out.members[stage] != r->failed.members[stage];
+
     for (unsigned i = 0; i < ret->count; i++) {
         ret->members[i].rank = r->rank[stage][i];
         if (route_has(&r->left_out, stage, i))
@@ -59,11 +60,14 @@ const struct route_set *route_dispute(struct route *r, unsigned stage, struct pl
     suspects.members[stage] = 0;
     if (matter == ROUTE_TAGS && stage > 0)
         suspects.members[stage - 1] = r->used.members[stage - 1];
+
     if (!intersect(&suspects, &r->used) || route_has(&r->disputing, stage, member))
         return NULL;
+
     put(&suspects, stage, member);
     put(&r->disputing, stage, member);
     p->is_impatient = true;
+
     assert(r->dispute_count < ROUTE_WALKS_MAX * SLOT_MAX);
     r->disputes[r->dispute_count] = suspects;
     return &r->disputes[r->dispute_count++];
@@ -98,6 +102,7 @@ static bool search(struct route *r, struct route_set out, struct route_set kept,
         r->left_out = out;
         return true;
     }
+
     for (unsigned stage = 0; stage < r->stage_count; stage++)
         for (unsigned i = 0; i < r->count[stage]; i++) {
             if (!route_has(&r->disputes[next], stage, i) || route_has(&kept, stage, i))
@@ -127,6 +132,7 @@ bool route_again(struct route *r, unsigned stage, const struct plan *p)
     for (unsigned i = 0; i < p->count; i++)
         if (p->members[i].state == PLAN_FAILED && !route_has(&r->disputing, stage, i))
             put(&r->failed, stage, i);
+
     for (unsigned i = 0; r->disputing.members[stage] != 0 && i < r->count[stage - 1]; i++)
         r->rank[stage - 1][i] += route_has(&r->used, stage - 1, i); /* the unused ones first */
 

@@ -85,9 +85,11 @@ static bool reuse(struct shared_quotes *all, struct quote_member *m)
         uint8_t exporter[32];
         if (c == NULL)
             continue;
+
         c->is_spent = tls_exporter(m->tls, c->nonce, exporter) != 0 || memcmp(exporter, c->exporter, 32) != 0;
         if (c->is_spent)
             continue;
+
         memcpy(m->fields.nonce, c->nonce, NONCE_LEN);
         m->quote = q;
         q->users++;
@@ -125,6 +127,7 @@ static void finish_quote(struct shared_quotes *all, const struct err *why)
         q->count = 0; /* so that it is never reused */
     q->next = all->made;
     all->made = q;
+
     for (struct quote_member *m = all->members; m != NULL;) {
         if (m->state != MEMBER_QUOTING) {
             m = m->next;
@@ -170,11 +173,13 @@ static int add_binding(struct made_quote *q, struct quote_member *m, struct atte
     m->state = MEMBER_QUOTING;
     m->quote = q;
     q->users++;
+
     memcpy(m->fields.nonce, tls_nonce(m->tls), NONCE_LEN);
     TRY(tls_exporter(m->tls, m->fields.nonce, m->fields.exporter));
     *c = (struct covered){.stage = m->fields.stage, .slot = m->fields.slot};
     memcpy(c->nonce, m->fields.nonce, NONCE_LEN);
     memcpy(c->exporter, m->fields.exporter, sizeof(c->exporter));
+
     if (q->is_for_walk)
         context_walk_bind(&m->fields, q->bindings[q->count++]);
     else
@@ -186,6 +191,8 @@ static int add_binding(struct made_quote *q, struct quote_member *m, struct atte
 static int order_quote(struct shared_quotes *all, struct made_quote *q, struct err *err)
 {
     struct attest_order order = {.bound = true};
+
+    /* A member of a later stage makes this a quote for the whole walk, but only if it has connected in time. */
     for (struct quote_member *m = all->members, *next; m != NULL; m = next) {
         next = m->next;
         if (m->is_ahead && m->state == MEMBER_CONNECTING)
@@ -193,9 +200,11 @@ static int order_quote(struct shared_quotes *all, struct made_quote *q, struct e
         else if (m->is_ahead && m->state == MEMBER_CONNECTED)
             q->is_for_walk = true;
     }
+
     for (struct quote_member *m = all->members; m != NULL && q->count < BINDINGS_MAX; m = m->next)
         if (m->state == MEMBER_CONNECTED && add_binding(q, m, &order) != 0)
             return err_set(err, ERR_TLS, "cannot bind the evidence to the connection");
+
     if (needs_list(q))
         context_bindings(BYTES(q->bindings, q->count * BIND_LEN), order.bind);
     else
@@ -214,6 +223,7 @@ static void start_quote(struct shared_quotes *all, struct quote_member *first)
         schedule(all);
         return;
     }
+
     all->making->started_ms = uv_now(all->loop);
     if (order_quote(all, all->making, &err) != 0)
         finish_quote(all, &err);
@@ -274,11 +284,13 @@ static void on_soon(uv_idle_t *idle)
         all->has_polled = true;
         return;
     }
+
     (void)uv_idle_stop(idle);
     answer_without_new_quote(all);
     struct quote_member *first = longest_waiting(all);
     if (first == NULL || all->making != NULL)
         return;
+
     uint64_t waited_ms = uv_now(all->loop) - first->connected_ms;
     if (waited_ms < SHARED_QUOTES_WAIT_MS && is_anyone_awaited(all, first))
         (void)uv_timer_start(&all->wait, on_waited, SHARED_QUOTES_WAIT_MS - waited_ms, 0);
@@ -302,6 +314,7 @@ void quote_member_join(struct quote_member *m, struct shared_quotes *all)
     m->state = MEMBER_CONNECTING;
     m->joined_ms = uv_now(all->loop);
     m->next = NULL;
+
     struct quote_member **end = &all->members; /* members are answered in the order in which they joined */
     while (*end != NULL)
         end = &(*end)->next;
@@ -333,6 +346,7 @@ void quote_member_leave(struct quote_member *m)
     while (*at != m)
         at = &(*at)->next;
     *at = m->next;
+
     if (m->quote != NULL)
         m->quote->users--;
     if (m->state == MEMBER_CONNECTING)
@@ -353,6 +367,7 @@ int shared_quotes_new(uv_loop_t *loop, struct quoter *quoter, struct shared_quot
     struct shared_quotes *all = calloc(1, sizeof(*all));
     if (all == NULL)
         return ERR_NOMEM;
+
     all->loop = loop;
     all->quoter = quoter;
     (void)uv_idle_init(loop, &all->soon); /* these two cannot fail */
@@ -368,6 +383,7 @@ static void on_handle_closed(uv_handle_t *handle)
     struct shared_quotes *all = handle->data;
     if (--all->open_handles > 0)
         return;
+
     for (struct made_quote *q = all->made, *next; q != NULL; q = next) {
         next = q->next;
         made_free(q);
@@ -381,6 +397,7 @@ void shared_quotes_free(struct shared_quotes *all)
     if (all == NULL)
         return;
     assert(all->members == NULL);
+
     all->is_closing = true;
     quote_cancel(all->quote);
     uv_close((uv_handle_t *)&all->soon, on_handle_closed);

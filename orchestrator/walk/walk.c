@@ -50,6 +50,7 @@ static void stop_all(struct walk *w, const char *why)
             continue;
         if (plan_is_late(&w->plan, i, uv_now(w->in.loop)))
             note_health(&w->attempts[i], true);
+
         attempt_stop(&w->attempts[i]);
         report_visit(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
         w->plan.members[i].state = PLAN_FAILED;
@@ -60,14 +61,17 @@ static void walk_finish(struct walk *w, int rc)
 {
     if (!w->is_running)
         return;
+
     stop_all(w, "the walk ended before it answered");
     if (w->refreshing)
         depot_cancel(w->in.depot);
     w->refreshing = false;
+
     approval_wait_free(w->approval_wait);
     w->approval_wait = NULL;
     walk_quotes_end(w);
     dial_pool_settle(w->in.pool);
+
     w->is_running = false;
     w->rc = rc;
 }
@@ -78,8 +82,11 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     char before[sizeof(a->why)];
     bool turned_away = a->client != NULL && client_was_turned_away(a->client);
     attempt_stop(a);
+
     memcpy(before, a->why, sizeof(before));
     words_copy(a->why, sizeof(a->why), why->text);
+
+    /* A member that keeps failing for lack of room, network or quorum is reported only once. */
     bool lacks_quorum = denied && why->code == ERR_QUORUM;
     bool is_unreachable_again = why->code == ERR_UNAVAILABLE && !denied && strcmp(before, a->why) == 0;
     bool is_again = turned_away ? a->was_turned_away : is_unreachable_again || (lacks_quorum && a->lacked_quorum);
@@ -87,17 +94,19 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     a->was_turned_away = turned_away;
     a->lacked_quorum = lacks_quorum;
     a->disagrees = walk_may_be_outdated(why->code);
-    if (!is_again) /* no room, no network or no quorum yet: that is said once */
+    if (!is_again)
         report_visit(a, why->code, why->text, denial_id, NULL);
     a->retry_after_ms = 0;
+
     if (walk_backoff_postpones(a, why->code, denied, named_ms))
         return;
+
     if (err_exit(why->code) == EXIT_UNAVAILABLE)
         note_health(a, true);
     plan_failed(&w->plan, a->member, why->code, denied, uv_now(w->in.loop));
 }
 
-/* Is somebody before it to blame, perhaps? Then *why names them too. */
+/* If members of earlier stages may have caused the failure, this adds their names to *why. */
 static void dispute(struct attempt *a, enum route_matter matter, struct err *why)
 {
     struct walk *w = a->walk;
@@ -137,6 +146,7 @@ static int start_client(struct attempt *a, struct err *err)
     const struct roster_node *node = roster_find(w->roster, bytes_str(member_of(a)->node));
     if (node == NULL)
         return err_set(err, ERR_NOT_FOUND, "it is not in the roster");
+
     walk_begin_fill(a);
     struct client_order order = {
         .loop = w->in.loop,
@@ -164,6 +174,7 @@ static void attempt_start(struct attempt *a)
     int rc = start_client(a, &err);
     if (rc == 0)
         return;
+
     if (err.code == 0)
         err_set(&err, rc, "%s", err_advice_text(rc));
     attempt_failed(a, &err, false, BYTES_NONE);
@@ -182,6 +193,7 @@ static void on_refreshed(void *arg, const struct err *failed)
         walk_finish(w, w->err.code);
         return;
     }
+
     for (unsigned i = 0; i < w->plan.count; i++) {
         struct attempt *a = &w->attempts[i];
         if (!a->behind)
@@ -195,7 +207,7 @@ static void on_refreshed(void *arg, const struct err *failed)
     walk_step(w);
 }
 
-/* From the node that named them: it has them, while a configuration server may lag behind. */
+/* Fetches newer documents from the node that named them, because a configuration server may lag behind. */
 static int start_refresh(struct attempt *a, struct err *err)
 {
     struct walk *w = a->walk;
@@ -206,15 +218,17 @@ static int start_refresh(struct attempt *a, struct err *err)
     memcpy(wants[4].name, w->in.policy->name, sizeof(wants[4].name));
     const struct document *first = w->envelopes[0]; /* the depot adds the others */
     secret_name_want(first->envelope.id, w->in.secrets.keeps_generation[0] ? first->version : 0, wants[5].name);
+
     struct client_server at = {.address = ""};
     memcpy(at.node, member_of(a)->node, sizeof(at.node));
+
     TRY(depot_fetch(w->in.depot, wants, sizeof(wants) / sizeof(wants[0]), &at, on_refreshed, w, err));
     w->refreshes++;
     w->refreshing = a->asked = true;
     return 0;
 }
 
-/* We bring a node the inventory that our status names, from whoever has it. */
+/* Fetches the inventory that our status names from another source, for a node that lacks it. */
 static int start_inventory_fetch(struct attempt *a, struct err *err)
 {
     struct walk *w = a->walk;
@@ -225,6 +239,7 @@ static int start_inventory_fetch(struct attempt *a, struct err *err)
     const unsigned turn = w->errands++;
     if (!depot_other_source(w->in.depot, member_of(a)->node, turn, &at))
         return ERR_NOT_FOUND;
+
     TRY(depot_fetch(w->in.depot, &want, 1, &at, on_refreshed, w, err));
     w->refreshing = true;
     return 0;
@@ -238,6 +253,7 @@ static bool on_inventory(void *arg)
     depot_read_inventory(w->in.depot);
     if (depot_is_guest(w->in.depot) || shelf_missing_inventory(depot_shelf(w->in.depot)) == NULL)
         return false;
+
     attempt_stop(a);
     a->behind = w->refreshing || start_inventory_fetch(a, &err) == 0;
     if (!a->behind) {
@@ -264,6 +280,7 @@ static void on_behind(void *arg, const char *what)
     struct attempt *a = arg;
     struct walk *w = a->walk;
     attempt_stop(a);
+
     const struct err *refused = depot_refusal(w->in.depot);
     if (refused->code != 0)
         snprintf(a->why, sizeof(a->why), "it has %.60s; %.180s", what, refused->text);
@@ -296,6 +313,7 @@ static void on_alive(void *arg, uint64_t quiet_until_ms)
     uint64_t now = uv_now(w->in.loop);
     if (plan_is_late(&w->plan, a->member, now)) /* its alternate may have to be recalled */
         uv_timer_start(&w->wake, on_wake, 0, 0);
+
     walk_backoff_answered(a, false);
     plan_alive(&w->plan, a->member, now);
     if (quiet_until_ms > now)
@@ -340,10 +358,12 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
     struct walk *w = a->walk;
     struct err copy = *why; /* it may live in the client that is about to go */
     a->retry_after_ms = denied ? client_retry_after_ms(a->client) : 0;
+
     if (denied && copy.code == ERR_REISSUE && a->lacked_quorum) { /* older nodes count each retry as a reissue */
         err_set(&copy, ERR_QUORUM, "refused: %s, and its retries are used up", err_advice_text(ERR_QUORUM));
         denied = false;
     }
+
     if (denied && copy.code == ERR_DEVICE)
         walk_errors_explain_device(w, &copy);
     if (denied)
@@ -354,6 +374,7 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
         approval_wait_explain_denial(w->approval_wait, &copy);
     if (denied && (copy.code == ERR_APPROVALS || copy.code == ERR_TIME))
         explain_ended_link(a, &copy);
+
     attempt_failed(a, &copy, denied, denial_id);
     walk_step(w);
 }
@@ -412,6 +433,7 @@ static void on_release(void *arg, const struct msg_release *release)
     struct walk *w = a->walk;
     struct err err = {0};
     char what[64];
+
     struct harvested *g = &w->grants[w->stage - 1][w->grant_count[w->stage - 1]];
     harvest_init(g);
     int rc = walk_grants_take(a, release, g, &err);
@@ -420,6 +442,7 @@ static void on_release(void *arg, const struct msg_release *release)
         on_behind(a, what);
         return;
     }
+
     if (rc != 0) {
         if (g->is_shut)
             dispute(a, ROUTE_TAGS, &err);
@@ -444,7 +467,7 @@ static const struct client_events client_events = {.on_alive = on_alive,
                                                    .find = documents_find,
                                                    .is_newer = documents_newer};
 
-/* ---- people */
+/* ---- approvals and the deadline */
 
 static int begin_approval_wait(struct walk *w)
 {
@@ -482,21 +505,24 @@ static void set_patience(struct walk *w, uint64_t now)
     plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
 }
 
-/* Their time does not count against the deadline. Documents may have been renewed meanwhile. */
+/* The time that approvers take does not count against the deadline. Documents may have been renewed meanwhile. */
 static void on_approval_wait_done(void *arg, const struct err *err)
 {
     struct walk *w = arg;
     uint64_t now = uv_now(w->in.loop);
     w->in.until_ms += now - w->waits_since_ms;
     w->waits_since_ms = 0;
+
     if (err != NULL) {
         w->err = *err;
         walk_finish(w, err->code);
         return;
     }
+
     w->refreshes = w->errands = 0;
     for (unsigned i = 0; i < w->plan.count; i++)
         w->attempts[i].asked = false;
+
     start_deadline(w);
     plan_resume(&w->plan, now);
     set_patience(w, now);
@@ -508,9 +534,11 @@ static void wait_for_approvals(struct walk *w)
     unsigned pending = 0;
     for (unsigned i = 0; i < w->plan.count; i++)
         pending |= (unsigned)(w->plan.members[i].state == PLAN_PENDING) << i;
+
     stop_all(w, "no answer in time");
     uv_timer_stop(&w->deadline);
     uv_timer_stop(&w->wake);
+
     w->waits_since_ms = uv_now(w->in.loop);
     approval_wait_start(w->approval_wait, pending, on_approval_wait_done, w);
 }
@@ -523,15 +551,18 @@ static void stage_begin(struct walk *w)
     uv_update_time(w->in.loop);
     uint64_t now = uv_now(w->in.loop);
     w->refused_secret = 0;
+
     route_plan(w->in.route, w->stage - 1, now, &w->plan);
     if (w->in.hedge_ms > 0)
         w->plan.hedge_ms = w->in.hedge_ms;
     walk_members_plan(w);
     walk_backoff_plan(w);
     set_patience(w, now);
+
     for (unsigned i = 0; i < s->count; i++)
         w->attempts[i] = (struct attempt){.walk = w, .member = i};
     context_prevhash((const uint8_t(*)[HASH_LEN])w->link_hashes, w->link_count, w->prevhash);
+
     if (begin_approval_wait(w) != 0)
         walk_finish(w, w->err.code);
 }
@@ -545,6 +576,7 @@ static void stage_done(struct walk *w)
         walk_finish(w, rc);
         return;
     }
+
     w->round_trip_ms = w->plan.round_trip_ms;
     w->stage++;
     stage_begin(w);
@@ -608,9 +640,11 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
         return err_set(err, ERR_DOCUMENTS, "there is no roster");
     if (post_quantum_applies(&in->policy->policy, &in->secrets.envelopes[0]->envelope))
         TRY(mlkem_require(err));
+
     struct walk *w = calloc(1, sizeof(*w));
     if (w == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     w->in = *in;
     document_ref(in->chain);
     document_ref(in->policy);
@@ -620,6 +654,7 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
     }
     w->roster = document_ref(roster);
     report_init(&w->report, in->observer, in->observer_arg);
+
     int rc = walk_members_init(w, err);
     if (rc == 0)
         rc = walk_begin_session(w, err);
@@ -628,6 +663,7 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
         walk_free(w);
         return rc;
     }
+
     *ret = w;
     return 0;
 }
@@ -649,11 +685,14 @@ void walk_free(struct walk *w)
     if (w == NULL)
         return;
     wipe_secrets(w);
+
     for (size_t s = 0; s < STAGE_MAX; s++)
         for (size_t i = 0; i < w->grant_count[s]; i++)
             harvest_done(&w->grants[s][i]);
+
     report_done(&w->report);
     walk_free(w->in.earlier);
+
     document_unref(w->in.chain);
     document_unref(w->in.policy);
     for (size_t i = 0; i < w->in.secrets.count; i++) {
@@ -685,6 +724,7 @@ int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err)
     uv_timer_init(w->in.loop, &w->wake);
     w->deadline.data = w->wake.data = w;
     w->open_timers = 2;
+
     w->stage = 1;
     w->is_running = true;
     uv_update_time(w->in.loop);
@@ -693,9 +733,11 @@ int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err)
     if (w->is_running) /* first, because a quote for the whole walk borrows these connections */
         walk_members_dial_ahead(w, STAGE_MAX);
     walk_step(w);
+
     if (!loop_run_while(w->in.loop, &w->is_running, LOOP_FOR_EVER))
         walk_finish(w, err_set(&w->err, ERR_CANCELLED, "stage %s: the caller cancelled the call", stage_of(w)->name));
     close_timers(w);
+
     if (w->rc == 0) {
         for (size_t s = 0; s < w->in.chain->chain.stage_count; s++) {
             ret_secrets[s] = w->secrets[s];
@@ -704,6 +746,7 @@ int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err)
     } else if (err != NULL) {
         *err = w->err;
     }
+
     wipe_secrets(w);
     return w->rc;
 }
@@ -713,6 +756,7 @@ void walk_documents_changed(struct walk *w)
     struct err why = {0};
     if (w == NULL || !w->is_running || documents_judge(w, &why) == 0)
         return;
+
     (void)err_wrap(&why, why.code, "under the newer documents of the configuration server");
     w->err = why;
     walk_finish(w, why.code);

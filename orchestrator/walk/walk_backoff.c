@@ -41,6 +41,7 @@ void walk_backoff_plan(struct walk *w)
 {
     w->sought_other_chain = false;
     w->no_quorum_ms = 0;
+
     plan_round_trip(&w->plan, w->round_trip_ms);
     w->plan.patient_until_ms = w->patient_until_ms;
     w->plan.is_overloaded = w->heard_busy && uv_now(w->in.loop) < w->patient_until_ms;
@@ -75,6 +76,7 @@ bool walk_backoff_postpones(const struct attempt *a, int code, bool denied, uint
 {
     struct walk *w = a->walk;
     uint64_t now = uv_now(w->in.loop);
+
     if (a->was_turned_away)
         be_patient(w);
     if (denied)
@@ -87,6 +89,7 @@ bool walk_backoff_postpones(const struct attempt *a, int code, bool denied, uint
     bool is_waited_for = w->plan.members[a->member].has_answered || now < w->patient_until_ms;
     if (!a->was_turned_away && !(is_slow && is_waited_for))
         return false;
+
     plan_postpone(&w->plan, a->member, code, pause_ms(w, max_u64(named_ms, PAUSE_MS)), now);
     return true;
 }
@@ -108,10 +111,12 @@ void walk_backoff_seek_other_chain(struct walk *w)
     uint64_t now = uv_now(w->in.loop);
     if (w->in.search == NULL || w->sought_other_chain || !plan_is_stalled(&w->plan, now))
         return;
+
     w->sought_other_chain = true;
     for (unsigned i = 0; i < w->plan.count; i++)
         if (plan_is_late(&w->plan, i, now) || w->plan.members[i].state == PLAN_WAITING)
             node_hints_record(w->in.health, member_of(&w->attempts[i])->node, true, 0, now);
+
     if (has_other_chain(w))
         w->plan.is_impatient = true;
 }

@@ -10,15 +10,20 @@ int walk_begin_session(struct walk *w, struct err *err)
     struct rng rng = rng_system();
     struct sid_fields f = {.network = bytes_str(w->in.network)};
     TRY(depot_tls(w->in.depot, &tls, err));
+
     int rc = ec_key_new(&w->e);
     if (rc == 0)
         rc = rng.fill(rng.arg, w->session.client_nonce, NONCE_LEN);
     if (rc != 0)
         return err_set(err, rc, "cannot generate a session key");
+
     ec_key_point(w->e, w->point);
     ec_point_spki_hash(w->point, w->session.eid);
     tls_own_key_hash(tls, w->session.client_key_hash);
     memcpy(w->session.chain_hash, w->in.chain->hash, HASH_LEN);
+
+    /* The session id covers the session key, the device key and the chain, so evidence and links cannot be used for
+     * another walk. */
     memcpy(f.eid, w->session.eid, HASH_LEN);
     memcpy(f.client_key_hash, w->session.client_key_hash, HASH_LEN);
     memcpy(f.client_nonce, w->session.client_nonce, NONCE_LEN);
@@ -33,6 +38,7 @@ static void add_version(struct attempt *a, const struct document *d)
     assert(i < VERSIONS_MAX);
     if (d == NULL)
         return;
+
     memcpy(a->version_hash[i], d->hash, HASH_LEN);
     a->versions[i] = (struct msg_document_version){
         .type = bytes_str(document_type_name(d->type)), .version = d->version, .hash = BYTES_OF(a->version_hash[i])};
@@ -60,6 +66,7 @@ static void add_repairs(struct attempt *a, size_t position)
     const struct envelope_repairs *repairs = &a->walk->envelopes[position]->envelope.repairs;
     size_t i = a->begin.begin.versions.count++;
     assert(i < VERSIONS_MAX);
+
     memcpy(a->version_hash[i], repairs->digest, HASH_LEN);
     a->versions[i] =
         (struct msg_document_version){.type = bytes_str(HOLDERS_VERSION_TYPE),
@@ -89,14 +96,17 @@ void walk_begin_fill(struct attempt *a)
     struct shelf *shelf = depot_shelf(w->in.depot);
     walk_begin_fill_session(w, member_of(a)->node, w->stage, member_of(a)->slot, &a->begin);
     a->begin.begin.versions.at = a->versions;
+
     add_version(a, shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE));
     add_version(a, w->roster);
     add_inventory(a, w->in.depot);
     add_version(a, shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE));
     add_version(a, w->in.policy);
+
     for (size_t i = 0; i < w->in.secrets.count; i++)
         if (!w->in.secrets.keeps_generation[i] && !a->asked) /* otherwise a newer one would only cost a Challenge */
             add_version(a, w->in.secrets.envelopes[i]);
+
     /* The last few may not fit. If a member refuses one of those secrets for its records, it walks alone. */
     for (size_t i = 0; i < w->in.secrets.count && a->begin.begin.versions.count < VERSIONS_MAX; i++)
         if (shelf_level(shelf) >= LEVEL_ONLINE)

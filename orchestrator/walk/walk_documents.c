@@ -1,4 +1,4 @@
-/* walk_documents: a walk's documents against those that a node names or lacks. */
+/* walk_documents: compares a walk's documents with those that a node names or lacks. */
 #include "common/admission/holders.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/documents/secret_version.h"
@@ -10,6 +10,7 @@ static int renew_envelope(struct walk *w, size_t position, struct err *err)
     const struct document *first_known = w->in.secrets.envelopes[position];
     if (!w->in.secrets.keeps_generation[position] && secret_version_is_replaced(w->in.depot, first_known))
         return err_set(err, ERR_STALE, "envelope %s was replaced while the chain was walked", first_known->name);
+
     struct document *effective = shelf_find_hash(depot_shelf(w->in.depot), DOCUMENT_ENVELOPE, first_known->hash);
     if (effective != NULL && effective != w->envelopes[position]) {
         document_unref(w->envelopes[position]);
@@ -18,22 +19,24 @@ static int renew_envelope(struct walk *w, size_t position, struct err *err)
     return 0;
 }
 
-/* The same judgement as before the walk, under the documents in force now. */
+/* Repeats the checks that preceded the walk, with the documents that are current now. */
 int documents_judge(struct walk *w, struct err *err)
 {
     struct shelf *shelf = depot_shelf(w->in.depot);
     uint64_t now = now_ms();
-    if (depot_envelope(w->in.depot).len > 0)
-        (void)!depot_offer(w->in.depot, depot_envelope(w->in.depot), "envelope",
-                           NULL); /* what is refused is not newer */
+    if (depot_envelope(w->in.depot).len > 0) /* an envelope that the depot refuses is not a newer one */
+        (void)!depot_offer(w->in.depot, depot_envelope(w->in.depot), "envelope", NULL);
+
     TRY(shelf_fresh(shelf, now, err));
     document_unref(w->roster);
-    w->roster = document_ref(shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE)); /* there: shelf_fresh */
+    w->roster = document_ref(shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE)); /* shelf_fresh has found one */
+
     const struct document *policy = shelf_policy_in_force(shelf, bytes_str(w->in.policy->name));
     if (policy != NULL && policy->version > w->in.policy->version)
         return err_set(err, ERR_STALE, "policy %s was replaced while the chain was walked", policy->name);
     for (size_t i = 0; i < w->in.secrets.count; i++)
         TRY(renew_envelope(w, i, err));
+
     struct chain_world world = {
         .policy = w->in.policy, .roster = w->roster, .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
     return chain_check_all(&world, w->envelopes, w->in.chain, now, &w->refused_secret, err);
@@ -63,6 +66,7 @@ bool documents_newer(void *arg, const struct msg_document_version *v)
         return !a->asked && is_news_of_secret(w, v); /* a member that did not deliver what it named is still visited */
     if (type == DOCUMENT_INVENTORY && !depot_follows_inventory(w->in.depot))
         return false;
+
     switch (type) {
     case DOCUMENT_ROOT:
     case DOCUMENT_ROSTER:
@@ -95,8 +99,8 @@ static void put_root(void *arg, struct document *d)
     put_note(arg, d->note);
 }
 
-/* Of roots all, in order: the node may lack the one that vouches for the newest. For the same reason the baseline
- * beside a status or inventory. */
+/* A request for the root gets the earlier roots too, in order, because the node may lack the one that vouches for the
+ * newest. For the same reason a status or an inventory comes with its baseline. */
 size_t documents_find(void *arg, const struct msg_document_want *want, struct msg_note *ret, size_t max)
 {
     const struct walk *w = ((struct attempt *)arg)->walk;
@@ -104,6 +108,7 @@ size_t documents_find(void *arg, const struct msg_document_want *want, struct ms
     enum document_type type = document_type_from(want->type);
     struct found f = {.notes = ret, .max = max};
     const struct document *d = NULL;
+
     if (type == DOCUMENT_CHAIN)
         put_note(&f, w->in.chain->text);
     else if (type == DOCUMENT_ROOT)
@@ -114,6 +119,7 @@ size_t documents_find(void *arg, const struct msg_document_want *want, struct ms
         d = shelf_find(shelf, type, want->name);
     if (d != NULL)
         put_note(&f, d->note);
+
     const struct document *baseline = want->hash.len == 0 ? shelf_baseline(shelf, type) : NULL;
     if (d != NULL && baseline != NULL && baseline != d)
         put_note(&f, baseline->note);

@@ -13,6 +13,7 @@ static int describe_stage(struct walk *w, int code, bool is_at_deadline)
     size_t used = 0, got = w->grant_count[w->stage - 1];
     if (is_at_deadline)
         snprintf(late, sizeof(late), " within %llu s", (unsigned long long)(w->in.deadline_ms / 1000));
+
     for (unsigned i = 0; i < w->plan.count && used < sizeof(list) - 1; i++) {
         const struct attempt *a = &w->attempts[i];
         const char *unasked =
@@ -22,11 +23,13 @@ static int describe_stage(struct walk *w, int code, bool is_at_deadline)
             why = client_awaits(a->client);
         if (w->plan.members[i].state == PLAN_GOT)
             continue;
+
         int n = snprintf(list + used, sizeof(list) - used, "%s%s: %s", used > 0 ? "; " : "", member_of(a)->node,
                          strlen(why) > LONG_WHY && strcmp(why, before) == 0 ? "the same" : why);
         before = why;
         used += n > 0 ? (size_t)n : 0;
     }
+
     return err_set(&w->err, code, "stage %s: %zu of %u members gave their share%s: %s", stage_of(w)->name, got,
                    w->plan.need, late, list);
 }
@@ -47,8 +50,10 @@ static bool admits_name(const struct factor *f, const char *name)
     size_t met = 0;
     if (f->kind == FACTOR_LEAF)
         return f->type != &device_name_factor || device_name_is_spiffe(f) || device_name_holds(f->terms, name);
+
     for (size_t i = 0; i < f->child_count; i++)
         met += admits_name(&f->children[i], name);
+
     if (f->kind == FACTOR_ALL)
         return met == f->child_count;
     return met >= (f->kind == FACTOR_ANY ? 1 : f->at_least);
@@ -79,10 +84,12 @@ void walk_errors_add_suspects(const struct walk *w, const struct route_set *susp
     size_t used = strlen(why->text);
     struct buf names;
     buf_init(&names, ERR_TEXT_MAX);
+
     for (unsigned stage = 0; stage + 1 < w->stage; stage++)
         for (unsigned i = 0; i < c->stages[stage].count; i++)
             if (route_has(suspects, stage, i))
                 buf_printf(&names, "%s%s", names.len > 0 ? " or " : "", c->stages[stage].members[i].node);
+
     snprintf(why->text + used, sizeof(why->text) - used, " (suspects: itself, or %s from %.*s)",
              matter == ROUTE_TAGS ? "a wrong chain tag" : "a wrongly dated link", (int)names.len,
              (const char *)names.p);

@@ -12,6 +12,7 @@ static void expect_link(const struct walk *w, struct links_expect *ret)
                                  .generation = w->in.secrets.envelopes[0]->envelope.generation,
                                  .now_ms = now_ms(),
                                  .skew_ms = CLOCK_SKEW_MS};
+
     memcpy(ret->sid, w->session.sid, HASH_LEN);
     memcpy(ret->eid, w->session.eid, HASH_LEN);
     memcpy(ret->chain_hash, w->session.chain_hash, HASH_LEN);
@@ -60,6 +61,7 @@ int walk_grants_take(struct attempt *a, const struct msg_release *release, struc
                                   .previous_count = w->stage > 1 ? w->grant_count[w->stage - 2] : 0};
     if (order.node == NULL)
         return err_set(err, ERR_NOT_FOUND, "it is no longer in the roster");
+
     TRY(harvest(&order, &release->link, release->answer, g, err));
     g->is_oddly_dated = g->is_oddly_dated || ends_early(w, &release->link);
     return 0;
@@ -115,6 +117,7 @@ int walk_grants_combine(struct walk *w)
     uint8_t x[SLOT_MAX];
     struct secret *y[SLOT_MAX];
     assert(count == w->plan.need);
+
     qsort(g, count, sizeof(*g), compare_grants);
     for (size_t i = 0; i < count; i++) {
         x[i] = (uint8_t)g[i].slot;
@@ -123,17 +126,21 @@ int walk_grants_combine(struct walk *w)
     int rc = shamir_combine(x, y, (unsigned)count, &w->secrets[w->stage - 1]);
     if (rc != 0)
         return err_set(&w->err, rc, "stage %s: the shares do not combine", stage_of(w)->name);
+
     if (g->result != NULL) { /* a signature or decryption result replaces the last stage's secret */
         secret_free(w->secrets[w->stage - 1]);
         w->secrets[w->stage - 1] = g->result;
         g->result = NULL;
     }
+
+    /* The shares and the previous stage's tags are no longer needed, so they are wiped now. */
     for (size_t i = 0; i < count; i++) {
         secret_free(g[i].share);
         g[i].share = NULL;
     }
     for (size_t i = 0; w->stage > 1 && i < w->grant_count[w->stage - 2]; i++)
         harvest_forget(&w->grants[w->stage - 2][i]);
+
     keep_links(w);
     return 0;
 }

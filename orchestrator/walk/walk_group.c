@@ -17,6 +17,7 @@ static size_t count_stages_with_quota(const struct gather_result *p, bool counts
 {
     const struct policy_template *t = policy_template(&p->policy->policy, p->chain->chain.template);
     size_t count = 0;
+
     for (size_t s = 0; s < t->stage_count; s++) {
         const struct factor *leaves[FACTOR_LEAVES_MAX];
         const size_t leaf_count = factors_leaves(&t->stages[s].factors, leaves);
@@ -60,6 +61,7 @@ bool walk_group_are_alike(struct document *a, const struct document *b)
     if (batch_check_envelope(b, &a, 1, NULL) != 0 || strcmp(x->policy_name, y->policy_name) != 0 ||
         strcmp(x->operation, y->operation) != 0 || x->stage_count != y->stage_count)
         return false;
+
     for (size_t s = 0; s < x->stage_count; s++)
         if (strcmp(envelope_template_of(x, s), envelope_template_of(y, s)) != 0 ||
             !have_same_members(&x->stages[s], &y->stages[s]))
@@ -73,10 +75,12 @@ int walk_group_chain(const struct document *chain, const struct walk_secrets *se
     uint8_t hashes[CHAIN_ENVELOPES_MAX][HASH_LEN];
     struct document listed = *chain;
     struct buf text;
+
     for (size_t i = 1; i < secrets->count; i++)
         memcpy(hashes[i - 1], secrets->envelopes[i]->hash, HASH_LEN);
     listed.chain.other_hashes = hashes;
     listed.chain.other_count = secrets->count - 1;
+
     TRY(document_write(&listed, &text, err));
     int rc = document_parse(buf_view(&text), "chain", ret, err);
     buf_done(&text);

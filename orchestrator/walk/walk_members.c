@@ -12,6 +12,8 @@ static bool is_barred(const struct walk *w, unsigned stage, unsigned member)
            (w->in.needs != NULL && !needs_allow(w->in.needs, w->listed.stages[stage].node[member]));
 }
 
+/* The plan's rule (plan_rule). It chooses those of `members` with which the whole chain can still meet the policy and
+ * the needs. */
 static uint16_t find_team(void *arg, const uint8_t *members, unsigned count)
 {
     const struct walk *w = arg;
@@ -19,12 +21,15 @@ static uint16_t find_team(void *arg, const uint8_t *members, unsigned count)
     struct member_set found;
     struct needs variety = {.latency_ms = 0};
     unsigned current = w->stage - 1;
+
+    /* Earlier stages offer the members that have served, and later stages all that are not barred. */
     for (unsigned s = 0; s < w->listed.stage_count; s++)
         for (unsigned m = 0; s != current && m < w->listed.stages[s].count; m++)
             if (s < current ? route_has(&w->in.route->used, s, m) : !is_barred(w, s, m))
                 offers[s].member[offers[s].count++] = (uint8_t)m;
     offers[current].count = count;
     memcpy(offers[current].member, members, count);
+
     if (w->in.needs != NULL)
         memcpy(variety.least, w->in.needs->least, sizeof(variety.least));
     return member_set_find(&w->listed, offers, &variety, &found, NULL) == 0 ? found.members[current] : 0;
@@ -50,6 +55,7 @@ static void prefer_one_unverified(const struct walk *w, unsigned stage, const st
     unsigned count = 0, other_count = 0;
     bool has_first = false;
     memcpy(given, order, sizeof(given));
+
     for (unsigned i = 0; i < s->count; i++) {
         const struct envelope_member *m =
             holders_find(w->envelopes[0], &w->in.chain->chain, stage + 1, s->slot[given[i]]);
@@ -76,6 +82,7 @@ static void order_of(const struct walk *w, unsigned stage, uint8_t ret[SLOT_MAX]
         wish.hints = w->in.health->hints;
         wish.hint_count = w->in.health->count;
     }
+
     for (uint8_t m = 0; m < SLOT_MAX; m++)
         ret[m] = m;
     if (w->in.spreads)
@@ -89,6 +96,7 @@ unsigned walk_members_first(const struct walk *w, unsigned stage, uint8_t ret[SL
     const struct chain_stage *s = &w->in.chain->chain.stages[stage];
     uint8_t order[SLOT_MAX];
     unsigned count = 0;
+
     order_of(w, stage, order);
     for (unsigned i = 0; i < s->count && count < s->need; i++)
         if (!is_barred(w, stage, order[i]))
@@ -126,11 +134,13 @@ void walk_members_plan(struct walk *w)
         w->plan.rule = find_team;
         w->plan.rule_arg = w;
     }
+
     uint8_t order[SLOT_MAX];
     order_of(w, w->stage - 1, order);
     for (unsigned i = 0; i < w->plan.count; i++)
         w->plan.members[order[i]].place = i;
     w->plan.in_turn = rules_of(w)->order == ORDER_IN_TURN;
+
     for (unsigned m = 0; m < w->plan.count; m++)
         if (is_barred(w, w->stage - 1, m))
             w->plan.members[m].state = PLAN_LEFT_OUT;

@@ -71,10 +71,12 @@ static void add_ahead(struct walk *w, struct tls_context *tls, unsigned stage, c
                                .is_ahead = true,
                                .done = release,
                                .arg = a};
+
     wants_of(w, stage, &m->wants);
     if (to.node == NULL || !shared_quotes_can_make(w->quotes->shared, &m->wants) ||
         dial_start(w->in.loop, tls, &to, &events, a, &a->dial, NULL) != 0)
         return;
+
     memcpy(m->fields.sid, w->session.sid, HASH_LEN);
     ec_point_spki_hash(to.node->kem, m->fields.kem_hash);
     tls_own_leaf_hash(tls, m->fields.client_leaf_hash);
@@ -91,6 +93,7 @@ static void add_later_stages(struct walk *w)
     wants_of(w, w->stage, &wants);
     if (!shared_quotes_can_make(q->shared, &wants) || depot_tls(w->in.depot, &tls, NULL) != 0)
         return;
+
     q->ahead = calloc(AHEAD_MAX, sizeof(*q->ahead));
     for (unsigned stage = w->stage + 1; q->ahead != NULL && stage <= chain->stage_count; stage++) {
         uint8_t first[SLOT_MAX];
@@ -107,6 +110,7 @@ struct shared_quotes *walk_quotes_get(struct walk *w)
     struct walk_quotes *q = w->quotes;
     if (q == NULL || (q->shared == NULL && shared_quotes_new(w->in.loop, w->in.quoter, &q->shared) != 0))
         return NULL;
+
     if (w->in.policy->policy.quotes == QUOTES_PER_WALK && q->ahead == NULL && w->in.pool != NULL)
         add_later_stages(w);
     return q->shared;
@@ -117,6 +121,7 @@ void walk_quotes_end(struct walk *w)
     struct walk_quotes *q = w->quotes;
     if (q == NULL)
         return;
+
     for (size_t i = 0; i < q->ahead_count; i++)
         release(&q->ahead[i], NULL);
     shared_quotes_free(q->shared);

@@ -59,6 +59,7 @@ static int report(struct walk *w, unsigned stage, const struct envelope_member *
 {
     struct tls_context *tls;
     TRY(depot_tls(w->in.depot, &tls, NULL));
+
     for (size_t i = 0; i < w->grant_count[stage - 1]; i++) {
         const struct harvested *g = &w->grants[stage - 1][i];
         const struct dial_target to = {
@@ -66,12 +67,14 @@ static int report(struct walk *w, unsigned stage, const struct envelope_member *
         struct call *c = &v->calls[v->count++];
         if (to.node == NULL)
             return ERR_NOT_FOUND;
+
         c->all = v;
         c->ask = (struct dial_ask){.on_answer = on_answer, .arg = c};
         walk_begin_fill_session(w, g->node, stage, g->slot, &c->begin);
         c->begin.begin.opened_with = BYTES_OF(rebuilt->commitment);
         memcpy(v->proofs[i].node, g->node, sizeof(name_text));
         memcpy(v->proofs[i].log_key, to.node->log.public, ED25519_PUBLIC_LEN);
+
         TRY(dial_ask_open(&c->ask, w->in.loop, tls, &to, &(struct err){0}));
         TRY(dial_ask(&c->ask, &c->begin, MESSAGE_RELEASE, VERIFY_MS, NULL));
     }
@@ -88,9 +91,11 @@ static int make_note(struct walk *w, unsigned stage, const struct envelope_membe
                                          .member = *rebuilt,
                                          .proofs = v->proofs,
                                          .proof_count = v->count};
+
     uint8_t statement[HASH_LEN];
     repair_member_statement(w->envelopes[0], &record, statement);
     repair_batch_add(&v->batch, statement);
+
     for (size_t i = 0; i < v->count; i++) {
         if (v->calls[i].release == NULL)
             return ERR_UNAVAILABLE;
@@ -108,6 +113,7 @@ static int publish(struct walk *w, struct bytes note, struct reporting *v)
     struct msg_document_want nothing = {.type = bytes_str(HOLDERS_VERSION_TYPE)};
     const struct message offer = {.type = MESSAGE_DOCUMENTS, .documents.notes = {notes, 1}};
     const struct message request = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&nothing, 1}};
+
     for (size_t i = 0; i < v->count; i++) {
         TRY(dial_ask_tell(&v->calls[i].ask, &offer, NULL));
         TRY(dial_ask(&v->calls[i].ask, &request, MESSAGE_DOCUMENTS, VERIFY_MS, NULL));
@@ -132,8 +138,10 @@ static void verify_stage(struct walk *w, unsigned stage, const struct envelope_m
     struct reporting *v = calloc(1, sizeof(*v));
     if (v == NULL)
         return;
+
     v->until_ms = until_ms;
     int rc = record_share(w, stage, rebuilt, v);
+
     for (size_t i = 0; i < v->count; i++) {
         if (rc == 0)
             dial_ask_park(&v->calls[i].ask);
@@ -164,6 +172,7 @@ void walk_verify_shares(struct walk *w)
     uint64_t now = loop_now_ms(w->in.loop);
     uint64_t left_ms = w->in.until_ms > now ? (w->in.until_ms - now) / 2 : 0; /* the payload needs time too */
     uint64_t until_ms = now + min_u64(left_ms, VERIFY_MS);
+
     for (unsigned stage = 1; stage <= w->in.chain->chain.stage_count; stage++) {
         const struct envelope_member *rebuilt = find_rebuilt(w, stage);
         if (rebuilt != NULL && loop_now_ms(w->in.loop) < until_ms)
