@@ -2,6 +2,7 @@
 #include "common/crypto/key_file.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/base/yaml.h"
 #include "common/crypto/ec.h"
 #include <openssl/asn1t.h>
@@ -41,7 +42,7 @@ static const char *const content_names[] = {
     [BUNDLE] = "a PKCS#7 bundle (.p7b)",
 };
 
-static bool has(struct bytes text, const char *needle)
+static bool contains(struct bytes text, const char *needle)
 {
     return memmem(text.p, text.len, needle, strlen(needle)) != NULL;
 }
@@ -63,7 +64,7 @@ static enum content content_of_pem(struct bytes text)
         {"-----BEGIN PKCS7-----", BUNDLE},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if (has(text, rows[i].label))
+        if (contains(text, rows[i].label))
             return rows[i].content;
     return NOTHING;
 }
@@ -114,7 +115,7 @@ static EVP_PKEY *parse_der(struct bytes der)
 static EVP_PKEY *parse_pkcs8_pem(struct bytes file, enum key_file_kind kind)
 {
     static const char first[] = "-----BEGIN " PEM_STRING_PKCS8INF "-----\n";
-    if (file.len < strlen(first) || memcmp(file.p, first, strlen(first)) != 0)
+    if (!bytes_start_with(file, first))
         return NULL;
     EVP_PKEY *key = NULL;
     uint8_t *der = NULL;
@@ -223,9 +224,10 @@ static int check_kind(const char *path, enum key_file_kind kind, const EVP_PKEY 
         (void)snprintf(group, sizeof(group), "EC");
     bool fits = kind == KEY_FILE_ED25519 ? EVP_PKEY_is_a(key, "ED25519") == 1
                                          : strcmp(group, "prime256v1") == 0 || strcmp(group, "P-256") == 0;
-    return fits ? 0
-                : err_set(err, ERR_CONFIG, "%s: a private key of type %s, where %s is needed; to generate one, run: %s",
-                          path, group, kinds[kind].name, kinds[kind].make);
+    if (fits)
+        return 0;
+    return err_set(err, ERR_CONFIG, "%s: a private key of type %s, where %s is needed; to generate one, run: %s", path,
+                   group, kinds[kind].name, kinds[kind].make);
 }
 
 int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask ask, void **ret_pkey,
@@ -235,11 +237,17 @@ int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask
     enum content content = NOTHING;
     TRY(file_read_private(path, &file, ret_uid, err));
     EVP_PKEY *key = parse_key(file, kind, &content);
-    int rc = key == NULL && content == ENCRYPTED_KEY && ask != NULL ? decrypt_key(path, file, ask, &key, err) : 0;
+    int rc = 0;
+    if (key == NULL && content == ENCRYPTED_KEY && ask != NULL)
+        rc = decrypt_key(path, file, ask, &key, err);
     secret_free(file);
     ERR_clear_error();
-    if (rc == 0)
-        rc = key != NULL ? check_kind(path, kind, key, err) : refuse_key(path, kind, content, err);
+    if (rc != 0)
+        return rc;
+
+    if (key == NULL)
+        return refuse_key(path, kind, content, err);
+    rc = check_kind(path, kind, key, err);
     if (rc == 0)
         *ret_pkey = key;
     else
@@ -324,10 +332,11 @@ static X509 *find_leaf(X509 *const *all, size_t count)
         bool issuer = false;
         for (size_t j = 0; j < count; j++)
             issuer = issuer || (j != i && X509_check_issued(all[i], all[j]) == X509_V_OK);
-        if (!issuer && found != NULL)
+        if (issuer)
+            continue;
+        if (found != NULL)
             return NULL; /* two unrelated certificates */
-        if (!issuer)
-            found = all[i];
+        found = all[i];
     }
     return found;
 }
@@ -338,9 +347,11 @@ static int read_leaf(struct bytes text, void **ret_x509, struct err *err)
     size_t count = 0;
     bool asked = false;
     BIO *bio = BIO_new_mem_buf(text.p, (int)text.len);
-    while (bio != NULL && count < CHAIN_MAX &&
-           (all[count] = PEM_read_bio_X509(bio, NULL, no_passphrase, &asked)) != NULL)
-        count++;
+    for (; bio != NULL && count < CHAIN_MAX; count++) {
+        all[count] = PEM_read_bio_X509(bio, NULL, no_passphrase, &asked);
+        if (all[count] == NULL)
+            break;
+    }
     BIO_free(bio);
     X509 *found = find_leaf(all, count);
     if (found != NULL && X509_up_ref(found) == 1)
@@ -349,9 +360,9 @@ static int read_leaf(struct bytes text, void **ret_x509, struct err *err)
         X509_free(all[i]);
     if (found != NULL)
         return 0;
-    return count > 0
-               ? err_set(err, ERR_CONFIG, "%zu certificates that do not form a chain; keep only the one to use", count)
-               : refuse_certificate(content_of_pem(text), err);
+    if (count == 0)
+        return refuse_certificate(content_of_pem(text), err);
+    return err_set(err, ERR_CONFIG, "%zu certificates that do not form a chain; keep only the one to use", count);
 }
 
 int key_file_certificate(struct bytes file, void **ret_x509, struct err *err)
@@ -367,8 +378,12 @@ int key_file_certificate(struct bytes file, void **ret_x509, struct err *err)
     EVP_PKEY *key = parse_der(file);
     enum content content = key != NULL ? KEY : content_of_der(file);
     EVP_PKEY_free(key);
-    bool pem = normalize_text(file, &text, NULL, NULL) == 0 && content == NOTHING;
-    int rc = pem ? read_leaf(buf_view(&text), ret_x509, err) : refuse_certificate(content, err);
+
+    int rc;
+    if (normalize_text(file, &text, NULL, NULL) == 0 && content == NOTHING)
+        rc = read_leaf(buf_view(&text), ret_x509, err);
+    else
+        rc = refuse_certificate(content, err);
     buf_done(&text);
     ERR_clear_error();
     return rc;

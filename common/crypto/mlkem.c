@@ -1,5 +1,6 @@
 /* mlkem: ML-KEM-768 through OpenSSL's EVP interface. */
 #include "common/crypto/mlkem.h"
+#include "common/base/minmax.h"
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -40,7 +41,7 @@ static void *reallocate(void *p, size_t len, const char *file, int line)
     size_t old_len = CRYPTO_secure_actual_size(p);
     void *moved = len > 0 ? CRYPTO_secure_malloc(len, file, line) : NULL;
     if (moved != NULL)
-        memcpy(moved, p, len < old_len ? len : old_len);
+        memcpy(moved, p, min_size(len, old_len));
     if (moved != NULL || len == 0)
         CRYPTO_secure_free(p, file, line);
     return moved;
