@@ -21,11 +21,13 @@ static EVP_PKEY *parameters_of(struct curve *c)
     EVP_PKEY *known = atomic_load(&c->parameters), *created = NULL;
     if (known != NULL)
         return known;
+
     OSSL_PARAM params[] = {OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, c->name, 0), OSSL_PARAM_END};
     EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, CURVE_ALGORITHM, NULL);
     bool good = ctx != NULL && EVP_PKEY_fromdata_init(ctx) == 1 &&
                 EVP_PKEY_fromdata(ctx, &created, EVP_PKEY_KEY_PARAMETERS, params) == 1;
     EVP_PKEY_CTX_free(ctx);
+
     if (good && atomic_compare_exchange_strong(&c->parameters, &known, created))
         return created;
     EVP_PKEY_free(created);
@@ -38,6 +40,7 @@ void *curve_key(struct bytes point)
     for (struct curve *c = curves; c < curves + sizeof(curves) / sizeof(curves[0]); c++)
         if (point.len == c->point_len && point.p[0] == UNCOMPRESSED)
             parameters = parameters_of(c);
+
     EVP_PKEY *key = parameters != NULL ? EVP_PKEY_dup(parameters) : NULL;
     if (key != NULL && EVP_PKEY_set1_encoded_public_key(key, point.p, point.len) == 1)
         return key;

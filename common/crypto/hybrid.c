@@ -12,6 +12,7 @@ static void combine(const struct exchange *x, struct secret *shared, uint8_t ctx
     uint8_t ciphertext_hash[HASH_LEN], public_hash[HASH_LEN];
     sha256(x->ciphertext, ciphertext_hash);
     sha256(x->public, public_hash);
+
     struct th *t = th_begin("hybrid");
     th_add(t, BYTES(ctx, HASH_LEN));
     th_add(t, secret_borrow(shared));
@@ -30,6 +31,7 @@ int hybrid_encapsulate(struct bytes public, const uint8_t sender[EC_POINT_LEN], 
     ret->len = 0;
     if (public.len == 0)
         return 0;
+
     TRY(mlkem_encapsulate(public, ret->at, &shared, err));
     ret->len = sizeof(ret->at);
     combine(&(struct exchange){sender, recipient, public, BYTES_OF(ret->at)}, shared, ctx);
@@ -45,6 +47,7 @@ int hybrid_decapsulate(const struct secret *seed, struct bytes ciphertext, const
         return 0;
     if (seed == NULL)
         return err_set(err, ERR_KEYS, "the share is sealed to an ML-KEM key, but the recipient has none");
+
     TRY(mlkem_decapsulate(seed, ciphertext, public, &shared, err));
     combine(&(struct exchange){sender, recipient, BYTES_OF(public), ciphertext}, shared, ctx);
     return 0;

@@ -117,6 +117,7 @@ static EVP_PKEY *parse_pkcs8_pem(struct bytes file, enum key_file_kind kind)
     static const char first[] = "-----BEGIN " PEM_STRING_PKCS8INF "-----\n";
     if (!bytes_start_with(file, first))
         return NULL;
+
     EVP_PKEY *key = NULL;
     uint8_t *der = NULL;
     long len = 0;
@@ -127,6 +128,7 @@ static EVP_PKEY *parse_pkcs8_pem(struct bytes file, enum key_file_kind kind)
     if (bio != NULL && decoder != NULL &&
         PEM_bytes_read_bio_secmem(&der, &len, NULL, PEM_STRING_PKCS8INF, bio, no_passphrase, &asked) == 1)
         (void)OSSL_DECODER_from_data(decoder, &(const uint8_t *){der}, &(size_t){(size_t)len});
+
     OPENSSL_secure_clear_free(der, (size_t)len);
     OSSL_DECODER_CTX_free(decoder);
     BIO_free(bio);
@@ -142,12 +144,15 @@ static EVP_PKEY *parse_key(const struct secret *file, enum key_file_kind kind, e
         key = parse_der(secret_borrow(file));
     if (key != NULL)
         return key;
+
     *ret_content = content_of_der(secret_borrow(file));
     if (*ret_content != NOTHING || normalize_secret(file, &text, NULL) != 0)
         return NULL;
+
     BIO *bio = BIO_new_mem_buf(secret_borrow(text).p, (int)secret_len(text));
     key = bio != NULL ? PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, &asked) : NULL;
     *ret_content = asked ? ENCRYPTED_KEY : content_of_pem(secret_borrow(text));
+
     BIO_free(bio);
     secret_free(text);
     return key;
@@ -169,6 +174,7 @@ static EVP_PKEY *parse_encrypted(const struct secret *file, struct secret *passp
     bool is_der = content_of_der(secret_borrow(file)) == ENCRYPTED_KEY;
     if (!is_der && normalize_secret(file, &text, NULL) != 0)
         return NULL;
+
     struct bytes input = secret_borrow(is_der ? file : text);
     BIO *bio = BIO_new_mem_buf(input.p, (int)input.len);
     EVP_PKEY *key = NULL;
@@ -176,6 +182,7 @@ static EVP_PKEY *parse_encrypted(const struct secret *file, struct secret *passp
         key = d2i_PKCS8PrivateKey_bio(bio, NULL, give_passphrase, passphrase);
     else if (bio != NULL)
         key = PEM_read_bio_PrivateKey(bio, NULL, give_passphrase, passphrase);
+
     BIO_free(bio);
     secret_free(text);
     return key;
@@ -222,6 +229,7 @@ static int check_kind(const char *path, enum key_file_kind kind, const EVP_PKEY 
         (void)snprintf(group, sizeof(group), "%s", type != NULL ? type : "another");
     else if (EVP_PKEY_get_group_name(key, group, sizeof(group), NULL) != 1)
         (void)snprintf(group, sizeof(group), "EC");
+
     bool fits = kind == KEY_FILE_ED25519 ? EVP_PKEY_is_a(key, "ED25519") == 1
                                          : strcmp(group, "prime256v1") == 0 || strcmp(group, "P-256") == 0;
     if (fits)
@@ -236,6 +244,7 @@ int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask
     struct secret *file = NULL;
     enum content content = NOTHING;
     TRY(file_read_private(path, &file, ret_uid, err));
+
     EVP_PKEY *key = parse_key(file, kind, &content);
     int rc = 0;
     if (key == NULL && content == ENCRYPTED_KEY && ask != NULL)
@@ -269,10 +278,12 @@ static EVP_PKEY *parse_public(struct bytes file, enum content *ret_content)
     *ret_content = content_of_der(file);
     if (*ret_content != NOTHING)
         return d2i_PUBKEY(NULL, &file.p, (long)file.len);
+
     bool is_text = normalize_text(file, &text, NULL, NULL) == 0 && text.len > 0;
     *ret_content = is_text ? content_of_pem(buf_view(&text)) : NOTHING;
     BIO *bio = *ret_content == PUBLIC_KEY ? BIO_new_mem_buf(text.p, (int)text.len) : NULL;
     EVP_PKEY *key = bio != NULL ? PEM_read_bio_PUBKEY(bio, NULL, no_passphrase, &asked) : NULL;
+
     BIO_free(bio);
     buf_done(&text);
     return key;
@@ -286,6 +297,8 @@ int key_file_public(const char *path, enum key_type *ret_type, uint8_t ret_publi
     struct bytes public;
     int rc = file_read(path, PUBLIC_FILE_MAX, &file, err);
     EVP_PKEY *key = rc == 0 ? parse_public(buf_view(&file), &content) : NULL;
+
+    /* key_type_from_spki accepts only one encoding of each key, so convert the key to that. */
     if (key != NULL && EVP_PKEY_is_a(key, "EC")) {
         (void)EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "uncompressed");
         (void)EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_ENCODING, "named_curve");
@@ -294,10 +307,12 @@ int key_file_public(const char *path, enum key_type *ret_type, uint8_t ret_publi
     bool fits = len > 0 && key_type_from_spki(BYTES(spki, (size_t)len), ret_type, &public) == 0;
     if (fits)
         memcpy(ret_public, public.p, public.len);
+
     OPENSSL_free(spki);
     EVP_PKEY_free(key);
     buf_done(&file);
     ERR_clear_error();
+
     if (rc != 0 || fits)
         return rc;
     return err_set(err, ERR_CONFIG, "%s: %s, where a public key (PEM; " KEY_TYPE_NAMES ") is expected", path,
@@ -346,6 +361,7 @@ static int read_leaf(struct bytes text, void **ret_x509, struct err *err)
     X509 *all[CHAIN_MAX] = {NULL};
     size_t count = 0;
     bool asked = false;
+
     BIO *bio = BIO_new_mem_buf(text.p, (int)text.len);
     for (; bio != NULL && count < CHAIN_MAX; count++) {
         all[count] = PEM_read_bio_X509(bio, NULL, no_passphrase, &asked);
@@ -353,11 +369,13 @@ static int read_leaf(struct bytes text, void **ret_x509, struct err *err)
             break;
     }
     BIO_free(bio);
+
     X509 *found = find_leaf(all, count);
     if (found != NULL && X509_up_ref(found) == 1)
         *ret_x509 = found;
     for (size_t i = 0; i < count; i++)
         X509_free(all[i]);
+
     if (found != NULL)
         return 0;
     if (count == 0)
@@ -375,6 +393,8 @@ int key_file_certificate(struct bytes file, void **ret_x509, struct err *err)
         return 0;
     }
     X509_free(x);
+
+    /* The file is not one DER certificate. Find out whether it is other DER, so that the error can name it. */
     EVP_PKEY *key = parse_der(file);
     enum content content = key != NULL ? KEY : content_of_der(file);
     EVP_PKEY_free(key);
@@ -384,6 +404,7 @@ int key_file_certificate(struct bytes file, void **ret_x509, struct err *err)
         rc = read_leaf(buf_view(&text), ret_x509, err);
     else
         rc = refuse_certificate(content, err);
+
     buf_done(&text);
     ERR_clear_error();
     return rc;

@@ -62,8 +62,11 @@ int key_type_check(enum key_type type, struct bytes public)
         return ERR_FORMAT;
     if (type == KEY_TYPE_ED25519)
         return 0;
+
+    /* A modulus must have its full number of bits, so that a key is as strong as its type says, and it must be odd. */
     if (key_type_is_rsa(type))
         return (public.p[0] & 0x80) != 0 && (public.p[public.len - 1] & 1) != 0 ? 0 : ERR_FORMAT;
+
     (void)ERR_set_mark();
     EVP_PKEY *key = curve_key(public);
     int rc = key != NULL ? 0 : ERR_FORMAT;
@@ -93,10 +96,13 @@ int key_type_from_spki(struct bytes spki, enum key_type *ret_type, struct bytes 
     for (enum key_type type = 0; type < KEY_TYPE_COUNT; type++) {
         if (spki.len != spki_len(type))
             continue;
+
+        /* Encoding the key again checks the prefix and the suffix. */
         const struct bytes public = BYTES(spki.p + types[type].prefix.len, types[type].public_len);
         size_t len = key_type_to_spki(type, public.p, expected);
         if (!bytes_equal(spki, BYTES(expected, len)) || key_type_check(type, public) != 0)
             return ERR_FORMAT;
+
         *ret_type = type;
         *ret_public = public;
         return 0;

@@ -38,6 +38,7 @@ static void *reallocate(void *p, size_t len, const char *file, int line)
 {
     if (!CRYPTO_secure_allocated(p))
         return realloc(p, len);
+
     size_t old_len = CRYPTO_secure_actual_size(p);
     void *moved = len > 0 ? CRYPTO_secure_malloc(len, file, line) : NULL;
     if (moved != NULL)
@@ -121,6 +122,7 @@ static int expand(const struct secret *seed, uint8_t ret_public[MLKEM_PUBLIC_LEN
     size_t len = MLKEM_PUBLIC_LEN;
     if (secret_len(seed) != MLKEM_SEED_LEN)
         return err_set(err, ERR_FORMAT, "an " ALGORITHM " private key must have %d bytes", MLKEM_SEED_LEN);
+
     EVP_PKEY *key = import(secret_borrow(seed), true);
     if (key == NULL || EVP_PKEY_get_raw_public_key(key, ret_public, &len) != 1 || len != MLKEM_PUBLIC_LEN) {
         EVP_PKEY_free(key);
@@ -147,6 +149,7 @@ int mlkem_encapsulate(struct bytes public, uint8_t ret_ciphertext[MLKEM_CIPHERTE
         return err_set(err, ERR_FORMAT, "not an " ALGORITHM " public key");
     if (secret_new(MLKEM_SECRET_LEN, &shared) != 0)
         return err_set(err, ERR_NOMEM, "out of locked memory");
+
     EVP_PKEY *key = import(public, false);
     EVP_PKEY_CTX *ctx = key != NULL ? EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL) : NULL;
     bool is_done = ctx != NULL && EVP_PKEY_encapsulate_init(ctx, NULL) == 1 &&
@@ -154,6 +157,7 @@ int mlkem_encapsulate(struct bytes public, uint8_t ret_ciphertext[MLKEM_CIPHERTE
                    ciphertext_len == MLKEM_CIPHERTEXT_LEN && shared_len == MLKEM_SECRET_LEN;
     EVP_PKEY_CTX_free(ctx);
     EVP_PKEY_free(key);
+
     if (!is_done) {
         secret_free(shared);
         return report_failure("encapsulate", err);
@@ -171,6 +175,7 @@ int mlkem_decapsulate(const struct secret *seed, struct bytes ciphertext, uint8_
     if (ciphertext.len != MLKEM_CIPHERTEXT_LEN)
         return err_set(err, ERR_FORMAT, "an " ALGORITHM " ciphertext must have %d bytes", MLKEM_CIPHERTEXT_LEN);
     TRY(expand(seed, ret_public, &key, err));
+
     EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
     bool is_done = ctx != NULL && secret_new(MLKEM_SECRET_LEN, &shared) == 0 &&
                    EVP_PKEY_decapsulate_init(ctx, NULL) == 1 &&
@@ -178,6 +183,7 @@ int mlkem_decapsulate(const struct secret *seed, struct bytes ciphertext, uint8_
                    shared_len == MLKEM_SECRET_LEN;
     EVP_PKEY_CTX_free(ctx);
     EVP_PKEY_free(key);
+
     if (!is_done) {
         secret_free(shared);
         return report_failure("decapsulate", err);

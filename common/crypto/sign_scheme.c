@@ -56,6 +56,7 @@ size_t sign_scheme_digest_info(struct bytes digest, uint8_t ret[SIGN_DIGEST_INFO
     const struct hash *hash = hash_with_len(digest.len);
     if (hash == NULL)
         return 0;
+
     memcpy(ret, prefix, sizeof(prefix));
     ret[TOTAL_LEN_AT] = (uint8_t)(sizeof(prefix) - 2 + digest.len);
     ret[OID_END_AT] = hash->oid_end;
@@ -68,14 +69,16 @@ size_t sign_scheme_ecdsa_der(struct bytes signature, uint8_t ret[SIGN_DER_MAX])
 {
     if (signature.len > key_type_signature_len(KEY_TYPE_P384))
         return 0;
+
     const int half = (int)(signature.len / 2);
     ECDSA_SIG *pair = ECDSA_SIG_new();
     BIGNUM *r = BN_bin2bn(signature.p, half, NULL), *s = BN_bin2bn(signature.p + half, half, NULL);
     int len = 0;
     if (pair != NULL && ECDSA_SIG_set0(pair, r, s) == 1) {
-        r = s = NULL;
+        r = s = NULL; /* the pair owns them now */
         len = i2d_ECDSA_SIG(pair, &ret);
     }
+
     BN_free(r);
     BN_free(s);
     ECDSA_SIG_free(pair);
@@ -110,6 +113,7 @@ int sign_scheme_verify(enum sign_scheme scheme, enum key_type type, const uint8_
         return ERR_SIGNATURE;
     if (scheme == SIGN_SCHEME_EDDSA)
         return ed25519_verify(public, data, signature);
+
     if (!key_type_is_rsa(type))
         signature = BYTES(der, sign_scheme_ecdsa_der(signature, der));
     const struct hash *hash = hash_with_len(data.len);
@@ -117,9 +121,11 @@ int sign_scheme_verify(enum sign_scheme scheme, enum key_type type, const uint8_
     EVP_PKEY_CTX *ctx = key != NULL ? EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL) : NULL;
     bool is_ready = signature.len > 0 && hash != NULL && ctx != NULL && EVP_PKEY_verify_init(ctx) == 1 &&
                     (!key_type_is_rsa(type) || set_padding(ctx, scheme, hash->md()));
+
     int rc = is_ready ? 0 : ERR_NOMEM;
     if (rc == 0 && EVP_PKEY_verify(ctx, signature.p, signature.len, data.p, data.len) != 1)
         rc = ERR_SIGNATURE;
+
     ERR_clear_error();
     EVP_PKEY_CTX_free(ctx);
     EVP_PKEY_free(key);
