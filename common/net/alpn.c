@@ -22,7 +22,7 @@ void alpn_offer(struct buf *out)
 }
 
 /* Returns the level with this name, or 0. */
-static unsigned find(struct bytes name)
+static unsigned find_level(struct bytes name)
 {
     char text[ALPN_NAME_MAX];
     unsigned level = LEVEL_NEWEST;
@@ -38,7 +38,7 @@ struct bytes alpn_choose(struct bytes offer)
     unsigned best_level = 0;
     uint8_t len;
     while (cursor_u8(&c, &len) == 0 && cursor_take(&c, len, &name) == 0) {
-        unsigned level = find(name);
+        unsigned level = find_level(name);
         if (level > best_level) {
             best = name;
             best_level = level;
@@ -49,6 +49,6 @@ struct bytes alpn_choose(struct bytes offer)
 
 unsigned alpn_level(struct bytes name)
 {
-    unsigned level = find(name);
+    unsigned level = find_level(name);
     return level > 0 ? level : LEVEL_FIRST;
 }

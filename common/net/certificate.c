@@ -1,5 +1,6 @@
 /* certificate: parses certificates with OpenSSL and inspects them. */
 #include "common/net/certificate.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/net/identity.h"
 #include <openssl/err.h>
@@ -9,6 +10,8 @@
 
 #define LEVEL 2          /* OpenSSL's security level for TLS on Debian */
 #define KEY_BITS_MIN 112 /* bits of security at that level: RSA 2048, P-224 */
+
+DEFINE_CLEANUP_POINTER(X509, X509_free)
 
 static int name_of(const X509 *x, char ret[CERTIFICATE_NAME_MAX + 1])
 {
@@ -23,10 +26,8 @@ static int name_of(const X509 *x, char ret[CERTIFICATE_NAME_MAX + 1])
 
 int certificate_name(struct bytes der, char ret[CERTIFICATE_NAME_MAX + 1])
 {
-    X509 *x = identity_cert(der);
-    int rc = x != NULL ? name_of(x, ret) : ERR_FORMAT;
-    X509_free(x);
-    return rc;
+    CLEANUP_POINTER(X509_free) X509 *x = identity_cert(der);
+    return x != NULL ? name_of(x, ret) : ERR_FORMAT;
 }
 
 void certificate_uri_of(const void *x509, char ret[CERTIFICATE_URI_MAX + 1])
@@ -37,8 +38,10 @@ void certificate_uri_of(const void *x509, char ret[CERTIFICATE_URI_MAX + 1])
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
         int type = 0;
         const ASN1_STRING *value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
-        if (type == GEN_URI && count++ == 0)
-            uri = BYTES(ASN1_STRING_get0_data(value), (size_t)ASN1_STRING_length(value));
+        if (type != GEN_URI)
+            continue;
+        uri = BYTES(ASN1_STRING_get0_data(value), (size_t)ASN1_STRING_length(value));
+        count++;
     }
     ret[0] = '\0';
     if (count == 1 && uri.len > 0 && uri.len <= CERTIFICATE_URI_MAX && memchr(uri.p, '\0', uri.len) == NULL) {
@@ -67,10 +70,8 @@ bool certificate_needs_inventory_of(const void *x509)
 
 bool certificate_needs_inventory(struct bytes der)
 {
-    X509 *x = identity_cert(der);
-    bool needs_inventory = x != NULL && certificate_needs_inventory_of(x);
-    X509_free(x);
-    return needs_inventory;
+    CLEANUP_POINTER(X509_free) X509 *x = identity_cert(der);
+    return x != NULL && certificate_needs_inventory_of(x);
 }
 
 static int time_ms(const ASN1_TIME *time, uint64_t *ret)
@@ -99,10 +100,8 @@ int certificate_times_of(const void *x509, uint64_t *ret_not_before_ms, uint64_t
 
 int certificate_times(struct bytes der, uint64_t *ret_not_before_ms, uint64_t *ret_not_after_ms)
 {
-    X509 *x = identity_cert(der);
-    int rc = x != NULL ? certificate_times_of(x, ret_not_before_ms, ret_not_after_ms) : ERR_FORMAT;
-    X509_free(x);
-    return rc;
+    CLEANUP_POINTER(X509_free) X509 *x = identity_cert(der);
+    return x != NULL ? certificate_times_of(x, ret_not_before_ms, ret_not_after_ms) : ERR_FORMAT;
 }
 
 int certificate_summarize(struct bytes der, const void *private_key, struct certificate_summary *ret)
@@ -152,17 +151,15 @@ static const char *find_ca_problem(X509 *x)
 int certificate_check_ca(struct bytes der, uint64_t now_ms, uint64_t until_ms, struct err *err)
 {
     uint64_t from, to;
-    char end[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    X509 *x = identity_cert(der);
-    if (x == NULL || certificate_times_of(x, &from, &to) != 0) {
-        X509_free(x);
+    CLEANUP_POINTER(X509_free) X509 *x = identity_cert(der);
+    if (x == NULL || certificate_times_of(x, &from, &to) != 0)
         return err_set(err, ERR_CONFIG, "not a single DER certificate of at most %d bytes", IDENTITY_CERT_MAX);
-    }
+
     const char *problem = find_ca_problem(x);
-    X509_free(x);
     ERR_clear_error();
     if (problem != NULL)
         return err_set(err, ERR_CONFIG, "%s", problem);
+    char end[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
     clock_text(from > now_ms ? from : to, end);
     clock_text(until_ms, until);
     if (from > now_ms + CLOCK_SKEW_MS)
@@ -181,8 +178,8 @@ int certificate_check_device(struct bytes ca_der, struct bytes der, struct err *
     X509_STORE *store = X509_STORE_new();
     X509_STORE_CTX *c = X509_STORE_CTX_new();
     const char *problem = "out of memory";
-    if (ca != NULL && x != NULL && store != NULL && c != NULL && X509_STORE_add_cert(store, ca) == 1 &&
-        X509_STORE_CTX_init(c, store, x, NULL) == 1) {
+    const bool has_objects = ca != NULL && x != NULL && store != NULL && c != NULL;
+    if (has_objects && X509_STORE_add_cert(store, ca) == 1 && X509_STORE_CTX_init(c, store, x, NULL) == 1) {
         X509_VERIFY_PARAM *params = X509_STORE_CTX_get0_param(c); /* as in tls.c */
         X509_VERIFY_PARAM_set_auth_level(params, LEVEL);
         (void)X509_VERIFY_PARAM_set_flags(params, X509_V_FLAG_PARTIAL_CHAIN);
@@ -194,7 +191,7 @@ int certificate_check_device(struct bytes ca_der, struct bytes der, struct err *
     X509_free(ca);
     X509_free(x);
     ERR_clear_error();
-    return problem == NULL
-               ? 0
-               : err_set(err, ERR_CONFIG, "nodes would refuse a device certificate from this CA: %s", problem);
+    if (problem != NULL)
+        return err_set(err, ERR_CONFIG, "nodes would refuse a device certificate from this CA: %s", problem);
+    return 0;
 }

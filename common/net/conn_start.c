@@ -100,7 +100,7 @@ static int find_peer(struct conn *c)
     return 0;
 }
 
-static int connected(struct conn *c)
+static int start_connected(struct conn *c)
 {
     TRY(find_peer(c));
     return conn_connected(c);
@@ -115,7 +115,7 @@ int conn_accept(uv_loop_t *loop, uv_stream_t *listener, struct tls_context *tls,
     if (uv_accept(listener, &c->u.stream) != 0)
         return give_up(c, ERR_IO);
     conn_guard(c, handshake_ms);
-    int rc = connected(c);
+    int rc = start_connected(c);
     if (rc != 0)
         return give_up(c, rc);
     *ret = c;
@@ -134,7 +134,7 @@ static void on_connect(uv_connect_t *req, int status)
     if (c->state != STATE_CONNECTING)
         return; /* closed meanwhile */
     c->was_reached = status == 0 || status == UV_ECONNRESET || status == UV_EPIPE;
-    if (status != 0 || connected(c) != 0) {
+    if (status != 0 || start_connected(c) != 0) {
         struct err why = {0};
         (void)err_set(&why, is_unreachable(status) ? ERR_UNAVAILABLE : ERR_CLOSED, "cannot connect to %s: %s",
                       c->address_text, status != 0 ? uv_strerror(status) : "the connection was lost immediately");
@@ -181,7 +181,7 @@ int conn_adopt(uv_loop_t *loop, int fd, struct tls_context *tls, unsigned handsh
     }
     c->was_reached = true;
     conn_guard(c, handshake_ms);
-    rc = connected(c);
+    rc = start_connected(c);
     if (rc != 0)
         return give_up(c, rc);
     *ret = c;

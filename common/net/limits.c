@@ -1,5 +1,6 @@
 /* limits: keeps token buckets for each address. */
 #include "common/net/limits.h"
+#include "common/base/minmax.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -54,7 +55,7 @@ void limits_source(const uint8_t address[16], uint8_t ret[16])
 static uint64_t refill(struct bucket *b, unsigned per_minute, uint64_t now_ms)
 {
     uint64_t passed = now_ms > b->since_ms ? now_ms - b->since_ms : 0;
-    uint64_t earned = (passed < UINT32_MAX ? passed : UINT32_MAX) * per_minute;
+    uint64_t earned = min_u64(passed, UINT32_MAX) * per_minute;
     b->spent = b->spent > earned ? b->spent - earned : 0;
     b->since_ms = now_ms;
     uint64_t size = (uint64_t)per_minute * MINUTE_MS;
@@ -77,28 +78,43 @@ static bool is_idle(const struct limits *l, struct source *a, uint64_t now_ms)
            refill(&a->buckets[DOCUMENTS], full, now_ms) == full;
 }
 
-static struct source *find(struct limits *l, const uint8_t address[16], bool create, uint64_t now_ms)
+static struct source *find(struct limits *l, const uint8_t address[16])
 {
     uint8_t prefix[16];
-    struct source *slot = NULL;
     limits_source(address, prefix);
     for (unsigned i = 0; i < l->count; i++)
         if (memcmp(l->at[i].prefix, prefix, sizeof(prefix)) == 0)
             return &l->at[i];
-    if (!create)
-        return NULL;
-    bool is_full = l->count == LIMITS_ADDRESSES_MAX;
-    for (struct source *a = l->at; is_full && a < l->at + l->count; a++) /* evict the least recently connected */
-        if ((slot == NULL || a->buckets[HANDSHAKES].since_ms < slot->buckets[HANDSHAKES].since_ms) &&
+    return NULL;
+}
+
+/* In a full table, it takes the idle entry that connected least recently. A busy entry is never replaced, so a peer
+ * with many addresses cannot reset the Begins that one of them has used. */
+static struct source *take_entry(struct limits *l, uint64_t now_ms)
+{
+    if (l->count < LIMITS_ADDRESSES_MAX)
+        return &l->at[l->count++];
+
+    struct source *oldest = NULL;
+    for (struct source *a = l->at; a < l->at + l->count; a++)
+        if ((oldest == NULL || a->buckets[HANDSHAKES].since_ms < oldest->buckets[HANDSHAKES].since_ms) &&
             is_idle(l, a, now_ms))
-            slot = a;
-    if (!is_full)
-        slot = &l->at[l->count++];
-    if (slot != NULL) {
-        *slot = (struct source){.connections = 0};
-        memcpy(slot->prefix, prefix, sizeof(prefix));
+            oldest = a;
+    return oldest;
+}
+
+static struct source *find_or_add(struct limits *l, const uint8_t address[16], uint64_t now_ms)
+{
+    struct source *a = find(l, address);
+    if (a != NULL)
+        return a;
+
+    a = take_entry(l, now_ms);
+    if (a != NULL) {
+        *a = (struct source){.connections = 0};
+        limits_source(address, a->prefix);
     }
-    return slot;
+    return a;
 }
 
 static bool may_connect(const struct limits *l, struct source *a, uint64_t now_ms)
@@ -108,7 +124,9 @@ static bool may_connect(const struct limits *l, struct source *a, uint64_t now_m
 
 bool limits_connect(struct limits *l, const uint8_t address[16], uint64_t now_ms)
 {
-    struct source *a = l->connections < l->connections_max ? find(l, address, true, now_ms) : NULL;
+    if (l->connections >= l->connections_max)
+        return false;
+    struct source *a = find_or_add(l, address, now_ms);
     if (a == NULL || !may_connect(l, a, now_ms))
         return false;
     a->connections++;
@@ -118,20 +136,20 @@ bool limits_connect(struct limits *l, const uint8_t address[16], uint64_t now_ms
 
 bool limits_lack_room(struct limits *l, const uint8_t address[16], uint64_t now_ms)
 {
-    struct source *a = find(l, address, false, 0);
+    struct source *a = find(l, address);
     return l->connections >= l->connections_max && (a == NULL || may_connect(l, a, now_ms));
 }
 
 bool limits_lack_own_room(struct limits *l, const uint8_t address[16], uint64_t now_ms)
 {
-    struct source *a = find(l, address, false, 0);
+    struct source *a = find(l, address);
     return a != NULL && a->connections >= l->per_address &&
            refill(&a->buckets[HANDSHAKES], LIMITS_HANDSHAKES, now_ms) > 0;
 }
 
 void limits_disconnect(struct limits *l, const uint8_t address[16])
 {
-    struct source *a = find(l, address, false, 0);
+    struct source *a = find(l, address);
     if (a != NULL && a->connections > 0) {
         a->connections--;
         l->connections--;
@@ -140,16 +158,16 @@ void limits_disconnect(struct limits *l, const uint8_t address[16])
 
 static bool spend(struct limits *l, const uint8_t address[16], enum use use, uint64_t now_ms)
 {
-    struct source *a = find(l, address, true, now_ms);
+    struct source *a = find_or_add(l, address, now_ms);
     return a != NULL && take(&a->buckets[use], l->per_minute[use], now_ms);
 }
 
 /* Gives each refused request a later retry time than the previous one, so that they do not all retry for one token. */
 static uint64_t schedule_retry(struct limits *l, const uint8_t address[16], enum use use, uint64_t now_ms)
 {
-    struct source *a = find(l, address, false, 0);
+    struct source *a = find(l, address);
     uint64_t ahead_ms = a != NULL && a->last_retry_ms > now_ms ? a->last_retry_ms - now_ms : 0;
-    uint64_t ms = (ahead_ms < LIMITS_BOOKED_MS ? ahead_ms : LIMITS_BOOKED_MS) + MINUTE_MS / l->per_minute[use] + 1;
+    uint64_t ms = min_u64(ahead_ms, LIMITS_BOOKED_MS) + MINUTE_MS / l->per_minute[use] + 1;
     if (a != NULL)
         a->last_retry_ms = now_ms + ms;
     return ms;
@@ -179,14 +197,14 @@ bool limits_arrival(struct limits *l, const uint8_t address[16], uint64_t now_ms
 
 void limits_refund_arrival(struct limits *l, const uint8_t address[16])
 {
-    struct source *a = find(l, address, false, 0);
+    struct source *a = find(l, address);
     if (a != NULL)
-        a->buckets[ARRIVALS].spent -= a->buckets[ARRIVALS].spent < MINUTE_MS ? a->buckets[ARRIVALS].spent : MINUTE_MS;
+        a->buckets[ARRIVALS].spent -= min_u64(a->buckets[ARRIVALS].spent, MINUTE_MS);
 }
 
 void limits_failed(struct limits *l, const uint8_t address[16], uint64_t now_ms)
 {
-    struct source *a = find(l, address, true, now_ms);
+    struct source *a = find_or_add(l, address, now_ms);
     if (a == NULL)
         return;
     (void)refill(&a->buckets[HANDSHAKES], LIMITS_HANDSHAKES, now_ms);

@@ -3,6 +3,7 @@
  * It has a 12-byte signature, the version and command, the family and a u16be length, followed by that many bytes of
  * addresses and TLVs. */
 #include "common/net/proxy.h"
+#include "common/base/minmax.h"
 #include <string.h>
 
 #define FIXED_LEN 16u
@@ -14,19 +15,14 @@ enum { IPV4_LEN = 12, IPV6_LEN = 36 }; /* two addresses and two ports */
 
 static const uint8_t signature[AT_COMMAND] = {0x0d, 0x0a, 0x0d, 0x0a, 0x00, 0x0d, 0x0a, 0x51, 0x55, 0x49, 0x54, 0x0a};
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Consumes input until `end` bytes of the header have been seen. */
 static void take(struct proxy_header *h, struct bytes *data, size_t end)
 {
-    size_t len = h->seen < end ? least(end - h->seen, data->len) : 0;
+    size_t len = h->seen < end ? min_size(end - h->seen, data->len) : 0;
     if (len == 0)
         return;
     if (h->seen < sizeof(h->kept))
-        memcpy(h->kept + h->seen, data->p, least(len, sizeof(h->kept) - h->seen));
+        memcpy(h->kept + h->seen, data->p, min_size(len, sizeof(h->kept) - h->seen));
     h->seen += len;
     *data = BYTES(data->p + len, data->len - len);
 }
@@ -50,7 +46,7 @@ static int check_fixed(const uint8_t *fixed, size_t rest_len, struct err *err)
 int proxy_feed(struct proxy_header *h, struct bytes *data, struct err *err)
 {
     take(h, data, FIXED_LEN);
-    if (memcmp(h->kept, signature, least(h->seen, sizeof(signature))) != 0)
+    if (memcmp(h->kept, signature, min_size(h->seen, sizeof(signature))) != 0)
         return err_set(err, ERR_FORMAT, "no PROXY protocol version 2 header: configure the load balancer to send one");
     if (h->seen < FIXED_LEN)
         return 0;

@@ -193,7 +193,11 @@ int resolve_start(uv_loop_t *loop, const char *host, uint16_t port, unsigned ms,
     strcpy(r->host, host);
     r->port = port;
     atomic_init(&r->refs, 2);
-    int rc = atomic_fetch_add(&threads, 1) < RESOLVE_THREADS_MAX ? start_thread(r) : ERR_BUSY;
+
+    const bool has_room = atomic_fetch_add(&threads, 1) < RESOLVE_THREADS_MAX;
+    int rc = ERR_BUSY;
+    if (has_room)
+        rc = start_thread(r);
     if (rc != 0) {
         atomic_fetch_sub(&threads, 1);
         atomic_fetch_sub(&r->refs, 1); /* the thread's reference */

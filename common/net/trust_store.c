@@ -86,7 +86,11 @@ int trust_store_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t
     struct trust_store *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "TLS context");
-    int rc = server ? parse_all(SSL_CTX_get_cert_store(ssl_ctx), ders, count, err) : copy_unparsed(a, ders, count, err);
+    int rc;
+    if (server)
+        rc = parse_all(SSL_CTX_get_cert_store(ssl_ctx), ders, count, err);
+    else
+        rc = copy_unparsed(a, ders, count, err);
     if (rc != 0) {
         trust_store_free(a);
         return rc;
