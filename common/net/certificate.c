@@ -18,6 +18,8 @@ static int name_of(const X509 *x, char ret[CERTIFICATE_NAME_MAX + 1])
     char name[CERTIFICATE_NAME_MAX + 2];
     int len = X509_NAME_get_text_by_NID(X509_get_subject_name(x), NID_commonName, name, (int)sizeof(name));
     ERR_clear_error();
+
+    /* A name with a NUL in it is refused, because as a C string it would read as another, shorter name. */
     if (len <= 0 || len > CERTIFICATE_NAME_MAX || strlen(name) != (size_t)len)
         return ERR_FORMAT;
     memcpy(ret, name, (size_t)len + 1);
@@ -43,6 +45,7 @@ void certificate_uri_of(const void *x509, char ret[CERTIFICATE_URI_MAX + 1])
         uri = BYTES(ASN1_STRING_get0_data(value), (size_t)ASN1_STRING_length(value));
         count++;
     }
+
     ret[0] = '\0';
     if (count == 1 && uri.len > 0 && uri.len <= CERTIFICATE_URI_MAX && memchr(uri.p, '\0', uri.len) == NULL) {
         memcpy(ret, uri.p, uri.len);
@@ -93,6 +96,7 @@ int certificate_times_of(const void *x509, uint64_t *ret_not_before_ms, uint64_t
     ERR_clear_error();
     if (rc != 0)
         return rc;
+
     *ret_not_before_ms = from;
     *ret_not_after_ms = to;
     return 0;
@@ -112,6 +116,7 @@ int certificate_summarize(struct bytes der, const void *private_key, struct cert
         rc = ERR_KEYS;
     if (rc == 0 && (name_of(x, ret->name) != 0 || certificate_times_of(x, &ret->from_ms, &ret->to_ms) != 0))
         ret->name[0] = '\0';
+
     X509_free(x);
     ERR_clear_error();
     return rc;
@@ -159,6 +164,7 @@ int certificate_check_ca(struct bytes der, uint64_t now_ms, uint64_t until_ms, s
     ERR_clear_error();
     if (problem != NULL)
         return err_set(err, ERR_CONFIG, "%s", problem);
+
     char end[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
     clock_text(from > now_ms ? from : to, end);
     clock_text(until_ms, until);
@@ -178,6 +184,7 @@ int certificate_check_device(struct bytes ca_der, struct bytes der, struct err *
     X509_STORE *store = X509_STORE_new();
     X509_STORE_CTX *c = X509_STORE_CTX_new();
     const char *problem = "out of memory";
+
     const bool has_objects = ca != NULL && x != NULL && store != NULL && c != NULL;
     if (has_objects && X509_STORE_add_cert(store, ca) == 1 && X509_STORE_CTX_init(c, store, x, NULL) == 1) {
         X509_VERIFY_PARAM *params = X509_STORE_CTX_get0_param(c); /* as in tls.c */
@@ -186,11 +193,13 @@ int certificate_check_device(struct bytes ca_der, struct bytes der, struct err *
         (void)X509_VERIFY_PARAM_set_purpose(params, X509_PURPOSE_SSL_CLIENT);
         problem = X509_verify_cert(c) == 1 ? NULL : X509_verify_cert_error_string(X509_STORE_CTX_get_error(c));
     }
+
     X509_STORE_CTX_free(c);
     X509_STORE_free(store);
     X509_free(ca);
     X509_free(x);
     ERR_clear_error();
+
     if (problem != NULL)
         return err_set(err, ERR_CONFIG, "nodes would refuse a device certificate from this CA: %s", problem);
     return 0;

@@ -32,11 +32,13 @@ static int conn_new(uv_loop_t *loop, bool is_tcp, struct tls_context *tls, const
     struct conn *c = calloc(1, sizeof(*c));
     if (c == NULL)
         return ERR_NOMEM;
+
     c->events = events;
     c->arg = arg;
     c->is_tcp = is_tcp;
     c->frame_ms = CONN_FRAME_MS;
     buf_init(&c->held, CONN_CHUNK);
+
     int rc = frame_reader_new(is_allowed, c, &c->reader);
     if (rc == 0 && tls != NULL) {
         c->context = tls_context_ref(tls);
@@ -48,6 +50,7 @@ static int conn_new(uv_loop_t *loop, bool is_tcp, struct tls_context *tls, const
         conn_free(c);
         return rc;
     }
+
     (void)uv_timer_init(loop, &c->guard); /* these three cannot fail */
     (void)uv_timer_init(loop, &c->owner);
     (void)uv_idle_init(loop, &c->kick);
@@ -89,10 +92,12 @@ static int find_peer(struct conn *c)
         (void)snprintf(c->address_text, sizeof(c->address_text), "unix");
         return 0;
     }
+
     struct sockaddr_storage peer;
     int len = sizeof(peer);
     if (uv_tcp_getpeername(&c->u.tcp, (struct sockaddr *)&peer, &len) != 0)
         return ERR_CLOSED;
+
     memset(c->address, 0, sizeof(c->address));
     set_address(c, (const struct sockaddr *)&peer);
     (void)uv_tcp_keepalive(&c->u.tcp, 1, KEEPALIVE_S);
@@ -114,6 +119,7 @@ int conn_accept(uv_loop_t *loop, uv_stream_t *listener, struct tls_context *tls,
     c->accepted = true;
     if (uv_accept(listener, &c->u.stream) != 0)
         return give_up(c, ERR_IO);
+
     conn_guard(c, handshake_ms);
     int rc = start_connected(c);
     if (rc != 0)
@@ -133,6 +139,7 @@ static void on_connect(uv_connect_t *req, int status)
     struct conn *c = req->data;
     if (c->state != STATE_CONNECTING)
         return; /* closed meanwhile */
+
     c->was_reached = status == 0 || status == UV_ECONNRESET || status == UV_EPIPE;
     if (status != 0 || start_connected(c) != 0) {
         struct err why = {0};
@@ -156,6 +163,7 @@ int conn_dial(uv_loop_t *loop, const struct sockaddr *to, const struct sockaddr 
     TRY(conn_new(loop, true, tls, events, arg, &c));
     set_address(c, to);
     c->connect.data = c;
+
     int rc = from != NULL ? uv_tcp_bind(&c->u.tcp, from, 0) : 0;
     if (rc == 0)
         rc = uv_tcp_connect(&c->connect, &c->u.tcp, to, on_connect);
@@ -163,6 +171,7 @@ int conn_dial(uv_loop_t *loop, const struct sockaddr *to, const struct sockaddr 
         c->connect_error = rc;
         (void)uv_idle_start(&c->kick, on_connect_error);
     }
+
     conn_guard(c, handshake_ms);
     *ret = c;
     return 0;
@@ -179,6 +188,7 @@ int conn_adopt(uv_loop_t *loop, int fd, struct tls_context *tls, unsigned handsh
         (void)close(fd);
         return rc;
     }
+
     c->was_reached = true;
     conn_guard(c, handshake_ms);
     rc = start_connected(c);
@@ -193,6 +203,7 @@ int conn_dial_unix(uv_loop_t *loop, const char *path, const struct conn_events *
     struct conn *c = NULL;
     if (strlen(path) >= sizeof(((struct sockaddr_un *)0)->sun_path))
         return ERR_TOO_LONG;
+
     TRY(conn_new(loop, false, NULL, events, arg, &c));
     (void)snprintf(c->address_text, sizeof(c->address_text), "%s", path);
     c->connect.data = c;

@@ -43,6 +43,7 @@ void limits_free(struct limits *l)
     free(l);
 }
 
+/* An IPv6 address counts as its /64, because one host can use every address in that network to evade the limits. */
 void limits_source(const uint8_t address[16], uint8_t ret[16])
 {
     static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
@@ -58,6 +59,7 @@ static uint64_t refill(struct bucket *b, unsigned per_minute, uint64_t now_ms)
     uint64_t earned = min_u64(passed, UINT32_MAX) * per_minute;
     b->spent = b->spent > earned ? b->spent - earned : 0;
     b->since_ms = now_ms;
+
     uint64_t size = (uint64_t)per_minute * MINUTE_MS;
     return b->spent < size ? (size - b->spent) / MINUTE_MS : 0;
 }
@@ -129,6 +131,7 @@ bool limits_connect(struct limits *l, const uint8_t address[16], uint64_t now_ms
     struct source *a = find_or_add(l, address, now_ms);
     if (a == NULL || !may_connect(l, a, now_ms))
         return false;
+
     a->connections++;
     l->connections++;
     return true;
@@ -207,6 +210,7 @@ void limits_failed(struct limits *l, const uint8_t address[16], uint64_t now_ms)
     struct source *a = find_or_add(l, address, now_ms);
     if (a == NULL)
         return;
+
     (void)refill(&a->buckets[HANDSHAKES], LIMITS_HANDSHAKES, now_ms);
     /* May go into debt, since many connections can enter on the last token. */
     a->buckets[HANDSHAKES].spent += MINUTE_MS;

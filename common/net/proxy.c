@@ -21,6 +21,7 @@ static void take(struct proxy_header *h, struct bytes *data, size_t end)
     size_t len = h->seen < end ? min_size(end - h->seen, data->len) : 0;
     if (len == 0)
         return;
+
     if (h->seen < sizeof(h->kept))
         memcpy(h->kept + h->seen, data->p, min_size(len, sizeof(h->kept) - h->seen));
     h->seen += len;
@@ -50,11 +51,13 @@ int proxy_feed(struct proxy_header *h, struct bytes *data, struct err *err)
         return err_set(err, ERR_FORMAT, "no PROXY protocol version 2 header: configure the load balancer to send one");
     if (h->seen < FIXED_LEN)
         return 0;
+
     size_t rest_len = (size_t)h->kept[AT_LENGTH] << 8 | h->kept[AT_LENGTH + 1];
     TRY(check_fixed(h->kept, rest_len, err));
     take(h, data, FIXED_LEN + rest_len);
     if (h->seen < FIXED_LEN + rest_len)
         return 0;
+
     h->result = h->kept[AT_COMMAND] == COMMAND_LOCAL ? PROXY_LOCAL : PROXY_CLIENT;
     if (h->result == PROXY_CLIENT && h->kept[AT_FAMILY] == TCP_IPV6) {
         memcpy(h->address, h->kept + FIXED_LEN, 16);

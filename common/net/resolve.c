@@ -55,6 +55,7 @@ static bool take(struct resolve *r, const struct addrinfo *a)
     struct sockaddr_storage *to = &r->found[r->count];
     if (r->count == RESOLVE_FOUND_MAX || a->ai_addrlen > sizeof(*to))
         return false;
+
     memset(to, 0, sizeof(*to));
     memcpy(to, a->ai_addr, a->ai_addrlen);
     r->count++;
@@ -92,16 +93,19 @@ static void *lookup_thread(void *arg)
     struct addrinfo *all = NULL;
     /* AI_ADDRCONFIG is not set, because it would find nothing on a host that has only loopback addresses. */
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+
     (void)snprintf(port, sizeof(port), "%u", r->port);
     r->failure = getaddrinfo(r->host, port, &hints, &all);
     if (r->failure == 0) {
         take_alternating(r, all);
         freeaddrinfo(all);
     }
+
     (void)pthread_mutex_lock(&r->lock);
     if (!r->is_closed)
         (void)uv_async_send(&r->answered);
     (void)pthread_mutex_unlock(&r->lock);
+
     atomic_fetch_sub(&threads, 1);
     unref(r);
     return NULL;
@@ -115,6 +119,7 @@ static int start_thread(struct resolve *r)
     pthread_t thread;
     if (pthread_attr_init(&attributes) != 0)
         return ERR_NOMEM;
+
     (void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
@@ -137,6 +142,7 @@ static void close_handles(struct resolve *r)
 {
     if (uv_is_closing((uv_handle_t *)&r->timeout))
         return;
+
     (void)pthread_mutex_lock(&r->lock);
     r->is_closed = true;
     (void)pthread_mutex_unlock(&r->lock);
@@ -184,6 +190,7 @@ int resolve_start(uv_loop_t *loop, const char *host, uint16_t port, unsigned ms,
         free(r);
         return ERR_NOMEM;
     }
+
     (void)uv_timer_init(loop, &r->timeout);
     r->answered.data = r->timeout.data = r;
     r->open_handles = HANDLES;
@@ -204,6 +211,7 @@ int resolve_start(uv_loop_t *loop, const char *host, uint16_t port, unsigned ms,
         close_handles(r);
         return rc;
     }
+
     (void)uv_timer_start(&r->timeout, on_timeout, ms, 0);
     *ret = r;
     return 0;

@@ -15,6 +15,7 @@ static bool is_stale(const char *path)
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return false;
+
     /* EACCES: it is another user's, left by a start as root */
     bool refuses = connect(fd, (struct sockaddr *)&a, sizeof(a)) != 0 && (errno == ECONNREFUSED || errno == EACCES);
     (void)close(fd);
@@ -30,6 +31,7 @@ int socket_path_clear(const char *path, const char *if_taken, struct err *err)
         return err_set(err, ERR_CONFIG, "%s exists and is not a socket; move it or choose another path", path);
     if (!is_stale(path))
         return err_set(err, ERR_CONFIG, "%s: %s", path, if_taken);
+
     if (unlink(path) != 0)
         return err_set(err, ERR_CONFIG, "cannot remove the stale socket %s: %s", path, strerror(errno));
     return 0;

@@ -51,9 +51,11 @@ static int copy_unparsed(struct trust_store *a, const struct bytes *ders, size_t
             return err_set(err, ERR_TLS, "trusted certificate %zu is not a DER certificate", i);
         len += ders[i].len;
     }
+
     a->unparsed = malloc(len + 1);
     if (a->unparsed == NULL)
         return err_set(err, ERR_NOMEM, "TLS context");
+
     uint8_t *at = (uint8_t *)(a->unparsed + count);
     for (; a->count < count; a->count++) {
         struct bytes der = ders[a->count];
@@ -83,9 +85,11 @@ int trust_store_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t
 {
     if (count > TRUST_STORE_MAX)
         return err_set(err, ERR_TOO_LONG, "%zu trusted certificates, at most %d", count, TRUST_STORE_MAX);
+
     struct trust_store *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "TLS context");
+
     int rc;
     if (server)
         rc = parse_all(SSL_CTX_get_cert_store(ssl_ctx), ders, count, err);
@@ -95,6 +99,7 @@ int trust_store_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t
         trust_store_free(a);
         return rc;
     }
+
     if (!server)
         SSL_CTX_set_cert_verify_callback(ssl_ctx, on_server_certificate, a);
     *ret = a;
