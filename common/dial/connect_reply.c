@@ -33,7 +33,8 @@ static int take(struct connect_reply *r, uint8_t c, struct err *err)
 {
     if (r->is_open)
         return err_set(err, ERR_FORMAT, "it sent data after its response");
-    if (++r->seen > CONNECT_REPLY_MAX)
+    r->seen++;
+    if (r->seen > CONNECT_REPLY_MAX)
         return err_set(err, ERR_TOO_LONG, "its response is longer than %u bytes", CONNECT_REPLY_MAX);
     if (c == '\r')
         return 0;

@@ -21,13 +21,21 @@ static struct dial *take_warm(const struct dial *d)
 static int start(struct dial *d, struct dial **ret, struct err *err)
 {
     struct dial *warm = take_warm(d);
-    int rc = warm == NULL ? dial_connect(d) : 0;
-    if (rc != 0 && err != NULL)
-        *err = d->why;
-    if (rc == 0)
-        *ret = warm != NULL ? warm : d;
-    if (rc != 0 || warm != NULL)
+    if (warm != NULL) {
+        *ret = warm;
         dial_free(d);
+        return 0;
+    }
+
+    int rc = dial_connect(d);
+    if (rc == 0) {
+        *ret = d;
+        return 0;
+    }
+
+    if (err != NULL)
+        *err = d->why;
+    dial_free(d);
     return rc;
 }
 

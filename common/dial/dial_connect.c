@@ -36,19 +36,30 @@ static void note_connected(struct dial *d)
     d->ready = true;
 }
 
+/* Every node of the network passes the TLS check. Comparing the issuer with the roster keeps one node from answering in
+ * the name of another. */
+static int check_peer(const struct dial *d, struct conn *c, struct tls_peer *ret_peer, struct err *err)
+{
+    if (d->was_verified_late || d->peer == DIAL_ANYBODY)
+        return 0;
+
+    TRY(tls_peer(conn_tls(c), ret_peer, err));
+    if (d->peer == DIAL_THAT_NODE && !bytes_equal(ret_peer->issuer_der, BYTES(d->identity, d->identity_len)) &&
+        !mutant("SERVER_IDENTITY"))
+        return err_set(err, ERR_IDENTITY, "the peer at %s is not %s: its certificate was issued by another identity",
+                       d->addresses[d->next - 1], d->name);
+    return 0;
+}
+
 static void on_ready(struct conn *c, void *arg)
 {
     struct dial *d = arg;
-    struct tls_peer peer = {.is_guest = false};
-    struct err err = {0};
     if (d->orphan)
         return;
-    enum dial_peer expected = d->was_verified_late ? DIAL_ANYBODY : d->peer;
-    int rc = expected != DIAL_ANYBODY ? tls_peer(conn_tls(c), &peer, &err) : 0;
-    if (rc == 0 && expected == DIAL_THAT_NODE && !bytes_equal(peer.issuer_der, BYTES(d->identity, d->identity_len)) &&
-        !mutant("SERVER_IDENTITY"))
-        rc = err_set(&err, ERR_IDENTITY, "the peer at %s is not %s: its certificate was issued by another identity",
-                     d->addresses[d->next - 1], d->name);
+
+    struct tls_peer peer = {.is_guest = false};
+    struct err err = {0};
+    int rc = check_peer(d, c, &peer, &err);
     if (rc != 0) {
         conn_abort(c, rc, err.text);
         return;
@@ -73,7 +84,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
 }
 
 /* That there is no way to one address, or none yet, says less than what another one answered. */
-static void failed(struct dial *d, const struct err *why)
+static void note_failure(struct dial *d, const struct err *why)
 {
     if (d->why.code != 0 && why->code == ERR_UNAVAILABLE)
         return;
@@ -96,7 +107,7 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
         return;
     }
     if (why->code != 0)
-        failed(d, why);
+        note_failure(d, why);
     else
         err_set(&d->why, ERR_CLOSED, "the connection was closed");
     if (!d->ready) {
@@ -129,7 +140,7 @@ static void on_resolved(void *arg, const struct sockaddr_storage *found, size_t 
     memcpy(d->found, found, count * sizeof(*found));
     d->found_count = count;
     if (count == 0)
-        failed(d, err);
+        note_failure(d, err);
     resolve_free(d->resolve);
     d->resolve = NULL;
     d->is_direct = d->is_direct || (count > 0 && is_loopback(found));
@@ -182,11 +193,15 @@ static void on_tunnel(void *arg, int fd, const struct err *err)
     struct dial *d = arg;
     struct err why = {0};
     d->tunnel = NULL;
-    int rc = err != NULL ? err->code : conn_adopt(d->loop, fd, d->tls, attempt_ms(d), &conn_events, d, &d->conn);
+    int rc;
+    if (err != NULL)
+        rc = err->code;
+    else
+        rc = conn_adopt(d->loop, fd, d->tls, attempt_ms(d), &conn_events, d, &d->conn);
     if (rc == 0)
         return;
     (void)err_set(&why, rc, "%s", err != NULL ? err->text : "the tunnel was lost immediately");
-    failed(d, &why);
+    note_failure(d, &why);
     advance(d);
 }
 
@@ -222,9 +237,14 @@ static int dial_next(struct dial *d)
 {
     while (d->found_next < d->found_count || d->next < d->address_count) {
         struct err err = {0};
-        bool has_found = d->found_next < d->found_count;
-        if ((has_found ? connect_next(d, &err) : find_next(d, &err)) != 0)
-            failed(d, &err);
+        int rc;
+        if (d->found_next < d->found_count)
+            rc = connect_next(d, &err);
+        else
+            rc = find_next(d, &err);
+
+        if (rc != 0)
+            note_failure(d, &err);
         else if (d->conn != NULL || d->resolve != NULL || d->tunnel != NULL)
             return 0;
     }
@@ -331,8 +351,9 @@ int dial_connect(struct dial *d)
     d->uses_proxy = p != NULL && p->is_required;
     if (p != NULL && !p->is_required) {
         unsigned head_start_ms = p->has_worked ? 0 : DIAL_HEAD_START_MS;
-        (void)dial_start_timer(d, p->works_without && !p->has_worked ? DIAL_LONG_HEAD_START_MS : head_start_ms,
-                               on_head_start_over);
+        if (p->works_without && !p->has_worked)
+            head_start_ms = DIAL_LONG_HEAD_START_MS;
+        (void)dial_start_timer(d, head_start_ms, on_head_start_over);
     }
     return dial_next(d);
 }

@@ -20,7 +20,7 @@ void dial_pool_drop(struct dial *d)
     dial_close(d);
 }
 
-static bool same_target(const struct dial *a, const struct dial *b)
+static bool have_same_target(const struct dial *a, const struct dial *b)
 {
     return a->tls == b->tls && a->peer == b->peer && strcmp(a->name, b->name) == 0 &&
            a->identity_len == b->identity_len && memcmp(a->identity, b->identity, a->identity_len) == 0 &&
@@ -31,7 +31,7 @@ static bool same_target(const struct dial *a, const struct dial *b)
 struct dial *dial_pool_find(const struct dial *d)
 {
     struct dial *p = d->pool != NULL ? d->pool->first : NULL;
-    while (p != NULL && !same_target(p, d))
+    while (p != NULL && !have_same_target(p, d))
         p = p->next_parked;
     return p;
 }
@@ -69,7 +69,9 @@ void dial_pool_add(struct dial *d)
     d->parked = true;
     d->next_parked = p->first;
     p->first = d;
-    if (++p->count > DIAL_POOL_MAX) {
+    p->count++;
+
+    if (p->count > DIAL_POOL_MAX) {
         struct dial *oldest = p->first;
         while (oldest->next_parked != NULL)
             oldest = oldest->next_parked;
@@ -77,10 +79,15 @@ void dial_pool_add(struct dial *d)
     }
 }
 
+static bool is_reusable(const struct dial *d)
+{
+    const bool is_idle = d->wake == NULL && d->rival == NULL;
+    return d->conn != NULL && d->ready && !d->orphan && is_idle;
+}
+
 void dial_park(struct dial *d)
 {
-    if (d == NULL || d->pool == NULL || d->conn == NULL || !d->ready || d->orphan || d->wake != NULL ||
-        d->rival != NULL) {
+    if (d == NULL || d->pool == NULL || !is_reusable(d)) {
         dial_close(d);
         return;
     }

@@ -1,4 +1,5 @@
 /* dial_silence: replaces a warm connection that no longer carries data. */
+#include "common/base/minmax.h"
 #include "common/dial/dial_inside.h"
 
 static void drop_idle(struct dial_pool *p)
@@ -45,7 +46,7 @@ void dial_expect_answer(struct dial *d)
 {
     uint64_t late_ms = d->handshake_ms * 3 / 2; /* a handshake takes two round trips */
     if (d->is_unproven && d->conn != NULL && d->wake == NULL && d->rival == NULL)
-        (void)dial_start_timer(d, late_ms > DIAL_LATE_MIN_MS ? late_ms : DIAL_LATE_MIN_MS, on_late);
+        (void)dial_start_timer(d, max_u64(late_ms, DIAL_LATE_MIN_MS), on_late);
 }
 
 uint64_t dial_responsive_ms(const struct dial *d)

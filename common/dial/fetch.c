@@ -1,5 +1,6 @@
 /* fetch: GetDocuments out, Documents back. */
 #include "common/dial/fetch.h"
+#include "common/base/minmax.h"
 #include "common/dial/root_pages.h"
 #include "common/documents/shelf.h"
 #include "proto/level.h"
@@ -93,6 +94,16 @@ static void on_documents(struct fetch *f, const struct msg_documents *documents)
     }
 }
 
+static const char *explain_refusal(int code)
+{
+    if (code == ERR_REVOKED)
+        return "the workload is revoked";
+    if (code == ERR_TLS)
+        return "our certificate is self-signed, and none of the node's current policies admits guests (enrol this "
+               "workload, and name its `device` in client.yaml)";
+    return err_advice_text(code);
+}
+
 static void on_message(void *arg, struct message *m)
 {
     struct fetch *f = arg;
@@ -102,13 +113,8 @@ static void on_message(void *arg, struct message *m)
     } else {
         int code = m->type == MESSAGE_DENY ? err_from_wire((unsigned)m->deny.code) : ERR_BUSY;
         if (m->type == MESSAGE_BUSY)
-            f->retry_after_ms = m->busy.retry_after_ms < FETCH_ANSWER_MS ? m->busy.retry_after_ms : FETCH_ANSWER_MS;
-        err_set(&err, code, "the configuration server refused: %s",
-                code == ERR_REVOKED ? "the workload is revoked"
-                : code == ERR_TLS
-                    ? "our certificate is self-signed, and none of the node's current policies admits guests "
-                      "(enrol this workload, and name its `device` in client.yaml)"
-                    : err_advice_text(code));
+            f->retry_after_ms = min_u64(m->busy.retry_after_ms, FETCH_ANSWER_MS);
+        err_set(&err, code, "the configuration server refused: %s", explain_refusal(code));
         finish(f, NULL, &err);
     }
     message_free(m);
@@ -165,7 +171,7 @@ uint64_t fetch_retry_after_ms(const struct fetch *f)
 uint64_t fetch_patience_ms(const struct fetch *f)
 {
     uint64_t ms = f != NULL && f->dial != NULL ? dial_responsive_ms(f->dial) : 0;
-    return ms < FETCH_ANSWER_MS ? ms : FETCH_ANSWER_MS;
+    return min_u64(ms, FETCH_ANSWER_MS);
 }
 
 unsigned fetch_level(const struct fetch *f)

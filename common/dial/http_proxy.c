@@ -167,9 +167,11 @@ static int read_environment(const char *url, struct http_proxy *p, struct err *e
     const char *exceptions = variable("no_proxy", "NO_PROXY");
     if (http_proxy_parse(url, p, &p->unusable) != 0)
         (void)err_wrap(&p->unusable, ERR_CONFIG, "https_proxy was not used");
-    if (exceptions != NULL && (p->exceptions = strdup(exceptions)) == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    return 0;
+    if (exceptions == NULL)
+        return 0;
+
+    p->exceptions = strdup(exceptions);
+    return p->exceptions != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 int http_proxy_new(const char *setting, struct http_proxy **ret, struct err *err)

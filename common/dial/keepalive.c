@@ -14,7 +14,8 @@ static void on_answer(void *arg, const struct msg_documents *documents, const st
     struct keepalive *k = arg;
     (void)documents;
     (void)err;
-    k->busy = ++k->answered < k->count;
+    k->answered++;
+    k->busy = k->answered < k->count;
 }
 
 struct keepalive *keepalive_start(uv_loop_t *loop, struct tls_context *tls, struct dial_pool *pool, const char *source,
@@ -22,7 +23,10 @@ struct keepalive *keepalive_start(uv_loop_t *loop, struct tls_context *tls, stru
 {
     const struct fetch_want nothing = {.type = DOCUMENT_POLICY, .by_hash = true};
     struct keepalive *k = calloc(1, sizeof(*k));
-    for (size_t i = 0; k != NULL && i < chain->chain.stage_count; i++) {
+    if (k == NULL)
+        return NULL;
+
+    for (size_t i = 0; i < chain->chain.stage_count; i++) {
         const struct chain_stage *stage = &chain->chain.stages[i];
         for (size_t j = 0; j < stage->count && k->count < DIAL_POOL_MAX; j++) {
             const struct dial_target to = {
@@ -32,8 +36,8 @@ struct keepalive *keepalive_start(uv_loop_t *loop, struct tls_context *tls, stru
                 k->count++;
         }
     }
-    if (k != NULL)
-        k->busy = k->count > 0;
+
+    k->busy = k->count > 0;
     return k;
 }
 

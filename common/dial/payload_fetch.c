@@ -1,5 +1,6 @@
 /* payload_fetch: sends PayloadGet, and checks the length of each answer. */
 #include "common/dial/payload_fetch.h"
+#include "common/base/minmax.h"
 #include "common/dial/dial_ask.h"
 #include "common/documents/payload_holders.h"
 #include <stdlib.h>
@@ -14,8 +15,7 @@ struct payload_fetch {
 
 static size_t next_len(const struct payload_fetch *f)
 {
-    uint64_t left = f->order.len - f->offset;
-    return left < PAYLOAD_TRANSFER_LEN ? (size_t)left : PAYLOAD_TRANSFER_LEN;
+    return (size_t)min_u64(f->order.len - f->offset, PAYLOAD_TRANSFER_LEN);
 }
 
 int payload_fetch_next(struct payload_fetch *f, struct err *err)

@@ -68,7 +68,7 @@ static int explain(int error, bool is_vsock, struct err *err)
     return err_set(err, has_no_route ? ERR_UNAVAILABLE : ERR_CLOSED, "%s", uv_strerror(uv_translate_sys_error(error)));
 }
 
-static int check(const struct tunnel *t, ssize_t result, struct err *err)
+static int check_transfer(const struct tunnel *t, ssize_t result, struct err *err)
 {
     return result >= 0 || errno == EAGAIN || errno == EINTR ? 0 : explain(errno, t->is_vsock, err);
 }
@@ -77,7 +77,7 @@ static int send_request(struct tunnel *t, struct err *err)
 {
     ssize_t n = send(t->fd, t->request.p + t->sent, t->request.len - t->sent, MSG_NOSIGNAL);
     t->sent += n > 0 ? (size_t)n : 0;
-    return check(t, n, err);
+    return check_transfer(t, n, err);
 }
 
 static int receive_reply(struct tunnel *t, struct err *err)
@@ -88,7 +88,7 @@ static int receive_reply(struct tunnel *t, struct err *err)
         return err_set(err, ERR_CLOSED, "it closed the connection without a response");
     if (n > 0 && connect_reply_feed(&t->reply, BYTES(input, (size_t)n), err) != 0)
         return err->code = ERR_CLOSED; /* the node is unavailable, and has done nothing wrong */
-    return check(t, n, err);
+    return check_transfer(t, n, err);
 }
 
 static int pending_error(const struct tunnel *t, struct err *err)
@@ -103,12 +103,15 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 {
     struct tunnel *t = poll->data;
     struct err why = {0};
-    int rc = 0;
     (void)events;
+
+    int rc;
     if (t->sent == t->request.len)
         rc = receive_reply(t, &why); /* also after an error, because a refusal may have arrived before it */
+    else if (status < 0)
+        rc = pending_error(t, &why);
     else
-        rc = status < 0 ? pending_error(t, &why) : send_request(t, &why);
+        rc = send_request(t, &why);
     if (rc != 0 || t->reply.is_open)
         finish(t, rc != 0 ? &why : NULL);
     else
