@@ -20,6 +20,7 @@ static bool take_status_line(struct connect_reply *r, uint8_t c)
         return r->column >= strlen(STATUS_LINE) - 1 && r->status >= 100;
     if (r->column >= strlen(STATUS_LINE))
         return true;
+
     if (STATUS_LINE[r->column] != '#')
         return c == (uint8_t)STATUS_LINE[r->column];
     if (c < '0' || c > '9')
@@ -36,10 +37,12 @@ static int take(struct connect_reply *r, uint8_t c, struct err *err)
     r->seen++;
     if (r->seen > CONNECT_REPLY_MAX)
         return err_set(err, ERR_TOO_LONG, "its response is longer than %u bytes", CONNECT_REPLY_MAX);
+
     if (c == '\r')
         return 0;
     if (r->line == 0 && !take_status_line(r, c))
         return err_set(err, ERR_FORMAT, "its response is not HTTP/1");
+
     if (c != '\n') {
         r->column++;
     } else if (r->status >= 300) {

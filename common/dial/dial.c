@@ -2,13 +2,14 @@
 #include "common/dial/dial_inside.h"
 #include <assert.h>
 
-/* It takes over events and arg of `d`. Its on_ready comes from the loop, like that of a new
- * one. One that is not ready yet goes on as if `d` had begun it. */
+/* Takes a dial to the same node from the pool, and gives it the events and arg of `d`. Its on_ready comes from the
+ * loop, like that of a new dial. If it is not ready yet, it continues as if `d` had started it. */
 static struct dial *take_warm(const struct dial *d)
 {
     struct dial *p = dial_pool_find(d);
     if (p == NULL || (p->ready && !dial_start_timer(p, 0, dial_report_ready)))
         return NULL;
+
     dial_pool_remove(p);
     p->events = d->events;
     p->arg = d->arg;
@@ -65,12 +66,16 @@ void dial_pool_verify(uv_loop_t *loop, struct tls_context *tls, const struct dia
     struct dial *unverified = to->pool != NULL ? to->pool->first : NULL, *d = NULL;
     if (unverified == NULL || unverified->peer != DIAL_ANYBODY)
         return;
+
+    /* The peer was accepted without a check. Only the node's own identity lets it stay, so that no visit goes to an
+     * unverified peer. */
     if (to->node == NULL || to->peer != DIAL_THAT_NODE ||
         !tls_is_issued_by(conn_tls(unverified->conn), BYTES(to->node->identity.der, to->node->identity.len)) ||
         dial_new(loop, tls, to, &d, NULL) != 0) {
         dial_pool_drop(unverified);
         return;
     }
+
     dial_pool_remove(unverified);
     dial_take_connection(d, unverified);
     d->ready = d->was_verified_late = true;
@@ -83,6 +88,7 @@ int dial_again(struct dial **d, struct err *err)
     assert(old->warm && old->conn == NULL);
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     copy->events = old->events;
     copy->arg = old->arg;
     TRY(start(copy, d, err));

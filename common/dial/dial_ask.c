@@ -29,6 +29,7 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
     struct err why = {0};
     (void)peer;
     a->is_ready = true;
+
     if (tls_level(conn_tls(c)) < a->level)
         (void)err_set(&why, ERR_VERSION, "%s", a->too_old);
     if (why.code != 0 || send_question(a, &why) != 0)
@@ -43,11 +44,13 @@ static void on_message(void *arg, struct message *m)
         message_free(m);
         return;
     }
+
     conn_deadline(dial_conn(a->dial), 0, "");
     if (m->type == a->expected) {
         finish(a, m, NULL);
         return;
     }
+
     const int code = m->type == MESSAGE_DENY ? err_from_wire((unsigned)m->deny.code) : ERR_BUSY;
     message_free(m);
     (void)err_set(&why, code, "%s", err_advice_text(code));
@@ -85,6 +88,7 @@ int dial_ask(struct dial_ask *a, const struct message *question, enum message_ty
     a->question = *question;
     a->expected = expected;
     a->limit_ms = limit_ms;
+
     if (a->is_ready || a->closed.code != 0)
         TRY(send_question(a, err));
     a->is_asking = true;

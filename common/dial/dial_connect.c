@@ -64,6 +64,7 @@ static void on_ready(struct conn *c, void *arg)
         conn_abort(c, rc, err.text);
         return;
     }
+
     if (!d->ready)
         note_connected(d);
     if (!d->parked)
@@ -78,12 +79,13 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         message_free(m);
         return;
     }
+
     d->is_unproven = false;
     dial_stop_rival(d);
     d->events->on_message(d->arg, m);
 }
 
-/* That there is no way to one address, or none yet, says less than what another one answered. */
+/* A missing route to one address does not replace the error of another, which says more. */
 static void note_failure(struct dial *d, const struct err *why)
 {
     if (d->why.code != 0 && why->code == ERR_UNAVAILABLE)
@@ -100,16 +102,19 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
     d->conn = NULL;
     d->was_turned_away = d->was_turned_away || (why->code == ERR_CLOSED && conn_was_reached(c) && !d->ready);
     d->is_direct = d->is_direct || conn_was_reached(c);
+
     if ((d->parked && d->ready) || d->orphan) {
         if (d->parked)
             dial_pool_remove(d);
         dial_free(d);
         return;
     }
+
     if (why->code != 0)
         note_failure(d, why);
     else
         err_set(&d->why, ERR_CLOSED, "the connection was closed");
+
     if (!d->ready) {
         advance(d);
         return;
@@ -141,6 +146,7 @@ static void on_resolved(void *arg, const struct sockaddr_storage *found, size_t 
     d->found_count = count;
     if (count == 0)
         note_failure(d, err);
+
     resolve_free(d->resolve);
     d->resolve = NULL;
     d->is_direct = d->is_direct || (count > 0 && is_loopback(found));
@@ -158,7 +164,7 @@ static int find_vsock(struct dial *d, struct err *err)
     return 0;
 }
 
-/* What the next address of the roster stands for; a name is asked for. */
+/* Fills d->found for the node's next address. For a host name it starts a lookup instead. */
 static int find_next(struct dial *d, struct err *err)
 {
     const char *text = d->addresses[d->next++];
@@ -166,6 +172,7 @@ static int find_next(struct dial *d, struct err *err)
     struct address a;
     d->found_next = d->found_count = 0;
     TRY(address_read(text, &a, err));
+
     if (d->uses_proxy) {
         if (!http_proxy_covers(d->proxy, text))
             return 0;
@@ -174,6 +181,7 @@ static int find_next(struct dial *d, struct err *err)
         text = d->proxy->address;
         TRY(address_read(text, &a, err));
     }
+
     if (!a.is_name) {
         d->found_count = 1;
         return address_parse(text, &d->found[0]);
@@ -193,6 +201,7 @@ static void on_tunnel(void *arg, int fd, const struct err *err)
     struct dial *d = arg;
     struct err why = {0};
     d->tunnel = NULL;
+
     int rc;
     if (err != NULL)
         rc = err->code;
@@ -200,6 +209,7 @@ static void on_tunnel(void *arg, int fd, const struct err *err)
         rc = conn_adopt(d->loop, fd, d->tls, attempt_ms(d), &conn_events, d, &d->conn);
     if (rc == 0)
         return;
+
     (void)err_set(&why, rc, "%s", err != NULL ? err->text : "the tunnel was lost immediately");
     note_failure(d, &why);
     advance(d);
@@ -212,6 +222,7 @@ static int connect_next(struct dial *d, struct err *err)
     const char *text = d->addresses[d->next - 1];
     if (d->has_from && d->from.ss_family != to->ss_family)
         return err_set(err, ERR_UNAVAILABLE, "%s and the source address use different IP versions", text);
+
     uv_update_time(d->loop);
     d->connecting_ms = uv_now(d->loop);
     if (d->uses_proxy) {
@@ -232,7 +243,7 @@ static void add_proxy_failure(struct dial *d)
         (void)err_set(&d->why, has_met_peer ? more->code : direct.code, "%s; %s", direct.text, more->text);
 }
 
-/* Starts on the next address that can be started on; d->why says why there is none. */
+/* Starts an attempt at the next usable address. If none is left, d->why says why. */
 static int dial_next(struct dial *d)
 {
     while (d->found_next < d->found_count || d->next < d->address_count) {
@@ -248,14 +259,17 @@ static int dial_next(struct dial *d)
         else if (d->conn != NULL || d->resolve != NULL || d->tunnel != NULL)
             return 0;
     }
+
     if (d->why.code == 0)
         err_set(&d->why, ERR_UNAVAILABLE, "%s has no address", d->name);
+
     /* On a host that is known to need no proxy, it is the node that is down. */
     bool needs_no_proxy = d->proxy != NULL && d->proxy->works_without && !d->proxy->has_worked;
     if (d->is_direct)
         dial_stop_rival(d);
     if (d->rival != NULL || (!needs_no_proxy && try_proxy(d)))
         return 0;
+
     dial_stop_timer(d);
     add_proxy_failure(d);
     return d->why.code;
@@ -275,8 +289,10 @@ void dial_take_connection(struct dial *d, struct dial *from)
         conn_hand_over(d->conn, &no_events, NULL);
         conn_abort(d->conn, ERR_CLOSED, "no longer needed");
     }
+
     resolve_free(d->resolve);
     d->resolve = NULL;
+
     d->conn = from->conn;
     d->next = from->next;
     d->connecting_ms = from->connecting_ms;
@@ -301,6 +317,7 @@ static void on_proxy_ready(void *arg, struct conn *c, const struct tls_peer *pee
         dial_stop_rival(d);
         return;
     }
+
     d->rival = NULL;
     dial_take_connection(d, rival);
     on_ready(c, d);
@@ -325,16 +342,19 @@ static bool try_proxy(struct dial *d)
         is_covered = is_covered || http_proxy_covers(d->proxy, d->addresses[i]);
     if (!is_covered || d->uses_proxy || d->has_tried_proxy || is_direct(d))
         return false;
+
     d->has_tried_proxy = true;
     d->proxy_why = d->proxy->unusable;
     d->rival = d->proxy_why.code == 0 ? dial_copy_target(d) : NULL;
     if (d->rival == NULL)
         return false;
+
     d->rival->events = &events;
     d->rival->arg = d;
     d->rival->uses_proxy = true;
     if (dial_next(d->rival) == 0)
         return true;
+
     d->proxy_why = d->rival->why;
     dial_stop_rival(d);
     return false;

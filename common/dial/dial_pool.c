@@ -91,6 +91,7 @@ void dial_park(struct dial *d)
         dial_close(d);
         return;
     }
+
     conn_deadline(d->conn, 0, "");
     dial_pool_add(d);
 }

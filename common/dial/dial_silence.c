@@ -36,6 +36,7 @@ static void on_late(struct dial *d)
     d->rival = dial_copy_target(d);
     if (d->rival == NULL)
         return;
+
     d->rival->events = &events;
     d->rival->arg = d;
     if (dial_connect(d->rival) != 0)

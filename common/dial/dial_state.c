@@ -33,6 +33,7 @@ bool dial_start_timer(struct dial *d, uint64_t ms, void (*on_time)(struct dial *
     d->wake = malloc(sizeof(*d->wake));
     if (d->wake == NULL)
         return false;
+
     *d->wake = (struct wake){.timer.data = d->wake, .dial = d, .on_time = on_time};
     uv_update_time(d->loop);
     (void)uv_timer_init(d->loop, &d->wake->timer);
@@ -67,6 +68,7 @@ void dial_close(struct dial *d)
         dial_free(d);
         return;
     }
+
     d->orphan = true;
     dial_stop_rival(d);
     if (d->ready)
@@ -77,7 +79,7 @@ void dial_close(struct dial *d)
 
 /* ---- the target */
 
-/* The source address, any port. */
+/* Parses a numeric source address, and leaves the port 0. */
 static int parse_source(const char *source, struct sockaddr_storage *ret)
 {
     memset(ret, 0, sizeof(*ret));
@@ -104,12 +106,14 @@ static int dial_fill(struct dial *d, const struct dial_target *to, struct err *e
     d->peer = to->peer;
     d->proxy = to->pool != NULL ? to->pool->proxy : to->proxy;
     d->identity_len = to->node->identity.len;
+
     if (to->address != NULL && to->address[0] != '\0') {
         snprintf(d->addresses[d->address_count++], sizeof(d->addresses[0]), "%s", to->address);
     } else {
         for (size_t i = 0; i < to->node->address_count && i < ADDRESSES_MAX; i++)
             snprintf(d->addresses[d->address_count++], sizeof(d->addresses[0]), "%s", to->node->addresses[i]);
     }
+
     d->has_from = to->source != NULL && to->source[0] != '\0';
     if (d->has_from && parse_source(to->source, &d->from) != 0)
         return err_set(err, ERR_FORMAT, "source address '%s' is not a numeric address", to->source);
@@ -121,6 +125,7 @@ int dial_new(uv_loop_t *loop, struct tls_context *tls, const struct dial_target 
     struct dial *d = calloc(1, sizeof(*d));
     if (d == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     d->loop = loop;
     d->tls = tls_context_ref(tls);
     d->pool = to->pool;
@@ -141,6 +146,7 @@ struct dial *dial_copy_target(const struct dial *d)
         free(identity);
         return NULL;
     }
+
     *copy = (struct dial){.loop = d->loop,
                           .tls = tls_context_ref(d->tls),
                           .identity = identity,

@@ -1,4 +1,4 @@
-/* fetch: GetDocuments out, Documents back. */
+/* fetch: sends GetDocuments, and collects the Documents that answer it. */
 #include "common/dial/fetch.h"
 #include "common/base/minmax.h"
 #include "common/dial/root_pages.h"
@@ -29,8 +29,8 @@ static void finish(struct fetch *f, const struct msg_documents *documents, const
     f->done(f->arg, documents, err);
 }
 
-/* Who missed what the root role signed needs that before the newest. A node that knows no baselines gives the newest.
- */
+/* A client that has missed a baseline needs it before it can accept the newest status or inventory. A node that knows
+ * no baselines sends the newest instead. */
 static void want_baselines(const struct fetch *f, struct msg_document_want wants[FETCH_WANTS_MAX], size_t *count)
 {
     for (size_t i = 0; i < f->count && *count < FETCH_WANTS_MAX; i++) {
@@ -53,6 +53,7 @@ static void send_request(struct fetch *f, struct conn *c)
                                        .hash = w->by_hash ? BYTES_OF(w->hash) : BYTES_NONE};
     }
     want_baselines(f, wants, &count);
+
     struct message m = {.type = MESSAGE_GET_DOCUMENTS, .get_documents = {.wants = {wants, count}}};
     struct err err = {0};
     int rc = conn_send(c, &m, &err);
@@ -81,6 +82,7 @@ static void on_documents(struct fetch *f, const struct msg_documents *documents)
     for (struct fetch_want *w = f->wants; w < f->wants + f->count; w++)
         if (w->type == DOCUMENT_ROOT && w->hint == NULL && !w->by_hash)
             roots = w;
+
     if (roots == NULL || (f->pages.from == 0 && !root_pages_is_full(documents))) {
         finish(f, documents, NULL);
     } else if (root_pages_add(&f->pages, documents)) {
@@ -120,7 +122,7 @@ static void on_message(void *arg, struct message *m)
     message_free(m);
 }
 
-/* One that had been kept warm may have been closed long ago: that is no answer at all. */
+/* A kept connection may have been closed long ago, which says nothing about the server. So it is dialled again. */
 static void on_close(void *arg, const struct err *why)
 {
     struct fetch *f = arg;
@@ -128,6 +130,7 @@ static void on_close(void *arg, const struct err *why)
     f->met_stranger = !f->was_ready && (why->code == ERR_TLS || why->code == ERR_IDENTITY);
     if (dial_was_turned_away(f->dial))
         copy.code = ERR_BUSY;
+
     if (!dial_was_warm(f->dial) || dial_again(&f->dial, &copy) != 0)
         finish(f, NULL, &copy);
 }
@@ -147,6 +150,7 @@ int fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct dial_targ
 {
     if (count == 0 || count > FETCH_WANTS_MAX)
         return err_set(err, ERR_TOO_LONG, "cannot request %zu documents at once", count);
+
     struct fetch *f = calloc(1, sizeof(*f));
     if (f == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -154,6 +158,7 @@ int fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct dial_targ
     f->count = count;
     f->done = done;
     f->arg = arg;
+
     int rc = dial_start(loop, tls, server, &events, f, &f->dial, err);
     if (rc != 0) {
         free(f);

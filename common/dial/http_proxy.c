@@ -29,6 +29,7 @@ static int decode_credentials(const char *text, size_t len, char ret[HTTP_PROXY_
             return err_set(err, ERR_CONFIG, "the user name or password contains a control character");
         ret[used++] = (char)c;
     }
+
     if (len > 0 && memchr(text, ':', len) == NULL)
         ret[used++] = ':';
     ret[used] = '\0';
@@ -58,6 +59,7 @@ static int parse_vsock(const char *host, size_t len, struct http_proxy *p)
     uint32_t port = cid_len < len ? vsock_number(host + cid_len + 1, len - cid_len - 1) : 0;
     if (cid == 0 || port == 0)
         return ERR_FORMAT;
+
     p->vsock_cid = cid;
     p->vsock_port = port;
     (void)snprintf(p->address, sizeof(p->address), VSOCK_SCHEME "%" PRIu32 ":%" PRIu32, cid, port);
@@ -75,9 +77,11 @@ int http_proxy_parse(const char *url, struct http_proxy *p, struct err *err)
 {
     if (strlen(url) > HTTP_PROXY_URL_MAX)
         return err_set(err, ERR_CONFIG, "the URL is longer than %d characters", HTTP_PROXY_URL_MAX);
+
     bool is_vsock = skip_scheme(&url, VSOCK_SCHEME);
     if (!is_vsock && !skip_scheme(&url, SCHEME) && strstr(url, "://") != NULL)
         return err_set(err, ERR_CONFIG, "only proxies with an http:// URL or a vsock:// URL are supported");
+
     const char *at = strrchr(url, '@'), *host = at != NULL ? at + 1 : url;
     size_t len = strcspn(host, "/");
     bool has_path = host[len] != '\0' && host[len + 1] != '\0';
@@ -87,6 +91,7 @@ int http_proxy_parse(const char *url, struct http_proxy *p, struct err *err)
                        is_vsock ? "vsock://CID:PORT, such as vsock://3:3128 in a Nitro enclave"
                                 : "http://HOST:PORT or http://USER:PASSWORD@HOST:PORT");
     }
+
     return decode_credentials(url, at != NULL ? (size_t)(at - url) : 0, p->credentials, err);
 }
 
@@ -98,6 +103,7 @@ static bool matches_name(const char *entry, const char *host)
     size_t len = strlen(entry), host_len = strlen(host);
     len -= len > 0 && entry[len - 1] == '.';
     host_len -= host[host_len - 1] == '.';
+
     if (len == 0 || len > host_len || strncasecmp(host + host_len - len, entry, len) != 0)
         return false;
     return len == host_len || host[host_len - len - 1] == '.';
@@ -119,6 +125,7 @@ static bool matches(const char *entry, const struct address *to)
     struct address with_port;
     if (strcmp(entry, "*") == 0)
         return true;
+
     if (address_read(entry + strspn(entry, "*."), &with_port, NULL) == 0) {
         if (with_port.port != to->port)
             return false;
@@ -182,9 +189,11 @@ int http_proxy_new(const char *setting, struct http_proxy **ret, struct err *err
         return 0;
     if (setting != NULL && strchr(setting, ':') == NULL) /* "no" and "off" are not meant as host names */
         return err_set(err, ERR_CONFIG, "write a URL such as http://proxy.example:3128, or none");
+
     struct http_proxy *p = calloc(1, sizeof(*p));
     if (p == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     p->is_required = setting != NULL;
     int rc = p->is_required ? http_proxy_parse(url, p, err) : read_environment(url, p, err);
     if (rc != 0)

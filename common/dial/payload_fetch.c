@@ -47,6 +47,7 @@ int payload_fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct d
     struct payload_fetch *f = malloc(sizeof(*f));
     if (f == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     *f = (struct payload_fetch){.order = *order};
     f->ask = (struct dial_ask){
         .on_answer = on_answer, .arg = f, .level = LEVEL_ONLINE, .too_old = "its release does not store payloads"};
@@ -57,6 +58,7 @@ int payload_fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct d
         payload_fetch_free(f);
         return rc;
     }
+
     *ret = f;
     return 0;
 }

@@ -24,6 +24,7 @@ void root_pages_name(const struct shelf *s, name_text ret)
     write_name(root != NULL ? root->version : 0, ret);
 }
 
+/* Unlike bytes_start_with, it requires something after the prefix. */
 static bool has_prefix(struct bytes text, const char *prefix)
 {
     return text.len > strlen(prefix) && memcmp(text.p, prefix, strlen(prefix)) == 0;
@@ -35,6 +36,7 @@ bool root_pages_parse_name(struct bytes name, uint64_t *ret_from)
     uint64_t from = 0;
     if (!has_prefix(name, NAME_PREFIX))
         return false;
+
     for (size_t i = skip; i < name.len; i++) {
         const unsigned digit = (unsigned)name.p[i] - '0';
         if (digit > 9 || from > (UINT64_MAX - digit) / 10)
@@ -72,6 +74,7 @@ static uint64_t end_of_full_page(const struct msg_documents *answer)
         bytes += answer->notes.at[i].text.len;
         count++;
     }
+
     if (bytes >= ROOT_PAGE_BYTES)
         return highest_version(answer);
     const uint64_t end = count >= SHELF_ROOTS_TAIL ? highest_version(answer) : 0;
@@ -89,6 +92,7 @@ static bool add_note(struct root_pages *p, struct bytes note)
         p->all.notes.at = arena_alloc(&p->memory, NOTES_MAX, sizeof(*p->all.notes.at));
     if (p->all.notes.at == NULL || p->all.notes.count == NOTES_MAX)
         return false;
+
     uint8_t *copy = arena_alloc(&p->memory, note.len, 1);
     if (copy != NULL)
         p->all.notes.at[p->all.notes.count++].text = BYTES(memcpy(copy, note.p, note.len), note.len);
@@ -97,14 +101,18 @@ static bool add_note(struct root_pages *p, struct bytes note)
 
 bool root_pages_add(struct root_pages *p, const struct msg_documents *answer)
 {
+    /* Each page must end later than the one before, and the total is limited, so a server cannot keep the client asking
+     * for ever. */
     const uint64_t end = end_of_full_page(answer);
     const bool has_room = p->all.notes.count < SHELF_ROOTS_MAX && p->memory.used < SHELF_ROOTS_BYTES_MAX;
     const bool continues = end > 0 && end >= p->from && end < UINT64_MAX && has_room;
+
     for (size_t i = 0; i < answer->notes.count; i++) {
         const struct bytes note = answer->notes.at[i].text;
         if (note.len > 0 && (!continues || is_root(note)) && !add_note(p, note))
             return false;
     }
+
     if (continues) {
         p->from = end + 1;
         write_name(p->from, p->name);

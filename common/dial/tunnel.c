@@ -32,6 +32,7 @@ static void on_closed(uv_handle_t *handle)
     struct tunnel *t = handle->data;
     if (--t->handles > 0)
         return;
+
     if (t->request.p != NULL)
         wipe(t->request.p, t->request.len);
     buf_done(&t->request);
@@ -112,6 +113,7 @@ static void on_poll(uv_poll_t *poll, int status, int events)
         rc = pending_error(t, &why);
     else
         rc = send_request(t, &why);
+
     if (rc != 0 || t->reply.is_open)
         finish(t, rc != 0 ? &why : NULL);
     else
@@ -152,6 +154,7 @@ static int start_connecting(const struct tunnel_order *o, int *ret_fd, struct er
         *ret_fd = fd;
         return 0;
     }
+
     int rc = explain(errno, o->at->sa_family == AF_VSOCK, err);
     if (fd >= 0)
         (void)close(fd);
@@ -163,12 +166,14 @@ int tunnel_start(uv_loop_t *loop, const struct tunnel_order *order, tunnel_done 
 {
     int fd = -1;
     TRY(start_connecting(order, &fd, err));
+
     struct tunnel *t = calloc(1, sizeof(*t));
     if (t == NULL || uv_poll_init_socket(loop, &t->poll, fd) != 0) {
         free(t);
         (void)close(fd);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     (void)uv_timer_init(loop, &t->timer);
     t->poll.data = t->timer.data = t;
     t->fd = fd;
@@ -176,11 +181,13 @@ int tunnel_start(uv_loop_t *loop, const struct tunnel_order *order, tunnel_done 
     t->handles = 2;
     t->done = done;
     t->arg = arg;
+
     write_request(order, &t->request);
     if (!buf_ok(&t->request)) {
         tunnel_cancel(t);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     (void)uv_poll_start(&t->poll, UV_WRITABLE, on_poll);
     (void)uv_timer_start(&t->timer, on_late, order->limit_ms, 0);
     *ret = t;
