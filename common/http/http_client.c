@@ -1,6 +1,8 @@
 /* http_client: a non-blocking socket under OpenSSL's BIOs, polled against one deadline. */
 #include "common/http/http_client.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/http/http_reader.h"
 #include <errno.h>
 #include <netdb.h>
@@ -13,6 +15,8 @@
 
 #define CANCEL_CHECK_MS 50
 #define CONNECT_MS 3000 /* for each address of the host except the last */
+
+DEFINE_CLEANUP_POINTER(struct http_reader, http_reader_free)
 
 struct exchange {
     const struct http_post *post;
@@ -46,8 +50,8 @@ static int connect_to(struct exchange *x, const struct addrinfo *a, struct err *
     x->fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (x->fd < 0 || (connect(x->fd, a->ai_addr, a->ai_addrlen) != 0 && errno != EINPROGRESS))
         return err_set(err, ERR_UNAVAILABLE, "%s", strerror(errno));
-    TRY(wait_for(x, POLLOUT, a->ai_next != NULL && connect_until_ms < x->until_ms ? connect_until_ms : x->until_ms,
-                 err));
+
+    TRY(wait_for(x, POLLOUT, a->ai_next != NULL ? min_u64(connect_until_ms, x->until_ms) : x->until_ms, err));
     if (getsockopt(x->fd, SOL_SOCKET, SO_ERROR, &error, &len) != 0)
         error = errno;
     return error == 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", strerror(error));
@@ -78,12 +82,18 @@ static bool expect_host(SSL *tls, const char *host)
     return SSL_set1_host(tls, name) == 1 && SSL_set_tlsext_host_name(tls, name) == 1;
 }
 
+static bool load_trusted(SSL_CTX *context, const char *ca_file)
+{
+    if (ca_file != NULL)
+        return SSL_CTX_load_verify_file(context, ca_file) == 1;
+    return SSL_CTX_set_default_verify_paths(context) == 1;
+}
+
 static int add_tls(struct exchange *x, struct err *err)
 {
     const char *ca = x->post->ca_file;
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
-    if (context == NULL || SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
-        (ca != NULL ? SSL_CTX_load_verify_file(context, ca) : SSL_CTX_set_default_verify_paths(context)) != 1) {
+    if (context == NULL || SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 || !load_trusted(context, ca)) {
         SSL_CTX_free(context);
         return err_set(err, ERR_TLS, "cannot load trusted certificates from %s",
                        ca != NULL ? ca : "the system's store");
@@ -116,21 +126,22 @@ static int wait_or_fail(const struct exchange *x, struct err *err)
 static int send_request(const struct exchange *x, struct err *err)
 {
     const struct bytes body = x->post->body;
-    struct buf request;
+    CLEANUP(buf_done) struct buf request;
     buf_init(&request, body.len + 1024);
     buf_printf(&request, "POST %s%s HTTP/1.1\r\nHost: %s\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n",
                x->post->url->prefix, x->post->path, x->post->url->authority, body.len);
     buf_put(&request, body);
-    int rc = buf_ok(&request) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t sent = 0, len = 0; rc == 0 && sent < request.len;) {
+    if (!buf_ok(&request))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    for (size_t sent = 0, len = 0; sent < request.len;) {
         ERR_clear_error();
         if (BIO_write_ex(x->bio, request.p + sent, request.len - sent, &len) == 1)
             sent += len; /* len is undefined after a failure */
         else
-            rc = wait_or_fail(x, err);
+            TRY(wait_or_fail(x, err));
     }
-    buf_done(&request);
-    return rc;
+    return 0;
 }
 
 static int read_response(const struct exchange *x, struct http_reader *reader, struct err *err)
@@ -157,31 +168,31 @@ static int read_response(const struct exchange *x, struct http_reader *reader, s
 
 static int receive(const struct exchange *x, unsigned *ret_status, struct buf *ret_body, struct err *err)
 {
-    struct http_reader *reader = NULL;
+    CLEANUP_POINTER(http_reader_free) struct http_reader *reader = NULL;
     if (http_reader_new(HTTP_KIND_RESPONSE, HTTP_CLIENT_RESPONSE_MAX, &reader) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = read_response(x, reader, err);
-    if (rc == 0) {
-        const struct http_message *response = http_reader_message(reader);
-        buf_put(ret_body, response->body);
-        *ret_status = response->status;
-        if (!buf_ok(ret_body))
-            rc = err_set(err, ERR_NOMEM, "out of memory");
-    }
-    http_reader_free(reader);
-    return rc;
+    TRY(read_response(x, reader, err));
+
+    const struct http_message *response = http_reader_message(reader);
+    buf_put(ret_body, response->body);
+    *ret_status = response->status;
+    return buf_ok(ret_body) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static int run_exchange(struct exchange *x, unsigned *ret_status, struct buf *ret_body, struct err *err)
+{
+    TRY(dial(x, err));
+    if (x->post->url->is_tls)
+        TRY(add_tls(x, err));
+
+    TRY(send_request(x, err));
+    return receive(x, ret_status, ret_body, err);
 }
 
 int http_client_post(const struct http_post *post, unsigned *ret_status, struct buf *ret_body, struct err *err)
 {
     struct exchange x = {.post = post, .until_ms = clock_system_monotonic_ms() + HTTP_CLIENT_TIMEOUT_MS, .fd = -1};
-    int rc = dial(&x, err);
-    if (rc == 0 && post->url->is_tls)
-        rc = add_tls(&x, err);
-    if (rc == 0)
-        rc = send_request(&x, err);
-    if (rc == 0)
-        rc = receive(&x, ret_status, ret_body, err);
+    int rc = run_exchange(&x, ret_status, ret_body, err);
     BIO_free_all(x.bio);
     ERR_clear_error();
     if (x.fd >= 0)

@@ -1,5 +1,6 @@
 /* http_reader: the only file that calls llhttp. */
 #include "common/http/http_reader.h"
+#include "common/base/minmax.h"
 #include "common/http/wiped_heap.h"
 #include <llhttp.h>
 #include <stdlib.h>
@@ -186,7 +187,7 @@ int http_reader_feed(struct http_reader *r, struct bytes piece)
 {
     if (r->error != 0 || r->is_complete || piece.len == 0)
         return r->error;
-    size_t len = piece.len < r->allowed_len ? piece.len : r->allowed_len;
+    size_t len = min_size(piece.len, r->allowed_len);
     r->allowed_len -= len;
     struct bytes text = BYTES(piece.p, len);
     bool is_parsed = parse_list_method(r, &text) && parse_lines(r, text);

@@ -45,7 +45,10 @@ static void accept_into(struct http_server *s, struct client *c);
 
 static void add_handle(struct http_server *s, uv_loop_t *loop, union endpoint *e, void *data)
 {
-    (void)(s->is_unix ? uv_pipe_init(loop, &e->pipe, 0) : uv_tcp_init(loop, &e->tcp));
+    if (s->is_unix)
+        (void)uv_pipe_init(loop, &e->pipe, 0);
+    else
+        (void)uv_tcp_init(loop, &e->tcp);
     e->handle.data = data;
     s->handle_count++;
 }

@@ -45,12 +45,17 @@ static bool take_port(const char **at, struct http_url *url)
     return true;
 }
 
+static bool is_path_character(char c)
+{
+    return (uint8_t)c > ' ' && c != '\x7f' && c != '?' && c != '#';
+}
+
 static void take_path(const char **at, struct http_url *url)
 {
     const char *path = *at;
     if (*path != '/')
         return;
-    while ((uint8_t) * *at > ' ' && **at != '\x7f' && **at != '?' && **at != '#')
+    while (is_path_character(**at))
         ++*at;
     size_t len = (size_t)(*at - path);
     while (len > 0 && path[len - 1] == '/')

@@ -1,5 +1,6 @@
 /* wiped_heap: puts small blocks into OpenSSL's secure heap, and gives each large one locked pages of its own. */
 #include "common/http/wiped_heap.h"
+#include "common/base/minmax.h"
 #include "common/base/secret.h"
 #include <openssl/crypto.h>
 #include <stdatomic.h>
@@ -29,8 +30,10 @@ static _Thread_local size_t failure_count;
 
 static struct block *in_secure_heap(size_t size)
 {
-    struct block *b =
-        size <= SMALL_BLOCK_MAX && small_bytes < WIPED_HEAP_SMALL_MAX ? OPENSSL_secure_zalloc(size) : NULL;
+    if (size > SMALL_BLOCK_MAX || small_bytes >= WIPED_HEAP_SMALL_MAX)
+        return NULL;
+
+    struct block *b = OPENSSL_secure_zalloc(size);
     if (b != NULL)
         small_bytes += OPENSSL_secure_actual_size(b);
     return b;
@@ -83,6 +86,9 @@ bool wiped_heap_lock(bool may_swap)
 
 static void *place(struct block *b, size_t size, enum place where)
 {
+    if (b == NULL)
+        return NULL;
+
     b->size = size;
     b->place = where;
     return b->bytes;
@@ -96,17 +102,17 @@ static struct block *block_of(void *p)
 void *wiped_heap_alloc(size_t len)
 {
     const size_t size = sizeof(struct block) + len;
-    struct block *b = NULL;
-    if (len <= WIPED_HEAP_PAGES_MAX) {
-        if (locks && (b = in_secure_heap(size)) != NULL)
-            return place(b, size, IN_SECURE_HEAP);
-        if (locks && (b = in_own_pages(size)) != NULL)
-            return place(b, size, IN_OWN_PAGES);
-        if (may_use_malloc && (b = calloc(1, size)) != NULL)
-            return place(b, size, IN_MALLOC);
-    }
-    failure_count++;
-    return NULL;
+    const bool fits = len <= WIPED_HEAP_PAGES_MAX;
+    void *p = NULL;
+    if (fits && locks)
+        p = place(in_secure_heap(size), size, IN_SECURE_HEAP);
+    if (p == NULL && fits && locks)
+        p = place(in_own_pages(size), size, IN_OWN_PAGES);
+    if (p == NULL && fits && may_use_malloc)
+        p = place(calloc(1, size), size, IN_MALLOC);
+
+    failure_count += p == NULL;
+    return p;
 }
 
 void wiped_heap_free(void *p)
@@ -134,7 +140,7 @@ void *wiped_heap_realloc(void *p, size_t len)
     if (moved == NULL || p == NULL)
         return moved;
     const size_t old_len = block_of(p)->size - sizeof(struct block);
-    memcpy(moved, p, old_len < len ? old_len : len);
+    memcpy(moved, p, min_size(old_len, len));
     wiped_heap_free(p);
     return moved;
 }
