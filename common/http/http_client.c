@@ -45,6 +45,7 @@ static int connect_to(struct exchange *x, const struct addrinfo *a, struct err *
     int error = 0;
     socklen_t len = sizeof(error);
     uint64_t connect_until_ms = clock_system_monotonic_ms() + CONNECT_MS;
+
     if (x->fd >= 0)
         (void)close(x->fd);
     x->fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -52,6 +53,7 @@ static int connect_to(struct exchange *x, const struct addrinfo *a, struct err *
         return err_set(err, ERR_UNAVAILABLE, "%s", strerror(errno));
 
     TRY(wait_for(x, POLLOUT, a->ai_next != NULL ? min_u64(connect_until_ms, x->until_ms) : x->until_ms, err));
+
     if (getsockopt(x->fd, SOL_SOCKET, SO_ERROR, &error, &len) != 0)
         error = errno;
     return error == 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", strerror(error));
@@ -64,15 +66,18 @@ static int dial(struct exchange *x, struct err *err)
     int rc = getaddrinfo(x->post->url->host, x->post->url->port, &hints, &all);
     if (rc != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s", gai_strerror(rc));
+
     rc = ERR_UNAVAILABLE;
     for (const struct addrinfo *a = all; a != NULL && rc != 0 && rc != ERR_CLOSED; a = a->ai_next)
         rc = connect_to(x, a, err);
     freeaddrinfo(all);
     TRY(rc);
+
     x->bio = BIO_new_socket(x->fd, BIO_NOCLOSE);
     return x->bio != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
+/* Without this, a valid certificate for any other host would be accepted. */
 static bool expect_host(SSL *tls, const char *host)
 {
     char name[HTTP_URL_MAX + 1];
@@ -98,11 +103,13 @@ static int add_tls(struct exchange *x, struct err *err)
         return err_set(err, ERR_TLS, "cannot load trusted certificates from %s",
                        ca != NULL ? ca : "the system's store");
     }
+
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     BIO *layer = BIO_new_ssl(context, 1);
     SSL_CTX_free(context);
     if (layer == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     x->bio = BIO_push(layer, x->bio);
     (void)BIO_get_ssl(layer, &x->tls);
     return expect_host(x->tls, x->post->url->host) ? 0 : err_set(err, ERR_TLS, "the host name cannot be used for TLS");
@@ -115,10 +122,12 @@ static int wait_or_fail(const struct exchange *x, struct err *err)
 {
     if (BIO_should_retry(x->bio))
         return wait_for(x, BIO_should_read(x->bio) ? POLLIN : POLLOUT, x->until_ms, err);
+
     long verify_result = x->tls != NULL ? SSL_get_verify_result(x->tls) : X509_V_OK;
     if (verify_result != X509_V_OK)
         return err_set(err, ERR_TLS, "its certificate does not verify: %s; check the field ca",
                        X509_verify_cert_error_string(verify_result));
+
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
     return err_set(err, ERR_UNAVAILABLE, "%s", reason != NULL ? reason : "the server closed the connection");
 }
@@ -157,6 +166,7 @@ static int read_response(const struct exchange *x, struct http_reader *reader, s
                 TRY(wait_or_fail(x, err));
             continue;
         }
+
         int rc = http_reader_feed(reader, BYTES(piece, len));
         if (rc == ERR_NOMEM)
             return err_set(err, rc, "out of memory");
@@ -193,6 +203,7 @@ int http_client_post(const struct http_post *post, unsigned *ret_status, struct 
 {
     struct exchange x = {.post = post, .until_ms = clock_system_monotonic_ms() + HTTP_CLIENT_TIMEOUT_MS, .fd = -1};
     int rc = run_exchange(&x, ret_status, ret_body, err);
+
     BIO_free_all(x.bio);
     ERR_clear_error();
     if (x.fd >= 0)

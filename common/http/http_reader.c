@@ -95,12 +95,14 @@ static int on_complete(llhttp_t *parser)
     r->is_in_body = false;
     if (parser->type == HTTP_RESPONSE && parser->status_code < 200)
         return HPE_OK;
+
     if (parser->type == HTTP_RESPONSE) {
         r->message.status = parser->status_code;
     } else {
         r->message.method = r->list_len == strlen(LIST_START) ? HTTP_METHOD_LIST : method_of(parser);
         split_target(BYTES(r->target.p, r->target.len), &r->message);
     }
+
     r->message.headers = BYTES(r->headers.p, r->headers.len);
     r->message.body = BYTES(r->body.p, r->body.len);
     r->is_complete = true;
@@ -118,9 +120,11 @@ int http_reader_new(enum http_message_kind kind, size_t max_len, struct http_rea
                                                .on_headers_complete = on_headers,
                                                .on_body = on_body,
                                                .on_message_complete = on_complete};
+
     struct http_reader *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;
+
     llhttp_init(&r->parser, kind == HTTP_KIND_REQUEST ? HTTP_REQUEST : HTTP_RESPONSE, &settings);
     r->parser.data = r;
     r->allowed_len = max_len;
@@ -187,12 +191,14 @@ int http_reader_feed(struct http_reader *r, struct bytes piece)
 {
     if (r->error != 0 || r->is_complete || piece.len == 0)
         return r->error;
+
     size_t len = min_size(piece.len, r->allowed_len);
     r->allowed_len -= len;
     struct bytes text = BYTES(piece.p, len);
     bool is_parsed = parse_list_method(r, &text) && parse_lines(r, text);
     if (r->error != 0 || r->is_complete)
         return r->error;
+
     if (!is_parsed)
         r->error = ERR_FORMAT;
     else if (r->allowed_len == 0)
@@ -218,6 +224,7 @@ struct bytes http_reader_header(const struct http_message *m, const char *name)
     while (cursor_line(&c, &field) == 0 && cursor_line(&c, &value) == 0) {
         if (field.len != strlen(name) || strncasecmp((const char *)field.p, name, field.len) != 0)
             continue;
+
         while (value.len > 0 && (value.p[value.len - 1] == ' ' || value.p[value.len - 1] == '\t'))
             value.len--;
         return value;

@@ -66,6 +66,7 @@ static void on_client_closed(uv_handle_t *handle)
     http_reader_free(c->reader);
     wiped_heap_free(c->response.p);
     wiped_heap_free(c->saved.p);
+
     c->id = 0;
     c->is_postponed = false;
     if (c->server->is_accept_pending)
@@ -118,6 +119,7 @@ static void respond(struct client *c, enum http_code code, const char *content_t
     const char *other_methods = h->post != NULL ? ", POST" : "";
     struct buf head;
     c->is_postponed = false;
+
     buf_init(&head, RESPONSE_HEADERS_MAX);
     buf_printf(&head,
                "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nAllow: GET, HEAD%s\r\n"
@@ -127,6 +129,7 @@ static void respond(struct client *c, enum http_code code, const char *content_t
     const bool is_ready = buf_ok(&head) && wiped_buf_put(&c->response, buf_view(&head)) == 0 &&
                           wiped_buf_put(&c->response, c->is_head ? BYTES_NONE : body) == 0;
     buf_done(&head);
+
     uv_buf_t out = uv_buf_init((char *)c->response.p, (unsigned)c->response.len);
     if (!is_ready || uv_write(&c->write, &c->socket.stream, &out, 1, on_written) != 0)
         close_client(c);
@@ -176,6 +179,7 @@ static void serve_any(struct client *c)
     if (c->server->is_unix && uv_fileno(&c->socket.handle, &fd) == 0 &&
         getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == 0)
         uid = peer.uid;
+
     c->is_postponed = true; /* until the response */
     h->any(h->arg, c->id, http_reader_message(c->reader), uid);
 }
@@ -223,11 +227,13 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
         close_client(c);
         return;
     }
+
     int rc = http_reader_feed(c->reader, BYTES(input->base, (size_t)len));
     const struct http_message *request = http_reader_message(c->reader);
     wipe(input->base, (size_t)len);
     if (rc == 0 && request == NULL)
         return;
+
     (void)uv_read_stop(stream);
     if (request != NULL)
         serve(c, request);
@@ -247,6 +253,7 @@ static void accept_into(struct http_server *s, struct client *c)
     s->is_accept_pending = false;
     *c = (struct client){.server = s, .id = ++s->last_id};
     add_handle(s, s->listener.handle.loop, &c->socket, c);
+
     if (uv_accept(&s->listener.stream, &c->socket.stream) != 0 ||
         http_reader_new(HTTP_KIND_REQUEST, max_len, &c->reader) != 0 ||
         uv_read_start(&c->socket.stream, on_alloc, on_read) != 0)
@@ -264,9 +271,11 @@ static void on_connection(uv_stream_t *listener, int status)
     struct client *oldest = s->clients; /* a free slot counts as the oldest */
     if (status != 0)
         return;
+
     for (size_t i = 1; i < HTTP_CLIENTS_MAX; i++)
         if (is_replaced_before(&s->clients[i], oldest))
             oldest = &s->clients[i];
+
     s->is_accept_pending = true;
     if (oldest->id == 0)
         accept_into(s, oldest);
@@ -291,11 +300,13 @@ static int listen_on(struct http_server *s, const char *address, struct err *err
 {
     if (s->is_unix)
         TRY(socket_path_clear(address, ADDRESS_IN_USE, err));
+
     int rc = bind_to(s, address);
     if (rc == 0)
         rc = uv_listen(&s->listener.stream, 512, on_connection);
     if (rc == 0)
         return 0;
+
     if (rc == UV_EACCES && s->is_unix) /* libuv reports ENOENT as EACCES here */
         return err_set(err, ERR_CONFIG, "%s: cannot create the socket; choose a directory that exists and is writable",
                        address);
@@ -308,6 +319,7 @@ int http_server_start(uv_loop_t *loop, const char *address, const struct http_ha
     struct http_server *s = wiped_heap_alloc(sizeof(*s));
     if (s == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     s->is_unix = address[0] == '/';
     s->handlers = *handlers;
     add_handle(s, loop, &s->listener, s);

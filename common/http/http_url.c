@@ -23,6 +23,7 @@ static bool take_host(const char **at, struct http_url *url)
     size_t len = strspn(*at, is_ipv6 ? DIGITS "abcdefABCDEF:." : ALPHANUMERIC ".-_");
     if (is_ipv6 && len > 0 && (*at)[len] == '%') /* a zone, such as %eth0 */
         len += strspn(*at + len, ALPHANUMERIC "%.-_~");
+
     memcpy(url->host, *at, len);
     *at += len;
     return len > 0 && (!is_ipv6 || take_literal(at, "]"));
@@ -39,6 +40,7 @@ static bool take_port(const char **at, struct http_url *url)
         if (len == 0 || port > UINT16_MAX)
             return false;
     }
+
     if (port == 0)
         port = url->is_tls ? 443 : 80;
     (void)snprintf(url->port, sizeof(url->port), "%u", (uint16_t)port);
@@ -57,6 +59,7 @@ static void take_path(const char **at, struct http_url *url)
         return;
     while (is_path_character(**at))
         ++*at;
+
     size_t len = (size_t)(*at - path);
     while (len > 0 && path[len - 1] == '/')
         len--;
@@ -69,10 +72,12 @@ int http_url_parse(const char *text, struct http_url *ret)
     struct http_url url = {.is_tls = take_literal(&at, "https://")};
     if (strlen(text) > HTTP_URL_MAX || (!url.is_tls && !take_literal(&at, "http://")))
         return ERR_FORMAT;
+
     const char *authority = at;
     if (!take_host(&at, &url) || !take_port(&at, &url))
         return ERR_FORMAT;
     memcpy(url.authority, authority, (size_t)(at - authority));
+
     take_path(&at, &url);
     if (at[strspn(at, "?#")] != '\0') /* an empty query or fragment means nothing */
         return ERR_FORMAT;

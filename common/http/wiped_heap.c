@@ -49,6 +49,7 @@ static struct block *in_own_pages(size_t size)
 {
     if (page_bytes + rounded_to_pages(size) > WIPED_HEAP_PAGES_MAX)
         return NULL;
+
     void *p = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (p == MAP_FAILED)
         return NULL;
@@ -56,6 +57,7 @@ static struct block *in_own_pages(size_t size)
         (void)munmap(p, size);
         return NULL;
     }
+
     page_bytes += rounded_to_pages(size);
     return p;
 }
@@ -75,8 +77,10 @@ bool wiped_heap_lock(bool may_swap)
         return false;
     (void)munmap(trial, PAGES_MIN);
     page_bytes -= PAGES_MIN;
+
     if (!CRYPTO_secure_malloc_initialized() || !lock_stack())
         return false;
+
     locks = true;
     may_use_malloc = may_swap;
     return true;
@@ -119,10 +123,12 @@ void wiped_heap_free(void *p)
 {
     if (p == NULL)
         return;
+
     struct block *b = block_of(p);
     const size_t size = b->size;
     const enum place where = b->place;
     wipe(b, size);
+
     if (where == IN_SECURE_HEAP) {
         small_bytes -= OPENSSL_secure_actual_size(b);
         OPENSSL_secure_free(b);
@@ -139,6 +145,7 @@ void *wiped_heap_realloc(void *p, size_t len)
     void *moved = wiped_heap_alloc(len);
     if (moved == NULL || p == NULL)
         return moved;
+
     const size_t old_len = block_of(p)->size - sizeof(struct block);
     memcpy(moved, p, min_size(old_len, len));
     wiped_heap_free(p);
@@ -155,6 +162,7 @@ int wiped_buf_put(struct wiped_buf *b, struct bytes data)
     const size_t len = b->len + data.len;
     if (data.len == 0)
         return 0;
+
     if (len > b->room) {
         const size_t room = len > 2 * b->room ? len : 2 * b->room;
         uint8_t *grown = wiped_heap_realloc(b->p, room);
@@ -163,6 +171,7 @@ int wiped_buf_put(struct wiped_buf *b, struct bytes data)
         b->p = grown;
         b->room = room;
     }
+
     memcpy(b->p + b->len, data.p, data.len);
     b->len = len;
     return 0;
