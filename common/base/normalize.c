@@ -15,7 +15,7 @@ static bool begins(struct bytes text, const char *mark, size_t len)
 static size_t put_utf8(uint32_t c, uint8_t *out)
 {
     static const uint8_t heads[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    size_t n = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
+    size_t n = (unsigned)(1 + (c >= 0x80) + (c >= 0x800) + (c >= 0x10000));
     for (size_t i = n; i-- > 1; c >>= 6)
         out[i] = (uint8_t)(0x80 | (c & 0x3f));
     out[0] = (uint8_t)(heads[n] | c);
@@ -109,11 +109,14 @@ int normalize_text(struct bytes typed, struct buf *ret_text, unsigned *ret_chang
     if (rc == 0)
         buf_put(ret_text, BYTES(out, len));
     free(out);
-    if (rc == 0 && !buf_ok(ret_text))
+    if (rc != 0)
+        return rc;
+
+    if (!buf_ok(ret_text))
         return err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0 && ret_changes != NULL)
+    if (ret_changes != NULL)
         *ret_changes = changes;
-    return rc;
+    return 0;
 }
 
 int normalize_secret(const struct secret *typed, struct secret **ret_text, struct err *err)
@@ -200,11 +203,10 @@ int normalize_reject(struct bytes text, size_t at, struct err *err)
     }
     c.left = BYTES(text.p + at, text.len - at);
     if (cursor_utf8(&c, &value) != 0)
-        return err_set(
-            err, ERR_FORMAT,
-            "line %zu, character %zu: byte 0x%02x is not UTF-8, perhaps an accent in a Windows encoding; save "
-            "the text as UTF-8",
-            line, character, text.p[at]);
+        return err_set(err, ERR_FORMAT,
+                       "line %zu, character %zu: byte 0x%02x is not UTF-8, perhaps an accent in a Windows encoding; "
+                       "save the text as UTF-8",
+                       line, character, text.p[at]);
     const struct row *r = row_of(value);
     return err_set(err, ERR_FORMAT, "line %zu, character %zu: %s (U+%04X); %s", line, character, r->what,
                    (unsigned)value, r->remedy);

@@ -1,5 +1,6 @@
 /* option_repeats: finds the values that a parser's table has dropped. */
 #include "common/base/option_repeats.h"
+#include "common/base/minmax.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -55,8 +56,7 @@ static void describe_key(const struct cli_option *o, const char *item, char ret[
 {
     const size_t len = strcspn(item, "=");
     (void)snprintf(ret, WARNING_MAX, "--%s %.*s is given several times with different values; only the %s one counts",
-                   o->name, (int)(len < KEY_SHOWN_MAX ? len : KEY_SHOWN_MAX), item,
-                   o->keys->first_counts ? "first" : "last");
+                   o->name, (int)min_size(len, KEY_SHOWN_MAX), item, o->keys->first_counts ? "first" : "last");
 }
 
 void option_repeats_report(const struct options *p, void (*warn)(const void *arg, const char *text), const void *arg)

@@ -71,7 +71,9 @@ int subprocess_start(const struct subprocess_options *o, struct subprocess *ret,
     bool has_pipes = !o->has_input_pipe || (pipe2(in, O_CLOEXEC) == 0 && io_write_all(in[1], o->input) == 0);
     if (has_pipes && o->output == SUBPROCESS_OUTPUT_PIPE)
         has_pipes = pipe2(out, O_CLOEXEC) == 0;
-    const int error = has_pipes ? spawn(o, in[0], out[1], &pid) : errno;
+    int error = errno;
+    if (has_pipes)
+        error = spawn(o, in[0], out[1], &pid);
     subprocess_close_pipe(&in[0]);
     subprocess_close_pipe(&out[1]);
     if (has_pipes && error == 0) {

@@ -81,7 +81,8 @@ static int check_characters(const struct code_points *text, struct err *err)
                                          [UNDEFINED] = "an unassigned or private-use character"};
     for (size_t i = 0; i < text->count; i++) {
         enum kind kind = kind_of(text->at[i]);
-        if (faults[kind] != NULL && !((kind == JOINER || kind == SELECTOR) && shapes_previous(text, i)))
+        const bool has_effect = (kind == JOINER || kind == SELECTOR) && shapes_previous(text, i);
+        if (faults[kind] != NULL && !has_effect)
             return err_set(err, ERR_FORMAT, "character %zu is %s (U+%04X); remove it", i + 1, faults[kind],
                            (unsigned)text->at[i]);
     }

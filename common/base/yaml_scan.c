@@ -1,6 +1,8 @@
 /* yaml_scan: makes one pass over libyaml's events, and calls a visitor for each value. */
 #include "common/base/yaml_scan.h"
+#include "common/base/minmax.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,8 +32,15 @@ struct scan {
 /* Called for every value. scalar is NULL for mappings and sequences. Returning true stops the scan. */
 typedef bool (*scan_visit)(void *arg, const struct scan *s, const char *scalar);
 
-/* Signed text must be printable ASCII. Typed text may also contain visible non-ASCII characters, and its comments may
- * contain characters that look like ASCII. */
+/* Signed text must be printable ASCII, so that a reader sees all that is signed. Typed text may also contain visible
+ * non-ASCII characters and tabs, and its comments may contain characters that look like ASCII. */
+static bool is_allowed(enum normalize_kind kind, bool typed, bool may_look_alike)
+{
+    if (kind == NORMALIZE_LOOKALIKE)
+        return typed && may_look_alike;
+    return kind == NORMALIZE_ASCII || (typed && kind == NORMALIZE_LETTER);
+}
+
 static int check_bytes(struct bytes text, bool typed, struct err *err)
 {
     struct cursor c = {text};
@@ -47,9 +56,8 @@ static int check_bytes(struct bytes text, bool typed, struct err *err)
             comment = false;
         else if (*at == '#' && (at == text.p || at[-1] == ' ' || at[-1] == '\t' || at[-1] == '\n'))
             comment = true;
-        bool fine = kind == NORMALIZE_ASCII ||
-                    (typed && (kind == NORMALIZE_LETTER || (kind == NORMALIZE_LOOKALIKE && (comment || *at == '\t'))));
-        if (!fine)
+
+        if (!is_allowed(kind, typed, comment || *at == '\t'))
             return normalize_reject(text, (size_t)(at - text.p), err);
     }
     return 0;
@@ -175,7 +183,9 @@ static int check_document(struct scan *s, const yaml_event_t *e, size_t line, st
     bool directive =
         start && (e->data.document_start.version_directive != NULL ||
                   e->data.document_start.tag_directives.start != e->data.document_start.tag_directives.end);
-    if (start && ++s->documents > 1)
+
+    s->documents += start;
+    if (start && s->documents > 1)
         return err_set(err, ERR_FORMAT, "line %zu: a second document begins here; a file may contain only one", line);
     if (directive || (!implicit && !s->typed))
         return err_set(err, ERR_FORMAT, "line %zu: document markers (---, ...) and directives (%%) are refused", line);
@@ -206,7 +216,8 @@ static int scan_event(struct scan *s, const yaml_event_t *e, bool *ret_value, st
     default:
         return 0;
     }
-    if (++s->nodes > YAML_NODES_MAX)
+    s->nodes++;
+    if (s->nodes > YAML_NODES_MAX)
         return err_set(err, ERR_TOO_LONG, "line %zu: more than %d values", line, YAML_NODES_MAX);
     if (s->depth == 0 && e->type != YAML_MAPPING_START_EVENT)
         return err_set(err, ERR_FORMAT, "line %zu: the text must be a list of \"key: value\" lines", line);
@@ -266,7 +277,7 @@ static int check_begin(struct bytes text, struct err *err)
         {"```", "the file begins with a Markdown fence (```); remove it and the one at the end"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if (text.len >= strlen(rows[i].begin) && memcmp(text.p, rows[i].begin, strlen(rows[i].begin)) == 0)
+        if (bytes_start_with(text, rows[i].begin))
             return err_set(err, ERR_FORMAT, "line 1: %s", rows[i].message);
     if (text.len > 0 && memmem(text.p, text.len, "\n\n\xe2\x80\x94 ", 6) != NULL)
         return err_set(err, ERR_FORMAT, "line 1: this is a signed document, not a configuration");
@@ -277,8 +288,7 @@ static int check_begin(struct bytes text, struct err *err)
 static int on_input(void *arg, unsigned char *out, size_t size, size_t *ret_len)
 {
     struct bytes *left = arg;
-    size_t len = left->len < INPUT_PIECE ? left->len : INPUT_PIECE;
-    *ret_len = len < size ? len : size;
+    *ret_len = min_size(min_size(left->len, INPUT_PIECE), size);
     if (*ret_len > 0) {
         memcpy(out, left->p, *ret_len);
         *left = BYTES(left->p + *ret_len, left->len - *ret_len);

@@ -83,10 +83,12 @@ static void trace_choices(const struct trace *t, const cyaml_schema_value_t *sch
 {
     size_t n = 0;
     ret[0] = '\0';
-    for (size_t i = t->count; schema != NULL && i-- > 0;)
-        schema = t->step[i].entry            ? schema_entry(schema)
-                 : t->step[i].key[0] != '\0' ? schema_field(schema, t->step[i].key)
-                                             : schema;
+    for (size_t i = t->count; schema != NULL && i-- > 0;) {
+        if (t->step[i].entry)
+            schema = schema_entry(schema);
+        else if (t->step[i].key[0] != '\0')
+            schema = schema_field(schema, t->step[i].key);
+    }
     if (schema == NULL || schema->type != CYAML_ENUM)
         return;
     for (uint32_t i = 0; i < schema->enumeration.count && n < CHOICES_MAX; i++)
