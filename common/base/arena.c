@@ -17,9 +17,11 @@ void *arena_alloc(struct arena *a, size_t count, size_t size)
     size_t total = sizeof(struct arena_block) + count * size;
     if (a->max != 0 && total > a->max - a->used)
         return NULL;
+
     struct arena_block *b = calloc(1, total);
     if (b == NULL)
         return NULL;
+
     b->size = total;
     b->next = a->first;
     if (b->next != NULL)
@@ -33,6 +35,7 @@ void arena_free(struct arena *a, void *data)
 {
     if (data == NULL)
         return;
+
     struct arena_block *b = (void *)((uint8_t *)data - offsetof(struct arena_block, data));
     if (b->next != NULL)
         b->next->prev = b->prev;
@@ -40,6 +43,7 @@ void arena_free(struct arena *a, void *data)
         b->prev->next = b->next;
     else
         a->first = b->next;
+
     a->used -= b->size;
     free(b);
 }

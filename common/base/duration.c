@@ -13,6 +13,7 @@ int duration_parse(const char *text, uint64_t *ret_ms)
     } units[] = {{'d', 86400000}, {'h', 3600000}, {'m', 60000}, {'s', 1000}};
     const char *rest = strcmp(text, "0") == 0 ? "0s" : text;
     uint64_t total_ms = 0;
+
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
         const size_t len = strspn(rest, "0123456789");
         if (len == 0 || rest[len] != units[i].letter)
@@ -23,6 +24,7 @@ int duration_parse(const char *text, uint64_t *ret_ms)
         total_ms += count * units[i].ms;
         rest += len + 1;
     }
+
     if (text[0] == '\0' || rest[0] != '\0')
         return ERR_FORMAT;
     *ret_ms = total_ms;

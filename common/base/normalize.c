@@ -40,10 +40,12 @@ static int from_utf16(struct bytes text, bool big, uint8_t *out, size_t *ret_len
                 i += 2;
             }
         }
+
         if (c >= 0xd800 && c < 0xe000) /* an unpaired surrogate */
             return err_set(err, ERR_FORMAT, "damaged UTF-16 text; save it as UTF-8");
         n += put_utf8(c, out + n);
     }
+
     if (i != text.len)
         return err_set(err, ERR_FORMAT, "truncated UTF-16 text; save it as UTF-8");
     *ret_len = n;
@@ -67,6 +69,7 @@ static size_t normalize_lines(uint8_t *text, size_t len, unsigned *changes)
         }
         if (i == len)
             break;
+
         text[n++] = text[i];
         if (text[n - 1] != ' ' && text[n - 1] != '\t' && text[n - 1] != '\r')
             last = n;
@@ -80,6 +83,7 @@ static int convert(struct bytes typed, uint8_t *out, size_t *ret_len, unsigned *
     *ret_changes = 0;
     if (begins(typed, "\xff\xfe\0\0", 4) || begins(typed, "\0\0\xfe\xff", 4))
         return err_set(err, ERR_FORMAT, "UTF-32 text; save it as UTF-8");
+
     if (begins(typed, "\xff\xfe", 2) || begins(typed, "\xfe\xff", 2)) {
         TRY(from_utf16(BYTES(typed.p + 2, typed.len - 2), typed.p[0] == 0xfe, out, &len, err));
         *ret_changes = NORMALIZE_UTF16;
@@ -91,6 +95,7 @@ static int convert(struct bytes typed, uint8_t *out, size_t *ret_len, unsigned *
         return err_set(err, ERR_FORMAT, "UTF-16 text without a byte-order mark; save it as UTF-8");
     else if (typed.len > 0)
         memcpy(out, typed.p, typed.len);
+
     if (len > 0 && memchr(out, 0, len) != NULL)
         return err_set(err, ERR_FORMAT, "binary data, not text");
     *ret_len = normalize_lines(out, len, ret_changes);
@@ -105,6 +110,7 @@ int normalize_text(struct bytes typed, struct buf *ret_text, unsigned *ret_chang
     uint8_t *out = malloc(CONVERTED_MAX(typed.len));
     if (out == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     int rc = convert(typed, out, &len, &changes, err);
     if (rc == 0)
         buf_put(ret_text, BYTES(out, len));
@@ -127,6 +133,7 @@ int normalize_secret(const struct secret *typed, struct secret **ret_text, struc
     int rc = secret_new(CONVERTED_MAX(secret_len(typed)), &scratch);
     if (rc != 0)
         return err_set(err, rc, "no memory for a secret");
+
     rc = convert(secret_borrow(typed), secret_write(scratch), &len, &changes, err);
     if (rc == 0 && secret_copy(BYTES(secret_borrow(scratch).p, len), ret_text) != 0)
         rc = err_set(err, ERR_NOMEM, "no memory for a secret");
@@ -184,6 +191,7 @@ enum normalize_kind normalize_next(struct cursor *c)
         c->left = BYTES(c->left.p + 1, c->left.len - 1);
         return NORMALIZE_ASCII;
     }
+
     if (cursor_utf8(c, &value) == 0)
         return row_of(value)->kind;
     c->left = BYTES(c->left.p + 1, c->left.len - 1);
@@ -201,12 +209,14 @@ int normalize_reject(struct bytes text, size_t at, struct err *err)
         line += ends;
         character = ends ? 1 : character + 1;
     }
+
     c.left = BYTES(text.p + at, text.len - at);
     if (cursor_utf8(&c, &value) != 0)
         return err_set(err, ERR_FORMAT,
                        "line %zu, character %zu: byte 0x%02x is not UTF-8, perhaps an accent in a Windows encoding; "
                        "save the text as UTF-8",
                        line, character, text.p[at]);
+
     const struct row *r = row_of(value);
     return err_set(err, ERR_FORMAT, "line %zu, character %zu: %s (U+%04X); %s", line, character, r->what,
                    (unsigned)value, r->remedy);

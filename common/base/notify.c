@@ -20,9 +20,11 @@ static void send_text(const char *text)
     struct timeval most = {.tv_sec = 1};
     if (len < 2 || len >= sizeof(to.sun_path) || (path[0] != '/' && path[0] != '@'))
         return;
+
     memcpy(to.sun_path, path, len);
     if (path[0] == '@')
         to.sun_path[0] = '\0'; /* unix(7): an abstract socket */
+
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return;
@@ -37,6 +39,8 @@ static void send_status(const char *first, const char *status)
 {
     char text[TEXT_MAX];
     (void)snprintf(text, sizeof(text), "%sSTATUS=%s", first, status);
+
+    /* A line break in the status would begin another assignment, such as READY=1. */
     for (char *c = text + strlen(first); *c != '\0'; c++)
         if (*c < 0x20 || *c > 0x7e)
             *c = '?';

@@ -40,17 +40,20 @@ static int store_value(struct options *p, const char *attached, struct err *err)
         return err_set(err, ERR_USAGE, "--%s needs a value", o->name);
     if (p->text == NULL)
         p->text = p->argv[p->next++];
+
     if (o->long_list != NULL) {
         if (o->long_list->count == CLI_LONG_LIST_MAX)
             return err_set(err, ERR_USAGE, "--%s may be given at most %d times", o->name, CLI_LONG_LIST_MAX);
         o->long_list->at[o->long_list->count++] = p->text;
         return OPTIONS_MORE;
     }
+
     if (o->value == NULL) {
         if (!list_add(o->list, p->text))
             return err_set(err, ERR_USAGE, "--%s may be given at most %d times", o->name, CLI_LIST_MAX);
         return OPTIONS_MORE;
     }
+
     if (p->refuses_repeats && *o->value != NULL)
         return err_set(err, ERR_USAGE, "--%s may be given only once", o->name);
     if (*o->value != NULL && strcmp(*o->value, p->text) != 0)
@@ -87,6 +90,7 @@ static int read_long_option(struct options *p, const char *argument, struct err 
     size_t matches = find_by_name(p, name, len, &p->option);
     if (p->option == NULL || matches > 1)
         return err_set(err, ERR_USAGE, "%s option '%s'", matches == 0 ? "unknown" : "ambiguous", argument);
+
     if (p->option->flag == NULL)
         return store_value(p, attached, err);
     if (attached != NULL)
@@ -99,6 +103,7 @@ static int read_short_option(struct options *p, struct err *err)
     char letter = p->letters[0];
     const char *rest = p->letters[1] != '\0' ? p->letters + 1 : NULL;
     p->letters = rest;
+
     for (size_t i = 0; i < p->count; i++) {
         if (p->table[i].letter != letter)
             continue;
@@ -124,12 +129,14 @@ int options_next(struct options *p, struct err *err)
     p->text = NULL;
     if (p->letters != NULL)
         return read_short_option(p, err);
+
     if (!p->only_operands && p->next < p->argc && strcmp(p->argv[p->next], "--") == 0) {
         p->only_operands = true;
         p->next++;
     }
     if (p->next >= p->argc)
         return 0;
+
     const char *argument = p->argv[p->next++];
     if (!p->only_operands && strncmp(argument, "--", 2) == 0)
         return read_long_option(p, argument, err);
@@ -137,6 +144,7 @@ int options_next(struct options *p, struct err *err)
         p->letters = argument + 1;
         return read_short_option(p, err);
     }
+
     p->text = argument;
     return OPTIONS_MORE;
 }

@@ -63,16 +63,19 @@ size_t punycode_encode(const struct code_points *text, char *ret, size_t size)
     struct output out = {.size = size};
     uint64_t delta = 0, bias = FIRST_BIAS;
     out.at = ret;
+
     for (size_t i = 0; i < text->count; i++)
         if (text->at[i] < FIRST_POINT)
             put(&out, (char)text->at[i]);
     size_t basic = out.len, done = out.len;
     if (basic > 0)
         put(&out, '-');
+
     for (uint32_t point = FIRST_POINT; done < text->count; point++, delta++) {
         uint32_t next = least_from(text, point);
         delta += (uint64_t)(next - point) * (done + 1);
         point = next;
+
         for (size_t i = 0; i < text->count; i++) {
             delta += text->at[i] < point;
             if (text->at[i] != point)
@@ -113,17 +116,21 @@ bool punycode_decode(const char *encoded, struct code_points *ret)
     uint64_t point = FIRST_POINT, position = 0, bias = FIRST_BIAS;
     if (basic > PUNYCODE_POINTS_MAX)
         return false;
+
     for (ret->count = 0; ret->count < basic; ret->count++)
         ret->at[ret->count] = (uint8_t)encoded[ret->count];
+
     while (*at != '\0') {
         uint64_t delta = 0;
         if (ret->count == PUNYCODE_POINTS_MAX || !take_number(&at, bias, &delta))
             return false;
+
         bias = adapt(delta, ret->count + 1, ret->count == basic);
         point += (position + delta) / (ret->count + 1);
         position = (position + delta) % (ret->count + 1);
         if (point > LAST_POINT)
             return false;
+
         memmove(ret->at + position + 1, ret->at + position, (ret->count - position) * sizeof(ret->at[0]));
         ret->at[position++] = (uint32_t)point;
         ret->count++;

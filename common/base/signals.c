@@ -30,6 +30,7 @@ bool signals_wait_for_stop(unsigned ms)
     (void)sigemptyset(&end);
     (void)sigaddset(&end, SIGTERM);
     (void)sigaddset(&end, SIGINT);
+
     (void)pthread_sigmask(SIG_BLOCK, &end, &before);
     bool has_arrived = sigtimedwait(&end, NULL, &timeout) > 0;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);

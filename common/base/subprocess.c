@@ -22,6 +22,7 @@ static bool add_file_actions(const struct subprocess_options *o, int input, int 
         return false;
     if (o->directory != NULL && posix_spawn_file_actions_addchdir_np(files, o->directory) != 0)
         return false;
+
     if (!o->is_isolated)
         return true;
     return posix_spawn_file_actions_adddup2(files, STDOUT_FILENO, STDERR_FILENO) == 0 &&
@@ -49,9 +50,11 @@ static int spawn(const struct subprocess_options *o, int input, int output, pid_
     posix_spawnattr_init(&attributes);
     if (o->is_isolated)
         isolate(&attributes);
+
     int error = ENOMEM;
     if (add_file_actions(o, input, output, &files))
         error = posix_spawnp(ret_pid, o->words[0], &files, &attributes, (char *const *)o->words, environment);
+
     posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&attributes);
     return error;
@@ -76,10 +79,12 @@ int subprocess_start(const struct subprocess_options *o, struct subprocess *ret,
         error = spawn(o, in[0], out[1], &pid);
     subprocess_close_pipe(&in[0]);
     subprocess_close_pipe(&out[1]);
+
     if (has_pipes && error == 0) {
         *ret = (struct subprocess){.pid = pid, .input = in[1], .output = out[0]};
         return 0;
     }
+
     subprocess_close_pipe(&in[1]);
     subprocess_close_pipe(&out[0]);
     if (error == ENOENT || error == EACCES || error == ENOEXEC || error == ENOTDIR)
@@ -92,6 +97,7 @@ int subprocess_wait(struct subprocess *p)
     int status = -1;
     if (p->pid == 0)
         return status;
+
     subprocess_close_pipe(&p->input);
     subprocess_close_pipe(&p->output);
     while (waitpid(p->pid, &status, 0) < 0 && errno == EINTR)
@@ -105,9 +111,11 @@ int subprocess_capture(struct subprocess_options o, struct buf *output, int *ret
     struct subprocess p = {.pid = 0};
     o.output = SUBPROCESS_OUTPUT_PIPE;
     TRY(subprocess_start(&o, &p, err));
+
     subprocess_close_pipe(&p.input);
     const int rc = io_read_all(p.output, output);
     const int status = subprocess_wait(&p);
+
     if (rc != 0 || status == -1)
         return err_set(err, ERR_IO, "its output is too long or cannot be read");
     *ret_status = status;
@@ -120,6 +128,7 @@ int subprocess_run(const char *const *words, const char *directory, struct err *
     struct subprocess p = {.pid = 0};
     if (subprocess_start(&o, &p, err) != 0)
         return err_wrap(err, ERR_INTERNAL, "%s", words[0]);
+
     const int status = subprocess_wait(&p);
     if (status == 0)
         return 0;

@@ -71,6 +71,7 @@ static bool shapes_previous(const struct code_points *text, size_t i)
     return previous == VISIBLE || previous == RIGHT_TO_LEFT || (previous == SELECTOR && kind_of(text->at[i]) == JOINER);
 }
 
+/* A character that a reader cannot see would let a text mean something else than what its signer was shown. */
 static int check_characters(const struct code_points *text, struct err *err)
 {
     static const char *const faults[] = {[JOINER] = "an invisible joiner that has no effect here",
@@ -110,11 +111,13 @@ int unicode_line_encode(struct bytes typed, char ret[UNICODE_LINE_SIGNED_MAX + 1
             return err_set(err, ERR_FORMAT, "character %zu is not UTF-8; write the text in UTF-8", text.count + 1);
     }
     TRY(check_characters(&text, err));
+
     if (text.count == typed.len) {
         (void)snprintf(ret, UNICODE_LINE_SIGNED_MAX + 1, "%.*s", (int)typed.len,
                        typed.len > 0 ? (const char *)typed.p : "");
         return 0;
     }
+
     size_t len = punycode_encode(&text, encoded, sizeof(encoded));
     if (len > sizeof(encoded))
         return too_long(err);
@@ -139,11 +142,15 @@ const char *unicode_line_decode(const char *signed_form, unicode_line_text ret)
 {
     struct code_points text;
     char again[UNICODE_LINE_SIGNED_MAX + 1];
+
+    /* Only a form that the encoder would produce is decoded, so that no signed form can bring in a refused
+     * character. */
     if (strncmp(signed_form, PREFIX, PREFIX_LEN) == 0 && punycode_decode(signed_form + PREFIX_LEN, &text)) {
         write_utf8(&text, ret);
         if (unicode_line_encode(bytes_str(ret), again, NULL) == 0 && strcmp(again, signed_form) == 0)
             return ret;
     }
+
     (void)snprintf(ret, sizeof(unicode_line_text), "%s", signed_form);
     return ret;
 }
@@ -187,6 +194,7 @@ void unicode_line_message(struct bytes message, bool for_terminal, struct buf *o
         buf_put(out, message);
         return;
     }
+
     (void)snprintf(quoted, sizeof(quoted), "%.*s", (int)(message.len - head_len), (const char *)message.p + head_len);
     buf_put(out, BYTES(message.p, head_len));
     buf_str(out, for_terminal ? unicode_line_show(quoted, text) : unicode_line_decode(quoted, text));

@@ -51,6 +51,7 @@ static int check_bytes(struct bytes text, bool typed, struct err *err)
             c.left = BYTES(at + 1, c.left.len - 1);
             continue;
         }
+
         enum normalize_kind kind = normalize_next(&c);
         if (*at == '\n')
             comment = false;
@@ -88,10 +89,13 @@ static int scan_key(struct level *l, const yaml_event_t *e, size_t line, struct 
     if (e->data.scalar.length > YAML_KEYS_MAX || l->key_count == YAML_KEYS_MAX)
         return err_set(err, ERR_TOO_LONG, "line %zu: a key of more than %d bytes, or more than %d keys", line,
                        YAML_KEYS_MAX, YAML_KEYS_MAX);
+
+    /* A reader and a parser could each take a different one of two equal keys. */
     const char *key = (const char *)e->data.scalar.value;
     for (size_t i = 0; i < l->key_count; i++)
         if (strcmp(l->keys[i], key) == 0)
             return err_set(err, ERR_FORMAT, "line %zu: %s: this key appears twice; keep one", line, key);
+
     memcpy(l->keys[l->key_count], key, e->data.scalar.length + 1);
     l->key_count++;
     l->line = line;
@@ -118,6 +122,7 @@ static int scan_push(struct scan *s, bool mapping, size_t line, struct err *err)
 {
     if (s->depth == YAML_DEPTH_MAX)
         return err_set(err, ERR_TOO_LONG, "line %zu: nested deeper than %d levels", line, YAML_DEPTH_MAX);
+
     struct level *l = &s->level[++s->depth];
     l->mapping = l->key_next = mapping;
     l->index = SIZE_MAX; /* the first entry makes it 0 */
@@ -134,6 +139,7 @@ static int check_scalar(const yaml_event_t *e, size_t line, bool typed, struct e
                        line);
     if (e->end_mark.line != e->start_mark.line) /* "1\, newline, 0" would read as 10 */
         return err_set(err, ERR_FORMAT, "line %zu: write the value on one line", line);
+
     struct cursor c = {BYTES(e->data.scalar.value, e->data.scalar.length)};
     while (c.left.len > 0) {
         bool control = *c.left.p < 0x20;
@@ -168,6 +174,7 @@ static int check_anchor_and_tag(const yaml_event_t *e, size_t line, struct err *
     default:
         break;
     }
+
     if (anchor)
         return err_set(err, ERR_FORMAT, "line %zu: anchors (&) and aliases (*) are refused; write the value out", line);
     if (tag)
@@ -198,6 +205,7 @@ static int scan_event(struct scan *s, const yaml_event_t *e, bool *ret_value, st
     size_t line = e->start_mark.line + 1;
     *ret_value = false;
     TRY(check_anchor_and_tag(e, line, err));
+
     switch (e->type) {
     case YAML_DOCUMENT_START_EVENT:
     case YAML_DOCUMENT_END_EVENT:
@@ -216,11 +224,13 @@ static int scan_event(struct scan *s, const yaml_event_t *e, bool *ret_value, st
     default:
         return 0;
     }
+
     s->nodes++;
     if (s->nodes > YAML_NODES_MAX)
         return err_set(err, ERR_TOO_LONG, "line %zu: more than %d values", line, YAML_NODES_MAX);
     if (s->depth == 0 && e->type != YAML_MAPPING_START_EVENT)
         return err_set(err, ERR_FORMAT, "line %zu: the text must be a list of \"key: value\" lines", line);
+
     struct level *l = &s->level[s->depth];
     if (s->depth > 0 && l->mapping && l->key_next) {
         l->column = s->column;
@@ -240,6 +250,7 @@ static int not_yaml(struct bytes text, const yaml_parser_t *parser, struct err *
     for (size_t i = 0; i < line; i++)
         if (cursor_line(&c, &at) != 0)
             at = c.left;
+
     if (at.len > 0 && memchr(at.p, '\t', at.len) != NULL)
         return err_set(err, ERR_FORMAT, "line %zu: this line contains a tab; indent with spaces", line);
     return err_set(err, ERR_FORMAT, "line %zu: not YAML: %s", line,
@@ -254,6 +265,7 @@ static int scan_step(struct scan *s, struct bytes text, yaml_parser_t *parser, s
     s->column = (is_yaml ? e.start_mark : parser->problem_mark).column + 1;
     if (!is_yaml)
         return not_yaml(text, parser, err);
+
     bool value;
     int rc = scan_event(s, &e, &value, err);
     bool open = e.type == YAML_SEQUENCE_START_EVENT || e.type == YAML_MAPPING_START_EVENT;
@@ -261,6 +273,7 @@ static int scan_step(struct scan *s, struct bytes text, yaml_parser_t *parser, s
         *ret_end = visit(arg, s, open ? NULL : (const char *)e.data.scalar.value);
     if (rc == 0 && value && open)
         rc = scan_push(s, e.type == YAML_MAPPING_START_EVENT, e.start_mark.line + 1, err);
+
     if (e.type == YAML_STREAM_END_EVENT)
         *ret_end = true;
     yaml_event_delete(&e);
@@ -301,25 +314,30 @@ static int scan_text(struct bytes text, bool typed, scan_visit visit, void *arg,
 {
     TRY(check_begin(text, err));
     TRY(check_bytes(text, typed, err));
+
     struct scan *s = malloc(sizeof(*s));
     yaml_parser_t parser;
     if (s == NULL || !yaml_parser_initialize(&parser)) {
         free(s);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     s->typed = typed;
     s->depth = s->nodes = s->documents = 0;
     yaml_parser_set_encoding(&parser, YAML_UTF8_ENCODING);
     struct bytes left = text;
     yaml_parser_set_input(&parser, on_input, &left);
+
     bool end = false;
     int rc = 0;
     while (rc == 0 && !end)
         rc = scan_step(s, text, &parser, visit, arg, &end, err);
+
     if (rc != 0 && ret_column != NULL)
         *ret_column = s->column;
     if (rc == 0 && s->documents == 0)
         rc = err_set(err, ERR_FORMAT, "line 1: the text is empty");
+
     yaml_parser_delete(&parser);
     free(s);
     return rc;
@@ -342,9 +360,11 @@ static bool on_find(void *arg, const struct scan *s, const char *scalar)
     size_t n = strlen(path);
     if (n <= f->best_len || strncmp(path, f->field, n) != 0)
         return false;
+
     char next = f->field[n];
     if (next != '\0' && next != '.' && next != '[')
         return false;
+
     f->best_len = n;
     f->line = s->level[s->depth].line;
     f->column = s->level[s->depth].column;
@@ -382,6 +402,7 @@ void yaml_add_column(struct bytes text, struct err *err)
     size_t line = at != NULL ? strtoul(at + strlen(": line "), &end, 10) : 0, column = 0;
     if (line == 0 || strncmp(end, ": ", 2) != 0)
         return;
+
     (void)snprintf(field, sizeof(field), "%.*s", (int)strcspn(end + 2, ":"), end + 2);
     if (scan_text(text, false, NULL, NULL, &column, NULL) == 0 && find_field(text, &f) && f.line == line)
         column = f.column;
@@ -395,11 +416,13 @@ int yaml_place(struct bytes text, const char *source, struct err *err)
     char field[PATH_MAX_LEN] = "", old[ERR_TEXT_MAX];
     (void)snprintf(old, sizeof(old), "%s", err->text);
     const char *from = strncmp(old, word, sizeof(word) - 1) == 0 ? old + sizeof(word) - 1 : old;
+
     size_t len = strcspn(from, ": ");
     if (from[len] == ':' && len < sizeof(field)) {
         memcpy(field, from, len);
         field[len] = '\0';
     }
+
     struct find f = {.field = field};
     if (field[0] == '\0' || !find_field(text, &f) || f.best_len == 0)
         return err_set(err, err->code, "%s: %s", source, from);
@@ -417,6 +440,7 @@ static bool on_claim(void *arg, const struct scan *s, const char *scalar)
     struct claims *c = arg;
     if (s->depth != 1 || scalar == NULL)
         return false;
+
     const struct level *l = &s->level[1];
     for (size_t i = 0; i < c->count; i++) {
         const struct yaml_claim *claim = &c->claims[i];
@@ -435,6 +459,7 @@ int yaml_scan_claims(struct bytes text, bool typed, const struct yaml_claim *cla
 {
     for (size_t i = 0; i < count; i++)
         claims[i].ret[0] = '\0';
+
     struct claims c = {.claims = claims, .count = count};
     TRY(scan_text(text, typed, on_claim, &c, NULL, err));
     if (c.too_long != NULL)

@@ -13,6 +13,7 @@ static void on_cyaml_log(cyaml_log_t level, void *ctx, const char *format, va_li
     (void)level;
     (void)vsnprintf(line, sizeof(line), format, args);
     line[strcspn(line, "\n")] = '\0';
+
     struct trace_step s = {0};
     if (t->message[0] == '\0')
         (void)snprintf(t->message, sizeof(t->message), "%.199s", line);
@@ -89,6 +90,7 @@ static void trace_choices(const struct trace *t, const cyaml_schema_value_t *sch
         else if (t->step[i].key[0] != '\0')
             schema = schema_field(schema, t->step[i].key);
     }
+
     if (schema == NULL || schema->type != CYAML_ENUM)
         return;
     for (uint32_t i = 0; i < schema->enumeration.count && n < CHOICES_MAX; i++)
@@ -102,19 +104,23 @@ int yaml_trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_
     char path[FIELD_MAX], field[2 * FIELD_MAX], choices[CHOICES_MAX];
     if (code == CYAML_ERR_OOM)
         return err_set(err, ERR_NOMEM, "%s: out of memory", source);
+
     for (size_t i = 0; i < sizeof(trace_rows) / sizeof(trace_rows[0]); i++) {
         size_t n = strlen(trace_rows[i].cyaml);
         if (strncmp(t->message, trace_rows[i].cyaml, n) != 0)
             continue;
+
         if (trace_rows[i].sequence && t->count > 0 && t->step[0].entry)
             t->step[0].index = 0;
         trace_path(t, !trace_rows[i].names_key, path);
         const char *key = trace_rows[i].names_key ? t->message + n : "";
         (void)snprintf(field, sizeof(field), "%s%s%s", path, path[0] != '\0' && key[0] != '\0' ? "." : "", key);
+
         trace_choices(t, schema, choices);
         return err_set(err, ERR_FORMAT, "%s: line %u: %s: %s%s", source, yaml_line(text, field), field,
                        trace_rows[i].ours, choices);
     }
+
     trace_path(t, true, path);
     return err_set(err, ERR_FORMAT, "%s: line %u: %s: %s", source, yaml_line(text, path), path,
                    t->message[0] != '\0' ? t->message : cyaml_strerror(code));
