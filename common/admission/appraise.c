@@ -29,7 +29,7 @@ static int walk_tree(const struct factor *f, const struct appraise_facts *facts,
 static int walk_children(const struct factor *f, const struct appraise_facts *facts, struct appraise_verdict *v,
                          int *ret_code, unsigned depth)
 {
-    size_t met = 0, need = f->kind == FACTOR_ANY ? 1 : f->kind == FACTOR_AT_LEAST ? f->at_least : f->child_count;
+    size_t met = 0;
     int first = ERR_POLICY;
     for (size_t i = 0; i < f->child_count; i++) {
         int code = ERR_INTERNAL;
@@ -39,7 +39,13 @@ static int walk_children(const struct factor *f, const struct appraise_facts *fa
         else if (first == ERR_POLICY)
             first = code;
     }
-    *ret_code = f->child_count > 0 && need > 0 && met >= need ? 0 : first;
+    size_t need = f->kind == FACTOR_AT_LEAST ? f->at_least : f->child_count;
+    if (f->kind == FACTOR_ANY)
+        need = 1;
+
+    /* An empty group, or one that needs no child, is never met, because it would admit everybody. */
+    bool is_met = f->child_count > 0 && need > 0 && met >= need;
+    *ret_code = is_met ? 0 : first;
     return 0;
 }
 

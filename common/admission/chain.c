@@ -76,11 +76,11 @@ static int check_policy_opens(const struct judged *j)
     const struct envelope *e = j->envelope;
     if (strcmp(e->policy_name, p->name) != 0)
         return err_set(j->err, ERR_POLICY, "the envelope is for policy %s, not %s", e->policy_name, p->name);
-    bool named = memcmp(e->policy_hash, j->w->policy->hash, HASH_LEN) == 0;
+    bool is_sealed_for_it = memcmp(e->policy_hash, j->w->policy->hash, HASH_LEN) == 0;
     for (size_t i = 0; i < p->owner_count; i++) {
         if (memcmp(p->owners[i].public, e->owner, ED25519_PUBLIC_LEN) != 0)
             continue;
-        if (named || p->owner_signed[i])
+        if (is_sealed_for_it || p->owner_signed[i])
             return 0;
         return err_set(
             j->err, ERR_POLICY,
@@ -106,7 +106,6 @@ static int check_operation(const struct judged *j)
 static int check_template(const struct judged *j)
 {
     const struct chain *c = j->chain;
-    const struct policy_class *class = policy_class(j->policy, c->class);
     if (j->template == NULL && c->template[0] == '\0')
         return err_set(j->err, ERR_CHAIN, "policy %s has templates, and the chain names none", j->policy->name);
     if (j->template == NULL)
@@ -114,6 +113,7 @@ static int check_template(const struct judged *j)
     if (j->sharing == NULL)
         return err_set(j->err, ERR_POLICY, "the envelope was not sealed for %s%s",
                        c->template[0] != '\0' ? "template " : "a policy without templates", c->template);
+    const struct policy_class *class = policy_class(j->policy, c->class);
     if (class == NULL && c->class[0] != '\0')
         return err_set(j->err, ERR_CHAIN, "policy %s has no class %s", j->policy->name, c->class);
     if (class != NULL && (class->templates & 1u << (j->template - j->policy->templates)) == 0)
@@ -155,7 +155,8 @@ static int find_member(const struct judged *j, size_t s, const struct chain_memb
     const char *stage = j->chain->stages[s].name;
     const struct envelope_member *holder = holders_find(j->w->envelope, j->chain, s + 1, m->slot);
     const struct envelope_member *first = holders_find(repair_original(j->w->envelope), j->chain, s + 1, m->slot);
-    *ret = holder != NULL && strcmp(holder->node, m->node) == 0 ? holder : first;
+    bool is_holder = holder != NULL && strcmp(holder->node, m->node) == 0;
+    *ret = is_holder ? holder : first;
     if (holder == NULL || *ret == NULL || strcmp((*ret)->node, m->node) != 0)
         return err_set(j->err, ERR_CHAIN, "stage %s: node %s with slot %u is not a member in the envelope", stage,
                        m->node, m->slot);
@@ -312,21 +313,28 @@ static int check_position(const struct judged *all, struct document *const *enve
     return batch_check_envelope(w.envelope, envelopes, position, err);
 }
 
-/* A cause that all envelopes share, such as a halt, is not the fault of the first. */
+static bool does_any_but_first_pass(const struct judged *all, struct document *const *envelopes, size_t count)
+{
+    for (size_t i = 1; i < count; i++)
+        if (check_position(all, envelopes, i, NULL) == 0)
+            return true;
+    return false;
+}
+
 static int check_each(const struct judged *all, struct document *const *envelopes, size_t *ret_secret)
 {
     const size_t count = mutant("BATCH_EACH") ? 1 : chain_envelope_count(&all->document->chain);
-    size_t first = 0;
-    int rc = 0;
-    while (first < count && (rc = check_position(all, envelopes, first, all->err)) == 0)
-        first++;
-    if (rc == 0)
-        return 0;
-    bool has_one_passed = first > 0;
-    for (size_t i = first + 1; i < count && !has_one_passed; i++)
-        has_one_passed = check_position(all, envelopes, i, NULL) == 0;
-    *ret_secret = has_one_passed ? first + 1 : 0;
-    return rc;
+    for (size_t i = 0; i < count; i++) {
+        int rc = check_position(all, envelopes, i, all->err);
+        if (rc == 0)
+            continue;
+
+        /* A cause that all envelopes share, such as a halt, is not the fault of the first. */
+        bool has_one_passed = i > 0 || does_any_but_first_pass(all, envelopes, count);
+        *ret_secret = has_one_passed ? i + 1 : 0;
+        return rc;
+    }
+    return 0;
 }
 
 int chain_check_all(const struct chain_world *w, struct document *const *envelopes, const struct document *chain,
@@ -353,11 +361,13 @@ int chain_member_pool(const struct chain_world *w, const struct document *chain,
 int chain_check_member_set(const struct chain_world *w, const struct document *chain,
                            const struct chain_position *seats, size_t count, struct err *err)
 {
-    struct member_pool pool;
-    struct member_set taken = {{0}};
     if (chain->chain.lineup == LINEUP_ANY || mutant("LINEUP"))
         return 0;
+
+    struct member_pool pool;
     TRY(chain_member_pool(w, chain, &pool, err));
+
+    struct member_set taken = {{0}};
     for (const struct chain_position *seat = seats; seat < seats + count; seat++) {
         const struct member_pool_stage *s = seat->stage - 1 < pool.stage_count ? &pool.stages[seat->stage - 1] : NULL;
         unsigned m = 0;

@@ -1,5 +1,6 @@
 /* chain_explain: writes one line for the needs, one for each template, and one for the choice. */
 #include "common/admission/chain_explain.h"
+#include "common/base/cleanup.h"
 
 static void list_regions(const char *label, const name_text *names, size_t count, struct buf *out)
 {
@@ -9,7 +10,7 @@ static void list_regions(const char *label, const name_text *names, size_t count
 
 static void describe_needs(const struct needs *n, struct buf *out)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, 4096);
     if (n->class[0] != '\0')
         buf_printf(&text, "; class %s", n->class);
@@ -24,7 +25,6 @@ static void describe_needs(const struct needs *n, struct buf *out)
         buf_printf(&text, "; within %llu ms", (unsigned long long)n->latency_ms);
     if (text.len > 0)
         buf_printf(out, "needs:%.*s\n", (int)text.len - 1, (const char *)text.p + 1);
-    buf_done(&text);
 }
 
 static void describe_members(const struct chain_candidate *c, struct buf *out)
@@ -53,9 +53,10 @@ static const char *reason(const struct chain_candidate *all, size_t count, const
     const char *result = "no other can be used";
     size_t closest = 0;
     for (const struct chain_candidate *c = all; c < all + count; c++) {
-        size_t i = 0;
         if (c == chosen || c->why.code != 0)
             continue;
+
+        size_t i = 0;
         while (i < COST_COUNT && c->cost[i] == chosen->cost[i])
             i++;
         closest = i > closest ? i : closest;

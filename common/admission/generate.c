@@ -4,6 +4,8 @@
 #include "common/admission/chain_explain.h"
 #include "common/admission/preference.h"
 #include "common/admission/rules.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/documents/write.h"
 #include "common/factors/approvals.h"
 #include <stdlib.h>
@@ -15,7 +17,7 @@ static const struct needs no_needs;
 
 /* ---- one template's members */
 
-static void list(struct member_pool_stage *to, const struct member_pool_stage *from, unsigned member)
+static void append(struct member_pool_stage *to, const struct member_pool_stage *from, unsigned member)
 {
     to->node[to->count] = from->node[member];
     to->slot[to->count++] = from->slot[member];
@@ -28,17 +30,17 @@ static void rank(const struct chain_request *request, struct member_pool_stage *
     preference_order(request, &all, order);
     s->count = 0;
     for (unsigned i = 0; i < all.count; i++)
-        list(s, &all, order[i]);
+        append(s, &all, order[i]);
 }
 
 static int gather_stage(const struct chain_world *w, const struct chain_request *request, const struct policy_stage *p,
                         const struct envelope_stage *e, struct member_pool_stage *ret, struct err *err)
 {
-    struct err why = {0};
     *ret = (struct member_pool_stage){.need = e->need};
     if (strcmp(p->name, e->name) != 0 || e->need < p->need)
         return err_set(err, ERR_CHAIN, "the envelope needs %u in stage %s, the policy requires at least %u in stage %s",
                        e->need, e->name, p->need, p->name);
+    struct err why = {0};
     for (const struct envelope_member *m = e->members; m < e->members + e->count; m++) {
         const struct roster_node *node = NULL;
         if (rules_node(p, m, w->roster, &node, &why) == 0 && rules_in_service(w->status, p->name, m->node, &why) == 0) {
@@ -78,28 +80,39 @@ static int gather(const struct chain_world *w, const struct chain_request *reque
 
 /* ---- its lineup */
 
+/* Lists the members of stage `s` that the search may use. */
+static int list_candidates(const struct chain_request *request, const struct needs *needs, bool only_up, size_t s,
+                           struct chain_candidate *c, struct member_candidates *ret)
+{
+    const struct member_pool_stage *from = &c->pool.stages[s];
+    unsigned allowed = 0;
+    for (unsigned m = 0; m < from->count; m++) {
+        if (!needs_allow(needs, from->node[m]))
+            continue;
+        allowed++;
+
+        struct chain_hint hint = preference_hint(request, from->node[m]);
+        if (only_up && hint.down)
+            continue;
+        ret->latency_ms[ret->count] = hint.latency_ms;
+        ret->member[ret->count++] = (uint8_t)m;
+    }
+
+    bool by_region = allowed < from->need;
+    if (ret->count < from->need)
+        return err_set(&c->why, ERR_UNAVAILABLE, "stage %s needs %u of its members and has %u %s",
+                       c->pool.template->stages[s].name, from->need, by_region ? allowed : ret->count,
+                       by_region ? "in the regions that may be used" : "that answered in time");
+    return 0;
+}
+
 static int find(const struct chain_request *request, const struct needs *needs, bool only_up, struct chain_candidate *c)
 {
     struct member_candidates offers[STAGE_MAX] = {{0}};
     only_up = only_up || needs->latency_ms > 0;
-    for (size_t s = 0; s < c->pool.stage_count; s++) {
-        const struct member_pool_stage *from = &c->pool.stages[s];
-        struct member_candidates *offer = &offers[s];
-        unsigned allowed = 0;
-        for (unsigned m = 0; m < from->count; m++) {
-            struct chain_hint hint = preference_hint(request, from->node[m]);
-            allowed += needs_allow(needs, from->node[m]);
-            if (!needs_allow(needs, from->node[m]) || (only_up && hint.down))
-                continue;
-            offer->latency_ms[offer->count] = hint.latency_ms;
-            offer->member[offer->count++] = (uint8_t)m;
-        }
-        bool by_region = allowed < from->need;
-        if (offer->count < from->need)
-            return err_set(&c->why, ERR_UNAVAILABLE, "stage %s needs %u of its members and has %u %s",
-                           c->pool.template->stages[s].name, from->need, by_region ? allowed : offer->count,
-                           by_region ? "in the regions that may be used" : "that answered in time");
-    }
+    for (size_t s = 0; s < c->pool.stage_count; s++)
+        TRY(list_candidates(request, needs, only_up, s, c, &offers[s]));
+
     int rc = member_set_find(&c->pool, offers, needs, &c->lineup, &c->why);
     if (rc == ERR_UNAVAILABLE && needs != &no_needs)
         return err_set(&c->why, rc, "no valid set of members is as diverse and as fast as the needs require");
@@ -167,7 +180,11 @@ static bool is_cheaper(const struct chain_candidate *a, const struct chain_candi
  * envelope's says least. */
 static int weight(int code)
 {
-    return code == ERR_FULL ? 3 : code == ERR_NEEDS ? 2 : code != ERR_POLICY;
+    if (code == ERR_FULL)
+        return 3;
+    if (code == ERR_NEEDS)
+        return 2;
+    return code == ERR_POLICY ? 0 : 1;
 }
 
 static int refuse(const struct chain_candidate *all, size_t count, struct err *err)
@@ -177,15 +194,13 @@ static int refuse(const struct chain_candidate *all, size_t count, struct err *e
         return err_set(err, ERR_NOT_FOUND, "the policy has no such template");
     if (all[0].pool.template->name[0] == '\0')
         return err_set(err, code, "%s", all[0].why.text);
-    struct buf words;
+    CLEANUP(buf_done) struct buf words;
     buf_init(&words, (size_t)TEMPLATES_MAX * 2 * ERR_TEXT_MAX);
     for (const struct chain_candidate *c = all; c < all + count; c++) {
         code = weight(c->why.code) > weight(code) ? c->why.code : code;
         buf_printf(&words, "%stemplate %s: %s", c > all ? "; " : "", c->pool.template->name, c->why.text);
     }
-    (void)err_set(err, code, "%.*s", (int)words.len, (const char *)words.p);
-    buf_done(&words);
-    return code;
+    return err_set(err, code, "%.*s", (int)words.len, (const char *)words.p);
 }
 
 /* ---- the chain */
@@ -194,22 +209,24 @@ static int refuse(const struct chain_candidate *all, size_t count, struct err *e
 static unsigned list_all(const struct chain_candidate *c, const struct needs *needs, enum chain_lineup kind,
                          struct member_pool *ret)
 {
-    unsigned more = 0;
     *ret = c->pool;
     for (size_t s = 0; s < c->pool.stage_count; s++) {
         ret->stages[s].count = 0;
         for (unsigned m = 0; m < c->pool.stages[s].count; m++)
             if (member_set_has(&c->lineup, s, m))
-                list(&ret->stages[s], &c->pool.stages[s], m);
+                append(&ret->stages[s], &c->pool.stages[s], m);
     }
+
+    unsigned more = 0;
     for (size_t s = 0; s < c->pool.stage_count; s++)
         for (unsigned m = 0; m < c->pool.stages[s].count; m++) {
             if (member_set_has(&c->lineup, s, m) || !needs_allow(needs, c->pool.stages[s].node[m]))
                 continue;
-            list(&ret->stages[s], &c->pool.stages[s], m);
-            bool fits = member_pool_check(ret, kind, NULL) == 0;
-            ret->stages[s].count -= !fits;
-            more += fits;
+            append(&ret->stages[s], &c->pool.stages[s], m);
+            if (member_pool_check(ret, kind, NULL) == 0)
+                more++;
+            else
+                ret->stages[s].count--;
         }
     return more;
 }
@@ -220,7 +237,7 @@ static uint64_t lifetime(const struct policy *p, const struct policy_template *t
         const struct approvals_terms *people = approvals_in(&t->stages[i].factors);
         wanted_ms += people != NULL ? people->within_ms : 0;
     }
-    uint64_t slack = p->chain_lifetime_ms / 10 < SLACK_MAX_MS ? p->chain_lifetime_ms / 10 : SLACK_MAX_MS;
+    uint64_t slack = min_u64(p->chain_lifetime_ms / 10, SLACK_MAX_MS);
     uint64_t most = p->chain_lifetime_ms - slack;
     return wanted_ms == 0 || wanted_ms > most ? most : wanted_ms;
 }
@@ -231,8 +248,6 @@ static int render(const struct chain_world *w, const struct chain_request *reque
     struct document d = {.type = DOCUMENT_CHAIN,
                          .expires_ms =
                              request->now_ms + lifetime(&w->policy->policy, c->pool.template, request->lifetime_ms)};
-    struct chain_stage stages[STAGE_MAX];
-    struct chain_member members[STAGE_MAX][SLOT_MAX];
     struct member_pool listed, wider;
     unsigned more = list_all(c, request->needs, LINEUP_ANY, &listed);
     if (w->status->status.level >= LEVEL_TEMPLATES && list_all(c, request->needs, LINEUP_JUDGED, &wider) > more) {
@@ -245,6 +260,8 @@ static int render(const struct chain_world *w, const struct chain_request *reque
     memcpy(d.chain.envelope_hash, w->envelope->hash, HASH_LEN);
     memcpy(d.chain.template, listed.template->name, sizeof(d.chain.template));
     memcpy(d.chain.class, request->needs->class, sizeof(d.chain.class));
+    struct chain_stage stages[STAGE_MAX];
+    struct chain_member members[STAGE_MAX][SLOT_MAX];
     for (size_t i = 0; i < listed.stage_count; i++) {
         const struct member_pool_stage *s = &listed.stages[i];
         stages[i] = (struct chain_stage){.need = s->need, .members = members[i], .count = s->count};
@@ -259,7 +276,7 @@ static int render(const struct chain_world *w, const struct chain_request *reque
     return document_write(&d, ret_text, err);
 }
 
-static int judge(const struct chain_world *w, struct bytes text, uint64_t now_ms, struct err *err)
+static int check_text(const struct chain_world *w, struct bytes text, uint64_t now_ms, struct err *err)
 {
     struct document *chain = NULL;
     TRY(document_parse(text, "generated chain", &chain, err));
@@ -276,31 +293,46 @@ static struct chain_request completed(const struct chain_request *request)
     return whole;
 }
 
-int chain_choose(const struct chain_world *w, const struct chain_request *given, struct buf *ret_text, struct err *err)
+/* `all` has space for one candidate for each template. */
+static int write_cheapest(const struct chain_world *w, const struct chain_request *request, struct chain_candidate *all,
+                          struct buf *ret_text, struct err *err)
 {
-    const struct chain_request request = completed(given);
     const struct policy *p = &w->policy->policy;
     const struct chain_candidate *best = NULL;
     size_t count = 0;
-    buf_init(ret_text, CHAIN_MAX);
-    TRY(text_name(request.operation, "operation", err));
-    TRY(rules_not_halted(w->status, w->policy->name, err)); /* else each node would be called halted */
-    struct chain_candidate *all = calloc(TEMPLATES_MAX, sizeof(*all));
-    if (all == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
-        if (request.template != NULL && strcmp(request.template, t->name) != 0)
+        if (request->template != NULL && strcmp(request->template, t->name) != 0)
             continue;
         struct chain_candidate *c = &all[count++];
         c->pool.template = t;
-        if (consider(w, &request, c) == 0 && (best == NULL || is_cheaper(c, best)))
+        int rc = consider(w, request, c);
+        if (rc == 0 && (best == NULL || is_cheaper(c, best)))
             best = c;
     }
-    if (request.explanation != NULL)
-        chain_explain(request.needs, all, count, best, request.explanation);
-    int rc = best != NULL ? render(w, &request, best, ret_text, err) : refuse(all, count, err);
-    if (rc == 0 && (rc = judge(w, buf_view(ret_text), request.now_ms, err)) != 0)
+
+    if (request->explanation != NULL)
+        chain_explain(request->needs, all, count, best, request->explanation);
+    if (best == NULL)
+        return refuse(all, count, err);
+
+    TRY(render(w, request, best, ret_text, err));
+    int rc = check_text(w, buf_view(ret_text), request->now_ms, err);
+    if (rc != 0)
         buf_done(ret_text);
+    return rc;
+}
+
+int chain_choose(const struct chain_world *w, const struct chain_request *given, struct buf *ret_text, struct err *err)
+{
+    const struct chain_request request = completed(given);
+    buf_init(ret_text, CHAIN_MAX);
+    TRY(text_name(request.operation, "operation", err));
+    TRY(rules_not_halted(w->status, w->policy->name, err)); /* otherwise each node would be reported as halted */
+
+    struct chain_candidate *all = calloc(TEMPLATES_MAX, sizeof(*all));
+    if (all == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = write_cheapest(w, &request, all, ret_text, err);
     free(all);
     return rc;
 }

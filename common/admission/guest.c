@@ -16,9 +16,9 @@ static bool names_device(const struct factor *f)
 /* Every factor except evidence counts as met, because a guest may have the right address or come at the right time. */
 static bool can_meet(const struct factor *f, bool with_evidence)
 {
-    size_t met = 0;
     if (f->kind == FACTOR_LEAF)
         return evidence_asked(f) == NULL || (with_evidence && evidence_allows_guests(f));
+    size_t met = 0;
     for (size_t i = 0; i < f->child_count; i++)
         met += can_meet(&f->children[i], with_evidence);
     if (f->kind == FACTOR_ALL)

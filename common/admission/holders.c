@@ -85,13 +85,18 @@ const char *holders_find_needed(const struct document *envelope, bool (*is_retir
     for (size_t s = 0; e->repairs.count > 0 && s < e->stage_count; s++)
         for (size_t i = 0; i < original->stages[s].count; i++) {
             const struct envelope_member *m = &original->stages[s].members[i];
-            if ((*ret_unverified = awaited_by(&e->stages[s], m)) != NULL && is_retired(arg, m->node))
+            *ret_unverified = awaited_by(&e->stages[s], m);
+            if (*ret_unverified != NULL && is_retired(arg, m->node))
                 return m->node;
         }
+
+    /* The successors that the records name. */
     for (size_t i = 0; i < e->repairs.count; i++) {
         const struct repair_record *r = &e->repairs.records[i];
-        if (r->kind == REPAIR_SHARE && r->stage < e->stage_count &&
-            (*ret_unverified = awaited_by(&e->stages[r->stage], &r->member)) != NULL && is_retired(arg, r->member.node))
+        if (r->kind != REPAIR_SHARE || r->stage >= e->stage_count)
+            continue;
+        *ret_unverified = awaited_by(&e->stages[r->stage], &r->member);
+        if (*ret_unverified != NULL && is_retired(arg, r->member.node))
             return r->member.node;
     }
     return NULL;

@@ -3,12 +3,15 @@
 #include "common/admission/generate.h"
 #include "common/admission/holders.h"
 #include "common/admission/tolerance.h"
+#include "common/base/cleanup.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/repair.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define ANY_TIME_MS 1000000000000u /* expiry is ignored, so every time gives the same answer */
+
+DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
 /* ---- quorums */
 
@@ -70,8 +73,9 @@ static bool is_member_available(const void *arg, const char *name)
 {
     const struct impact_state *s = arg;
     const struct impact_node *n = find_node(s, name);
-    return !status_revokes(s->status, REVOKED_NODE, bytes_str(name)) && (n == NULL || n->serves) &&
-           (s->roster == NULL || roster_find(s->roster, bytes_str(name)) != NULL);
+    if (status_revokes(s->status, REVOKED_NODE, bytes_str(name)) || (n != NULL && !n->serves))
+        return false;
+    return s->roster == NULL || roster_find(s->roster, bytes_str(name)) != NULL;
 }
 
 struct holders {
@@ -101,17 +105,27 @@ int impact_bears(const struct impact_state *s, const struct document *envelope)
     return t.bears;
 }
 
+static bool has_owner_agreed(const struct document *policy, const struct envelope *e)
+{
+    const struct note_key *owner = impact_owner(policy, e->owner);
+    if (owner == NULL)
+        return false;
+    return policy->policy.owner_signed[owner - policy->policy.owners] ||
+           memcmp(e->policy_hash, policy->hash, HASH_LEN) == 0;
+}
+
 /* A rougher answer, for when the roster or the policy is not known. */
 static int estimate(const struct impact_state *s, const struct document *policy, const struct document *envelope,
                     struct err *err)
 {
-    struct tolerance l = {.bears = 0};
-    const struct note_key *owner = impact_owner(policy, envelope->envelope.owner);
-    if (policy != NULL && (owner == NULL || (!policy->policy.owner_signed[owner - policy->policy.owners] &&
-                                             memcmp(envelope->envelope.policy_hash, policy->hash, HASH_LEN) != 0)))
+    if (policy != NULL && !has_owner_agreed(policy, &envelope->envelope))
         return err_set(err, ERR_POLICY, "its owner did not sign this version of policy %s", policy->name);
-    tolerance_add_envelope(&l, envelope, can_use_share, &(struct holders){s, &envelope->envelope});
-    return l.bears >= 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", l.why);
+
+    struct tolerance t = {.bears = 0};
+    tolerance_add_envelope(&t, envelope, can_use_share, &(struct holders){s, &envelope->envelope});
+    if (t.bears < 0)
+        return err_set(err, ERR_UNAVAILABLE, "%s", t.why);
+    return 0;
 }
 
 /* Lists the members that cannot answer in their stage, and returns their number. ret has space for all members. */
@@ -153,13 +167,13 @@ int impact_opens(const struct impact_state *s, const struct document *policy, co
 
     struct chain_request request = {.operation = e.envelope.operation, .now_ms = ANY_TIME_MS, .only_up = true};
     struct chain_hint *down = NULL;
-    struct buf chain;
     if (s->nodes != NULL) {
         request.hints = down = calloc((size_t)STAGES_ALL_MAX * SLOT_MAX, sizeof(*down));
         if (down == NULL)
             return err_set(err, ERR_NOMEM, "out of memory");
         request.hint_count = list_down(s, &p.policy, &e.envelope, down);
     }
+    struct buf chain;
     int rc = chain_choose(&(struct chain_world){&p, &e, &roster, &status}, &request, &chain, err);
     buf_done(&chain);
     free(down);
@@ -169,14 +183,13 @@ int impact_opens(const struct impact_state *s, const struct document *policy, co
 int impact_opens_repaired(const struct impact_state *s, const struct document *policy, const struct document *envelope,
                           struct err *err)
 {
-    struct document *effective = NULL;
     if (envelope->envelope.repairs.count == 0 || s->roster == NULL)
         return impact_opens(s, policy, envelope, err);
+
+    CLEANUP_POINTER(document_unref) struct document *effective = NULL;
     if (repair_apply(envelope, s->roster, s->status, &effective) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = impact_opens(s, policy, effective, err);
-    document_unref(effective);
-    return rc;
+    return impact_opens(s, policy, effective, err);
 }
 
 static bool is_retired(const void *arg, const char *node)
@@ -187,20 +200,24 @@ static bool is_retired(const void *arg, const char *node)
 
 static bool risks_unverified(const struct impact_state states[2], const struct document *envelope, struct err *ret_why)
 {
-    const struct envelope_member *unverified = NULL;
-    struct document *effective = NULL;
     if (envelope->envelope.repairs.count == 0 || states[0].roster == NULL)
         return false;
-    if (repair_apply(envelope, states[0].roster, states[0].status, &effective) != 0)
-        return err_set(ret_why, ERR_NOMEM, "out of memory") != 0;
+
+    CLEANUP_POINTER(document_unref) struct document *effective = NULL;
+    if (repair_apply(envelope, states[0].roster, states[0].status, &effective) != 0) {
+        (void)err_set(ret_why, ERR_NOMEM, "out of memory");
+        return true;
+    }
+
+    const struct envelope_member *unverified = NULL;
     const char *node = holders_find_needed(effective, is_retired, states, &unverified);
-    if (node != NULL)
-        (void)err_set(ret_why, ERR_COMMITMENT,
-                      "no walk has verified the share that was rebuilt for %s, so %s is still needed; open the secret "
-                      "once with a workload of release 0.3 or later",
-                      unverified->node, node);
-    document_unref(effective);
-    return node != NULL;
+    if (node == NULL)
+        return false;
+    (void)err_set(ret_why, ERR_COMMITMENT,
+                  "no walk has verified the share that was rebuilt for %s, so %s is still needed; open the secret "
+                  "once with a workload of release 0.3 or later",
+                  unverified->node, node);
+    return true;
 }
 
 static bool closes(const struct impact_state *before, const struct impact_state *after, struct impact_policies p,

@@ -1,6 +1,8 @@
 /* link_expiry: derives a link's expiry from the factors of its stage. */
 #include "common/admission/link_expiry.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/factors/approvals.h"
 #include "common/factors/time.h"
 
@@ -14,10 +16,7 @@ struct basis { /* how a stage was passed */
     uint64_t visit_approvals_expiry_ms; /* 0 if no approval was used */
 };
 
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
+DEFINE_CLEANUP_POINTER(struct message, message_free)
 
 static const struct policy_template *template_of(const struct link_expiry_walk *w)
 {
@@ -101,7 +100,8 @@ uint64_t link_expiry_allowance(const struct link_expiry_walk *w, uint64_t stage)
 
 static uint64_t with_allowance(const struct link_expiry_walk *w, uint64_t stage, uint64_t end_ms)
 {
-    return min_u64(min_u64(end_ms, w->chain->expires_ms) + link_expiry_allowance(w, stage), w->chain->expires_ms);
+    const uint64_t chain_end_ms = w->chain->expires_ms;
+    return min_u64(min_u64(end_ms, chain_end_ms) + link_expiry_allowance(w, stage), chain_end_ms);
 }
 
 uint64_t link_expiry_time(const struct link_expiry_walk *w, uint64_t stage, const struct appraise_verdict *verdict,
@@ -161,16 +161,23 @@ static int check_parsed(const struct link_expiry_walk *w, const struct msg_link_
                             .issued_ms = min_u64(body->issued_ms, w->chain->expires_ms),
                             .met = leaves_named(&stage->factors, body),
                             .visit_approvals_expiry_ms = entry->approvers.count > 0 ? UINT64_MAX : 0};
-    char when[CLOCK_TEXT_LEN + 1];
     TRY(check_approvers(w, stage->name, entry, err));
+
+    /* A link expires with the earliest of its time window, its approvals, and the time that its issuer wrote. The
+     * first two are computed from the policy, so the issuer cannot extend them with a later not_after_ms. */
     uint64_t by_window_ms = with_allowance(w, b.stage, window_end(w, &b));
-    uint64_t own_ms =
-        min_u64(min_u64(by_window_ms, with_allowance(w, b.stage, approvals_end(w, &b))), body->not_after_ms);
+    uint64_t by_approvals_ms = with_allowance(w, b.stage, approvals_end(w, &b));
+    uint64_t by_policy_ms = min_u64(by_window_ms, by_approvals_ms);
+    uint64_t own_ms = min_u64(by_policy_ms, body->not_after_ms);
+
     *end_ms = min_u64(*end_ms, own_ms);
     if (now_ms < own_ms || own_ms == w->chain->expires_ms)
         return 0;
+
+    char when[CLOCK_TEXT_LEN + 1];
     clock_text(own_ms, when);
-    if (own_ms < by_window_ms && (entry->approvers.count > 0 || !has_window(&stage->factors)))
+    bool has_approval_expired = own_ms < by_window_ms && (entry->approvers.count > 0 || !has_window(&stage->factors));
+    if (has_approval_expired)
         return err_set(err, ERR_APPROVALS, "the approval of stage %s was valid until %s; request approval again",
                        stage->name, when);
     return err_set(err, ERR_TIME, "stage %s was passed in a time window that was valid until %s", stage->name, when);
@@ -179,25 +186,25 @@ static int check_parsed(const struct link_expiry_walk *w, const struct msg_link_
 static int check_link(const struct link_expiry_walk *w, const struct msg_link *link, uint64_t now_ms, uint64_t *end_ms,
                       struct err *err)
 {
-    struct message *body = NULL, *entry = NULL;
+    CLEANUP_POINTER(message_free) struct message *body = NULL;
     TRY(message_unpack(MESSAGE_LINK_BODY, link->body, &body, err));
+
     uint64_t stage = body->link_body.stage;
-    bool is_limited = stage >= 1 && stage <= template_of(w)->stage_count && link_expiry_is_limited(w, stage);
-    int rc = is_limited ? message_unpack(MESSAGE_ENTRY, link->entry, &entry, err) : 0;
-    if (is_limited && rc == 0)
-        rc = check_parsed(w, &body->link_body, &entry->entry, now_ms, end_ms, err);
-    message_free(entry);
-    message_free(body);
-    return rc;
+    if (stage < 1 || stage > template_of(w)->stage_count || !link_expiry_is_limited(w, stage))
+        return 0;
+
+    CLEANUP_POINTER(message_free) struct message *entry = NULL;
+    TRY(message_unpack(MESSAGE_ENTRY, link->entry, &entry, err));
+    return check_parsed(w, &body->link_body, &entry->entry, now_ms, end_ms, err);
 }
 
 int link_expiry_check(const struct link_expiry_walk *w, const struct msg_link *links, size_t count, uint64_t now_ms,
                       uint64_t *ret_end_ms, struct err *err)
 {
-    uint64_t end_ms = w->chain->expires_ms;
     bool is_limited = false;
     for (uint64_t stage = 1; stage < template_of(w)->stage_count; stage++)
         is_limited = is_limited || link_expiry_is_limited(w, stage);
+    uint64_t end_ms = w->chain->expires_ms;
     for (size_t i = 0; is_limited && i < count; i++)
         TRY(check_link(w, &links[i], now_ms, &end_ms, err));
     if (ret_end_ms != NULL)

@@ -25,12 +25,17 @@ bool measurement_pin_supports(const struct evidence_format *f)
 
 bool measurement_pin_is_enforceable(const struct factor *tree)
 {
-    size_t without = 0;
     if (tree->kind == FACTOR_LEAF)
         return evidence_of(tree) != NULL && measurement_pin_supports(evidence_of(tree));
+
+    size_t without = 0;
     for (size_t i = 0; i < tree->child_count; i++)
         without += !measurement_pin_is_enforceable(&tree->children[i]);
-    return without < (tree->kind == FACTOR_ALL ? tree->child_count : tree->kind == FACTOR_ANY ? 1 : tree->at_least);
+
+    /* The children that need no measurement must be too few to meet the group. */
+    if (tree->kind == FACTOR_ALL)
+        return without < tree->child_count;
+    return without < (tree->kind == FACTOR_ANY ? 1 : tree->at_least);
 }
 
 /* Sets v->value to the claim's text, or to a hash if the claim is a list (such as firmware components). It is empty if
@@ -38,12 +43,12 @@ bool measurement_pin_is_enforceable(const struct factor *tree)
 static void value_of(const struct claims *c, struct pin_value *v)
 {
     const json_t *claim = claims_at(c, v->claim);
-    uint8_t hash[HASH_LEN];
     v->value[0] = '\0';
     if (json_is_string(claim) && json_string_length(claim) < sizeof(v->value))
         memcpy(v->value, json_string_value(claim), json_string_length(claim) + 1);
     if (json_array_size(claim) == 0 || json_array_size(claim) > LIST_MAX)
         return;
+    uint8_t hash[HASH_LEN];
     struct th *t = th_begin("pin-list");
     for (size_t i = 0; i < json_array_size(claim); i++)
         th_add(t, bytes_str(json_string_value(json_array_get(claim, i))));

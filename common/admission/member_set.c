@@ -1,6 +1,7 @@
 /* member_set: the checks on a set of members, and a depth-first search that applies the same rules. */
 #include "common/admission/member_set.h"
 #include "common/admission/rules.h"
+#include "common/base/minmax.h"
 #include <string.h>
 
 struct member {
@@ -50,15 +51,19 @@ int member_set_check(const struct member_pool *p, const struct member_set *set, 
 int member_pool_check(const struct member_pool *p, enum chain_lineup kind, struct err *err)
 {
     struct member chosen[STAGE_MAX * SLOT_MAX];
-    size_t count = list_members(p, NULL, chosen), first = kind == LINEUP_ANY ? 0 : p->stage_count - 1;
+    size_t count = list_members(p, NULL, chosen);
+
+    /* With LINEUP_JUDGED, later nodes check the members that a walk has used. None comes after the last stage. */
+    size_t first = kind == LINEUP_ANY ? 0 : p->stage_count - 1;
     for (size_t s = first; s < p->stage_count; s++)
         TRY(check_diverse(p, s, chosen, count, err));
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < i; k++) {
             bool can_serve_together = chosen[k].stage != chosen[i].stage || p->stages[chosen[i].stage].need > 1;
-            TRY(chosen[k].stage >= first && can_serve_together
-                    ? check_pair(p, &chosen[k], &chosen[i], err)
-                    : rules_check_different_nodes(chosen[k].node, chosen[i].node, err));
+            if (chosen[k].stage >= first && can_serve_together)
+                TRY(check_pair(p, &chosen[k], &chosen[i], err));
+            else
+                TRY(rules_check_different_nodes(chosen[k].node, chosen[i].node, err));
         }
     return 0;
 }
@@ -132,7 +137,9 @@ static bool can_complete(struct search *s, size_t first)
         }
     }
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
-        size_t wanted = (s->pool->template->distinct & 1u << t) != 0 && s->total > s->least[t] ? s->total : s->least[t];
+        size_t wanted = s->least[t];
+        if ((s->pool->template->distinct & 1u << t) != 0 && s->total > wanted)
+            wanted = s->total;
         if (wanted > 0 && count_distinct(s->chosen, count, t) < wanted)
             return false;
     }
@@ -143,7 +150,7 @@ static bool is_within_budget(const struct search *s)
 {
     uint64_t sum = 0;
     for (size_t i = 0; i < s->pool->stage_count; i++)
-        sum += s->stage_ms[i] > s->floor_ms[i] ? s->stage_ms[i] : s->floor_ms[i];
+        sum += max_u64(s->stage_ms[i], s->floor_ms[i]);
     return s->budget_ms == 0 || sum <= s->budget_ms;
 }
 
@@ -151,21 +158,24 @@ static bool is_within_budget(const struct search *s)
 static bool descend(struct search *s, size_t stage, unsigned own, unsigned next)
 {
     const struct member_pool_stage *from = &s->pool->stages[stage];
-    const struct member_candidates *stage_candidates = &s->candidates[stage];
+    const struct member_candidates *candidates = &s->candidates[stage];
     const uint64_t before_ms = s->stage_ms[stage];
     if (own == from->need)
         return stage + 1 == s->pool->stage_count || (can_complete(s, stage + 1) && descend(s, stage + 1, 0, 0));
     s->deepest = stage > s->deepest ? stage : s->deepest;
-    for (unsigned i = next; i + from->need - own <= stage_candidates->count && ++s->steps <= MEMBER_SET_STEPS_MAX;
-         i++) {
-        uint16_t bit = (uint16_t)(1u << stage_candidates->member[i]);
-        const struct member next_member = {stage, from->node[stage_candidates->member[i]]};
+    for (unsigned i = next; i + from->need - own <= candidates->count; i++) {
+        s->steps++;
+        if (s->steps > MEMBER_SET_STEPS_MAX)
+            return false;
+
+        uint16_t bit = (uint16_t)(1u << candidates->member[i]);
+        const struct member next_member = {stage, from->node[candidates->member[i]]};
         if (!fits(s, &next_member))
             continue;
         s->chosen[s->count++] = next_member;
         s->taken.members[stage] |= bit;
         s->stage_ms[stage] =
-            member_set_add_latency(&s->pool->template->stages[stage], before_ms, stage_candidates->latency_ms[i]);
+            member_set_add_latency(&s->pool->template->stages[stage], before_ms, candidates->latency_ms[i]);
         if (is_within_budget(s) && can_reach_diversity(s, stage, own + 1) && descend(s, stage, own + 1, i + 1))
             return true;
         s->stage_ms[stage] = before_ms;
@@ -179,21 +189,21 @@ uint64_t member_set_add_latency(const struct policy_stage *stage, uint64_t so_fa
 {
     if (stage->order == ORDER_IN_TURN)
         return so_far_ms + visit_ms;
-    return visit_ms > so_far_ms ? visit_ms : so_far_ms;
+    return max_u64(visit_ms, so_far_ms);
 }
 
 /* Returns the duration of a stage with its `need` fastest candidates. */
 static uint64_t min_stage_latency(const struct policy_stage *stage, unsigned need,
-                                  const struct member_candidates *stage_candidates)
+                                  const struct member_candidates *candidates)
 {
     uint64_t ms = 0;
-    for (unsigned i = 0; i < stage_candidates->count; i++) {
+    const uint64_t *latency_ms = candidates->latency_ms;
+    for (unsigned i = 0; i < candidates->count; i++) {
         unsigned faster = 0;
-        for (unsigned k = 0; k < stage_candidates->count; k++)
-            faster += stage_candidates->latency_ms[k] < stage_candidates->latency_ms[i] ||
-                      (stage_candidates->latency_ms[k] == stage_candidates->latency_ms[i] && k < i);
+        for (unsigned k = 0; k < candidates->count; k++)
+            faster += latency_ms[k] < latency_ms[i] || (latency_ms[k] == latency_ms[i] && k < i);
         if (faster < need)
-            ms = member_set_add_latency(stage, ms, stage_candidates->latency_ms[i]);
+            ms = member_set_add_latency(stage, ms, latency_ms[i]);
     }
     return ms;
 }

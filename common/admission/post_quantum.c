@@ -6,10 +6,13 @@ int post_quantum_check_envelope(const struct document *policy, const struct enve
                                 struct err *err)
 {
     enum post_quantum rule = policy->policy.post_quantum;
-    bool is_sealed_for_it = memcmp(e->policy_hash, policy->hash, HASH_LEN) == 0;
     if (e->is_hybrid && level < LEVEL_POST_QUANTUM)
         return err_set(err, ERR_POLICY, "a hybrid envelope needs a network of level %u", LEVEL_POST_QUANTUM);
-    if (!e->is_hybrid && (rule == POST_QUANTUM_REQUIRED || (rule == POST_QUANTUM_TRANSITION && is_sealed_for_it)))
+
+    /* During a transition, only envelopes that were sealed for another version of the policy may be classical. */
+    bool is_sealed_for_it = memcmp(e->policy_hash, policy->hash, HASH_LEN) == 0;
+    bool must_be_hybrid = rule == POST_QUANTUM_REQUIRED || (rule == POST_QUANTUM_TRANSITION && is_sealed_for_it);
+    if (must_be_hybrid && !e->is_hybrid)
         return err_set(
             err, ERR_POLICY,
             "policy %s requires post-quantum sealing, but the envelope is sealed classically; its owner must "

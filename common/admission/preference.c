@@ -22,11 +22,11 @@ static uint64_t tiebreak_of(uint64_t spread, const char *node)
 {
     uint8_t input[8 + sizeof(name_text)], hash[HASH_LEN];
     size_t len = strnlen(node, sizeof(name_text));
-    uint64_t tiebreak = 0;
     for (unsigned i = 0; i < 8; i++)
         input[i] = (uint8_t)(spread >> 8 * i);
     memcpy(input + 8, node, len);
     sha256(BYTES(input, 8 + len), hash);
+    uint64_t tiebreak = 0;
     for (unsigned i = 0; i < 8; i++)
         tiebreak = tiebreak << 8 | hash[i];
     return tiebreak;

@@ -85,7 +85,9 @@ static int choose_method(const struct chain_world *w, bool has_holder, struct re
     }
     if (route->member_count != s->need)
         return err_set(err, ERR_CHAIN, "stage %s: exactly %u members must take part", s->name, s->need);
-    route->donor = has_holder ? holder : s->need == 1 ? route->members[0] : NULL;
+    /* With a need of 1, every member has the same share, so any of them can donate it. */
+    const struct envelope_member *only_member = s->need == 1 ? route->members[0] : NULL;
+    route->donor = has_holder ? holder : only_member;
     route->method = route->donor != NULL ? REPAIR_BY_MOVE : REPAIR_BY_REBUILD;
     if (route->donor == NULL && repair_route_rules(w, route->stage)->shares == SHARES_IN_TOKEN)
         return err_set(err, ERR_POLICY,

@@ -42,7 +42,7 @@ int rules_in_service(const struct document *status, const char *stage, const cha
 
 /* ---- one member */
 
-static bool allowed(name_text *names, size_t count, const char *name)
+static bool is_allowed(name_text *names, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++)
         if (strcmp(names[i], name) == 0)
@@ -63,7 +63,7 @@ int rules_filters(const struct policy_stage *p, const struct roster_node *n, str
         {"vendor", p->vendors, p->vendor_count, n->vendor},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if (!allowed(rows[i].names, rows[i].count, rows[i].has))
+        if (!is_allowed(rows[i].names, rows[i].count, rows[i].has))
             return err_set(err, ERR_CHAIN, "stage %s: node %s: the policy does not allow %s %s", p->name, n->name,
                            rows[i].word, rows[i].has);
     if (p->shares == SHARES_IN_TOKEN && !roster_shares_in_token(n))
@@ -127,12 +127,16 @@ static unsigned least_distinct(const char *const *values, size_t count, unsigned
 
 const char *rules_trait(const struct roster_node *n, enum trait trait)
 {
-    return trait == TRAIT_REGION ? n->region : trait == TRAIT_OPERATOR ? n->operator_ : n->vendor;
+    if (trait == TRAIT_REGION)
+        return n->region;
+    return trait == TRAIT_OPERATOR ? n->operator_ : n->vendor;
 }
 
 unsigned rules_min_distinct(const struct policy_stage *p, enum trait trait)
 {
-    return trait == TRAIT_REGION ? p->min_regions : trait == TRAIT_OPERATOR ? p->min_operators : p->min_vendors;
+    if (trait == TRAIT_REGION)
+        return p->min_regions;
+    return trait == TRAIT_OPERATOR ? p->min_operators : p->min_vendors;
 }
 
 int rules_diverse(const struct policy_stage *p, const struct roster_node *const *nodes, size_t count, unsigned need,
@@ -164,9 +168,11 @@ int rules_check_different_nodes(const struct roster_node *a, const struct roster
 
 static bool is_apart(const struct policy_template *t, size_t a, size_t b, enum trait trait)
 {
-    for (const struct policy_apart *p = t->apart; p != NULL && p < t->apart + t->apart_count; p++)
-        if (p->by == trait && ((p->stage[0] == a && p->stage[1] == b) || (p->stage[0] == b && p->stage[1] == a)))
+    for (const struct policy_apart *p = t->apart; p != NULL && p < t->apart + t->apart_count; p++) {
+        bool names_both = (p->stage[0] == a && p->stage[1] == b) || (p->stage[0] == b && p->stage[1] == a);
+        if (p->by == trait && names_both)
             return true;
+    }
     return false;
 }
 

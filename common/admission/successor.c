@@ -2,6 +2,7 @@
 #include "common/admission/successor.h"
 #include "common/admission/rules.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
@@ -100,9 +101,9 @@ static int check_operator(const struct candidate *c, struct err *err)
 
 static const struct roster_node *other_member(const struct candidate *c, const struct envelope_member *m)
 {
-    return m != c->holder && repair_is_in_service(m, c->w->roster, c->w->status)
-               ? roster_find(c->w->roster, bytes_str(m->node))
-               : NULL;
+    if (m == c->holder || !repair_is_in_service(m, c->w->roster, c->w->status))
+        return NULL;
+    return roster_find(c->w->roster, bytes_str(m->node));
 }
 
 /* Checks the successor together with all members that remain. Two members of a stage with need 1 never serve one walk.
@@ -115,9 +116,11 @@ static int check_diversity(const struct candidate *c, struct err *err)
         const struct envelope_stage *stage = &c->sharing->stages[s];
         for (size_t i = 0; i < stage->count; i++) {
             const struct roster_node *other = other_member(c, &stage->members[i]);
-            if (other != NULL && (s != c->stage || stage->need > 1))
+            if (other == NULL)
+                continue;
+            if (s != c->stage || stage->need > 1)
                 TRY(rules_check_pair(c->template, c->stage, c->node, s, other, err));
-            if (other != NULL && s == c->stage)
+            if (s == c->stage)
                 own[own_count++] = other;
         }
     }
@@ -195,9 +198,10 @@ static int check_apart(const struct candidate *c, size_t stage, const char *name
     struct roster_node other = twin_of(c);
     memcpy(other.name, name, sizeof(other.name));
     const bool is_known = find_traits(c, name, &other);
-    int rc = rules_check_pair(c->template, c->stage, &successor, stage, &other, is_known ? err : NULL);
-    if (rc == 0 || is_known)
-        return rc;
+    if (is_known)
+        return rules_check_pair(c->template, c->stage, &successor, stage, &other, err);
+    if (rules_check_pair(c->template, c->stage, &successor, stage, &other, NULL) == 0)
+        return 0;
     return err_set(err, ERR_CHAIN,
                    "the policy keeps stage %s apart from it, and no past roster says who ran %s; the owner must reseal",
                    c->template->stages[c->stage].name, name);
@@ -307,8 +311,9 @@ struct pair_check {
  * or the roster's signers: revocations, and the diversity of the present members. */
 static bool may_have_share(const struct candidate *c)
 {
-    return !holds_token_key(c, c->stage) && rules_filters(&c->template->stages[c->stage], c->node, NULL) == 0 &&
-           check_operator(c, NULL) == 0 && check_holders(c, check_other_node, NULL) == 0 &&
+    if (holds_token_key(c, c->stage) || rules_filters(&c->template->stages[c->stage], c->node, NULL) != 0)
+        return false;
+    return check_operator(c, NULL) == 0 && check_holders(c, check_other_node, NULL) == 0 &&
            check_holders(c, check_other_traits, NULL) == 0;
 }
 
@@ -421,10 +426,12 @@ static int check_named(const struct candidate *c, struct err *err)
 
 static int check_waiting_time(const struct policy *p, uint64_t consent_ms, uint64_t now_ms, struct err *err)
 {
-    char until[CLOCK_TEXT_LEN + 1];
-    if (p->repair.wait_ms == 0 || (consent_ms <= now_ms && now_ms - consent_ms >= p->repair.wait_ms))
+    bool has_waited = consent_ms <= now_ms && now_ms - consent_ms >= p->repair.wait_ms;
+    if (p->repair.wait_ms == 0 || has_waited)
         return 0;
-    clock_text((consent_ms < now_ms ? consent_ms : now_ms) + p->repair.wait_ms, until);
+
+    char until[CLOCK_TEXT_LEN + 1];
+    clock_text(min_u64(consent_ms, now_ms) + p->repair.wait_ms, until);
     return err_set(err, ERR_TIME, "policy %s gives owners time to object until %s; run the repair again then", p->name,
                    until);
 }
