@@ -1,4 +1,4 @@
-/* appraise: facts against a policy's factors. */
+/* appraise: evaluates a policy's factors against the facts of a visit. */
 #include "common/admission/appraise.h"
 #include "common/factors/evidence.h"
 #include <stdio.h>
@@ -18,6 +18,7 @@ static void evaluate(const struct factor *f, const struct appraise_facts *x, str
     struct explanation found = {"", ""};
     ret->code = f->type->evaluate(f->terms, x, &found);
     ret->met = ret->code == 0;
+
     memcpy(ret->expected, found.expected, EXPLANATION_TEXT_MAX);
     memcpy(ret->actual, found.actual, EXPLANATION_TEXT_MAX);
 }
@@ -25,7 +26,7 @@ static void evaluate(const struct factor *f, const struct appraise_facts *x, str
 static int walk_tree(const struct factor *f, const struct appraise_facts *facts, struct appraise_verdict *v,
                      int *ret_code, unsigned depth);
 
-/* all, any, at least: how many children hold; the code is that of the first that does not. */
+/* Evaluates `all`, `any` or `at_least`. If too few children are met, the code is that of the first that is not. */
 static int walk_children(const struct factor *f, const struct appraise_facts *facts, struct appraise_verdict *v,
                          int *ret_code, unsigned depth)
 {
@@ -39,6 +40,7 @@ static int walk_children(const struct factor *f, const struct appraise_facts *fa
         else if (first == ERR_POLICY)
             first = code;
     }
+
     size_t need = f->kind == FACTOR_AT_LEAST ? f->at_least : f->child_count;
     if (f->kind == FACTOR_ANY)
         need = 1;
@@ -56,10 +58,12 @@ static int walk_tree(const struct factor *f, const struct appraise_facts *facts,
         return ERR_FULL;
     if (f->kind == FACTOR_ALL || f->kind == FACTOR_ANY || f->kind == FACTOR_AT_LEAST)
         return walk_children(f, facts, v, ret_code, depth);
+
     if (f->type == NULL)
-        return ERR_POLICY; /* a kind without a judge is never met */
+        return ERR_POLICY; /* a leaf without a type is never met */
     if (v->count >= APPRAISE_LEAVES_MAX)
         return ERR_FULL;
+
     struct appraise_leaf *leaf = &v->leaf[v->count++];
     *leaf = (struct appraise_leaf){.code = ERR_POLICY};
     name_leaf(f, leaf->name);
@@ -72,10 +76,12 @@ static int walk_tree(const struct factor *f, const struct appraise_facts *facts,
 int appraise(const struct factor *tree, const struct appraise_facts *facts, struct appraise_verdict *ret)
 {
     *ret = (struct appraise_verdict){.code = ERR_POLICY};
+
     int code = ERR_POLICY;
     struct appraise_facts with_tree = *facts;
     with_tree.tree = tree;
     TRY(walk_tree(tree, &with_tree, ret, &code, 0));
+
     ret->code = code;
     return 0;
 }
@@ -87,6 +93,7 @@ int appraise_names(const struct factor *tree, char (*ret_names)[APPRAISE_NAME_MA
     TRY(walk_tree(tree, NULL, &v, &code, 0));
     if (v.count > max)
         return ERR_FULL;
+
     for (size_t i = 0; i < v.count; i++)
         memcpy(ret_names[i], v.leaf[i].name, sizeof(v.leaf[i].name));
     *ret_count = v.count;

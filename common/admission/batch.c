@@ -7,6 +7,8 @@ int batch_check_template(const struct policy_template *t, unsigned level, struct
 {
     if (level < LEVEL_BATCH)
         return err_set(err, ERR_CHAIN, "a chain with several envelopes needs a network of level %u", LEVEL_BATCH);
+
+    /* A standing approval names one secret, and must not release the others of the chain. */
     for (size_t i = 0; i < t->stage_count; i++) {
         const struct approvals_terms *terms = approvals_in(&t->stages[i].factors);
         if (terms != NULL && terms->standing_uses > 0)
@@ -31,6 +33,7 @@ int batch_check_envelope(const struct document *envelope, struct document *const
     if (must_walk_alone(e))
         return err_set(err, ERR_CHAIN, "envelope %s has a key, a pin or unbound shares, so it needs its own walk",
                        envelope->name);
+
     for (size_t i = 0; i < count; i++) {
         const struct envelope *other = &earlier[i]->envelope;
         if (memcmp(e->owner, other->owner, sizeof(e->owner)) != 0)

@@ -1,4 +1,4 @@
-/* chain: judges a chain by the signed documents, rule by rule. */
+/* chain: checks a chain against the signed documents, rule by rule. */
 #include "common/admission/chain.h"
 #include "common/admission/batch.h"
 #include "common/admission/holders.h"
@@ -11,7 +11,7 @@
 #include <assert.h>
 #include <string.h>
 
-/* What the rules look at, gathered once; index i is the stage in template, sharing and chain alike. */
+/* The inputs of the rules. A stage has the same index in the template, the sharing and the chain. */
 struct judged {
     const struct chain_world *w;
     const struct document *document;
@@ -27,7 +27,7 @@ struct judged {
     struct err *err;
 };
 
-/* ---- the documents belong together and are in force */
+/* ---- the documents belong together and are current */
 
 static int check_network(const struct judged *j)
 {
@@ -46,8 +46,11 @@ static int check_expiry(const struct judged *j)
         if (all[i]->expires_ms <= j->now_ms)
             return err_set(j->err, ERR_EXPIRED, "the %s %s has expired; issue a new one",
                            document_type_name(all[i]->type), all[i]->name);
+
     if (j->document->expires_ms <= j->now_ms)
         return err_set(j->err, ERR_EXPIRED, "the chain's not_after has passed; generate a new chain");
+
+    /* Links expire with their chain at the latest, so this limit keeps a passed stage from counting indefinitely. */
     if (j->document->expires_ms - j->now_ms > j->policy->chain_lifetime_ms)
         return err_set(j->err, ERR_CHAIN, "not_after is further in the future than the policy's chain_lifetime_s, %llu",
                        (unsigned long long)j->policy->chain_lifetime_ms / 1000);
@@ -68,14 +71,15 @@ static int check_policy_in_force(const struct judged *j)
     return rules_policy_in_force(j->w->status, j->w->policy, j->err);
 }
 
-/* Neither policy makers nor owners open an envelope alone: its owner is the policy's, and has agreed to this very
- * version. */
+/* The envelope's owner must be an owner in the policy, and must have agreed to this version by sealing for it or by
+ * signing it. Otherwise the policy's signers alone could weaken the rules for a secret. */
 static int check_policy_opens(const struct judged *j)
 {
     const struct policy *p = j->policy;
     const struct envelope *e = j->envelope;
     if (strcmp(e->policy_name, p->name) != 0)
         return err_set(j->err, ERR_POLICY, "the envelope is for policy %s, not %s", e->policy_name, p->name);
+
     bool is_sealed_for_it = memcmp(e->policy_hash, j->w->policy->hash, HASH_LEN) == 0;
     for (size_t i = 0; i < p->owner_count; i++) {
         if (memcmp(p->owners[i].public, e->owner, ED25519_PUBLIC_LEN) != 0)
@@ -97,6 +101,7 @@ static int check_operation(const struct judged *j)
     if (strcmp(operation, j->envelope->operation) != 0)
         return err_set(j->err, ERR_CHAIN, "the envelope is for operation %s, not %s", j->envelope->operation,
                        operation);
+
     for (size_t i = 0; i < j->policy->operation_count; i++)
         if (strcmp(j->policy->operations[i], operation) == 0)
             return 0;
@@ -113,11 +118,13 @@ static int check_template(const struct judged *j)
     if (j->sharing == NULL)
         return err_set(j->err, ERR_POLICY, "the envelope was not sealed for %s%s",
                        c->template[0] != '\0' ? "template " : "a policy without templates", c->template);
+
     const struct policy_class *class = policy_class(j->policy, c->class);
     if (class == NULL && c->class[0] != '\0')
         return err_set(j->err, ERR_CHAIN, "policy %s has no class %s", j->policy->name, c->class);
     if (class != NULL && (class->templates & 1u << (j->template - j->policy->templates)) == 0)
         return err_set(j->err, ERR_CHAIN, "class %s may not use template %s", c->class, c->template);
+
     if (c->lineup == LINEUP_JUDGED && j->status->level < LEVEL_TEMPLATES)
         return err_set(j->err, ERR_CHAIN, "`lineup: judged` needs a network of level %u", LEVEL_TEMPLATES);
     return 0;
@@ -141,6 +148,7 @@ static int check_revoked(const struct judged *j)
         return err_set(j->err, ERR_REVOKED, "the chain is revoked");
     TRY(check_withdrawn(j));
     TRY(rules_not_halted(j->w->status, j->policy->name, j->err));
+
     for (size_t s = 0; s < j->chain->stage_count; s++)
         for (size_t m = 0; m < j->chain->stages[s].count; m++)
             TRY(rules_in_service(j->w->status, j->chain->stages[s].name, j->chain->stages[s].members[m].node, j->err));
@@ -155,6 +163,8 @@ static int find_member(const struct judged *j, size_t s, const struct chain_memb
     const char *stage = j->chain->stages[s].name;
     const struct envelope_member *holder = holders_find(j->w->envelope, j->chain, s + 1, m->slot);
     const struct envelope_member *first = holders_find(repair_original(j->w->envelope), j->chain, s + 1, m->slot);
+
+    /* The chain may name the slot's present holder, or the member for which the owner sealed it. */
     bool is_holder = holder != NULL && strcmp(holder->node, m->node) == 0;
     *ret = is_holder ? holder : first;
     if (holder == NULL || *ret == NULL || strcmp((*ret)->node, m->node) != 0)
@@ -173,9 +183,12 @@ static int check_need(const struct policy_stage *p, const struct envelope_stage 
 {
     if (c->need != e->need)
         return err_set(err, ERR_CHAIN, "stage %s: need is %u, the envelope's is %u", p->name, c->need, e->need);
+
+    /* The owner alone writes the envelope, and must not be able to require fewer members than the policy does. */
     if (c->need < p->need)
         return err_set(err, ERR_CHAIN, "stage %s: need is %u, the policy requires at least %u", p->name, c->need,
                        p->need);
+
     if (c->count < c->need)
         return err_set(err, ERR_CHAIN, "stage %s: lists %zu members and needs %u", p->name, c->count, c->need);
     if (c->count > SLOT_MAX)
@@ -192,12 +205,14 @@ static int check_stage(const struct judged *j, size_t s, struct member_pool_stag
         return err_set(j->err, ERR_CHAIN, "stage %zu is %s in the chain, %s in the envelope, %s in the policy", s + 1,
                        c->name, e->name, p->name);
     TRY(check_need(p, e, c, j->err));
+
     for (size_t m = 0; m < c->count; m++) {
         const struct envelope_member *sealed = NULL;
         TRY(find_member(j, s, &c->members[m], &sealed));
         TRY(rules_node(p, sealed, j->w->roster, &ret->node[m], j->err));
         ret->slot[m] = c->members[m].slot;
     }
+
     ret->need = c->need;
     ret->count = (unsigned)c->count;
     return 0;
@@ -210,6 +225,7 @@ static int fill_pool(const struct judged *j, struct member_pool *ret)
     if (count != j->template->stage_count || count != j->sharing->stage_count || count > STAGE_MAX)
         return err_set(j->err, ERR_CHAIN, "the chain has %zu stages, the envelope %zu, the policy %zu", count,
                        j->sharing->stage_count, j->template->stage_count);
+
     *ret = (struct member_pool){.template = j->template, .stage_count = count};
     for (size_t s = 0; s < count; s++)
         TRY(check_stage(j, s, &ret->stages[s]));
@@ -232,6 +248,7 @@ static int check_input(const struct judged *j)
         return err_set(j->err, ERR_POLICY, "an envelope with a key needs a network of level %u", LEVEL_KEYS);
     if (asked != KEY_USE_NONE && asked != has)
         return err_set(j->err, ERR_CHAIN, "the envelope has no key to %s with", context_use_name(asked));
+
     const enum key_type type = j->envelope->key.type;
     if (type != KEY_TYPE_P256 && j->status->level < LEVEL_KEY_TYPES)
         return err_set(j->err, ERR_POLICY, "a key of type %s needs a network of level %u", key_type_name(type),
@@ -285,6 +302,7 @@ static int check_all(const struct judged *j)
         check_network, check_names,   check_policy_in_force, check_policy_opens, check_operation, check_expiry,
         check_stages,  check_revoked, check_input,           check_pins,         check_sealing,
     };
+
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
         TRY(rules[i](j));
     return 0;
@@ -294,6 +312,7 @@ int chain_check(const struct chain_world *w, const struct document *chain, uint6
 {
     struct judged j = gather(w, chain, now_ms, err);
     j.refuses_replaced = true;
+
     if (chain->chain.other_count > 0)
         return err_set(err, ERR_CHAIN, "the chain lists several envelopes, which only a workload's own chain may do");
     return check_all(&j);
@@ -306,9 +325,11 @@ static int check_position(const struct judged *all, struct document *const *enve
     struct judged j = gather(&w, all->document, all->now_ms, err);
     j.refuses_replaced = all->refuses_replaced;
     j.position = position;
+
     TRY(check_all(&j));
     if (j.chain->other_count == 0 || mutant("BATCH_RULES"))
         return 0;
+
     TRY(batch_check_template(j.template, j.status->level, err));
     return batch_check_envelope(w.envelope, envelopes, position, err);
 }
@@ -361,6 +382,7 @@ int chain_member_pool(const struct chain_world *w, const struct document *chain,
 int chain_check_member_set(const struct chain_world *w, const struct document *chain,
                            const struct chain_position *seats, size_t count, struct err *err)
 {
+    /* With LINEUP_ANY, chain_check has already shown that every choice of members is valid. */
     if (chain->chain.lineup == LINEUP_ANY || mutant("LINEUP"))
         return 0;
 
@@ -378,5 +400,6 @@ int chain_check_member_set(const struct chain_world *w, const struct document *c
                            (unsigned long long)seat->stage);
         taken.members[seat->stage - 1] |= (uint16_t)(1u << m);
     }
+
     return member_set_check(&pool, &taken, err);
 }

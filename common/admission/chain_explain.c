@@ -12,6 +12,7 @@ static void describe_needs(const struct needs *n, struct buf *out)
 {
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, 4096);
+
     if (n->class[0] != '\0')
         buf_printf(&text, "; class %s", n->class);
     list_regions("; only in ", n->regions, n->region_count, &text);
@@ -23,6 +24,8 @@ static void describe_needs(const struct needs *n, struct buf *out)
             buf_printf(&text, "; at least %u %s%s", n->least[t], trait_name(t), n->least[t] > 1 ? "s" : "");
     if (n->latency_ms > 0)
         buf_printf(&text, "; within %llu ms", (unsigned long long)n->latency_ms);
+
+    /* Skip the semicolon before the first need. */
     if (text.len > 0)
         buf_printf(out, "needs:%.*s\n", (int)text.len - 1, (const char *)text.p + 1);
 }
@@ -35,6 +38,7 @@ static void describe_members(const struct chain_candidate *c, struct buf *out)
             if (member_set_has(&c->lineup, s, m))
                 buf_printf(out, " %s", c->pool.stages[s].node[m]->name);
     }
+
     buf_printf(out, "; %llu visit%s", (unsigned long long)c->cost[COST_VISITS], c->cost[COST_VISITS] > 1 ? "s" : "");
     if (c->cost[COST_LATENCY] > 0)
         buf_printf(out, ", about %llu ms", (unsigned long long)c->cost[COST_LATENCY]);
@@ -50,6 +54,7 @@ static const char *reason(const struct chain_candidate *all, size_t count, const
     static const char *const reasons[COST_COUNT + 1] = {
         "all its members answered recently", "it has the fewest stages that may require approvals",
         "it takes the fewest visits", "it is the fastest", "it is the weakest of those that cost the same"};
+
     const char *result = "no other can be used";
     size_t closest = 0;
     for (const struct chain_candidate *c = all; c < all + count; c++) {
@@ -69,6 +74,7 @@ void chain_explain(const struct needs *needs, const struct chain_candidate *all,
                    const struct chain_candidate *chosen, struct buf *out)
 {
     describe_needs(needs, out);
+
     for (const struct chain_candidate *c = all; c < all + count; c++) {
         const char *name = c->pool.template->name;
         buf_printf(out, "%s%s: ", name[0] != '\0' ? "template " : "the policy's only chain", name);
@@ -78,6 +84,7 @@ void chain_explain(const struct needs *needs, const struct chain_candidate *all,
             describe_members(c, out);
         buf_str(out, "\n");
     }
+
     if (chosen != NULL && chosen->pool.template->name[0] != '\0')
         buf_printf(out, "chosen: %s, because %s\n", chosen->pool.template->name, reason(all, count, chosen));
 }

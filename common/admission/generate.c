@@ -1,5 +1,5 @@
-/* generate: a lineup for each template, the cheapest of them, and its stand-ins. All by chain_check's own rules, and
- * chain_check judges the result. */
+/* generate: finds a set of members for each template, and writes the cheapest as a chain with its alternates. It
+ * applies the same rules as chain_check, which also checks the result. */
 #include "common/admission/generate.h"
 #include "common/admission/chain_explain.h"
 #include "common/admission/preference.h"
@@ -28,6 +28,7 @@ static void rank(const struct chain_request *request, struct member_pool_stage *
     const struct member_pool_stage all = *s;
     uint8_t order[SLOT_MAX];
     preference_order(request, &all, order);
+
     s->count = 0;
     for (unsigned i = 0; i < all.count; i++)
         append(s, &all, order[i]);
@@ -40,6 +41,7 @@ static int gather_stage(const struct chain_world *w, const struct chain_request 
     if (strcmp(p->name, e->name) != 0 || e->need < p->need)
         return err_set(err, ERR_CHAIN, "the envelope needs %u in stage %s, the policy requires at least %u in stage %s",
                        e->need, e->name, p->need, p->name);
+
     struct err why = {0};
     for (const struct envelope_member *m = e->members; m < e->members + e->count; m++) {
         const struct roster_node *node = NULL;
@@ -49,6 +51,7 @@ static int gather_stage(const struct chain_world *w, const struct chain_request 
         }
     }
     rank(request, ret);
+
     bool forbidden = why.code == ERR_HALTED || why.code == ERR_REVOKED;
     if (ret->count < e->need)
         return err_set(err, forbidden ? why.code : ERR_UNAVAILABLE,
@@ -72,13 +75,14 @@ static int gather(const struct chain_world *w, const struct chain_request *reque
     if (t->stage_count != sharing->stage_count || t->stage_count > STAGE_MAX)
         return err_set(err, ERR_CHAIN, "the envelope has %zu stages, the policy %zu", sharing->stage_count,
                        t->stage_count);
+
     pool->stage_count = t->stage_count;
     for (size_t s = 0; s < t->stage_count; s++)
         TRY(gather_stage(w, request, &t->stages[s], &sharing->stages[s], &pool->stages[s], err));
     return 0;
 }
 
-/* ---- its lineup */
+/* ---- its set of members */
 
 /* Lists the members of stage `s` that the search may use. */
 static int list_candidates(const struct chain_request *request, const struct needs *needs, bool only_up, size_t s,
@@ -121,13 +125,16 @@ static int find(const struct chain_request *request, const struct needs *needs, 
 
 static int line_up(const struct chain_request *request, struct chain_candidate *c)
 {
+    /* Use members that are down only if there is no set without them. */
     int rc = find(request, request->needs, true, c);
     c->cost[COST_DOWN] = rc != 0;
     if (rc != 0 && !request->only_up)
         rc = find(request, request->needs, false, c);
     if (rc != ERR_UNAVAILABLE || request->needs == &no_needs)
         return rc;
-    struct err with_needs = c->why; /* are they what is in the way? */
+
+    /* If there is a set without the needs, report them as the cause. */
+    struct err with_needs = c->why;
     TRY(find(request, &no_needs, request->only_up, c));
     return err_set(&c->why, ERR_NEEDS, "%s", with_needs.text);
 }
@@ -150,6 +157,7 @@ static void price(const struct chain_request *request, struct chain_candidate *c
         for (unsigned m = 0; m < c->pool.stages[s].count; m++)
             if (member_set_has(&c->lineup, s, m))
                 ms = member_set_add_latency(p, ms, preference_hint(request, c->pool.stages[s].node[m]).latency_ms);
+
         c->cost[COST_PEOPLE] += approvals_in(&p->factors) != NULL;
         c->cost[COST_VISITS] += c->pool.stages[s].need;
         c->cost[COST_LATENCY] += ms;
@@ -161,6 +169,7 @@ static int consider(const struct chain_world *w, const struct chain_request *req
     TRY(gather(w, request, &c->pool, &c->why));
     TRY(check_class(&w->policy->policy, c->pool.template, request->needs->class, &c->why));
     TRY(line_up(request, c));
+
     c->why.code = 0;
     price(request, c);
     return 0;
@@ -176,8 +185,8 @@ static bool is_cheaper(const struct chain_candidate *a, const struct chain_candi
     return i < COST_COUNT && a->cost[i] < b->cost[i];
 }
 
-/* A search that was cut off proves nothing. Next comes what the workload can change; that a template is not the
- * envelope's says least. */
+/* Ranks the errors of the templates, of which the highest is reported. A search that gave up proves nothing, so it
+ * comes first. Next is what the workload can change. That the envelope lacks a template says least. */
 static int weight(int code)
 {
     if (code == ERR_FULL)
@@ -194,6 +203,7 @@ static int refuse(const struct chain_candidate *all, size_t count, struct err *e
         return err_set(err, ERR_NOT_FOUND, "the policy has no such template");
     if (all[0].pool.template->name[0] == '\0')
         return err_set(err, code, "%s", all[0].why.text);
+
     CLEANUP(buf_done) struct buf words;
     buf_init(&words, (size_t)TEMPLATES_MAX * 2 * ERR_TEXT_MAX);
     for (const struct chain_candidate *c = all; c < all + count; c++) {
@@ -205,7 +215,7 @@ static int refuse(const struct chain_candidate *all, size_t count, struct err *e
 
 /* ---- the chain */
 
-/* The lineup, and behind it whoever else a chain of that kind may list. Returns how many of those. */
+/* Lists the chosen members, followed by the alternates that this kind of chain may have, and counts the latter. */
 static unsigned list_all(const struct chain_candidate *c, const struct needs *needs, enum chain_lineup kind,
                          struct member_pool *ret)
 {
@@ -222,6 +232,7 @@ static unsigned list_all(const struct chain_candidate *c, const struct needs *ne
         for (unsigned m = 0; m < c->pool.stages[s].count; m++) {
             if (member_set_has(&c->lineup, s, m) || !needs_allow(needs, c->pool.stages[s].node[m]))
                 continue;
+
             append(&ret->stages[s], &c->pool.stages[s], m);
             if (member_pool_check(ret, kind, NULL) == 0)
                 more++;
@@ -233,10 +244,12 @@ static unsigned list_all(const struct chain_candidate *c, const struct needs *ne
 
 static uint64_t lifetime(const struct policy *p, const struct policy_template *t, uint64_t wanted_ms)
 {
-    for (size_t i = 0; wanted_ms > 0 && i < t->stage_count; i++) { /* links end with their chain */
+    /* Links expire with their chain, so it must also last while the approvers decide. */
+    for (size_t i = 0; wanted_ms > 0 && i < t->stage_count; i++) {
         const struct approvals_terms *people = approvals_in(&t->stages[i].factors);
         wanted_ms += people != NULL ? people->within_ms : 0;
     }
+
     uint64_t slack = min_u64(p->chain_lifetime_ms / 10, SLACK_MAX_MS);
     uint64_t most = p->chain_lifetime_ms - slack;
     return wanted_ms == 0 || wanted_ms > most ? most : wanted_ms;
@@ -248,18 +261,22 @@ static int render(const struct chain_world *w, const struct chain_request *reque
     struct document d = {.type = DOCUMENT_CHAIN,
                          .expires_ms =
                              request->now_ms + lifetime(&w->policy->policy, c->pool.template, request->lifetime_ms)};
+
+    /* Use `lineup: judged` only if it lets the chain list more alternates. */
     struct member_pool listed, wider;
     unsigned more = list_all(c, request->needs, LINEUP_ANY, &listed);
     if (w->status->status.level >= LEVEL_TEMPLATES && list_all(c, request->needs, LINEUP_JUDGED, &wider) > more) {
         listed = wider;
         d.chain.lineup = LINEUP_JUDGED;
     }
+
     memcpy(d.network, w->policy->network, sizeof(d.network));
     memcpy(d.chain.operation, request->operation, strlen(request->operation) + 1);
     memcpy(d.chain.policy_hash, w->policy->hash, HASH_LEN);
     memcpy(d.chain.envelope_hash, w->envelope->hash, HASH_LEN);
     memcpy(d.chain.template, listed.template->name, sizeof(d.chain.template));
     memcpy(d.chain.class, request->needs->class, sizeof(d.chain.class));
+
     struct chain_stage stages[STAGE_MAX];
     struct chain_member members[STAGE_MAX][SLOT_MAX];
     for (size_t i = 0; i < listed.stage_count; i++) {
@@ -273,6 +290,7 @@ static int render(const struct chain_world *w, const struct chain_request *reque
     }
     d.chain.stages = stages;
     d.chain.stage_count = listed.stage_count;
+
     return document_write(&d, ret_text, err);
 }
 
@@ -344,6 +362,7 @@ int chain_meets(const struct chain_world *w, const struct document *chain, const
     struct chain_candidate c = {.cost = {0}};
     if (request.needs == &no_needs)
         return 0;
+
     TRY(chain_member_pool(w, chain, &c.pool, err));
     if (check_class(&w->policy->policy, c.pool.template, request.needs->class, &c.why) != 0 ||
         find(&request, request.needs, false, &c) != 0)

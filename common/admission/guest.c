@@ -18,6 +18,7 @@ static bool can_meet(const struct factor *f, bool with_evidence)
 {
     if (f->kind == FACTOR_LEAF)
         return evidence_asked(f) == NULL || (with_evidence && evidence_allows_guests(f));
+
     size_t met = 0;
     for (size_t i = 0; i < f->child_count; i++)
         met += can_meet(&f->children[i], with_evidence);
@@ -32,6 +33,8 @@ static const char *why_closed_to_guests(const struct factor *f, bool is_first)
         return "has a device factor";
     if (!can_meet(f, true))
         return "asks for evidence that only an enrolled workload has";
+
+    /* Without evidence in the first stage, anybody could pass it with a self-signed certificate. */
     return is_first && can_meet(f, false) ? "comes first and can be met without evidence" : NULL;
 }
 
@@ -71,6 +74,7 @@ bool guest_is_expected(const struct shelf *s)
 {
     if (shelf_level(s) < LEVEL_EVIDENCE)
         return false;
+
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];

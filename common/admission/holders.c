@@ -72,6 +72,7 @@ static const struct envelope_member *awaited_by(const struct envelope_stage *s, 
     const struct envelope_member *present = in_slot(s, holder->slot);
     if (present == NULL || (present->is_unverified && strcmp(present->node, holder->node) != 0))
         return NULL;
+
     for (size_t i = 0; i < s->count; i++)
         if (s->members[i].is_unverified && s->members[i].slot != holder->slot)
             return &s->members[i];
@@ -82,6 +83,8 @@ const char *holders_find_needed(const struct document *envelope, bool (*is_retir
                                 const void *arg, const struct envelope_member **ret_unverified)
 {
     const struct envelope *e = &envelope->envelope, *original = &repair_original(envelope)->envelope;
+
+    /* The members for which the owner sealed. */
     for (size_t s = 0; e->repairs.count > 0 && s < e->stage_count; s++)
         for (size_t i = 0; i < original->stages[s].count; i++) {
             const struct envelope_member *m = &original->stages[s].members[i];

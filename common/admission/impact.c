@@ -22,6 +22,7 @@ void impact_count_mirrors(const struct document *roster, struct impact_node *nod
         struct note_key mirrors[ROSTER_MIRRORS_MAX];
         bool has_log = (r->nodes[i].roles & NODE_HSM) != 0;
         size_t count = has_log ? roster_mirrors(roster, bytes_str(r->nodes[i].name), mirrors) : 0;
+
         nodes[i].mirror_count = (unsigned)count;
         nodes[i].have = 0;
         for (size_t m = 0; m < count; m++)
@@ -50,6 +51,7 @@ unsigned impact_broken_quorum(const struct impact_state *before, const struct im
     const struct impact_node *was = find_node(before, n->name), *is = &after->nodes[node];
     if ((n->roles & NODE_HSM) == 0 || !is->serves)
         return 0;
+
     for (enum audit_level level = AUDIT_CONFIRMED; level > AUDIT_LOCAL; level--) {
         bool had_quorum =
             before->roster == NULL || (was != NULL && was->serves && was->have >= impact_need(was, level));
@@ -90,6 +92,7 @@ static bool can_use_share(const void *arg, const char *name)
     const struct envelope *e = h->envelope;
     if (!is_member_available(h->state, name))
         return false;
+
     for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
         for (const struct envelope_member *m = s->members; m < s->members + s->count; m++)
             if (strcmp(m->node, name) == 0 &&
@@ -154,6 +157,7 @@ int impact_opens(const struct impact_state *s, const struct document *policy, co
 {
     if (s->roster == NULL || policy == NULL)
         return estimate(s, policy, envelope, err);
+
     /* Shallow copies that never expire, and a status that names this policy, halts nothing and withdraws nothing. */
     struct document p = *policy, e = *envelope, roster = *s->roster, status = *s->status;
     struct status_entry named = {.type = DOCUMENT_POLICY, .version = policy->version};
@@ -173,6 +177,7 @@ int impact_opens(const struct impact_state *s, const struct document *policy, co
             return err_set(err, ERR_NOMEM, "out of memory");
         request.hint_count = list_down(s, &p.policy, &e.envelope, down);
     }
+
     struct buf chain;
     int rc = chain_choose(&(struct chain_world){&p, &e, &roster, &status}, &request, &chain, err);
     buf_done(&chain);
@@ -225,6 +230,8 @@ static bool closes(const struct impact_state *before, const struct impact_state 
 {
     if (impact_opens_repaired(after, p.after, envelope, ret_why) == 0)
         return false;
+
+    /* If it is not known whether the secret opened before, assume that it did. */
     int rc = impact_opens_repaired(before, p.before, envelope, NULL);
     return rc == 0 || rc == ERR_NOMEM;
 }
@@ -237,12 +244,15 @@ enum impact_effect impact_on_secret(const struct impact_state *before, const str
     const struct impact_state all_after = {after->roster, after->status, NULL};
     if (closes(&all_before, &all_after, policies, envelope, ret_why))
         return IMPACT_CLOSED;
+
     /* Also check without the policies. A secret that only its policy keeps closed can be repaired, but not once its
      * members are gone. */
     if (before->roster != NULL && closes(&all_before, &all_after, (struct impact_policies){0}, envelope, ret_why))
         return IMPACT_CLOSED;
+
     if (after->nodes != NULL && closes(before, after, policies, envelope, ret_why))
         return IMPACT_OUTAGE;
+
     const struct impact_state states[2] = {all_before, all_after};
     return risks_unverified(states, envelope, ret_why) ? IMPACT_UNVERIFIED : IMPACT_NONE;
 }

@@ -54,6 +54,7 @@ static bool holds(const struct factor *f, struct moment *m)
         m->next_edge_ms = min_u64(m->next_edge_ms, time_next_edge(f->terms, m->at_ms));
         return time_holds(f->terms, m->at_ms);
     }
+
     size_t met = 0;
     for (size_t i = 0; i < f->child_count; i++)
         met += holds(&f->children[i], m);
@@ -130,12 +131,14 @@ static uint64_t leaves_named(const struct factor *tree, const struct msg_link_bo
     uint64_t met = 0;
     if (!has_window(tree) || appraise_names(tree, names, APPRAISE_LEAVES_MAX, &count) != 0)
         return 0;
+
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < body->factors.count; k++)
             met |= (uint64_t)bytes_is(body->factors.at[k].name, names[i]) << i;
     return met;
 }
 
+/* Approvals that were revoked after their stage was passed must not let the walk finish. */
 static int check_approvers(const struct link_expiry_walk *w, const char *stage, const struct msg_entry *entry,
                            struct err *err)
 {
@@ -204,9 +207,11 @@ int link_expiry_check(const struct link_expiry_walk *w, const struct msg_link *l
     bool is_limited = false;
     for (uint64_t stage = 1; stage < template_of(w)->stage_count; stage++)
         is_limited = is_limited || link_expiry_is_limited(w, stage);
+
     uint64_t end_ms = w->chain->expires_ms;
     for (size_t i = 0; is_limited && i < count; i++)
         TRY(check_link(w, &links[i], now_ms, &end_ms, err));
+
     if (ret_end_ms != NULL)
         *ret_end_ms = end_ms;
     return 0;

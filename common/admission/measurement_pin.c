@@ -46,8 +46,10 @@ static void value_of(const struct claims *c, struct pin_value *v)
     v->value[0] = '\0';
     if (json_is_string(claim) && json_string_length(claim) < sizeof(v->value))
         memcpy(v->value, json_string_value(claim), json_string_length(claim) + 1);
+
     if (json_array_size(claim) == 0 || json_array_size(claim) > LIST_MAX)
         return;
+
     uint8_t hash[HASH_LEN];
     struct th *t = th_begin("pin-list");
     for (size_t i = 0; i < json_array_size(claim); i++)
@@ -66,6 +68,7 @@ static bool matches(const struct measurement_pin *pin, struct appraise_evidence 
         if (strcmp(want->format, e->format->name) != 0)
             continue;
         is_pinned = true;
+
         value_of(&e->claims, &actual);
         if (strcmp(actual.value, want->value) == 0)
             continue;
@@ -73,6 +76,9 @@ static bool matches(const struct measurement_pin *pin, struct appraise_evidence 
                        want->claim, actual.value[0] != '\0' ? actual.value : "absent", want->value);
         return false;
     }
+
+    /* Evidence of a format that the pin does not cover is rejected too, or a workload could avoid the pin by using
+     * it. */
     if (!is_pinned)
         (void)snprintf(e->why, sizeof(e->why), "the envelope is pinned to a measurement of another format");
     return is_pinned;
@@ -118,9 +124,11 @@ static int add_rule(struct measurement_pin *pin, const char *format, const struc
         (void)snprintf(index, sizeof(index), ".%u", i);
         (void)snprintf(v.format, sizeof(v.format), "%s", format);
         (void)snprintf(v.claim, sizeof(v.claim), "%s%s", rule->claim, is_bank ? index : "");
+
         value_of(c, &v);
         if (v.value[0] == '\0' || (is_bank && !is_suggested(rule, index + 1)))
             continue;
+
         if (pin->count == PIN_VALUES_MAX)
             return ERR_FULL;
         pin->values[pin->count++] = v;
@@ -138,9 +146,11 @@ int measurement_pin_add(struct measurement_pin *pin, const struct evidence_forma
             continue;
         if (add_rule(pin, f->name, rule, c) != 0)
             return err_set(err, ERR_FULL, "a measurement of more than %d values", PIN_VALUES_MAX);
+
         is_named |= pin->count > before && (rule->flags & RULE_IDENTIFIES) != 0;
         is_complete &= pin->count > before || (rule->flags & RULE_REQUIRED) == 0;
     }
+
     if (!is_named || !is_complete)
         return err_set(err, ERR_EVIDENCE, "this evidence of format %s contains no measurement", f->name);
     context_pin(pin->values, pin->count, pin->hash);

@@ -40,8 +40,10 @@ int member_set_check(const struct member_pool *p, const struct member_set *set, 
 {
     struct member chosen[STAGE_MAX * SLOT_MAX];
     size_t count = list_members(p, set, chosen);
+
     for (size_t s = 0; s < p->stage_count; s++)
         TRY(check_diverse(p, s, chosen, count, err));
+
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < i; k++)
             TRY(check_pair(p, &chosen[k], &chosen[i], err));
@@ -57,6 +59,7 @@ int member_pool_check(const struct member_pool *p, enum chain_lineup kind, struc
     size_t first = kind == LINEUP_ANY ? 0 : p->stage_count - 1;
     for (size_t s = first; s < p->stage_count; s++)
         TRY(check_diverse(p, s, chosen, count, err));
+
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < i; k++) {
             bool can_serve_together = chosen[k].stage != chosen[i].stage || p->stages[chosen[i].stage].need > 1;
@@ -127,6 +130,7 @@ static bool can_complete(struct search *s, size_t first)
             s->chosen[count] = (struct member){stage, s->pool->stages[stage].node[s->candidates[stage].member[i]]};
             count += fits(s, &s->chosen[count]);
         }
+
         bool enough = count - before >= s->pool->stages[stage].need;
         for (enum trait t = 0; t < TRAIT_COUNT; t++)
             enough = enough && count_distinct(s->chosen + before, count - before, t) >=
@@ -136,6 +140,7 @@ static bool can_complete(struct search *s, size_t first)
             return false;
         }
     }
+
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
         size_t wanted = s->least[t];
         if ((s->pool->template->distinct & 1u << t) != 0 && s->total > wanted)
@@ -154,7 +159,8 @@ static bool is_within_budget(const struct search *s)
     return s->budget_ms == 0 || sum <= s->budget_ms;
 }
 
-/* The recursion is as deep as a set has members, which is at most 240. */
+/* Completes the set. `own` members of this stage are chosen, and `next` is the first candidate that is still to be
+ * tried. The recursion is as deep as a set has members, which is at most 240. */
 static bool descend(struct search *s, size_t stage, unsigned own, unsigned next)
 {
     const struct member_pool_stage *from = &s->pool->stages[stage];
@@ -162,6 +168,7 @@ static bool descend(struct search *s, size_t stage, unsigned own, unsigned next)
     const uint64_t before_ms = s->stage_ms[stage];
     if (own == from->need)
         return stage + 1 == s->pool->stage_count || (can_complete(s, stage + 1) && descend(s, stage + 1, 0, 0));
+
     s->deepest = stage > s->deepest ? stage : s->deepest;
     for (unsigned i = next; i + from->need - own <= candidates->count; i++) {
         s->steps++;
@@ -172,12 +179,15 @@ static bool descend(struct search *s, size_t stage, unsigned own, unsigned next)
         const struct member next_member = {stage, from->node[candidates->member[i]]};
         if (!fits(s, &next_member))
             continue;
+
         s->chosen[s->count++] = next_member;
         s->taken.members[stage] |= bit;
         s->stage_ms[stage] =
             member_set_add_latency(&s->pool->template->stages[stage], before_ms, candidates->latency_ms[i]);
         if (is_within_budget(s) && can_reach_diversity(s, stage, own + 1) && descend(s, stage, own + 1, i + 1))
             return true;
+
+        /* No complete set has this member, so take it out again. */
         s->stage_ms[stage] = before_ms;
         s->taken.members[stage] &= (uint16_t)~bit;
         s->count--;
@@ -217,10 +227,12 @@ int member_set_find(const struct member_pool *p, const struct member_candidates 
         s.floor_ms[i] =
             s.budget_ms > 0 ? min_stage_latency(&p->template->stages[i], p->stages[i].need, &candidates[i]) : 0;
     }
+
     if (can_complete(&s, 0) && descend(&s, 0, 0, 0)) {
         *ret = s.taken;
         return 0;
     }
+
     if (s.steps > MEMBER_SET_STEPS_MAX)
         return err_set(err, ERR_FULL, "no valid set of members was found in %u steps; write a chain by hand",
                        MEMBER_SET_STEPS_MAX);

@@ -12,6 +12,7 @@ static int set_name(const char *key, const char *text, size_t len, name_text ret
         memcpy(name, text, len);
     if (text_name(name, key, NULL) != 0)
         return err_set(err, ERR_USAGE, "need %s: '%.*s' is not a valid name", key, (int)len, text);
+
     memcpy(ret, name, sizeof(name));
     return 0;
 }
@@ -28,6 +29,7 @@ static int set_names(const char *key, const char *text, name_text *ret, size_t *
         TRY(set_name(key, text, len, names[count++], err));
         text += len;
     } while (*text++ == ',');
+
     memcpy(ret, names, count * sizeof(names[0]));
     *ret_count = count;
     return 0;
@@ -54,6 +56,7 @@ int needs_set(struct needs *n, const char *key, const char *value, struct err *e
         return set_names(key, value, n->avoid_regions, &n->avoid_region_count, err);
     if (strcmp(key, "latency_ms") == 0)
         return set_number(key, value, LATENCY_MAX_MS, &n->latency_ms, err);
+
     for (size_t t = 0; t < TRAIT_COUNT; t++) {
         uint64_t count = 0;
         if (strcmp(key, least[t]) != 0)
@@ -71,6 +74,7 @@ int needs_parse(struct needs *n, const char *key_equals_value, struct err *err)
     size_t len = strcspn(key_equals_value, "=");
     if (key_equals_value[len] != '=' || len >= sizeof(key))
         return err_set(err, ERR_USAGE, "'%s' is not a need: write KEY=VALUE, with one of " KEYS, key_equals_value);
+
     memcpy(key, key_equals_value, len);
     return needs_set(n, key, key_equals_value + len + 1, err);
 }

@@ -26,6 +26,7 @@ static uint64_t tiebreak_of(uint64_t spread, const char *node)
         input[i] = (uint8_t)(spread >> 8 * i);
     memcpy(input + 8, node, len);
     sha256(BYTES(input, 8 + len), hash);
+
     uint64_t tiebreak = 0;
     for (unsigned i = 0; i < 8; i++)
         tiebreak = tiebreak << 8 | hash[i];
@@ -70,11 +71,13 @@ void preference_order(const struct chain_request *request, const struct member_p
             .latency_ms = hint.latency_ms,
             .tiebreak = request->spread != 0 ? tiebreak_of(request->spread, s->node[m]->name) : s->slot[m]};
     }
+
     qsort(all, s->count, sizeof(all[0]), compare);
     if (request->spread != 0) {
         merge_similar_latencies(all, s->count);
         qsort(all, s->count, sizeof(all[0]), compare);
     }
+
     for (unsigned m = 0; m < s->count; m++)
         ret[m] = all[m].member;
 }

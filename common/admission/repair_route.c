@@ -47,9 +47,13 @@ uint32_t repair_route_next_members(const struct chain_world *w, const struct suc
 {
     const struct envelope_stage *s = &w->envelope->envelope.stages[r->stage];
     const uint32_t all = members_in_service(w, s), holder = all & UINT32_C(1) << r->slot;
+
+    /* A node that moves a share to its own new key needs no other member. */
     if (strcmp(repair_route_find_slot(s, r->slot)->node, r->successor) == 0)
         return after == 0 ? holder : 0;
-    for (uint32_t set = (after - all) & all; set != 0; set = (set - all) & all) /* the subsets, in ascending order */
+
+    /* This visits the subsets of `all` in ascending order. */
+    for (uint32_t set = (after - all) & all; set != 0; set = (set - all) & all)
         if (count_of(set) == s->need && (set & holder) == holder)
             return set;
     return 0;
@@ -60,6 +64,7 @@ static int take_members(const struct chain_world *w, uint32_t members, struct re
     const struct envelope_stage *s = &w->envelope->envelope.stages[route->stage];
     if ((members & ~members_in_service(w, s)) != 0)
         return err_set(err, ERR_CHAIN, "stage %s: only members that are in service can take part", s->name);
+
     for (unsigned slot = 1; slot <= SLOT_MAX; slot++) {
         if ((members >> slot & 1) == 0)
             continue;
@@ -74,6 +79,7 @@ static int choose_method(const struct chain_world *w, bool has_holder, struct re
 {
     const struct envelope_stage *s = &w->envelope->envelope.stages[route->stage];
     const struct envelope_member *holder = route->holder;
+
     if (strcmp(holder->node, route->successor->name) == 0) {
         if (!has_holder || route->member_count != 1 ||
             memcmp(holder->seal, roster_keys_newest_seal(route->successor), EC_POINT_LEN) == 0)
@@ -83,12 +89,15 @@ static int choose_method(const struct chain_world *w, bool has_holder, struct re
         route->donor = holder;
         return 0;
     }
+
     if (route->member_count != s->need)
         return err_set(err, ERR_CHAIN, "stage %s: exactly %u members must take part", s->name, s->need);
+
     /* With a need of 1, every member has the same share, so any of them can donate it. */
     const struct envelope_member *only_member = s->need == 1 ? route->members[0] : NULL;
     route->donor = has_holder ? holder : only_member;
     route->method = route->donor != NULL ? REPAIR_BY_MOVE : REPAIR_BY_REBUILD;
+
     if (route->donor == NULL && repair_route_rules(w, route->stage)->shares == SHARES_IN_TOKEN)
         return err_set(err, ERR_POLICY,
                        "stage %s: a lost share can be rebuilt only in memory, which `shares: in_token` forbids; the "
@@ -103,11 +112,13 @@ int repair_route_make(const struct chain_world *w, const struct successor_reques
     struct successor_request request = *r;
     request.replaced_takes_part = r->slot <= SLOT_MAX && (members >> r->slot & 1) != 0;
     TRY(successor_check(w, &request, now_ms, err));
+
     struct repair_route route = {.stage = r->stage,
                                  .holder = repair_route_find_slot(&w->envelope->envelope.stages[r->stage], r->slot),
                                  .successor = roster_find(w->roster, bytes_str(r->successor))};
     TRY(take_members(w, members, &route, err));
     TRY(choose_method(w, request.replaced_takes_part, &route, err));
+
     *ret = route;
     return 0;
 }
@@ -132,10 +143,13 @@ bool repair_route_record(const struct chain_world *w, const struct repair_route 
     *ret = (struct repair_record){.kind = REPAIR_SHARE,
                                   .stage = (unsigned)route->stage,
                                   .member = {.slot = holder->slot, .profile = route->successor->profile}};
+
     memcpy(ret->policy_hash, w->policy->hash, HASH_LEN);
     memcpy(ret->replaced, holder->node, sizeof(ret->replaced));
     memcpy(m->node, route->successor->name, sizeof(m->node));
     memcpy(m->seal, roster_keys_newest_seal(route->successor), EC_POINT_LEN);
+
+    /* With shared salts, a repaired share has its original salt, so the owner's commitment still holds. */
     if (w->envelope->envelope.has_shared_salts) {
         const struct envelope_stage *sealed = &repair_original(w->envelope)->envelope.stages[route->stage];
         const struct envelope_member *first = repair_route_find_slot(sealed, holder->slot);
@@ -143,6 +157,8 @@ bool repair_route_record(const struct chain_world *w, const struct repair_route 
         memcpy(m->commitment, first->commitment, HASH_LEN);
         return true;
     }
+
+    /* Otherwise a moved share keeps the donor's commitment, and a rebuilt one has none yet. */
     if (donor == NULL)
         return false;
     unsigned made_for = donor->commitment_slot != 0 ? donor->commitment_slot : donor->slot;
@@ -157,6 +173,7 @@ int repair_route_take_result(const struct msg_repair_result *result, bool has_co
     if (result->point.len != EC_POINT_LEN || result->sealed.len != SEALED_LEN ||
         (!has_commitment && result->commitment.len != HASH_LEN))
         return err_set(err, ERR_FORMAT, "the successor's sealed share is malformed");
+
     memcpy(record->member.point, result->point.p, EC_POINT_LEN);
     memcpy(record->member.sealed, result->sealed.p, SEALED_LEN);
     record->member.mlkem_ciphertext = result->encapsulated;

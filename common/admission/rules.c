@@ -8,6 +8,7 @@
 
 /* ---- checks against the status */
 
+/* Only the version that the status names counts, so nobody can go back to an older policy with weaker rules. */
 int rules_policy_in_force(const struct document *status, const struct document *policy, struct err *err)
 {
     for (size_t i = 0; i < status->status.document_count; i++) {
@@ -66,6 +67,7 @@ int rules_filters(const struct policy_stage *p, const struct roster_node *n, str
         if (!is_allowed(rows[i].names, rows[i].count, rows[i].has))
             return err_set(err, ERR_CHAIN, "stage %s: node %s: the policy does not allow %s %s", p->name, n->name,
                            rows[i].word, rows[i].has);
+
     if (p->shares == SHARES_IN_TOKEN && !roster_shares_in_token(n))
         return err_set(err, ERR_CHAIN,
                        "stage %s: node %s opens shares in its host's memory (profile 4), and the "
@@ -90,6 +92,7 @@ int rules_node(const struct policy_stage *p, const struct envelope_member *m, co
             err, ERR_CHAIN,
             "stage %s: node %s has a different seal key or profile than when the envelope was sealed; seal again",
             p->name, n->name);
+
     TRY(rules_filters(p, n, err));
     *ret_node = n;
     return 0;
@@ -104,6 +107,7 @@ static unsigned least_distinct(const char *const *values, size_t count, unsigned
     bool used[SLOT_MAX] = {false};
     unsigned covered = 0, groups = 0;
     while (covered < need) {
+        /* Find the largest group that is not used yet. */
         size_t best = 0, best_count = 0;
         for (size_t i = 0; i < count; i++) {
             size_t same = 0;
@@ -116,6 +120,7 @@ static unsigned least_distinct(const char *const *values, size_t count, unsigned
         }
         if (best_count == 0)
             return UINT_MAX;
+
         const char *value = values[best];
         for (size_t k = 0; k < count; k++)
             used[k] = used[k] || strcmp(value, values[k]) == 0;
@@ -146,6 +151,7 @@ int rules_diverse(const struct policy_stage *p, const struct roster_node *const 
         const char *values[SLOT_MAX];
         for (size_t i = 0; i < count; i++)
             values[i] = rules_trait(nodes[i], t);
+
         unsigned found = least_distinct(values, count, need);
         if (found < rules_min_distinct(p, t))
             return err_set(err, ERR_CHAIN,
@@ -157,6 +163,7 @@ int rules_diverse(const struct policy_stage *p, const struct roster_node *const 
 
 /* ---- two members */
 
+/* One token must not count as two members, whether under one name or under two. */
 int rules_check_different_nodes(const struct roster_node *a, const struct roster_node *b, struct err *err)
 {
     if (strcmp(a->name, b->name) == 0)
@@ -180,6 +187,7 @@ int rules_check_pair(const struct policy_template *t, size_t at_a, const struct 
                      const struct roster_node *b, struct err *err)
 {
     TRY(rules_check_different_nodes(a, b, err));
+
     for (enum trait trait = 0; trait < TRAIT_COUNT; trait++) {
         bool distinct = (t->distinct & 1u << trait) != 0;
         if ((distinct || is_apart(t, at_a, at_b, trait)) && strcmp(rules_trait(a, trait), rules_trait(b, trait)) == 0)

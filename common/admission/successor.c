@@ -26,9 +26,12 @@ static int check_owner_allows(const struct chain_world *w, struct err *err)
     if (strcmp(w->envelope->envelope.policy_name, p->name) != 0)
         return err_set(err, ERR_POLICY, "the envelope is for policy %s, not %s", w->envelope->envelope.policy_name,
                        p->name);
+
     if (!p->repair.is_allowed)
         return err_set(err, ERR_POLICY, "policy %s does not say `repair: allowed`; add that, or have the owner reseal",
                        p->name);
+
+    /* Without the owner's signature, the policy's signers alone could allow shares to be given to other nodes. */
     if (owner == p->owner_count)
         return err_set(err, ERR_POLICY, "the envelope's owner is not an owner in policy %s", p->name);
     if (!p->owner_signed[owner])
@@ -43,10 +46,12 @@ int successor_check_envelope(const struct chain_world *w, uint64_t now_ms, struc
     TRY(check_owner_allows(w, err));
     if (w->status->status.level < LEVEL_ONLINE)
         return err_set(err, ERR_POLICY, "repair needs a network of level %u", LEVEL_ONLINE);
+
     for (size_t i = 0; i < sizeof(current) / sizeof(current[0]); i++)
         if (current[i]->expires_ms <= now_ms)
             return err_set(err, ERR_EXPIRED, "the %s has expired; issue a new one",
                            document_type_name(current[i]->type));
+
     TRY(rules_policy_in_force(w->status, w->policy, err));
     return rules_not_halted(w->status, w->policy->name, err);
 }
@@ -68,6 +73,7 @@ static int look_up(const struct successor_request *r, struct candidate *c, struc
     if (r->stage >= e->stage_count)
         return err_set(err, ERR_CHAIN, "the envelope has only %zu stages", e->stage_count);
     const struct envelope_stage *stage = &e->stages[r->stage];
+
     c->sharing = envelope_sharing(e, envelope_template_of(e, r->stage));
     c->template = policy_template(&c->w->policy->policy, c->sharing->template);
     c->stage = (size_t)(stage - c->sharing->stages);
@@ -75,11 +81,13 @@ static int look_up(const struct successor_request *r, struct candidate *c, struc
         strcmp(c->template->stages[c->stage].name, stage->name) != 0)
         return err_set(err, ERR_POLICY, "stage %s: the policy no longer has these stages; the owner must reseal",
                        stage->name);
+
     for (size_t i = 0; i < stage->count; i++)
         if (stage->members[i].slot == r->slot)
             c->holder = &stage->members[i];
     if (c->holder == NULL)
         return err_set(err, ERR_CHAIN, "stage %s has no slot %u", stage->name, r->slot);
+
     c->node = roster_find(c->w->roster, bytes_str(r->successor));
     if (c->node == NULL || (c->node->roles & NODE_HSM) == 0)
         return err_set(err, ERR_CHAIN, "stage %s: node %s is not in the roster with the role hsm", stage->name,
@@ -106,8 +114,8 @@ static const struct roster_node *other_member(const struct candidate *c, const s
     return roster_find(c->w->roster, bytes_str(m->node));
 }
 
-/* Checks the successor together with all members that remain. Two members of a stage with need 1 never serve one walk.
- */
+/* Checks the successor together with all members that remain. In a stage with a need of 1, two members never serve
+ * the same walk, so they are not compared. */
 static int check_diversity(const struct candidate *c, struct err *err)
 {
     const struct roster_node *own[SLOT_MAX] = {c->node};
@@ -124,6 +132,7 @@ static int check_diversity(const struct candidate *c, struct err *err)
                 own[own_count++] = other;
         }
     }
+
     return rules_diverse(&c->template->stages[c->stage], own, own_count, c->sharing->stages[c->stage].need, err);
 }
 
@@ -152,6 +161,7 @@ static bool find_traits(const struct candidate *c, const char *name, struct rost
     const struct past_node *past = listed == NULL ? past_nodes_find(c->request->past, name) : NULL;
     if (listed == NULL && past == NULL)
         return false;
+
     memcpy(ret->region, listed != NULL ? listed->region : past->region, sizeof(name_text));
     memcpy(ret->operator_, listed != NULL ? listed->operator_ : past->operator_, sizeof(name_text));
     memcpy(ret->vendor, listed != NULL ? listed->vendor : past->vendor, sizeof(name_text));
@@ -167,8 +177,8 @@ static struct roster_node twin_of(const struct candidate *c)
     return twin;
 }
 
-/* Returns true if the policy forbids the node's traits in the repaired stage together with the successor's in this one.
- */
+/* Returns true if the policy forbids a walk in which `node` serves the repaired stage, and a node with the successor's
+ * traits serves `stage`. */
 static bool conflicts_with_twin(const struct candidate *c, const struct roster_node *node, size_t stage)
 {
     const struct roster_node twin = twin_of(c);
@@ -181,6 +191,7 @@ static struct roster_node with_new_traits(const struct candidate *c)
 {
     struct roster_node successor = *c->node, holder = {.name = ""};
     (void)find_traits(c, c->holder->node, &holder);
+
     char *const own[] = {successor.region, successor.operator_, successor.vendor};
     const char *const replaced[] = {holder.region, holder.operator_, holder.vendor};
     for (size_t i = 0; i < TRAIT_COUNT; i++)
@@ -194,10 +205,13 @@ static int check_apart(const struct candidate *c, size_t stage, const char *name
 {
     if (stage == c->stage || !conflicts_with_twin(c, c->node, stage))
         return 0;
+
+    /* A node whose traits are unknown keeps the successor's, so that a missing roster cannot hide a conflict. */
     const struct roster_node successor = with_new_traits(c);
     struct roster_node other = twin_of(c);
     memcpy(other.name, name, sizeof(other.name));
     const bool is_known = find_traits(c, name, &other);
+
     if (is_known)
         return rules_check_pair(c->template, c->stage, &successor, stage, &other, err);
     if (rules_check_pair(c->template, c->stage, &successor, stage, &other, NULL) == 0)
@@ -212,6 +226,7 @@ struct holder_check {
     struct err *err;
 };
 
+/* No token may collect two shares of one template, even under another node's name. */
 static int check_other_node(void *arg, size_t stage, const struct envelope_member *m)
 {
     const struct holder_check *k = arg;
@@ -282,14 +297,18 @@ static int check_replacement(const struct candidate *c, struct err *err)
     const char *stage = c->sharing->stages[c->stage].name;
     const struct policy *p = &w->policy->policy;
     size_t owner = find_owner(w);
+
     if (p->owner_objects[owner])
         return err_set(err, ERR_REFUSED, "owner %s objects to repairs under this version of policy %s",
                        p->owners[owner].name, p->name);
     if (holds_token_key(c, c->stage))
         return err_set(err, ERR_POLICY, "stage %s holds a key in its tokens, which cannot be moved", stage);
+
+    /* A node that is in service must take part, so that other members cannot give its slot away. */
     if (!c->request->replaced_takes_part && repair_is_in_service(c->holder, w->roster, w->status))
         return err_set(err, ERR_CHAIN, "stage %s: node %s is still in service; it must take part, or be revoked first",
                        stage, c->holder->node);
+
     TRY(check_need(c, err));
     TRY(check_operator(c, err));
     TRY(check_holders(c, check_other_node, err));
@@ -330,6 +349,7 @@ static bool is_reserved(const struct pair_check *k, size_t stage, const struct e
     struct candidate other = {.w = c->w, .request = &request};
     if (strcmp(m->node, k->pair->replaced) != 0 || look_up(&request, &other, NULL) != 0 || other.holder == c->holder)
         return false;
+
     if (other.stage != c->stage && k->is_named)
         return may_have_share(&other);
     if (other.stage == c->stage && !k->is_named)
@@ -345,13 +365,16 @@ static int check_pair(void *arg, size_t stage, const struct envelope_member *m)
     const struct successor_pair *pair = k->pair;
     if (!is_reserved(k, stage, m))
         return 0;
+
     if (strcmp(pair->successor, c->node->name) == 0)
         return err_set(k->err, ERR_CHAIN, "stage %s: node %s is reserved for the share of %s; add another node",
                        c->template->stages[c->stage].name, pair->successor, pair->replaced);
+
     int rc = check_apart(c, stage - first_stage_of(c), pair->successor, k->err);
     return rc != 0 ? err_wrap(k->err, rc, "%s is to get the share of %s", pair->successor, pair->replaced) : 0;
 }
 
+/* Of two pairs that conflict, the first one counts, so only those before the requested repair are checked. */
 static int check_pairs(const struct candidate *c, struct err *err)
 {
     const struct roster *roster = &c->w->roster->roster;
@@ -409,6 +432,8 @@ bool successor_needs_line(const struct chain_world *w, const struct successor_re
     return look_up(r, &c, NULL) == 0 && strcmp(c.holder->node, c.node->name) != 0 && needs_line(&c);
 }
 
+/* A coordinator could withhold a record, and then get the same successor a share of another stage. A line in the roster
+ * tells the members of all stages in advance. */
 static int check_named(const struct candidate *c, struct err *err)
 {
     const char *replaced = c->holder->node, *successor = c->node->name;
@@ -442,8 +467,11 @@ int successor_check(const struct chain_world *w, const struct successor_request 
     TRY(successor_check_envelope(w, now_ms, err));
     TRY(look_up(r, &c, err));
     TRY(check_node(&c, err));
+
+    /* A node that keeps its own slot gains no share, so the other rules do not apply. */
     if (strcmp(c.holder->node, c.node->name) == 0)
         return 0;
+
     TRY(check_replacement(&c, err));
     TRY(check_pairs(&c, err));
     TRY(check_named(&c, err));

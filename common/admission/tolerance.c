@@ -11,6 +11,7 @@ __attribute__((format(printf, 3, 4))) static void limit(struct tolerance *tolera
     va_list ap;
     if (tolerance->why[0] != '\0' && tolerance->bears <= bears)
         return;
+
     tolerance->bears = bears;
     va_start(ap, format);
     (void)vsnprintf(tolerance->why, sizeof(tolerance->why), format, ap);
@@ -36,6 +37,7 @@ static void limit_by_template(struct tolerance *tolerance, const struct policy_t
     int nodes = 0, needed = 0;
     for (size_t i = 0; i < r->count; i++)
         nodes += (r->nodes[i].roles & NODE_HSM) != 0;
+
     for (const struct policy_stage *s = t->stages; s < t->stages + t->stage_count; s++) {
         int admitted = 0;
         for (size_t i = 0; i < r->count && admitted < SLOT_MAX; i++)
@@ -44,6 +46,7 @@ static void limit_by_template(struct tolerance *tolerance, const struct policy_t
               admitted);
         needed += (int)s->need;
     }
+
     /* A node serves only one stage, and all failures may hit the same stage. */
     int spare = nodes - needed;
     limit(tolerance, spare > 0 && t->stage_count > 0 ? spare / (int)t->stage_count : spare,
@@ -58,6 +61,7 @@ void tolerance_add_policy(struct tolerance *tolerance, const struct document *po
         mirrors += (r->nodes[i].roles & NODE_MIRROR) != 0;
     mirrors = mirrors > COMMITTEE_MAX ? COMMITTEE_MAX : mirrors - (mirrors > 0); /* a node does not mirror itself */
     tolerance_add_mirrors(tolerance, tolerance_audit_level(policy), mirrors, mirrors);
+
     for (size_t i = 0; i < policy->policy.template_count; i++) /* an envelope may allow only one of them */
         limit_by_template(tolerance, &policy->policy.templates[i], r);
 }
@@ -85,12 +89,15 @@ void tolerance_add_envelope(struct tolerance *tolerance, const struct document *
                 reachable += is_there;
                 unverified += is_there && s->members[i].is_unverified;
             }
+
             limit(&own, tolerance_of_stage(s->need, reachable, unverified),
                   "stage %s of %s needs %u of its members and has %d%s", s->name, e->operation, s->need, reachable,
                   unverified > 0 ? TOLERANCE_UNVERIFIED : "");
         }
+
         if (k == 0 || own.bears > best.bears)
             best = own;
     }
+
     limit(tolerance, best.bears, "%s", best.why);
 }
