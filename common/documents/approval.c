@@ -57,7 +57,10 @@ void approval_text(const struct approval *a, struct buf *out)
         write_hex(out, "secret: ", BYTES_OF(a->secret));
         buf_printf(out, "stage: %s\n", a->stage);
         write_quoted(out, "text", a->text);
-        (a->kind == APPROVAL_STANDING ? write_standing : write_session)(a, out);
+        if (a->kind == APPROVAL_STANDING)
+            write_standing(a, out);
+        else
+            write_session(a, out);
     }
     write_time(out, "issued: ", a->issued_ms);
     write_time(out, "expires: ", a->expires_ms);
@@ -185,7 +188,9 @@ static int read_approval(struct reader *r, const struct raw_approval *raw, struc
     TRY(read_hex(r, "secret", raw->secret, a->secret, ENVELOPE_ID_LEN));
     TRY(read_name(r, "stage", raw->stage, a->stage));
     TRY(read_string(r, "text", raw->text, APPROVALS_TEXT_MAX, a->text));
-    return a->kind == APPROVAL_STANDING ? read_standing(r, raw, a) : read_session(r, raw, a);
+    if (a->kind == APPROVAL_STANDING)
+        return read_standing(r, raw, a);
+    return read_session(r, raw, a);
 }
 
 static int parse(struct bytes text, struct approval *a, struct err *err)
@@ -223,12 +228,12 @@ int approval_open(struct bytes note, const uint8_t key[ED25519_PUBLIC_LEN], stru
 {
     struct approval a = {.kind = APPROVAL_YES};
     struct bytes text;
-    struct buf rewritten;
     TRY(split(note, &a, &text, err));
     memcpy(a.signer.public, key, ED25519_PUBLIC_LEN);
     if (ed25519_verify(key, text, BYTES_OF(a.signature)) != 0 && !mutant("APPROVAL_SIGNATURE"))
         return err_set(err, ERR_SIGNATURE, "an approval's signature is wrong");
     TRY(parse(text, &a, err));
+    struct buf rewritten;
     buf_init(&rewritten, APPROVAL_MAX);
     approval_note(&a, &rewritten);
     bool is_same =
@@ -284,17 +289,20 @@ static bool is_about(const struct approval *a, const struct msg_entry *entry)
 int approval_proves(struct bytes notes, const struct msg_entry *entry, size_t index, struct approval *ret,
                     struct err *err)
 {
-    const struct msg_approver *named = &entry->approvers.at[index];
     struct cursor c = {notes};
     struct bytes note = BYTES_NONE;
-    struct approval a;
     for (size_t i = 0; i <= index; i++)
         note = next_note(&c);
+
+    const struct msg_approver *named = &entry->approvers.at[index];
     if (note.len == 0 || named->key.len != ED25519_PUBLIC_LEN)
         return err_set(err, ERR_PROOF, "no signed text for approver %zu", index + 1);
+
+    struct approval a;
     TRY(approval_open(note, named->key.p, &a, err));
-    if (!bytes_is(named->name, a.signer.name) || !bytes_equal(named->text_hash, BYTES_OF(a.hash)) ||
-        !bytes_equal(named->signature, BYTES_OF(a.signature)) || !is_about(&a, entry))
+    bool is_named_note = bytes_is(named->name, a.signer.name) && bytes_equal(named->text_hash, BYTES_OF(a.hash)) &&
+                         bytes_equal(named->signature, BYTES_OF(a.signature));
+    if (!is_named_note || !is_about(&a, entry))
         return err_set(err, ERR_PROOF, "what %s signed is not about this entry", a.signer.name);
     *ret = a;
     return 0;

@@ -9,10 +9,11 @@
 
 static void describe_input(const struct chain_input *input, approval_string ret)
 {
-    bool signs = input->use == KEY_USE_SIGN;
-    const char *head = signs ? "signs the digest " : "decrypts for the sender key ";
     if (input->use == KEY_USE_NONE)
         return;
+
+    bool signs = input->use == KEY_USE_SIGN;
+    const char *head = signs ? "signs the digest " : "decrypts for the sender key ";
     if (input->scheme == SIGN_SCHEME_EDDSA)
         head = "signs the message with the SHA-256 ";
     memcpy(ret, head, strlen(head) + 1);
@@ -51,14 +52,17 @@ int approval_context_init(const struct approval_session *s, struct approval_cont
 int approval_context_from_request(const struct shelf *shelf, const struct msg_request *request,
                                   struct document **ret_chain, struct approval_context *ret)
 {
-    struct document *chain = NULL;
-    uint8_t sid[HASH_LEN];
     if (request->eid.len != HASH_LEN || request->device_key.len != HASH_LEN || request->client_nonce.len != NONCE_LEN ||
-        request->from.len > APPROVAL_FROM_MAX || document_parse(request->chain, "chain", &chain, NULL) != 0)
+        request->from.len > APPROVAL_FROM_MAX)
+        return ERR_FORMAT;
+
+    struct document *chain = NULL;
+    if (document_parse(request->chain, "chain", &chain, NULL) != 0)
         return ERR_FORMAT;
     *ret_chain = chain;
     if (chain->type != DOCUMENT_CHAIN)
         return ERR_FORMAT;
+    uint8_t sid[HASH_LEN];
     shelf_load_archived(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, chain->chain.envelope_hash);
     struct approval_session s = {.chain = chain,
                                  .policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash),
@@ -122,10 +126,12 @@ static const char *answer_problem(const struct approval_context *c, const struct
 {
     if (memcmp(a->subject, c->asked.subject, HASH_LEN) != 0 && !mutant("APPROVAL_SESSION"))
         return "signed for another session";
-    bool is_same =
-        a->kind == APPROVAL_NO || (strcmp(a->input, c->asked.input) == 0 && strcmp(a->device, c->asked.device) == 0 &&
-                                   strcmp(a->reason, c->asked.reason) == 0);
-    return (is_same && is_same_subject(a, &c->asked)) || mutant("APPROVAL_TEXT") ? NULL : "signed another text";
+    bool is_same_request = strcmp(a->input, c->asked.input) == 0 && strcmp(a->device, c->asked.device) == 0 &&
+                           strcmp(a->reason, c->asked.reason) == 0;
+    bool is_same_text = (a->kind == APPROVAL_NO || is_same_request) && is_same_subject(a, &c->asked);
+    if (!is_same_text && !mutant("APPROVAL_TEXT"))
+        return "signed another text";
+    return NULL;
 }
 
 /* Each member counts uses independently, and opening the secret consumes one use at each of `need` members. If all
@@ -133,14 +139,14 @@ static const char *answer_problem(const struct approval_context *c, const struct
 static const char *standing_problem(const struct approval_context *c, const struct document *status,
                                     const struct approval *a)
 {
-    uint64_t units = 0;
     bool names_device = a->device_count == 0;
-    for (size_t i = 0; i < a->share_count; i++)
-        units += a->shares[i].uses;
     for (size_t i = 0; i < a->device_count; i++)
         names_device = names_device || strcmp(a->devices[i], c->asked.device) == 0;
     if (!is_same_subject(a, &c->asked) || !names_device)
         return "signed a standing approval for something else";
+    uint64_t units = 0;
+    for (size_t i = 0; i < a->share_count; i++)
+        units += a->shares[i].uses;
     if (a->uses > c->terms->standing_uses)
         return "signed for more uses than the policy allows";
     if (units > a->uses * c->need && !mutant("STANDING_SHARES"))
@@ -148,18 +154,26 @@ static const char *standing_problem(const struct approval_context *c, const stru
     return is_revoked(status, REVOKED_STANDING, a->hash) ? "signed a standing approval that is revoked" : NULL;
 }
 
+static const char *text_problem(const struct approval_context *c, const struct document *status,
+                                const struct approval *a)
+{
+    if (a->kind == APPROVAL_WITHDRAWAL)
+        return "signed a withdrawal";
+    return a->kind == APPROVAL_STANDING ? standing_problem(c, status, a) : answer_problem(c, a);
+}
+
 int approval_check(const struct approval_context *c, const struct document *status, uint64_t now_ms,
                    const struct approval *a, struct err *err)
 {
     bool is_standing = a->kind == APPROVAL_STANDING;
-    const char *problem = a->kind == APPROVAL_WITHDRAWAL ? "signed a withdrawal"
-                          : is_standing                  ? standing_problem(c, status, a)
-                                                         : answer_problem(c, a);
+    const char *problem = text_problem(c, status, a);
     if (problem == NULL)
         problem = signer_problem(c, status, a);
     if (problem == NULL)
         problem = time_problem(a, is_standing ? c->terms->standing_lifetime_ms : c->terms->within_ms, now_ms);
-    return problem == NULL ? 0 : err_set(err, ERR_APPROVALS, "%s %s", a->signer.name, problem);
+    if (problem != NULL)
+        return err_set(err, ERR_APPROVALS, "%s %s", a->signer.name, problem);
+    return 0;
 }
 
 /* ---- counting */
@@ -184,7 +198,8 @@ void approval_tally_add(const struct approval_context *c, const struct document 
     if (approval_check(c, status, now_ms, a, NULL) != 0)
         return;
     if (a->kind == APPROVAL_NO) {
-        tally->no = tally->no != NULL ? tally->no : a;
+        if (tally->no == NULL)
+            tally->no = a;
         return;
     }
     for (size_t i = 0; i < tally->count && !mutant("APPROVAL_DISTINCT"); i++)

@@ -79,8 +79,8 @@ static int resolve(struct reader *r, const struct policy *p, struct approvals_te
                          t->set->count);
     if (t->within_ms > p->chain_lifetime_ms)
         return read_fail(r, ERR_FORMAT, "approvals.within_s",
-                         "longer than chain_lifetime_s (%" PRIu64
-                         "): a walk cannot outlast its chain, so raise chain_lifetime_s",
+                         "longer than chain_lifetime_s (%" PRIu64 "): "
+                         "a walk cannot outlast its chain, so raise chain_lifetime_s",
                          p->chain_lifetime_ms / 1000);
     return 0;
 }

@@ -1,5 +1,6 @@
 /* devices: searches an inventory's text first, and then its parts. */
 #include "common/documents/devices.h"
+#include "common/base/cleanup.h"
 #include <string.h>
 
 #define FOUND 1 /* stops a search */
@@ -43,8 +44,6 @@ void device_unpack(const struct part_row *row, struct device *ret)
 int devices_by_key(const struct document *inventory, const uint8_t key_hash[HASH_LEN], struct device *ret,
                    struct err *err)
 {
-    const struct bytes values[PART_COLUMNS_MAX] = {[DEVICE_KEY] = BYTES(key_hash, HASH_LEN)};
-    const struct part_row *row = NULL;
     if (inventory == NULL)
         return ERR_NOT_FOUND;
     const struct device *listed = inventory_find_key(inventory, key_hash);
@@ -52,6 +51,8 @@ int devices_by_key(const struct document *inventory, const uint8_t key_hash[HASH
         *ret = *listed;
         return 0;
     }
+    const struct bytes values[PART_COLUMNS_MAX] = {[DEVICE_KEY] = BYTES(key_hash, HASH_LEN)};
+    const struct part_row *row = NULL;
     TRY(parts_find(inventory->parts, part_shard_key(PART_DEVICES, values[DEVICE_KEY]), values, &row, err));
     if (row == NULL)
         return ERR_NOT_FOUND;
@@ -75,7 +76,6 @@ static int match_id(void *arg, const struct part_row *row)
 
 int devices_by_id(const struct document *inventory, struct bytes id, struct device *ret, struct err *err)
 {
-    struct search s = {id, ret};
     if (inventory == NULL)
         return ERR_NOT_FOUND;
     const struct device *listed = inventory_find(inventory, id);
@@ -83,8 +83,11 @@ int devices_by_id(const struct document *inventory, struct bytes id, struct devi
         *ret = *listed;
         return 0;
     }
+    struct search s = {id, ret};
     int rc = parts_each(inventory->parts, NULL, match_id, &s, err);
-    return rc == FOUND ? 0 : rc == 0 ? ERR_NOT_FOUND : rc;
+    if (rc == 0)
+        return ERR_NOT_FOUND;
+    return rc == FOUND ? 0 : rc;
 }
 
 static int add_to_index(void *arg, const struct part_row *row)
@@ -103,12 +106,15 @@ int devices_index(const struct document *inventory, const struct document *other
 bool devices_in_index(const struct document *inventory, const struct row_set *ids, const char *id, struct device *ret)
 {
     const struct part_row *row = row_set_find(ids, bytes_str(id));
-    const struct device *listed = row == NULL && inventory != NULL ? inventory_find(inventory, bytes_str(id)) : NULL;
-    if (row != NULL)
+    if (row != NULL) {
         device_unpack(row, ret);
+        return true;
+    }
+
+    const struct device *listed = inventory != NULL ? inventory_find(inventory, bytes_str(id)) : NULL;
     if (listed != NULL)
         *ret = *listed;
-    return row != NULL || listed != NULL;
+    return listed != NULL;
 }
 
 struct visitor {
@@ -168,7 +174,11 @@ static int add_changed(void *arg, const struct part_row *row)
 {
     struct comparison *c = arg;
     int rc = row_set_add(&c->changed, row);
-    return rc == ERR_EQUIVOCATION ? check_duplicate(c, row) : rc != 0 ? err_set(c->err, rc, "out of memory") : 0;
+    if (rc == ERR_EQUIVOCATION)
+        return check_duplicate(c, row);
+    if (rc != 0)
+        return err_set(c->err, rc, "out of memory");
+    return 0;
 }
 
 /* Puts the few changed rows into a hash table, and checks the unchanged rows against it in one pass. So no index has to
@@ -178,28 +188,34 @@ static int check_column(struct comparison *c, struct bytes listed, struct parts 
     for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &listed)) != NULL;)
         TRY(add_changed(c, row));
     TRY(parts_each(p, checked, add_changed, c, c->err));
-    for (unsigned i = 0; i < p->count && c->changed.count > 0; i++)
-        for (size_t k = 0, count = parts_have_in_common(p, checked, i) ? p->at[i]->count : 0; k < count; k++)
+    for (unsigned i = 0; i < p->count && c->changed.count > 0; i++) {
+        if (!parts_have_in_common(p, checked, i))
+            continue;
+        for (size_t k = 0; k < p->at[i]->count; k++)
             TRY(check_duplicate(c, part_row(p->at[i], k)));
+    }
     return 0;
 }
 
 int devices_check_distinct(const struct document *inventory, const struct document *checked, struct err *err)
 {
     struct parts *known = checked != NULL && parts_is_complete(checked->parts) ? checked->parts : NULL;
-    struct buf listed;
     if (inventory->parts == NULL) /* the parser has already checked the text */
         return 0;
     TRY(parts_load_all(inventory->parts, err));
+
+    CLEANUP(buf_done) struct buf listed;
     buf_init(&listed, (size_t)INVENTORY_LISTED_MAX * sizeof(struct device));
     for (size_t i = 0; i < inventory->inventory.count; i++)
         device_pack(&inventory->inventory.devices[i], &listed);
-    int rc = buf_ok(&listed) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    for (unsigned column = 0; rc == 0 && column < DEVICE_COLUMNS; column++) {
+    if (!buf_ok(&listed))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    for (unsigned column = 0; column < DEVICE_COLUMNS; column++) {
         struct comparison c = {.changed = {.column = column}, .err = err};
-        rc = check_column(&c, buf_view(&listed), inventory->parts, known);
+        int rc = check_column(&c, buf_view(&listed), inventory->parts, known);
         row_set_done(&c.changed);
+        TRY(rc);
     }
-    buf_done(&listed);
-    return rc;
+    return 0;
 }

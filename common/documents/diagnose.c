@@ -1,5 +1,7 @@
 /* diagnose: recognises the common reasons why a file is not a document. */
 #include "common/documents/diagnose.h"
+#include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include "common/documents/types.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -94,7 +96,7 @@ static int diagnose_line(struct bytes line, bool has_first_line_later, struct er
         return err_set(err, inner.code, "%s", inner.text);
     const char *description = line.len == 0 ? "an empty line comes before the first line" : NULL;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if (line.len >= strlen(rows[i].begin) && memcmp(line.p, rows[i].begin, strlen(rows[i].begin)) == 0)
+        if (bytes_start_with(line, rows[i].begin))
             description = rows[i].description;
     if (diagnose_resembles_first_line(line))
         description = "write it exactly like this, in lower case, with one space after the colon and nothing else";
@@ -106,27 +108,26 @@ static int diagnose_line(struct bytes line, bool has_first_line_later, struct er
 
 int diagnose_text(struct bytes text, struct err *err)
 {
-    struct buf plain;
-    struct bytes line = BYTES_NONE;
+    CLEANUP(buf_done) struct buf plain;
     struct err inner = {0};
     unsigned changes = 0;
-    char description[DIAGNOSE_CHANGES_MAX];
-    int rc = normalize_text(text, &plain, &changes, &inner);
+    if (normalize_text(text, &plain, &changes, &inner) != 0)
+        return err_set(err, ERR_CONFIG, "not a document: %s", inner.text);
+    if (plain.len == 0)
+        return err_set(err, ERR_CONFIG, "not a document: the file is empty");
+    if ((changes & DIAGNOSE_EDITOR_CHANGES) != 0 && diagnose_has_signatures(buf_view(&plain)))
+        return diagnose_changed_note(changes, err);
+
     struct cursor c = {buf_view(&plain)};
+    struct bytes line = BYTES_NONE;
     if (cursor_line(&c, &line) != 0)
         line = c.left;
-    diagnose_describe_changes(changes, description);
-    if (rc != 0)
-        rc = err_set(err, ERR_CONFIG, "not a document: %s", inner.text);
-    else if (plain.len == 0)
-        rc = err_set(err, ERR_CONFIG, "not a document: the file is empty");
-    else if ((changes & DIAGNOSE_EDITOR_CHANGES) != 0 && diagnose_has_signatures(buf_view(&plain)))
-        rc = diagnose_changed_note(changes, err);
-    else if (changes != 0 && diagnose_resembles_first_line(line))
-        rc = err_set(err, ERR_CONFIG, "line 1: " FIRST_LINE ": the text has %s; save it as UTF-8 with Unix line ends",
-                     description);
-    else
-        rc = diagnose_line(line, memmem(plain.p, plain.len, "\nenfilade: ", 11) != NULL, err);
-    buf_done(&plain);
-    return rc;
+
+    if (changes != 0 && diagnose_resembles_first_line(line)) {
+        char description[DIAGNOSE_CHANGES_MAX];
+        diagnose_describe_changes(changes, description);
+        return err_set(err, ERR_CONFIG, "line 1: " FIRST_LINE ": the text has %s; save it as UTF-8 with Unix line ends",
+                       description);
+    }
+    return diagnose_line(line, memmem(plain.p, plain.len, "\nenfilade: ", 11) != NULL, err);
 }

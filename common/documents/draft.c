@@ -2,6 +2,7 @@
 #include "common/documents/draft.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/parts.h"
 #include <ctype.h>
@@ -31,11 +32,6 @@ static int refuse_character(struct bytes text, size_t at, struct err *err)
     return err_set(err, ERR_CONFIG, "%s", why.text);
 }
 
-static bool starts_with(struct bytes text, const char *prefix)
-{
-    return text.len >= strlen(prefix) && memcmp(text.p, prefix, strlen(prefix)) == 0;
-}
-
 /* ---- what a draft may not have */
 
 /* libyaml treats some invisible characters as line ends, which would end a comment without the reader seeing it. The
@@ -45,7 +41,7 @@ static int check_characters(struct bytes text, struct err *err)
 {
     for (struct cursor c = {text}; c.left.len > 0;) {
         struct bytes at = c.left;
-        bool is_joiner = at.len >= 3 && starts_with(at, "\xe2\x80") && at.p[2] >= 0x8c && at.p[2] <= 0x8f;
+        bool is_joiner = at.len >= 3 && bytes_start_with(at, "\xe2\x80") && at.p[2] >= 0x8c && at.p[2] <= 0x8f;
         if (normalize_next(&c) == NORMALIZE_HIDDEN && !is_joiner)
             return refuse_character(text, (size_t)(at.p - text.p), err);
     }
@@ -67,7 +63,7 @@ static int check_comments(struct bytes text, struct bytes type, struct err *err)
     struct bytes line;
     for (size_t number = 1; cursor_line(&c, &line) == 0; number++)
         for (size_t i = 0; i < sizeof(meaningful) / sizeof(meaningful[0]); i++)
-            if (bytes_is(type, meaningful[i].type) && starts_with(line, meaningful[i].prefix))
+            if (bytes_is(type, meaningful[i].type) && bytes_start_with(line, meaningful[i].prefix))
                 return err_set(err, ERR_CONFIG,
                                "line %zu: this comment has a meaning in a signed text, but a draft loses its comments: "
                                "delete the line, or keep the whole text in the form that enfilade wrote",
@@ -81,6 +77,15 @@ static bool is_harmless_tag(const yaml_char_t *tag)
     return tag == NULL || strcmp((const char *)tag, YAML_TIMESTAMP_TAG) == 0;
 }
 
+static bool has_refused_tag(const yaml_event_t *e)
+{
+    if (e->type == YAML_SCALAR_EVENT)
+        return !is_harmless_tag(e->data.scalar.tag);
+    if (e->type == YAML_MAPPING_START_EVENT)
+        return e->data.mapping_start.tag != NULL;
+    return e->type == YAML_SEQUENCE_START_EVENT && e->data.sequence_start.tag != NULL;
+}
+
 static int check_event(const yaml_event_t *e, size_t *depth, size_t *documents, struct err *err)
 {
     bool opens = e->type == YAML_MAPPING_START_EVENT || e->type == YAML_SEQUENCE_START_EVENT;
@@ -88,11 +93,11 @@ static int check_event(const yaml_event_t *e, size_t *depth, size_t *documents, 
     *depth -= e->type == YAML_MAPPING_END_EVENT || e->type == YAML_SEQUENCE_END_EVENT;
     if (*depth > YAML_DEPTH_MAX)
         return fail(err, e->start_mark, "nested too deeply");
-    if (e->type == YAML_DOCUMENT_START_EVENT && ++*documents > 1)
+    *documents += e->type == YAML_DOCUMENT_START_EVENT;
+    if (*documents > 1)
         return fail(err, e->start_mark, "a second document begins here; a file can hold only one");
-    if ((e->type == YAML_SCALAR_EVENT && !is_harmless_tag(e->data.scalar.tag)) ||
-        (e->type == YAML_MAPPING_START_EVENT && e->data.mapping_start.tag != NULL) ||
-        (e->type == YAML_SEQUENCE_START_EVENT && e->data.sequence_start.tag != NULL))
+
+    if (has_refused_tag(e))
         return fail(err, e->start_mark, "tags (!) are refused; quote the value if it begins with '!'");
     return 0;
 }
@@ -168,7 +173,9 @@ static bool read_zone(const char *zone, int64_t *ret_ms)
     uint64_t ms = 0;
     size_t len = strlen(zone);
     if (strcmp(zone, "Z") != 0 && strcmp(zone, "z") != 0) {
-        if ((zone[0] != '+' && zone[0] != '-') || !(len == 5 || (len == 6 && zone[3] == ':')))
+        bool has_sign = zone[0] == '+' || zone[0] == '-';
+        bool has_offset_len = len == 5 || (len == 6 && zone[3] == ':');
+        if (!has_sign || !has_offset_len)
             return false;
         (void)snprintf(text, sizeof(text), "1970-01-01T%.2s:%.2s:00Z", zone + 1, zone + len - 2);
         if (clock_parse(text, &ms) != 0)

@@ -101,8 +101,8 @@ static const struct wording *wording_of(const struct expiry_item *i)
 void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX])
 {
     const struct wording *m = wording_of(i);
-    char version[24] = "";
-    if (m != NULL && m->command != NULL && strcmp(m->command, IMPORT) == 0 && strncmp(i->name, "jwt", 3) == 0) {
+    bool is_collateral = m != NULL && m->command != NULL && strcmp(m->command, IMPORT) == 0;
+    if (is_collateral && strncmp(i->name, "jwt", 3) == 0) {
         (void)snprintf(ret, EXPIRY_REMEDY_MAX, "enfilade issuer publish");
         return;
     }
@@ -110,6 +110,7 @@ void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX])
         (void)snprintf(ret, EXPIRY_REMEDY_MAX, "%s", m != NULL ? m->command : "");
         return;
     }
+    char version[24] = "";
     if (strcmp(i->type, "root") == 0 && i->version > 1)
         (void)snprintf(version, sizeof(version), "-%llu", (unsigned long long)i->version);
     (void)snprintf(ret, EXPIRY_REMEDY_MAX, "enfilade document renew %s%s%.64s%s.note --key KEY", i->type,
@@ -130,12 +131,35 @@ static void connected_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY
         expiry_remedy(i, ret);
 }
 
+static void write_usual_message(const struct expiry_item *i, bool has_expired, const char *at, const char *command,
+                                char ret[EXPIRY_MESSAGE_MAX])
+{
+    char version[32] = "";
+    if (i->version > 0)
+        (void)snprintf(version, sizeof(version), ", version %llu,", (unsigned long long)i->version);
+
+    const struct wording *m = wording_of(i);
+    char what_to_do[EXPIRY_REMEDY_MAX + 20] = "";
+    if (command[0] != '\0')
+        (void)snprintf(what_to_do, sizeof(what_to_do), ": renew it with `%s`", command);
+    else if (m != NULL)
+        (void)snprintf(what_to_do, sizeof(what_to_do), ": %s", m->advice);
+
+    const char *consequence = "";
+    if (m != NULL && m->is_essential)
+        consequence =
+            has_expired ? "; nothing is released until it is renewed" : "; once it expires, nothing is released";
+
+    (void)snprintf(ret, EXPIRY_MESSAGE_MAX, "the %.64s%s%.64s%s %s at %s%s%s", m != NULL ? m->what : i->type,
+                   i->name[0] != '\0' ? " " : "", i->name, version, has_expired ? "has expired" : "expires", at,
+                   what_to_do, consequence);
+}
+
 static void write_message(const struct expiry_item *i, uint64_t now_ms, const char *command,
                           char ret[EXPIRY_MESSAGE_MAX])
 {
-    const struct wording *m = wording_of(i);
     bool has_expired = now_ms >= i->expires_ms;
-    char at[CLOCK_TEXT_LEN + 1], version[32] = "", what_to_do[EXPIRY_REMEDY_MAX + 20] = "";
+    char at[CLOCK_TEXT_LEN + 1];
     clock_text(i->expires_ms, at);
     if (strcmp(i->type, EXPIRY_POLICY_END) == 0) {
         (void)snprintf(
@@ -143,39 +167,22 @@ static void write_message(const struct expiry_item *i, uint64_t now_ms, const ch
             "policy %.64s %s its end date at %s, after which its secrets do not open: change `expires` in its "
             "file, or remove the policy, and run `enfilade plan`",
             i->name, has_expired ? "reached" : "reaches", at);
-        return;
-    }
-    if (strcmp(i->type, EXPIRY_COLLATERAL_MISSING) == 0) {
+    } else if (strcmp(i->type, EXPIRY_COLLATERAL_MISSING) == 0) {
         (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
                        "a policy asks for %.64s evidence, but there is no valid collateral for it here: add it with "
                        "`%s`; until then such evidence is refused",
                        i->name, command);
-        return;
-    }
-    if (strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0) {
+    } else if (strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0) {
         (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
                        "%llu more items of collateral %s, the first at %s: see `enfilade collateral list`",
                        (unsigned long long)i->version, has_expired ? "have expired" : "expire", at);
-        return;
-    }
-    if (strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0) {
+    } else if (strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0) {
         (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
                        "%llu more envelopes %s, the first at %s: their owners can renew them with `%s`",
                        (unsigned long long)i->version, has_expired ? "have expired" : "expire", at, command);
-        return;
+    } else {
+        write_usual_message(i, has_expired, at, command, ret);
     }
-    if (i->version > 0)
-        (void)snprintf(version, sizeof(version), ", version %llu,", (unsigned long long)i->version);
-    if (command[0] != '\0')
-        (void)snprintf(what_to_do, sizeof(what_to_do), ": renew it with `%s`", command);
-    else if (m != NULL)
-        (void)snprintf(what_to_do, sizeof(what_to_do), ": %s", m->advice);
-    (void)snprintf(ret, EXPIRY_MESSAGE_MAX, "the %.64s%s%.64s%s %s at %s%s%s", m != NULL ? m->what : i->type,
-                   i->name[0] != '\0' ? " " : "", i->name, version, has_expired ? "has expired" : "expires", at,
-                   what_to_do,
-                   m == NULL || !m->is_essential ? ""
-                   : has_expired                 ? "; nothing is released until it is renewed"
-                                                 : "; once it expires, nothing is released");
 }
 
 void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX])

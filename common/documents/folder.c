@@ -1,6 +1,8 @@
 /* folder: reads the documents of a folder. */
 #include "common/documents/folder.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/prefix.h"
 #include "common/documents/user_text.h"
 #include <dirent.h>
 #include <errno.h>
@@ -22,32 +24,37 @@ bool folder_is_document_name(const char *file_name)
     return file_name[0] != '.' && (has_suffix(file_name, ".note") || has_suffix(file_name, ".chain"));
 }
 
-static int show(const char *folder, const char *name, folder_visit visit, void *arg)
+static int visit_file(const char *folder, const char *name, folder_visit visit, void *arg)
 {
     char path[PATH_MAX];
-    struct buf text = {0};
     struct err why = {0};
     int n = snprintf(path, sizeof(path), "%s/%s", folder, name);
-    int rc = n > 0 && n < PATH_MAX ? file_read(path, NOTE_MAX, &text, &why)
-                                   : err_set(&why, ERR_TOO_LONG, "%.200s…: the path is too long", folder);
+    if (n <= 0 || n >= PATH_MAX) {
+        (void)err_set(&why, ERR_TOO_LONG, "%.200s…: the path is too long", folder);
+        return visit(arg, path, BYTES_NONE, &why);
+    }
+
+    CLEANUP(buf_done) struct buf text = {0};
+    int rc = file_read(path, NOTE_MAX, &text, &why);
+
+    /* Another process may have deleted the file after it was listed. */
     struct stat st;
-    bool was_deleted = rc == ERR_NOT_FOUND && lstat(path, &st) != 0; /* by another process, after it was listed */
-    rc = was_deleted ? 0 : visit(arg, path, buf_view(&text), rc != 0 ? &why : NULL);
-    buf_done(&text);
-    return rc;
+    if (rc == ERR_NOT_FOUND && lstat(path, &st) != 0)
+        return 0;
+    return visit(arg, path, buf_view(&text), rc != 0 ? &why : NULL);
 }
 
 int folder_each(const char *path, folder_visit visit, void *arg, struct err *err)
 {
     DIR *dir = opendir(path);
+    if (dir == NULL && errno == ENOENT)
+        return err_set(err, ERR_NOT_FOUND, "%s: cannot be read: %s; check the path", path, strerror(errno));
     if (dir == NULL)
-        return errno == ENOENT
-                   ? err_set(err, ERR_NOT_FOUND, "%s: cannot be read: %s; check the path", path, strerror(errno))
-                   : file_fault(path, errno, "read", err);
+        return file_fault(path, errno, "read", err);
     int rc = 0;
     for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;)
         if (folder_is_document_name(e->d_name))
-            rc = show(path, e->d_name, visit, arg);
+            rc = visit_file(path, e->d_name, visit, arg);
     (void)closedir(dir);
     return rc;
 }
@@ -86,7 +93,7 @@ static int add_file(struct folder *f, const char *path, struct folder_file **ret
     return 0;
 }
 
-static int tell_apart(struct folder_file *file, struct err *err)
+static int read_claim(struct folder_file *file, struct err *err)
 {
     TRY(user_text_check(buf_view(&file->note), file->path, err));
     int rc = document_peek(buf_view(&file->note), &file->claim, err);
@@ -98,7 +105,7 @@ int folder_add(struct folder *f, const char *path, struct err *err)
     struct folder_file *file = NULL;
     TRY(add_file(f, path, &file, err));
     TRY(file_read(path, NOTE_MAX, &file->note, err));
-    return tell_apart(file, err);
+    return read_claim(file, err);
 }
 
 struct reading {
@@ -109,8 +116,7 @@ struct reading {
 /* Drops the file that was added last, if it is an envelope and the reader wants that. */
 static bool skip_envelope(struct folder *f, struct bytes text, const struct err *why)
 {
-    static const char head[] = "enfilade: envelope/";
-    if (f->skips_envelope == NULL || text.len < strlen(head) || memcmp(text.p, head, strlen(head)) != 0)
+    if (f->skips_envelope == NULL || !bytes_start_with(text, "enfilade: envelope/"))
         return false;
     f->skips_envelope(why);
     buf_done(&f->at[--f->count]->note);
@@ -121,20 +127,23 @@ static bool skip_envelope(struct folder *f, struct bytes text, const struct err 
 static int keep(void *arg, const char *path, struct bytes text, const struct err *unread)
 {
     struct reading *r = arg;
-    struct folder_file *file = NULL;
     if (unread != NULL)
         return err_set(r->err, unread->code, "%s", unread->text);
     if (r->folder->omits_text != NULL && r->folder->omits_text(text))
         return 0;
     if (r->folder->omits_file != NULL && r->folder->omits_file(r->folder->arg, path, text))
         return 0;
+    struct folder_file *file = NULL;
     TRY(add_file(r->folder, path, &file, r->err));
     buf_put(&file->note, text);
     if (!buf_ok(&file->note))
         return err_set(r->err, ERR_NOMEM, "out of memory");
     struct err why = {.code = 0};
-    int rc = tell_apart(file, &why);
-    return rc == 0 || skip_envelope(r->folder, text, &why) ? 0 : err_set(r->err, rc, "%s", why.text);
+    int rc = read_claim(file, &why);
+    if (rc == 0)
+        return 0;
+    bool is_skipped = skip_envelope(r->folder, text, &why);
+    return is_skipped ? 0 : err_set(r->err, rc, "%s", why.text);
 }
 
 int folder_read(const char *path, struct folder *ret, struct err *err)

@@ -1,5 +1,6 @@
 /* former_nodes: reads, writes and carries over the roster's lines for nodes that have left. */
 #include "common/documents/former_nodes.h"
+#include "common/base/prefix.h"
 #include "common/documents/schema.h"
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +12,7 @@ static bool next_line(struct cursor *c, struct bytes *ret_value)
     const size_t head = strlen(LINE);
     struct bytes line;
     while (cursor_line(c, &line) == 0)
-        if (line.len >= head && memcmp(line.p, LINE, head) == 0) {
+        if (bytes_start_with(line, LINE)) {
             *ret_value = BYTES(line.p + head, line.len - head);
             return true;
         }

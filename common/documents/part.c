@@ -1,5 +1,6 @@
 /* part: converts between the lines of a part and its packed rows. */
 #include "common/documents/part.h"
+#include "common/base/cleanup.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -136,13 +137,15 @@ static bool read_number(struct bytes word, uint64_t *ret)
 static int read_heading(struct cursor *c, struct part *ret)
 {
     struct bytes first, line;
-    uint64_t number, of;
     TRY(cursor_take(c, strlen(PART_FIRST_LINE), &first));
     TRY(cursor_line(c, &line));
     struct bytes word = next_word(&line, ':'), gap = next_word(&line, ' '), before = next_word(&line, '/');
     ret->list = bytes_is(word, layouts[PART_DEVICES].word) ? PART_DEVICES : PART_REVOKED;
-    if (!bytes_is(first, PART_FIRST_LINE) || !bytes_is(word, layouts[ret->list].word) || gap.len > 0 ||
-        !read_number(before, &number) || !read_number(line, &of) || of > PARTS_MAX || number >= of)
+    if (!bytes_is(first, PART_FIRST_LINE) || !bytes_is(word, layouts[ret->list].word) || gap.len > 0)
+        return ERR_FORMAT;
+
+    uint64_t number, of;
+    if (!read_number(before, &number) || !read_number(line, &of) || of > PARTS_MAX || number >= of)
         return ERR_FORMAT;
     ret->number = (unsigned)number;
     ret->of = (unsigned)of;
@@ -163,13 +166,15 @@ int part_peek(struct bytes text, enum part_list *ret_list, unsigned *ret_number,
 /* ret: u8 length ‖ value. */
 static bool read_value(const struct column *c, struct bytes word, uint8_t *ret)
 {
-    uint64_t number;
     size_t len = c->form == HEX ? word.len / 2 : word.len;
     *ret = (uint8_t)len;
     if (c->form == HEX)
         return len >= c->least && len <= c->most && hex_decode(word, ret + 1, len) == 0 &&
                !bytes_is_zero(BYTES(ret + 1, len));
-    if (c->form == NAME ? !name_ok(word) : !read_number(word, &number) || number == 0)
+    if (c->form == NAME && !name_ok(word))
+        return false;
+    uint64_t number;
+    if (c->form == NUMBER && (!read_number(word, &number) || number == 0))
         return false;
     assert(word.p != NULL); /* neither a name nor a number is empty */
     memcpy(ret + 1, word.p, len);
@@ -197,7 +202,8 @@ static const char *read_row(enum part_list list, struct bytes line, uint8_t *ret
         bool has_ended = line.len == 0;
         struct bytes word = next_word(&line, ' ');
         *at = 0;
-        if (i >= l->required && (has_ended || (line.len > 0 && bytes_is(word, ABSENT))))
+        bool is_absent = has_ended || (line.len > 0 && bytes_is(word, ABSENT));
+        if (i >= l->required && is_absent)
             continue;
         if (!read_value(&l->at[i], word, at))
             return l->at[i].name;
@@ -258,19 +264,18 @@ int part_parse(struct bytes text, const char *source, struct part **ret, struct 
     uint32_t starts[PART_ROWS_MAX];
     struct part p = {.refs = 1, .starts = starts};
     struct cursor c = {text};
-    struct buf rows;
     if (read_heading(&c, &p) != 0)
         return err_set(err, ERR_FORMAT, "%s: does not begin with the header of a part", source);
     p.count = count_lines(c);
     if (text.len > DOCUMENT_MAX || p.count > PART_ROWS_MAX)
         return err_set(err, ERR_TOO_LONG, "%s: a part of more than %u rows or %u bytes", source, PART_ROWS_MAX,
                        DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf rows;
     buf_init(&rows, 2 * (size_t)DOCUMENT_MAX);
-    int rc = read_rows(&c, &p, &rows, source, err);
-    if (rc == 0 && copy_part(&p, buf_view(&rows), ret) != 0)
-        rc = err_set(err, ERR_NOMEM, "%s: out of memory", source);
-    buf_done(&rows);
-    return rc;
+    TRY(read_rows(&c, &p, &rows, source, err));
+    if (copy_part(&p, buf_view(&rows), ret) != 0)
+        return err_set(err, ERR_NOMEM, "%s: out of memory", source);
+    return 0;
 }
 
 struct part *part_ref(struct part *p)

@@ -1,5 +1,7 @@
 /* parts: loads an index and the parts that it names. */
 #include "common/documents/parts.h"
+#include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +30,9 @@ void parts_dirs_done(struct parts_dirs *f)
 struct bytes parts_dir_of(const char *path)
 {
     const char *slash = strrchr(path, '/');
-    return slash == NULL ? bytes_str(".") : BYTES(path, slash == path ? 1 : (size_t)(slash - path));
+    if (slash == NULL)
+        return bytes_str(".");
+    return BYTES(path, slash == path ? 1 : (size_t)(slash - path));
 }
 
 /* ---- creating and freeing */
@@ -45,23 +49,20 @@ int parts_new(enum part_list list, const uint8_t hash[HASH_LEN], struct parts **
     return 0;
 }
 
-static bool begins_with(struct bytes text, const char *first)
-{
-    return text.len >= strlen(first) && memcmp(text.p, first, strlen(first)) == 0;
-}
-
 int parts_from_text(struct bytes text, const char *source, struct parts **ret, struct err *err)
 {
+    *ret = NULL;
+    bool is_inventory = bytes_start_with(text, "enfilade: inventory/v1\n");
+    if (!is_inventory && !bytes_start_with(text, "enfilade: status/v1\n"))
+        return 0;
+
     const size_t head = strlen(PARTS_LINE);
-    bool is_inventory = begins_with(text, "enfilade: inventory/v1\n"), is_named = false;
     struct cursor c = {text};
     struct bytes line;
     uint8_t hash[HASH_LEN];
-    *ret = NULL;
-    if (!is_inventory && !begins_with(text, "enfilade: status/v1\n"))
-        return 0;
+    bool is_named = false;
     for (size_t number = 1; cursor_line(&c, &line) == 0; number++) {
-        if (!begins_with(line, PARTS_LINE))
+        if (!bytes_start_with(line, PARTS_LINE))
             continue;
         if (is_named || hex_decode(BYTES(line.p + head, line.len - head), hash, HASH_LEN) != 0)
             return err_set(err, ERR_FORMAT, "%s: line %zu: " PARTS_LINE "needs 64 hex digits, and may appear only once",
@@ -95,7 +96,7 @@ void parts_unref(struct parts *p)
 
 bool parts_is_text(struct bytes text)
 {
-    return begins_with(text, PARTS_FIRST_LINE) || begins_with(text, PART_FIRST_LINE);
+    return bytes_start_with(text, PARTS_FIRST_LINE) || bytes_start_with(text, PART_FIRST_LINE);
 }
 
 /* The tables are not used until the caller sets p->count. */
@@ -111,7 +112,7 @@ static bool allocate_tables(struct parts *p, size_t count)
 static int add_index(struct parts *p, struct bytes text, const char *source, struct err *err)
 {
     const size_t head = strlen(PARTS_FIRST_LINE);
-    size_t count = begins_with(text, PARTS_FIRST_LINE) ? (text.len - head) / INDEX_LINE_LEN : 0;
+    size_t count = bytes_start_with(text, PARTS_FIRST_LINE) ? (text.len - head) / INDEX_LINE_LEN : 0;
     if (count == 0 || count > PARTS_MAX || text.len != head + count * INDEX_LINE_LEN)
         return err_set(err, ERR_FORMAT, "%s: not an index of 1 to %u parts", source, PARTS_MAX);
     if (!allocate_tables(p, count))
@@ -136,18 +137,26 @@ static bool add_part(struct parts *p, struct part *part)
     return true;
 }
 
+/* Parts are not signed. Only the hash in the index shows that a part belongs to the signed document. */
+static bool is_missing_part(const struct parts *p, struct bytes text, const uint8_t hash[HASH_LEN])
+{
+    enum part_list list;
+    unsigned number, of;
+    if (part_peek(text, &list, &number, &of) != 0 || list != p->list || of != p->count)
+        return false;
+    return p->at[number] == NULL && memcmp(hash, p->hashes[number], HASH_LEN) == 0;
+}
+
 int parts_add(struct parts *p, struct bytes text, const char *source, struct err *err)
 {
     uint8_t hash[HASH_LEN];
-    enum part_list list;
-    unsigned number, of;
-    struct part *part = NULL;
     sha256(text, hash);
     if (p->count == 0 && memcmp(hash, p->hash, HASH_LEN) == 0)
         return add_index(p, text, source, err);
-    if (part_peek(text, &list, &number, &of) != 0 || list != p->list || of != p->count || p->at[number] != NULL ||
-        memcmp(hash, p->hashes[number], HASH_LEN) != 0)
+    if (!is_missing_part(p, text, hash))
         return err_set(err, ERR_NOT_FOUND, "%s: not one of the parts that are missing", source);
+
+    struct part *part = NULL;
     TRY(part_parse(text, source, &part, err));
     bool fits = add_part(p, part);
     part_unref(part);
@@ -164,7 +173,8 @@ void parts_share(struct parts *p, const struct parts *from)
 {
     if (from == NULL || from->count == 0)
         return;
-    if (p->count == 0 && memcmp(p->hash, from->hash, HASH_LEN) == 0 && allocate_tables(p, from->count)) {
+    bool needs_same_index = p->count == 0 && memcmp(p->hash, from->hash, HASH_LEN) == 0;
+    if (needs_same_index && allocate_tables(p, from->count)) {
         memcpy(p->hashes, from->hashes, from->count * sizeof(*p->hashes));
         p->count = from->count;
     }
@@ -198,20 +208,24 @@ int parts_path(const char *folder, const uint8_t hash[HASH_LEN], struct buf *ret
     return buf_cstr(ret) != NULL ? 0 : err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
 }
 
+static int add_file(struct parts *p, const char *folder, const uint8_t hash[HASH_LEN], struct err *why)
+{
+    CLEANUP(buf_done) struct buf path;
+    TRY(parts_path(folder, hash, &path, why));
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(file_read(buf_cstr(&path), DOCUMENT_MAX, &text, why));
+
+    int rc = parts_add(p, buf_view(&text), buf_cstr(&path), why);
+    if (rc == ERR_NOT_FOUND)
+        return err_set(why, ERR_INTEGRITY,
+                       "%s was modified: replace it with a copy from a node or configuration server", buf_cstr(&path));
+    return rc;
+}
+
 int parts_add_file(struct parts *p, const char *folder, const uint8_t hash[HASH_LEN], struct err *err)
 {
-    struct buf path, text = {0};
     struct err why = {0};
-    int rc = parts_path(folder, hash, &path, &why);
-    if (rc == 0)
-        rc = file_read(buf_cstr(&path), DOCUMENT_MAX, &text, &why);
-    if (rc == 0 && (rc = parts_add(p, buf_view(&text), buf_cstr(&path), &why)) == ERR_NOT_FOUND) {
-        why = (struct err){0};
-        rc = err_set(&why, ERR_INTEGRITY, "%s was modified: replace it with a copy from a node or configuration server",
-                     buf_cstr(&path));
-    }
-    buf_done(&path);
-    buf_done(&text);
+    int rc = add_file(p, folder, hash, &why);
     return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
 }
 
@@ -221,11 +235,12 @@ int parts_add_file(struct parts *p, const char *folder, const uint8_t hash[HASH_
  * different missing part. */
 static int load_from_dirs(struct parts *p, const uint8_t hash[HASH_LEN], struct part *const *slot, struct err *err)
 {
-    char hex[2 * HASH_LEN + 1];
     struct err damaged = {0};
     for (size_t i = 0; i < PARTS_DIRS_MAX; i++) {
+        if (p->folders.at[i] == NULL)
+            continue;
         struct err why = {0};
-        int rc = p->folders.at[i] != NULL ? parts_add_file(p, p->folders.at[i], hash, &why) : ERR_NOT_FOUND;
+        int rc = parts_add_file(p, p->folders.at[i], hash, &why);
         if (rc == 0 && (slot == NULL || *slot != NULL))
             return 0;
         if (rc != 0 && rc != ERR_NOT_FOUND)
@@ -233,10 +248,11 @@ static int load_from_dirs(struct parts *p, const uint8_t hash[HASH_LEN], struct 
     }
     if (damaged.code != 0)
         return err_set(err, ERR_DOCUMENTS, "%s", damaged.text);
+    char hex[2 * HASH_LEN + 1];
     hex_encode(BYTES(hash, HASH_LEN), hex);
     return err_set(err, ERR_DOCUMENTS,
-                   "a part of the %s is missing here (" PARTS_DIR "/%s.part): the directory `" PARTS_DIR
-                   "` must be next to the document",
+                   "a part of the %s is missing here (" PARTS_DIR "/%s.part): "
+                   "the directory `" PARTS_DIR "` must be next to the document",
                    p->list == PART_DEVICES ? "inventory" : "status", hex);
 }
 
@@ -258,10 +274,10 @@ int parts_load_shard(struct parts *p, uint16_t shard_key, struct err *err)
 
 int parts_load_all(struct parts *p, struct err *err)
 {
-    int rc = 0;
     if (parts_is_complete(p))
         return 0;
     TRY(parts_load_index(p, err));
+    int rc = 0;
     for (unsigned i = 0; i < p->count; i++)
         if (parts_load(p, i, rc == 0 ? err : NULL) != 0)
             rc = ERR_DOCUMENTS;
@@ -271,22 +287,28 @@ int parts_load_all(struct parts *p, struct err *err)
 int parts_find(struct parts *p, uint16_t shard_key, const struct bytes values[PART_COLUMNS_MAX],
                const struct part_row **ret, struct err *err)
 {
-    if (p != NULL)
-        TRY(parts_load_shard(p, shard_key, err));
-    *ret = p != NULL ? part_find(p->at[part_number(shard_key, p->count)], values) : NULL;
+    if (p == NULL) {
+        *ret = NULL;
+        return 0;
+    }
+
+    TRY(parts_load_shard(p, shard_key, err));
+    *ret = part_find(p->at[part_number(shard_key, p->count)], values);
     return 0;
 }
 
 int parts_each(struct parts *p, struct parts *other, parts_visit visit, void *arg, struct err *err)
 {
-    struct err missing = {0};
     if (p == NULL || (other != NULL && memcmp(p->hash, other->hash, HASH_LEN) == 0))
         return 0;
     TRY(parts_load_index(p, err));
     if (other != NULL && parts_load_index(other, NULL) != 0)
         other = NULL;
+    struct err missing = {0};
     for (unsigned i = 0; i < p->count; i++) {
-        if (parts_have_in_common(p, other, i) || parts_load(p, i, missing.code == 0 ? &missing : NULL) != 0)
+        if (parts_have_in_common(p, other, i))
+            continue;
+        if (parts_load(p, i, missing.code == 0 ? &missing : NULL) != 0)
             continue;
         for (size_t k = 0; k < p->at[i]->count; k++)
             TRY(visit(arg, part_row(p->at[i], k)));

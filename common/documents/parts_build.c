@@ -1,5 +1,6 @@
 /* parts_build: sorts rows, splits them into parts, and checks each part by parsing it. */
 #include "common/documents/parts_build.h"
+#include "common/base/cleanup.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,8 +32,12 @@ static size_t list_rows(enum part_list list, struct bytes rows, struct sharded_r
 static int compare(const void *a_, const void *b_)
 {
     const struct sharded_row *a = a_, *b = b_;
-    int order = a->number != b->number ? (a->number < b->number ? -1 : 1) : part_row_compare(a->list, a->row, b->row);
-    return order != 0 ? order : a->row < b->row ? -1 : a->row > b->row;
+    if (a->number != b->number)
+        return a->number < b->number ? -1 : 1;
+    int order = part_row_compare(a->list, a->row, b->row);
+    if (order != 0)
+        return order;
+    return (a->row > b->row) - (a->row < b->row); /* equal rows keep the order in which they were given */
 }
 
 static void drop_duplicates(struct builder *c)
@@ -58,7 +63,8 @@ static bool has_overfull_part(const struct builder *c)
  * chosen to collide have filled one of them. */
 static void assign_parts(struct builder *c)
 {
-    for (c->of = 1; c->of < PARTS_MAX && (c->count > (size_t)c->of * PART_ROWS_MEAN || has_overfull_part(c));)
+    c->of = 1;
+    while (c->of < PARTS_MAX && (c->count > (size_t)c->of * PART_ROWS_MEAN || has_overfull_part(c)))
         c->of *= 2;
     for (size_t i = 0; i < c->count; i++)
         c->at[i].number = part_number(c->at[i].shard_key, c->of);
@@ -85,27 +91,57 @@ static bool write_texts(struct builder *c, struct buf *index)
     return buf_ok(index);
 }
 
-static int build(struct builder *c, struct parts **ret, struct err *err)
+/* *ret may be set after an error too. Each text is freed as soon as it is parsed, because a list can be very long. */
+static int write_and_parse(struct builder *c, struct parts **ret, struct err *err)
 {
-    struct buf index;
-    struct parts *p = NULL;
-    uint8_t hash[HASH_LEN];
+    CLEANUP(buf_done) struct buf index;
     buf_init(&index, DOCUMENT_MAX);
-    bool is_written = write_texts(c, &index);
+    if (!write_texts(c, &index))
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    uint8_t hash[HASH_LEN];
     sha256(buf_view(&index), hash);
-    int rc = is_written && parts_new(c->list, hash, &p) == 0 ? parts_add(p, buf_view(&index), "the new index", err)
-                                                             : err_set(err, ERR_NOMEM, "out of memory");
+    if (parts_new(c->list, hash, ret) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    TRY(parts_add(*ret, buf_view(&index), "the new index", err));
     for (unsigned i = 0; i < c->of; i++) {
-        if (rc == 0)
-            rc = parts_add(p, buf_view(&c->texts[i]), "a new part", err);
+        TRY(parts_add(*ret, buf_view(&c->texts[i]), "a new part", err));
         buf_done(&c->texts[i]);
     }
-    buf_done(&index);
+    return 0;
+}
+
+static int build(struct builder *c, struct bytes rows, struct parts **ret, struct err *err)
+{
+    c->at = calloc(c->count, sizeof(*c->at));
+    c->texts = calloc(PARTS_MAX, sizeof(*c->texts));
+    if (c->at == NULL || c->texts == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+
+    (void)list_rows(c->list, rows, c->at);
+    drop_duplicates(c);
+    assign_parts(c);
+    if (c->count > PARTS_ROWS_MAX)
+        return err_set(err, ERR_FULL, "more than %u %s` removes obsolete entries", PARTS_ROWS_MAX,
+                       c->list == PART_DEVICES ? "devices: `enfilade device compact"
+                                               : "revocations and withdrawals: `enfilade document status --compact");
+
+    struct parts *p = NULL;
+    int rc = write_and_parse(c, &p, err);
     if (rc == 0)
         *ret = p;
     else
         parts_unref(p);
     return rc;
+}
+
+static void builder_done(struct builder *c)
+{
+    for (unsigned i = 0; i < c->of; i++)
+        buf_done(&c->texts[i]);
+    free(c->at);
+    free(c->texts);
 }
 
 int parts_build(enum part_list list, struct bytes rows, struct parts **ret, struct err *err)
@@ -114,22 +150,7 @@ int parts_build(enum part_list list, struct bytes rows, struct parts **ret, stru
     *ret = NULL;
     if (c.count == 0)
         return 0;
-    c.at = calloc(c.count, sizeof(*c.at));
-    c.texts = calloc(PARTS_MAX, sizeof(*c.texts));
-    int rc = ERR_NOMEM;
-    if (c.at == NULL || c.texts == NULL) {
-        (void)err_set(err, rc, "out of memory");
-    } else {
-        (void)list_rows(list, rows, c.at);
-        drop_duplicates(&c);
-        assign_parts(&c);
-        rc = c.count <= PARTS_ROWS_MAX
-                 ? build(&c, ret, err)
-                 : err_set(err, ERR_FULL, "more than %u %s` removes obsolete entries", PARTS_ROWS_MAX,
-                           list == PART_DEVICES ? "devices: `enfilade device compact"
-                                                : "revocations and withdrawals: `enfilade document status --compact");
-    }
-    free(c.at);
-    free(c.texts);
+    int rc = build(&c, rows, ret, err);
+    builder_done(&c);
     return rc;
 }

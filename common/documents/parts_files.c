@@ -1,5 +1,6 @@
 /* parts_files: writes the files of parts, and deletes those that no document names. */
 #include "common/documents/parts_files.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include <dirent.h>
 #include <limits.h>
@@ -22,35 +23,46 @@ void parts_search_near(struct parts *p, const char *path)
 
 static bool link_from_folders(const struct parts *p, const uint8_t hash[HASH_LEN], const char *path)
 {
-    bool is_linked = false;
-    for (size_t i = 0; i < PARTS_DIRS_MAX && !is_linked; i++) {
-        struct buf from = {0};
-        is_linked = p->folders.at[i] != NULL && parts_path(p->folders.at[i], hash, &from, NULL) == 0 &&
-                    link(buf_cstr(&from), path) == 0;
-        buf_done(&from);
+    for (size_t i = 0; i < PARTS_DIRS_MAX; i++) {
+        CLEANUP(buf_done) struct buf from = {0};
+        if (p->folders.at[i] == NULL || parts_path(p->folders.at[i], hash, &from, NULL) != 0)
+            continue;
+        if (link(buf_cstr(&from), path) == 0)
+            return true;
     }
-    return is_linked;
+    return false;
+}
+
+static int write_file(const struct parts *p, const uint8_t hash[HASH_LEN], const char *path, struct err *err)
+{
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, DOCUMENT_MAX);
+    if (!parts_write_text(p, hash, &text) || !buf_ok(&text))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return file_write(path, buf_view(&text), 0644, err);
 }
 
 /* `number` is p->count for the index. */
 static int save_one(struct parts *p, unsigned number, const char *folder, struct err *err)
 {
-    const uint8_t *hash = number < p->count ? p->hashes[number] : p->hash;
-    struct buf path, text;
-    buf_init(&text, DOCUMENT_MAX);
-    int rc = parts_path(folder, hash, &path, err);
-    if (rc == 0 && access(buf_cstr(&path), F_OK) != 0 && !link_from_folders(p, hash, buf_cstr(&path))) {
-        rc = number < p->count ? parts_load(p, number, err) : 0;
-        if (rc == 0)
-            rc = parts_write_text(p, hash, &text) && buf_ok(&text)
-                     ? file_write(buf_cstr(&path), buf_view(&text), 0644, err)
-                     : err_set(err, ERR_NOMEM, "out of memory");
+    const bool is_index = number == p->count;
+    const uint8_t *hash = is_index ? p->hash : p->hashes[number];
+    CLEANUP(buf_done) struct buf path;
+    TRY(parts_path(folder, hash, &path, err));
+
+    bool exists = access(buf_cstr(&path), F_OK) == 0;
+    if (!exists)
+        exists = link_from_folders(p, hash, buf_cstr(&path));
+    if (!exists) {
+        if (!is_index)
+            TRY(parts_load(p, number, err));
+        TRY(write_file(p, hash, buf_cstr(&path), err));
     }
-    if (rc == 0 && number == p->count)
-        rc = file_sync_folder(buf_cstr(&path), err); /* makes the hard links durable */
-    buf_done(&path);
-    buf_done(&text);
-    return rc;
+
+    /* The index is saved last, so one flush of the directory makes all hard links durable. */
+    if (is_index)
+        TRY(file_sync_folder(buf_cstr(&path), err));
+    return 0;
 }
 
 /* ---- deleting */
@@ -67,29 +79,33 @@ static bool add_named_by_file(const char *folder, const char *name, struct buf *
 {
     char path[PATH_MAX];
     struct stat st;
-    struct buf text = {0};
-    struct parts *p = NULL;
-    if (file_join(folder, name, path, sizeof(path), NULL) != 0 || stat(path, &st) != 0 || !S_ISREG(st.st_mode) ||
-        st.st_size > (off_t)NOTE_MAX ||
-        (strstr(name, ".note") == NULL && strstr(name, ".yaml") == NULL && strstr(name, ".yml") == NULL))
+    if (file_join(folder, name, path, sizeof(path), NULL) != 0 || stat(path, &st) != 0)
         return true;
-    bool is_known =
-        file_read(path, NOTE_MAX, &text, NULL) == 0 && parts_from_text(buf_view(&text), path, &p, NULL) == 0;
+    bool has_suffix = strstr(name, ".note") != NULL || strstr(name, ".yaml") != NULL || strstr(name, ".yml") != NULL;
+    if (!S_ISREG(st.st_mode) || st.st_size > (off_t)NOTE_MAX || !has_suffix)
+        return true;
+
+    CLEANUP(buf_done) struct buf text = {0};
+    struct parts *p = NULL;
+    if (file_read(path, NOTE_MAX, &text, NULL) != 0 || parts_from_text(buf_view(&text), path, &p, NULL) != 0)
+        return false;
+
     if (p != NULL && parts_add_file(p, folder, p->hash, NULL) == 0)
         add_named(p, named);
     parts_unref(p);
-    buf_done(&text);
-    return is_known;
+    return true;
 }
 
 static bool add_named_in(const char *folder, struct buf *named)
 {
     DIR *dir = opendir(folder);
-    bool is_known = dir != NULL;
+    if (dir == NULL)
+        return false;
+
+    bool is_known = true;
     for (struct dirent *e; is_known && (e = readdir(dir)) != NULL;)
         is_known = add_named_by_file(folder, e->d_name, named);
-    if (dir != NULL)
-        (void)closedir(dir);
+    (void)closedir(dir);
     return is_known && buf_ok(named);
 }
 
@@ -98,20 +114,30 @@ static int compare_hashes(const void *a, const void *b)
     return memcmp(a, b, HASH_LEN);
 }
 
+/* `named` must be sorted. */
+static bool is_unnamed_part(const char *name, const struct buf *named)
+{
+    const size_t digits = (size_t)2 * HASH_LEN;
+    if (strlen(name) <= digits || strcmp(name + digits, ".part") != 0)
+        return false;
+
+    uint8_t hash[HASH_LEN];
+    return hex_decode(BYTES(name, digits), hash, HASH_LEN) == 0 &&
+           bsearch(hash, named->p, named->len / HASH_LEN, HASH_LEN, compare_hashes) == NULL;
+}
+
 static void remove_others(const char *parts_folder, struct buf *named, uint64_t now_ms)
 {
-    const size_t digits = (size_t)2 * HASH_LEN, count = named->len / HASH_LEN;
     DIR *dir = opendir(parts_folder);
     if (dir == NULL)
         return;
-    qsort(named->p, count, HASH_LEN, compare_hashes);
+
+    qsort(named->p, named->len / HASH_LEN, HASH_LEN, compare_hashes);
     for (struct dirent *e; (e = readdir(dir)) != NULL;) {
-        uint8_t hash[HASH_LEN];
         struct stat st;
-        if (strlen(e->d_name) > digits && strcmp(e->d_name + digits, ".part") == 0 &&
-            hex_decode(BYTES(e->d_name, digits), hash, HASH_LEN) == 0 &&
-            bsearch(hash, named->p, count, HASH_LEN, compare_hashes) == NULL &&
-            fstatat(dirfd(dir), e->d_name, &st, 0) == 0 && (uint64_t)st.st_mtime * 1000 + PARTS_GRACE_MS < now_ms)
+        if (!is_unnamed_part(e->d_name, named) || fstatat(dirfd(dir), e->d_name, &st, 0) != 0)
+            continue;
+        if ((uint64_t)st.st_mtime * 1000 + PARTS_GRACE_MS < now_ms)
             (void)unlinkat(dirfd(dir), e->d_name, 0); /* a failure only wastes space */
     }
     (void)closedir(dir);
@@ -119,10 +145,9 @@ static void remove_others(const char *parts_folder, struct buf *named, uint64_t 
 
 static int save(struct parts *p, bool all, const char *folder, uint64_t now_ms, struct err *err)
 {
-    char inner[PATH_MAX];
-    struct buf named;
     if (p == NULL)
         return 0;
+    char inner[PATH_MAX];
     if (file_join(folder, PARTS_DIR, inner, sizeof(inner), NULL) != 0)
         return err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
     parts_dirs_add(&p->folders, bytes_str(folder));
@@ -131,6 +156,7 @@ static int save(struct parts *p, bool all, const char *folder, uint64_t now_ms, 
     for (unsigned i = 0; i <= p->count; i++)
         if (all || i == p->count || p->at[i] != NULL)
             TRY(save_one(p, i, folder, err));
+    struct buf named;
     buf_init(&named, NAMED_MAX);
     add_named(p, &named);
     if (add_named_in(folder, &named))
@@ -146,5 +172,7 @@ int parts_save(struct parts *p, const char *folder, uint64_t now_ms, struct err 
 
 int parts_save_loaded(struct parts *p, const char *folder, uint64_t now_ms, struct err *err)
 {
-    return p != NULL && p->count > 0 ? save(p, false, folder, now_ms, err) : 0;
+    if (p == NULL || p->count == 0)
+        return 0;
+    return save(p, false, folder, now_ms, err);
 }

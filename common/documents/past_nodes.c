@@ -40,8 +40,9 @@ static bool keep_newest(void *arg, struct bytes note)
 {
     struct search *s = arg;
     struct document_claim claim;
-    if (!may_list(s, note) || document_peek(note, &claim, NULL) != 0 || claim.version < s->newest_version ||
-        !is_authentic(s, note))
+    if (!may_list(s, note) || document_peek(note, &claim, NULL) != 0)
+        return true;
+    if (claim.version < s->newest_version || !is_authentic(s, note))
         return true;
     s->newest_version = claim.version;
     s->newest.len = 0;
@@ -68,9 +69,9 @@ static void look_up(const struct past_nodes *past, struct past_node *node)
 
 const struct past_node *past_nodes_find(struct past_nodes *past, const char *name)
 {
-    struct past_node *node = NULL;
     if (past == NULL || past->each_roster == NULL)
         return NULL;
+    struct past_node *node = NULL;
     for (size_t i = 0; i < PAST_NODES_CACHED; i++)
         if (strcmp(past->cache[i].name, name) == 0)
             node = &past->cache[i];

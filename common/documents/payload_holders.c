@@ -1,5 +1,6 @@
 /* payload_holders: ranks the nodes by a hash of their name and the payload (rendezvous hashing). */
 #include "common/documents/payload_holders.h"
+#include "common/base/minmax.h"
 #include <string.h>
 
 #define RANK_LEN (1 + HASH_LEN)
@@ -38,7 +39,7 @@ void payload_holders_find(const struct document *roster, const struct document *
         ret->at[place] = node;
         ret->count += ret->count < PAYLOAD_CANDIDATES_MAX;
     }
-    ret->holder_count = ret->holder_count < ret->count ? ret->holder_count : ret->count;
+    ret->holder_count = min_size(ret->holder_count, ret->count);
 }
 
 bool payload_is_on_nodes(const struct envelope *e)
