@@ -62,6 +62,7 @@ void approval_text(const struct approval *a, struct buf *out)
         else
             write_session(a, out);
     }
+
     write_time(out, "issued: ", a->issued_ms);
     write_time(out, "expires: ", a->expires_ms);
     write_quoted(out, "comment", a->comment);
@@ -72,6 +73,7 @@ void approval_note(const struct approval *a, struct buf *out)
     uint8_t blob[KEY_ID_LEN + ED25519_SIGNATURE_LEN];
     note_key_id(&a->signer, blob);
     memcpy(blob + KEY_ID_LEN, a->signature, ED25519_SIGNATURE_LEN);
+
     approval_text(a, out);
     buf_str(out, "\n");
     note_line(a->signer.name, BYTES_OF(blob), out);
@@ -153,6 +155,7 @@ static int read_standing(struct reader *r, const struct raw_approval *raw, struc
 {
     for (; a->device_count < raw->devices_count; a->device_count++)
         TRY(read_name(r, "devices", raw->devices[a->device_count], a->devices[a->device_count]));
+
     TRY(read_u64(r, "uses", raw->uses, 1, STANDING_USES_MAX, &a->uses));
     for (; a->share_count < raw->counted_by_count; a->share_count++) {
         struct standing_share *share = &a->shares[a->share_count];
@@ -163,6 +166,7 @@ static int read_standing(struct reader *r, const struct raw_approval *raw, struc
             if (strcmp(a->shares[i].node, share->node) == 0)
                 return read_fail(r, ERR_FORMAT, "node", "is listed twice");
     }
+
     memcpy(a->subject, a->hash, HASH_LEN);
     return 0;
 }
@@ -175,15 +179,18 @@ static int read_approval(struct reader *r, const struct raw_approval *raw, struc
     if (kind == KIND_COUNT)
         return read_fail(r, ERR_FORMAT, "enfilade", "not a type of text that approvers sign");
     a->kind = (enum approval_kind)kind;
+
     TRY(read_name(r, "network", raw->network, a->network));
     TRY(read_name(r, "policy", raw->policy, a->policy));
     TRY(read_time(r, "issued", raw->issued, &a->issued_ms));
     TRY(read_time(r, "expires", raw->expires, &a->expires_ms));
     if (a->expires_ms <= a->issued_ms)
         return read_fail(r, ERR_FORMAT, "expires", "not after issued");
+
     TRY(read_string(r, "comment", raw->comment, APPROVALS_TEXT_MAX, a->comment));
     if (a->kind == APPROVAL_WITHDRAWAL)
         return read_hex(r, "standing", raw->standing, a->subject, HASH_LEN);
+
     TRY(read_name(r, "operation", raw->operation, a->operation));
     TRY(read_hex(r, "secret", raw->secret, a->secret, ENVELOPE_ID_LEN));
     TRY(read_name(r, "stage", raw->stage, a->stage));
@@ -198,6 +205,7 @@ static int parse(struct bytes text, struct approval *a, struct err *err)
     void *raw = NULL;
     struct reader r = {.text = text, .source = "approval", .err = err};
     TRY(yaml_load_signed(text, r.source, &approval_value, &raw, err));
+
     sha256(text, a->hash);
     int rc = read_approval(&r, raw, a);
     yaml_release(&approval_value, raw);
@@ -229,10 +237,15 @@ int approval_open(struct bytes note, const uint8_t key[ED25519_PUBLIC_LEN], stru
     struct approval a = {.kind = APPROVAL_YES};
     struct bytes text;
     TRY(split(note, &a, &text, err));
+
     memcpy(a.signer.public, key, ED25519_PUBLIC_LEN);
     if (ed25519_verify(key, text, BYTES_OF(a.signature)) != 0 && !mutant("APPROVAL_SIGNATURE"))
         return err_set(err, ERR_SIGNATURE, "an approval's signature is wrong");
+
     TRY(parse(text, &a, err));
+
+    /* Only the one spelling that approval_note writes is accepted, so that a note cannot hide a comment or a key that
+     * the checks never see. */
     struct buf rewritten;
     buf_init(&rewritten, APPROVAL_MAX);
     approval_note(&a, &rewritten);
@@ -241,6 +254,7 @@ int approval_open(struct bytes note, const uint8_t key[ED25519_PUBLIC_LEN], stru
     buf_done(&rewritten);
     if (!is_same)
         return err_set(err, ERR_FORMAT, "the approval is not in the exact form that `enfilade approve` writes");
+
     *ret = a;
     return 0;
 }
@@ -250,6 +264,7 @@ int approval_open_in(struct bytes note, const struct approver_set *set, struct a
     struct approval claimed = {.kind = APPROVAL_YES};
     struct bytes text;
     TRY(split(note, &claimed, &text, err));
+
     for (size_t i = 0; i < set->count; i++)
         if (strcmp(set->people[i].key.name, claimed.signer.name) == 0)
             return approval_open(note, set->people[i].key.public, ret, err);
@@ -278,6 +293,7 @@ static bool is_about(const struct approval *a, const struct msg_entry *entry)
 {
     uint8_t walk_id[WALK_ID_LEN];
     context_walk_id(a->subject, walk_id);
+
     if (a->kind == APPROVAL_WITHDRAWAL || (a->kind == APPROVAL_NO) != (entry->type == ENTRY_DENY))
         return false;
     if (entry->time_ms + CLOCK_SKEW_MS < a->issued_ms || entry->time_ms > a->expires_ms + CLOCK_SKEW_MS)
@@ -304,6 +320,7 @@ int approval_proves(struct bytes notes, const struct msg_entry *entry, size_t in
                          bytes_equal(named->signature, BYTES_OF(a.signature));
     if (!is_named_note || !is_about(&a, entry))
         return err_set(err, ERR_PROOF, "what %s signed is not about this entry", a.signer.name);
+
     *ret = a;
     return 0;
 }

@@ -16,6 +16,7 @@ static void describe_input(const struct chain_input *input, approval_string ret)
     const char *head = signs ? "signs the digest " : "decrypts for the sender key ";
     if (input->scheme == SIGN_SCHEME_EDDSA)
         head = "signs the message with the SHA-256 ";
+
     memcpy(ret, head, strlen(head) + 1);
     hex_encode(signs ? BYTES(input->digest, input->digest_len) : BYTES_OF(input->point), ret + strlen(head));
 }
@@ -26,12 +27,14 @@ int approval_context_init(const struct approval_session *s, struct approval_cont
     const struct policy_template *template = policy_template(&s->policy->policy, chain->template);
     if (template == NULL || s->stage == 0 || s->stage > template->stage_count || s->stage > chain->stage_count)
         return ERR_NOT_FOUND;
+
     const struct policy_stage *stage = &template->stages[s->stage - 1];
     const struct approvals_terms *terms = approvals_in(&stage->factors);
     if (terms == NULL)
         return ERR_NOT_FOUND;
     if (!approvals_text_ok(s->reason) || (s->device.len > 0 && !name_ok(s->device)))
         return ERR_FORMAT;
+
     *ret = (struct approval_context){.terms = terms, .need = chain->stages[s->stage - 1].need};
     struct approval *a = &ret->asked;
     memcpy(a->network, s->policy->network, sizeof(a->network));
@@ -41,6 +44,7 @@ int approval_context_init(const struct approval_session *s, struct approval_cont
     memcpy(a->secret, s->envelope->envelope.id, sizeof(a->secret));
     memcpy(a->text, terms->text, sizeof(a->text));
     memcpy(a->subject, s->sid, HASH_LEN);
+
     describe_input(&chain->input, a->input);
     if (s->device.len > 0)
         memcpy(a->device, s->device.p, s->device.len);
@@ -62,6 +66,7 @@ int approval_context_from_request(const struct shelf *shelf, const struct msg_re
     *ret_chain = chain;
     if (chain->type != DOCUMENT_CHAIN)
         return ERR_FORMAT;
+
     uint8_t sid[HASH_LEN];
     shelf_load_archived(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, chain->chain.envelope_hash);
     struct approval_session s = {.chain = chain,
@@ -73,6 +78,8 @@ int approval_context_from_request(const struct shelf *shelf, const struct msg_re
                                  .reason = request->reason};
     if (s.policy == NULL || s.envelope == NULL)
         return ERR_DOCUMENTS;
+
+    /* The session id is computed here, so that a node cannot show one request and get a signature for another. */
     struct sid_fields f = {.network = bytes_str(s.policy->network)};
     memcpy(f.eid, request->eid.p, HASH_LEN);
     memcpy(f.client_key_hash, request->device_key.p, HASH_LEN);
@@ -97,6 +104,8 @@ static const char *signer_problem(const struct approval_context *c, const struct
         return "is not an approver of this stage";
     if (is_revoked(status, REVOKED_APPROVER, a->signer.public))
         return "is revoked as an approver";
+
+    /* People cannot approve their own requests, but they can refuse them. */
     if (a->kind != APPROVAL_NO && approver_is_requester(c->terms->set, who, c->asked.device))
         return "is the requester";
     return NULL;
@@ -124,8 +133,10 @@ static bool is_same_subject(const struct approval *a, const struct approval *b)
  * and reason its signer was shown. Otherwise a workload could escape it by giving the next member another reason. */
 static const char *answer_problem(const struct approval_context *c, const struct approval *a)
 {
+    /* The session id keeps an approval from being used again for another walk. */
     if (memcmp(a->subject, c->asked.subject, HASH_LEN) != 0 && !mutant("APPROVAL_SESSION"))
         return "signed for another session";
+
     bool is_same_request = strcmp(a->input, c->asked.input) == 0 && strcmp(a->device, c->asked.device) == 0 &&
                            strcmp(a->reason, c->asked.reason) == 0;
     bool is_same_text = (a->kind == APPROVAL_NO || is_same_request) && is_same_subject(a, &c->asked);
@@ -144,6 +155,7 @@ static const char *standing_problem(const struct approval_context *c, const stru
         names_device = names_device || strcmp(a->devices[i], c->asked.device) == 0;
     if (!is_same_subject(a, &c->asked) || !names_device)
         return "signed a standing approval for something else";
+
     uint64_t units = 0;
     for (size_t i = 0; i < a->share_count; i++)
         units += a->shares[i].uses;
@@ -151,6 +163,7 @@ static const char *standing_problem(const struct approval_context *c, const stru
         return "signed for more uses than the policy allows";
     if (units > a->uses * c->need && !mutant("STANDING_SHARES"))
         return "assigned more uses to the members in total than the standing approval has";
+
     return is_revoked(status, REVOKED_STANDING, a->hash) ? "signed a standing approval that is revoked" : NULL;
 }
 
@@ -171,6 +184,7 @@ int approval_check(const struct approval_context *c, const struct document *stat
         problem = signer_problem(c, status, a);
     if (problem == NULL)
         problem = time_problem(a, is_standing ? c->terms->standing_lifetime_ms : c->terms->within_ms, now_ms);
+
     if (problem != NULL)
         return err_set(err, ERR_APPROVALS, "%s %s", a->signer.name, problem);
     return 0;
@@ -197,11 +211,14 @@ void approval_tally_add(const struct approval_context *c, const struct document 
 {
     if (approval_check(c, status, now_ms, a, NULL) != 0)
         return;
+
     if (a->kind == APPROVAL_NO) {
         if (tally->no == NULL)
             tally->no = a;
         return;
     }
+
+    /* Each approver counts once, however many approvals they sign. */
     for (size_t i = 0; i < tally->count && !mutant("APPROVAL_DISTINCT"); i++)
         if (memcmp(tally->yes[i]->signer.public, a->signer.public, ED25519_PUBLIC_LEN) == 0)
             return;
@@ -221,6 +238,7 @@ void approval_short_id(const struct approval *a, char ret[APPROVAL_SHORT_ID_LEN 
         th_add_str(t, a->reason);
         th_finish(t, hash);
     }
+
     hex_encode(BYTES(hash, APPROVAL_SHORT_ID_LEN / 2), ret);
 }
 

@@ -34,12 +34,14 @@ static int read_person(struct reader *r, const struct raw_approver *raw, struct 
     TRY(read_vkey(r, "key", raw->key, &who->key));
     if (strlen(who->key.name) > NAME_MAX_LEN)
         return read_fail(r, ERR_FORMAT, "key", "a person's name has at most %d characters", NAME_MAX_LEN);
+
     for (size_t i = 0; i < set->count; i++) {
         const struct note_key *other = &set->people[i].key;
         if (strcmp(other->name, who->key.name) == 0 || memcmp(other->public, who->key.public, ED25519_PUBLIC_LEN) == 0)
             return read_fail(r, ERR_FORMAT, "key", "the same name or key as people[%zu]; list each person only once",
                              i);
     }
+
     set->count++;
     return read_names(r, "devices", raw->devices, raw->devices_count, &who->devices, &who->device_count);
 }
@@ -56,15 +58,18 @@ static int read_set(struct reader *r, const struct raw_approver_set *raw, struct
 {
     size_t index = p->approver_set_count;
     struct approver_set *set = &p->approver_sets[index];
+
     reader_at(r, "approvers[%zu]", index);
     TRY(read_name(r, "name", raw->name, set->name));
     if (find_set(p, set->name) != NULL)
         return read_fail(r, ERR_FORMAT, "name", "an earlier set has this name");
+
     TRY(read_array(r, raw->people_count, sizeof(*set->people), &set->people));
     for (size_t i = 0; i < raw->people_count; i++) {
         reader_at(r, "approvers[%zu].people[%zu]", index, i);
         TRY(read_person(r, &raw->people[i], set));
     }
+
     p->approver_set_count++;
     return 0;
 }
@@ -91,6 +96,7 @@ static int resolve_tree(struct reader *r, const struct policy *p, const struct f
         TRY(resolve_tree(r, p, top, &f->children[i]));
     if (f->type != &approvals_factor)
         return 0;
+
     struct approvals_terms *t = (struct approvals_terms *)f->terms; /* not yet immutable */
     reader_at(r, "%s", t->place);
     if (t != approvals_in(top))
@@ -104,8 +110,10 @@ int approvers_read(struct reader *r, const struct raw_approver_set *raw, size_t 
     TRY(read_array(r, count, sizeof(*p->approver_sets), &p->approver_sets));
     for (size_t i = 0; i < count; i++)
         TRY(read_set(r, &raw[i], p));
+
     for (size_t i = 0; i < p->stage_count; i++)
         TRY(resolve_tree(r, p, &p->stages[i].factors, &p->stages[i].factors));
+
     if (count > 0 && p->level < LEVEL_APPROVALS)
         p->level = LEVEL_APPROVALS;
     return 0;

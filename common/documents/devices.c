@@ -46,11 +46,13 @@ int devices_by_key(const struct document *inventory, const uint8_t key_hash[HASH
 {
     if (inventory == NULL)
         return ERR_NOT_FOUND;
+
     const struct device *listed = inventory_find_key(inventory, key_hash);
     if (listed != NULL) {
         *ret = *listed;
         return 0;
     }
+
     const struct bytes values[PART_COLUMNS_MAX] = {[DEVICE_KEY] = BYTES(key_hash, HASH_LEN)};
     const struct part_row *row = NULL;
     TRY(parts_find(inventory->parts, part_shard_key(PART_DEVICES, values[DEVICE_KEY]), values, &row, err));
@@ -78,11 +80,13 @@ int devices_by_id(const struct document *inventory, struct bytes id, struct devi
 {
     if (inventory == NULL)
         return ERR_NOT_FOUND;
+
     const struct device *listed = inventory_find(inventory, id);
     if (listed != NULL) {
         *ret = *listed;
         return 0;
     }
+
     struct search s = {id, ret};
     int rc = parts_each(inventory->parts, NULL, match_id, &s, err);
     if (rc == 0)
@@ -136,6 +140,7 @@ int devices_each_changed(const struct document *inventory, const struct document
     struct visitor s = {visit, arg};
     if (inventory == NULL)
         return 0;
+
     for (size_t i = 0; i < inventory->inventory.count; i++)
         TRY(visit(arg, &inventory->inventory.devices[i]));
     return parts_each(inventory->parts, other != NULL ? other->parts : NULL, visit_row, &s, err);
@@ -188,6 +193,7 @@ static int check_column(struct comparison *c, struct bytes listed, struct parts 
     for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &listed)) != NULL;)
         TRY(add_changed(c, row));
     TRY(parts_each(p, checked, add_changed, c, c->err));
+
     for (unsigned i = 0; i < p->count && c->changed.count > 0; i++) {
         if (!parts_have_in_common(p, checked, i))
             continue;

@@ -56,6 +56,7 @@ bool diagnose_resembles_first_line(struct bytes line)
         if (strchr(" \t\"'", line.p[i]) == NULL)
             word[n++] = (char)tolower(line.p[i]);
     word[n] = '\0';
+
     char *slash = strrchr(word, '/');
     if (strncmp(word, "enfilade:", 9) != 0 || slash == NULL || strcmp(slash, "/v1") != 0)
         return false;
@@ -68,6 +69,7 @@ static int diagnose_character(struct bytes line, struct err *err)
     struct cursor c = {line};
     if (line.len < 8 || strncasecmp((const char *)line.p, "enfilade", 8) != 0)
         return 0;
+
     while (c.left.len > 0) {
         const uint8_t *at = c.left.p;
         if (normalize_next(&c) == NORMALIZE_ASCII)
@@ -91,13 +93,16 @@ static int diagnose_line(struct bytes line, bool has_first_line_later, struct er
         {"```", "a Markdown fence (```) comes before the first line"},
         {"enfilade: ", "this program does not know this format"},
     };
+
     struct err inner = {0};
     if (diagnose_character(line, &inner) != 0)
         return err_set(err, inner.code, "%s", inner.text);
+
     const char *description = line.len == 0 ? "an empty line comes before the first line" : NULL;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if (bytes_start_with(line, rows[i].begin))
             description = rows[i].description;
+
     if (diagnose_resembles_first_line(line))
         description = "write it exactly like this, in lower case, with one space after the colon and nothing else";
     else if (description == NULL)

@@ -59,6 +59,7 @@ static int check_comments(struct bytes text, struct bytes type, struct err *err)
         {"root/v1", "# auditor-key: "},       {"root/v1", "# owner-key: "},     {"root/v1", "# founding-root: "},
         {"roster/v1", "# key-attestation: "}, {"roster/v1", "# former-node: "}, {"roster/v1", "# mlkem: "},
         {"roster/v1", "# next-keys: "},       {"roster/v1", "# successor: "}};
+
     struct cursor c = {text};
     struct bytes line;
     for (size_t number = 1; cursor_line(&c, &line) == 0; number++)
@@ -93,6 +94,7 @@ static int check_event(const yaml_event_t *e, size_t *depth, size_t *documents, 
     *depth -= e->type == YAML_MAPPING_END_EVENT || e->type == YAML_SEQUENCE_END_EVENT;
     if (*depth > YAML_DEPTH_MAX)
         return fail(err, e->start_mark, "nested too deeply");
+
     *documents += e->type == YAML_DOCUMENT_START_EVENT;
     if (*documents > 1)
         return fail(err, e->start_mark, "a second document begins here; a file can hold only one");
@@ -122,6 +124,7 @@ static int not_yaml(struct bytes text, const yaml_parser_t *parser, struct err *
     if (parser->error == YAML_MEMORY_ERROR)
         return err_set(err, ERR_NOMEM, "out of memory");
     TRY(refuse_lookalike(text, parser->problem_mark.line, err));
+
     char what[160];
     (void)snprintf(what, sizeof(what), "not YAML: %s", parser->problem != NULL ? parser->problem : "cannot be read");
     return fail(err, parser->problem_mark, what);
@@ -150,11 +153,13 @@ static int read_yaml(struct bytes text, yaml_document_t *ret_tree, struct err *e
         return err_set(err, ERR_NOMEM, "out of memory");
     yaml_parser_set_encoding(&parser, YAML_UTF8_ENCODING);
     yaml_parser_set_input_string(&parser, text.p, text.len);
+
     int rc = 0;
     if (ret_tree == NULL)
         rc = check_events(text, &parser, err);
     else if (!yaml_parser_load(&parser, ret_tree))
         rc = not_yaml(text, &parser, err);
+
     yaml_parser_delete(&parser);
     return rc;
 }
@@ -172,6 +177,7 @@ static bool read_zone(const char *zone, int64_t *ret_ms)
     char text[CLOCK_TEXT_LEN + 1];
     uint64_t ms = 0;
     size_t len = strlen(zone);
+
     if (strcmp(zone, "Z") != 0 && strcmp(zone, "z") != 0) {
         bool has_sign = zone[0] == '+' || zone[0] == '-';
         bool has_offset_len = len == 5 || (len == 6 && zone[3] == ':');
@@ -181,6 +187,7 @@ static bool read_zone(const char *zone, int64_t *ret_ms)
         if (clock_parse(text, &ms) != 0)
             return false;
     }
+
     *ret_ms = zone[0] == '-' ? -(int64_t)ms : (int64_t)ms;
     return true;
 }
@@ -192,10 +199,14 @@ static bool convert_time(const char *value, char ret[CLOCK_TEXT_LEN + 1])
     int64_t offset_ms;
     if (strlen(value) < CLOCK_TEXT_LEN || strchr("Tt ", value[10]) == NULL)
         return false;
+
     (void)snprintf(ret, CLOCK_TEXT_LEN + 1, "%.10sT%.8sZ", value, value + 11);
+
+    /* Skip the fraction of a second. */
     const char *zone = value + CLOCK_TEXT_LEN - 1;
     if (zone[0] == '.')
         zone += 1 + strspn(zone + 1, "0123456789");
+
     if (clock_parse(ret, &ms) != 0 || !read_zone(zone + (zone[0] == ' '), &offset_ms) || (int64_t)ms < offset_ms)
         return false;
     clock_text((uint64_t)((int64_t)ms - offset_ms), ret);
@@ -209,6 +220,7 @@ static void put_string(struct buf *out, const char *value)
         buf_str(out, value);
         return;
     }
+
     buf_str(out, "\"");
     for (; *value != '\0'; value++) {
         if (*value == '"' || *value == '\\')
@@ -234,6 +246,7 @@ static int refuse_value(const struct writer *w, const yaml_node_t *n)
     for (size_t i = 0; i < n->start_mark.line; i++)
         if (cursor_line(&c, &line) != 0)
             break;
+
     for (size_t column = 0; c.left.len > 0 && c.left.p[0] != '\n'; column++) {
         size_t at = (size_t)(c.left.p - w->source.p);
         bool is_inside =
@@ -251,10 +264,12 @@ static int put_text(const struct writer *w, const yaml_node_t *n)
     struct err why = {0};
     struct bytes value = scalar_of(n);
     value.len -= value.len > 0 && value.p[value.len - 1] == '\n';
+
     if (unicode_line_encode(value, form, &why) != 0) {
         (void)err_wrap(&why, why.code, "text");
         return fail(w->err, n->start_mark, why.text);
     }
+
     put_string(&w->out->text, form);
     return 0;
 }
@@ -265,6 +280,7 @@ static int put_scalar(const struct writer *w, const yaml_node_t *n, struct bytes
     const char *value = (const char *)n->data.scalar.value;
     if (n->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && (strcmp(value, "null") == 0 || strcmp(value, "~") == 0))
         return fail(w->err, n->start_mark, "null is not allowed; give a value or delete the key");
+
     if (bytes_is(key, "text"))
         return put_text(w, n);
     if (!is_ascii_line(scalar_of(n)))
@@ -287,10 +303,12 @@ static int begin_line(const struct writer *w, size_t depth, yaml_mark_t from)
         return fail(w->err, from, "the document is too long");
     if (depth >= YAML_DEPTH_MAX)
         return fail(w->err, from, "nested too deeply");
+
     if (text->len == 0 || text->p[text->len - 1] == '\n')
         buf_printf(text, "%*s", 2 * (int)depth, "");
     else
         w->out->places.len -= sizeof(position);
+
     buf_put(&w->out->places, BYTES(&position, sizeof(position)));
     return buf_ok(&w->out->places) ? 0 : err_set(w->err, ERR_NOMEM, "out of memory");
 }
@@ -324,6 +342,7 @@ static int put_pair(struct writer *w, const yaml_node_t *key, const yaml_node_t 
         return fail(w->err, key->start_mark, "a key must be a plain word");
     if (!is_ascii_line(scalar_of(key)))
         return refuse_value(w, key);
+
     TRY(begin_line(w, depth, key->start_mark));
     put_string(&w->out->text, (const char *)key->data.scalar.value);
     buf_str(&w->out->text, is_on_one_line(value) ? ": " : ":\n");
@@ -370,11 +389,13 @@ static int put_document(struct writer *w)
     struct bytes type = BYTES_NONE;
     if (top == NULL || top->type != YAML_MAPPING_NODE)
         return ERR_NOT_FOUND;
+
     for (const yaml_node_pair_t *p = top->data.mapping.pairs.start; p < top->data.mapping.pairs.top; p++)
         if (bytes_is(scalar_of(yaml_document_get_node(&w->tree, p->key)), "enfilade"))
             type = scalar_of(yaml_document_get_node(&w->tree, p->value));
     if (type.len == 0)
         return ERR_NOT_FOUND;
+
     TRY(check_comments(w->source, type, w->err));
     TRY(put_mapping(w, top, 0));
     return buf_ok(&w->out->text) ? 0 : fail(w->err, top->end_mark, "the document is too long");
@@ -387,9 +408,11 @@ int draft_convert(struct bytes text, struct draft *ret, struct err *err)
     buf_init(&ret->places, sizeof(struct draft_position) * DOCUMENT_MAX);
     if (text.len == 0 || memmem(text.p, text.len, "enfilade", strlen("enfilade")) == NULL)
         return ERR_NOT_FOUND;
+
     TRY(check_characters(text, err));
     TRY(read_yaml(text, NULL, err));
     TRY(read_yaml(text, &w.tree, err));
+
     int rc = put_document(&w);
     yaml_document_delete(&w.tree);
     return rc;
@@ -418,6 +441,7 @@ int draft_attach(struct document *d, struct bytes places, struct err *err)
     uint8_t *copy = arena_alloc(&d->memory, places.len, 1);
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     d->draft_positions = BYTES(memcpy(copy, places.p, places.len), places.len);
     return 0;
 }
@@ -436,6 +460,7 @@ void draft_locate(struct bytes places, struct err *err)
     struct draft_position position;
     if (err == NULL)
         return;
+
     (void)snprintf(old, sizeof(old), "%s", err->text);
     const char *at = strstr(old, word), *rest = at != NULL ? strchr(at + 1, ':') : NULL;
     if (rest != NULL && find_position(places, strtoul(at + strlen(word), NULL, 10), &position))

@@ -17,7 +17,10 @@ enum expiry_step expiry_step(uint64_t issued_ms, uint64_t expires_ms, uint64_t n
     } steps[] = {{1ull * DAY_MS, EXPIRY_DAY_1}, {3ull * DAY_MS, EXPIRY_DAYS_3}, {14ull * DAY_MS, EXPIRY_DAYS_14}};
     if (now_ms >= expires_ms)
         return EXPIRY_OVER;
+
     uint64_t span_ms = expires_ms > issued_ms ? expires_ms - issued_ms : 0, left_ms = expires_ms - now_ms;
+
+    /* A document that lives too briefly for any of the steps gets one warning, in its last quarter. */
     if (steps[0].ahead_ms > span_ms / 2)
         return left_ms <= span_ms / 4 ? EXPIRY_DAY_1 : EXPIRY_FAR;
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]) && steps[i].ahead_ms <= span_ms / 2; i++)
@@ -110,6 +113,7 @@ void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX])
         (void)snprintf(ret, EXPIRY_REMEDY_MAX, "%s", m != NULL ? m->command : "");
         return;
     }
+
     char version[24] = "";
     if (strcmp(i->type, "root") == 0 && i->version > 1)
         (void)snprintf(version, sizeof(version), "-%llu", (unsigned long long)i->version);
@@ -161,6 +165,7 @@ static void write_message(const struct expiry_item *i, uint64_t now_ms, const ch
     bool has_expired = now_ms >= i->expires_ms;
     char at[CLOCK_TEXT_LEN + 1];
     clock_text(i->expires_ms, at);
+
     if (strcmp(i->type, EXPIRY_POLICY_END) == 0) {
         (void)snprintf(
             ret, EXPIRY_MESSAGE_MAX,

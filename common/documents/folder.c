@@ -51,6 +51,7 @@ int folder_each(const char *path, folder_visit visit, void *arg, struct err *err
         return err_set(err, ERR_NOT_FOUND, "%s: cannot be read: %s; check the path", path, strerror(errno));
     if (dir == NULL)
         return file_fault(path, errno, "read", err);
+
     int rc = 0;
     for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;)
         if (folder_is_document_name(e->d_name))
@@ -70,12 +71,13 @@ void folder_done(struct folder *f)
     free(f->at);
 }
 
-/* A place at the end, so far without a text. */
+/* Appends a file that has no text yet. */
 static int add_file(struct folder *f, const char *path, struct folder_file **ret, struct err *err)
 {
     if (f->count == FOLDER_FILES_MAX)
         return err_set(err, ERR_FULL, "%s: more than %u documents; remove those that are no longer needed", path,
                        FOLDER_FILES_MAX);
+
     struct folder_file *file = calloc(1, sizeof(*file));
     struct folder_file **grown = realloc(f->at, (f->count + 1) * sizeof(*grown));
     if (grown != NULL)
@@ -84,8 +86,10 @@ static int add_file(struct folder *f, const char *path, struct folder_file **ret
         free(file);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
+
     buf_init(&file->note, NOTE_MAX);
     f->at[f->count++] = file;
+
     if (strlen(path) >= sizeof(file->path))
         return err_set(err, ERR_TOO_LONG, "%.200s…: the path is too long", path);
     memcpy(file->path, path, strlen(path) + 1);
@@ -118,6 +122,7 @@ static bool skip_envelope(struct folder *f, struct bytes text, const struct err 
 {
     if (f->skips_envelope == NULL || !bytes_start_with(text, "enfilade: envelope/"))
         return false;
+
     f->skips_envelope(why);
     buf_done(&f->at[--f->count]->note);
     free(f->at[f->count]);
@@ -133,11 +138,13 @@ static int keep(void *arg, const char *path, struct bytes text, const struct err
         return 0;
     if (r->folder->omits_file != NULL && r->folder->omits_file(r->folder->arg, path, text))
         return 0;
+
     struct folder_file *file = NULL;
     TRY(add_file(r->folder, path, &file, r->err));
     buf_put(&file->note, text);
     if (!buf_ok(&file->note))
         return err_set(r->err, ERR_NOMEM, "out of memory");
+
     struct err why = {.code = 0};
     int rc = read_claim(file, &why);
     if (rc == 0)
@@ -154,7 +161,7 @@ int folder_read(const char *path, struct folder *ret, struct err *err)
     return rc;
 }
 
-/* Roots first and by version, then what leans on them: the order of enum document_type. */
+/* In the order of enum document_type, every document comes after those that verify it. */
 static int compare_found(const void *a, const void *b)
 {
     const struct folder_file *x = *(struct folder_file *const *)a, *y = *(struct folder_file *const *)b;

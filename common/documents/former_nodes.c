@@ -27,9 +27,11 @@ int former_nodes_read(struct reader *r, struct roster *roster)
     size_t count = 0;
     while (next_line(&c, &value))
         count++;
+
     reader_at(r, "%s", "");
     if (count > FORMER_NODES_MAX)
         return read_fail(r, ERR_FORMAT, key, "there are more than %u such lines", FORMER_NODES_MAX);
+
     TRY(read_array(r, count, sizeof(*roster->former), &roster->former));
     for (c.left = r->text; roster->former_count < count && next_line(&c, &value); roster->former_count++) {
         struct former_node *node = &roster->former[roster->former_count];
@@ -38,6 +40,7 @@ int former_nodes_read(struct reader *r, struct roster *roster)
         const char *name = strsep(&left, " ");
         if (left == NULL)
             return read_fail(r, ERR_FORMAT, key, "each such line needs a name and a log key");
+
         TRY(read_name(r, key, name, node->name));
         TRY(read_hex(r, key, left, node->log_key, sizeof(node->log_key)));
     }
@@ -67,9 +70,11 @@ int former_nodes_inherit(const struct roster *last, struct roster *next, struct 
     size_t count = 0;
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
+
     for (size_t i = 0; i < last->former_count; i++)
         if (former_nodes_find_hsm(next, last->former[i].name) == NULL)
             all[count++] = last->former[i];
+
     for (size_t i = 0; i < last->count; i++) {
         const struct roster_node *node = &last->nodes[i];
         if ((node->roles & NODE_HSM) == 0 || former_nodes_find_hsm(next, node->name) != NULL)
@@ -77,6 +82,8 @@ int former_nodes_inherit(const struct roster *last, struct roster *next, struct 
         memcpy(all[count].name, node->name, sizeof(node->name));
         memcpy(all[count++].log_key, node->log.public, ED25519_PUBLIC_LEN);
     }
+
+    /* Beyond the limit, leave out the oldest. */
     size_t excess = count > FORMER_NODES_MAX ? count - FORMER_NODES_MAX : 0;
     next->former = all + excess;
     next->former_count = count - excess;
@@ -88,6 +95,7 @@ bool former_nodes_has_log_key(const struct roster *roster, const char *node, con
     const struct roster_node *present = former_nodes_find_hsm(roster, node);
     if (present != NULL)
         return memcmp(present->log.public, key, ED25519_PUBLIC_LEN) == 0;
+
     for (size_t i = 0; i < roster->former_count; i++)
         if (strcmp(roster->former[i].name, node) == 0 &&
             memcmp(roster->former[i].log_key, key, ED25519_PUBLIC_LEN) == 0)

@@ -31,9 +31,11 @@ int objection_sign(const struct document *policy, const struct ed25519_signer *o
     size_t index = find_owner(&policy->policy, owner->public);
     if (index == policy->policy.owner_count)
         return err_set(err, ERR_POLICY, "this key is not an owner in policy %s", policy->name);
+
     message_of(policy, message);
     memcpy(blob, owner->public, ED25519_PUBLIC_LEN);
     TRY(owner->sign(owner->holder, BYTES_OF(message), blob + ED25519_PUBLIC_LEN, err));
+
     buf_put(note, policy->note);
     if (!policy->policy.owner_objects[index])
         note_line(OBJECTION_LINE_NAME, BYTES_OF(blob), note);
@@ -48,6 +50,7 @@ static int verify_line(void *arg, struct bytes text, struct bytes name, struct b
     (void)text;
     if (owner == d->policy.owner_count)
         return 0;
+
     message_of(d, message);
     if (ed25519_verify(blob.p, BYTES_OF(message), BYTES(blob.p + ED25519_PUBLIC_LEN, ED25519_SIGNATURE_LEN)) != 0)
         return err_set(err, ERR_SIGNATURE, "the objection of %s has a wrong signature", d->policy.owners[owner].name);

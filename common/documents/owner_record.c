@@ -14,10 +14,12 @@ void owner_record_begin(const char *network, const uint8_t owner[ED25519_PUBLIC_
     ret->version = number;
     ret->issued_ms = now_ms - now_ms % 1000;
     (void)snprintf(ret->network, sizeof(ret->network), "%s", network);
+
     if (previous != NULL)
         *o = previous->record;
     o->undo = o->bounds;
     o->destroys = o->is_approved = false;
+
     memcpy(o->owner, owner, sizeof(o->owner));
     memcpy(o->id, id, sizeof(o->id));
     (void)snprintf(o->secret_name, sizeof(o->secret_name), "%s", name != NULL ? name : "");
@@ -30,6 +32,7 @@ int owner_record_sign(const struct document *record, const struct ed25519_signer
     buf_init(ret_note, OWNER_RECORD_MAX);
     if (memcmp(signer->public, record->record.owner, ED25519_PUBLIC_LEN) != 0)
         return err_set(err, ERR_SIGNATURE, "only the owner of a secret can sign its record");
+
     TRY(document_write(record, &text, err));
     int rc = note_sign_by(buf_view(&text), OWNER_RECORD_KEY_NAME, signer, ret_note, err);
     buf_done(&text);
@@ -47,6 +50,7 @@ bool owner_record_replaces(const struct document *a, const struct document *b)
 {
     if (b == NULL)
         return true;
+
     const struct secret_bounds *x = &a->record.bounds, *y = &b->record.bounds;
     if (a->version != b->version)
         return a->version > b->version;

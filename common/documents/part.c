@@ -66,6 +66,7 @@ const struct part_row *part_row_next(enum part_list list, struct bytes *left)
 {
     if (left->len == 0)
         return NULL;
+
     const struct part_row *row = (const struct part_row *)left->p;
     size_t len = part_row_bytes(list, row).len;
     *left = BYTES(left->p + len, left->len - len);
@@ -126,6 +127,7 @@ static bool read_number(struct bytes word, uint64_t *ret)
     *ret = 0;
     if (word.len == 0 || word.len > DIGITS_MAX || (word.p[0] == '0' && word.len > 1))
         return false;
+
     for (size_t i = 0; i < word.len; i++) {
         if (word.p[i] < '0' || word.p[i] > '9')
             return false;
@@ -139,6 +141,8 @@ static int read_heading(struct cursor *c, struct part *ret)
     struct bytes first, line;
     TRY(cursor_take(c, strlen(PART_FIRST_LINE), &first));
     TRY(cursor_line(c, &line));
+
+    /* The second line is like "devices: 12/256". */
     struct bytes word = next_word(&line, ':'), gap = next_word(&line, ' '), before = next_word(&line, '/');
     ret->list = bytes_is(word, layouts[PART_DEVICES].word) ? PART_DEVICES : PART_REVOKED;
     if (!bytes_is(first, PART_FIRST_LINE) || !bytes_is(word, layouts[ret->list].word) || gap.len > 0)
@@ -157,25 +161,29 @@ int part_peek(struct bytes text, enum part_list *ret_list, unsigned *ret_number,
     struct cursor c = {text};
     struct part p;
     TRY(read_heading(&c, &p));
+
     *ret_list = p.list;
     *ret_number = p.number;
     *ret_of = p.of;
     return 0;
 }
 
-/* ret: u8 length ‖ value. */
+/* Writes a length byte and the value to ret. */
 static bool read_value(const struct column *c, struct bytes word, uint8_t *ret)
 {
     size_t len = c->form == HEX ? word.len / 2 : word.len;
     *ret = (uint8_t)len;
+
     if (c->form == HEX)
         return len >= c->least && len <= c->most && hex_decode(word, ret + 1, len) == 0 &&
                !bytes_is_zero(BYTES(ret + 1, len));
+
     if (c->form == NAME && !name_ok(word))
         return false;
     uint64_t number;
     if (c->form == NUMBER && (!read_number(word, &number) || number == 0))
         return false;
+
     assert(word.p != NULL); /* neither a name nor a number is empty */
     memcpy(ret + 1, word.p, len);
     return true;
@@ -198,6 +206,7 @@ static const char *read_row(enum part_list list, struct bytes line, uint8_t *ret
     uint8_t *at = ret;
     if (line.len == 0 || line.p[line.len - 1] == ' ')
         return "end of the line";
+
     for (unsigned i = 0; i < l->columns; at += 1 + *at, i++) {
         bool has_ended = line.len == 0;
         struct bytes word = next_word(&line, ' ');
@@ -208,6 +217,7 @@ static const char *read_row(enum part_list list, struct bytes line, uint8_t *ret
         if (!read_value(&l->at[i], word, at))
             return l->at[i].name;
     }
+
     if (line.len > 0)
         return "end of the line";
     return list == PART_REVOKED && !is_revocation((const struct part_row *)ret) ? "kind" : NULL;
@@ -222,15 +232,19 @@ static int read_rows(struct cursor *c, struct part *p, struct buf *rows, const c
         const char *bad_column = read_row(p->list, line, packed);
         if (bad_column != NULL)
             return err_set(err, ERR_FORMAT, "%s: line %zu: the %s is malformed", source, i + 3, bad_column);
+
+        /* A lookup searches only one part, by bisection, so a misplaced row would not be found. */
         if (part_number(part_row_shard_key(p->list, row), p->of) != p->number)
             return err_set(err, ERR_FORMAT, "%s: line %zu: belongs in another part", source, i + 3);
         if (i > 0 && part_row_compare(p->list, (const struct part_row *)(rows->p + p->starts[i - 1]), row) >= 0)
             return err_set(err, ERR_FORMAT, "%s: line %zu: repeated, or out of order", source, i + 3);
+
         p->starts[i] = (uint32_t)rows->len;
         buf_put(rows, part_row_bytes(p->list, row));
         if (!buf_ok(rows))
             return err_set(err, ERR_NOMEM, "%s: out of memory", source);
     }
+
     return c->left.len == 0 ? 0 : err_set(err, ERR_FORMAT, "%s: the text must end with a newline", source);
 }
 
@@ -250,6 +264,7 @@ static int copy_part(const struct part *read, struct bytes rows, struct part **r
     struct part *p = malloc(sizeof(*p) + starts_len + rows.len);
     if (p == NULL)
         return ERR_NOMEM;
+
     *p = *read;
     p->starts = memcpy(p + 1, read->starts, starts_len);
     p->rows = (uint8_t *)(p + 1) + starts_len;
@@ -266,10 +281,12 @@ int part_parse(struct bytes text, const char *source, struct part **ret, struct 
     struct cursor c = {text};
     if (read_heading(&c, &p) != 0)
         return err_set(err, ERR_FORMAT, "%s: does not begin with the header of a part", source);
+
     p.count = count_lines(c);
     if (text.len > DOCUMENT_MAX || p.count > PART_ROWS_MAX)
         return err_set(err, ERR_TOO_LONG, "%s: a part of more than %u rows or %u bytes", source, PART_ROWS_MAX,
                        DOCUMENT_MAX);
+
     CLEANUP(buf_done) struct buf rows;
     buf_init(&rows, 2 * (size_t)DOCUMENT_MAX);
     TRY(read_rows(&c, &p, &rows, source, err));
@@ -304,6 +321,7 @@ const struct part_row *part_find(const struct part *p, const struct bytes values
         int order = 0;
         for (unsigned i = 0; order == 0 && i < layouts[p->list].identifying; i++)
             order = bytes_compare(values[i], part_row_value(part_row(p, middle), i));
+
         if (order == 0)
             return part_row(p, middle);
         if (order < 0)
@@ -328,6 +346,7 @@ void part_write_row(enum part_list list, const struct part_row *row, struct buf 
     unsigned count = l->columns;
     while (count > l->required && part_row_value(row, count - 1).len == 0)
         count--;
+
     for (unsigned i = 0; i < count; i++) {
         struct bytes value = part_row_value(row, i);
         if (l->at[i].form == HEX) {

@@ -15,9 +15,10 @@ void parts_dirs_add(struct parts_dirs *f, struct bytes folder)
     for (size_t i = 0; i < PARTS_DIRS_MAX; i++)
         if (f->at[i] != NULL && bytes_is(folder, f->at[i]))
             return;
+
+    /* If the copy fails, the directory is just not searched. */
     free(f->at[f->next]);
-    f->at[f->next] =
-        strndup((const char *)folder.p, folder.len); /* if this fails, the directory is just not searched */
+    f->at[f->next] = strndup((const char *)folder.p, folder.len);
     f->next = (f->next + 1) % PARTS_DIRS_MAX;
 }
 
@@ -42,6 +43,7 @@ int parts_new(enum part_list list, const uint8_t hash[HASH_LEN], struct parts **
     struct parts *p = calloc(1, sizeof(*p));
     if (p == NULL)
         return ERR_NOMEM;
+
     p->list = list;
     p->refs = 1;
     memcpy(p->hash, hash, HASH_LEN);
@@ -69,6 +71,7 @@ int parts_from_text(struct bytes text, const char *source, struct parts **ret, s
                            source, number);
         is_named = true;
     }
+
     if (is_named && parts_new(is_inventory ? PART_DEVICES : PART_REVOKED, hash, ret) != 0)
         return err_set(err, ERR_NOMEM, "%s: out of memory", source);
     return 0;
@@ -84,6 +87,7 @@ void parts_unref(struct parts *p)
 {
     if (p == NULL || --p->refs > 0)
         return;
+
     for (unsigned i = 0; i < p->count; i++)
         part_unref(p->at[i]);
     parts_dirs_done(&p->folders);
@@ -115,6 +119,7 @@ static int add_index(struct parts *p, struct bytes text, const char *source, str
     size_t count = bytes_start_with(text, PARTS_FIRST_LINE) ? (text.len - head) / INDEX_LINE_LEN : 0;
     if (count == 0 || count > PARTS_MAX || text.len != head + count * INDEX_LINE_LEN)
         return err_set(err, ERR_FORMAT, "%s: not an index of 1 to %u parts", source, PARTS_MAX);
+
     if (!allocate_tables(p, count))
         return err_set(err, ERR_NOMEM, "%s: out of memory", source);
     for (size_t i = 0; i < count; i++) {
@@ -123,6 +128,7 @@ static int add_index(struct parts *p, struct bytes text, const char *source, str
             hex_decode(BYTES(line, INDEX_LINE_LEN - 1), p->hashes[i], HASH_LEN) != 0)
             return err_set(err, ERR_FORMAT, "%s: line %zu: not a hash", source, i + 2);
     }
+
     p->count = (unsigned)count;
     return 0;
 }
@@ -173,11 +179,13 @@ void parts_share(struct parts *p, const struct parts *from)
 {
     if (from == NULL || from->count == 0)
         return;
+
     bool needs_same_index = p->count == 0 && memcmp(p->hash, from->hash, HASH_LEN) == 0;
     if (needs_same_index && allocate_tables(p, from->count)) {
         memcpy(p->hashes, from->hashes, from->count * sizeof(*p->hashes));
         p->count = from->count;
     }
+
     for (unsigned i = 0; i < p->count; i++)
         if (p->at[i] == NULL && parts_have_in_common(p, from, i) && from->at[i] != NULL)
             (void)add_part(p, from->at[i]); /* a part beyond the limit stays missing, and parts_add refuses it */
@@ -246,8 +254,10 @@ static int load_from_dirs(struct parts *p, const uint8_t hash[HASH_LEN], struct 
         if (rc != 0 && rc != ERR_NOT_FOUND)
             damaged = why;
     }
+
     if (damaged.code != 0)
         return err_set(err, ERR_DOCUMENTS, "%s", damaged.text);
+
     char hex[2 * HASH_LEN + 1];
     hex_encode(BYTES(hash, HASH_LEN), hex);
     return err_set(err, ERR_DOCUMENTS,
@@ -277,6 +287,8 @@ int parts_load_all(struct parts *p, struct err *err)
     if (parts_is_complete(p))
         return 0;
     TRY(parts_load_index(p, err));
+
+    /* Load as many as possible, and report the first that is missing. */
     int rc = 0;
     for (unsigned i = 0; i < p->count; i++)
         if (parts_load(p, i, rc == 0 ? err : NULL) != 0)
@@ -301,9 +313,11 @@ int parts_each(struct parts *p, struct parts *other, parts_visit visit, void *ar
 {
     if (p == NULL || (other != NULL && memcmp(p->hash, other->hash, HASH_LEN) == 0))
         return 0;
+
     TRY(parts_load_index(p, err));
     if (other != NULL && parts_load_index(other, NULL) != 0)
         other = NULL;
+
     struct err missing = {0};
     for (unsigned i = 0; i < p->count; i++) {
         if (parts_have_in_common(p, other, i))
@@ -333,10 +347,12 @@ bool parts_write_text(const struct parts *p, const uint8_t hash[HASH_LEN], struc
 {
     if (p == NULL || p->count == 0)
         return false;
+
     if (memcmp(hash, p->hash, HASH_LEN) == 0) {
         parts_write_index(p, out);
         return true;
     }
+
     for (unsigned i = 0; i < p->count; i++)
         if (p->at[i] != NULL && memcmp(hash, p->hashes[i], HASH_LEN) == 0) {
             part_write(p->at[i], out);

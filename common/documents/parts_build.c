@@ -19,7 +19,7 @@ struct builder {
     struct buf *texts; /* [of] */
 };
 
-/* Returns how many there are; ret may be NULL. */
+/* Returns the number of rows. ret may be NULL. */
 static size_t list_rows(enum part_list list, struct bytes rows, struct sharded_row *ret)
 {
     size_t count = 0;
@@ -66,6 +66,7 @@ static void assign_parts(struct builder *c)
     c->of = 1;
     while (c->of < PARTS_MAX && (c->count > (size_t)c->of * PART_ROWS_MEAN || has_overfull_part(c)))
         c->of *= 2;
+
     for (size_t i = 0; i < c->count; i++)
         c->at[i].number = part_number(c->at[i].shard_key, c->of);
     if (c->list != PART_DEVICES) /* devices are already sorted by shard key */
@@ -84,6 +85,7 @@ static bool write_texts(struct builder *c, struct buf *index)
             part_write_row(c->list, c->at[next].row, &c->texts[i]);
         if (!buf_ok(&c->texts[i]))
             return false;
+
         sha256(buf_view(&c->texts[i]), hash);
         buf_hex(index, BYTES_OF(hash));
         buf_str(index, "\n");
@@ -150,6 +152,7 @@ int parts_build(enum part_list list, struct bytes rows, struct parts **ret, stru
     *ret = NULL;
     if (c.count == 0)
         return 0;
+
     int rc = build(&c, rows, ret, err);
     builder_done(&c);
     return rc;

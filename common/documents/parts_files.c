@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define NAMED_MAX                                                                                                      \
-    ((size_t)256 * PARTS_MAX * HASH_LEN) /* bytes; if a directory's documents name more, nothing is deleted */
+/* In bytes. If a directory's documents name more parts, nothing is deleted. */
+#define NAMED_MAX ((size_t)256 * PARTS_MAX * HASH_LEN)
 
 void parts_search_near(struct parts *p, const char *path)
 {
@@ -147,15 +147,19 @@ static int save(struct parts *p, bool all, const char *folder, uint64_t now_ms, 
 {
     if (p == NULL)
         return 0;
+
     char inner[PATH_MAX];
     if (file_join(folder, PARTS_DIR, inner, sizeof(inner), NULL) != 0)
         return err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
     parts_dirs_add(&p->folders, bytes_str(folder));
     TRY(parts_load_index(p, err));
+
     TRY(file_make_folder(inner, 0755, err));
     for (unsigned i = 0; i <= p->count; i++)
         if (all || i == p->count || p->at[i] != NULL)
             TRY(save_one(p, i, folder, err));
+
+    /* Delete the parts that no document in the directory names, but only if all documents could be read. */
     struct buf named;
     buf_init(&named, NAMED_MAX);
     add_named(p, &named);

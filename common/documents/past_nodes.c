@@ -32,6 +32,7 @@ static const struct roster_node *parse_node(struct bytes note, const char *name,
     if (note_text(note, &text, NULL) != 0 || document_parse(text, "a past roster", ret_roster, NULL) != 0 ||
         (*ret_roster)->type != DOCUMENT_ROSTER)
         return NULL;
+
     const struct roster_node *n = roster_find(*ret_roster, bytes_str(name));
     return n != NULL && (n->roles & NODE_HSM) != 0 ? n : NULL;
 }
@@ -44,6 +45,7 @@ static bool keep_newest(void *arg, struct bytes note)
         return true;
     if (claim.version < s->newest_version || !is_authentic(s, note))
         return true;
+
     s->newest_version = claim.version;
     s->newest.len = 0;
     buf_put(&s->newest, note);
@@ -58,11 +60,13 @@ static void look_up(const struct past_nodes *past, struct past_node *node)
     buf_init(&s.newest, NOTE_MAX);
     if (past->each_roster(past->source, keep_newest, &s) == 0 && buf_ok(&s.newest) && s.newest.len > 0)
         n = parse_node(buf_view(&s.newest), node->name, &roster);
+
     if (n != NULL) {
         memcpy(node->region, n->region, sizeof(node->region));
         memcpy(node->operator_, n->operator_, sizeof(node->operator_));
         memcpy(node->vendor, n->vendor, sizeof(node->vendor));
     }
+
     document_unref(roster);
     buf_done(&s.newest);
 }
@@ -71,10 +75,12 @@ const struct past_node *past_nodes_find(struct past_nodes *past, const char *nam
 {
     if (past == NULL || past->each_roster == NULL)
         return NULL;
+
     struct past_node *node = NULL;
     for (size_t i = 0; i < PAST_NODES_CACHED; i++)
         if (strcmp(past->cache[i].name, name) == 0)
             node = &past->cache[i];
+
     if (node == NULL) {
         node = &past->cache[past->lookup_count++ % PAST_NODES_CACHED];
         *node = (struct past_node){.name = ""};
@@ -121,9 +127,11 @@ static int check_log_key(const struct roster *last, const struct roster *next, c
 {
     if (former_nodes_has_log_key(last, node, key))
         return 0;
+
     int rc = ERR_EQUIVOCATION;
     if (!has_other_log_key(last, node, key) && !has_other_log_key(next, node, key))
         rc = compare_with_past(past, node, key);
+
     if (rc == ERR_EQUIVOCATION)
         return err_set(
             err, rc, "the roster changes the log key of node %s: restore that node's backup, or join under a new name",

@@ -11,7 +11,7 @@ static void rank_node(const struct roster_node *node, const uint8_t hash[HASH_LE
     th_add(t, BYTES(hash, HASH_LEN));
     th_add_str(t, node->name);
     th_finish(t, ret + 1);
-    ret[0] = (node->roles & NODE_CONFIG) == 0;
+    ret[0] = (node->roles & NODE_CONFIG) == 0; /* configuration servers come first */
 }
 
 void payload_holders_find(const struct document *roster, const struct document *status, const uint8_t hash[HASH_LEN],
@@ -24,8 +24,11 @@ void payload_holders_find(const struct document *roster, const struct document *
         uint8_t rank[RANK_LEN];
         if (status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(node->name)))
             continue;
+
         rank_node(node, hash, rank);
         ret->holder_count += (node->roles & NODE_CONFIG) != 0;
+
+        /* Insert the node into the sorted list. */
         size_t place = ret->count;
         for (; place > 0 && memcmp(rank, ranks[place - 1], RANK_LEN) < 0; place--) {
             if (place == PAYLOAD_CANDIDATES_MAX)
@@ -39,6 +42,7 @@ void payload_holders_find(const struct document *roster, const struct document *
         ret->at[place] = node;
         ret->count += ret->count < PAYLOAD_CANDIDATES_MAX;
     }
+
     ret->holder_count = min_size(ret->holder_count, ret->count);
 }
 
